@@ -19,7 +19,7 @@ add_dependencies(t_local tidelock-local)
 # They run in the simulator's world.
 foreach(name t_second_wire t_zookeeper t_zookeeper_any t_zookeeper_rights
              t_zookeeper_details t_zookeeper_many t_zookeeper_storm)
-  target_sources(${name} PRIVATE $<FILTER:$<TARGET_OBJECTS:tidelock-sim>,EXCLUDE,/main>)
+  target_sources(${name} PRIVATE $<FILTER:$<TARGET_OBJECTS:tidelock-sim>,EXCLUDE,/main[.]c>)
 endforeach()
 
 file(GLOB shell_tests CONFIGURE_DEPENDS unit/*.sh sim/*.sh cluster/*.sh)

@@ -12,7 +12,7 @@ from typing import Any, Dict
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
 from tidelock import (TIDELOCK, Closed, Connection, Refused, Server, Session,  # noqa: E402
-                      begin, free_port, make_folder, rule, run, same, wait_for)
+                      begin, free_port, make_folder, refusal, rule, run, same, wait_for)
 
 IDS = (1, 2, 3)
 YEAR_S = 365 * 86400
@@ -55,6 +55,14 @@ def leader() -> int:
     return int(wait_for(find, "somebody leads"))
 
 
+def leads(node: int) -> bool:
+    """A server that has just been elected refuses to hand over: it is asked again."""
+    if leader() != node:
+        with Connection(clients[leader()]) as c:
+            refusal(c, "transfer", node=node)
+    return leader() == node
+
+
 def written_ms() -> int:
     """When the service says that a write was done."""
     session = Session(list(clients.values()), 60000)
@@ -68,7 +76,7 @@ def a_leader_whose_clock_is_a_year_ahead_goes_by_the_others() -> None:
     for node in IDS:
         set_clock(node, YEAR_S if node == 2 else 0)
         start(node, "--members", members)
-    wait_for(lambda: leader() == 2 or call(leader(), "transfer", node=2), "server 2 leads")
+    wait_for(lambda: leads(2), "server 2 leads")
     Session(list(clients.values()), 60000).write("create", "/t", b"")
     off_ms = written_ms() - time.time() * 1000
     assert abs(off_ms) < NEAR_MS, "the service's time is %d s off" % (off_ms / 1000)

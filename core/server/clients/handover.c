@@ -12,7 +12,9 @@ static void refuse(struct job *j, int code, uint32_t leader)
 {
     char why[64] = "no server leads now";
 
-    if (code == ERR_NOT_LEADER && leader != 0) {
+    if (code == ERR_NOT_LEADER && leader == j->conn->service->config->id) {
+        snprintf(why, sizeof why, "this server is only beginning to lead: ask again");
+    } else if (code == ERR_NOT_LEADER && leader != 0) {
         snprintf(why, sizeof why, "server %u leads, not this one", leader);
     } else if (code == ERR_BAD_PARAMS) {
         snprintf(why, sizeof why, "there is no such other server that votes");
