@@ -178,7 +178,7 @@ if(NOT TIDELOCK_TESTS)
 endif()
 
 file(GLOB sim_sources CONFIGURE_DEPENDS tests/sim/*.c tests/sim/scenarios/*.c)
-add_executable(tidelock-sim ${sim_sources} tests/lib/memory_store.c)
+add_executable(tidelock-sim ${sim_sources} tests/lib/memory_store.c tests/lib/cold_disk.c)
 # The service of the server is in it, without the server's driver and its peers, and with sockets
 # of the simulator in the place of libuv's: so of the archive only what is called.
 target_link_libraries(tidelock-sim $<TARGET_FILE:tl_server> tl_seal tl_replica tl_watch tl_log tl_lua

@@ -98,7 +98,7 @@ static void run_source(struct lua_host *h, const struct recipe_source *source,
     h->depth = 0;
     tell_version(source, out);
     facts.took_ns = now_ns() - began_ns;
-    record_run(h, call, out, &facts);
+    if (!tx_is_put_off(f->run.tx)) record_run(h, call, out, &facts);
 }
 
 static void host_run(struct scripts *scripts, const struct script_call *call, struct tx *tx,

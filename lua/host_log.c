@@ -167,7 +167,9 @@ static bool is_worth_a_note(const struct lua_host *h, const struct script_call *
 void host_note(struct lua_host *h, const struct script_call *call, const struct tx *tx,
                const struct script_result *out)
 {
-    if (call->steps == NULL && is_worth_a_note(h, call, tx, out)) keep(h, call, tx, out);
+    const bool counts = call->steps == NULL && !tx_is_put_off(tx);
+
+    if (counts && is_worth_a_note(h, call, tx, out)) keep(h, call, tx, out);
     buf_clear(&h->said);
     buf_clear(&h->stack);
 }

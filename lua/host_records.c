@@ -164,8 +164,7 @@ static void count_run(struct host_stats *s, const struct script_call *call,
 void record_run(struct lua_host *h, const struct script_call *call,
                 const struct script_result *out, const struct run_facts *facts)
 {
-    const bool counts = call->steps == NULL && !call->rehearsal;
-    struct host_record *r = counts ? record_make(h, call, out) : NULL;
+    struct host_record *r = call->steps == NULL ? record_make(h, call, out) : NULL;
 
     if (r == NULL) return;
     count_run(&r->stats, call, out, facts->took_ns);

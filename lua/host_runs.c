@@ -214,7 +214,9 @@ static int run_protected(lua_State *L)
 /* What ends over budget counts in full: memory and time cost as much as fuel does. */
 uint64_t fuel_spent(const struct sandbox *b, uint64_t fuel_first)
 {
-    if (b->over != SANDBOX_WITHIN || b->fuel == 0) return fuel_first;
+    const bool over = b->over != SANDBOX_WITHIN && b->over != SANDBOX_PUT_OFF;
+
+    if (over || b->fuel == 0) return fuel_first;
     return b->fuel < fuel_first ? fuel_first - b->fuel : 0;
 }
 

@@ -151,6 +151,11 @@ void sandbox_charge(lua_State *L, uint64_t fuel)
     s->fuel -= fuel;
 }
 
+void sandbox_put_off(lua_State *L)
+{
+    end_run(L, SANDBOX_PUT_OFF);
+}
+
 void sandbox_after_pcall(lua_State *L, int status)
 {
     struct sandbox *s = sandbox_of(L);
@@ -226,6 +231,8 @@ void sandbox_describe_over(const struct sandbox *s, struct buf *out)
         len = snprintf(text, sizeof(text), "time: more than %llu ms of the processor",
                        (unsigned long long) s->budget.cpu_ms_max);
         break;
+    case SANDBOX_PUT_OFF:
+        return; /* nobody is told */
     case SANDBOX_WITHIN:
         CHECK(s->over != SANDBOX_WITHIN);
     }

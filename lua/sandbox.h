@@ -33,7 +33,13 @@ enum {
     SANDBOX_FUEL_BLOCK = 5, /* any block of memory, and collecting it */
 };
 
-enum sandbox_over { SANDBOX_WITHIN = 0, SANDBOX_FUEL, SANDBOX_MEMORY, SANDBOX_TIME };
+enum sandbox_over {
+    SANDBOX_WITHIN = 0,
+    SANDBOX_FUEL,
+    SANDBOX_MEMORY,
+    SANDBOX_TIME,
+    SANDBOX_PUT_OFF, /* by no fault of the recipe: it runs again later */
+};
 
 struct sandbox_budget {
     size_t memory_max;
@@ -96,6 +102,8 @@ struct sandbox *sandbox_of(lua_State *L);
 
 /* Pays for work done in C; raises when the fuel does not last. */
 void sandbox_charge(lua_State *L, uint64_t fuel);
+
+void sandbox_put_off(lua_State *L); /* raises, as at the end of a budget */
 
 /* After a lua_pcall() of somebody else's code: sets `over` by its status, and raises again
  * if it is set, so that nobody catches the end of the budget. */

@@ -124,6 +124,7 @@ void tx_raise_if(lua_State *L, int err, int path_index)
     const struct buf *why;
 
     if (err == 0) return;
+    if (tx_is_put_off(tx_run_of(L)->tx)) sandbox_put_off(L);
     if (err == ERR_TOO_LARGE) raise_if_too_large(L, path_index);
     why = &tx_run_of(L)->tx->why;
     lua_pushvalue(L, path_index);
@@ -150,10 +151,11 @@ static void raise_read_only(lua_State *L, const char *what)
 
 static void charge_far(lua_State *L, struct tx_run *run)
 {
-    const uint64_t *far = run->tx->over.view.far;
-    const uint64_t before = run->far, now = far == NULL ? 0 : *far;
+    const struct kv_far *far = run->tx->over.view.far;
+    const uint64_t before = run->far, now = far == NULL ? 0 : far->reads;
     const bool known = run->far_known;
 
+    if (tx_gives_way(run->tx)) sandbox_put_off(L);
     run->far = now;
     run->far_known = true;
     if (known && now > before) sandbox_charge(L, (now - before) * TX_FAR_FUEL);
@@ -305,6 +307,7 @@ static int tx_object_children(lua_State *L)
     buf_put_bytes_raw(&run->name, after);
     tx_charge_read(L, run, TX_SEEK_FUEL);
     while (count < limit && step(run, path, KV_FORWARD)) {
+        if (tx_gives_way(run->tx)) sandbox_put_off(L);
         sandbox_charge(L, TX_NAME_FUEL);
         push_bytes(L, buf_bytes(&run->name));
         lua_rawseti(L, -2, ++count);

@@ -33,6 +33,8 @@
 #define SUBTREE_NODES_MAX LIMIT(10000u, 100u) /* that one transaction deletes or copies */
 #define STEP_NODES_MAX    LIMIT(250u, 20u) /* that one step of something larger reads and ends:
                                               near 5 ms, also where none was in memory */
+#define END_STEP_NODES_MAX (STEP_NODES_MAX / 2) /* of a session, in each tick: no client paces
+                                                   these, and each replica does them all */
 #define CLOSE_NODES_MAX   LIMIT(1000u, 50u) /* ephemeral nodes that go with their session at once;
                                               if it has more, they go in steps */
 #define TTL_MS_MAX        (100ull * 365 * 86400 * 1000)

@@ -430,6 +430,11 @@ bool kv_overlay_changes(const struct kv_overlay *o, struct bytes key, uint64_t h
     return o->count > 0 && kv_table_find(&o->table, key, hash) != NULL;
 }
 
+void kv_overlay_order(struct kv_overlay *o)
+{
+    overlay_order(o, (struct bytes){ 0 });
+}
+
 struct visit {
     kv_each_fn each;
     void *ctx;

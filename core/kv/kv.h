@@ -16,6 +16,7 @@
  *     't' expires u64be path            a node that goes by itself    (core/tree/node.h)
  *     'q' path                          a quota                       (core/tree/quota.h)
  *     's' id u64be                      a session                     (core/session)
+ *     'w' id u64be                      whose a session is            (core/session)
  *     'r' id u64be seq u64be            a stored result, or that it waits (core/session)
  *
  * Pure. Invariants: K1 a view never changes by being read. K2 what an overlay returns is
@@ -32,6 +33,12 @@
 
 enum kv_direction { KV_FORWARD = 1, KV_BACKWARD };
 
+/* What memory did not answer, as the lowest layer counts it. */
+struct kv_far {
+    uint64_t reads;
+    uint64_t waited_us; /* for a disk, by those reads */
+};
+
 struct kv_view {
     uint64_t seed; /* of the hashes of keys: clients choose keys. Mostly all layers have the
                     * same, so that a question is hashed once on its way down */
@@ -43,9 +50,13 @@ struct kv_view {
      * from == prefix forward means the first; backward from kv_prefix_end() is the last. */
     bool (*seek)(struct kv_view *v, struct bytes prefix, struct bytes from,
                  enum kv_direction direction, struct buf *key);
-    /* Counts what memory did not answer, in the lowest layer; NULL: it answers all. */
-    const uint64_t *far;
+    const struct kv_far *far; /* NULL: memory answers all */
 };
+
+static inline uint64_t kv_waited_us(const struct kv_view *v)
+{
+    return v->far == NULL ? 0 : v->far->waited_us;
+}
 
 static inline bool kv_get(struct kv_view *v, struct bytes key, struct bytes *value)
 {
@@ -135,6 +146,9 @@ void kv_overlay_move(struct kv_overlay *from, struct kv_overlay *to, uint64_t st
  * never null). `each` must not change the overlay. */
 typedef void (*kv_each_fn)(void *ctx, struct bytes key, struct bytes value, uint64_t stamp);
 void kv_overlay_each(struct kv_overlay *o, kv_each_fn each, void *ctx);
+
+/* Puts its changes in key order now, which the next seek would do. */
+void kv_overlay_order(struct kv_overlay *o);
 
 /* Hands every change of `from` on to `to`, which is empty and has the same seed, in no time.
  * Digest and marks stay as they were. */

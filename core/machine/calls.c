@@ -281,10 +281,10 @@ static int run_once(struct resolver *r, struct parked_call *c, const struct requ
 
     *good = false;
     if (r->events_changed) bindings_load(r);
-    txn_begin(r, c->asker.session, CALL_OPS_MAX);
+    txn_begin_try(r, c->asker.session, CALL_OPS_MAX);
     r->tx.track_reads = true;
     txn_ask(r, &c->asker, q->recipe);
-    if (!guards_pass(r, &c->asker, q)) return 0;
+    if (!guards_pass(r, &c->asker, q)) return is_put_off(r) ? ERR_PENDING : 0;
     run_script(r, c, q, false);
     (void) call_passes(r, c, q);
     if (is_put_off(r)) return ERR_PENDING;
@@ -341,8 +341,13 @@ void call_run_first(struct resolver *r)
     struct parked_call *c = LIST_FIRST(&r->ready, struct parked_call, by_ready);
 
     list_remove(&c->by_ready);
-    if (call_run(r, c) == ERR_PENDING) return;
-    call_finish(r, c);
+    try_begin(r, c->tries);
+    const int code = call_run(r, c);
+    const bool put_off = try_end(r);
+
+    c->tries = put_off ? c->tries + 1 : 0;
+    if (put_off) list_push(&r->resting, &c->by_ready);
+    if (code != ERR_PENDING) call_finish(r, c);
 }
 
 bool call_attach(struct resolver *r, const struct asker *a)

@@ -49,6 +49,7 @@ int event_run(struct events *e, struct tx *t, const struct binding *b,
                                       .steps = r->steps,
                                       .fuel_max = e->fuel };
 
+    if (tx_gives_way(t)) return fail(r, ERR_PENDING, "");
     if (++e->runs > EVENT_RUNS_MAX || e->fuel == 0) return fail_many(e);
     t->reserved_allowed = t->track_reads = false;
     t->read_only = b->b.validates;
@@ -201,6 +202,6 @@ void script_undone(struct resolver *r, struct bytes recipe, struct bytes functio
         .recipe = recipe, .function = function, .steps = r->steps
     };
 
-    if (r->scripts->undone == NULL) return;
+    if (r->scripts->undone == NULL || is_put_off(r)) return;
     r->scripts->undone(r->scripts, &call, &r->tx, buf_bytes(&r->out.message));
 }

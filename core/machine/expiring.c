@@ -17,14 +17,17 @@ static bool first_expiring(struct resolver *r, struct buf *key, uint64_t *expire
     return true;
 }
 
-/* One transaction of its own, so that each is found in the log by its zxid. */
-static void node_expire(struct resolver *r, struct bytes path)
+/* One transaction of its own, so that each is found in the log by its zxid. False: it was put
+ * off. */
+static bool node_expire(struct resolver *r, struct bytes path)
 {
-    txn_begin(r, 0, UINT32_MAX);
+    try_begin(r, r->due_tries);
+    txn_begin_try(r, 0, UINT32_MAX);
     tx_append_delete(&r->tx, path);
     MAYBE(events_follow(r, SCRIPT_TTL));
     txn_spend_ending(r);
-    txn_commit(r, &nobody, TXN_FINAL, (struct bytes){ 0 });
+    if (!is_put_off(r)) txn_commit(r, &nobody, TXN_FINAL, (struct bytes){ 0 });
+    return !try_end_due(r);
 }
 
 /* How much of a node's time a restart of all servers may give it anew: an eighth of what it
@@ -56,7 +59,7 @@ void nodes_expire_due(struct resolver *r)
         } else {
             r->tally.expires_first = expires;
             if (expires > r->clock_ms) break;
-            node_expire(r, node_expiry_key_path(buf_bytes(&key)));
+            if (!node_expire(r, node_expiry_key_path(buf_bytes(&key)))) break;
         }
     }
     buf_fini(&key);

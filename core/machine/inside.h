@@ -12,6 +12,7 @@
  *     migrations.c  functions that bring a recipe's tree to a new version
  *     recipes.c     the source of a recipe: checked, and kept when it is replaced
  *     leases.c      sessions: opened, closed, expired
+ *     renewals.c    ... their deadlines, and which of them are silent
  *     lanes.c       what one session has here: calls that wait, requests held at a gap
  *     calls.c       recipe calls: run, wait, end
  *     watches.c     which calls a changed path wakes
@@ -94,6 +95,7 @@ struct parked_call {
     bool waits;           /* it is in its session's lane */
     bool recorded;        /* this reign has put it into a batch */
     bool woken;
+    uint32_t tries;       /* that were put off since it was woken */
     struct list by_lane, by_ready;
     struct list watches;
     struct buf until_gone; /* it sleeps on while one of these paths is there; mostly empty */
@@ -119,6 +121,14 @@ struct lane {
     struct list helds;
 };
 
+struct renewals {
+    uint64_t at;            /* a new leader knows the sessions up to this one */
+    bool loaded;            /* ... and all of them */
+    struct silences before; /* until then: the marks of the reign before */
+    struct buf to_mark, to_lift;
+    uint64_t lifted_zxid; /* the newest transaction that lifts a mark */
+};
+
 struct resolver {
     struct scripts *scripts;
     uint64_t seed;
@@ -136,9 +146,12 @@ struct resolver {
     uint64_t clock_base_ms, clock_from_ms;
     uint64_t clock_told_ms; /* of the newest batch taken */
     struct expiry *expiry;
-    uint64_t leases_at; /* a new leader knows the sessions up to this one */
-    bool leases_loaded; /* ... and all of them */
+    struct renewals renewals;
     struct list endings; /* of leases.c: sessions that are over, and have nodes left */
+    struct pace {
+        uint64_t zxid, began_ms; /* of their newest step */
+        uint64_t until_ms;       /* the next one waits */
+    } endings_pace;
 
     struct buf txns; /* the open batch */
     uint32_t txns_count, answers_count;
@@ -153,7 +166,11 @@ struct resolver {
     struct rights rights; /* of pending */
     struct tx tx; /* the transaction at hand */
     struct surveys surveys; /* of pending */
-    bool patient; /* the request at hand may be put off until its survey is done */
+    bool trying;            /* between try_begin() and try_end() */
+    struct patience patience; /* of that try */
+    bool gave_way;          /* some try did since resolver_survey() */
+    uint32_t due_tries;     /* ticks in a row in which something that is due was put off */
+    bool due_put_off;       /* ... as in this one */
     struct script_result out, spare; /* while event functions run: the call's own result */
     struct buf result, parts, created, message;
     int passed; /* what txn_pass() told last */
@@ -169,6 +186,7 @@ struct resolver {
     struct table calls; /* that wait, by session and seq */
     struct list lanes_all;
     struct list ready; /* calls that were woken, in the order to run them */
+    struct list resting; /* ... and were put off: until resolver_survey() is true */
     struct list ripe;  /* helds whose turn has come */
     struct list helds; /* all, the oldest first */
     struct parked_call **woken;
@@ -183,15 +201,23 @@ struct resolver {
     size_t kept_bytes; /* requests of waiting calls and held ones */
 };
 
-/* The request at hand asked for a survey: nothing is committed, and it comes again. */
+/* The transaction at hand asked for a survey, or gave way: nothing of it is committed, and it
+ * is tried again. */
 static inline bool is_put_off(const struct resolver *r)
 {
-    return r->patient && r->surveys.wanted;
+    return tx_is_put_off(&r->tx);
 }
 
 /* open_batch.c */
 void batch_times_set(struct resolver *r);
 void txn_begin(struct resolver *r, uint64_t session, uint32_t ops_max);
+/* Around work that can be done again later, and has been put off so many times. try_end() is
+ * true when it was put off. */
+void try_begin(struct resolver *r, uint32_t tries);
+bool try_end(struct resolver *r);
+bool try_end_due(struct resolver *r); /* of a tick, begun with r->due_tries */
+/* As txn_begin(), for a caller that looks at is_put_off() before it commits. */
+void txn_begin_try(struct resolver *r, uint64_t session, uint32_t ops_max);
 bool txn_fits(const struct resolver *r, size_t result_len);
 /* The transaction at hand ends something, and whole crowds end at once: its ops count as work
  * of the turn, so that others get theirs done between them. */
@@ -319,9 +345,7 @@ int recipe_bind(struct resolver *r, struct bytes name, struct bytes bindings);
 void lease_open(struct resolver *r, const struct asker *a, const struct request *q);
 void lease_close(struct resolver *r, const struct asker *a);
 /* Takes over some more of the sessions that there are. */
-void leases_load(struct resolver *r);
-/* As resolver_renew(). */
-bool lease_renew(struct resolver *r, uint64_t id, uint64_t now_ms);
+void lease_ending_found(struct resolver *r, uint64_t id); /* by a new leader */
 void leases_clear(struct resolver *r);
 void leases_expire_due(struct resolver *r);
 
@@ -335,6 +359,12 @@ void level_resolve(struct resolver *r, const struct asker *a, const struct reque
 void user_resolve(struct resolver *r, const struct asker *a, const struct request *q);
 /* A key whose answer was lost, perhaps, asked for again. False: this is something else. */
 bool user_repeat(struct resolver *r, const struct asker *a, const struct request *q);
+
+/* renewals.c */
+void renewals_start(struct resolver *r);
+void renewals_tick(struct resolver *r);
+void renewals_clear(struct resolver *r);
+void renewal_by_request(struct resolver *r, uint64_t session); /* before it is resolved */
 
 /* lanes.c */
 struct lane *lane_find(const struct resolver *r, uint64_t session);

@@ -133,20 +133,23 @@ static void take_result(struct resolver *r, struct explained *out, size_t own)
     buf_put_bytes_raw(&out->paths, buf_bytes(s->paths.len > 0 ? &s->paths : &r->tx.reads));
 }
 
-void resolver_explain(struct resolver *r, const struct query *query, struct explained *out)
+bool resolver_explain(struct resolver *r, const struct query *query, struct explained *out)
 {
     const uint64_t fuel = r->fuel;
+    struct patience patience = patience_of(&r->pending.view, query->tries);
     size_t own;
 
     if (!r->started || r->events_changed) bindings_load(r);
     own = begin(r);
+    r->tx.patience = &patience;
     r->steps = &out->steps;
     run(r, query);
     r->steps = NULL;
     out->fuel = r->fuel - fuel;
-    take_result(r, out, own);
+    if (!patience.gave_way) take_result(r, out, own);
     tx_reset(&r->tx);
     if (!r->started) bindings_clear(r);
+    return !patience.gave_way;
 }
 
 void explained_fini(struct explained *e)

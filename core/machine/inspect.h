@@ -33,8 +33,8 @@ struct explained {
     uint64_t fuel;
 };
 /* `out` begins zeroed and ends by explained_fini(). On a server that does not lead: on the
- * applied state, and nobody is woken. */
-void resolver_explain(struct resolver *r, const struct query *query, struct explained *out);
+ * applied state, and nobody is woken. False: it gave way, as queries_run() does. */
+bool resolver_explain(struct resolver *r, const struct query *query, struct explained *out);
 void explained_fini(struct explained *e);
 
 #endif

@@ -6,11 +6,11 @@
 #include "core/session/session.h"
 
 enum {
-    LEASES_STEP = 1000, /* sessions that a new leader looks at in one turn */
     /* So long a new leader gives a client that was closing its session to ask again, as its
      * server does by itself. Else what is left would end as if the session had expired, and
      * its locks would be held up. */
     CLOSE_AGAIN_MS = 500,
+    REST_MS_MAX = 50,
 };
 
 static uint64_t clamp_timeout(uint64_t timeout_ms)
@@ -53,12 +53,14 @@ struct ending {
     bool expired;
     uint64_t from_ms; /* it rests until then */
     struct buf last;  /* the path that went last */
+    struct buf next;  /* ... once the transaction at hand is committed */
 };
 
 static void ending_free(struct ending *e)
 {
     list_remove(&e->link);
     buf_fini(&e->last);
+    buf_fini(&e->next);
     free(e);
 }
 
@@ -78,48 +80,60 @@ static struct ending *ending_new(struct resolver *r, const struct asker *a, bool
 static int close_some(struct resolver *r, struct ending *e, uint64_t nodes_max)
 {
     const enum script_cause cause = e->expired ? SCRIPT_EXPIRED : SCRIPT_CLOSED;
-    struct buf last = { 0 };
     size_t heard = 0;
     int code;
 
     for (bool again = false;; again = true) {
-        buf_clear(&last);
-        buf_put_bytes_raw(&last, buf_bytes(&e->last));
-        txn_begin(r, 0, UINT32_MAX);
-        code = session_close(&r->tx, e->asker.session, e->expired, nodes_max, &last);
+        buf_clear(&e->next);
+        buf_put_bytes_raw(&e->next, buf_bytes(&e->last));
+        txn_begin_try(r, 0, UINT32_MAX);
+        code = session_close(&r->tx, e->asker.session, e->expired, nodes_max, &e->next);
         CHECK(code == 0 || code == ERR_PENDING);
         heard = events_follow(r, cause);
-        if (heard == SIZE_MAX || nodes_max == 1) break;
+        if (heard == SIZE_MAX || nodes_max == 1 || is_put_off(r)) break;
         nodes_max = again || heard == 0 ? 1 : heard;
     }
-    buf_fini(&e->last);
-    e->last = last;
+    txn_spend_ending(r);
     return code;
 }
 
-/* One transaction of an end. The last one answers whoever asked for it, and frees `e`. */
-static void end_some(struct resolver *r, struct ending *e, uint64_t nodes_max)
+/* Of close_some(), which gave `code`. The last one answers whoever asked for it, and frees `e`. */
+static void commit_some(struct resolver *r, struct ending *e, int code)
 {
-    struct result result = { .index = -1 };
-    const int code = close_some(r, e, nodes_max);
+    const struct buf last = e->last;
 
-    txn_spend_ending(r);
     if (code == 0) {
-        txn_answer(r, &e->asker, &result);
+        txn_answer(r, &e->asker, &(struct result){ .index = -1 });
         ending_free(e);
-    } else {
-        const struct asker step = { .session = e->asker.session };
-
-        txn_commit(r, &step, TXN_FINAL, (struct bytes){ 0 });
+        return;
     }
+    txn_commit(r, &(struct asker){ .session = e->asker.session }, TXN_FINAL, (struct bytes){ 0 });
+    e->last = e->next;
+    e->next = last;
 }
 
-/* The end of a session that lives, for whoever asks: mostly in one transaction. */
+/* The end of a session that lives, for whoever asks: mostly in one transaction. When that is put
+ * off the session lives on. So its calls are answered only once the end has been built without a
+ * wait; their answers come before it, and it is built again. */
 static void lease_end(struct resolver *r, const struct asker *a, bool expired)
 {
-    lane_end(r, a->session);
+    struct ending *e = ending_new(r, a, expired);
+    int code = close_some(r, e, CLOSE_NODES_MAX);
+
+    if (is_put_off(r)) {
+        ending_free(e);
+        return;
+    }
+    if (lane_find(r, a->session) != NULL) {
+        const bool trying = r->trying;
+
+        lane_end(r, a->session);
+        r->trying = false;
+        code = close_some(r, e, CLOSE_NODES_MAX);
+        r->trying = trying;
+    }
     expiry_remove(r->expiry, a->session);
-    end_some(r, ending_new(r, a, expired), CLOSE_NODES_MAX);
+    commit_some(r, e, code);
 }
 
 static struct ending *ending_find(const struct resolver *r, uint64_t id)
@@ -173,43 +187,41 @@ static struct ending *ending_next(const struct resolver *r)
     return NULL;
 }
 
+/* Every replica has as much to do for a step as the leader. So steps wait until those before them
+ * are applied, and longer when that was late: servers that are behind get time for others. */
+static bool endings_rest(struct resolver *r)
+{
+    struct pace *p = &r->endings_pace;
+
+    if (p->zxid > r->machine->zxid) {
+        const uint64_t late_ms = r->now_ms - p->began_ms;
+
+        p->until_ms = r->now_ms + (late_ms < REST_MS_MAX ? 2 * late_ms : 2 * REST_MS_MAX);
+    }
+    return p->zxid > r->machine->zxid || r->now_ms < p->until_ms;
+}
+
 static void endings_go_on(struct resolver *r)
 {
     struct ending *e;
 
+    if (endings_rest(r)) return;
     while (resolver_room(r) && (e = ending_next(r)) != NULL) {
         list_remove(&e->link);
         list_push(&r->endings, &e->link);
-        end_some(r, e, STEP_NODES_MAX);
+        try_begin(r, r->due_tries);
+        const int code = close_some(r, e, END_STEP_NODES_MAX);
+
+        if (try_end_due(r)) return;
+        commit_some(r, e, code);
+        r->endings_pace = (struct pace){ .zxid = r->zxid, .began_ms = r->now_ms };
     }
 }
 
-/* --- deadlines --- */
-
-/* Whoever is met later gets its whole time from then on: never less than it was promised. */
-void leases_load(struct resolver *r)
+void lease_ending_found(struct resolver *r, uint64_t id)
 {
-    struct session s;
-
-    for (int i = 0; i < LEASES_STEP && !r->leases_loaded; i++) {
-        if (!session_next(&r->pending.view, &r->leases_at)) {
-            r->leases_loaded = true;
-        } else if (session_read(&r->pending.view, r->leases_at, &s)) {
-            expiry_add(r->expiry, r->leases_at, s.timeout_ms, r->now_ms);
-        } else if (ending_find(r, r->leases_at) == NULL) {
-            ending_new(r, &(struct asker){ .session = r->leases_at }, true)->from_ms =
-                r->now_ms + CLOSE_AGAIN_MS;
-        }
-    }
-}
-
-bool lease_renew(struct resolver *r, uint64_t id, uint64_t now_ms)
-{
-    struct session s;
-
-    if (expiry_renew(r->expiry, id, now_ms)) return true;
-    return r->started && !r->leases_loaded && id > r->leases_at &&
-           session_read(&r->pending.view, id, &s);
+    if (ending_find(r, id) != NULL) return;
+    ending_new(r, &(struct asker){ .session = id }, true)->from_ms = r->now_ms + CLOSE_AGAIN_MS;
 }
 
 void leases_clear(struct resolver *r)
@@ -217,21 +229,37 @@ void leases_clear(struct resolver *r)
     while (!list_empty(&r->endings)) {
         ending_free(LIST_FIRST(&r->endings, struct ending, link));
     }
-    expiry_clear(r->expiry);
-    r->leases_at = 0;
-    r->leases_loaded = false;
+    r->endings_pace = (struct pace){ 0 };
+    renewals_clear(r);
+}
+
+/* False: it was put off. It is due again behind those that are due now, unless it is renewed;
+ * and it may have had a mark. */
+static bool lease_expire(struct resolver *r, const struct asker *a)
+{
+    struct session s;
+
+    try_begin(r, r->due_tries);
+    lease_end(r, a, true);
+    if (!try_end_due(r)) {
+        r->expiries++;
+        return true;
+    }
+    CHECK(session_read(&r->pending.view, a->session, &s));
+    expiry_inherit(r->expiry, s.id, s.timeout_ms, r->now_ms);
+    *expiry_mark(r->expiry, s.id) = LEASE_MARKED;
+    return false;
 }
 
 /* Those that are due first: each is in the log as over before the next giant goes on. */
 void leases_expire_due(struct resolver *r)
 {
-    leases_load(r);
+    renewals_tick(r);
     while (resolver_room(r)) {
         const struct asker a = { .session = expiry_take_due(r->expiry, r->now_ms) };
 
         if (a.session == 0) break;
-        lease_end(r, &a, true);
-        r->expiries++;
+        if (!lease_expire(r, &a)) break;
     }
     endings_go_on(r);
 }

@@ -6,6 +6,7 @@
 #include "core/machine/result.h"
 #include "core/machine/roster.h"
 #include "core/session/session.h"
+#include "core/tree/path.h"
 #include "core/tree/tree.h"
 
 enum { APPLIED_VERSION = 2, APPLIED_VERSION_FIRST = 1 };
@@ -78,6 +79,7 @@ int machine_init(struct machine *m, struct kv_overlay *applied)
     struct bytes cell;
 
     *m = (struct machine){ .applied = applied };
+    silences_init(&m->silences);
     applied->settled = true; /* nobody but apply changes it, or what it is written to */
     kv_overlay_remember(applied);
     const int code = level_read(&applied->view, &m->level);
@@ -97,6 +99,7 @@ void machine_fini(struct machine *m)
 {
     buf_fini(&m->scratch);
     ends_fini(&m->ends);
+    silences_fini(&m->silences);
 }
 
 uint64_t machine_slot(const struct machine *m)
@@ -167,9 +170,22 @@ void machine_record(struct kv_overlay *o, const struct txn *t, uint64_t zxid)
     session_record(o, zxid, t->session, t->seq, t->ack, t->result);
 }
 
-static void apply_ops(struct machine *m, const struct tree_context *c, struct bytes ops)
+/* A seek passes the marks of deleted nodes once (core/kv/gaps.h). The leader has passed those of
+ * a directory that is emptied in steps; another replica would leave all of them to the first
+ * client who lists it, 100 ms for 100,000. So it passes those of each step. */
+static void pass_marks(struct machine *m, struct bytes deleted)
+{
+    const struct bytes parent = path_parent(deleted);
+    struct node n;
+
+    if (!node_find(&m->applied->view, parent, &n) || n.children == 0) return;
+    (void) node_child_next(&m->applied->view, parent, BYTES_LIT(""), KV_FORWARD, &m->scratch);
+}
+
+static void apply_ops(struct machine *m, struct tree_context *c, struct bytes ops)
 {
     struct reader r = reader_of(ops);
+    uint32_t deletes = 0;
     struct op op;
 
     while (reader_left(&r) > 0) {
@@ -181,6 +197,7 @@ static void apply_ops(struct machine *m, const struct tree_context *c, struct by
         case OP_TOUCH:
         case OP_QUOTA:
             tree_apply(m->applied, c, &op);
+            if (op.kind == OP_DELETE && ++deletes == END_STEP_NODES_MAX) pass_marks(m, op.path);
             break;
         case OP_SESSION_OPEN:
         case OP_SESSION_CLOSE:
@@ -193,6 +210,7 @@ static void apply_ops(struct machine *m, const struct tree_context *c, struct by
         case OP_LEVEL:
             level_apply(m->applied, c->zxid, op.data);
             CHECK(level_decode(op.data, &m->level) == 0);
+            c->level = m->level.number;
             break;
         }
     }
@@ -221,13 +239,16 @@ static void follow_end(struct machine *m, const struct txn *t)
     }
 }
 
-static void apply_txn(struct machine *m, const struct tree_context *c, const struct txn *t,
+static void apply_txn(struct machine *m, struct tree_context *c, const struct txn *t,
                       machine_txn_fn each, void *ctx)
 {
     struct bytes result = t->result;
 
     apply_ops(m, c, t->ops);
-    if (t->session != 0 && t->seq == 0) follow_end(m, t);
+    if (t->session != 0 && t->seq == 0) {
+        follow_end(m, t);
+        silences_txn(&m->silences, t);
+    }
     machine_record(m->applied, t, c->zxid);
     if ((t->flags & TXN_REPEATED) != 0) result = stored_result(m, t, c->zxid);
     if (each != NULL) each(ctx, t, c->zxid, result);
@@ -238,7 +259,8 @@ static void apply_batch(struct machine *m, struct batch *b, machine_txn_fn each,
     struct tree_context c = { .zxid = b->zxid_first,
                               .time_ms = b->time_ms,
                               .clock_ms = b->clock_ms,
-                              .tally = &m->tally };
+                              .tally = &m->tally,
+                              .level = m->level.number };
     struct txn t;
 
     m->applied->digesting = true;
@@ -250,6 +272,7 @@ static void apply_batch(struct machine *m, struct batch *b, machine_txn_fn each,
     m->zxid += b->count;
     m->time_ms = b->time_ms;
     m->clock_ms = b->clock_ms;
+    service_clock_tell(&m->clock);
 }
 
 bool machine_digest(const struct machine *m, uint64_t slot, uint64_t *digest)
@@ -327,6 +350,7 @@ int machine_apply(struct machine *m, const struct proposal *p, machine_txn_fn ea
         if (batch_decode(blob_bytes(p->batch), &b) != 0) return ERR_DAMAGED;
         if (!batch_fits(m, &b) || !members_fit(m, p, &b)) return ERR_DAMAGED;
         compare_digest(m, &b);
+        if (p->reign_first == run.slot) silences_reign(&m->silences, b.clock_ms);
         apply_batch(m, &b, each, ctx);
     }
     m->run = run;

@@ -26,6 +26,7 @@
 #include "core/machine/level.h"
 #include "core/machine/service_clock.h"
 #include "core/machine/roster.h"
+#include "core/machine/silences.h"
 #include "core/paxos/run.h"
 #include "core/tree/tree.h"
 
@@ -45,6 +46,7 @@ struct machine {
     uint64_t digests_first;            /* none is known below: what the state was loaded at */
     uint64_t differs_slot; /* where the digest in the batch applied last is not ours; 0 */
     struct ends ends;      /* of large sessions */
+    struct silences silences;
     struct buf scratch;
 };
 
@@ -63,7 +65,10 @@ void machine_fini(struct machine *m);
  * goes over it is the last of its turn. So the loop sees its heartbeats and everybody else's
  * requests in time, also on a machine that has other things to do: a hundred runs of 1.3 ms that
  * came together took 55 turns, and without a budget one of more than a second. */
-enum { TURN_FUEL_MAX = SCRIPT_FUEL_MAX / 4 };
+enum {
+    TURN_FUEL_MAX = SCRIPT_FUEL_MAX / 4,
+    FUEL_OF_A_US = 100, /* what a wait for the disk takes of it */
+};
 
 /* Applies what was chosen in slot m->run.slot + 1. `counted` tells whether it was valid.
  * Returns 0; ERR_DAMAGED when the batch does not decode or does not go on from this state,

@@ -319,11 +319,16 @@ static void forward(struct resolver *r, struct bytes name, struct migration_stat
     struct migration_state next = *s;
     int code;
 
-    txn_begin(r, 0, CALL_OPS_MAX);
+    try_begin(r, r->due_tries);
+    txn_begin_try(r, 0, CALL_OPS_MAX);
     code = event_run(&e, &r->tx, &binding, &event);
     buf_put_bytes_raw(&at, buf_bytes(&r->out.value));
     next.at = buf_bytes(&at);
     if (code == 0) code = events_hear(&e, &r->tx);
+    if (try_end_due(r)) {
+        buf_fini(&at);
+        return;
+    }
     if (code == 0) {
         buf_clear(&r->tx.why);
         code = slice_end(r, name, &next, version);
@@ -473,7 +478,7 @@ void migrations_run(struct resolver *r)
     struct buf name = { 0 }, at = { 0 };
     struct migration_state s;
 
-    while (r->scripts != NULL && resolver_room(r)) {
+    while (r->scripts != NULL && resolver_room(r) && !r->due_put_off) {
         buf_clear(&name);
         if (!find(r, &name, &s)) break;
         if (r->events_changed) bindings_load(r);

@@ -21,15 +21,52 @@ void txn_begin(struct resolver *r, uint64_t session, uint32_t ops_max)
     r->tx.zxid = r->zxid + 1;
     r->tx.time_ms = r->time_ms;
     r->tx.clock_ms = r->clock_ms;
+    r->tx.level = r->level.number;
     r->tx.tally = r->tally;
     r->tx.limits = r->limits;
     r->tx.full = r->full;
     r->tx.work = &r->work;
-    r->tx.surveys = r->patient ? &r->surveys : NULL;
     r->tx.session = session;
     r->tx.ops_max = ops_max;
     r->tx.reserved_allowed = false;
     r->tx.track_reads = false;
+}
+
+void try_begin(struct resolver *r, uint32_t tries)
+{
+    CHECK(!r->trying);
+    r->trying = true;
+    r->patience = patience_of(&r->pending.view, tries);
+}
+
+void txn_begin_try(struct resolver *r, uint64_t session, uint32_t ops_max)
+{
+    txn_begin(r, session, ops_max);
+    if (!r->trying) return;
+    r->tx.surveys = &r->surveys;
+    r->tx.patience = &r->patience;
+}
+
+bool try_end(struct resolver *r)
+{
+    const bool put_off = r->surveys.wanted || r->patience.gave_way;
+
+    r->fuel += patience_spent_us(&r->patience) * FUEL_OF_A_US;
+    r->gave_way = r->gave_way || r->patience.gave_way;
+    r->trying = r->patience.gave_way = false;
+    r->tx.surveys = NULL; /* what the caller adds is not put off */
+    r->tx.patience = NULL;
+    r->surveys.wanted = put_off; /* those that it has used are kept for its next try */
+    surveys_end(&r->surveys);
+    return put_off;
+}
+
+bool try_end_due(struct resolver *r)
+{
+    const bool put_off = try_end(r);
+
+    r->due_put_off = r->due_put_off || put_off;
+    return put_off;
 }
 
 bool txn_fits(const struct resolver *r, size_t result_len)
@@ -67,6 +104,7 @@ void txn_commit(struct resolver *r, const struct asker *a, unsigned flags,
                      .result = result };
 
     CHECK(txn_fits(r, result.len));
+    CHECK(!r->surveys.wanted && !r->patience.gave_way); /* V6 */
     CHECK(r->tx.zxid == r->zxid + 1); /* V1: computed on the one before */
     put_into_batch(r, &t);
     r->zxid++;

@@ -23,26 +23,13 @@ struct query {
     struct bytes recipe, function; /* "config", "get" */
     struct bytes args;             /* one MessagePack value */
     uint64_t by;                   /* who asks: core/access/who.h */
-};
-
-/* A REHEARSAL runs a function for nothing, so that the cells it reads are in memory when it is
- * run in earnest. All of a turn together wait for the disk for some milliseconds; what one would
- * read after that it asks for, and is told that there is nothing. So what it comes to means nothing
- * either. */
-struct query_patience {
-    void *ctx;
-    uint64_t (*now_us)(void);
-    /* A cell that it did not read; or the first behind `key`, when `prefix` is not null. */
-    void (*wants)(void *ctx, struct bytes prefix, struct bytes key);
+    uint32_t tries;                /* that gave way before: core/tree/patience.h */
 };
 
 struct queries {             /* work space, and what this turn has spent */
     struct scripts *scripts; /* borrowed; NULL: every query is refused */
     struct machine *machine; /* borrowed */
-    struct kv_view reads; /* the applied state, as far as a rehearsal has patience */
-    const struct query_patience *patience; /* NULL: this is none */
-    uint64_t waited_us;                    /* by all rehearsals of this turn */
-    struct tx_sight sight; /* of a rehearsal: blind once it gave up */
+    struct patience patience; /* of the run at hand */
     struct rights rights; /* of the applied state; its mode is the caller's to set */
     struct tx tx;
     struct script_result out;
@@ -58,12 +45,9 @@ void queries_fini(struct queries *q);
 struct asked_for *queries_ask(struct queries *q, uint64_t by, struct bytes recipe);
 
 /* Runs it now. `result` is as for a call (value, or code, message and details), its zxid
- * the newest that the query could see; borrowed until the next run. */
-void queries_run(struct queries *q, const struct query *query, struct result *result);
-
-/* `call` is a query's or a call's. True: it read all that it wanted, so all is in memory. */
-bool queries_rehearse(struct queries *q, const struct script_call *call,
-                      const struct query_patience *patience);
+ * the newest that the query could see; borrowed until the next run. False: it gave way to
+ * others, has no result, and is to be run again in a later turn. */
+bool queries_run(struct queries *q, const struct query *query, struct result *result);
 
 /* A turn of the driver's loop begins. Queries share a budget of fuel a turn, so that many
  * of them keep no server from its heartbeats: one that is tired runs no more before the

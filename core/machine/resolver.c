@@ -25,7 +25,9 @@ struct resolver *resolver_new(const struct resolver_config *config, struct machi
     surveys_init(&r->surveys, &r->pending.view);
     list_init(&r->lanes_all);
     list_init(&r->endings);
+    silences_init(&r->renewals.before);
     list_init(&r->ready);
+    list_init(&r->resting);
     list_init(&r->ripe);
     list_init(&r->helds);
     return r;
@@ -81,7 +83,7 @@ void resolver_start(struct resolver *r, uint64_t now_ms)
     r->level_open = r->level.number;
     r->tally = r->machine->tally;
     r->tally.expires_first = 0;
-    leases_load(r);
+    renewals_start(r);
     bindings_load(r);
 }
 
@@ -100,7 +102,7 @@ void resolver_stop(struct resolver *r)
     r->txns_count = r->answers_count = 0;
     r->origins = 0;
     r->fuel = r->work = 0;
-    r->started = false;
+    r->started = r->gave_way = r->due_put_off = false;
 }
 
 bool resolver_started(const struct resolver *r)
@@ -188,7 +190,7 @@ static const char full[] = "16384 results of this session are not acknowledged: 
 int request_resolve(struct resolver *r, const struct asker *a, const struct request *q,
                     struct bytes request)
 {
-    if (a->session != 0) (void)expiry_renew(r->expiry, a->session, r->now_ms);
+    if (a->session != 0) renewal_by_request(r, a->session);
     if (a->seq == 0) return resolve_new(r, a, q, request);
 
     switch (session_judge(&r->pending.view, a->session, a->seq, a->ack)) {
@@ -259,11 +261,9 @@ static int submit(struct resolver *r, const struct resolver_request *request,
     a.seq = q.seq;
     a.ack = q.ack;
     a.by = who_asks(r, &q);
-    r->patient = patient;
+    if (patient) try_begin(r, request->tries);
     code = request_resolve(r, &a, &q, request->request);
-    if (is_put_off(r)) code = ERR_PENDING;
-    r->patient = false;
-    surveys_end(&r->surveys);
+    if (patient && try_end(r)) code = ERR_PENDING;
     run_put_off(r);
     return code;
 }
@@ -282,12 +282,16 @@ int resolver_try(struct resolver *r, const struct resolver_request *request,
 
 bool resolver_survey(struct resolver *r)
 {
-    return surveys_step(&r->surveys, STEP_NODES_MAX);
+    const bool again = surveys_step(&r->surveys, STEP_NODES_MAX) || r->gave_way;
+
+    r->gave_way = false;
+    if (again) list_splice(&r->ready, &r->resting);
+    return again;
 }
 
 bool resolver_surveys(const struct resolver *r)
 {
-    return r->surveys.open > 0;
+    return r->surveys.open > 0 || r->gave_way;
 }
 
 void resolver_refuse(struct resolver *r, const struct resolver_request *request,
@@ -311,6 +315,8 @@ void resolver_tick(struct resolver *r, struct resolver_time time)
 
     if (!r->started) return;
     set_time(r, time);
+    r->due_tries = r->due_put_off ? r->due_tries + 1 : 0;
+    r->due_put_off = false;
     for (unsigned i = 0; i < KINDS; i++) kinds[(r->ticks + i) % KINDS](r);
     run_put_off(r); /* what they have woken */
     r->ticks++;
@@ -324,11 +330,6 @@ bool resolver_has_batch(const struct resolver *r)
 uint32_t resolver_answers(const struct resolver *r)
 {
     return r->answers_count;
-}
-
-bool resolver_renew(struct resolver *r, uint64_t session, uint64_t now_ms)
-{
-    return lease_renew(r, session, now_ms);
 }
 
 void resolver_stalled(struct resolver *r, uint64_t lost_ms)
@@ -379,6 +380,12 @@ void resolver_applied(struct resolver *r, uint64_t zxid)
     kv_overlay_forget(&r->pending, zxid);
 }
 
+static bool is_behind(const struct resolver *r)
+{
+    return r->started && (r->due_put_off || !list_empty(&r->endings) || !r->renewals.loaded ||
+                          r->renewals.to_mark.len > 0);
+}
+
 struct resolver_stats resolver_stats(const struct resolver *r)
 {
     return (struct resolver_stats){ .waiting = r->calls_count,
@@ -386,5 +393,6 @@ struct resolver_stats resolver_stats(const struct resolver *r)
                                     .pending_cells = r->pending.count,
                                     .script_runs = r->runs,
                                     .expiries = r->expiries,
+                                    .behind = is_behind(r),
                                     .leased = expiry_count(r->expiry) };
 }

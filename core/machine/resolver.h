@@ -11,7 +11,8 @@
  * Invariants: V1 what a batch contains was computed on the applied state plus every batch
  * taken before it, in that order. V2 a session's requests are resolved in seq order, each
  * once. V3 a call's own writes never wake it. V4 after resolver_stop() nothing of the reign
- * is left. V5 an expiry is resolved once, and nothing of that session after it. */
+ * is left. V5 an expiry is resolved once, and nothing of that session after it. V6 a try that
+ * is put off leaves nothing. */
 #ifndef CORE_MACHINE_RESOLVER_H
 #define CORE_MACHINE_RESOLVER_H
 
@@ -33,7 +34,7 @@ struct resolver_config {
 struct resolver *resolver_new(const struct resolver_config *config, struct machine *m);
 void resolver_free(struct resolver *r);
 
-/* The reign begins: everything before it is applied. Gives every session its full timeout. */
+/* The reign begins: everything before it is applied. Gives every session its deadline. */
 void resolver_start(struct resolver *r, uint64_t now_ms);
 void resolver_stop(struct resolver *r);
 bool resolver_started(const struct resolver *r);
@@ -47,6 +48,7 @@ struct resolver_request {
     uint32_t origin;
     uint64_t tag;
     struct bytes request; /* encoded, request.h */
+    uint32_t tries;       /* how often resolver_try() has put it off */
 };
 
 /* Resolves, holds (a gap before it) or parks (a call that waits) one request. Returns 0, or a
@@ -56,13 +58,14 @@ int resolver_submit(struct resolver *r, const struct resolver_request *request,
                     struct resolver_time time);
 
 /* The same, for who can wait: ERR_PENDING is no refusal, but says that the request is about a
- * large subtree, which is read first, some nodes at a time (core/tree/survey.h). It is to come
- * again, before all others of its client, once resolver_survey() was true. */
+ * large subtree, which is read first, some nodes at a time (core/tree/survey.h), or has waited for
+ * the disk as long as it may (core/tree/patience.h). It is to come again, before all others of
+ * its client, once resolver_survey() was true. */
 int resolver_try(struct resolver *r, const struct resolver_request *request,
                  struct resolver_time time);
 /* Reads for those that were put off, some milliseconds at most. */
 bool resolver_survey(struct resolver *r);
-bool resolver_surveys(const struct resolver *r); /* there is something to be read */
+bool resolver_surveys(const struct resolver *r); /* there is something to be read, or to be tried again */
 
 /* A request of kind MEMBER. It is alone: nothing stands in the open batch and every batch
  * taken is applied (CHECK). The batch that it leaves must be the next one taken and proposed
@@ -106,8 +109,12 @@ uint32_t resolver_answers(const struct resolver *r);
  * time has come, or that were woken and had to be put off. */
 void resolver_tick(struct resolver *r, struct resolver_time time);
 
-/* The client of this session was heard of. False: it is over, or its end is resolved. */
+/* The client of this session was heard of. False: it is over, its end is resolved, or a mark
+ * has to be lifted (silences.h). The answer must then wait until resolver_lifts_marks() is false,
+ * and all that is resolved by then is applied. */
 bool resolver_renew(struct resolver *r, uint64_t session, uint64_t now_ms);
+void resolver_lift_marks(struct resolver *r); /* as far as there is room */
+bool resolver_lifts_marks(const struct resolver *r);
 void resolver_stalled(struct resolver *r, uint64_t lost_ms);
 
 /* Takes the open batch into `out` (cleared first), and the origins it answers into
@@ -121,6 +128,7 @@ void resolver_applied(struct resolver *r, uint64_t zxid);
 
 struct resolver_stats {
     uint64_t waiting, held, pending_cells, script_runs, expiries;
+    bool behind;     /* something is due, and goes on with the next tick */
     uint64_t leased; /* sessions that have a deadline here */
 };
 struct resolver_stats resolver_stats(const struct resolver *r);

@@ -107,7 +107,6 @@ struct script_call {
     uint64_t fuel_max; /* 0: the normal budget */
     struct script_steps *steps; /* NULL: nobody asks */
     bool cancel; /* run the module's cancel(tx, args, function) instead, if it has one */
-    bool rehearsal; /* nobody hears how it ended: it is counted nowhere */
 };
 
 enum script_outcome {
@@ -142,7 +141,7 @@ void script_result_deny(struct script_result *out, const struct asked_for *who);
 
 struct scripts {
     /* `tx` is fresh; of a call track_reads is set, of a query read_only; `out` is empty.
-     * Never fails otherwise. */
+     * Never fails otherwise. Once tx_gives_way() it ends, with any outcome, and is counted nowhere. */
     void (*run)(struct scripts *s, const struct script_call *call, struct tx *tx,
                 struct script_result *out);
     /* Would this source do as the recipe of that name? Before it is stored, so that a call

@@ -24,6 +24,13 @@ struct service_clock {
     int64_t wall_ms;
 };
 
+/* A batch was applied. It may tell the same time as the one before it, when its leader knew of
+ * nothing that had passed: time goes on from there all the same. */
+static inline void service_clock_tell(struct service_clock *c)
+{
+    c->told_ms = UINT64_MAX;
+}
+
 /* With each tick. `told_ms` is the clock of the newest batch applied; `led`: somebody
  * leads. A process that stood still does not know what it missed. */
 static inline void service_clock_step(struct service_clock *c, uint64_t told_ms,

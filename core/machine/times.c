@@ -136,8 +136,12 @@ static bool run(struct resolver *r, const struct timer *t, int64_t due_ms)
  * the next time: what it wrote is dropped. */
 static void timer_run(struct resolver *r, struct timer *t, int64_t due_ms)
 {
-    txn_begin(r, 0, CALL_OPS_MAX);
-    if (t->last_ms != 0 && !run(r, t, due_ms)) txn_begin(r, 0, CALL_OPS_MAX);
+    try_begin(r, r->due_tries);
+    txn_begin_try(r, 0, CALL_OPS_MAX);
+    const bool good = t->last_ms == 0 || run(r, t, due_ms);
+
+    if (try_end_due(r)) return;
+    if (!good) txn_begin(r, 0, CALL_OPS_MAX);
     put_last(r, t, due_ms);
     tx_finish(&r->tx);
     txn_commit(r, &nobody, TXN_FINAL, (struct bytes){ 0 });

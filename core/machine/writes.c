@@ -165,6 +165,7 @@ static bool wants_resolve(struct resolver *r, const struct asker *a,
         int code = want_next(&wants, &w);
 
         CHECK(code == 0); /* request_decode() has seen them all */
+        if (tx_gives_way(&r->tx)) return false;
         code = want_allowed(r, &w);
         if (code == 0) code = recipe_check(r, &w, fuel_first);
         if (code == 0) code = rules_stored_check(r, &w);
@@ -201,7 +202,7 @@ void write_resolve(struct resolver *r, const struct asker *a, const struct reque
 {
     struct result result = { .index = -1 };
 
-    txn_begin(r, a->session, WRITE_OPS_MAX);
+    txn_begin_try(r, a->session, WRITE_OPS_MAX);
     r->tx.reserved_allowed = true; /* this is how recipes are put; scripts may not */
     txn_ask(r, a, (struct bytes){ 0 });
     if (r->events_changed) bindings_load(r);

@@ -4,10 +4,12 @@
 
 static_assert(CALM_MS < STALL_MS, "a calm server is not taken for one that stood still");
 
-/* Somebody waits for an answer, or to be woken. */
+/* Somebody waits for an answer, to be woken, or for an end that takes several ticks. */
 static bool is_waited_for(const struct replica *r)
 {
-    return r->writes.count + r->reads.count > 0 || resolver_stats(r->resolver).waiting > 0;
+    const struct resolver_stats s = resolver_stats(r->resolver);
+
+    return r->writes.count + r->reads.count > 0 || s.waiting > 0 || s.behind;
 }
 
 uint64_t replica_tick_within_ms(const struct replica *r)

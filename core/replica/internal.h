@@ -44,6 +44,8 @@ struct pending {
     uint64_t wire_tag;   /* what the batch bears */
     uint64_t number;     /* in the channel of writes.reign; 0 = not sent there yet */
     bool exposed;        /* was sent in some reign: it may be in a batch */
+    uint64_t since_ms;   /* a call's time limit is what was left of it then */
+    uint32_t tries;      /* that gave way at this leader: core/tree/patience.h */
     size_t len;
     uint8_t request[];
 };
@@ -60,7 +62,7 @@ struct channel {
 
 struct inbound { /* a forwarded request that waits for room in the open batch */
     struct fair_item turn; /* in writes.queue */
-    uint32_t origin;
+    uint32_t origin, tries;
     uint64_t tag;
     size_t len;
     uint8_t request[];
@@ -123,7 +125,7 @@ struct reads {
     struct read_asked *asks;
     uint32_t asks_count;
     uint64_t fresh_ms;        /* see replica_fresh_ms() */
-    bool renewal_over;        /* one of the sessions to be renewed is over or ending */
+    bool renewal_waits;       /* resolver_renew() was false for one of the sessions */
 };
 
 /* --- digests --- */

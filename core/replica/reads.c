@@ -101,7 +101,7 @@ static void renew_own(struct replica *r, const struct read_group *g)
 
         if (session == 0) continue;
         if (!resolver_renew(r->resolver, session, r->time.now_ms)) {
-            r->reads.renewal_over = true;
+            r->reads.renewal_waits = true;
         }
     }
 }
@@ -160,7 +160,7 @@ void reads_ask_came(struct replica *r, uint32_t from, const struct frame *f)
     for (uint32_t i = 0; i < f->count; i++) {
         uint64_t session = frame_next_session(&items);
 
-        if (!resolver_renew(r->resolver, session, r->time.now_ms)) s->renewal_over = true;
+        if (!resolver_renew(r->resolver, session, r->time.now_ms)) s->renewal_waits = true;
     }
     s->asks[s->asks_count++] = (struct read_asked){ .from = from, .boot = f->boot, .id = f->id };
 }
@@ -180,12 +180,12 @@ static bool want_round(const struct replica *r)
 }
 
 /* Which slot shows what these reads must see. A session that is over, or whose end is
- * resolved, must be seen gone: then everything proposed so far counts. */
+ * resolved, must be seen gone, and a mark lifted: then everything proposed so far counts. */
 static uint64_t round_index(const struct replica *r)
 {
     uint64_t proposed = paxos_slot_next(r->paxos) - 1;
 
-    return r->reads.renewal_over ? proposed : paxos_chosen(r->paxos);
+    return r->reads.renewal_waits ? proposed : paxos_chosen(r->paxos);
 }
 
 /* All that waits goes with this round. */
@@ -194,7 +194,7 @@ static void take_up(struct replica *r, uint64_t round)
     struct reads *s = &r->reads;
     uint64_t index = round_index(r);
 
-    s->renewal_over = false;
+    s->renewal_waits = false;
     LIST_EACH(at, &s->groups)
     {
         struct read_group *g = group_of(at);
@@ -282,7 +282,7 @@ void reads_peer_up(struct replica *r)
 void reads_leader_lost(struct replica *r)
 {
     r->reads.asks_count = 0;
-    r->reads.renewal_over = false;
+    r->reads.renewal_waits = false;
     LIST_EACH(at, &r->reads.groups)
     {
         struct read_group *g = group_of(at);
@@ -370,9 +370,12 @@ void reads_turn(struct replica *r)
         if (ask_is_stale(r, group_of(at))) ask(r, group_of(at), leader);
     }
     if (leader != r->self || !want_round(r)) return;
-    /* The end of a session that stands in the open batch has no slot yet, so no read could
-     * wait for it: the round begins in the turn in which that batch is proposed. */
-    if (r->reads.renewal_over && resolver_has_batch(r->resolver)) return;
+    /* What stands in the open batch has no slot yet, so no read could wait for it: the round
+     * begins in the turn in which that batch is proposed. */
+    if (r->reads.renewal_waits &&
+        (resolver_has_batch(r->resolver) || resolver_lifts_marks(r->resolver))) {
+        return;
+    }
     if (has_lease(r)) {
         confirm_by_lease(r);
     } else {

@@ -391,6 +391,7 @@ bool replica_propose(struct replica *r, const struct members *members)
 
     if (!paxos_can_propose(r->paxos)) return false;
     if (!resolver_take(r->resolver, &r->batch, &origins)) return false;
+    if (r->reads.renewal_waits) origins = members_all(paxos_members(r->paxos)); /* for this slot */
 
     struct blob *batch = blob_new(buf_bytes(&r->batch));
 

@@ -97,10 +97,6 @@ struct replica_io {
     void (*level)(void *ctx, uint32_t level);
     /* This replica's state differs from the leader's, or cannot go on: stop the server. */
     void (*stop)(void *ctx, uint64_t slot, const char *why);
-    /* As leader: a request that another server forwarded is next in its flow. False: what it
-     * reads is not in memory yet, and its flow is passed over until replica_look_again(). It may
-     * use replica_queries(). NULL: all are ready. */
-    bool (*is_ready)(void *ctx, uint32_t origin, uint64_t tag, struct bytes request);
     /* How long writes to the log take, or one hangs, as measured beside the driver's loop; 0 or
      * NULL: not known, and paxos.h says what counts then. */
     uint32_t (*disk_us)(void *ctx);
@@ -185,8 +181,6 @@ void replica_durable(struct replica *r, struct replica_time time, uint64_t seq);
 void replica_peer_down(struct replica *r, struct replica_time time, uint32_t node);
 void replica_peer_up(struct replica *r, struct replica_time time, uint32_t node);
 void replica_turn(struct replica *r, struct replica_time time);
-/* Some of the requests for which io.is_ready was false may be ready now. */
-void replica_look_again(struct replica *r);
 /* True: the turn is used up and requests may be left, so do not sleep before the next. */
 bool replica_again(const struct replica *r);
 

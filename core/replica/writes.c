@@ -104,7 +104,9 @@ static void pending_add(struct replica *r, uint64_t tag, uint64_t flow, struct b
     struct pending *p = mem_alloc(sizeof *p + request.len);
     uint32_t slot = w->slots_free[--w->slots_free_count];
 
-    *p = (struct pending){ .tag = tag, .flow = flow, .len = request.len };
+    *p = (struct pending){
+        .tag = tag, .flow = flow, .since_ms = r->time.now_ms, .len = request.len
+    };
     memcpy(p->request, request.ptr, request.len);
     p->wire_tag = ++w->generation << SLOT_BITS | slot;
     CHECK(w->slots[slot] == NULL);
@@ -210,6 +212,25 @@ void writes_refuse(struct replica *r)
 
 /* --- sending --- */
 
+/* A new leader gives a call the time limit that it names: so it names what is left. */
+static void shorten_limit(struct replica *r, struct pending *p)
+{
+    const uint64_t passed_ms = r->time.now_ms - p->since_ms;
+    struct buf bytes = { 0 };
+    struct request q;
+
+    if (request_decode(bytes_of(p->request, p->len), &q) != 0) return;
+    if (q.kind != REQUEST_CALL || q.timeout_ms == 0) return;
+    q.timeout_ms = passed_ms < q.timeout_ms ? q.timeout_ms - passed_ms : 1;
+    request_encode(&bytes, &q);
+    CHECK(bytes.len <= p->len);
+    memcpy(p->request, bytes.ptr, bytes.len);
+    r->writes.bytes -= p->len - bytes.len;
+    p->len = bytes.len;
+    p->since_ms = r->time.now_ms;
+    buf_fini(&bytes);
+}
+
 /* The first slot of this reign is applied here, so a batch of an older reign that was not
  * met by now will never count (run rule): all that is unanswered may be sent afresh, in the
  * order in which it was submitted, and nothing can happen twice. */
@@ -227,6 +248,7 @@ static void reign_enter(struct replica *r)
         if (fair_holds(&p->turn)) fair_remove(&w->queue, &p->turn);
         list_remove(&p->by_sent);
         p->number = 0;
+        shorten_limit(r, p);
         fair_push(&w->queue, r->self, p->flow, &p->turn);
     }
     w->unsent = &w->sent;
@@ -474,6 +496,9 @@ void writes_turn_begin(struct replica *r)
 
 bool writes_again(const struct replica *r)
 {
+    if (resolver_lifts_marks(r->resolver) && resolver_room(r->resolver)) {
+        return !membership_is_next(r);
+    }
     return r->writes.resolved >= RESOLVE_MAX && r->writes.queue.count > 0;
 }
 
@@ -502,11 +527,12 @@ static struct resolver_request request_first(const struct replica *r)
         const struct pending *p = CONTAINER_OF(item, struct pending, turn);
 
         return (struct resolver_request){ r->self, p->wire_tag,
-                                          bytes_of(p->request, p->len) };
+                                          bytes_of(p->request, p->len), p->tries };
     }
     const struct inbound *in = CONTAINER_OF(item, struct inbound, turn);
 
-    return (struct resolver_request){ in->origin, in->tag, bytes_of(in->request, in->len) };
+    return (struct resolver_request){ in->origin, in->tag, bytes_of(in->request, in->len),
+                                      in->tries };
 }
 
 static void request_taken(struct replica *r, uint64_t cost)
@@ -522,16 +548,17 @@ static void request_taken(struct replica *r, uint64_t cost)
     }
 }
 
-/* What its own clients ask was made ready before it was submitted. */
-static bool is_ready(const struct replica *r, const struct resolver_request *q)
+/* It comes again, before all others of its flow. */
+static void request_put_off(struct replica *r)
 {
-    return q->origin == r->self || r->io.is_ready == NULL ||
-           r->io.is_ready(r->io.ctx, q->origin, q->tag, q->request);
-}
+    struct fair_item *item = fair_first(&r->writes.queue);
 
-void replica_look_again(struct replica *r)
-{
-    fair_wake(&r->writes.queue);
+    if (is_own(r, item)) {
+        CONTAINER_OF(item, struct pending, turn)->tries++;
+    } else {
+        CONTAINER_OF(item, struct inbound, turn)->tries++;
+    }
+    fair_rest(&r->writes.queue);
 }
 
 bool writes_resolve(struct replica *r)
@@ -539,19 +566,16 @@ bool writes_resolve(struct replica *r)
     struct writes *w = &r->writes;
     bool some = false;
 
+    if (may_resolve(r)) resolver_lift_marks(r->resolver);
     for (; fair_first(&w->queue) != NULL && may_resolve(r); some = true) {
         struct resolver_request q = request_first(r);
         uint64_t fuel = resolver_fuel(r->resolver);
 
-        if (!is_ready(r, &q)) {
-            fair_rest(&w->queue);
-            continue;
-        }
         w->resolved++;
         if (resolve(r, &q)) {
             request_taken(r, 1 + (resolver_fuel(r->resolver) - fuel) / FUEL_OF_A_REQUEST);
         } else {
-            fair_rest(&w->queue);
+            request_put_off(r);
         }
     }
     if (some) feed_starved(r);

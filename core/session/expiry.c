@@ -16,6 +16,7 @@ struct session_lease {
     uint64_t deadline; /* as are `turn`s: without expiry.shift_ms */
     uint64_t turn;     /* <= deadline */
     size_t at;         /* in the heap */
+    enum lease_mark mark;
 };
 
 struct expiry {
@@ -111,10 +112,8 @@ static void grow(struct expiry *e)
 /* -- Leases --------------------------------------------------------------------------- */
 
 /* E1: a clock that went back, or a shift larger than the deadline, changes nothing. */
-static void renew(const struct expiry *e, struct session_lease *l, uint64_t now_ms)
+static void extend(const struct expiry *e, struct session_lease *l, uint64_t deadline)
 {
-    uint64_t deadline = now_ms + l->timeout_ms;
-
     deadline = deadline > e->shift_ms ? deadline - e->shift_ms : 0;
     if (deadline > l->deadline) l->deadline = deadline;
 }
@@ -132,25 +131,37 @@ static void take_out(struct expiry *e, struct session_lease *l)
     free(l);
 }
 
-void expiry_add(struct expiry *e, uint64_t id, uint64_t timeout_ms, uint64_t now_ms)
+static struct session_lease *put_in(struct expiry *e, uint64_t id, uint64_t deadline)
 {
-    struct session_lease *l = find(e, id);
+    struct session_lease *l = mem_zalloc(sizeof *l);
 
     CHECK(id != 0);
-    if (l != NULL) {
-        l->timeout_ms = timeout_ms;
-        renew(e, l, now_ms);
-        return;
-    }
     if (e->count == e->size) grow(e);
-    l = mem_zalloc(sizeof *l);
     l->id = id;
-    l->timeout_ms = timeout_ms;
-    renew(e, l, now_ms);
+    extend(e, l, deadline);
     l->turn = l->deadline;
     table_add(e, l);
     heap_set(e, e->count++, l);
     heap_up(e, l);
+    return l;
+}
+
+void expiry_add(struct expiry *e, uint64_t id, uint64_t timeout_ms, uint64_t now_ms)
+{
+    struct session_lease *l = find(e, id);
+
+    if (l == NULL) l = put_in(e, id, now_ms + timeout_ms);
+    l->timeout_ms = timeout_ms;
+    extend(e, l, now_ms + timeout_ms);
+}
+
+void expiry_inherit(struct expiry *e, uint64_t id, uint64_t timeout_ms, uint64_t deadline_ms)
+{
+    CHECK(find(e, id) == NULL);
+    struct session_lease *l = put_in(e, id, deadline_ms);
+
+    l->timeout_ms = timeout_ms;
+    l->mark = LEASE_UNHEARD;
 }
 
 void expiry_remove(struct expiry *e, uint64_t id)
@@ -160,12 +171,20 @@ void expiry_remove(struct expiry *e, uint64_t id)
     if (l != NULL) take_out(e, l);
 }
 
-bool expiry_renew(struct expiry *e, uint64_t id, uint64_t now_ms)
+enum lease_mark *expiry_mark(struct expiry *e, uint64_t id)
 {
     struct session_lease *l = find(e, id);
 
-    if (l != NULL) renew(e, l, now_ms);
-    return l != NULL;
+    return l == NULL ? NULL : &l->mark;
+}
+
+enum lease_mark *expiry_renew(struct expiry *e, uint64_t id, uint64_t now_ms)
+{
+    struct session_lease *l = find(e, id);
+
+    if (l == NULL) return NULL;
+    extend(e, l, now_ms + l->timeout_ms);
+    return &l->mark;
 }
 
 void expiry_stalled(struct expiry *e, uint64_t lost_ms)

@@ -1,6 +1,7 @@
 /* expiry.h -- when sessions end: deadlines that live on the leader only.
  *
- * A new leader gives every session its full timeout, counted from its first applied slot.
+ * A new leader gives every session its full timeout, less the time for which the log says that
+ * it has been silent (core/machine/silences.h).
  * What is due is only a proposal: a session ends when its close is applied from the log.
  * Pure: time comes in. Invariants: E1 a renewed session's deadline never moves back. E2 a
  * leader that was not run for STALL_MS gives the lost time back to all (expiry_stalled). */
@@ -12,15 +13,24 @@
 
 struct expiry;
 
+/* What the leader has made of a session's silence. It is only kept here.
+ *
+ *     UNHEARD -> HEARD | MARKED,  MARKED -> LIFTING | HEARD,  LIFTING -> HEARD */
+enum lease_mark { LEASE_HEARD = 0, LEASE_UNHEARD, LEASE_MARKED, LEASE_LIFTING };
+
 struct expiry *expiry_new(void);
 void expiry_free(struct expiry *e);
 void expiry_clear(struct expiry *e); /* leadership lost: nobody expires here */
 
 /* Known already: it takes the new timeout and is renewed. */
 void expiry_add(struct expiry *e, uint64_t id, uint64_t timeout_ms, uint64_t now_ms);
+/* One that is unknown here, and UNHEARD from now on. */
+void expiry_inherit(struct expiry *e, uint64_t id, uint64_t timeout_ms, uint64_t deadline_ms);
 void expiry_remove(struct expiry *e, uint64_t id); /* unknown: nothing */
-/* False when the session is unknown here: closed, or its close is resolved. */
-bool expiry_renew(struct expiry *e, uint64_t id, uint64_t now_ms);
+/* Both give its mark, borrowed until it is removed; NULL when the session is unknown here:
+ * closed, or its close is resolved. */
+enum lease_mark *expiry_mark(struct expiry *e, uint64_t id);
+enum lease_mark *expiry_renew(struct expiry *e, uint64_t id, uint64_t now_ms);
 void expiry_stalled(struct expiry *e, uint64_t lost_ms); /* every deadline moves by it */
 
 /* Takes out and returns the session whose deadline, now or earlier, is the first; 0 when

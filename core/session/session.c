@@ -2,6 +2,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/base/level.h"
 #include "core/tree/node.h"
 #include "core/tree/walk.h"
 
@@ -139,15 +140,18 @@ static void drop_results(struct kv_overlay *o, uint64_t zxid, const struct sessi
     }
 }
 
-/* Walking the 'r' cells would seek in the whole store; their seqs are known. */
-static void apply_close(struct kv_overlay *o, uint64_t zxid, const struct op *op)
+/* Walking the 'r' cells would seek in the whole store; their seqs are known. After the way back
+ * to level 1 the 'w' cell stays: a program that does not know it leaves it, too, and all
+ * states must be the same. */
+static void apply_close(struct kv_overlay *o, const struct tree_context *c, const struct op *op)
 {
+    const uint64_t zxid = c->zxid;
     uint8_t room[KV_ID_KEY_BYTES];
     struct session s;
 
     CHECK(cell_read(&o->view, op->owner, &s));
     kv_delete(o, kv_id_key(room, 's', op->owner), zxid);
-    MAYBE(kv_take(o, kv_id_key(room, 'w', op->owner), zxid));
+    if (c->level != LEVEL_FIRST) MAYBE(kv_take(o, kv_id_key(room, 'w', op->owner), zxid));
     drop_results(o, zxid, &s, s.last); /* S2: none is elsewhere */
 }
 
@@ -170,13 +174,13 @@ void session_apply(struct kv_overlay *o, const struct tree_context *c, const str
         apply_end(o, c->zxid, op);
     } else {
         CHECK(op->kind == OP_SESSION_CLOSE);
-        apply_close(o, c->zxid, op);
+        apply_close(o, c, op);
     }
 }
 
 static void append_session_op(struct tx *t, const struct op *op)
 {
-    struct tree_context c = { .zxid = t->zxid, .time_ms = t->time_ms };
+    struct tree_context c = { .zxid = t->zxid, .time_ms = t->time_ms, .level = t->level };
 
     tx_append_session(t, op);
     session_apply(&t->over, &c, op);
@@ -223,7 +227,7 @@ static bool end_ephemerals(struct tx *t, uint64_t id, bool expired, uint64_t nod
     node_owner_prefix(&prefix, id);
     if (last->len > 0) node_owner_key(&key, id, buf_bytes(last));
     while ((more = kv_next(&t->over.view, buf_bytes(&prefix), &key)) && work < nodes_max &&
-           t->ops.len < CLOSE_BYTES_AIM) {
+           t->ops.len < CLOSE_BYTES_AIM && !tx_gives_way(t)) {
         const struct bytes path = node_owner_key_path(buf_bytes(&key));
 
         work += end_ephemeral(t, path, expired);
@@ -348,5 +352,4 @@ void session_check(struct kv_view *v)
     while (kv_next(v, BYTES_LIT("s"), &key)) check_session(v, buf_bytes(&key));
     while (kv_next(v, BYTES_LIT("r"), &key)) check_result(v, buf_bytes(&key));
     while (kv_next(v, BYTES_LIT("e"), &key)) check_owned(v, buf_bytes(&key));
-    while (kv_next(v, BYTES_LIT("w"), &key)) check_owned(v, buf_bytes(&key));
 }

@@ -15,7 +15,7 @@
  * Cell 'w' id:  the name of the user who opened it; from level 2 on, and if it has one
  *
  * Pure. Invariants: S1 ack <= last. S2 no 'r' cell at or below ack, none above last. S3 no
- * 'r', 'w' and no 'e' cell of a session without an 's' cell. */
+ * 'r' and no 'e' cell of a session without an 's' cell. */
 #ifndef CORE_SESSION_SESSION_H
 #define CORE_SESSION_SESSION_H
 
@@ -53,7 +53,7 @@ int session_open(struct tx *t, uint64_t timeout_ms, struct bytes secret);
  * ERR_PENDING: from then on the session is over for all who ask, and the same again ends more
  * of it. `last`: the path that went last, empty at first, so that nobody passes the marks of
  * those before it again. `expired`: nobody asked for it, so nodes with a linger leave another in their place.
- * ERR_SESSION_EXPIRED when nothing is left of such a session. */
+ * ERR_SESSION_EXPIRED when nothing is left of such a session. It may give way: tx_is_put_off(). */
 int session_close(struct tx *t, uint64_t id, bool expired, uint64_t nodes_max,
                   struct buf *last);
 

@@ -13,6 +13,7 @@ enum {
     WINDOW_BLOCKS_MAX = 64,
     COLD_MS = 1000, /* since somebody waited last */
     DOUBTS = 100,
+    SLOW_US = 25, /* no disk answers sooner, and to ask the system costs a microsecond */
 };
 
 static uint64_t now_ms(void)
@@ -159,28 +160,36 @@ void ahead_fini(struct ahead *a)
     pthread_mutex_destroy(&a->lock);
 }
 
-/* True: the loop had to wait since the last time. */
-static bool feel(struct ahead *a)
+uint64_t ahead_now_us(void)
 {
-    if (a->reads == a->rocks->reads) return false;
-    a->reads = a->rocks->reads;
+    struct timespec t;
 
+    CHECK(clock_gettime(CLOCK_MONOTONIC, &t) == 0);
+    return (uint64_t) t.tv_sec * 1000000 + (uint64_t) t.tv_nsec / 1000;
+}
+
+/* A read that was slow without the disk would be as slow the next time: that is no wait. */
+void ahead_note_read(struct ahead *a, uint64_t began_us)
+{
+    const uint64_t took_us = ahead_now_us() - began_us;
+
+    a->far.reads++;
+    if (took_us < SLOW_US) return;
     const uint64_t waited = blocks_waited_for(), blocks = waited - a->waited;
     a->waited = waited;
-    if (blocks == 0) return false;
+    if (blocks == 0) return;
+    a->far.waited_us += took_us;
     if (now_ms() - a->window_ms >= WINDOW_MS) {
         a->window_ms = now_ms();
         a->window_blocks = 0;
     }
     a->window_blocks += blocks;
     if (a->window_blocks > WINDOW_BLOCKS_MAX) turn_cold(a);
-    return true;
 }
 
 bool ahead_is_cold(struct ahead *a)
 {
     if (a->always || atomic_load(&a->doubts) > 0) return true;
-    (void) feel(a);
     const uint64_t until_ms = atomic_load(&a->cold_until_ms);
     return until_ms != 0 && now_ms() < until_ms;
 }
@@ -196,7 +205,7 @@ static void start(struct ahead *a)
 /* Doubts would stay for ever where all that is asked for stands in our own memory. */
 static void ask_for_nothing(struct ahead *a, struct state_ahead *ask)
 {
-    if (!feel(a) && atomic_load(&a->doubts) > 0) atomic_fetch_sub(&a->doubts, 1);
+    if (atomic_load(&a->doubts) > 0) atomic_fetch_sub(&a->doubts, 1);
     pthread_mutex_lock(&a->lock);
     list_push(&a->done, &ask->link);
     pthread_mutex_unlock(&a->lock);

@@ -30,7 +30,7 @@ struct ahead {
     bool always; /* the disk is taken for cold, for tests */
 
     uint64_t waited;          /* the system's count for the loop's thread, in its blocks */
-    uint64_t reads;           /* of `rocks`, when that was looked at */
+    struct kv_far far;        /* the loop's reads */
     uint64_t window_ms, window_blocks; /* what the loop has waited for since then */
     _Atomic uint64_t cold_until_ms;
     atomic_int doubts; /* so many more asks that nobody has to wait for */
@@ -50,7 +50,9 @@ struct ahead {
 void ahead_init(struct ahead *a, struct rocks *rocks);
 void ahead_fini(struct ahead *a); /* what was not done yet is given back undone */
 
-/* Looks whether the loop had to wait since the last time. */
+/* Around each read of the loop from `rocks`. */
+uint64_t ahead_now_us(void);
+void ahead_note_read(struct ahead *a, uint64_t began_us);
 bool ahead_is_cold(struct ahead *a);
 /* One without cells and `read` is done at once: somebody needs nothing from the disk. */
 void ahead_ask(struct ahead *a, struct state_ahead *ask);

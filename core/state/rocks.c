@@ -64,7 +64,6 @@ rocksdb_pinnableslice_t *rocks_get(struct rocks *r, struct bytes key, struct byt
 {
     rocksdb_pinnableslice_t *slice = get(r, key);
 
-    r->reads++;
     *value = (struct bytes){ 0 };
     if (slice != NULL) {
         value->ptr = (const uint8_t *) rocksdb_pinnableslice_value(slice, &value->len);
@@ -135,7 +134,6 @@ bool rocks_seek(struct rocks *r, struct bytes prefix, struct bytes from,
 {
     struct bytes at = { 0 };
 
-    r->reads++;
     if (r->iterator == NULL || !bytes_equal(buf_bytes(&r->prefix), prefix)) {
         iterator_make(r, prefix);
     }

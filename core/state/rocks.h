@@ -61,7 +61,6 @@ struct rocks {
     rocksdb_ingestexternalfileoptions_t *taking_in;
     rocksdb_iterator_t *iterator; /* of `listing`; NULL: to be made anew when needed */
     struct buf prefix, prefix_end;
-    uint64_t reads;         /* by rocks_get() and rocks_seek() so far */
     struct sorted gathered; /* the writer's */
     bool failed; /* the writer's: the last write found no space, whatever the disk says */
     unsigned looks; /* the writer's: for room, while there is little */

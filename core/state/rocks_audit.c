@@ -9,6 +9,7 @@
 enum {
     AUDIT_CHUNK_BYTES = 4 << 20, /* some 10 ms, in which nothing is written behind */
     AUDIT_READAHEAD_BYTES = 512 << 10,
+    STRETCH_MIN = 64, /* deleted cells in a row: from here on a seek may pay */
 };
 
 static void set_differs(struct rocks *r, const char *why)
@@ -32,49 +33,6 @@ static bool names_slot(struct bytes key, struct bytes first)
 {
     return key.len > 0 && key.ptr[0] == 'm' &&
            (first.ptr == NULL || bytes_cmp(key, first) < 0);
-}
-
-static void change(struct rocks *r, const struct kv_change *c)
-{
-    rocksdb_pinnableslice_t *slice = NULL;
-    struct bytes old = { 0 };
-    char *error = NULL;
-
-    if (!c->is_new) {
-        slice = rocksdb_get_pinned(r->db, r->reading, (const char *) c->key.ptr, c->key.len,
-                                   &error);
-    }
-    (void) is_readable(r, error);
-    if (slice != NULL)
-        old.ptr = (const uint8_t *) rocksdb_pinnableslice_value(slice, &old.len);
-    audit_change(&r->audit, c->key, old, c->value);
-    if (slice != NULL) rocksdb_pinnableslice_destroy(slice);
-}
-
-void rocks_audit_write(struct rocks *r)
-{
-    struct bytes first = { 0 };
-
-    audit_begin(&r->audit);
-    for (size_t i = 0; i < r->gathered.count; i++) {
-        const struct kv_change *c = &r->gathered.cells[i];
-
-        change(r, c);
-        if (!names_slot(c->key, first)) continue;
-        first = c->key;
-        r->audit.next.mark = hash_bytes(c->value, 0);
-    }
-    audit_store(&r->audit, r->dir_fd);
-}
-
-void rocks_audit_put(struct rocks *r, struct bytes key, struct bytes value)
-{
-    audit_begin(&r->audit);
-    audit_change(&r->audit, key, (struct bytes){ 0 }, value);
-    if (r->audit.next.mark == 0 && key.ptr[0] == 'm') {
-        r->audit.next.mark = hash_bytes(value, 0);
-    }
-    audit_end(&r->audit);
 }
 
 static rocksdb_iterator_t *iterator_from(const struct rocks *r, struct bytes from,
@@ -101,6 +59,87 @@ static struct bytes value_at(const rocksdb_iterator_t *it)
 
     value.ptr = (const uint8_t *) rocksdb_iter_value(it, &value.len);
     return value;
+}
+
+static void change(struct rocks *r, const struct kv_change *c)
+{
+    rocksdb_pinnableslice_t *slice = NULL;
+    struct bytes old = { 0 };
+    char *error = NULL;
+
+    if (!c->is_new) {
+        slice = rocksdb_get_pinned(r->db, r->reading, (const char *) c->key.ptr, c->key.len,
+                                   &error);
+    }
+    (void) is_readable(r, error);
+    if (slice != NULL)
+        old.ptr = (const uint8_t *) rocksdb_pinnableslice_value(slice, &old.len);
+    audit_change(&r->audit, c->key, old, c->value);
+    if (slice != NULL) rocksdb_pinnableslice_destroy(slice);
+}
+
+/* How many cells from `at` on are deleted. */
+static size_t deleted_from(const struct sorted *s, size_t at)
+{
+    size_t end = at;
+
+    while (end < s->count && s->cells[end].value.ptr == NULL) end++;
+    return end - at;
+}
+
+/* Deleted cells mostly were neighbours, and a step to the next one takes a twentieth of a
+ * lookup. Where they were not, lookups go on for a while. */
+static void change_deleted(struct rocks *r, const struct kv_change *cells, size_t count)
+{
+    rocksdb_readoptions_t *reading = rocksdb_readoptions_create();
+    rocksdb_iterator_t *it = rocksdb_create_iterator(r->db, reading);
+
+    for (size_t i = 0; i < count; i++) {
+        const struct bytes key = cells[i].key;
+        bool stands = rocksdb_iter_valid(it) && bytes_equal(key_at(it), key);
+
+        if (!stands && i % STRETCH_MIN == 0) {
+            rocksdb_iter_seek(it, (const char *) key.ptr, key.len);
+            stands = rocksdb_iter_valid(it) && bytes_equal(key_at(it), key);
+        }
+        if (stands) audit_change(&r->audit, key, value_at(it), cells[i].value);
+        if (stands && i + 1 < count) rocksdb_iter_next(it);
+        if (!stands) change(r, &cells[i]);
+    }
+    rocksdb_iter_destroy(it);
+    rocksdb_readoptions_destroy(reading);
+}
+
+void rocks_audit_write(struct rocks *r)
+{
+    struct bytes first = { 0 };
+
+    audit_begin(&r->audit);
+    for (size_t i = 0; i < r->gathered.count; i++) {
+        const struct kv_change *c = &r->gathered.cells[i];
+        const size_t deleted = deleted_from(&r->gathered, i);
+
+        if (deleted >= STRETCH_MIN) {
+            change_deleted(r, c, deleted);
+            i += deleted - 1;
+            continue;
+        }
+        change(r, c);
+        if (!names_slot(c->key, first)) continue;
+        first = c->key;
+        r->audit.next.mark = hash_bytes(c->value, 0);
+    }
+    audit_store(&r->audit, r->dir_fd);
+}
+
+void rocks_audit_put(struct rocks *r, struct bytes key, struct bytes value)
+{
+    audit_begin(&r->audit);
+    audit_change(&r->audit, key, (struct bytes){ 0 }, value);
+    if (r->audit.next.mark == 0 && key.ptr[0] == 'm') {
+        r->audit.next.mark = hash_bytes(value, 0);
+    }
+    audit_end(&r->audit);
 }
 
 /* Of the cell on disk that names the slot; 0: there is none. */

@@ -142,6 +142,7 @@ bool rocks_write(struct rocks *r)
 {
     bool written = false, added = r->gathered.count == 0;
 
+    sorted_order(&r->gathered);
     while (!written && rocks_wait_for_room(r)) {
         if (!added) rocks_audit_write(r);
         added = true;

@@ -58,12 +58,15 @@ static size_t stretch_length(const struct sorted *s, size_t at)
     return end - at;
 }
 
+void sorted_order(struct sorted *s)
+{
+    if (s->count > 0) qsort(s->cells, s->count, sizeof *s->cells, by_key);
+}
+
 size_t sorted_part(struct sorted *s, size_t first[SORTED_PARTS_MAX])
 {
     size_t count = 0, open = 0; /* from `open` on cells are in no part yet */
 
-    if (s->count == 0) return 0;
-    qsort(s->cells, s->count, sizeof *s->cells, by_key);
     for (size_t at = 0; at < s->count;) {
         size_t length = stretch_length(s, at);
 

@@ -33,7 +33,8 @@ struct sorted {
 void sorted_fini(struct sorted *s); /* it is empty and usable again */
 /* No key is added twice. */
 void sorted_add(struct sorted *s, const struct kv_change *cell);
-/* Orders the cells; `first[i]` is where part i begins. Returns how many parts there are. */
+void sorted_order(struct sorted *s);
+/* Of cells that are in order: `first[i]` is where part i begins. Returns how many parts there are. */
 size_t sorted_part(struct sorted *s, size_t first[SORTED_PARTS_MAX]);
 
 #endif

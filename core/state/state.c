@@ -25,6 +25,9 @@ enum {
      * Memory is the bound that holds always, so then the turn waits: the disk has been
      * slower than the log's for seconds. */
     DIRTY_GROWTH_MAX = 16,
+    /* The first seek sorts a layer, so many cells in near 10 ms. Only very small ones get that
+     * numerous before they are due, and those are sorted as they come. */
+    UNSORTED_CELLS_MAX = 32768,
     AUDIT_MS = 24 * 3600 * 1000,
     /* While a write waits for room on the disk, so much may gather before all must be refused. */
     DIRTY_FULL = 4,
@@ -35,6 +38,7 @@ struct state {
     struct kv_view clean;    /* the cache, and RocksDB below it */
     struct behind behind;    /* on top of that, what is being written behind */
     struct kv_overlay dirty; /* on top of all: applied since */
+    size_t sorted;           /* so many of its cells are in key order, at least */
     struct cache cache;
     struct rocks rocks;
     struct tidy tidy;
@@ -58,7 +62,9 @@ static bool clean_get(struct kv_view *v, struct bytes key, uint64_t hash,
     *value = (struct bytes){ 0 };
     if (absent_has(&s->cache.absent, key, hash)) return false;
 
+    const uint64_t began_us = ahead_now_us();
     rocksdb_pinnableslice_t *slice = rocks_get(&s->rocks, key, value);
+    ahead_note_read(&s->ahead, began_us);
     if (slice == NULL) {
         absent_put(&s->cache.absent, key, hash);
         return false;
@@ -73,8 +79,11 @@ static bool clean_seek(struct kv_view *v, struct bytes prefix, struct bytes from
                        enum kv_direction direction, struct buf *key)
 {
     struct state *s = CONTAINER_OF(v, struct state, clean);
+    const uint64_t began_us = ahead_now_us();
+    const bool found = rocks_seek(&s->rocks, prefix, from, direction, key);
 
-    return rocks_seek(&s->rocks, prefix, from, direction, key);
+    ahead_note_read(&s->ahead, began_us);
+    return found;
 }
 
 static int code_of_errno(void)
@@ -147,7 +156,7 @@ int state_open(const struct state_config *config, struct state **state, char *wh
     s->config = *config;
     s->config.dir = NULL; /* borrowed for the call only */
     if (s->config.audit_ms == 0) s->config.audit_ms = AUDIT_MS;
-    s->clean = (struct kv_view){ config->seed, clean_get, clean_seek, &s->rocks.reads };
+    s->clean = (struct kv_view){ config->seed, clean_get, clean_seek, &s->ahead.far };
     int err = settle_dirs(s, config->dir, why, why_size);
     if (err == 0) err = make_dir(config->dir, why, why_size);
     if (err == 0) err = open_layers(s, why, why_size);
@@ -200,6 +209,15 @@ static void write_behind_when_due(struct state *s)
     }
 }
 
+static void sort_when_numerous(struct state *s)
+{
+    if (s->dirty.count < s->sorted) s->sorted = s->dirty.count;
+    if (s->dirty.count < s->sorted + UNSORTED_CELLS_MAX) return;
+    if (s->dirty.bytes >= s->config.dirty_bytes) return;
+    kv_overlay_order(&s->dirty);
+    s->sorted = s->dirty.count;
+}
+
 static void mend(struct state *s)
 {
     ahead_pause(&s->ahead);
@@ -226,6 +244,7 @@ void state_turn(struct state *s, uint64_t slot)
     behind_settle(&s->behind, &s->cache,
                   (s->config.dirty_bytes + s->dirty.bytes) / SETTLE_TURNS);
     write_behind_when_due(s);
+    sort_when_numerous(s);
     tidy_when_written(s);
     cache_trim(&s->cache);
 }

@@ -83,6 +83,7 @@ const struct survey *surveys_find(struct surveys *all, struct bytes top,
 
     if (s == NULL || !s->done) return NULL;
     s->used = true;
+    s->idle = 0;
     return s;
 }
 
@@ -90,7 +91,9 @@ int surveys_want(struct surveys *all, struct bytes top, enum survey_kind kind,
                  uint64_t zxid)
 {
     all->wanted = true;
-    if (find(all, top, kind) != NULL || all->count == SURVEYS_MAX) return ERR_PENDING;
+    if (find(all, top, kind) != NULL) return ERR_PENDING;
+    /* Those that are done may be kept for the very transaction that asks for one more. */
+    if (all->count >= SURVEYS_MAX && all->open > 0) return ERR_PENDING;
     struct survey *s = mem_zalloc(sizeof *s);
     s->kind = kind;
     s->zxid = zxid;
@@ -174,11 +177,12 @@ static bool next_key(struct survey *s, struct kv_view *v)
 static void survey_run(struct survey *s, struct kv_view *v, uint64_t work_max)
 {
     struct buf path = { 0 };
+    const uint64_t until_us = kv_waited_us(v) + work_max * WALK_WORK_US;
     uint64_t work = 0;
 
     if (!s->begun) work += read_node(s, v, buf_bytes(&s->top));
     s->begun = true;
-    while (work < work_max && !s->too_large && !s->done) {
+    while (work < work_max && kv_waited_us(v) < until_us && !s->too_large && !s->done) {
         s->done = !next_key(s, v);
         if (s->done) break;
         node_key_path(&path, buf_bytes(&s->at));

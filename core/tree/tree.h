@@ -30,6 +30,7 @@ struct tree_context {
     int64_t time_ms;
     uint64_t clock_ms;        /* the service's clock: see machine.h */
     struct tree_tally *tally; /* NULL: not kept, and there are no quotas */
+    uint32_t level;           /* that the state stands at; for the ops of sessions */
 };
 
 /* An op for which op_is_of_tree() holds. It fits the state (CHECK). Cells are stamped with

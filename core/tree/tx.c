@@ -40,7 +40,7 @@ void tx_reset(struct tx *t)
     buf_clear(&t->why);
     buf_clear(&t->judged);
     buf_clear(&t->unasked);
-    t->ops_count = t->ops_max = t->subtree_ops = 0;
+    t->ops_count = t->ops_max = t->subtree_ops = t->level = 0;
     t->zxid = t->session = t->clock_ms = 0;
     t->time_ms = 0;
     t->tally = (struct tree_tally){ 0 };
@@ -48,9 +48,23 @@ void tx_reset(struct tx *t)
     t->full = false;
     t->work = NULL;
     t->surveys = NULL;
-    t->sight = NULL;
+    t->patience = NULL;
     t->who = NULL;
     t->reserved_allowed = t->read_only = t->track_reads = false;
+}
+
+bool tx_is_put_off(const struct tx *t)
+{
+    return (t->surveys != NULL && t->surveys->wanted) ||
+           (t->patience != NULL && t->patience->gave_way);
+}
+
+bool tx_gives_way(struct tx *t)
+{
+    struct patience *p = t->patience;
+
+    if (p != NULL && patience_is_over(p)) p->gave_way = true;
+    return tx_is_put_off(t);
 }
 
 /* -- Reading -------------------------------------------------------------------------- */
@@ -149,12 +163,9 @@ void tx_append(struct tx *t, const struct op *op)
                                     .clock_ms = t->clock_ms,
                                     .tally = &t->tally };
 
-    if (t->sight != NULL && t->sight->blind) return;
-    if (t->sight != NULL) t->sight->applies = true;
     /* The log first: the op may borrow from a cell that its effect replaces. */
     tx_append_session(t, op);
     tree_apply(&t->over, &c, op);
-    if (t->sight != NULL) t->sight->applies = false;
 }
 
 void tx_why(struct tx *t, const char *format, ...)

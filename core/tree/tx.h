@@ -18,6 +18,7 @@
 #include "core/kv/kv.h"
 #include "core/tree/node.h"
 #include "core/tree/op.h"
+#include "core/tree/patience.h"
 #include "core/tree/right.h"
 #include "core/tree/survey.h"
 #include "core/tree/tree.h"
@@ -40,13 +41,6 @@ struct tx_limits {
     uint64_t nodes, bytes;
 };
 
-/* Of a transaction that is tried for nothing, and whose state may stop answering: then all
- * seems empty, and nothing that is written could be applied to that. */
-struct tx_sight {
-    bool blind;   /* from now on */
-    bool applies; /* what it has seen: these reads have to be answered */
-};
-
 struct tx {
     struct kv_overlay over;
     struct buf ops;
@@ -54,6 +48,7 @@ struct tx {
     uint64_t zxid;    /* what this transaction will be known as */
     int64_t time_ms;  /* the batch's time, UTC */
     uint64_t clock_ms; /* the service's clock, by which nodes expire: see machine.h */
+    uint32_t level;    /* that the state stands at */
     struct tree_tally tally; /* of the tree as the transaction leaves it */
     struct tx_limits limits;
     bool full; /* the disks have no room for more than there is: ERR_DISK_FULL */
@@ -63,12 +58,12 @@ struct tx {
     struct buf emptied; /* containers that may have lost their last child, buf_put_bytes() */
     struct buf why;     /* of a refusal: what its code does not tell; else empty */
     struct surveys *surveys; /* of what it stands on; NULL: it reads what it needs at once */
+    struct patience *patience; /* NULL: it waits for the disk however long that takes */
     uint64_t session; /* the caller's, 0 = none */
     bool reserved_allowed; /* may change /tidelock */
     bool read_only;        /* every change is refused: ERR_READ_ONLY */
     struct buf reads;   /* paths read, each as buf_put_bytes(), when `track_reads` */
     bool track_reads;
-    struct tx_sight *sight; /* NULL: it sees all that there is */
     struct buf judged; /* by tx_judge(): path, data, each as buf_put_bytes() */
     struct asked_for *who; /* whose rights are asked first; NULL: it may do all */
     struct buf unasked; /* stretches of `ops` that the server adds by itself: tx_unasked_begin() */
@@ -94,6 +89,11 @@ void tx_fini(struct tx *t);
 /* Empties it for the next transaction on the same state, keeping its memory. Whatever the
  * caller had set is zero again, `reserved_allowed` and `session` above all. */
 void tx_reset(struct tx *t);
+
+/* It is to be dropped and tried again: it asked for a survey, or gave way (patience.h). */
+bool tx_is_put_off(const struct tx *t);
+/* The same, to be asked before it reads on: here it gives way. */
+bool tx_gives_way(struct tx *t);
 
 /* How many ops it may still have, those of whole subtrees aside. */
 uint32_t tx_ops_left(const struct tx *t);

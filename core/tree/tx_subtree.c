@@ -29,7 +29,7 @@ static int too_large(struct tx *t, const char *what)
 /* What was read counts, whatever comes of it. */
 static void walk_end(struct tx *t, struct tree_walk *w)
 {
-    if (t->work != NULL) *t->work += w->work;
+    if (t->work != NULL) *t->work += w->nodes;
     tree_walk_fini(w);
 }
 
@@ -54,6 +54,7 @@ static bool survey_holds(struct tx *t, const struct survey *s, struct buf *found
     struct node n;
 
     for (uint64_t i = 0; i < s->nodes; i++) {
+        if (tx_gives_way(t)) return false;
         if (!node_find(&t->over.view, survey_path(s, i), &n) || n.pzxid > s->zxid) return false;
         if (found == NULL) continue;
         buf_put(found, &(struct found_node){ n.data, n.life, n.life_ms },
@@ -82,9 +83,10 @@ static int gather_up(struct tx *t, struct bytes top, uint64_t work_max, struct b
     tree_walk_init(&w, &t->over.view, top, BYTES_LIT(""));
     while (err == 0 && !deleted->more && tree_walk_up(&w)) {
         err = tx_ask(t, RIGHT_DELETE, buf_bytes(&w.path));
+        if (work_max == UINT64_MAX && tx_gives_way(t)) err = ERR_PENDING;
         bytes += w.path.len + OP_HEAD_BYTES_MAX;
         deleted->more = deleted->nodes == ops_left(t) || bytes > bytes_left(t) ||
-                        (w.work > work_max && deleted->nodes > 0);
+                        (tree_walk_work(&w) > work_max && deleted->nodes > 0);
         if (deleted->more) break;
         deleted->nodes++;
         buf_put_bytes(paths, buf_bytes(&w.path));
@@ -205,7 +207,7 @@ static int copy_each_listed(struct subtree_copy *c, copy_each_fn each)
         memcpy(&f, c->found.ptr + i * sizeof f, sizeof f);
         const struct node n = { .data = f.data, .life = f.life, .life_ms = f.life_ms };
         put_target(c, path);
-        err = each(c, &n);
+        err = tx_gives_way(c->t) ? ERR_PENDING : each(c, &n);
     }
     return err;
 }
@@ -220,7 +222,9 @@ static int copy_each(struct subtree_copy *c, copy_each_fn each)
     if (c->survey != NULL) return copy_each_listed(c, each);
     tree_walk_init(&w, &c->t->over.view, c->from, BYTES_LIT(""));
     while (err == 0 && tree_walk_down(&w, true, &n)) {
-        if (w.work > c->work_max) err = ERR_PENDING;
+        const bool surveys = c->work_max != UINT64_MAX;
+
+        if (surveys ? tree_walk_work(&w) > c->work_max : tx_gives_way(c->t)) err = ERR_PENDING;
         if (err != 0 || n.owner != 0) continue;
         put_target(c, buf_bytes(&w.path));
         err = each(c, &n);
@@ -329,7 +333,10 @@ int tx_copy(struct tx *t, struct bytes from, struct bytes to, uint64_t *nodes)
     if (c.survey != NULL && c.survey->too_large) return too_large(t, "the copy");
     if (c.survey != NULL && !survey_holds(t, c.survey, &c.found)) c.survey = NULL;
     err = copy_each(&c, copy_measure);
-    if (err == ERR_PENDING) err = surveys_want(t->surveys, from, SURVEY_COPY, t->zxid - 1);
+    if (err == ERR_PENDING && c.work_max != UINT64_MAX) {
+        err = surveys_want(t->surveys, from, SURVEY_COPY, t->zxid - 1);
+    }
+    c.work_max = UINT64_MAX; /* it has been read */
     if (err == 0) err = tx_check_quotas(t, to, c.nodes, c.data);
     if (err == 0) err = check_quotas_below(&c);
     if (err == 0) err = copy_each(&c, copy_node);

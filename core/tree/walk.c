@@ -5,7 +5,7 @@
 void tree_walk_init(struct tree_walk *w, struct kv_view *v, struct bytes top,
                     struct bytes after)
 {
-    *w = (struct tree_walk){ .view = v, .top = top };
+    *w = (struct tree_walk){ .view = v, .top = top, .began_us = kv_waited_us(v) };
     buf_put_bytes_raw(&w->path, after);
 }
 
@@ -17,9 +17,9 @@ void tree_walk_fini(struct tree_walk *w)
 
 static bool read_node(struct tree_walk *w, struct bytes path, struct node *n)
 {
-    w->work++;
+    w->nodes++;
     if (!node_read(w->view, path, n)) return false;
-    w->work += n->data.len / WALK_WORK_BYTES;
+    w->nodes += n->data.len / WALK_WORK_BYTES;
     return true;
 }
 
@@ -112,18 +112,19 @@ bool tree_walk_up(struct tree_walk *w)
     return true;
 }
 
-bool tree_count(struct kv_view *v, struct bytes top, uint64_t nodes_max, uint64_t *nodes,
+bool tree_count(struct kv_view *v, struct bytes top, uint64_t work_max, uint64_t *nodes,
                 uint64_t *bytes)
 {
     struct tree_walk w;
     struct node n;
+    bool more;
 
     *nodes = *bytes = 0;
     tree_walk_init(&w, v, top, BYTES_LIT(""));
-    while (*nodes <= nodes_max && tree_walk_down(&w, true, &n)) {
+    while ((more = tree_walk_down(&w, true, &n)) && tree_walk_work(&w) <= work_max) {
         *nodes += 1;
         *bytes += n.data.len;
     }
     tree_walk_fini(&w);
-    return *nodes <= nodes_max;
+    return !more;
 }

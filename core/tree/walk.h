@@ -9,15 +9,25 @@
 
 #include "core/tree/node.h"
 
-enum { WALK_WORK_BYTES = 16 << 10 }; /* of data take as long as another node */
+enum {
+    WALK_WORK_BYTES = 16 << 10, /* of data take as long as another node */
+    WALK_WORK_US = 20,          /* and so does a wait for the disk of this length */
+};
 
 struct tree_walk {
     struct kv_view *view;
     struct bytes top; /* borrowed */
     struct buf path;  /* of the node at hand; empty before the first */
     struct buf scratch;
-    uint64_t work; /* nodes read so far, large ones as several */
+    uint64_t nodes;    /* read so far, large ones as several */
+    uint64_t began_us; /* by kv_waited_us() */
 };
+
+/* What it has taken so far, in nodes. */
+static inline uint64_t tree_walk_work(const struct tree_walk *w)
+{
+    return w->nodes + (kv_waited_us(w->view) - w->began_us) / WALK_WORK_US;
+}
 
 /* `after`: where to go on, a path at or below `top`; empty: begin at `top` itself. */
 void tree_walk_init(struct tree_walk *w, struct kv_view *v, struct bytes top,
@@ -32,8 +42,8 @@ bool tree_walk_down(struct tree_walk *w, bool into, struct node *n);
 bool tree_walk_up(struct tree_walk *w);
 
 /* How many nodes the subtree has and how many bytes of data, itself included; false when
- * there are more than nodes_max, and the counts are of a part. 0 when there is no such node. */
-bool tree_count(struct kv_view *v, struct bytes top, uint64_t nodes_max, uint64_t *nodes,
+ * that takes more than work_max, and the counts are of a part. 0 when there is no such node. */
+bool tree_count(struct kv_view *v, struct bytes top, uint64_t work_max, uint64_t *nodes,
                 uint64_t *bytes);
 
 #endif

@@ -40,6 +40,8 @@ function read.all(tx, args)
   for _, data in tx:each(args.path) do bytes = bytes + #data end
   return bytes
 end
+read.on = { { path = "/bell", react = "_rung" } }
+function read._rung(tx) read.all(tx, { path = tx:get("/bell") }) end
 return read
 """
 
@@ -154,14 +156,13 @@ def listing(top: str, _size: int) -> Work:
     return run
 
 
-def recipe(method: str) -> Callable[[str, int], Work]:
+def recipe(ask_one: Callable[[Connection, str], int]) -> Callable[[str, int], Work]:
     def prepare(top: str, size: int) -> Work:
         client = leader()
         directories = ["%s/%05d" % (top, i) for i in range((size - 2) // 100 + 1)]
 
         def run() -> None:
-            asked = [client.send(method, "read.all", {"path": path}) for path in directories]
-            for msgid in asked:
+            for msgid in [ask_one(client, path) for path in directories]:
                 client.answer(msgid)
         return run
     return prepare
@@ -271,8 +272,12 @@ ROWS: Dict[str, Row] = {
     "quota": ("a quota on a tree", below, quota),
     "copy": ("copy a tree", below, copy),
     "listing": ("list a directory", flat, listing),
-    "recipe": ("calls that read a tree", below, recipe("call")),
-    "query": ("queries that read a tree", below, recipe("query")),
+    "recipe": ("calls that read a tree", below,
+               recipe(lambda c, path: c.send("call", "read.all", {"path": path}))),
+    "query": ("queries that read a tree", below,
+              recipe(lambda c, path: c.send("query", "read.all", {"path": path}))),
+    "event": ("event functions that read a tree", below,
+              recipe(lambda c, path: c.send("set", "/bell", path))),
     "snapshot": ("watch a tree, with a snapshot", below, snapshot),
     "close": ("close a session with ephemerals", None, close),
     "die": ("a session with ephemerals expires", None, die),
@@ -324,6 +329,7 @@ def measure(name: str, size: int, others: Pipe) -> None:
 def plant_all(names: List[str], sizes: List[int], nodes: int) -> None:
     with leader() as client:
         client.call("create", "/others", b"")
+        client.call("create", "/bell", b"")
         client.call("create", "/tidelock/recipes/read", READ, parents=True)
         for name in names:
             client.call("create", "/" + name, b"")

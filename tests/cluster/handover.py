@@ -136,6 +136,21 @@ def a_named_server_gets_the_leadership():
 
 
 @rule
+def a_dead_session_ends_and_a_live_one_lasts_though_no_reign_is_as_long_as_their_timeout():
+    dead, live = Session(cluster.addresses, 3000), Session(cluster.addresses, 3000)
+    dead.write("create", "/dead", b"", ephemeral=True)
+    live.write("create", "/live", b"", ephemeral=True)
+
+    def is_gone_after_a_transfer():
+        transfer()
+        live.write("set", "/live", b"")
+        with cluster.connect(cluster.leader()) as c:
+            return "dead" not in c.call("children", "/")["children"]
+    wait_for(is_gone_after_a_transfer, "the node of the dead session goes", 30)
+    forget_stall()
+
+
+@rule
 def only_the_leader_hands_over_and_only_to_another_server():
     leader, follower = cluster.leader(), cluster.follower()
     with cluster.connect(follower) as c:

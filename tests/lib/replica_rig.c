@@ -266,16 +266,6 @@ static bool io_more(void *ctx, uint32_t count)
     return n->trio->expects_more;
 }
 
-static bool io_is_ready(void *ctx, uint32_t origin, uint64_t tag, struct bytes request)
-{
-    const struct trio_node *n = ctx;
-    struct request q;
-
-    CHECK(origin != n->id && tag != 0);
-    if (request_decode(request, &q) != 0) return true;
-    return !n->trio->disk_is_cold || q.kind != REQUEST_CALL;
-}
-
 static void io_role(void *ctx)
 {
     (void) ctx;
@@ -354,6 +344,7 @@ static void run_script(struct scripts *s, const struct script_call *call, struct
     struct node node;
 
     t->runs++;
+    if (t->disk_is_cold && tx->patience != NULL) tx->patience->gave_way = true;
     out->fuel = t->fuel;
     out->outcome = tx_read(tx, call->args, &node) ? SCRIPT_DONE : SCRIPT_WAIT;
     if (out->outcome == SCRIPT_DONE) buf_put_u8(&out->value, 1);
@@ -386,7 +377,7 @@ bool trio_restart(struct trio *t, uint32_t id)
         .incarnation = n->incarnation,
         .io = { n, io_send, io_write, io_read_log, io_txn, io_answer, io_ready, io_more,
                 io_role, io_applied, io_recalled, io_attached, io_members, io_removed,
-                NULL, io_stop, io_is_ready, NULL },
+                NULL, io_stop, NULL },
         .store = memory_store_hooks(&n->store),
         .scripts = &t->scripts,
         .applied = &n->applied,

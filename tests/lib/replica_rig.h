@@ -80,7 +80,7 @@ struct trio {
     bool expects_more;          /* what is ready to leave waits */
     uint64_t runs;              /* of the script */
     uint64_t fuel;              /* that each costs */
-    bool disk_is_cold;          /* forwarded calls are not ready */
+    bool disk_is_cold;          /* each run gives way */
     uint64_t tag;               /* the last one used */
     uint64_t flow;              /* of what is submitted from now on; 0 at first */
     int code;                   /* of the last submit or read */

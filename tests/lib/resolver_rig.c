@@ -26,13 +26,26 @@ static void reign_begin(struct rig *g)
 
 void rig_init(struct rig *g, uint64_t seed)
 {
-    struct resolver_config config = { .scripts = &g->scripts, .seed = seed };
+    rig_init_with(g, seed, &g->scripts);
+}
+
+void rig_chill(struct rig *g, uint32_t read_us)
+{
+    kv_overlay_move(&g->store, &g->written, 0);
+    cold_disk_chill(&g->disk, read_us);
+}
+
+void rig_init_with(struct rig *g, uint64_t seed, struct scripts *scripts)
+{
+    struct resolver_config config = { .scripts = scripts, .seed = seed };
 
     memset(g, 0, sizeof *g);
     g->origin = 1;
     g->scripts.run = rig_run_script;
     g->now = (struct resolver_time){ 1000, 1700000000000 };
-    kv_overlay_init(&g->store, NULL, seed);
+    kv_overlay_init(&g->written, NULL, seed);
+    cold_disk_init(&g->disk, &g->written.view);
+    kv_overlay_init(&g->store, &g->disk.view, seed);
     kv_overlay_init(&g->twin_store, NULL, seed + 1);
     CHECK(machine_init(&g->machine, &g->store) == 0);
     CHECK(machine_init(&g->twin, &g->twin_store) == 0);
@@ -49,6 +62,7 @@ void rig_fini(struct rig *g)
     machine_fini(&g->machine);
     machine_fini(&g->twin);
     kv_overlay_fini(&g->store);
+    kv_overlay_fini(&g->written);
     kv_overlay_fini(&g->twin_store);
     for (uint64_t tag = 0; tag <= g->tag; tag++)
         buf_fini(&g->answers[tag].bytes);
@@ -109,7 +123,7 @@ void rig_new_reign(struct rig *g, uint64_t slots_kept)
 
 uint64_t rig_submit(struct rig *g, const struct request *q)
 {
-    struct resolver_request request = { .origin = g->origin, .tag = ++g->tag };
+    struct resolver_request request = { .origin = g->origin, .tag = ++g->tag, .tries = g->tries };
     struct request named = *q;
 
     CHECK(g->tag < RIG_TAGS_MAX);

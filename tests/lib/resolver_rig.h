@@ -17,6 +17,7 @@
 #include "core/machine/resolver.h"
 #include "core/machine/request.h"
 #include "core/machine/result.h"
+#include "tests/lib/cold_disk.h"
 
 enum { RIG_TAGS_MAX = 20000, RIG_SLOTS_MAX = 4096 };
 
@@ -30,6 +31,8 @@ struct rig_answer {
 struct rig {
     struct scripts scripts; /* first: the scripts find the rig by it */
     struct kv_overlay store, twin_store;
+    struct kv_overlay written; /* below `store`, on `disk` */
+    struct cold_disk disk;
     struct machine machine, twin;
     struct resolver *resolver;
     struct resolver_time now;
@@ -44,10 +47,14 @@ struct rig {
     struct buf request;
     int code; /* of the last submit */
     bool patient; /* large requests are put off: resolver_try() */
+    uint32_t tries; /* ... and have been, so often */
 };
 
 void rig_init(struct rig *g, uint64_t seed);
+void rig_init_with(struct rig *g, uint64_t seed, struct scripts *scripts); /* not the rig's */
 void rig_fini(struct rig *g);
+/* All that the leader has applied lies on a disk whose reads take so long. */
+void rig_chill(struct rig *g, uint32_t read_us);
 
 /* A reign ends, and what is taken but not applied above `slots_kept` more slots is lost;
  * the next reign begins with everything before it applied. */

@@ -23,6 +23,7 @@ struct stats { /* only counts: main.c adds them up as an array */
     uint64_t uses, uses_withdrawn, uses_died;
     uint64_t exchanged, levels;
     uint64_t judged, not_permitted;
+    uint64_t waited_us; /* by loops, for cold disks */
     uint64_t by_kind[FAULT_KINDS];
 };
 

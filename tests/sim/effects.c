@@ -6,6 +6,7 @@
 #include "tests/sim/checks.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/effects.h"
+#include "tests/sim/errands.h"
 #include "tests/sim/front.h"
 #include "tests/sim/network.h"
 #include "tests/sim/upgrades.h"
@@ -13,7 +14,7 @@
 #include "tests/sim/woods.h"
 #include "tests/sim/world.h"
 
-enum { GATHERS_ONE_IN = 8, UNREADY_ONE_IN = 8 };
+enum { GATHERS_ONE_IN = 8 };
 
 /* --- crashes in the middle of a step --- */
 
@@ -66,6 +67,7 @@ static void io_write(void *ctx, const struct paxos_write *write)
     if (write->kind == PAXOS_WRITE_VOTE && write->vote.ballot.node == n->id) {
         admin_ballot_acts(n, write->vote.ballot);
         checks_created(n->world, n, &write->vote);
+        work_resolved(n, blob_bytes(write->vote.proposal.batch));
     }
     disk_append(n, write);
 }
@@ -110,6 +112,8 @@ static void io_answer(void *ctx, uint64_t tag, int code, struct bytes result)
         admin_answer(n->world, tag, code, result);
     } else if (people_owns(tag)) {
         people_answer(n->world, tag, code, result);
+    } else if (errands_own(tag)) {
+        errands_answer(n->world, tag, code, result);
     } else if (woods_owns(tag)) {
         woods_answer(n->world, tag, code, result);
     } else if (!upgrades_own(tag)) {
@@ -125,6 +129,7 @@ static void io_txn(void *ctx, const struct txn *t, uint64_t zxid)
     CHECK(t->origin <= NODES_MAX);
     CHECK(n->zxid_told == 0 || zxid == n->zxid_told + 1);
     n->zxid_told = zxid;
+    work_applied(n, t);
     front_txn(n, t, zxid);
 }
 
@@ -210,22 +215,11 @@ static bool io_more(void *ctx, uint32_t count)
     return more;
 }
 
-/* Now and then a disk is asked first. */
-static bool io_is_ready(void *ctx, uint32_t origin, uint64_t tag, struct bytes request)
-{
-    struct server *n = ctx;
-
-    (void)origin, (void)tag, (void)request;
-    if (rng_below(&n->world->rng, UNREADY_ONE_IN) != 0) return true;
-    node_soon(n);
-    return false;
-}
-
 struct replica_io effects_of(struct server *n)
 {
     return (struct replica_io){
         n,       io_send, io_write,   io_read_log, io_txn,      io_answer,  io_ready,
         io_more, io_role, io_applied, io_recalled, io_attached, io_members, io_removed,
-        io_level, io_stop, io_is_ready, NULL
+        io_level, io_stop, NULL
     };
 }

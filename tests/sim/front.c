@@ -235,14 +235,6 @@ bool driver_read_ahead(struct driver *d, const struct will_read *w, struct state
     return false;
 }
 
-bool driver_rehearse(struct driver *d, const struct script_call *call, struct buf *cells)
-{
-    (void)d;
-    (void)call;
-    (void)cells;
-    return false;
-}
-
 void driver_ahead(struct driver *d, struct state_ahead *ahead)
 {
     (void)d;

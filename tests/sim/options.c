@@ -144,6 +144,7 @@ struct options options_draw(uint64_t seed)
     draw_upgrades(seed, &o);
     rng_init(&rng, seed ^ 0x300d);
     o.woods = rng_below(&rng, 8) == 0;
+    if (rng_below(&rng, o.woods ? 2 : 4) == 0) o.cold_us = between(&rng, 50, 600);
     draw_people(seed, &o);
     return o;
 }
@@ -154,7 +155,7 @@ struct options options_calm(uint64_t seed)
 
     o.faults = 0;
     o.use = USE_NOTHING;
-    o.admin_gap_ms = o.upgrade_gap_ms = 0;
+    o.admin_gap_ms = o.upgrade_gap_ms = o.cold_us = 0;
     o.woods = o.people = false;
     o.client_gap_us += 10000; /* scenarios last long, and count their slots */
     o.founders = o.nodes;
@@ -171,11 +172,12 @@ void options_print(const struct options *o)
            o->session_ms, use_name(o->use), o->use_followed ? ", which is followed" : "",
            o->guests, o->nap_permille, o->bulk_bytes);
     printf("%u ms of faults, one every %u ms; of 1000 frames %u lost, %u doubled, %u late, "
-           "%s; flight to %u us, sync to %u us, clocks off by up to %u permille, leases of "
+           "%s; flight to %u us, sync to %u us, cold reads of %u us, "
+           "clocks off by up to %u permille, leases of "
            "%u ms, programs exchanged every %u ms%s\nfaults:",
            o->life_ms, o->fault_gap_ms, o->loss_permille, o->double_permille,
            o->slow_permille, o->ordered ? "in order" : "out of order", o->flight_us,
-           o->sync_us, o->drift_permille, o->lease_ms, o->upgrade_gap_ms,
+           o->sync_us, o->cold_us, o->drift_permille, o->lease_ms, o->upgrade_gap_ms,
            o->people ? "; users with names and rules" : "");
     for (uint32_t kind = 0; kind < FAULT_KINDS; kind++) {
         if ((o->faults >> kind & 1) != 0) printf(" %s", fault_name(kind));

@@ -49,6 +49,10 @@ void node_thaw(struct server *n)
 
 bool node_defers(struct server *n, happen_fn run, void *ctx)
 {
+    if (!n->frozen && n->up && n->world->now_us < n->work.until_us) {
+        world_at(n->world, n->work.until_us - n->world->now_us, run, ctx);
+        return true;
+    }
     if (!n->frozen) return false;
     if (n->deferred_count == n->deferred_cap) {
         n->deferred_cap = n->deferred_cap == 0 ? 64 : 2 * n->deferred_cap;

@@ -64,7 +64,9 @@ static void tick_if_due(struct server *n)
 
     if (now_ms < n->ticked_ms + replica_tick_within_ms(n->replica)) return;
     n->ticked_ms = now_ms;
+    work_begin(n);
     replica_tick(n->replica, node_time(n));
+    work_end(n, "tick");
 }
 
 static void tick(struct world *w, void *ctx)
@@ -94,8 +96,9 @@ static void turn(struct world *w, void *ctx)
     if (node_defers(e->node, turn, e)) return;
     if (alive(e)) {
         e->node->turning = false;
-        replica_look_again(e->node->replica);
+        work_begin(e->node);
         front_turn(e->node);
+        work_end(e->node, "turn");
         replica_check(e->node->replica);
         if (replica_again(e->node->replica)) node_soon(e->node);
     }
@@ -119,6 +122,19 @@ void node_durable(struct server *n)
     node_soon(n);
 }
 
+static void write_behind(struct server *n)
+{
+    kv_overlay_move(&n->applied, &n->flushed, 0);
+    sim_trim(n, machine_slot(replica_machine(n->replica)));
+    upgrades_flushed(n, machine_slot(replica_machine(n->replica)));
+}
+
+void node_chill(struct server *n, uint32_t read_us)
+{
+    write_behind(n);
+    cold_disk_chill(&n->cold, read_us);
+}
+
 /* The state is written behind, now and then: what is on disk is at one applied slot. */
 static void flush(struct world *w, void *ctx)
 {
@@ -137,9 +153,11 @@ static void flush(struct world *w, void *ctx)
         world_at(w, from_us - w->now_us, flush, e);
         return;
     }
-    kv_overlay_move(&n->applied, &n->flushed, 0);
-    sim_trim(n, machine_slot(replica_machine(n->replica)));
-    upgrades_flushed(n, machine_slot(replica_machine(n->replica)));
+    if (w->options.cold_us > 0) {
+        node_chill(n, w->options.cold_us);
+    } else {
+        write_behind(n);
+    }
     world_at(w, 100000 + rng_below(&w->rng, 3000000), flush, e);
 }
 
@@ -162,7 +180,7 @@ static struct replica_config config_of(struct server *n, uint64_t boot)
         .level_used = n->level_stored,
         .io = effects_of(n),
         .store = sim_store(n),
-        .scripts = host_scripts(n->host),
+        .scripts = work_scripts(n, host_scripts(n->host)),
         .access = w->options.people ? ACCESS_CLOSED : ACCESS_OPEN,
         .applied = &n->applied,
         .boot = boot,
@@ -248,6 +266,7 @@ void node_start(struct server *n)
     trace(w, "node %u starts: promised %" PRIu64 ".%u, chosen %" PRIu64 ", %u votes", n->id,
           kept.promised.round, kept.promised.node, kept.chosen, kept.votes_count);
     n->expected_reign = (struct ballot){ 0 };
+    cold_disk_chill(&n->cold, n->cold.read_us);
     front_start(n);
     n->host = host_new((struct sandbox_budget){ SCRIPT_MEMORY_MAX, SCRIPT_FUEL_MAX, 0 });
 
@@ -343,7 +362,9 @@ void node_init(struct server *n, struct world *w, uint32_t id)
     list_init(&n->held);
     disk_format(&n->disk, id);
     kv_overlay_init(&n->flushed, NULL, 1);
-    kv_overlay_init(&n->applied, &n->flushed.view, 2);
+    cold_disk_init(&n->cold, &n->flushed.view);
+    n->cold.is_ahead = true;
+    kv_overlay_init(&n->applied, &n->cold.view, 2);
     sim_store_init(n);
 }
 

@@ -4,9 +4,11 @@
 #define TESTS_SIM_SERVER_H
 
 #include "core/replica/replica.h"
+#include "tests/lib/cold_disk.h"
 #include "tests/lib/memory_store.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/events.h"
+#include "tests/sim/work.h"
 
 struct driver;
 struct lua_host;
@@ -46,6 +48,7 @@ struct server {
     struct replica *replica;
     struct driver *front; /* NULL: there are no guests */
     struct lua_host *host;
+    struct work_clock work;
     uint64_t zxid_told; /* of the last transaction told of in this life; 0 = none yet */
     bool told_full;     /* its replica was told that the disk is */
     uint64_t greeted[SIM_NODES_MAX]; /* by id - 1: the life of who greeted it last, + 1 */
@@ -58,6 +61,7 @@ struct server {
     bool is_older;             /* its program: upgrades.h */
     struct memory_store store; /* snapshots */
     struct kv_overlay flushed; /* on disk */
+    struct cold_disk cold;     /* ... as the loop reads it */
     struct kv_overlay applied; /* above it */
     struct list held;          /* frames that wait for a write: network.c */
 
@@ -100,6 +104,9 @@ void node_fini(struct server *n);
 void node_start(struct server *n);
 void node_crash(struct server *n);
 void node_wipe(struct server *n); /* down, and its memory is gone */
+
+/* All that it has applied lies on its disk, where a read takes so long; 0: in memory. */
+void node_chill(struct server *n, uint32_t read_us);
 
 void node_soon(struct server *n);    /* a turn, soon */
 void node_durable(struct server *n); /* more of its log is */

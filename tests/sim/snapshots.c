@@ -80,6 +80,7 @@ static int on_install(void *ctx, uint64_t slot)
     n->history = checks_history(n->world, slot);
     n->zxid_told = 0;
     n->world->stats.installs++;
+    n->cold.is_ahead = true; /* it serves no client before this turn has ended */
     trace(n->world, "node %u takes up the state of slot %" PRIu64, n->id, slot);
     front_installed(n);
     return memory_store_hooks(&n->store).install(&n->store, slot);

@@ -43,7 +43,7 @@ uint64_t values_query(struct server *n, const char *path)
     buf_put_bytes_raw(&args, bytes_str(path));
     query.args = buf_bytes(&args);
     queries_turn(queries);
-    queries_run(queries, &query, &r);
+    while (!queries_run(queries, &query, &r)) query.tries++;
     buf_fini(&args);
     if (r.code != 0) {
         broken(n->world, "a query at node %u: %.*s", n->id, (int) r.message.len,

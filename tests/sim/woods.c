@@ -116,8 +116,9 @@ static void ask(struct world *w)
     struct request q = { .kind = REQUEST_WRITE };
     struct buf request = { 0 }, wants = { 0 };
 
-    f->asked_us = w->now_us;
+    f->asked_us = 0;
     if (!n->up || n->frozen) return;
+    f->asked_us = w->now_us;
     f->asked++;
     f->tag = ++f->generation << 16 | WOODS_MARK << 8;
     put_work(f, &q, &wants);

@@ -5,6 +5,7 @@
 
 #include "tests/sim/admin.h"
 #include "tests/sim/checks.h"
+#include "tests/sim/errands.h"
 #include "tests/sim/hearing.h"
 #include "tests/sim/network.h"
 #include "tests/sim/people.h"
@@ -96,6 +97,7 @@ void world_fini(struct world *w)
     tenure_fini(w);
     admin_fini(w);
     woods_fini(w);
+    errands_fini(w);
     people_fini(w);
     network_fini(w);
     events_fini(w);

@@ -45,6 +45,7 @@ struct world {
     struct tenure *tenure;
     struct woods *woods;
     struct people *people; /* NULL: nobody has a name */
+    struct buf errands;    /* of a scenario: errands.h */
     struct stats stats;
 };
 

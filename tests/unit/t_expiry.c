@@ -153,7 +153,7 @@ static bool storm_renew(uint64_t id)
     bool known = deadlines[id] != 0;
 
     if (known && now + timeouts[id] > deadlines[id]) deadlines[id] = now + timeouts[id];
-    return expiry_renew(e, id, now) == known;
+    return (expiry_renew(e, id, now) != NULL) == known;
 }
 
 static void storm_add(uint64_t id)

@@ -52,7 +52,6 @@ static void a_call_that_waits_for_the_leaders_disk_holds_up_its_own_client_alone
     IS(t->answers[call].count + t->answers[behind].count, 0);
 
     t->disk_is_cold = false;
-    replica_look_again(trio_replica(t, 1));
     trio_settle(t);
     IS(t->answers[call].count, 1);
     IS(t->answers[behind].count, 1);

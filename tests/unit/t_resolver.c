@@ -223,7 +223,7 @@ static void the_recipes_of_one_request_share_a_budget(void)
 
 static void bytes_that_are_no_request_are_refused_at_once(void)
 {
-    struct resolver_request bad = { 1, 1, BYTES_LIT("\x01\x01") };
+    struct resolver_request bad = { 1, 1, BYTES_LIT("\x01\x01"), 0 };
 
     begin();
     IS(resolver_submit(g.resolver, &bad, g.now), ERR_BAD_MESSAGE);
@@ -233,7 +233,7 @@ static void bytes_that_are_no_request_are_refused_at_once(void)
 
 static void a_request_not_taken_can_be_refused_through_the_batch(void)
 {
-    struct resolver_request busy = { 1, 0, BYTES_LIT("") };
+    struct resolver_request busy = { 1, 0, BYTES_LIT(""), 0 };
     struct session s;
 
     begin();
@@ -569,6 +569,10 @@ static void a_session_too_large_for_one_batch_ends_in_parts(void)
     rig_pass(&g, 5001);
     rig_settle(&g);
     OK(!resolver_renew(g.resolver, a, g.now.now_ms));
+    while (resolver_stats(g.resolver).behind) {
+        rig_pass(&g, 10);
+        rig_settle(&g);
+    }
     rig_delete(&g, id(0, 0), "/e");
     rig_settle(&g);
     IS(code(g.tag), 0);
@@ -614,11 +618,33 @@ static void a_next_leader_goes_on_where_the_end_of_a_giant_stands(void)
     g.machine.applied->view.seek = seek;
     for (int i = 0; i < GIANT / 100; i++) {
         rig_settle(&g);
-        rig_pass(&g, 0);
+        rig_pass(&g, 100);
     }
     rig_settle(&g);
     OK(!rig_exists(&g, "/003000"));
     session_check(&g.machine.applied->view);
+    end();
+}
+
+static void the_end_of_a_giant_waits_for_replicas_that_are_behind(void)
+{
+    char path[16];
+
+    begin();
+    for (uint64_t i = 1; i <= 2 * CLOSE_NODES_MAX; i++) {
+        snprintf(path, sizeof path, "/%06u", (unsigned) i);
+        rig_create(&g, id(a, i), path, TX_EPHEMERAL);
+    }
+    rig_close(&g, a);
+    rig_pass(&g, 10);
+    OK(rig_take(&g));
+    rig_pass(&g, 10);
+    OK(!rig_take(&g)); /* its step is not applied */
+    while (machine_slot(&g.machine) < g.taken) rig_apply(&g);
+    rig_pass(&g, 10);
+    OK(!rig_take(&g)); /* ... and was late */
+    rig_pass(&g, 10);
+    OK(rig_take(&g));
     end();
 }
 
@@ -690,6 +716,7 @@ int main(void)
     TEST(requests_renew_their_session);
     TEST(a_session_too_large_for_one_batch_ends_in_parts);
     TEST(a_next_leader_goes_on_where_the_end_of_a_giant_stands);
+    TEST(the_end_of_a_giant_waits_for_replicas_that_are_behind);
     TEST(a_close_stands_under_the_next_leader);
     return tap_done();
 }

@@ -477,9 +477,10 @@ static void a_new_reign_gives_every_session_its_full_timeout(void)
     rig_pass(&g, 4900);
     rig_settle(&g);
     rig_new_reign(&g, 0);
-    rig_pass(&g, 4900);
-    OK(resolver_renew(g.resolver, a, g.now.now_ms));
-    rig_pass(&g, 5001);
+    rig_pass(&g, 4999);
+    IS(resolver_stats(g.resolver).expiries, 0);
+    rig_pass(&g, 1);
+    OK(resolver_stats(g.resolver).expiries > 0);
     OK(!resolver_renew(g.resolver, a, g.now.now_ms));
     end();
 }

@@ -59,6 +59,7 @@ static size_t part(void)
         cells[i - 1] = other;
     }
     for (size_t i = 0; i < count; i++) sorted_add(&sorted, &cells[i]);
+    sorted_order(&sorted);
     parts = sorted_part(&sorted, first);
     first[parts] = sorted.count;
     return parts;

@@ -23,9 +23,9 @@ static void what_is_not_there_is_not_looked_for(void)
     flush();
     settle();
     OK(holds("q/a", "1"));
-    const uint64_t before = *view()->far;
+    const uint64_t before = view()->far->reads;
     for (unsigned i = 0; i < 1000; i++) OK(!has(key_of(i)));
-    OK(*view()->far - before <=
+    OK(view()->far->reads - before <=
        10); /* one mark of thousands is taken for theirs at times */
     state_close(s);
 }

@@ -79,6 +79,7 @@ struct query query_of(const struct job *j)
     query.function = read_bytes(&r, SIZE_MAX);
     query.args = read_bytes(&r, SIZE_MAX);
     query.by = j->conn->who.key;
+    query.tries = j->tries;
     return query;
 }
 

@@ -47,7 +47,6 @@ enum job_level { JOB_LEVEL_STRONG = 0, JOB_LEVEL_SESSION, JOB_LEVEL_BOUNDED };
 enum job_ahead {
     JOB_NOT_AHEAD = 0,
     JOB_ASKED_AHEAD,
-    JOB_AGAIN_AHEAD, /* to be looked at again in the next turn */
     JOB_READ_AHEAD
 };
 
@@ -79,7 +78,7 @@ struct job {
     bool explains;  /* QUERIES: what a call would do */
     uint64_t renew; /* READ: the session that it renews; 0 = none */
     enum job_ahead ahead; /* job_ahead.h */
-    uint32_t rehearsals;
+    uint32_t tries;       /* QUERIES: that gave way */
     uint32_t guards;     /* how many wants before the request's own are its guards */
     uint64_t timeout_ms; /* OPENS; of the session, when ATTACHES or RENEWS is answered: */
     uint64_t last;       /* ... and its highest seq resolved */

@@ -3,18 +3,14 @@
 #include <stdlib.h>
 
 #include "core/base/check.h"
-#include "core/machine/request.h"
-#include "core/server/clients/asks.h"
 #include "core/server/clients/conn.h"
 #include "core/server/loop/cells.h"
-#include "core/server/loop/rehearsal.h"
 #include "core/state/state.h"
 
 struct read_ahead {
     struct state_ahead ahead;
     struct service *service;
     uint64_t tag;
-    bool again; /* what it reads is not all known yet */
     const struct client_wire *wire;
     struct job walk; /* of a WALKS: what it asks */
 };
@@ -48,7 +44,7 @@ static void on_done(struct state_ahead *ahead)
     struct job *j = job_find(&a->service->jobs, a->tag);
 
     if (j != NULL) {
-        j->ahead = a->again ? JOB_NOT_AHEAD : JOB_READ_AHEAD;
+        j->ahead = JOB_READ_AHEAD;
         j->conn->aheads--;
         conn_wake(j->conn);
     }
@@ -58,41 +54,6 @@ static void on_done(struct state_ahead *ahead)
 static void on_nothing(struct state_ahead *ahead)
 {
     ask_free(CONTAINER_OF(ahead, struct read_ahead, ahead));
-}
-
-static struct script_call function_of(const struct job *j)
-{
-    struct request r;
-
-    if (j->kind == JOB_QUERIES) {
-        const struct query q = query_of(j);
-        return (struct script_call){ .recipe = q.recipe,
-                                     .function = q.function,
-                                     .args = q.args };
-    }
-    CHECK(request_decode(buf_bytes(&j->body), &r) == 0);
-    return (struct script_call){ .recipe = r.recipe,
-                                 .function = r.function,
-                                 .args = r.args,
-                                 .session = r.session,
-                                 .seq = r.seq };
-}
-
-static bool runs_function(const struct job *j)
-{
-    return j->refusal == NULL && (j->kind == JOB_QUERIES || j->class == JOB_CALL);
-}
-
-/* True: it is to be asked again, when the cells are read or in the next turn. */
-static bool ask_function(struct read_ahead *a, struct job *j)
-{
-    struct driver *d = a->service->driver;
-
-    if (!runs_function(j) || j->rehearsals == REHEARSALS_MAX) return false;
-    if (queries_are_tired(driver_queries(d))) return true;
-    const struct script_call call = function_of(j);
-    j->rehearsals++;
-    return driver_rehearse(d, &call, &a->ahead.cells);
 }
 
 static struct will_read reads_of(const struct job *j)
@@ -116,18 +77,13 @@ static void ask(struct job *j)
                               .tag = j->tag,
                               .wire = j->conn->wire };
     if (j->kind == JOB_WALKS) ask_for_walk(a, j);
-    a->again = ask_function(a, j);
     const struct will_read reads = reads_of(j);
     if (driver_read_ahead(s->driver, &reads, &a->ahead)) {
         j->conn->aheads++;
         j->ahead = JOB_ASKED_AHEAD;
         return;
     }
-    j->ahead = a->again ? JOB_AGAIN_AHEAD : JOB_READ_AHEAD;
-    if (a->again) {
-        ask_free(a);
-        return;
-    }
+    j->ahead = JOB_READ_AHEAD;
     a->ahead.done = on_nothing; /* the state is told that nobody needed the disk */
     driver_ahead(s->driver, &a->ahead);
 }
@@ -135,8 +91,6 @@ static void ask(struct job *j)
 /* Once is enough: what was read ahead may be out of memory again, but hardly is. */
 bool job_waits_for_disk(struct job *j)
 {
-    if (j->ahead == JOB_AGAIN_AHEAD) j->ahead = JOB_NOT_AHEAD;
     if (j->ahead == JOB_NOT_AHEAD && driver_is_cold(j->conn->service->driver)) ask(j);
-    if (j->ahead == JOB_AGAIN_AHEAD) conn_wake(j->conn);
-    return j->ahead == JOB_ASKED_AHEAD || j->ahead == JOB_AGAIN_AHEAD;
+    return j->ahead == JOB_ASKED_AHEAD;
 }

@@ -5,24 +5,33 @@
 #include "core/server/clients/dispatch.h"
 #include "core/server/clients/replies.h"
 
-static void run(struct job *j)
+static bool answer(struct job *j, struct buf *out)
 {
-    const struct query query = query_of(j);
-    struct service *s = j->conn->service;
     const struct client_wire *wire = j->conn->wire;
-    struct buf *out = reply_begin(j);
-    const size_t before = out->len;
+    const struct query query = query_of(j);
     struct result result;
 
-    if (j->explains) {
-        wire->explain(out, j);
-    } else {
-        queries_run(driver_queries(s->driver), &query, &result);
-        j->code = result.code;
-        wire->result(out, j, &result);
+    if (j->explains) return wire->explain(out, j);
+    if (!queries_run(driver_queries(j->conn->service->driver), &query, &result)) return false;
+    j->code = result.code;
+    wire->result(out, j, &result);
+    return true;
+}
+
+/* False: it gave way, and waits behind the others. */
+static bool run(struct job *j)
+{
+    struct buf *out = reply_begin(j);
+    const size_t before = out->len;
+
+    if (!answer(j, out)) {
+        j->tries++;
+        list_push(&j->conn->service->queries, &j->member);
+        return false;
     }
     conn_spend(j->conn, out->len - before);
     dispatch_done(j);
+    return true;
 }
 
 /* Scripts have a budget of their own; what they answer is work like any other answer. */
@@ -39,27 +48,25 @@ void query_queue_due(struct job *j)
     if (is_tired(s) || query_queue_again(s)) {
         list_push(&s->queries, &j->member);
     } else {
-        run(j);
+        (void) run(j);
     }
 }
 
 /* Whose output is full waits for room there, as any read does. */
-static void go_on(struct job *j)
+static bool go_on(struct job *j)
 {
     struct conn *c = j->conn;
 
     list_remove(&j->member);
-    if (out_queued(&c->out) < CONN_OUT_AIM) {
-        run(j);
-    } else {
-        list_push(&c->confirmed, &j->member);
-    }
+    if (out_queued(&c->out) < CONN_OUT_AIM) return run(j);
+    list_push(&c->confirmed, &j->member);
+    return true;
 }
 
 void query_queue_turn(struct service *s)
 {
     while (!list_empty(&s->queries) && !is_tired(s)) {
-        go_on(LIST_FIRST(&s->queries, struct job, member));
+        if (!go_on(LIST_FIRST(&s->queries, struct job, member))) return;
     }
 }
 

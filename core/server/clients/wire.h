@@ -68,8 +68,8 @@ struct client_wire {
     void (*result)(struct buf *out, struct job *j, const struct result *r);
     /* A read, from the state as it is now. 0, or the code that it was refused with. */
     int (*read)(struct buf *out, struct job *j);
-    void (*explain)(struct buf *out,
-                    const struct job *j); /* (opt) of a QUERY: job.explains */
+    /* (opt) Of a QUERY: job.explains. False: it gave way, and has put nothing. */
+    bool (*explain)(struct buf *out, const struct job *j);
     /* While the disk is cold: which cells a read will read; or, of a WALK, the same reads
      * on a thread, from `disk`. (opt) */
     struct will_read (*reads)(const struct job *j);

@@ -258,7 +258,6 @@ static void on_prepare(uv_prepare_t *prepare)
     tell_durable(d);
     queries_turn(driver_queries(d));
     if (d->is_long) peers_flush(d->peers); /* heartbeats do not wait until the work is done */
-    if (called_turn(&d->called)) replica_look_again(d->replica);
     rounds(d);
     peers_flush(d->peers); /* first: what a peer has to do takes longest */
     submit_log(d);
@@ -274,7 +273,7 @@ static void on_prepare(uv_prepare_t *prepare)
     d->is_long = replica_again(d->replica) || queries_are_tired(driver_queries(d));
     /* What is left, or got room by the flush, is the next turn's: do not sleep before it.
      */
-    if (d->called.again || c->again(c->ctx) || replica_again(d->replica)) waker_wake(&d->wake);
+    if (c->again(c->ctx) || replica_again(d->replica)) waker_wake(&d->wake);
     plan_tick(d);
 }
 
@@ -398,9 +397,6 @@ static int open_state(struct driver *d, char *why, size_t why_size)
     d->held.state = d->state;
     d->held.ctx = d;
     d->held.give = on_held_frame;
-    d->called.state = d->state;
-    d->called.ctx = d;
-    d->called.rehearse = driver_rehearse_called;
     return code;
 }
 
@@ -506,7 +502,6 @@ int driver_open(const struct driver_config *config, struct driver **driver, char
     d->config = *config;
     waker_init(&d->wake, config->loop);
     held_init(&d->held);
-    called_init(&d->called);
     d->host = host_new(
         (struct sandbox_budget){ SCRIPT_MEMORY_MAX, SCRIPT_FUEL_MAX, SCRIPT_CPU_MAX_MS });
     int code = open_state(d, why, why_size);
@@ -538,7 +533,6 @@ void driver_close(struct driver *d)
     d->replica = NULL;
     d->held.give = NULL;
     if (d->state != NULL) state_close(d->state);
-    called_fini(&d->called);
     if (d->log != NULL) log_close(d->log);
     host_free(d->host);
     waker_close(&d->wake); /* now that nobody wakes us any more */

@@ -83,8 +83,6 @@ struct kv_view *driver_view(struct driver *d);
 bool driver_is_cold(struct driver *d);
 bool driver_read_ahead(struct driver *d, const struct will_read *w,
                        struct state_ahead *ahead);
-/* The same for what a recipe's function reads: rehearsal.h. */
-bool driver_rehearse(struct driver *d, const struct script_call *call, struct buf *cells);
 void driver_ahead(struct driver *d, struct state_ahead *ahead); /* the same, as asked */
 struct replica_status driver_status(const struct driver *d);
 /* What is on its disk is not what was written there: core/state/audit.h. */

@@ -4,7 +4,6 @@
 #define CORE_SERVER_LOOP_DRIVER_INSIDE_H
 
 #include "core/log/log.h"
-#include "core/server/loop/called.h"
 #include "core/server/loop/driver.h"
 #include "core/server/loop/gather.h"
 #include "core/server/loop/held.h"
@@ -22,7 +21,6 @@ struct driver {
     struct lua_host *host;
     struct peers *peers;
     struct held_frames held; /* frames that are not given to the replica yet */
-    struct called called;    /* forwarded calls that read a cold disk */
     struct replica *replica;
     uv_timer_t tick;
     uint64_t ticked_ms, tick_due_ms; /* by uv_now(): the last tick, and the next */
@@ -59,9 +57,6 @@ struct driver {
 void driver_lower_level(struct driver *d, uint64_t now_ms);
 void driver_follow_places(struct driver *d);
 
-/* driver_ahead.c: for forwarded calls. */
-enum called_verdict driver_rehearse_called(void *ctx, const struct request *q,
-                                           struct buf *cells);
 /* driver_state.c: in which time the state is read once, as state_config.audit_ms. */
 uint64_t driver_audit_ms(const struct config *c);
 /* driver_io.c: what the replica wants done. */

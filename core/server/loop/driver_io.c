@@ -84,14 +84,6 @@ static void io_role(void *ctx)
     struct driver *d = ctx;
 
     d->role_changed = true;
-    called_forget(&d->called); /* those of an older reign come again */
-}
-
-static bool io_is_ready(void *ctx, uint32_t origin, uint64_t tag, struct bytes request)
-{
-    struct driver *d = ctx;
-
-    return called_is_ready(&d->called, origin, tag, request);
 }
 
 static void io_applied(void *ctx, uint64_t slot, const struct proposal *p, bool counted)
@@ -180,6 +172,5 @@ struct replica_io driver_io(struct driver *d)
                                 .removed = io_removed,
                                 .level = io_level,
                                 .stop = io_stop,
-                                .is_ready = io_is_ready,
                                 .disk_us = io_disk_us };
 }

@@ -194,7 +194,8 @@ static void run(const struct scenario *room, const struct scenario *s, uint64_t 
 static const struct scenario *const rooms[] = { scenarios_consensus, scenarios_leases,
                                                 scenarios_storage,   scenarios_sessions,
                                                 scenarios_disks,     scenarios_clients,
-                                                scenarios_members,   scenarios_survivors };
+                                                scenarios_members,   scenarios_survivors,
+                                                scenarios_large };
 enum { ROOMS = sizeof rooms / sizeof rooms[0] };
 
 int scenarios_run(const char *name, uint64_t first, uint64_t seeds, bool traced)

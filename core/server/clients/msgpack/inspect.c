@@ -81,14 +81,18 @@ static void put_lines(struct buf *out, const struct buf *lines)
     put_list(out, "lines", &list);
 }
 
-void inspect_explain(struct buf *out, const struct job *j)
+bool inspect_explain(struct buf *out, const struct job *j)
 {
     struct service *s = j->conn->service;
     const struct query query = query_of(j);
     struct explained e = { 0 };
 
-    resolver_explain(driver_resolver(s->driver), &query, &e);
+    const bool done = resolver_explain(driver_resolver(s->driver), &query, &e);
     driver_queries(s->driver)->fuel += e.fuel;
+    if (!done) {
+        explained_fini(&e);
+        return false;
+    }
     rpc_response_begin(out, j->id);
     pack_map(out, 2);
     put_uint(out, "zxid", e.result.zxid);
@@ -106,6 +110,7 @@ void inspect_explain(struct buf *out, const struct job *j)
     put_strings(out, "wakes", &e.woken, WAITING_TOLD_MAX);
     put_uint(out, "fuel", e.fuel);
     explained_fini(&e);
+    return true;
 }
 
 /* --- calls that wait --- */

@@ -7,7 +7,7 @@
 #include "core/server/clients/service.h"
 
 /* Of a query that is due. */
-void inspect_explain(struct buf *out, const struct job *j);
+bool inspect_explain(struct buf *out, const struct job *j);
 
 void inspect_waiting(struct service *s, uint32_t msgid, struct buf *out);
 void inspect_log(struct service *s, uint32_t msgid, struct buf *out);

@@ -27,7 +27,7 @@ void tx_begin_inside(struct tx *t, struct tx *around)
     t->reserved_allowed = around->reserved_allowed;
     t->read_only = around->read_only;
     t->track_reads = around->track_reads;
-    t->sight = around->sight;
+    t->patience = around->patience;
     t->who = around->who;
 }
 

@@ -1,0 +1,43 @@
+/* patience.h -- how long one try at a transaction or a query may wait for the disk.
+ *
+ * Nobody knows beforehand what a function will read, and everybody waits while it reads. So a
+ * try that has waited for some milliseconds GIVES WAY before its next read: it is dropped, and
+ * made again in a later turn. What it has read is in memory then, so each try gets further.
+ * Later tries are more patient, so that even one that reads other nodes each time ends.
+ *
+ * Pure: the lowest layer of the view does the measuring (kv.h). */
+#ifndef CORE_TREE_PATIENCE_H
+#define CORE_TREE_PATIENCE_H
+
+#include "core/kv/kv.h"
+
+enum {
+    PATIENCE_US = 3000,
+    PATIENCE_MORE_US = 30, /* for each try before */
+};
+
+struct patience {
+    const struct kv_view *view;
+    uint64_t began_us, max_us; /* by kv_waited_us() */
+    bool gave_way;
+};
+
+/* `tries`: how many gave way before this one. */
+static inline struct patience patience_of(const struct kv_view *v, uint32_t tries)
+{
+    return (struct patience){ .view = v,
+                              .began_us = kv_waited_us(v),
+                              .max_us = PATIENCE_US + (uint64_t) tries * PATIENCE_MORE_US };
+}
+
+static inline uint64_t patience_spent_us(const struct patience *p)
+{
+    return kv_waited_us(p->view) - p->began_us;
+}
+
+static inline bool patience_is_over(const struct patience *p)
+{
+    return patience_spent_us(p) >= p->max_us;
+}
+
+#endif

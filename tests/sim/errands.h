@@ -1,0 +1,26 @@
+/* errands.h -- requests that a scenario makes itself, beside the clients, and their answers. */
+#ifndef TESTS_SIM_ERRANDS_H
+#define TESTS_SIM_ERRANDS_H
+
+#include "core/machine/request.h"
+#include "tests/sim/base.h"
+
+enum { ERRAND_OPEN = 1 }; /* the code of one that has no answer yet */
+
+struct errand {
+    int code;
+    uint64_t id;    /* of the session that it opened */
+    uint64_t at_us; /* when it was answered */
+};
+
+void errands_fini(struct world *w);
+bool errands_own(uint64_t tag);
+void errands_answer(struct world *w, uint64_t tag, int code, struct bytes result);
+
+/* Asks this server, in a flow of its own kind; returns the errand's number, from 0 on. */
+uint64_t errand_send(struct world *w, uint32_t id, const struct request *q);
+struct errand errand_of(const struct world *w, uint64_t number);
+/* Runs the world until it is answered. */
+struct errand errand_await(struct world *w, uint64_t number);
+
+#endif

@@ -1,0 +1,321 @@
+/* t_patience.c -- on a cold disk work gives way to others, and comes to the same end.
+ *
+ * Method: the rig of tests/lib/resolver_rig.h with real recipes. Each read takes as long as a try
+ * may wait, so work gives way wherever it can. What it leaves is compared with what the same work
+ * leaves on a state in memory. */
+#include "core/base/errors.h"
+#include "core/machine/inspect.h"
+#include "core/machine/query.h"
+#include "core/rpc/rpc.h"
+#include "core/session/session.h"
+#include "lua/host.h"
+#include "tests/lib/resolver_rig.h"
+#include "tests/lib/tap.h"
+
+enum { TREE = 40, TRIES_MAX = 1000, TICK_MS = 10 };
+/* A try may finish the op at hand, which reads a node, its parent and some cells beside. */
+enum { READS_MAX = 8 };
+
+#define SUM                                                                                \
+    "local function sum(tx) local n = 0 "                                                  \
+    "for _, data in tx:each('/tree') do n = n + #data end tx:set('/sum', tostring(n)) end "
+
+static const struct rig_id nobody;
+static struct rig rig;
+static struct lua_host *host;
+static uint64_t session;
+static uint64_t longest_us; /* that one step has waited */
+
+static void begin(const char *source)
+{
+    char path[32];
+
+    host = host_new((struct sandbox_budget){ SCRIPT_MEMORY_MAX, SCRIPT_FUEL_MAX, 0 });
+    rig_init_with(&rig, 1, host_scripts(host));
+    for (int i = 0; i < TREE; i++) {
+        snprintf(path, sizeof path, "/tree/%02d", i);
+        rig_create(&rig, nobody, path, TX_PARENTS);
+        rig_set(&rig, nobody, path, "x");
+    }
+    rig_create(&rig, nobody, "/sum", 0);
+    rig_create(&rig, nobody, "/bell", 0);
+    const uint64_t put = rig_want(&rig, nobody,
+                                  &(struct want){ .kind = WANT_CREATE,
+                                                  .flags = TX_PARENTS,
+                                                  .path = BYTES_LIT("/tidelock/recipes/r"),
+                                                  .data = bytes_str(source) });
+    session = rig_open(&rig);
+    IS(rig_answer(&rig, put)->code, 0);
+    longest_us = 0;
+}
+
+static void end(void)
+{
+    machine_check(&rig.machine);
+    rig_fini(&rig);
+    host_free(host);
+}
+
+static void note_wait(uint64_t before_us)
+{
+    const uint64_t waited_us = rig.disk.far.waited_us - before_us;
+
+    if (waited_us > longest_us) longest_us = waited_us;
+}
+
+/* A turn and a tick, and whatever they made is applied. */
+static void step(void)
+{
+    const uint64_t before_us = rig.disk.far.waited_us;
+
+    (void) resolver_survey(rig.resolver);
+    rig_pass(&rig, TICK_MS);
+    note_wait(before_us);
+    while (rig_take(&rig)) rig_apply(&rig);
+}
+
+/* Asks again as a replica does; returns the tag of the last try. */
+static uint64_t insist(const struct request *q)
+{
+    uint64_t tag;
+
+    rig.patient = true;
+    rig.tries = 0;
+    do {
+        const uint64_t before_us = rig.disk.far.waited_us;
+
+        resolver_turn(rig.resolver);
+        tag = rig_submit(&rig, q);
+        note_wait(before_us);
+        step();
+    } while (rig.code == ERR_PENDING && ++rig.tries < TRIES_MAX);
+    rig.patient = false;
+    return tag;
+}
+
+static uint64_t call(void)
+{
+    return insist(&(struct request){ .kind = REQUEST_CALL,
+                                     .session = session,
+                                     .seq = 1,
+                                     .recipe = BYTES_LIT("r"),
+                                     .function = BYTES_LIT("f"),
+                                     .args = BYTES_LIT("\xc0") });
+}
+
+static uint64_t write_one(const struct want *w)
+{
+    struct buf wants = { 0 };
+
+    want_encode(&wants, w);
+    const uint64_t tag = insist(
+        &(struct request){ .kind = REQUEST_WRITE, .wants_count = 1, .wants = buf_bytes(&wants) });
+    buf_fini(&wants);
+    return tag;
+}
+
+static bool is_summed(void)
+{
+    struct node n;
+
+    return node_read(&rig.twin_store.view, BYTES_LIT("/sum"), &n) &&
+           bytes_equal(n.data, BYTES_LIT("40"));
+}
+
+static void expect_sum(void)
+{
+    for (int i = 0; i < TRIES_MAX && !is_summed(); i++) step();
+    OK(is_summed());
+    OK(longest_us > 0 && longest_us <= READS_MAX * PATIENCE_US);
+}
+
+static uint64_t errors_counted(void)
+{
+    struct host_stats stats;
+    uint64_t errors = 0;
+
+    for (size_t i = 0; host_stats(host, i, &stats); i++) errors += stats.errors;
+    return errors;
+}
+
+static void a_call_that_gives_way_leaves_what_it_would_have_left_at_once(void)
+{
+    static const char *const bodies[] = {
+        "tx:create('/x/y/z', '1', { parents = true }) tx:get('/tree/01')",
+        "tx:set('/tree/01', 'new') tx:delete('/tree/02') return tx:get('/tree/03')",
+        "tx:delete_tree('/tree') tx:create('/tree')",
+        "for name in tx:each('/tree') do tx:delete('/tree/' .. name) end",
+        "tx:set('/sum', tostring(#tx:children('/tree')))",
+        "for i = 10, 39 do if not pcall(tx.get, tx, '/tree/' .. i) then tx:delete('/sum') end end",
+        "pcall(tx.call, tx, 'queue.add', { path = '/q', value = '1' }) tx:get('/tree/01')",
+        "tx:create('/e', '1', { ephemeral = true }) tx:get('/tree/01') return tx:wait('/none')",
+    };
+    char source[400];
+
+    for (size_t i = 0; i < sizeof bodies / sizeof *bodies; i++) {
+        struct tree_tally left[2];
+
+        snprintf(source, sizeof source, "return { f = function(tx) %s end }", bodies[i]);
+        for (int cold = 0; cold < 2; cold++) {
+            begin(source);
+            const uint64_t zxid = rig.machine.zxid;
+            if (cold) rig_chill(&rig, PATIENCE_US);
+            OK(rig_answer(&rig, call())->code >= 0);
+            IS(rig.machine.zxid, zxid + 1);
+            IS(rig.tries > 0, cold);
+            OK(longest_us <= READS_MAX * PATIENCE_US);
+            IS(errors_counted(), 0);
+            left[cold] = rig.machine.tally;
+            end();
+        }
+        IS(left[1].nodes, left[0].nodes);
+        IS(left[1].bytes, left[0].bytes);
+    }
+}
+
+static void a_call_that_reads_other_nodes_at_each_try_ends_too(void)
+{
+    begin("return { f = function(tx) for i = 1, 3 do tx:get('/' .. tx:now() .. i) end end }");
+    rig_chill(&rig, PATIENCE_US);
+    IS(rig_answer(&rig, call())->code, 0);
+    end();
+}
+
+static void a_function_that_follows_a_write_gives_way(void)
+{
+    begin(SUM "return { on = { { path = '/bell', react = '_f' } }, _f = sum }");
+    rig_chill(&rig, PATIENCE_US);
+    const struct want ring = { .kind = WANT_SET, .path = BYTES_LIT("/bell"), .version = -1 };
+    IS(rig_answer(&rig, write_one(&ring))->code, 0);
+    expect_sum();
+    IS(errors_counted(), 0);
+    end();
+}
+
+static void a_call_that_is_woken_gives_way(void)
+{
+    begin(SUM "return { f = function(tx) "
+              "if not tx:exists('/go') then return tx:wait('/go') end sum(tx) end }");
+    const uint64_t tag = call();
+    rig_chill(&rig, PATIENCE_US);
+    rig_create(&rig, nobody, "/go", 0);
+    expect_sum();
+    IS(rig.answers[tag].count, 1);
+    end();
+}
+
+static void a_function_whose_time_has_come_gives_way(void)
+{
+    begin(SUM "return { on = { { every = 5000, run = '_f' } }, _f = sum }");
+    step();
+    rig_chill(&rig, PATIENCE_US);
+    expect_sum();
+    IS(errors_counted(), 0);
+    end();
+}
+
+#define AT_AN_END                                                                          \
+    SUM "return { on = { { path = '/bell/*', react = '_f' } }, "                           \
+        "_f = function(tx, e) if e.kind == 'delete' then sum(tx) end end, "                \
+        "f = function(tx) tx:create('/bell/e', '', { ephemeral = true }) "                 \
+        "return tx:wait('/none') end }"
+
+static void a_function_that_follows_a_ttl_gives_way(void)
+{
+    begin(AT_AN_END);
+    write_one(&(struct want){ .kind = WANT_CREATE_AS, .path = BYTES_LIT("/bell/t"), .ttl_ms = 50 });
+    rig_chill(&rig, PATIENCE_US);
+    expect_sum();
+    IS(errors_counted(), 0);
+    end();
+}
+
+static void a_close_gives_way_and_is_one_transaction(void)
+{
+    begin(AT_AN_END);
+    const uint64_t waits = call();
+    rig_chill(&rig, PATIENCE_US);
+    const uint64_t tag =
+        insist(&(struct request){ .kind = REQUEST_SESSION_CLOSE, .session = session });
+    IS(rig_answer(&rig, tag)->code, 0);
+    IS(rig_answer(&rig, waits)->code, ERR_SESSION_EXPIRED);
+    IS(rig.answers[tag].zxid, rig.answers[waits].zxid + 1);
+    expect_sum();
+    end();
+}
+
+static void a_session_whose_expiry_gave_way_lives_and_can_be_renewed(void)
+{
+    struct session s;
+
+    begin(AT_AN_END);
+    const uint64_t waits = call();
+    rig_chill(&rig, PATIENCE_US);
+    rig_pass(&rig, SESSION_TIMEOUT_DEFAULT_MS);
+    step();
+    IS(rig.answers[waits].count, 0);
+    (void) resolver_renew(rig.resolver, session, rig.now.now_ms);
+    for (int i = 0; i < 2 * TREE; i++) step();
+    OK(session_read(&rig.store.view, session, &s));
+    rig_pass(&rig, SESSION_TIMEOUT_DEFAULT_MS);
+    expect_sum();
+    IS(rig_answer(&rig, waits)->code, ERR_SESSION_EXPIRED);
+    end();
+}
+
+static void a_query_and_an_explanation_give_way(void)
+{
+    struct query q = { .recipe = BYTES_LIT("r"),
+                       .function = BYTES_LIT("f"),
+                       .args = BYTES_LIT("\xc0") };
+    struct explained e = { 0 };
+    struct queries queries;
+    struct result result;
+
+    begin("return { f = function(tx) return #tx:children('/tree') end }");
+    queries_init(&queries, host_scripts(host), &rig.machine, 1);
+    rig_chill(&rig, PATIENCE_US);
+    while (!queries_run(&queries, &q, &result)) q.tries++;
+    OK(q.tries > 1 && queries_are_tired(&queries));
+    OK(bytes_equal(result.value, BYTES_LIT("\x28")));
+    rig_chill(&rig, PATIENCE_US);
+    q.tries = 0;
+    OK(!resolver_explain(rig.resolver, &q, &e));
+    IS(errors_counted(), 0);
+    explained_fini(&e);
+    queries_fini(&queries);
+    end();
+}
+
+/* Each of them is too large to be read at once, so each is surveyed. */
+static void a_call_may_delete_more_trees_than_are_surveyed_at_a_time(void)
+{
+    enum { TREES = 20, WIDE = STEP_NODES_MAX + 10 };
+    char path[32];
+
+    begin("return { f = function(tx) for i = 10, 29 do tx:delete_tree('/' .. i) end end }");
+    for (int i = 0; i < TREES * WIDE; i++) {
+        snprintf(path, sizeof path, "/%d/%d", 10 + i / WIDE, i);
+        rig_create(&rig, nobody, path, TX_PARENTS);
+    }
+    rig_settle(&rig);
+    IS(rig_answer(&rig, call())->code, 0);
+    OK(rig.tries < TRIES_MAX / 4 && !rig_exists(&rig, "/29"));
+    IS(errors_counted(), 0);
+    end();
+}
+
+int main(void)
+{
+    TEST(a_call_that_gives_way_leaves_what_it_would_have_left_at_once);
+    TEST(a_call_that_reads_other_nodes_at_each_try_ends_too);
+    TEST(a_function_that_follows_a_write_gives_way);
+    TEST(a_call_that_is_woken_gives_way);
+    TEST(a_function_whose_time_has_come_gives_way);
+    TEST(a_function_that_follows_a_ttl_gives_way);
+    TEST(a_close_gives_way_and_is_one_transaction);
+    TEST(a_session_whose_expiry_gave_way_lives_and_can_be_renewed);
+    TEST(a_query_and_an_explanation_give_way);
+    TEST(a_call_may_delete_more_trees_than_are_surveyed_at_a_time);
+    return tap_done();
+}
