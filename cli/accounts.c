@@ -49,18 +49,6 @@ static void take_members(struct account *a, const msgpack_object *members, uint6
     }
 }
 
-static bool is_true(const msgpack_object *o)
-{
-    return o != NULL && o->type == MSGPACK_OBJECT_BOOLEAN && o->via.boolean;
-}
-
-static int64_t signed_of(const msgpack_object *o)
-{
-    if (o == NULL) return 0;
-    if (o->type == MSGPACK_OBJECT_NEGATIVE_INTEGER) return o->via.i64;
-    return (int64_t) rpc_uint(o, 0);
-}
-
 static void take_status(void *ctx, const msgpack_object *result)
 {
     struct account *a = ctx;
@@ -70,10 +58,10 @@ static void take_status(void *ctx, const msgpack_object *result)
     a->cluster = rpc_uint(rpc_member(result, "cluster_id"), 0);
     a->recoveries = rpc_uint(rpc_member(result, "recoveries"), 0);
     a->joined = a->cluster != 0;
-    a->clock_off_s = signed_of(rpc_member(result, "clock_off_ms")) / 1000;
+    a->clock_off_s = rpc_int(rpc_member(result, "clock_off_ms"), 0) / 1000;
     a->time_ahead_s = rpc_uint(rpc_member(result, "time_ahead_ms"), 0) / 1000;
-    a->differs = is_true(rpc_member(result, "state_differs"));
-    a->disk_full = is_true(rpc_member(result, "disk_full"));
+    a->differs = rpc_is_true(rpc_member(result, "state_differs"));
+    a->disk_full = rpc_is_true(rpc_member(result, "disk_full"));
     a->disk_us = (uint32_t) rpc_uint(rpc_member(result, "disk_us"), 0);
     take_members(a, rpc_member(result, "members"),
                  rpc_uint(rpc_member(result, "chosen"), 0));

@@ -51,6 +51,13 @@ void ask_level(struct ask *a)
     pack_cstr(&a->options, "any");
 }
 
+void ask_number(struct ask *a, enum flag flag, const char *name)
+{
+    if (!options_given(a->o, flag)) return;
+    ask_option(a, name);
+    pack_uint(&a->options, a->o->number[flag]);
+}
+
 void ask_guard(struct ask *a)
 {
     struct options_guard guard;
@@ -132,5 +139,16 @@ int ask_run(struct ask *a, remote_result_fn fn, void *ctx, struct buf *text)
     status = code != 0 ? ask_fail(a->o, code, remote.message)
                        : report_write(a->o->command, buf_bytes(text));
     remote_close(&remote);
+    return status;
+}
+
+int ask_finish(struct ask *a, remote_result_fn fn)
+{
+    struct buf text = { 0 };
+    struct printer p = { .o = a->o, .text = &text };
+    const int status = ask_run(a, fn, &p, &text);
+
+    buf_fini(&text);
+    ask_fini(a);
     return status;
 }

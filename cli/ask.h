@@ -32,6 +32,8 @@ void ask_fini(struct ask *a);
 void ask_option(struct ask *a, const char *name);
 /* The consistency of a read, by --any. */
 void ask_level(struct ask *a);
+/* The number of this flag as an option, if given. */
+void ask_number(struct ask *a, enum flag flag, const char *name);
 /* --guard, if given. */
 void ask_guard(struct ask *a);
 
@@ -41,6 +43,13 @@ int ask_send(struct ask *a, struct remote *remote, remote_result_fn fn, void *ct
 /* Opens the service, asks once, writes `text` (that `fn` filled) to stdout, closes. Returns
  * the exit status; errors were told. */
 int ask_run(struct ask *a, remote_result_fn fn, void *ctx, struct buf *text);
+
+struct printer { /* what ask_finish() gives to `fn` */
+    const struct options *o;
+    struct buf *text;
+};
+/* ask_run() with a printer, and ask_fini(). */
+int ask_finish(struct ask *a, remote_result_fn fn);
 
 /* Tells of an error; an unknown outcome is said to be one. Returns the exit status. */
 int ask_fail(const struct options *o, int code, const char *message);

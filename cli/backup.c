@@ -15,7 +15,7 @@
 
 static void put_text(struct buf *text, const char *key, const char *value)
 {
-    report_printf(text, "\"%s\":", key);
+    buf_printf(text, "\"%s\":", key);
     json_put_string(text, bytes_str(value));
 }
 
@@ -23,20 +23,20 @@ static void put_json(struct buf *text, const struct backup_head *h)
 {
     buf_put_u8(text, '{');
     put_text(text, "cluster", h->cluster);
-    report_printf(text,
-                  ",\"founding\":\"%016" PRIx64 "\",\"node\":%" PRIu32 ",\"slot\":%" PRIu64
-                  ",\"zxid\":%" PRIu64 ",\"time_ms\":%" PRId64 ",\"digest\":\"%016" PRIx64
-                  "\",\"nodes\":%" PRIu64 ",\"bytes\":%" PRIu64 ",\"quotas\":%" PRIu64
-                  ",\"level\":%" PRIu32 ",\"recoveries\":%" PRIu32 ",",
-                  h->founding, h->node, h->slot, h->zxid, h->time_ms, h->digest,
-                  h->tally.nodes, h->tally.bytes, h->tally.quotas, h->level.number,
-                  h->level.recoveries);
+    buf_printf(text,
+               ",\"founding\":\"%016" PRIx64 "\",\"node\":%" PRIu32 ",\"slot\":%" PRIu64
+               ",\"zxid\":%" PRIu64 ",\"time_ms\":%" PRId64 ",\"digest\":\"%016" PRIx64
+               "\",\"nodes\":%" PRIu64 ",\"bytes\":%" PRIu64 ",\"quotas\":%" PRIu64
+               ",\"level\":%" PRIu32 ",\"recoveries\":%" PRIu32 ",",
+               h->founding, h->node, h->slot, h->zxid, h->time_ms, h->digest,
+               h->tally.nodes, h->tally.bytes, h->tally.quotas, h->level.number,
+               h->level.recoveries);
     put_text(text, "version", h->build);
     buf_put_bytes_raw(text, BYTES_LIT(",\"members\":["));
     for (uint32_t i = 0; i < h->roster.count; i++) {
         const struct member *m = &h->roster.at[i];
 
-        report_printf(text, "%s{\"id\":%" PRIu32 ",", i > 0 ? "," : "", m->id);
+        buf_printf(text, "%s{\"id\":%" PRIu32 ",", i > 0 ? "," : "", m->id);
         put_text(text, "kind", member_kind_name(m->kind));
         buf_put_u8(text, ',');
         put_text(text, "peer", m->peer);
@@ -49,21 +49,19 @@ static void put_json(struct buf *text, const struct backup_head *h)
 
 static void put_plain(struct buf *text, const struct backup_head *h)
 {
-    report_printf(text, "cluster   %s\n", h->cluster);
-    report_printf(text, "time      %s, of the newest change\n",
-                  report_time((uint64_t) h->time_ms).text);
-    report_printf(text, "zxid      %" PRIu64 "\nslot      %" PRIu64 "\n", h->zxid, h->slot);
-    report_printf(text, "digest    %016" PRIx64 "\n", h->digest);
-    report_printf(text,
-                  "tree      %" PRIu64 " nodes, %" PRIu64 " bytes, %" PRIu64 " quotas\n",
-                  h->tally.nodes, h->tally.bytes, h->tally.quotas);
-    report_printf(text, "written   by server %" PRIu32 ", version %s, level %" PRIu32 "\n",
-                  h->node, h->build, h->level.number);
+    buf_printf(text, "cluster   %s\n", h->cluster);
+    buf_printf(text, "time      %s, of the newest change\n",
+               report_time((uint64_t) h->time_ms).text);
+    buf_printf(text, "zxid      %" PRIu64 "\nslot      %" PRIu64 "\n", h->zxid, h->slot);
+    buf_printf(text, "digest    %016" PRIx64 "\n", h->digest);
+    buf_printf(text, "tree      %" PRIu64 " nodes, %" PRIu64 " bytes, %" PRIu64 " quotas\n",
+               h->tally.nodes, h->tally.bytes, h->tally.quotas);
+    buf_printf(text, "written   by server %" PRIu32 ", version %s, level %" PRIu32 "\n",
+               h->node, h->build, h->level.number);
     for (uint32_t i = 0; i < h->roster.count; i++) {
         const struct member *m = &h->roster.at[i];
-        report_printf(text, "server %-2" PRIu32 " %s %s\n", m->id,
-                      member_kind_name(m->kind),
-                      m->client[0] != '\0' ? m->client : m->peer);
+        buf_printf(text, "server %-2" PRIu32 " %s %s\n", m->id, member_kind_name(m->kind),
+                   m->client[0] != '\0' ? m->client : m->peer);
     }
 }
 

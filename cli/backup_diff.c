@@ -13,6 +13,7 @@
 #include "cli/report.h"
 #include "core/backup/census.h"
 #include "core/base/errors.h"
+#include "core/base/utf8.h"
 
 enum { FLUSH_BYTES = 65536 };
 
@@ -76,13 +77,13 @@ static int put_change(struct diff *d, struct bytes key, char sign, const char *w
     node_key_path(&d->path, key);
     if (!path_is_within(buf_bytes(&d->path), d->within)) return 0;
     if (d->o->json) {
-        report_printf(&d->text, "%s{\"change\":\"%s\",\"path\":", d->count > 0 ? ",\n" : "",
-                      word);
+        buf_printf(&d->text, "%s{\"change\":\"%s\",\"path\":", d->count > 0 ? ",\n" : "",
+                   word);
         json_put_string(&d->text, buf_bytes(&d->path));
         buf_put_u8(&d->text, '}');
     } else {
-        report_printf(&d->text, "%c %.*s\n", sign, (int) d->path.len,
-                      (const char *) d->path.ptr);
+        buf_printf(&d->text, "%c %.*s\n", sign, (int) d->path.len,
+                   (const char *) d->path.ptr);
     }
     d->count++;
     if (d->text.len < FLUSH_BYTES) return 0;
@@ -159,11 +160,11 @@ static int print_data(const struct options *o, struct bytes data)
         buf_put_bytes_raw(&text, data);
         if (isatty(STDOUT_FILENO) == 1) buf_put_u8(&text, '\n');
     } else {
-        const bool readable = json_is_utf8(data);
+        const bool readable = utf8_is_text(data);
 
         buf_put_bytes_raw(&text, BYTES_LIT("{\"path\":"));
         json_put_string(&text, bytes_str(o->words[1]));
-        report_printf(&text, ",\"%s\":", readable ? "data" : "data_base64");
+        buf_printf(&text, ",\"%s\":", readable ? "data" : "data_base64");
         if (data.ptr == NULL) buf_put_bytes_raw(&text, BYTES_LIT("null"));
         else (readable ? json_put_string : json_put_base64)(&text, data);
         buf_put_bytes_raw(&text, BYTES_LIT("}\n"));

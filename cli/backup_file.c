@@ -1,6 +1,5 @@
 #include "cli/backup_file.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -8,15 +7,11 @@
 #include "cli/backup_target.h"
 #include "cli/report.h"
 #include "core/base/errors.h"
+#include "core/base/os_file.h"
 
 static long read_file(void *ctx, uint8_t *to, size_t len)
 {
-    const struct backup_file *f = ctx;
-    ssize_t got;
-
-    do got = read(f->fd, to, len);
-    while (got < 0 && errno == EINTR);
-    return (long) got;
+    return os_read(((const struct backup_file *) ctx)->fd, to, len);
 }
 
 int backup_file_fail(struct backup_file *f, int code)

@@ -119,9 +119,8 @@ static void on_cells(void *ctx, const msgpack_object *result)
 {
     struct saving *s = ctx;
     const struct bytes cells = rpc_bytes(rpc_member(result, "cells"));
-    const msgpack_object *more = rpc_member(result, "more");
 
-    s->more = more != NULL && more->type == MSGPACK_OBJECT_BOOLEAN && more->via.boolean;
+    s->more = rpc_is_true(rpc_member(result, "more"));
     s->code = backup_put(&s->out, &s->bytes, cells);
     if (s->more && cells.len == 0) s->code = ERR_BAD_MESSAGE;
     keep_last_key(s, cells);

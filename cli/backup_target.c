@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <stdio.h>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -10,18 +9,15 @@
 
 #include "cli/report.h"
 #include "core/base/errors.h"
+#include "core/base/os_file.h"
 
 enum { SYNC_BYTES = 1 << 20 };
 
 int backup_told(const struct options *o, const char *name, const char *what)
 {
-    const int error = errno;
     char detail[4600];
-    int code = ERR_IO;
+    const int code = os_fail(detail, sizeof detail, name, what);
 
-    if (error == ENOSPC || error == EDQUOT) code = ERR_DISK_FULL;
-    if (error == EACCES || error == EPERM) code = ERR_NOT_PERMITTED;
-    snprintf(detail, sizeof detail, "%s: cannot %s: %s", name, what, strerror(error));
     return report_error(o->command, code, detail);
 }
 
@@ -83,15 +79,7 @@ int backup_target_write(struct backup_target *t, struct bytes bytes)
 {
     sync_some(t);
     t->bytes += bytes.len;
-    while (bytes.len > 0) {
-        const ssize_t n = write(t->fd, bytes.ptr, bytes.len);
-
-        if (n < 0 && errno == EINTR) continue;
-        if (n < 0) return backup_told(t->o, t->name, "write it");
-        bytes.ptr += n;
-        bytes.len -= (size_t) n;
-    }
-    return 0;
+    return os_write_all(t->fd, bytes) ? 0 : backup_told(t->o, t->name, "write it");
 }
 
 bool backup_target_again(struct backup_target *t)
@@ -102,25 +90,14 @@ bool backup_target_again(struct backup_target *t)
     return ftruncate(t->fd, 0) == 0 && lseek(t->fd, 0, SEEK_SET) == 0;
 }
 
-static int sync_folder(const struct backup_target *t)
-{
-    char name[sizeof t->part];
-
-    snprintf(name, sizeof name, "%s", t->part);
-    const int fd = open(dirname(name), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    const bool done = fd >= 0 && fsync(fd) == 0;
-
-    if (fd >= 0) close(fd);
-    return done ? 0 : backup_told(t->o, t->name, "sync its folder");
-}
-
 int backup_target_keep(struct backup_target *t)
 {
     if (t->part[0] == '\0') return 0;
     if (fsync(t->fd) != 0) return backup_told(t->o, t->part, "sync it");
     if (rename(t->part, t->name) != 0)
         return backup_told(t->o, t->name, "give it its name");
-    const int status = sync_folder(t);
+    const int status =
+        os_sync_folder_of(t->part) ? 0 : backup_told(t->o, t->name, "sync its folder");
     t->part[0] = '\0';
     return status;
 }

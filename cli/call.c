@@ -6,15 +6,10 @@
 #include "cli/json.h"
 #include "cli/report.h"
 
-struct call_printer {
-    const struct options *o;
-    struct buf *text;
-};
-
 /* Plain output is the value alone; a string is printed without its quotes. */
 static void print_value(void *ctx, const msgpack_object *result)
 {
-    const struct call_printer *p = ctx;
+    const struct printer *p = ctx;
     const msgpack_object *value = rpc_member(result, "value");
 
     if (p->o->json) {
@@ -24,8 +19,8 @@ static void print_value(void *ctx, const msgpack_object *result)
         } else {
             json_from_msgpack(p->text, value);
         }
-        report_printf(p->text, ",\"zxid\":%llu}\n",
-                      (unsigned long long) rpc_uint(rpc_member(result, "zxid"), 0));
+        buf_printf(p->text, ",\"zxid\":%llu}\n",
+                   (unsigned long long) rpc_uint(rpc_member(result, "zxid"), 0));
         return;
     }
     if (value == NULL) {
@@ -93,7 +88,7 @@ int command_call(const struct options *o)
 {
     const bool query = options_given(o, FLAG_READ);
     struct buf text = { 0 };
-    struct call_printer p = { .o = o, .text = &text };
+    struct printer p = { .o = o, .text = &text };
     struct ask a;
     int status;
 

@@ -11,6 +11,7 @@
 
 #include "cli/commands.h"
 #include "cli/report.h"
+#include "core/base/os_file.h"
 #include "core/seal/keys.h"
 #include "core/seal/make.h"
 
@@ -22,25 +23,13 @@ struct output {
     struct buf content;
 };
 
-static bool write_all(int fd, struct bytes content)
-{
-    while (content.len > 0) {
-        const ssize_t n = write(fd, content.ptr, content.len);
-
-        if (n < 0 && errno == EINTR) continue;
-        if (n <= 0) return false;
-        content = bytes_of(content.ptr + n, content.len - (size_t) n);
-    }
-    return fsync(fd) == 0;
-}
-
 /* 0, or an errno; then the file is not there, or was there before. */
 static int write_new(const char *path, const struct output *f)
 {
     const int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, f->mode);
 
     if (fd < 0) return errno;
-    const bool whole = write_all(fd, buf_bytes(&f->content));
+    const bool whole = os_write_all(fd, buf_bytes(&f->content)) && fsync(fd) == 0;
     int error = whole ? 0 : errno;
 
     if (close(fd) != 0 && whole) error = errno;

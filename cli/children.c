@@ -12,7 +12,6 @@ static void on_page(void *ctx, const msgpack_object *result)
 {
     struct children_page *p = ctx;
     const msgpack_object *names = rpc_member(result, "children");
-    const msgpack_object *more = rpc_member(result, "more");
 
     p->more = false; /* an empty page ends a listing, whatever it says */
     buf_clear(&p->last);
@@ -21,7 +20,7 @@ static void on_page(void *ctx, const msgpack_object *result)
         const struct bytes name = rpc_bytes(&names->via.array.ptr[i]);
 
         buf_put_bytes(p->names, name);
-        p->more = more != NULL && more->type == MSGPACK_OBJECT_BOOLEAN && more->via.boolean;
+        p->more = rpc_is_true(rpc_member(result, "more"));
         buf_clear(&p->last);
         buf_put_bytes_raw(&p->last, name);
     }

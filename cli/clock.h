@@ -3,15 +3,11 @@
 #ifndef CLI_CLOCK_H
 #define CLI_CLOCK_H
 
-#include <stdint.h>
-#include <time.h>
+#include "core/base/os_time.h"
 
 static inline uint64_t clock_now_us(void)
 {
-    struct timespec t;
-
-    clock_gettime(CLOCK_BOOTTIME, &t);
-    return (uint64_t) t.tv_sec * 1000000 + (uint64_t) t.tv_nsec / 1000;
+    return os_us(CLOCK_BOOTTIME);
 }
 
 static inline uint64_t clock_now_ms(void)
@@ -22,10 +18,7 @@ static inline uint64_t clock_now_ms(void)
 /* UTC, for ages of what servers have dated. */
 static inline uint64_t clock_utc_ms(void)
 {
-    struct timespec t;
-
-    clock_gettime(CLOCK_REALTIME, &t);
-    return (uint64_t) t.tv_sec * 1000 + (uint64_t) t.tv_nsec / 1000000;
+    return os_ms(CLOCK_REALTIME);
 }
 
 #endif

@@ -13,7 +13,7 @@ void complete_fini(struct complete *c)
 void complete_add(struct complete *c, struct bytes given, struct bytes word,
                   const char *what)
 {
-    if (word.len < given.len || memcmp(word.ptr, given.ptr, given.len) != 0) return;
+    if (!bytes_begin_with(word, given)) return;
     buf_put_bytes_raw(&c->words, word);
     buf_put_u8(&c->words, '\t');
     buf_put_bytes_raw(&c->words, bytes_str(what));

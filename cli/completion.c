@@ -49,7 +49,7 @@ static int answer(const struct options *o)
     be_silent();
     if (strcmp(o->words[0], "bash") == 0) unquote(o->rest);
     complete_line(&c, o->rest);
-    report_printf(&text, "%s\n", modes[c.mode]);
+    buf_printf(&text, "%s\n", modes[c.mode]);
     buf_put_bytes_raw(&text, buf_bytes(&c.words));
     const int status = report_write(o->command, buf_bytes(&text));
 

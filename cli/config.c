@@ -61,8 +61,8 @@ static void print_stored(void *ctx, const msgpack_object *result)
     if (p->o->json) {
         json_from_msgpack(p->text, value);
     } else {
-        report_printf(p->text, "%llu",
-                      (unsigned long long) rpc_uint(rpc_member(value, "version"), 0));
+        buf_printf(p->text, "%llu",
+                   (unsigned long long) rpc_uint(rpc_member(value, "version"), 0));
     }
     buf_put_u8(p->text, '\n');
 }
@@ -163,12 +163,11 @@ static void put_row(struct buf *text, const msgpack_object *version)
     char author[24] = "-", size[24] = "-";
 
     if (session != 0) snprintf(author, sizeof author, "%llu", (unsigned long long) session);
-    report_printf(text, "%8llu ",
-                  (unsigned long long) rpc_uint(rpc_member(version, "version"), 0));
-    report_printf(text, "%-20s",
-                  report_time(rpc_uint(rpc_member(version, "time"), 0)).text);
+    buf_printf(text, "%8llu ",
+               (unsigned long long) rpc_uint(rpc_member(version, "version"), 0));
+    buf_printf(text, "%-20s", report_time(rpc_uint(rpc_member(version, "time"), 0)).text);
     if (bytes != NULL) snprintf(size, sizeof size, "%llu", (unsigned long long) rpc_uint(bytes, 0));
-    report_printf(text, " %8s %s\n", size, author);
+    buf_printf(text, " %8s %s\n", size, author);
 }
 
 static void begin_versions(const struct config_printer *p)
@@ -178,7 +177,7 @@ static void begin_versions(const struct config_printer *p)
         json_put_string(p->text, bytes_str(p->o->words[0]));
         buf_put_bytes_raw(p->text, BYTES_LIT(",\"versions\":["));
     } else {
-        report_printf(p->text, "%8s %-20s %8s %s\n", "version", "time", "bytes", "session");
+        buf_printf(p->text, "%8s %-20s %8s %s\n", "version", "time", "bytes", "session");
     }
 }
 
@@ -219,10 +218,9 @@ static void put_page(void *ctx, const msgpack_object *result)
     struct config_listing *l = ctx;
     const msgpack_object *value = rpc_member(result, "value");
     const msgpack_object *versions = rpc_member(value, "versions");
-    const msgpack_object *more = rpc_member(value, "more");
 
     put_versions(&l->p, versions, l->last == 0);
-    l->more = more != NULL && more->type == MSGPACK_OBJECT_BOOLEAN && more->via.boolean;
+    l->more = rpc_is_true(rpc_member(value, "more"));
     if (versions == NULL || versions->type != MSGPACK_OBJECT_ARRAY ||
         versions->via.array.size == 0) {
         l->more = false;

@@ -12,6 +12,7 @@
 #include "cli/handler.h"
 #include "cli/report.h"
 #include "cli/version.h"
+#include "core/base/os_file.h"
 
 struct watching {
     struct follow follow;
@@ -57,7 +58,7 @@ static void on_version(void *ctx, const tl_version *v)
     if (f->o->json) {
         version_put_json(&f->lines, bytes_str(f->o->words[0]), v);
     } else {
-        report_printf(&f->lines, "%s ", name_of(v->number, number));
+        buf_printf(&f->lines, "%s ", name_of(v->number, number));
         version_put_data(&f->lines, data);
         buf_put_u8(&f->lines, '\n');
     }
@@ -71,16 +72,9 @@ static int file_of(struct bytes data)
 {
     const int fd = memfd_create("value", MFD_CLOEXEC);
 
-    while (fd >= 0 && data.len > 0) {
-        const ssize_t n = write(fd, data.ptr, data.len);
-        if (n <= 0) {
-            close(fd);
-            return -1;
-        }
-        data = bytes_of(data.ptr + n, data.len - (size_t) n);
-    }
-    if (fd >= 0) (void) lseek(fd, 0, SEEK_SET);
-    return fd;
+    if (fd < 0 || (os_write_all(fd, data) && lseek(fd, 0, SEEK_SET) == 0)) return fd;
+    close(fd);
+    return -1;
 }
 
 /* Returns 0, or the exit status when the command was interrupted: then we are, too. */

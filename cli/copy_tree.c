@@ -286,17 +286,17 @@ static int summary(const struct copy *c)
 {
     struct buf text = { 0 };
 
-    report_printf(&text,
-                  c->o->json ? "{\"created\":%llu,\"changed\":%llu,\"same\":%llu,"
-                               "\"deleted\":%llu,\"ephemeral\":%llu,\"restricted\":%llu,"
-                               "\"left_out\":%llu}\n"
-                             : "%llu created, %llu changed, %llu as they were, "
-                               "%llu deleted; left out: %llu ephemeral; "
-                               "%llu with access lists\n",
-                  (unsigned long long) c->created, (unsigned long long) c->changed,
-                  (unsigned long long) c->same, (unsigned long long) c->deleted,
-                  (unsigned long long) c->passing, (unsigned long long) c->listed,
-                  (unsigned long long) (c->closed + c->too_long));
+    buf_printf(&text,
+               c->o->json ? "{\"created\":%llu,\"changed\":%llu,\"same\":%llu,"
+                            "\"deleted\":%llu,\"ephemeral\":%llu,\"restricted\":%llu,"
+                            "\"left_out\":%llu}\n"
+                          : "%llu created, %llu changed, %llu as they were, "
+                            "%llu deleted; left out: %llu ephemeral; "
+                            "%llu with access lists\n",
+               (unsigned long long) c->created, (unsigned long long) c->changed,
+               (unsigned long long) c->same, (unsigned long long) c->deleted,
+               (unsigned long long) c->passing, (unsigned long long) c->listed,
+               (unsigned long long) (c->closed + c->too_long));
     const int status = report_write(c->o->command, buf_bytes(&text));
     buf_fini(&text);
     if (c->too_long > 0) {

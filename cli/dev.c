@@ -75,14 +75,14 @@ static int load(const struct options *o)
 static void put_node_json(struct buf *text, const struct dev_node *n, bool alive,
                           const char *role)
 {
-    report_printf(text, "{\"id\":%u,\"client\":\"127.0.0.1:%u\",\"peer\":\"127.0.0.1:%u\",",
-                  n->id, n->client_port, n->peer_port);
+    buf_printf(text, "{\"id\":%u,\"client\":\"127.0.0.1:%u\",\"peer\":\"127.0.0.1:%u\",",
+               n->id, n->client_port, n->peer_port);
     if (alive) {
-        report_printf(text, "\"pid\":%d,", (int) n->pid);
+        buf_printf(text, "\"pid\":%d,", (int) n->pid);
     } else {
         buf_put_bytes_raw(text, BYTES_LIT("\"pid\":null,"));
     }
-    report_printf(text, "\"role\":\"%s\"}", role);
+    buf_printf(text, "\"role\":\"%s\"}", role);
 }
 
 static void put_node_plain(struct buf *text, const struct dev_node *n, bool alive,
@@ -91,8 +91,8 @@ static void put_node_plain(struct buf *text, const struct dev_node *n, bool aliv
     char pid[16] = "-";
 
     if (alive) snprintf(pid, sizeof pid, "%d", (int) n->pid);
-    report_printf(text, "%-3u %-9s 127.0.0.1:%-6u 127.0.0.1:%-6u %s\n", n->id, role,
-                  n->client_port, n->peer_port, pid);
+    buf_printf(text, "%-3u %-9s 127.0.0.1:%-6u 127.0.0.1:%-6u %s\n", n->id, role,
+               n->client_port, n->peer_port, pid);
 }
 
 static void put_nodes(struct buf *text, bool json)
@@ -129,8 +129,8 @@ int command_dev_status(const struct options *o)
     if (o->json) {
         buf_put_bytes_raw(&text, BYTES_LIT("{\"nodes\":["));
     } else {
-        report_printf(&text, "%-3s %-9s %-16s %-16s %s\n", "id", "role", "client", "peer",
-                      "pid");
+        buf_printf(&text, "%-3s %-9s %-16s %-16s %s\n", "id", "role", "client", "peer",
+                   "pid");
     }
     put_nodes(&text, o->json);
     if (o->json) buf_put_bytes_raw(&text, BYTES_LIT("]}\n"));
@@ -312,8 +312,7 @@ static int print_servers(const struct options *o)
 
     if (o->json) buf_put_bytes_raw(&text, BYTES_LIT("{\"servers\":\""));
     for (unsigned i = 0; i < state.nodes_count; i++) {
-        report_printf(&text, "%s127.0.0.1:%u", i == 0 ? "" : ",",
-                      state.nodes[i].client_port);
+        buf_printf(&text, "%s127.0.0.1:%u", i == 0 ? "" : ",", state.nodes[i].client_port);
     }
     buf_put_bytes_raw(&text, bytes_str(o->json ? "\"}\n" : "\n"));
     status = report_write(o->command, buf_bytes(&text));

@@ -28,20 +28,20 @@ static void find(struct findings *f, int severity, const char *what, const char 
 
     if (severity > f->worst) f->worst = severity;
     if (!f->json) {
-        report_printf(&f->text, "%-5s %s\n", words[severity], what);
-        if (to_do != NULL) report_printf(&f->text, "      %s\n", to_do);
+        buf_printf(&f->text, "%-5s %s\n", words[severity], what);
+        if (to_do != NULL) buf_printf(&f->text, "      %s\n", to_do);
         return;
     }
-    report_printf(&f->text, "%s{\"level\":\"%s\",\"what\":", f->text.len > 1 ? "," : "",
-                  words[severity]);
+    buf_printf(&f->text, "%s{\"level\":\"%s\",\"what\":", f->text.len > 1 ? "," : "",
+               words[severity]);
     json_put_string(&f->text, bytes_str(what));
-    report_printf(&f->text, ",\"to_do\":");
+    buf_printf(&f->text, ",\"to_do\":");
     if (to_do != NULL) {
         json_put_string(&f->text, bytes_str(to_do));
     } else {
-        report_printf(&f->text, "null");
+        buf_printf(&f->text, "null");
     }
-    report_printf(&f->text, "}");
+    buf_printf(&f->text, "}");
 }
 
 /* --- the cluster --- */

@@ -81,9 +81,9 @@ static void put_plain(struct buf *out, const msgpack_object *leader)
         buf_put_bytes_raw(out, BYTES_LIT("none\n"));
         return;
     }
-    report_printf(out, "%llu %llu ",
-                  (unsigned long long) rpc_uint(rpc_member(leader, "token"), 0),
-                  (unsigned long long) rpc_uint(rpc_member(leader, "session"), 0));
+    buf_printf(out, "%llu %llu ",
+               (unsigned long long) rpc_uint(rpc_member(leader, "token"), 0),
+               (unsigned long long) rpc_uint(rpc_member(leader, "session"), 0));
     if (value == NULL) {
         buf_put_bytes_raw(out, BYTES_LIT("null"));
     } else {

@@ -13,11 +13,6 @@ static const msgpack_object *item(const msgpack_object *list, uint32_t i)
     return &list->via.array.ptr[i];
 }
 
-static bool is_true(const msgpack_object *o)
-{
-    return o != NULL && o->type == MSGPACK_OBJECT_BOOLEAN && o->via.boolean;
-}
-
 static struct bytes text_at(const msgpack_object *list, uint32_t i)
 {
     return rpc_bytes(item(list, i));
@@ -38,7 +33,7 @@ static void put_outcome(struct buf *out, const msgpack_object *e)
     if (rpc_member(e, "error") != NULL) {
         buf_put_bytes_raw(out, BYTES_LIT("would fail: "));
         put_text(out, rpc_bytes(rpc_member(e, "message")));
-    } else if (!is_true(rpc_member(e, "waits"))) {
+    } else if (!rpc_is_true(rpc_member(e, "waits"))) {
         buf_put_bytes_raw(out, BYTES_LIT("would answer "));
         json_from_msgpack(out, value);
     } else {
@@ -48,7 +43,7 @@ static void put_outcome(struct buf *out, const msgpack_object *e)
             put_text(out, text_at(paths, i));
         }
         if (within_ms > 0) {
-            report_printf(out, ", %llu ms at most", (unsigned long long) within_ms);
+            buf_printf(out, ", %llu ms at most", (unsigned long long) within_ms);
         }
     }
     buf_put_u8(out, '\n');
@@ -60,10 +55,10 @@ static void put_steps(struct buf *out, const msgpack_object *steps)
         const msgpack_object *step = item(steps, i);
         const struct bytes place = text_at(step, 0), function = text_at(step, 1);
 
-        report_printf(out, "  %-20.*s %8llu  %-12.*s ", (int) place.len,
-                      (const char *) place.ptr,
-                      (unsigned long long) rpc_uint(item(step, 3), 0), (int) function.len,
-                      (const char *) function.ptr);
+        buf_printf(out, "  %-20.*s %8llu  %-12.*s ", (int) place.len,
+                   (const char *) place.ptr,
+                   (unsigned long long) rpc_uint(item(step, 3), 0), (int) function.len,
+                   (const char *) function.ptr);
         put_text(out, text_at(step, 2));
         buf_put_u8(out, '\n');
     }
@@ -80,26 +75,21 @@ static void put_changes(struct buf *out, const msgpack_object *e)
         put_text(out, text_at(write, 0));
         buf_put_u8(out, ' ');
         put_text(out, text_at(write, 1));
-        report_printf(out, " (%llu bytes)\n",
-                      (unsigned long long) rpc_uint(item(write, 2), 0));
+        buf_printf(out, " (%llu bytes)\n",
+                   (unsigned long long) rpc_uint(item(write, 2), 0));
     }
     for (uint32_t i = 0; item(wakes, i) != NULL; i++) {
         buf_put_bytes_raw(out, BYTES_LIT("wakes "));
         put_text(out, text_at(wakes, i));
         buf_put_u8(out, '\n');
     }
-    report_printf(out, "costs %llu of %u fuel\n",
-                  (unsigned long long) rpc_uint(rpc_member(e, "fuel"), 0), SCRIPT_FUEL_MAX);
+    buf_printf(out, "costs %llu of %u fuel\n",
+               (unsigned long long) rpc_uint(rpc_member(e, "fuel"), 0), SCRIPT_FUEL_MAX);
 }
-
-struct explain_printer {
-    const struct options *o;
-    struct buf *text;
-};
 
 static void print_explained(void *ctx, const msgpack_object *result)
 {
-    const struct explain_printer *p = ctx;
+    const struct printer *p = ctx;
     const msgpack_object *e = rpc_member(result, "explained");
 
     if (e == NULL) return;
@@ -126,7 +116,7 @@ int explain_ask(struct ask *a, struct remote *leader, remote_result_fn fn, void 
 int explain_run(struct ask *a)
 {
     struct buf text = { 0 };
-    struct explain_printer p = { .o = a->o, .text = &text };
+    struct printer p = { .o = a->o, .text = &text };
     struct remote remote;
     int code, status = a->mistake != 0 ? a->mistake : everyone_open_leader(a->o, &remote);
 

@@ -14,6 +14,7 @@
 #include "cli/json.h"
 #include "cli/report.h"
 #include "cli/nodes_walk.h"
+#include "core/base/utf8.h"
 
 struct exporting {
     struct buf text;
@@ -33,7 +34,7 @@ static void put_node(void *ctx, const struct walked_node *node)
     buf_put_bytes_raw(&e->text,
                       bytes_str(e->count++ == 0 ? "{\"path\":" : ",\n{\"path\":"));
     json_put_string(&e->text, node->path);
-    if (json_is_utf8(node->data)) {
+    if (utf8_is_text(node->data)) {
         buf_put_bytes_raw(&e->text, BYTES_LIT(",\"data\":"));
         if (node->data.ptr == NULL) buf_put_bytes_raw(&e->text, BYTES_LIT("null"));
         else json_put_string(&e->text, node->data);
@@ -42,7 +43,7 @@ static void put_node(void *ctx, const struct walked_node *node)
         json_put_base64(&e->text, node->data);
     }
     if (node->container) buf_put_bytes_raw(&e->text, BYTES_LIT(",\"container\":true"));
-    if (node->ttl_ms != 0) report_printf(&e->text, ",\"ttl_ms\":%" PRIu64, node->ttl_ms);
+    if (node->ttl_ms != 0) buf_printf(&e->text, ",\"ttl_ms\":%" PRIu64, node->ttl_ms);
     buf_put_u8(&e->text, '}');
 }
 
@@ -56,7 +57,7 @@ static int put_page(struct exporting *e, struct remote *remote, bool first)
     if (first) {
         buf_put_bytes_raw(&head, BYTES_LIT("{\"path\":"));
         json_put_string(&head, bytes_str(e->walk.path));
-        report_printf(&head, ",\"zxid\":%" PRIu64 ",\"nodes\":[\n", e->walk.zxid);
+        buf_printf(&head, ",\"zxid\":%" PRIu64 ",\"nodes\":[\n", e->walk.zxid);
         status = report_write(e->walk.o->command, buf_bytes(&head));
         buf_fini(&head);
     }

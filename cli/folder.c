@@ -169,7 +169,7 @@ static int test_one(struct folder *f, const struct folder_recipe *r,
                                       .seed = options_number(f->o, FLAG_SEED, 1),
                                       .part = true };
 
-    report_printf(&report->text, "# %s\n", name);
+    buf_printf(&report->text, "# %s\n", name);
     if (status == 0) (void) trial_tests_run(&what, report);
     buf_fini(&tests);
     return status;
@@ -182,6 +182,6 @@ int folder_test(struct folder *f, struct trial_report *report)
     for (size_t i = 0; i < f->count && status == 0; i++) {
         status = test_one(f, &f->read[i], report);
     }
-    report_printf(&report->text, "1..%u\n", report->run);
+    buf_printf(&report->text, "1..%u\n", report->run);
     return status;
 }

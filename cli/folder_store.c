@@ -180,20 +180,20 @@ static int tell(const struct folder_store *s)
     struct buf text = { 0 };
     int status;
 
-    if (s->o->json) report_printf(&text, "{\"zxid\":%" PRIu64 ",\"recipes\":[", s->zxid);
+    if (s->o->json) buf_printf(&text, "{\"zxid\":%" PRIu64 ",\"recipes\":[", s->zxid);
     for (size_t i = 0; i < s->f->count; i++) {
         const char *name =
             (const char *) s->f->at[i].name.ptr; /* of a struct folder_recipe */
 
         if (s->o->json) {
-            report_printf(&text, "%s{\"name\":\"%s\",\"changed\":%s}", i > 0 ? "," : "",
-                          name, s->done[i] != NULL ? "true" : "false");
+            buf_printf(&text, "%s{\"name\":\"%s\",\"changed\":%s}", i > 0 ? "," : "", name,
+                       s->done[i] != NULL ? "true" : "false");
         } else {
-            report_printf(&text, "%s %s\n", name,
-                          s->done[i] != NULL ? s->done[i] : "unchanged");
+            buf_printf(&text, "%s %s\n", name,
+                       s->done[i] != NULL ? s->done[i] : "unchanged");
         }
     }
-    if (s->o->json) report_printf(&text, "]}\n");
+    if (s->o->json) buf_printf(&text, "]}\n");
     status = report_write(s->o->command, buf_bytes(&text));
     buf_fini(&text);
     return status;

@@ -218,7 +218,7 @@ static void set_servers(struct holding *h)
 
     servers_add_learnt(&all, &h->remote.connection.dial.learnt);
     for (size_t i = 0; i < all.count; i++) {
-        report_printf(&text, "%s%s", i == 0 ? "" : ",", server_text(&all.at[i], name));
+        buf_printf(&text, "%s%s", i == 0 ? "" : ",", server_text(&all.at[i], name));
     }
     buf_put_u8(&text, 0);
     CHECK(guardian_variable(&h->guardian, "TIDELOCK_SERVERS", (const char *) text.ptr));

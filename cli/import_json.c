@@ -14,6 +14,7 @@
 #include "cli/json_tree.h"
 #include "cli/report.h"
 #include "cli/nodes_walk.h"
+#include "core/base/os_file.h"
 
 enum {
     OPS_MAX = 500,
@@ -36,7 +37,7 @@ struct importing {
 static void tell(struct importing *im, const char *what, struct bytes path)
 {
     if (!options_given(im->o, FLAG_DRY_RUN) || im->o->json) return;
-    report_printf(&im->text, "%s %.*s\n", what, (int) path.len, (const char *) path.ptr);
+    buf_printf(&im->text, "%s %.*s\n", what, (int) path.len, (const char *) path.ptr);
 }
 
 static void add_op(struct importing *im, struct buf *op)
@@ -246,18 +247,11 @@ static int read_file(const struct options *o, struct buf *text)
 {
     const bool input = strcmp(o->words[0], "-") == 0;
     const int fd = input ? STDIN_FILENO : open(o->words[0], O_RDONLY | O_CLOEXEC);
-    ssize_t n = fd < 0 ? -1 : 1;
-
-    while (n > 0) {
-        buf_reserve(text, 1 << 20);
-        n = read(fd, text->ptr + text->len, 1 << 20);
-        if (n > 0) text->len += (size_t) n;
-        if (n < 0 && errno == EINTR) n = 1;
-    }
+    const bool done = fd >= 0 && os_read_all(fd, text, SIZE_MAX);
     const int why = errno;
 
     if (fd >= 0 && !input) close(fd);
-    if (n == 0) return 0;
+    if (done) return 0;
     report_note(o->command, "%s: %s", o->words[0], strerror(why));
     return CLI_FAILED;
 }
@@ -267,17 +261,17 @@ static int tell_result(struct importing *im)
     const bool dry = options_given(im->o, FLAG_DRY_RUN);
 
     if (im->o->json) {
-        report_printf(&im->text,
-                      "{\"created\":%" PRIu64 ",\"changed\":%" PRIu64 ",\"same\":%" PRIu64
-                      ",\"deleted\":%" PRIu64 ",\"kept\":%" PRIu64 ",\"dry_run\":%s}\n",
-                      im->created, im->changed, im->same, im->deleted, im->kept,
-                      dry ? "true" : "false");
+        buf_printf(&im->text,
+                   "{\"created\":%" PRIu64 ",\"changed\":%" PRIu64 ",\"same\":%" PRIu64
+                   ",\"deleted\":%" PRIu64 ",\"kept\":%" PRIu64 ",\"dry_run\":%s}\n",
+                   im->created, im->changed, im->same, im->deleted, im->kept,
+                   dry ? "true" : "false");
     } else {
-        report_printf(&im->text,
-                      "%s%" PRIu64 " created, %" PRIu64 " changed, %" PRIu64
-                      " as they were, %" PRIu64 " deleted\n",
-                      dry ? "would be: " : "", im->created, im->changed, im->same,
-                      im->deleted);
+        buf_printf(&im->text,
+                   "%s%" PRIu64 " created, %" PRIu64 " changed, %" PRIu64
+                   " as they were, %" PRIu64 " deleted\n",
+                   dry ? "would be: " : "", im->created, im->changed, im->same,
+                   im->deleted);
     }
     if (im->kept > 0) {
         report_note(im->o->command,

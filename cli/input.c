@@ -10,6 +10,7 @@
 #include "cli/report.h"
 #include "core/base/errors.h"
 #include "core/base/limits.h"
+#include "core/base/os_file.h"
 
 static int fail(const struct options *o, const char *name, int code, const char *why)
 {
@@ -35,15 +36,9 @@ static int fail_large(const struct options *o, const char *name, int fd)
 
 static int read_all(const struct options *o, const char *name, int fd, struct buf *data)
 {
-    for (;;) {
-        buf_reserve(data, 65536);
-        const ssize_t n = read(fd, data->ptr + data->len, 65536);
-        if (n < 0 && errno == EINTR) continue;
-        if (n < 0) return fail(o, name, ERR_IO, strerror(errno));
-        if (n == 0) return 0;
-        data->len += (size_t) n;
-        if (data->len > REQUEST_BYTES_MAX) return fail_large(o, name, fd);
-    }
+    if (!os_read_all(fd, data, REQUEST_BYTES_MAX))
+        return fail(o, name, ERR_IO, strerror(errno));
+    return data->len > REQUEST_BYTES_MAX ? fail_large(o, name, fd) : 0;
 }
 
 int input_read(const struct options *o, const char *name, struct buf *data)

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "core/base/utf8.h"
 #include "core/rpc/rpc.h"
 #include "cli/report.h"
 
@@ -31,7 +32,7 @@ static void put_key(struct buf *out, const msgpack_object *key)
 {
     struct buf text = { 0 };
 
-    if (key->type == MSGPACK_OBJECT_STR && json_is_utf8(rpc_bytes(key))) {
+    if (key->type == MSGPACK_OBJECT_STR && utf8_is_text(rpc_bytes(key))) {
         json_put_string(out, rpc_bytes(key));
         return;
     }
@@ -72,10 +73,10 @@ void json_from_msgpack(struct buf *out, const msgpack_object *value)
         buf_put_bytes_raw(out, bytes_str(value->via.boolean ? "true" : "false"));
         return;
     case MSGPACK_OBJECT_POSITIVE_INTEGER:
-        report_printf(out, "%llu", (unsigned long long) value->via.u64);
+        buf_printf(out, "%llu", (unsigned long long) value->via.u64);
         return;
     case MSGPACK_OBJECT_NEGATIVE_INTEGER:
-        report_printf(out, "%lld", (long long) value->via.i64);
+        buf_printf(out, "%lld", (long long) value->via.i64);
         return;
     case MSGPACK_OBJECT_FLOAT32:
     case MSGPACK_OBJECT_FLOAT64:

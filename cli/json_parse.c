@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "cli/json.h"
+#include "core/base/utf8.h"
 #include "core/rpc/rpc.h"
 
 struct parse {
@@ -60,35 +61,10 @@ static bool parse_hex4(struct parse *p, uint32_t *unit)
     *unit = 0;
     if (p->end - p->at < 4) return wrong(p, "\\u needs four hexadecimal digits");
     for (int i = 0; i < 4; i++, p->at++) {
-        const uint8_t c = *p->at, lower = c | 0x20;
-        if (c >= '0' && c <= '9') {
-            *unit = *unit * 16 + (c - '0');
-        } else if (lower >= 'a' && lower <= 'f') {
-            *unit = *unit * 16 + (uint32_t) (lower - 'a' + 10);
-        } else {
-            return wrong(p, "\\u needs four hexadecimal digits");
-        }
+        if (hex_digit(*p->at) < 0) return wrong(p, "\\u needs four hexadecimal digits");
+        *unit = *unit * 16 + (uint32_t) hex_digit(*p->at);
     }
     return true;
-}
-
-static void put_utf8(struct buf *out, uint32_t c)
-{
-    if (c < 0x80) {
-        buf_put_u8(out, (uint8_t) c);
-        return;
-    }
-    if (c < 0x800) {
-        buf_put_u8(out, (uint8_t) (0xc0 | (c >> 6)));
-    } else if (c < 0x10000) {
-        buf_put_u8(out, (uint8_t) (0xe0 | (c >> 12)));
-        buf_put_u8(out, (uint8_t) (0x80 | ((c >> 6) & 63)));
-    } else {
-        buf_put_u8(out, (uint8_t) (0xf0 | (c >> 18)));
-        buf_put_u8(out, (uint8_t) (0x80 | ((c >> 12) & 63)));
-        buf_put_u8(out, (uint8_t) (0x80 | ((c >> 6) & 63)));
-    }
-    buf_put_u8(out, (uint8_t) (0x80 | (c & 63)));
 }
 
 static bool parse_unicode(struct parse *p, struct buf *text)
@@ -105,7 +81,7 @@ static bool parse_unicode(struct parse *p, struct buf *text)
         if (low < 0xdc00 || low > 0xdfff) return wrong(p, "half of a surrogate pair");
         unit = 0x10000 + ((unit - 0xd800) << 10) + (low - 0xdc00);
     }
-    put_utf8(text, unit);
+    utf8_put(text, unit);
     return true;
 }
 
@@ -339,7 +315,7 @@ bool json_to_msgpack(struct bytes text, struct buf *out, const char **why)
     const size_t before = out->len;
     bool good = !is_utf16(text) || wrong(&p, "it is UTF-16: save it as UTF-8");
 
-    good = good && (json_is_utf8(text) || wrong(&p, "it is not UTF-8"));
+    good = good && (utf8_is_text(text) || wrong(&p, "it is not UTF-8"));
 
     if (text.len >= 3 && memcmp(text.ptr, mark, 3) == 0) p.at += 3;
     skip_space(&p);

@@ -1,25 +1,20 @@
 #include "cli/libraries.h"
 
+#include <fcntl.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "core/base/limits.h"
+#include "core/base/os_file.h"
 
 /* Appends the file; false: there is none that could be a recipe. */
 static bool read_file(const char *path, struct buf *source)
 {
-    FILE *file = fopen(path, "rb");
-    char part[4096];
-    size_t got;
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    const bool done = fd >= 0 && os_read_all(fd, source, REQUEST_BYTES_MAX);
 
-    if (file == NULL) return false;
-    while ((got = fread(part, 1, sizeof part, file)) > 0 &&
-           source->len <= REQUEST_BYTES_MAX) {
-        buf_put(source, part, got);
-    }
-    const bool good =
-        ferror(file) == 0 && source->len > 0 && source->len <= REQUEST_BYTES_MAX;
-    fclose(file);
-    return good;
+    if (fd >= 0) close(fd);
+    return done && source->len > 0 && source->len <= REQUEST_BYTES_MAX;
 }
 
 static bool find(void *ctx, struct bytes name, struct bytes *source)

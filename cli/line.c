@@ -23,21 +23,10 @@ static const struct {
     { "NAME.FUNCTION", LINE_FUNCTION },
 };
 
-static struct bytes cut(struct bytes *text, char at)
-{
-    const uint8_t *end = text->len == 0 ? NULL : memchr(text->ptr, at, text->len);
-    const size_t len = end == NULL ? text->len : (size_t) (end - text->ptr);
-    const struct bytes part = bytes_of(text->ptr, len);
-    const size_t gone = end == NULL ? len : len + 1;
-
-    *text = bytes_of(text->ptr + gone, text->len - gone);
-    return part;
-}
-
 bool line_choice(struct bytes *names, struct bytes *choice)
 {
     while (names->len > 0) {
-        *choice = cut(names, '|');
+        *choice = bytes_cut(names, '|');
         if (choice->len > 0 && islower(choice->ptr[0])) return true;
     }
     return false;
@@ -46,7 +35,7 @@ bool line_choice(struct bytes *names, struct bytes *choice)
 static enum line_kind kind_of(struct bytes name)
 {
     struct bytes rest = name, choice;
-    const struct bytes first = cut(&rest, '|');
+    const struct bytes first = bytes_cut(&rest, '|');
 
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
         if (bytes_equal(first, bytes_str(kinds[i].name))) return kinds[i].kind;
@@ -65,7 +54,7 @@ static enum line_kind kind_in(const struct command *c, struct bytes name)
     if (strcmp(c->arguments, "FROM TO") == 0)
         return LINE_PATH; /* of `config diff`: versions */
     if (strcmp(c->name, "backup diff") == 0 && name.len == 1) return LINE_FILE; /* A B */
-    if (recipe && bytes_equal(cut(&rest, '|'), BYTES_LIT("NAME"))) return LINE_RECIPE;
+    if (recipe && bytes_equal(bytes_cut(&rest, '|'), BYTES_LIT("NAME"))) return LINE_RECIPE;
     return kind_of(name);
 }
 
@@ -74,7 +63,7 @@ static struct line_word argument(const struct command *c, size_t at)
     struct bytes rest = bytes_str(c->arguments), name = { 0 };
 
     if (at >= c->words_max) return (struct line_word){ .kind = LINE_NONE };
-    for (size_t i = 0; i <= at; i++) name = cut(&rest, ' ');
+    for (size_t i = 0; i <= at; i++) name = bytes_cut(&rest, ' ');
     while (name.len > 0 && name.ptr[0] == '[') name = bytes_of(name.ptr + 1, name.len - 1);
     while (name.len > 0 && name.ptr[name.len - 1] == ']') name.len--;
     return (struct line_word){ .kind = kind_in(c, name), .name = name };

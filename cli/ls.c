@@ -38,9 +38,8 @@ static void on_page(void *ctx, const msgpack_object *result)
 {
     struct ls_listing *l = ctx;
     const msgpack_object *names = rpc_member(result, "children");
-    const msgpack_object *more = rpc_member(result, "more");
 
-    l->more = more != NULL && more->type == MSGPACK_OBJECT_BOOLEAN && more->via.boolean;
+    l->more = rpc_is_true(rpc_member(result, "more"));
     l->zxid = rpc_uint(rpc_member(result, "zxid"), 0);
     if (names == NULL || names->type != MSGPACK_OBJECT_ARRAY ||
         names->via.array.size == 0) {
@@ -88,8 +87,8 @@ static int print_listing(struct ls_listing *l)
     json_put_string(&out, bytes_str(l->o->words[0]));
     buf_put_bytes_raw(&out, BYTES_LIT(",\"children\":["));
     buf_put_bytes_raw(&out, buf_bytes(&l->text));
-    report_printf(&out, "],\"more\":%s,\"zxid\":%llu}\n", l->more ? "true" : "false",
-                  (unsigned long long) l->zxid);
+    buf_printf(&out, "],\"more\":%s,\"zxid\":%llu}\n", l->more ? "true" : "false",
+               (unsigned long long) l->zxid);
     status = report_write(l->o->command, buf_bytes(&out));
     buf_fini(&out);
     return status;

@@ -75,9 +75,9 @@ static void put_head(struct buf *out, const char *name, const char *summary)
                                                                 : *c));
         }
     }
-    report_printf(out,
-                  " 1 \"\" \"Tidelock " CLI_VERSION "\" \"Tidelock\"\n.SH NAME\ntidelock%s",
-                  name[0] == '\0' ? "" : "\\-");
+    buf_printf(out,
+               " 1 \"\" \"Tidelock " CLI_VERSION "\" \"Tidelock\"\n.SH NAME\ntidelock%s",
+               name[0] == '\0' ? "" : "\\-");
     put_name(out, name);
     buf_put_bytes_raw(out, BYTES_LIT(" \\- "));
     put_line(out, summary);
@@ -86,7 +86,7 @@ static void put_head(struct buf *out, const char *name, const char *summary)
 static void put_flags(struct buf *out, const char *title, flag_bits flags)
 {
     if (flags == 0) return;
-    report_printf(out, ".SH %s\n", title);
+    buf_printf(out, ".SH %s\n", title);
     for (int i = 0; i < FLAG_COUNT; i++) {
         const struct options_flag_text f = options_flag((enum flag) i);
 

@@ -36,16 +36,10 @@ static struct listed member_of(const msgpack_object *o)
 
 /* --- printing --- */
 
-struct member_printer {
-    const struct options *o;
-    struct buf *text;
-};
-
 static void put_json_member(struct buf *text, const struct listed *m)
 {
-    report_printf(text,
-                  "{\"id\":%llu,\"kind\":\"%s\",\"incarnation\":\"%016llx\",\"peer\":",
-                  (unsigned long long) m->id, m->kind, (unsigned long long) m->incarnation);
+    buf_printf(text, "{\"id\":%llu,\"kind\":\"%s\",\"incarnation\":\"%016llx\",\"peer\":",
+               (unsigned long long) m->id, m->kind, (unsigned long long) m->incarnation);
     json_put_string(text, m->peer);
     buf_put_bytes_raw(text, BYTES_LIT(",\"client\":"));
     json_put_string(text, m->client);
@@ -56,27 +50,27 @@ static void put_plain_member(struct buf *text, const struct listed *m)
 {
     const struct bytes client = m->client.len > 0 ? m->client : BYTES_LIT("-");
 
-    report_printf(text, "%-3llu %-8s %-24.*s %.*s%s\n", (unsigned long long) m->id, m->kind,
-                  (int) m->peer.len, (const char *) m->peer.ptr, (int) client.len,
-                  (const char *) client.ptr, m->incarnation == 0 ? " place kept" : "");
+    buf_printf(text, "%-3llu %-8s %-24.*s %.*s%s\n", (unsigned long long) m->id, m->kind,
+               (int) m->peer.len, (const char *) m->peer.ptr, (int) client.len,
+               (const char *) client.ptr, m->incarnation == 0 ? " place kept" : "");
 }
 
 static void print_members(void *ctx, const msgpack_object *result)
 {
-    const struct member_printer *p = ctx;
+    const struct printer *p = ctx;
     const msgpack_object *id = rpc_member(result, "id"),
                          *list = rpc_member(result, "members");
     const unsigned long long number = rpc_uint(rpc_member(result, "number"), 0);
 
     if (list == NULL || list->type != MSGPACK_OBJECT_ARRAY) return;
     if (p->o->json) {
-        report_printf(p->text, "{\"number\":%llu,", number);
+        buf_printf(p->text, "{\"number\":%llu,", number);
         if (id != NULL)
-            report_printf(p->text, "\"id\":%llu,", (unsigned long long) rpc_uint(id, 0));
+            buf_printf(p->text, "\"id\":%llu,", (unsigned long long) rpc_uint(id, 0));
         buf_put_bytes_raw(p->text, BYTES_LIT("\"members\":["));
     } else {
-        report_printf(p->text, "configuration %llu\n%-3s %-8s %-24s %s\n", number, "id",
-                      "kind", "peer", "client");
+        buf_printf(p->text, "configuration %llu\n%-3s %-8s %-24s %s\n", number, "id",
+                   "kind", "peer", "client");
     }
     for (uint32_t i = 0; i < list->via.array.size; i++) {
         const struct listed m = member_of(&list->via.array.ptr[i]);
@@ -88,18 +82,6 @@ static void print_members(void *ctx, const msgpack_object *result)
 }
 
 /* --- asking --- */
-
-/* Asks, prints, and frees the question. */
-static int finish(struct ask *a)
-{
-    struct buf text = { 0 };
-    struct member_printer p = { .o = a->o, .text = &text };
-    const int status = ask_run(a, print_members, &p, &text);
-
-    buf_fini(&text);
-    ask_fini(a);
-    return status;
-}
 
 /* Word `at` as an id; 0 when it is none, which was told. */
 static uint64_t id_of(const struct options *o, size_t at)
@@ -133,7 +115,7 @@ static int look_at_number(const struct options *o, struct remote *remote, uint64
 typedef void (*put_fn)(struct ask *a); /* what is asked, from the command's words and flags */
 
 static int change_once(const struct options *o, enum method method, put_fn put,
-                       struct remote *remote, struct member_printer *p)
+                       struct remote *remote, struct printer *p)
 {
     uint64_t number = 0;
     struct ask a;
@@ -155,7 +137,7 @@ static int change(const struct options *o, enum method method, put_fn put)
 {
     const uint64_t until_ms = clock_now_ms() + o->timeout_ms;
     struct buf text = { 0 };
-    struct member_printer p = { .o = o, .text = &text };
+    struct printer p = { .o = o, .text = &text };
     struct remote remote;
 
     int code = remote_open(&remote, o, 0);
@@ -186,7 +168,7 @@ int command_member_list(const struct options *o)
     struct ask a;
 
     ask_init(&a, o, METHOD_MEMBER_LIST, false);
-    return finish(&a);
+    return ask_finish(&a, print_members);
 }
 
 static void put_learner(struct ask *a)

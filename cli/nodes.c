@@ -3,7 +3,6 @@
  * Plain output is what a script wants to read: get prints the raw data, create the path that
  * it made, set, delete and touch nothing. JSON output holds all that the
  * service answered. */
-#include <errno.h>
 #include <unistd.h>
 
 #include "cli/ask.h"
@@ -13,13 +12,9 @@
 #include "cli/report.h"
 #include "cli/subtree.h"
 #include "core/base/limits.h"
+#include "core/base/utf8.h"
 
 /* What a result's printer needs beside the result. */
-struct nodes_printer {
-    const struct options *o;
-    struct buf *text;
-};
-
 /* --- input --- */
 
 /* Packs the data behind the path; null when there is none. Returns whether there is. */
@@ -50,13 +45,6 @@ static void pack_switch(struct ask *a, enum flag flag, const char *name)
     pack_bool(&a->options, true);
 }
 
-static void pack_number(struct ask *a, enum flag flag, const char *name)
-{
-    if (!options_given(a->o, flag)) return;
-    ask_option(a, name);
-    pack_uint(&a->options, a->o->number[flag]);
-}
-
 /* --- output --- */
 
 static void put_key(struct buf *text, const char *key)
@@ -78,7 +66,7 @@ static void put_member(struct buf *text, const msgpack_object *result, const cha
 /* {"path": ..., "stat": ..., "zxid": ...}: the result of create names its path itself. */
 static void print_write(void *ctx, const msgpack_object *result)
 {
-    const struct nodes_printer *p = ctx;
+    const struct printer *p = ctx;
     const msgpack_object *path = rpc_member(result, "path");
 
     if (!p->o->json) {
@@ -97,7 +85,7 @@ static void print_write(void *ctx, const msgpack_object *result)
 
 static void print_data(struct buf *text, struct bytes data)
 {
-    const bool readable = json_is_utf8(data);
+    const bool readable = utf8_is_text(data);
 
     put_key(text, readable ? "data" : "data_base64");
     if (data.ptr == NULL) {
@@ -111,7 +99,7 @@ static void print_data(struct buf *text, struct bytes data)
 
 static void print_get(void *ctx, const msgpack_object *result)
 {
-    const struct nodes_printer *p = ctx;
+    const struct printer *p = ctx;
     const msgpack_object *object = rpc_member(result, "data");
     const struct bytes data = object == NULL ? bytes_of(NULL, 0) : rpc_bytes(object);
 
@@ -132,7 +120,7 @@ static void print_get(void *ctx, const msgpack_object *result)
 
 static void print_stat(void *ctx, const msgpack_object *result)
 {
-    const struct nodes_printer *p = ctx;
+    const struct printer *p = ctx;
     const msgpack_object *stat = rpc_member(result, "stat");
 
     if (p->o->json) {
@@ -142,25 +130,13 @@ static void print_stat(void *ctx, const msgpack_object *result)
     if (stat == NULL || stat->type != MSGPACK_OBJECT_MAP) return;
     for (uint32_t i = 0; i < stat->via.map.size; i++) {
         const struct bytes name = rpc_bytes(&stat->via.map.ptr[i].key);
-        report_printf(p->text, "%-16.*s ", (int) name.len, (const char *) name.ptr);
+        buf_printf(p->text, "%-16.*s ", (int) name.len, (const char *) name.ptr);
         json_from_msgpack(p->text, &stat->via.map.ptr[i].val);
         buf_put_u8(p->text, '\n');
     }
 }
 
 /* --- commands --- */
-
-/* Asks, prints with `fn`, and frees the question. */
-static int finish(struct ask *a, remote_result_fn fn)
-{
-    struct buf text = { 0 };
-    struct nodes_printer p = { .o = a->o, .text = &text };
-    const int status = ask_run(a, fn, &p, &text);
-
-    buf_fini(&text);
-    ask_fini(a);
-    return status;
-}
 
 int command_create(const struct options *o)
 {
@@ -178,8 +154,8 @@ int command_create(const struct options *o)
     pack_switch(&a, FLAG_SEQUENTIAL, "sequential");
     pack_switch(&a, FLAG_PARENTS, "parents");
     pack_switch(&a, FLAG_CONTAINER, "container");
-    pack_number(&a, FLAG_TTL, "ttl_ms");
-    const int status = finish(&a, print_write);
+    ask_number(&a, FLAG_TTL, "ttl_ms");
+    const int status = ask_finish(&a, print_write);
 
     if (status == 0 && !given) input_unread(o);
     return status;
@@ -196,8 +172,8 @@ int command_set(const struct options *o)
                                         "or --file FILE");
     }
     ask_guard(&a);
-    pack_number(&a, FLAG_VERSION, "version");
-    return finish(&a, print_write);
+    ask_number(&a, FLAG_VERSION, "version");
+    return ask_finish(&a, print_write);
 }
 
 int command_delete(const struct options *o)
@@ -207,8 +183,8 @@ int command_delete(const struct options *o)
     if (options_given(o, FLAG_SUBTREE)) return subtree_delete(o);
     ask_begin(&a, o, METHOD_DELETE, true);
     ask_guard(&a);
-    pack_number(&a, FLAG_VERSION, "version");
-    return finish(&a, print_write);
+    ask_number(&a, FLAG_VERSION, "version");
+    return ask_finish(&a, print_write);
 }
 
 int command_touch(const struct options *o)
@@ -217,7 +193,7 @@ int command_touch(const struct options *o)
 
     ask_begin(&a, o, METHOD_TOUCH, true);
     ask_guard(&a);
-    return finish(&a, print_write);
+    return ask_finish(&a, print_write);
 }
 
 int command_get(const struct options *o)
@@ -226,7 +202,7 @@ int command_get(const struct options *o)
 
     ask_begin(&a, o, METHOD_GET, false);
     ask_level(&a);
-    return finish(&a, print_get);
+    return ask_finish(&a, print_get);
 }
 
 int command_stat(const struct options *o)
@@ -235,5 +211,5 @@ int command_stat(const struct options *o)
 
     ask_begin(&a, o, METHOD_STAT, false);
     ask_level(&a);
-    return finish(&a, print_stat);
+    return ask_finish(&a, print_stat);
 }

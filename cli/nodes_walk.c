@@ -20,7 +20,7 @@ int nodes_walk_cmp(struct bytes a, struct bytes b)
 bool nodes_walk_is_below(struct bytes path, struct bytes top)
 {
     if (top.len == 1) return true; /* the root */
-    if (path.len < top.len || memcmp(path.ptr, top.ptr, top.len) != 0) return false;
+    if (!bytes_begin_with(path, top)) return false;
     return path.len == top.len || path.ptr[top.len] == '/';
 }
 
@@ -53,8 +53,7 @@ static void on_page(void *ctx, const msgpack_object *result)
     if (w->zxid == 0) w->zxid = rpc_uint(rpc_member(result, "zxid"), 0);
     if (nodes == NULL || nodes->type != MSGPACK_OBJECT_ARRAY) return;
     /* An empty page ends a listing, whatever it says. */
-    w->more = nodes->via.array.size > 0 && more != NULL &&
-              more->type == MSGPACK_OBJECT_BOOLEAN && more->via.boolean;
+    w->more = nodes->via.array.size > 0 && rpc_is_true(more);
     for (uint32_t i = 0; i < nodes->via.array.size; i++)
         take_node(w, &nodes->via.array.ptr[i]);
 }

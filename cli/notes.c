@@ -1,6 +1,5 @@
 #include "cli/notes.h"
 
-#include <errno.h>
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
@@ -10,6 +9,9 @@
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
+
+#include "core/base/os_file.h"
+#include "core/base/os_time.h"
 
 enum { LINES_MAX = 16, LINE_BYTES = 512 };
 
@@ -22,17 +24,6 @@ static struct notes {
     unsigned dropped;
 } notes;
 
-static void write_all(const char *text, size_t len)
-{
-    while (len > 0) {
-        const ssize_t n = write(STDERR_FILENO, text, len);
-        if (n < 0 && errno == EINTR) continue;
-        if (n <= 0) return; /* nobody can read it */
-        text += n;
-        len -= (size_t) n;
-    }
-}
-
 static void write_dropped(unsigned dropped)
 {
     char line[64];
@@ -40,7 +31,7 @@ static void write_dropped(unsigned dropped)
     if (dropped == 0) return;
     const int len =
         snprintf(line, sizeof line, "tidelock: %u lines were dropped\n", dropped);
-    write_all(line, (size_t) len);
+    (void) os_write_all(STDERR_FILENO, bytes_of(line, (size_t) len));
 }
 
 static void *write_lines(void *arg)
@@ -55,7 +46,7 @@ static void *write_lines(void *arg)
 
         n->dropped = 0;
         pthread_mutex_unlock(&n->lock);
-        write_all(line, strlen(line));
+        (void) os_write_all(STDERR_FILENO, bytes_of(line, strlen(line)));
         write_dropped(dropped);
         pthread_mutex_lock(&n->lock);
         n->first = (n->first + 1) % LINES_MAX;
@@ -104,7 +95,8 @@ static void write_now(const char *command, const char *format, va_list arguments
     char line[LINE_BYTES];
 
     format_line(line, command, format, arguments);
-    if (poll(&fd, 1, 0) == 1 && (fd.revents & POLLOUT) != 0) write_all(line, strlen(line));
+    if (poll(&fd, 1, 0) == 1 && (fd.revents & POLLOUT) != 0)
+        (void) os_write_all(STDERR_FILENO, bytes_of(line, strlen(line)));
 }
 
 void notes_put(const char *command, const char *format, ...)
@@ -133,15 +125,10 @@ void notes_put(const char *command, const char *format, ...)
 
 void notes_flush(unsigned limit_ms)
 {
-    struct timespec until;
+    const struct timespec until = os_after_ms(CLOCK_REALTIME, limit_ms);
     int code = 0;
 
     if (notes.owner != getpid()) return;
-    clock_gettime(CLOCK_REALTIME, &until);
-    until.tv_sec += (time_t) (limit_ms / 1000);
-    until.tv_nsec += (long) (limit_ms % 1000) * 1000000;
-    until.tv_sec += until.tv_nsec / 1000000000;
-    until.tv_nsec %= 1000000000;
     pthread_mutex_lock(&notes.lock);
     while (notes.count > 0 && code == 0) {
         code = pthread_cond_timedwait(&notes.changed, &notes.lock, &until);

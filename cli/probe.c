@@ -64,10 +64,8 @@ static void take_status(void *ctx, const msgpack_object *result)
     copy_text(p->role, sizeof p->role, rpc_member(result, "role"));
     copy_text(p->version, sizeof p->version, rpc_member(result, "version"));
     take_members(p, rpc_member(result, "members"));
-    const msgpack_object *exposed = rpc_member(result, "exposed");
-
     copy_text(p->access, sizeof p->access, rpc_member(result, "access"));
-    p->exposed = exposed != NULL && exposed->type == MSGPACK_OBJECT_BOOLEAN && exposed->via.boolean;
+    p->exposed = rpc_is_true(rpc_member(result, "exposed"));
     p->tls_ends = rpc_member(result, "tls_days") != NULL;
     p->tls_days = (uint32_t) rpc_uint(rpc_member(result, "tls_days"), 0);
 }

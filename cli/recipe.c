@@ -126,11 +126,11 @@ static int print_stored(const struct options *o, struct bytes name, const struct
     if (o->json) {
         buf_put_bytes_raw(&text, BYTES_LIT("{\"name\":"));
         json_put_string(&text, name);
-        report_printf(&text, ",\"version\":%llu,\"zxid\":%llu}\n",
-                      (unsigned long long) s->version, (unsigned long long) s->zxid);
+        buf_printf(&text, ",\"version\":%llu,\"zxid\":%llu}\n",
+                   (unsigned long long) s->version, (unsigned long long) s->zxid);
     } else {
-        report_printf(&text, "%.*s %llu\n", (int) name.len, (const char *) name.ptr,
-                      (unsigned long long) s->version);
+        buf_printf(&text, "%.*s %llu\n", (int) name.len, (const char *) name.ptr,
+                   (unsigned long long) s->version);
     }
     status = report_write(o->command, buf_bytes(&text));
     buf_fini(&text);
@@ -299,7 +299,7 @@ static void put_source_text(struct showing *w, const char *what, struct bytes so
     }
     buf_put_bytes_raw(&w->text, BYTES_LIT("{\"name\":"));
     json_put_string(&w->text, bytes_str(w->o->words[0]));
-    report_printf(&w->text, ",%s,\"source\":", what);
+    buf_printf(&w->text, ",%s,\"source\":", what);
     json_from_msgpack(&w->text, &data);
     buf_put_bytes_raw(&w->text, BYTES_LIT("}\n"));
 }
@@ -379,8 +379,8 @@ static int rm(const struct options *o, struct remote *remote, const char *path)
     if (!o->json) return CLI_OK;
 
     struct buf text = { 0 };
-    report_printf(&text, "{\"name\":\"%s\",\"zxid\":%llu}\n", o->words[0],
-                  (unsigned long long) s.zxid);
+    buf_printf(&text, "{\"name\":\"%s\",\"zxid\":%llu}\n", o->words[0],
+               (unsigned long long) s.zxid);
     const int status = report_write(o->command, buf_bytes(&text));
     buf_fini(&text);
     return status;

@@ -118,16 +118,16 @@ static void put_line(const struct options *o, struct buf *text, const struct ver
 
     if (o->json) {
         if (text->ptr[text->len - 1] == '}') buf_put_u8(text, ',');
-        report_printf(text, "{\"zxid\":%llu,\"bytes\":", zxid);
-        if (v->gone) report_printf(text, "null,");
-        else report_printf(text, "%llu,", bytes);
-        report_printf(text, "\"newest\":%s,\"%s\":%lld}", newest ? "true" : "false",
-                      newest ? "put_ms" : "replaced_ms", (long long) v->since_ms);
+        buf_printf(text, "{\"zxid\":%llu,\"bytes\":", zxid);
+        if (v->gone) buf_printf(text, "null,");
+        else buf_printf(text, "%llu,", bytes);
+        buf_printf(text, "\"newest\":%s,\"%s\":%lld}", newest ? "true" : "false",
+                   newest ? "put_ms" : "replaced_ms", (long long) v->since_ms);
     } else if (v->gone) {
-        report_printf(text, "%llu removed\n", zxid);
+        buf_printf(text, "%llu removed\n", zxid);
     } else {
-        report_printf(text, "%llu %llu bytes, %s %s\n", zxid, bytes,
-                      newest ? "the newest, put" : "replaced", since.text);
+        buf_printf(text, "%llu %llu bytes, %s %s\n", zxid, bytes,
+                   newest ? "the newest, put" : "replaced", since.text);
     }
 }
 
@@ -163,12 +163,12 @@ static int history(const struct options *o, struct remote *remote, const char *p
     struct buf text = { 0 };
     int code, status;
 
-    if (o->json) report_printf(&text, "{\"versions\":[");
+    if (o->json) buf_printf(&text, "{\"versions\":[");
     code = put_kept(o, remote, &text);
     const size_t kept = text.len;
     if (code == 0) code = read_version(o, remote, path, &newest);
     if (code == 0 && !newest.gone) put_line(o, &text, &newest, true);
-    if (o->json) report_printf(&text, "]}\n");
+    if (o->json) buf_printf(&text, "]}\n");
     if (code == ERR_NO_NODE && kept > (o->json ? strlen("{\"versions\":[") : 0)) code = 0;
     status = code == ERR_NO_NODE ? recipe_fail_missing(o, remote)
              : code != 0         ? ask_fail(o, code, remote->message)

@@ -39,15 +39,15 @@ static void put_recipe(struct recipe_listing *l, struct bytes name, const struct
         if (f == NULL) {
             buf_put_bytes_raw(&l->text, BYTES_LIT("null"));
         } else {
-            report_printf(&l->text, "%llu", (unsigned long long) f->version);
+            buf_printf(&l->text, "%llu", (unsigned long long) f->version);
         }
-        report_printf(&l->text, ",\"shipped\":%s}", shipped ? "true" : "false");
+        buf_printf(&l->text, ",\"shipped\":%s}", shipped ? "true" : "false");
     } else if (f == NULL) {
-        report_printf(&l->text, "%.*s shipped\n", (int) name.len, (const char *) name.ptr);
+        buf_printf(&l->text, "%.*s shipped\n", (int) name.len, (const char *) name.ptr);
     } else {
-        report_printf(&l->text, "%.*s %llu%s\n", (int) name.len, (const char *) name.ptr,
-                      (unsigned long long) f->version,
-                      shipped ? " in place of the shipped one" : "");
+        buf_printf(&l->text, "%.*s %llu%s\n", (int) name.len, (const char *) name.ptr,
+                   (unsigned long long) f->version,
+                   shipped ? " in place of the shipped one" : "");
     }
     l->any = true;
 }

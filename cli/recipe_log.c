@@ -108,7 +108,7 @@ static void put_run(struct buf *out, const msgpack_object *run)
          i++) {
         const struct bytes text = rpc_bytes(&said->via.array.ptr[i]);
 
-        report_printf(out, "%s: ", begin);
+        buf_printf(out, "%s: ", begin);
         if (text.ptr != NULL) buf_put_bytes_raw(out, text);
         buf_put_u8(out, '\n');
     }
@@ -144,7 +144,7 @@ static int print_all(const struct options *o, enum method method, remote_result_
     struct buf text = { 0 };
     int status = everyone_ask(o, method, fn, &l);
 
-    if (o->json) report_printf(&text, "{\"%s\":[", name);
+    if (o->json) buf_printf(&text, "{\"%s\":[", name);
     lines_end(&l, &text, o->json ? "," : "");
     if (o->json) buf_put_bytes_raw(&text, BYTES_LIT("]}\n"));
     if (status == 0) status = report_write(o->command, buf_bytes(&text));
@@ -181,22 +181,17 @@ int explain_run_logged(struct ask *a, remote_result_fn fn, void *ctx, struct buf
 
 /* --- calls that wait --- */
 
-static bool is_true(const msgpack_object *o)
-{
-    return o != NULL && o->type == MSGPACK_OBJECT_BOOLEAN && o->via.boolean;
-}
-
 static void put_call(struct buf *out, const msgpack_object *call)
 {
     const msgpack_object *paths = rpc_member(call, "paths");
     const uint64_t version = rpc_uint(rpc_member(call, "version"), 0);
     const struct bytes function = rpc_bytes(rpc_member(call, "function"));
 
-    report_printf(out, "%-28.*s since %s", (int) function.len, (const char *) function.ptr,
-                  report_time(rpc_uint(rpc_member(call, "since_ms"), 0)).text);
+    buf_printf(out, "%-28.*s since %s", (int) function.len, (const char *) function.ptr,
+               report_time(rpc_uint(rpc_member(call, "since_ms"), 0)).text);
     if (version != 0) {
-        report_printf(out, " on version %llu%s", (unsigned long long) version,
-                      is_true(rpc_member(call, "replaced")) ? " (replaced)" : "");
+        buf_printf(out, " on version %llu%s", (unsigned long long) version,
+                   rpc_is_true(rpc_member(call, "replaced")) ? " (replaced)" : "");
     }
     buf_put_bytes_raw(out, BYTES_LIT(" for"));
     for (uint32_t i = 0;

@@ -151,11 +151,11 @@ static int compare(const void *a, const void *b)
 
 static void put_json(const struct profile_of *p, struct buf *out)
 {
-    report_printf(out, "{\"fuel\":%llu,\"lines\":[", (unsigned long long) p->fuel);
+    buf_printf(out, "{\"fuel\":%llu,\"lines\":[", (unsigned long long) p->fuel);
     for (size_t i = 0; i < p->lines_count; i++) {
         const struct profile_line *l = &p->lines[i];
 
-        report_printf(
+        buf_printf(
             out,
             "%s{\"recipe\":\"%s\",\"line\":%llu,\"times\":%llu,\"fuel\":%llu,\"ns\":%llu,",
             i == 0 ? "" : ",", l->source, (unsigned long long) l->number,
@@ -172,28 +172,27 @@ static void put_plain(const struct profile_of *p, struct buf *out)
 {
     uint64_t ran = 0;
 
-    report_printf(out, "%8s %8s %8s\n", "fuel", "us", "times");
+    buf_printf(out, "%8s %8s %8s\n", "fuel", "us", "times");
     for (size_t i = 0; i < p->lines_count && i < SHOWN_MAX; i++) {
         const struct profile_line *l = &p->lines[i];
         const struct bytes text = text_of(p, l);
 
-        report_printf(out, "%8llu %8.1f %8llu  %s:%llu  ", (unsigned long long) l->fuel,
-                      (double) l->ns / 1000, (unsigned long long) l->times, l->source,
-                      (unsigned long long) l->number);
+        buf_printf(out, "%8llu %8.1f %8llu  %s:%llu  ", (unsigned long long) l->fuel,
+                   (double) l->ns / 1000, (unsigned long long) l->times, l->source,
+                   (unsigned long long) l->number);
         buf_put_bytes_raw(out, text);
         buf_put_u8(out, '\n');
     }
     if (p->lines_count > SHOWN_MAX) {
-        report_printf(out, "%zu more lines took less: -o json\n",
-                      p->lines_count - SHOWN_MAX);
+        buf_printf(out, "%zu more lines took less: -o json\n", p->lines_count - SHOWN_MAX);
     }
     for (size_t i = 0; i < p->lines_count; i++) ran += p->lines[i].times;
     if (ran >= SCRIPT_LINES_MAX) {
-        report_printf(out, "only the first %d lines that ran are told\n", SCRIPT_LINES_MAX);
+        buf_printf(out, "only the first %d lines that ran are told\n", SCRIPT_LINES_MAX);
     }
-    report_printf(out,
-                  "%8llu of %u fuel in all, with loading, and what the call costs beside\n",
-                  (unsigned long long) p->fuel, SCRIPT_FUEL_MAX);
+    buf_printf(out,
+               "%8llu of %u fuel in all, with loading, and what the call costs beside\n",
+               (unsigned long long) p->fuel, SCRIPT_FUEL_MAX);
 }
 
 static int tell(const struct profile_of *p)

@@ -89,13 +89,13 @@ static void put_plain(struct buf *text, const struct function *f, uint64_t now_m
 {
     const uint64_t *n = f->counts, runs = n[RUNS] == 0 ? 1 : n[RUNS];
 
-    report_printf(text, "%-28s %10llu %10llu %8llu %8llu %8llu %9llu %9llu", f->name,
-                  ull(n[CALLS]), ull(n[RUNS]), ull(n[WAITS]), ull(n[ERRORS]), ull(n[OVER]),
-                  ull(n[FUEL] / runs), ull(n[TIME] * 1000 / runs));
+    buf_printf(text, "%-28s %10llu %10llu %8llu %8llu %8llu %9llu %9llu", f->name,
+               ull(n[CALLS]), ull(n[RUNS]), ull(n[WAITS]), ull(n[ERRORS]), ull(n[OVER]),
+               ull(n[FUEL] / runs), ull(n[TIME] * 1000 / runs));
     if (n[RESTS_UNTIL] > now_ms) {
-        report_printf(text, " rests for %llu ms", ull(n[RESTS_UNTIL] - now_ms));
+        buf_printf(text, " rests for %llu ms", ull(n[RESTS_UNTIL] - now_ms));
     }
-    if (f->last_error[0] != '\0') report_printf(text, " last error: %s", f->last_error);
+    if (f->last_error[0] != '\0') buf_printf(text, " last error: %s", f->last_error);
     buf_put_u8(text, '\n');
 }
 
@@ -104,7 +104,7 @@ static void put_json(struct buf *text, const struct function *f)
     buf_put_bytes_raw(text, BYTES_LIT("{\"name\":"));
     json_put_string(text, bytes_str(f->name));
     for (size_t i = 0; i < COUNTS; i++) {
-        report_printf(text, ",\"%s\":%llu", NAMES[i], ull(f->counts[i]));
+        buf_printf(text, ",\"%s\":%llu", NAMES[i], ull(f->counts[i]));
     }
     buf_put_bytes_raw(text, BYTES_LIT(",\"last_error\":"));
     json_put_string(text, bytes_str(f->last_error));
@@ -113,18 +113,15 @@ static void put_json(struct buf *text, const struct function *f)
 
 static void put_all(const struct stats *s, struct buf *text)
 {
-    struct timespec now;
-
-    clock_gettime(CLOCK_REALTIME, &now);
     if (s->o->json) {
         buf_put_bytes_raw(text, BYTES_LIT("{\"functions\":["));
     } else {
-        report_printf(text, "%-28s %10s %10s %8s %8s %8s %9s %9s\n", "function", "calls",
-                      "runs", "waits", "errors", "over", "fuel/run", "ns/run");
+        buf_printf(text, "%-28s %10s %10s %8s %8s %8s %9s %9s\n", "function", "calls",
+                   "runs", "waits", "errors", "over", "fuel/run", "ns/run");
     }
     for (size_t i = 0; i < s->count; i++) {
         if (!s->o->json) {
-            put_plain(text, &s->at[i], (uint64_t) now.tv_sec * 1000);
+            put_plain(text, &s->at[i], clock_utc_ms());
             continue;
         }
         if (i > 0) buf_put_u8(text, ',');

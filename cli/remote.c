@@ -1,32 +1,21 @@
 #include "cli/remote.h"
 
-#include <errno.h>
 #include <limits.h>
 #include <poll.h>
 #include <stdio.h>
-#include <sys/random.h>
 
 #include "cli/access.h"
 #include "cli/clock.h"
 #include "cli/interrupt.h"
 #include "cli/json.h"
 #include "core/base/errors.h"
+#include "core/base/utf8.h"
 #include "core/client/access_file.h"
 
 enum {
     CLOSE_MS_MAX = 1000,
     GRACE_MS = 1000,
 };
-
-static uint64_t random_seed(void)
-{
-    uint64_t seed = 0;
-
-    if (getrandom(&seed, sizeof seed, GRND_NONBLOCK) != (ssize_t) sizeof seed) {
-        seed = clock_now_us();
-    }
-    return seed;
-}
 
 int remote_servers(const char *text, struct servers *servers, char *why, size_t why_size)
 {
@@ -62,7 +51,7 @@ static int open_with(struct remote *r, const struct options *o,
 void remote_open_one(struct remote *r, const struct server *server, uint32_t timeout_ms)
 {
     const struct servers one = { .at = { *server }, .count = 1 };
-    const struct client_core_config config = { .seed = random_seed() };
+    const struct client_core_config config = { .seed = os_seed() };
 
     begin(r, &one, timeout_ms, &config);
     r->connection.alone = true;
@@ -71,7 +60,7 @@ void remote_open_one(struct remote *r, const struct server *server, uint32_t tim
 int remote_open(struct remote *r, const struct options *o, uint32_t session_timeout_ms)
 {
     const struct client_core_config config = { .session_timeout_ms = session_timeout_ms,
-                                               .seed = random_seed() };
+                                               .seed = os_seed() };
     const int code = open_with(r, o, &config);
 
     if (code == 0 && session_timeout_ms != 0) interrupt_catch();
@@ -84,7 +73,7 @@ int remote_resume(struct remote *r, const struct options *o, uint32_t session_ti
     const struct client_core_config config = { .session_timeout_ms = session_timeout_ms,
                                                .resumes = *session,
                                                .resumes_until_ms = deadline_ms,
-                                               .seed = random_seed() };
+                                               .seed = os_seed() };
 
     return open_with(r, o, &config);
 }
@@ -176,10 +165,7 @@ static void append_details(struct remote *r, int code, const msgpack_object *det
     if (value == NULL) return;
     if (code != ERR_REFUSED || !put_refusal(&text, value)) json_from_msgpack(&text, value);
     if (text.len == 0) return;
-    if (text.len > room) {
-        text.len = room;
-        while (text.len > 0 && (text.ptr[text.len] & 0xc0) == 0x80) text.len--;
-    }
+    text.len = utf8_head(buf_bytes(&text), room).len;
     snprintf(r->message + len, sizeof r->message - len, ": %.*s", (int) text.len,
              (const char *) text.ptr);
     buf_fini(&text);

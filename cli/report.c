@@ -10,6 +10,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/base/os_file.h"
 #include "core/base/visible.h"
 
 enum cli_exit report_exit_of(int code)
@@ -121,23 +122,6 @@ void report_note(const char *command, const char *format, ...)
     va_end(arguments);
 }
 
-void report_printf(struct buf *out, const char *format, ...)
-{
-    va_list arguments;
-    int len;
-
-    CHECK(format != NULL);
-    va_start(arguments, format);
-    len = vsnprintf(NULL, 0, format, arguments);
-    va_end(arguments);
-    if (len <= 0) return;
-    buf_reserve(out, (size_t) len + 1);
-    va_start(arguments, format);
-    vsnprintf((char *) out->ptr + out->len, (size_t) len + 1, format, arguments);
-    va_end(arguments);
-    out->len += (size_t) len;
-}
-
 struct report_time report_time(uint64_t time_ms)
 {
     const time_t seconds = (time_t) (time_ms / 1000);
@@ -153,13 +137,6 @@ struct report_time report_time(uint64_t time_ms)
 
 int report_write(const char *command, struct bytes text)
 {
-    while (text.len > 0) {
-        const ssize_t n = write(STDOUT_FILENO, text.ptr, text.len);
-        if (n < 0 && errno == EINTR) continue;
-        if (n < 0 && errno == EPIPE) return 128 + SIGPIPE;
-        if (n < 0) return report_error(command, ERR_IO, strerror(errno));
-        text.ptr += n;
-        text.len -= (size_t) n;
-    }
-    return CLI_OK;
+    if (os_write_all(STDOUT_FILENO, text)) return CLI_OK;
+    return errno == EPIPE ? 128 + SIGPIPE : report_error(command, ERR_IO, strerror(errno));
 }

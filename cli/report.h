@@ -35,10 +35,6 @@ int report_usage(const char *command, const char *format, ...)
 void report_note(const char *command, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* Appends formatted text. */
-void report_printf(struct buf *out, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
-
 /* Milliseconds since 1970 as a date and time of UTC, 20 characters; "-" if that is none. */
 struct report_time {
     char text[24];

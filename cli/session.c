@@ -10,27 +10,28 @@
 #include "cli/report.h"
 #include "core/base/errors.h"
 
-struct printer {
+struct session_printer {
     struct buf text;
     bool json;
 };
 
-static void put_session(struct printer *p, uint64_t node, const msgpack_object *from)
+static void put_session(struct session_printer *p, uint64_t node,
+                        const msgpack_object *from)
 {
     const struct bytes name = rpc_bytes(rpc_member(from, "name"));
     const struct bytes address = rpc_bytes(rpc_member(from, "address"));
     const uint64_t id = rpc_uint(rpc_member(from, "id"), 0);
 
     if (!p->json) {
-        report_printf(&p->text, "%-20" PRIu64 " %-7" PRIu64 " %-22.*s %.*s\n", id, node,
-                      (int) address.len, (const char *) address.ptr, (int) name.len,
-                      (const char *) name.ptr);
+        buf_printf(&p->text, "%-20" PRIu64 " %-7" PRIu64 " %-22.*s %.*s\n", id, node,
+                   (int) address.len, (const char *) address.ptr, (int) name.len,
+                   (const char *) name.ptr);
         return;
     }
-    report_printf(&p->text, "%s{\"id\":%" PRIu64 ",\"server\":%" PRIu64 ",\"address\":",
-                  p->text.ptr[p->text.len - 1] == '[' ? "" : ",", id, node);
+    buf_printf(&p->text, "%s{\"id\":%" PRIu64 ",\"server\":%" PRIu64 ",\"address\":",
+               p->text.ptr[p->text.len - 1] == '[' ? "" : ",", id, node);
     json_put_string(&p->text, address);
-    report_printf(&p->text, ",\"name\":");
+    buf_printf(&p->text, ",\"name\":");
     json_put_string(&p->text, name);
     buf_put_u8(&p->text, '}');
 }
@@ -46,12 +47,12 @@ static void on_sessions(void *ctx, const msgpack_object *result)
 
 int command_session_list(const struct options *o)
 {
-    struct printer p = { .json = o->json };
+    struct session_printer p = { .json = o->json };
 
-    report_printf(&p.text, p.json ? "{\"sessions\":[" : "%-20s %-7s %-22s %s\n", "session",
-                  "server", "address", "client");
+    buf_printf(&p.text, p.json ? "{\"sessions\":[" : "%-20s %-7s %-22s %s\n", "session",
+               "server", "address", "client");
     int status = everyone_ask(o, METHOD_SESSION_LIST, on_sessions, &p);
-    if (p.json) report_printf(&p.text, "]}\n");
+    if (p.json) buf_printf(&p.text, "]}\n");
     if (status == 0) status = report_write(o->command, buf_bytes(&p.text));
     buf_fini(&p.text);
     return status;

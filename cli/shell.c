@@ -181,7 +181,7 @@ static char *history_file(void)
 
     if (named != NULL) return named[0] == '\0' ? NULL : strdup(named);
     if (home == NULL || home[0] == '\0') return NULL;
-    report_printf(&path, "%s/.tidelock_history", home);
+    buf_printf(&path, "%s/.tidelock_history", home);
     buf_put_u8(&path, '\0');
     return (char *) path.ptr;
 }
@@ -192,7 +192,7 @@ static void put_prompt(const struct shell *s, struct buf *prompt)
     if (s->text.len > 0) {
         buf_put_bytes_raw(prompt, BYTES_LIT("  >> "));
     } else {
-        report_printf(prompt, s->in_lua ? "lua> " : "%s> ", s->folder);
+        buf_printf(prompt, s->in_lua ? "lua> " : "%s> ", s->folder);
     }
     buf_put_u8(prompt, '\0');
 }

@@ -26,12 +26,7 @@ static bool enter(char *path, size_t *len, struct bytes part)
 static bool enter_all(char *path, size_t *len, struct bytes rest)
 {
     while (rest.len > 0) {
-        const uint8_t *slash = memchr(rest.ptr, '/', rest.len);
-        const size_t part = slash == NULL ? rest.len : (size_t) (slash - rest.ptr);
-        const size_t gone = slash == NULL ? part : part + 1;
-
-        if (!enter(path, len, bytes_of(rest.ptr, part))) return false;
-        rest = bytes_of(rest.ptr + gone, rest.len - gone);
+        if (!enter(path, len, bytes_cut(&rest, '/'))) return false;
     }
     return true;
 }

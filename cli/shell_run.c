@@ -38,7 +38,7 @@ static char *absolute(const char *folder, const struct line_state *l, const char
     if (shell_path(folder, bytes_str(path), whole)) {
         buf_put_bytes_raw(&text, bytes_str(whole));
     } else {
-        report_printf(&text, "/%s", path);
+        buf_printf(&text, "/%s", path);
     }
     if (len > 1 && path[len - 1] == '/' && strcmp(l->command->name, "create") == 0) {
         buf_put_u8(&text, '/');
@@ -119,8 +119,8 @@ static size_t put_globals(const struct options *o, char **argv)
         struct buf word = { 0 };
 
         if ((GLOBAL_FLAGS & o->given & ((flag_bits) 1 << i)) == 0) continue;
-        report_printf(&word, "--%s%s%s", f.name, f.value == NULL ? "" : "=",
-                      f.value == NULL ? "" : o->text[i]);
+        buf_printf(&word, "--%s%s%s", f.name, f.value == NULL ? "" : "=",
+                   f.value == NULL ? "" : o->text[i]);
         buf_put_u8(&word, '\0');
         argv[count++] = (char *) word.ptr;
     }

@@ -70,23 +70,23 @@ static void put_why(struct buf *out, const struct slow *s)
     const char *before = " (";
 
     if (s->queued_us * 2 > s->took_us) {
-        report_printf(out, "%swaited for its client's earlier requests", before);
+        buf_printf(out, "%swaited for its client's earlier requests", before);
         before = ", ";
     }
     if (s->leaders > 0) {
-        report_printf(out, "%sleader changed %" PRIu64 " times", before, s->leaders);
+        buf_printf(out, "%sleader changed %" PRIu64 " times", before, s->leaders);
         before = ", ";
     }
     if (s->stalls > 0) {
-        report_printf(out, "%s%" PRIu64 " long turns of the server", before, s->stalls);
+        buf_printf(out, "%s%" PRIu64 " long turns of the server", before, s->stalls);
         before = ", ";
     }
     if (s->disk_us > 20000) {
-        report_printf(out, "%sthe disk takes %" PRIu64 " ms for a write", before,
-                      s->disk_us / 1000);
+        buf_printf(out, "%sthe disk takes %" PRIu64 " ms for a write", before,
+                   s->disk_us / 1000);
         before = ", ";
     }
-    report_printf(out, "%s\n", before[0] == ' ' ? "" : ")");
+    buf_printf(out, "%s\n", before[0] == ' ' ? "" : ")");
 }
 
 static void put_plain(struct buf *out, const struct slow *all, size_t count)
@@ -95,49 +95,48 @@ static void put_plain(struct buf *out, const struct slow *all, size_t count)
     bool calls = false;
 
     if (count == 0)
-        report_printf(out, "nothing took longer than 10 ms in the last ten minutes\n");
+        buf_printf(out, "nothing took longer than 10 ms in the last ten minutes\n");
     for (size_t i = 0; i < count; i++) {
         const struct slow *s = &all[i];
         if (s->is_call && !calls) {
-            report_printf(out, "calls of recipes, which may have waited for others:\n");
+            buf_printf(out, "calls of recipes, which may have waited for others:\n");
             calls = true;
             told = 0;
         }
         if (told++ >= TOLD_MAX) continue;
-        report_printf(out, "%7.3f s  %-12s %s  %s, server %" PRIu64 ", %" PRIu64 " s ago",
-                      (double) s->took_us / 1e6, s->method, s->about, s->client, s->node,
-                      s->ago_ms / 1000);
-        if (strcmp(s->result, "ok") != 0) report_printf(out, ", %s", s->result);
+        buf_printf(out, "%7.3f s  %-12s %s  %s, server %" PRIu64 ", %" PRIu64 " s ago",
+                   (double) s->took_us / 1e6, s->method, s->about, s->client, s->node,
+                   s->ago_ms / 1000);
+        if (strcmp(s->result, "ok") != 0) buf_printf(out, ", %s", s->result);
         put_why(out, s);
     }
 }
 
 static void put_text(struct buf *out, const char *name, const char *value)
 {
-    report_printf(out, "\"%s\":", name);
+    buf_printf(out, "\"%s\":", name);
     json_put_string(out, bytes_str(value));
     buf_put_u8(out, ',');
 }
 
 static void put_json(struct buf *out, const struct slow *all, size_t count)
 {
-    report_printf(out, "{\"requests\":[");
+    buf_printf(out, "{\"requests\":[");
     for (size_t i = 0; i < count; i++) {
         const struct slow *s = &all[i];
-        report_printf(out, "%s{", i > 0 ? "," : "");
+        buf_printf(out, "%s{", i > 0 ? "," : "");
         put_text(out, "method", s->method);
         put_text(out, "about", s->about);
         put_text(out, "client", s->client);
         put_text(out, "result", s->result);
-        report_printf(out,
-                      "\"server\":%" PRIu64 ",\"took_us\":%" PRIu64
-                      ",\"queued_us\":%" PRIu64 ",\"disk_us\":%" PRIu64
-                      ",\"ago_ms\":%" PRIu64 ",\"leader_changes\":%" PRIu64
-                      ",\"stalls\":%" PRIu64 ",\"call\":%s}",
-                      s->node, s->took_us, s->queued_us, s->disk_us, s->ago_ms, s->leaders,
-                      s->stalls, s->is_call ? "true" : "false");
+        buf_printf(out,
+                   "\"server\":%" PRIu64 ",\"took_us\":%" PRIu64 ",\"queued_us\":%" PRIu64
+                   ",\"disk_us\":%" PRIu64 ",\"ago_ms\":%" PRIu64
+                   ",\"leader_changes\":%" PRIu64 ",\"stalls\":%" PRIu64 ",\"call\":%s}",
+                   s->node, s->took_us, s->queued_us, s->disk_us, s->ago_ms, s->leaders,
+                   s->stalls, s->is_call ? "true" : "false");
     }
-    report_printf(out, "]}\n");
+    buf_printf(out, "]}\n");
 }
 
 int slow_tell(const struct options *o)

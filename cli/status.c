@@ -57,9 +57,9 @@ static uint32_t id_of(size_t i)
 
 static void put_json_doors(struct buf *text, const struct probe *p)
 {
-    if (p->access[0] != '\0') report_printf(text, ",\"access\":\"%s\"", p->access);
-    if (p->exposed) report_printf(text, ",\"exposed\":true");
-    if (p->tls_ends) report_printf(text, ",\"tls_days\":%u", (unsigned) p->tls_days);
+    if (p->access[0] != '\0') buf_printf(text, ",\"access\":\"%s\"", p->access);
+    if (p->exposed) buf_printf(text, ",\"exposed\":true");
+    if (p->tls_ends) buf_printf(text, ",\"tls_days\":%u", (unsigned) p->tls_days);
 }
 
 static void put_json(struct buf *text)
@@ -74,13 +74,13 @@ static void put_json(struct buf *text)
         if (id == 0) {
             buf_put_bytes_raw(text, BYTES_LIT("null"));
         } else {
-            report_printf(text, "%u", id);
+            buf_printf(text, "%u", id);
         }
-        report_printf(text, ",\"role\":\"%s\",\"client\":", probe_role(p));
+        buf_printf(text, ",\"role\":\"%s\",\"client\":", probe_role(p));
         json_put_string(text, bytes_str(server_text(&servers.at[i], name)));
         if (p->node != 0) {
-            report_printf(text, ",\"applied\":%llu,\"zxid\":%llu,\"version\":",
-                          (unsigned long long) p->applied, (unsigned long long) p->zxid);
+            buf_printf(text, ",\"applied\":%llu,\"zxid\":%llu,\"version\":",
+                       (unsigned long long) p->applied, (unsigned long long) p->zxid);
             json_put_string(text, bytes_str(p->version));
             put_json_doors(text, p);
         } else {
@@ -96,8 +96,8 @@ static void put_json(struct buf *text)
     }
     buf_put_u8(text, ']');
     if (accounts.leader >= 0)
-        report_printf(text, ",\"leader\":%u,\"tolerates\":%d", probes[accounts.leader].node,
-                      accounts_tolerates(&accounts));
+        buf_printf(text, ",\"leader\":%u,\"tolerates\":%d", probes[accounts.leader].node,
+                   accounts_tolerates(&accounts));
     buf_put_bytes_raw(text, BYTES_LIT("}\n"));
 }
 
@@ -105,19 +105,19 @@ static void put_plain(struct buf *text)
 {
     const uint64_t newest = accounts.leader < 0 ? 0 : probes[accounts.leader].applied;
 
-    report_printf(text, "%-3s %-9s %-24s %12s %12s %8s\n", "id", "role", "client",
-                  "applied", "zxid", "behind");
+    buf_printf(text, "%-3s %-9s %-24s %12s %12s %8s\n", "id", "role", "client", "applied",
+               "zxid", "behind");
     for (size_t i = 0; i < servers.count; i++) {
         const struct probe *p = &probes[i];
         char id[12] = "-", name[SERVER_TEXT_MAX];
 
         if (id_of(i) != 0) snprintf(id, sizeof id, "%u", id_of(i));
-        report_printf(text, "%-3s %-9s %-24s ", id, role_of(i),
-                      server_text(&servers.at[i], name));
+        buf_printf(text, "%-3s %-9s %-24s ", id, role_of(i),
+                   server_text(&servers.at[i], name));
         if (p->node == 0) {
-            report_printf(text, "%s\n", p->why);
+            buf_printf(text, "%s\n", p->why);
         } else {
-            report_printf(
+            buf_printf(
                 text, "%12llu %12llu %8llu\n", (unsigned long long) p->applied,
                 (unsigned long long) p->zxid,
                 (unsigned long long) (newest > p->applied ? newest - p->applied : 0));

@@ -18,11 +18,10 @@ struct delete_step {
 
 static void on_step(void *ctx, const msgpack_object *result)
 {
-    const msgpack_object *more = rpc_member(result, "more");
     struct delete_step *s = ctx;
 
     s->deleted += rpc_uint(rpc_member(result, "deleted"), 0);
-    s->more = more != NULL && more->type == MSGPACK_OBJECT_BOOLEAN && more->via.boolean;
+    s->more = rpc_is_true(rpc_member(result, "more"));
 }
 
 static int ask_step(const struct options *o, struct remote *remote, bool partly,
@@ -68,7 +67,7 @@ int subtree_delete(const struct options *o)
         do code = ask_step(o, &remote, true, &s);
         while (code == 0 && s.more);
     }
-    if (o->json) report_printf(&text, "{\"deleted\":%" PRIu64 "}\n", s.deleted);
+    if (o->json) buf_printf(&text, "{\"deleted\":%" PRIu64 "}\n", s.deleted);
     status = code != 0 ? ask_fail(o, code, remote.message)
                        : report_write(o->command, buf_bytes(&text));
     remote_close(&remote);
@@ -78,29 +77,13 @@ int subtree_delete(const struct options *o)
 
 /* --- copy and quota --- */
 
-struct subtree_printer {
-    const struct options *o;
-    struct buf *text;
-};
-
 static void print_json(void *ctx, const msgpack_object *result)
 {
-    const struct subtree_printer *p = ctx;
+    const struct printer *p = ctx;
 
     if (!p->o->json) return;
     json_from_msgpack(p->text, result);
     buf_put_u8(p->text, '\n');
-}
-
-static int finish(struct ask *a, remote_result_fn fn)
-{
-    struct buf text = { 0 };
-    struct subtree_printer p = { .o = a->o, .text = &text };
-    const int status = ask_run(a, fn, &p, &text);
-
-    buf_fini(&text);
-    ask_fini(a);
-    return status;
 }
 
 int command_copy(const struct options *o)
@@ -112,7 +95,7 @@ int command_copy(const struct options *o)
     pack_cstr(&a.params, o->words[1]);
     a.args_count = 2;
     ask_guard(&a);
-    return finish(&a, print_json);
+    return ask_finish(&a, print_json);
 }
 
 static uint64_t member(const msgpack_object *map, const char *name)
@@ -122,21 +105,21 @@ static uint64_t member(const msgpack_object *map, const char *name)
 
 static void put_limit(struct buf *text, uint64_t used, uint64_t max, const char *what)
 {
-    report_printf(text, "  %" PRIu64, used);
-    if (max > 0) report_printf(text, " of %" PRIu64, max);
-    report_printf(text, " %s", what);
+    buf_printf(text, "  %" PRIu64, used);
+    if (max > 0) buf_printf(text, " of %" PRIu64, max);
+    buf_printf(text, " %s", what);
 }
 
 static void print_quotas(void *ctx, const msgpack_object *result)
 {
-    const struct subtree_printer *p = ctx;
+    const struct printer *p = ctx;
     const msgpack_object *quotas = rpc_member(result, "quotas");
 
     if (p->o->json) {
         print_json(ctx, result);
         return;
     }
-    report_printf(p->text, "the whole tree");
+    buf_printf(p->text, "the whole tree");
     put_limit(p->text, member(result, "nodes"), 0, "nodes");
     put_limit(p->text, member(result, "bytes"), 0, "bytes\n");
     for (uint32_t i = 0; quotas != NULL && i < quotas->via.array.size; i++) {
@@ -146,13 +129,6 @@ static void print_quotas(void *ctx, const msgpack_object *result)
         put_limit(p->text, member(q, "nodes_used"), member(q, "nodes"), "nodes");
         put_limit(p->text, member(q, "bytes_used"), member(q, "bytes"), "bytes\n");
     }
-}
-
-static void pack_limit(struct ask *a, enum flag flag, const char *name)
-{
-    if (!options_given(a->o, flag)) return;
-    ask_option(a, name);
-    pack_uint(&a->options, a->o->number[flag]);
 }
 
 int command_quota(const struct options *o)
@@ -168,8 +144,8 @@ int command_quota(const struct options *o)
     if (sets) {
         pack_cstr(&a.params, o->words[0]);
         a.args_count = 1;
-        pack_limit(&a, FLAG_QUOTA_NODES, "nodes");
-        pack_limit(&a, FLAG_QUOTA_BYTES, "bytes");
+        ask_number(&a, FLAG_QUOTA_NODES, "nodes");
+        ask_number(&a, FLAG_QUOTA_BYTES, "bytes");
     }
-    return finish(&a, sets ? print_json : print_quotas);
+    return ask_finish(&a, sets ? print_json : print_quotas);
 }

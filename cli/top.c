@@ -108,36 +108,36 @@ static void subtract(struct look *now, const struct look *before)
 
 static void put_plain(struct buf *out, const struct look *l)
 {
-    report_printf(out, "%-32s %-22s %6s %9s %6s %10s %8s %10s\n", "client", "address",
-                  "server", "req/s", "work", "sent kB/s", "watches", "unread kB");
+    buf_printf(out, "%-32s %-22s %6s %9s %6s %10s %8s %10s\n", "client", "address",
+               "server", "req/s", "work", "sent kB/s", "watches", "unread kB");
     for (size_t i = 0; i < count_of(l) && i < ROWS; i++) {
         const struct busy_client *c = at(l, i);
-        report_printf(out,
-                      "%-32s %-22s %6" PRIu64 " %9" PRIu64 " %5.1f%% %10" PRIu64
-                      " %8" PRIu64 " %10" PRIu64 "\n",
-                      c->name[0] != '\0' ? c->name : "-", c->address, c->node, c->requests,
-                      (double) c->work / 1e4, c->sent / 1000, c->watches, c->unread / 1000);
+        buf_printf(out,
+                   "%-32s %-22s %6" PRIu64 " %9" PRIu64 " %5.1f%% %10" PRIu64 " %8" PRIu64
+                   " %10" PRIu64 "\n",
+                   c->name[0] != '\0' ? c->name : "-", c->address, c->node, c->requests,
+                   (double) c->work / 1e4, c->sent / 1000, c->watches, c->unread / 1000);
     }
-    if (count_of(l) > ROWS) report_printf(out, "... and %zu more\n", count_of(l) - ROWS);
+    if (count_of(l) > ROWS) buf_printf(out, "... and %zu more\n", count_of(l) - ROWS);
 }
 
 static void put_json(struct buf *out, const struct look *l)
 {
-    report_printf(out, "{\"clients\":[");
+    buf_printf(out, "{\"clients\":[");
     for (size_t i = 0; i < count_of(l); i++) {
         const struct busy_client *c = at(l, i);
-        report_printf(out, "%s{\"name\":", i > 0 ? "," : "");
+        buf_printf(out, "%s{\"name\":", i > 0 ? "," : "");
         json_put_string(out, bytes_str(c->name));
-        report_printf(out, ",\"address\":");
+        buf_printf(out, ",\"address\":");
         json_put_string(out, bytes_str(c->address));
-        report_printf(
-            out,
-            ",\"server\":%" PRIu64 ",\"number\":%" PRIu64 ",\"requests_s\":%" PRIu64
-            ",\"work_us_s\":%" PRIu64 ",\"sent_bytes_s\":%" PRIu64 ",\"watches\":%" PRIu64
-            ",\"unread_bytes\":%" PRIu64 "}",
-            c->node, c->number, c->requests, c->work, c->sent, c->watches, c->unread);
+        buf_printf(out,
+                   ",\"server\":%" PRIu64 ",\"number\":%" PRIu64 ",\"requests_s\":%" PRIu64
+                   ",\"work_us_s\":%" PRIu64 ",\"sent_bytes_s\":%" PRIu64
+                   ",\"watches\":%" PRIu64 ",\"unread_bytes\":%" PRIu64 "}",
+                   c->node, c->number, c->requests, c->work, c->sent, c->watches,
+                   c->unread);
     }
-    report_printf(out, "]}\n");
+    buf_printf(out, "]}\n");
 }
 
 /* Returns 0, or the exit status. */
@@ -161,7 +161,7 @@ static int tell(const struct options *o, const struct look *before, const struct
     subtract(&shown, before);
     if (count_of(&shown) > 0)
         qsort(shown.clients.ptr, count_of(&shown), sizeof(struct busy_client), order);
-    if (screen) report_printf(&text, "\033[H\033[2J");
+    if (screen) buf_printf(&text, "\033[H\033[2J");
     (o->json ? put_json : put_plain)(&text, &shown);
     const int status = report_write(o->command, buf_bytes(&text));
     buf_fini(&shown.clients);
@@ -186,22 +186,22 @@ static void put_parts(struct buf *out, const struct top_parts *p, bool json, boo
     const struct part *at = (const void *) p->list.ptr;
     const size_t count = p->list.len / sizeof *at;
 
-    if (json) report_printf(out, "{\"%s\":[", kind);
-    else report_printf(out, "%-56s %9s%s\n", name, "req/s", recipes ? "   work" : "");
+    if (json) buf_printf(out, "{\"%s\":[", kind);
+    else buf_printf(out, "%-56s %9s%s\n", name, "req/s", recipes ? "   work" : "");
     for (size_t i = 0; i < count && (json || i < ROWS); i++) {
         if (!json) {
-            report_printf(out, "%-56s %9" PRIu64, at[i].name, at[i].asked_s);
-            if (recipes) report_printf(out, " %5.1f%%", (double) at[i].work_us_s / 1e4);
+            buf_printf(out, "%-56s %9" PRIu64, at[i].name, at[i].asked_s);
+            if (recipes) buf_printf(out, " %5.1f%%", (double) at[i].work_us_s / 1e4);
             buf_put_u8(out, '\n');
             continue;
         }
-        report_printf(out, "%s{\"%s\":", i > 0 ? "," : "", name);
+        buf_printf(out, "%s{\"%s\":", i > 0 ? "," : "", name);
         json_put_string(out, bytes_str(at[i].name));
-        report_printf(out, ",\"requests_s\":%" PRIu64, at[i].asked_s);
-        if (recipes) report_printf(out, ",\"work_us_s\":%" PRIu64, at[i].work_us_s);
+        buf_printf(out, ",\"requests_s\":%" PRIu64, at[i].asked_s);
+        if (recipes) buf_printf(out, ",\"work_us_s\":%" PRIu64, at[i].work_us_s);
         buf_put_u8(out, '}');
     }
-    if (json) report_printf(out, "]}\n");
+    if (json) buf_printf(out, "]}\n");
 }
 
 static int top_parts(const struct options *o, bool screen, bool recipes)
@@ -214,7 +214,7 @@ static int top_parts(const struct options *o, bool screen, bool recipes)
         status = (recipes ? parts_recipes : parts_paths)(o, &p);
         if (status != 0) break;
         buf_clear(&text);
-        if (screen) report_printf(&text, "\033[H\033[2J");
+        if (screen) buf_printf(&text, "\033[H\033[2J");
         put_parts(&text, &p, o->json, recipes);
         status = report_write(o->command, buf_bytes(&text));
         if (screen && !recipes) usleep(LOOK_US);

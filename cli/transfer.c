@@ -101,7 +101,7 @@ static int print_leader(const struct options *o, uint32_t leader)
 {
     struct buf text = { 0 };
 
-    report_printf(&text, o->json ? "{\"leader\":%u}\n" : "server %u leads\n", leader);
+    buf_printf(&text, o->json ? "{\"leader\":%u}\n" : "server %u leads\n", leader);
     const int status = report_write(o->command, buf_bytes(&text));
     buf_fini(&text);
     return status;

@@ -51,7 +51,7 @@ static void put_colour(struct printing *p, const char *colour)
 static void put_plain(struct printing *p, struct bytes name, uint64_t level, bool parent,
                       const msgpack_object *data)
 {
-    report_printf(&p->text, "%*s", (int) (2 * level), "");
+    buf_printf(&p->text, "%*s", (int) (2 * level), "");
     put_colour(p, parent ? "\x1b[1;34m" : "");
     if (p->terminal) columns_put_visible(&p->text, name);
     else buf_put_bytes_raw(&p->text, name);
@@ -116,13 +116,12 @@ static void on_page(void *ctx, const msgpack_object *result)
 {
     struct printing *p = ctx;
     const msgpack_object *nodes = rpc_member(result, "nodes");
-    const msgpack_object *more = rpc_member(result, "more");
 
     p->more = false; /* an empty page ends a listing, whatever it says */
     if (nodes == NULL || nodes->type != MSGPACK_OBJECT_ARRAY) return;
     for (uint32_t i = 0; i < nodes->via.array.size; i++) {
         put_node(p, &nodes->via.array.ptr[i]);
-        p->more = more != NULL && more->type == MSGPACK_OBJECT_BOOLEAN && more->via.boolean;
+        p->more = rpc_is_true(rpc_member(result, "more"));
     }
 }
 

@@ -55,20 +55,19 @@ static void put_json(struct buf *text, const struct upgrade_standing *s)
 {
     char name[SERVER_TEXT_MAX];
 
-    report_printf(text, "{\"level\":%u,\"next\":", s->level);
-    report_printf(text, s->next != 0 ? "%u" : "null", s->next);
-    report_printf(text, ",\"ready\":%s,\"open_ms\":%llu,\"servers\":[",
-                  s->next != 0 && s->missing == 0 ? "true" : "false",
-                  (unsigned long long) s->open_ms);
+    buf_printf(text, "{\"level\":%u,\"next\":", s->level);
+    buf_printf(text, s->next != 0 ? "%u" : "null", s->next);
+    buf_printf(text, ",\"ready\":%s,\"open_ms\":%llu,\"servers\":[",
+               s->next != 0 && s->missing == 0 ? "true" : "false",
+               (unsigned long long) s->open_ms);
     for (size_t i = 0; i < servers.count; i++) {
         const struct probe *p = &probes[i];
 
-        report_printf(text, "%s{\"id\":%u,\"client\":", i > 0 ? "," : "", p->node);
+        buf_printf(text, "%s{\"id\":%u,\"client\":", i > 0 ? "," : "", p->node);
         json_put_string(text, bytes_str(server_text(&servers.at[i], name)));
         if (p->node != 0) {
-            report_printf(text,
-                          ",\"newest\":%u,\"stored\":%u,\"version\":", p->level_newest,
-                          p->level_stored);
+            buf_printf(text, ",\"newest\":%u,\"stored\":%u,\"version\":", p->level_newest,
+                       p->level_stored);
             json_put_string(text, bytes_str(p->version));
         } else {
             buf_put_bytes_raw(text, BYTES_LIT(",\"error\":"));
@@ -84,28 +83,27 @@ static void put_duration(struct buf *text, uint64_t ms)
     const unsigned long long minutes = ms / 60000;
 
     if (minutes < 120) {
-        report_printf(text, "%llu min", minutes);
+        buf_printf(text, "%llu min", minutes);
     } else if (minutes < 2 * 24 * 60) {
-        report_printf(text, "%llu h", minutes / 60);
+        buf_printf(text, "%llu h", minutes / 60);
     } else {
-        report_printf(text, "%llu days", minutes / (24 * 60));
+        buf_printf(text, "%llu days", minutes / (24 * 60));
     }
 }
 
 static void put_summary(struct buf *text, const struct upgrade_standing *s)
 {
-    report_printf(text, "the cluster is at level %u", s->level);
+    buf_printf(text, "the cluster is at level %u", s->level);
     if (s->next == 0) {
         buf_put_bytes_raw(text, BYTES_LIT(": no upgrade is open\n"));
         return;
     }
-    report_printf(text, "; an upgrade to level %u is open for ", s->next);
+    buf_printf(text, "; an upgrade to level %u is open for ", s->next);
     put_duration(text, s->open_ms);
     if (s->missing == 0) {
         buf_put_bytes_raw(text, BYTES_LIT(": end it with `tidelock upgrade finish`\n"));
     } else {
-        report_printf(text, ": %zu of %zu servers are missing\n", s->missing,
-                      servers.count);
+        buf_printf(text, ": %zu of %zu servers are missing\n", s->missing, servers.count);
     }
 }
 
@@ -114,18 +112,18 @@ static void put_plain(struct buf *text, const struct upgrade_standing *s)
     char name[SERVER_TEXT_MAX];
 
     put_summary(text, s);
-    report_printf(text, "%-3s %-24s %-8s %-6s %s\n", "id", "client", "version", "speaks",
-                  "stores");
+    buf_printf(text, "%-3s %-24s %-8s %-6s %s\n", "id", "client", "version", "speaks",
+               "stores");
     for (size_t i = 0; i < servers.count; i++) {
         const struct probe *p = &probes[i];
 
         server_text(&servers.at[i], name);
         if (p->node == 0) {
-            report_printf(text, "%-3s %-24s %s\n", "-", name, p->why);
+            buf_printf(text, "%-3s %-24s %s\n", "-", name, p->why);
             continue;
         }
-        report_printf(text, "%-3u %-24s %-8s %-6u level %u\n", p->node, name, p->version,
-                      p->level_newest, p->level_stored);
+        buf_printf(text, "%-3u %-24s %-8s %-6u level %u\n", p->node, name, p->version,
+                   p->level_newest, p->level_stored);
     }
 }
 

@@ -104,8 +104,8 @@ static int tell_added(const struct options *o, const char *path, uint64_t number
     if (options_given(o, FLAG_QUIET) || (path != NULL && strcmp(path, "-") == 0))
         return CLI_OK;
     if (o->json) {
-        report_printf(&text, "{\"name\":\"%s\",\"number\":%llu,\"file\":", o->words[0],
-                      (unsigned long long) number);
+        buf_printf(&text, "{\"name\":\"%s\",\"number\":%llu,\"file\":", o->words[0],
+                   (unsigned long long) number);
         if (path == NULL) {
             buf_put_bytes_raw(&text, BYTES_LIT("null"));
         } else {
@@ -113,7 +113,7 @@ static int tell_added(const struct options *o, const char *path, uint64_t number
         }
         buf_put_bytes_raw(&text, BYTES_LIT("}\n"));
     } else if (path != NULL) {
-        report_printf(&text, "%s\n", path);
+        buf_printf(&text, "%s\n", path);
     }
     const int status = report_write(o->command, buf_bytes(&text));
 

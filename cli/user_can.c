@@ -35,19 +35,19 @@ struct verdict {
 
 static void put_yes_no(struct buf *text, const struct verdict *v)
 {
-    report_printf(text, v->can ? "yes" : "no");
+    buf_printf(text, v->can ? "yes" : "no");
     if (v->rule.len > 0) {
-        report_printf(text, ", by: %.*s", (int) v->rule.len, (const char *) v->rule.ptr);
+        buf_printf(text, ", by: %.*s", (int) v->rule.len, (const char *) v->rule.ptr);
     } else if (v->needs.len > 0) {
-        report_printf(text, ", it takes: %.*s", (int) v->needs.len,
-                      (const char *) v->needs.ptr);
+        buf_printf(text, ", it takes: %.*s", (int) v->needs.len,
+                   (const char *) v->needs.ptr);
     }
     buf_put_u8(text, '\n');
 }
 
 static void put_text(struct buf *text, const char *name, const struct buf *value)
 {
-    report_printf(text, ",\"%s\":", name);
+    buf_printf(text, ",\"%s\":", name);
     if (value->len == 0) {
         buf_put_bytes_raw(text, BYTES_LIT("null"));
     } else {
@@ -60,7 +60,7 @@ static int tell(const struct options *o, const struct verdict *v)
     struct buf text = { 0 };
 
     if (o->json) {
-        report_printf(&text, "{\"can\":%s", v->can ? "true" : "false");
+        buf_printf(&text, "{\"can\":%s", v->can ? "true" : "false");
         put_text(&text, "rule", &v->rule);
         put_text(&text, "needs", &v->needs);
         buf_put_bytes_raw(&text, BYTES_LIT("}\n"));
@@ -86,7 +86,7 @@ static void judge(const struct rules *rules, const char *word, struct bytes path
     v->can = is_named && rules_may(rules, recipe, right, path);
     if (is_named) buf_put_bytes_raw(&v->rule, rules_why(rules, recipe, right, path));
     if (v->can || v->rule.len > 0) return;
-    report_printf(&v->needs, "allow %s ", word);
+    buf_printf(&v->needs, "allow %s ", word);
     rule_put_path(&v->needs, path);
 }
 

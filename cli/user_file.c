@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "cli/report.h"
+#include "core/base/os_file.h"
 
 /* Of `sudo tidelock user add`: whoever typed that is to read the file. */
 static void give_to_caller(int fd)
@@ -71,37 +72,29 @@ static void put_servers(struct buf *text, const struct servers *s)
     char one[SERVER_TEXT_MAX];
 
     for (size_t i = 0; i < s->count; i++) {
-        report_printf(text, "%s%s", i == 0 ? "servers = " : ", ",
-                      server_text(&s->at[i], one));
+        buf_printf(text, "%s%s", i == 0 ? "servers = " : ", ", server_text(&s->at[i], one));
     }
     if (s->count > 0) buf_put_u8(text, '\n');
 }
 
 static void put_access(struct buf *text, const struct user_access *a)
 {
-    report_printf(
-        text, "# Access to Tidelock for %.*s. Keep it secret: its key says who you are.\n",
-        (int) a->name.len, (const char *) a->name.ptr);
+    buf_printf(text,
+               "# Access to Tidelock for %.*s. Keep it secret: its key says who you are.\n",
+               (int) a->name.len, (const char *) a->name.ptr);
     if (a->note.len > 0) put_comment(text, a->note);
     if (a->cluster.len > 0) {
-        report_printf(text, "cluster = %.*s\n", (int) a->cluster.len,
-                      (const char *) a->cluster.ptr);
+        buf_printf(text, "cluster = %.*s\n", (int) a->cluster.len,
+                   (const char *) a->cluster.ptr);
     }
     put_servers(text, a->servers);
-    report_printf(text, "key = %.*s\n", (int) a->key.len, (const char *) a->key.ptr);
+    buf_printf(text, "key = %.*s\n", (int) a->key.len, (const char *) a->key.ptr);
     buf_put_bytes_raw(text, a->ca);
 }
 
 static const char *write_all(int fd, struct bytes content)
 {
-    while (content.len > 0) {
-        const ssize_t n = write(fd, content.ptr, content.len);
-
-        if (n < 0 && errno == EINTR) continue;
-        if (n <= 0) return strerror(n < 0 ? errno : ENOSPC);
-        content = bytes_of(content.ptr + n, content.len - (size_t) n);
-    }
-    return fsync(fd) == 0 ? NULL : strerror(errno);
+    return os_write_all(fd, content) && fsync(fd) == 0 ? NULL : strerror(errno);
 }
 
 int user_file_fill(const struct options *o, struct user_file *f,

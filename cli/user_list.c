@@ -59,7 +59,7 @@ static void put_member(struct buf *text, const msgpack_object *item, const char 
 {
     const struct bytes value = rpc_bytes(rpc_member(item, name));
 
-    report_printf(text, "%.*s", (int) value.len, (const char *) value.ptr);
+    buf_printf(text, "%.*s", (int) value.len, (const char *) value.ptr);
 }
 
 /* --- list --- */
@@ -68,12 +68,12 @@ static void put_key(struct buf *text, const msgpack_object *key)
 {
     const uint64_t until = rpc_uint(rpc_member(key, "until_ms"), 0);
 
-    report_printf(text, "    key %llu of %s",
-                  (unsigned long long) rpc_uint(rpc_member(key, "number"), 0),
-                  report_time(rpc_uint(rpc_member(key, "created_ms"), 0)).text);
-    if (until != 0) report_printf(text, ", until %s", report_time(until).text);
+    buf_printf(text, "    key %llu of %s",
+               (unsigned long long) rpc_uint(rpc_member(key, "number"), 0),
+               report_time(rpc_uint(rpc_member(key, "created_ms"), 0)).text);
+    if (until != 0) buf_printf(text, ", until %s", report_time(until).text);
     if (rpc_bytes(rpc_member(key, "note")).len > 0) {
-        report_printf(text, ": ");
+        buf_printf(text, ": ");
         put_member(text, key, "note");
     }
     buf_put_u8(text, '\n');
@@ -83,7 +83,7 @@ static void put_rule(struct buf *text, const msgpack_object *from)
 {
     const struct bytes rule = rpc_bytes(from);
 
-    report_printf(text, "    %.*s\n", (int) rule.len, (const char *) rule.ptr);
+    buf_printf(text, "    %.*s\n", (int) rule.len, (const char *) rule.ptr);
 }
 
 static void put_user(struct buf *text, const msgpack_object *user)

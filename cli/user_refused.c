@@ -78,11 +78,11 @@ static int newest_first(const void *a, const void *b)
 static void put_json(struct buf *text, const struct refused_row *r,
                      const struct bytes *part)
 {
-    report_printf(text, "%s{\"time_ms\":%llu,\"count\":%llu",
-                  text->ptr[text->len - 1] == '[' ? "" : ",",
-                  (unsigned long long) r->time_ms, (unsigned long long) r->count);
+    buf_printf(text, "%s{\"time_ms\":%llu,\"count\":%llu",
+               text->ptr[text->len - 1] == '[' ? "" : ",", (unsigned long long) r->time_ms,
+               (unsigned long long) r->count);
     for (int i = 0; i < PARTS; i++) {
-        report_printf(text, ",\"%s\":", parts[i]);
+        buf_printf(text, ",\"%s\":", parts[i]);
         json_put_string(text, part[i]);
     }
     buf_put_u8(text, '}');
@@ -91,13 +91,12 @@ static void put_json(struct buf *text, const struct refused_row *r,
 static void put_plain(struct buf *text, const struct refused_row *r,
                       const struct bytes *part)
 {
-    report_printf(text, "%s %6llu  %.*s: %.*s %.*s", report_time(r->time_ms).text,
-                  (unsigned long long) r->count, (int) part[0].len,
-                  (const char *) part[0].ptr, (int) part[1].len, (const char *) part[1].ptr,
-                  (int) part[2].len, (const char *) part[2].ptr);
+    buf_printf(text, "%s %6llu  %.*s: %.*s %.*s", report_time(r->time_ms).text,
+               (unsigned long long) r->count, (int) part[0].len, (const char *) part[0].ptr,
+               (int) part[1].len, (const char *) part[1].ptr, (int) part[2].len,
+               (const char *) part[2].ptr);
     if (part[3].len > 0) {
-        report_printf(text, "  it takes: %.*s", (int) part[3].len,
-                      (const char *) part[3].ptr);
+        buf_printf(text, "  it takes: %.*s", (int) part[3].len, (const char *) part[3].ptr);
     }
     buf_put_u8(text, '\n');
 }
@@ -117,13 +116,13 @@ int command_user_refused(const struct options *o)
     struct buf text = { 0 };
     int status = everyone_ask(o, METHOD_USER_REFUSED, on_refused, &all);
 
-    if (o->json) report_printf(&text, "{\"refused\":[");
+    if (o->json) buf_printf(&text, "{\"refused\":[");
     if (all.count > 0) qsort(all.at, all.count, sizeof *all.at, newest_first);
     for (size_t i = 0; i < all.count; i++) {
         put(&text, &all.at[i], o->json);
         buf_fini(&all.at[i].what);
     }
-    if (o->json) report_printf(&text, "]}\n");
+    if (o->json) buf_printf(&text, "]}\n");
     if (status == 0) status = report_write(o->command, buf_bytes(&text));
     buf_fini(&text);
     free(all.at);

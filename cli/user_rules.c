@@ -159,7 +159,7 @@ static void put_rule(struct buf *rule, const struct options *o, const char *kind
 {
     struct buf line = { 0 };
 
-    report_printf(&line, "%s %s ", kind, o->words[1]);
+    buf_printf(&line, "%s %s ", kind, o->words[1]);
     put_path(&line, o->words[2]);
     if (options_given(o, FLAG_NODE_ONLY)) buf_put_bytes_raw(&line, BYTES_LIT(" only"));
     line_tidy(rule, buf_bytes(&line));

@@ -8,6 +8,7 @@
 #include "cli/handler.h"
 #include "cli/json.h"
 #include "cli/report.h"
+#include "core/base/utf8.h"
 
 static const char *kind_name(tl_event_kind kind)
 {
@@ -44,8 +45,8 @@ static bool carries_data(const struct follow *f, const tl_event *e)
 static void put_data(struct buf *out, struct bytes data)
 {
     if (data.ptr == NULL) {
-        report_printf(out, "null");
-    } else if (json_is_utf8(data)) {
+        buf_printf(out, "null");
+    } else if (utf8_is_text(data)) {
         json_put_string(out, data);
     } else {
         json_put_base64(out, data);
@@ -54,20 +55,21 @@ static void put_data(struct buf *out, struct bytes data)
 
 static void put_json(struct follow *f, const tl_event *e)
 {
-    report_printf(&f->lines, "{\"zxid\":%llu,\"kind\":\"%s\",\"path\":",
-                  (unsigned long long) e->zxid, kind_name(e->kind));
+    buf_printf(&f->lines,
+               "{\"zxid\":%llu,\"kind\":\"%s\",\"path\":", (unsigned long long) e->zxid,
+               kind_name(e->kind));
     json_put_string(&f->lines, bytes_str(e->path));
     if (carries_data(f, e)) {
-        report_printf(&f->lines, ",\"%s\":",
-                      json_is_utf8(bytes_of(e->data, e->len)) ? "data" : "data_base64");
+        buf_printf(&f->lines, ",\"%s\":",
+                   utf8_is_text(bytes_of(e->data, e->len)) ? "data" : "data_base64");
         put_data(&f->lines, bytes_of(e->data, e->len));
     }
-    report_printf(&f->lines, "}\n");
+    buf_printf(&f->lines, "}\n");
 }
 
 static void put_plain(struct follow *f, const tl_event *e)
 {
-    report_printf(&f->lines, "%llu %s ", (unsigned long long) e->zxid, kind_name(e->kind));
+    buf_printf(&f->lines, "%llu %s ", (unsigned long long) e->zxid, kind_name(e->kind));
     buf_put_bytes_raw(&f->lines, bytes_str(e->path));
     if (carries_data(f, e)) {
         buf_put_u8(&f->lines, ' ');

@@ -45,8 +45,8 @@ void who_put(const struct who *w, uint64_t session, struct buf *out)
 
     for (size_t i = 0; i < w->list.len / sizeof *at; i++) {
         if (at[i].session != session) continue;
-        report_printf(out, " (%s%s%s)", at[i].name, at[i].name[0] != '\0' ? " at " : "",
-                      at[i].address);
+        buf_printf(out, " (%s%s%s)", at[i].name, at[i].name[0] != '\0' ? " at " : "",
+                   at[i].address);
         return;
     }
 }

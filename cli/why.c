@@ -116,10 +116,10 @@ static void put_age(struct buf *out, uint64_t ms)
 {
     const uint64_t s = ms / 1000;
 
-    if (s < 120) report_printf(out, "%llu s", (unsigned long long) s);
-    else if (s < 7200) report_printf(out, "%llu min", (unsigned long long) s / 60);
-    else if (s < 172800) report_printf(out, "%llu h", (unsigned long long) s / 3600);
-    else report_printf(out, "%llu days", (unsigned long long) s / 86400);
+    if (s < 120) buf_printf(out, "%llu s", (unsigned long long) s);
+    else if (s < 7200) buf_printf(out, "%llu min", (unsigned long long) s / 60);
+    else if (s < 172800) buf_printf(out, "%llu h", (unsigned long long) s / 3600);
+    else buf_printf(out, "%llu days", (unsigned long long) s / 86400);
 }
 
 static uint64_t age_of(const struct why *w, uint64_t since_ms)
@@ -131,17 +131,17 @@ static void put_holder(struct why *w, const struct layout *l, const struct node_
 {
     struct buf *out = &w->text;
 
-    report_printf(out, "%s for ", l->verb);
+    buf_printf(out, "%s for ", l->verb);
     put_age(out, age_of(w, n->since_ms));
     if (n->owner == 0) {
-        report_printf(out,
-                      " by nobody: the session of its holder has ended, and what that had "
-                      "sent may still settle\n");
+        buf_printf(out,
+                   " by nobody: the session of its holder has ended, and what that had "
+                   "sent may still settle\n");
         return;
     }
-    report_printf(out, " by session %llu", (unsigned long long) n->owner);
+    buf_printf(out, " by session %llu", (unsigned long long) n->owner);
     who_put(&w->who, n->owner, out);
-    report_printf(out, ", token %llu\n", (unsigned long long) n->token);
+    buf_printf(out, ", token %llu\n", (unsigned long long) n->token);
 }
 
 /* Each place in the queue is a call that waits, the lowest the next one. */
@@ -152,15 +152,15 @@ static void put_queue(struct why *w, const char *path)
     char at[PATH_BYTES_MAX + 8], below[PATH_BYTES_MAX + 10];
 
     if (queue.children == 0) return;
-    report_printf(&w->text, "%llu wait", (unsigned long long) queue.children);
+    buf_printf(&w->text, "%llu wait", (unsigned long long) queue.children);
     snprintf(at, sizeof at, "%s/queue", path);
     if (ask_about(w, METHOD_CHILDREN, at, take_names, &first) && first.count > 0) {
         snprintf(below, sizeof below, "/%s", first.at[0]);
         const struct node_stat next = stat_of(w, at, below);
         if (next.there) {
-            report_printf(&w->text, ", the next one for ");
+            buf_printf(&w->text, ", the next one for ");
             put_age(&w->text, age_of(w, next.since_ms));
-            report_printf(&w->text, ", session %llu", (unsigned long long) next.owner);
+            buf_printf(&w->text, ", session %llu", (unsigned long long) next.owner);
             who_put(&w->who, next.owner, &w->text);
         }
     }
@@ -181,20 +181,19 @@ static void put_folder(struct why *w, const char *path, const struct layout *l,
         if (holder.there) put_holder(w, l, &holder);
     }
     if (folder->children > names.count)
-        report_printf(&w->text, "... and %llu more\n",
-                      (unsigned long long) (folder->children - names.count));
+        buf_printf(&w->text, "... and %llu more\n",
+                   (unsigned long long) (folder->children - names.count));
 }
 
 /* What every node has. */
 static void put_node(struct why *w, const struct node_stat *n)
 {
-    report_printf(&w->text, "%llu children, %llu bytes of data, changed ",
-                  (unsigned long long) n->children, (unsigned long long) n->bytes);
+    buf_printf(&w->text, "%llu children, %llu bytes of data, changed ",
+               (unsigned long long) n->children, (unsigned long long) n->bytes);
     put_age(&w->text, age_of(w, n->changed_ms));
-    report_printf(&w->text, " ago by transaction %llu\n",
-                  (unsigned long long) n->changed_by);
+    buf_printf(&w->text, " ago by transaction %llu\n", (unsigned long long) n->changed_by);
     if (n->owner == 0) return;
-    report_printf(&w->text, "it goes with session %llu", (unsigned long long) n->owner);
+    buf_printf(&w->text, "it goes with session %llu", (unsigned long long) n->owner);
     who_put(&w->who, n->owner, &w->text);
     buf_put_u8(&w->text, '\n');
 }
@@ -208,12 +207,12 @@ static int tell(struct why *w, const char *path)
     for (size_t i = 0; i < sizeof layouts / sizeof layouts[0]; i++) {
         const struct node_stat n = stat_of(w, path, layouts[i].name);
         if (!n.there) continue;
-        if (kind == NULL) report_printf(&w->text, "%s is %s\n", path, layouts[i].kind);
+        if (kind == NULL) buf_printf(&w->text, "%s is %s\n", path, layouts[i].kind);
         kind = layouts[i].kind;
         if (layouts[i].folder) put_folder(w, path, &layouts[i], &n);
         else put_holder(w, &layouts[i], &n);
     }
-    if (kind == NULL) report_printf(&w->text, "%s is a node\n", path);
+    if (kind == NULL) buf_printf(&w->text, "%s is a node\n", path);
     put_queue(w, path);
     put_node(w, &node);
     return w->code;

@@ -8,6 +8,7 @@
 #include "core/base/errors.h"
 #include "core/tree/path.h"
 #include "lua/fault.h"
+#include "lua/text.h"
 #include "lua/tx_inside.h"
 
 enum {
@@ -88,7 +89,7 @@ int tx_object_granted(lua_State *L)
     } else {
         lua_pushfstring(L, "%s/%s", path.ptr, luaL_checkstring(L, AT_NAME));
     }
-    const struct bytes directory = tx_text_at(L, lua_gettop(L));
+    const struct bytes directory = text_strictly_at(L, lua_gettop(L));
 
     lua_pushnil(L);
     if (path_check(directory) != 0) return 1; /* too long: it has no children */

@@ -7,6 +7,7 @@
 
 #include "core/base/bytes.h"
 #include "core/base/check.h"
+#include "core/base/os_file.h"
 
 enum {
     CHUNK_BYTES = 64 << 10,
@@ -55,16 +56,9 @@ static void *shelf_cut(struct heap *h, size_t size)
 static bool shelf_freeze(struct heap_shelf *s)
 {
     const int file = memfd_create("tidelock-recipe", MFD_CLOEXEC);
-    size_t written = 0;
     void *view = MAP_FAILED;
 
-    while (file >= 0 && written < s->used) {
-        const ssize_t n = write(file, s->base + written, s->used - written);
-
-        if (n <= 0) break;
-        written += (size_t) n;
-    }
-    if (file >= 0 && written == s->used) {
+    if (file >= 0 && os_write_all(file, bytes_of(s->base, s->used))) {
         view = mmap(s->base, s->used, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_FIXED, file, 0);
     }
     if (file >= 0) close(file);

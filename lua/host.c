@@ -3,10 +3,10 @@
 #include <lauxlib.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/base/os_time.h"
 #include "lua/fault.h"
 #include "lua/host_inside.h"
 
@@ -43,14 +43,6 @@ bool host_split(struct bytes name, struct bytes *recipe, struct bytes *function)
 
 /* --- a run --- */
 
-static uint64_t now_ns(void)
-{
-    struct timespec now;
-
-    CHECK(clock_gettime(CLOCK_MONOTONIC, &now) == 0);
-    return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
-}
-
 /* A query's time is that of the newest write, which may be long ago: by it no rest would
  * end. */
 static bool may_rest(const struct recipe_source *source, const struct script_call *call,
@@ -80,7 +72,7 @@ static void run_source(struct lua_host *h, const struct recipe_source *source,
                                .may_rest = may_rest(source, call, f->run.tx),
                                .time_ms = f->run.tx->time_ms,
                                .clock_ms = (int64_t)f->run.tx->clock_ms };
-    uint64_t began_ns = now_ns();
+    uint64_t began_ns = os_ns(CLOCK_MONOTONIC);
 
     if (record_rests(record_find(h, call), call, &facts, out)) return;
     h->depth = 1;
@@ -97,7 +89,7 @@ static void run_source(struct lua_host *h, const struct recipe_source *source,
     }
     h->depth = 0;
     tell_version(source, out);
-    facts.took_ns = now_ns() - began_ns;
+    facts.took_ns = os_ns(CLOCK_MONOTONIC) - began_ns;
     if (!tx_is_put_off(f->run.tx)) record_run(h, call, out, &facts);
 }
 

@@ -6,6 +6,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/hash.h"
+#include "core/base/utf8.h"
 #include "lua/host_inside.h"
 
 /* Of one function, since this server started; in the order of their first calls. */
@@ -131,12 +132,8 @@ static void strike(struct host_record *r, const struct run_facts *facts)
 /* Cut between characters. */
 static void keep_error(struct host_record *r, struct bytes message, uint64_t source)
 {
-    size_t len = message.len;
+    const size_t len = utf8_head(message, sizeof r->error).len;
 
-    if (len > sizeof r->error) {
-        len = sizeof r->error;
-        while (len > 0 && (message.ptr[len] & 0xc0) == 0x80) len--;
-    }
     if (len > 0) memcpy(r->error, message.ptr, len);
     r->stats.last_error = bytes_of(r->error, len);
     r->error_source = source;

@@ -7,6 +7,7 @@
 #include "lua/fault.h"
 #include "lua/host_inside.h"
 #include "lua/keys.h"
+#include "lua/text.h"
 #include "lua/value.h"
 
 /* One call on its way through the protected functions. */
@@ -80,15 +81,10 @@ void end_with_error_value(struct recipe_state *s, struct script_result *out)
 
 /* --- one run --- */
 
-static void push_bytes(lua_State *L, struct bytes s)
-{
-    lua_pushlstring(L, (const char *)s.ptr, s.len);
-}
-
 /* Replaces the module on top by its function; false when there is none. */
 static bool take_function(lua_State *L, struct bytes name)
 {
-    push_bytes(L, name);
+    text_push(L, name);
     lua_rawget(L, -2);
     lua_remove(L, -2);
     return lua_type(L, -1) == LUA_TFUNCTION;
@@ -114,7 +110,7 @@ static void take_result(lua_State *L, const struct host_call *c)
 static void set_bytes(lua_State *L, const char *name, struct bytes s)
 {
     if (s.ptr == NULL) return;
-    push_bytes(L, s);
+    text_push(L, s);
     lua_setfield(L, -2, name);
 }
 
@@ -182,7 +178,7 @@ static void push_functions(lua_State *L)
 
 static void raise_no_function(lua_State *L, struct bytes name)
 {
-    push_bytes(L, name);
+    text_push(L, name);
     const char *text = lua_tostring(L, -1);
 
     recipe_state_push_module(L);
@@ -205,7 +201,7 @@ static int run_protected(lua_State *L)
     tx_object_push(L, c->run);
     if (call->event != NULL) push_event(L, call->event);
     else value_push(L, call->args);
-    push_bytes(L, call->function);
+    text_push(L, call->function);
     lua_call(L, 3, 1);
     take_result(L, c);
     return 0;

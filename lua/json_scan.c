@@ -2,6 +2,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "core/base/utf8.h"
 #include "lua/decimal.h"
 #include "lua/json_inside.h"
 
@@ -18,37 +19,13 @@ static unsigned read_hex(struct json_reader *r)
     unsigned v = 0;
 
     for (int i = 0; i < 4; i++) {
-        const int c = json_peek(r);
-        const int digit = c >= '0' && c <= '9'   ? c - '0'
-                          : c >= 'a' && c <= 'f' ? c - 'a' + 10
-                          : c >= 'A' && c <= 'F' ? c - 'A' + 10
-                                                 : -1;
+        const int digit = hex_digit(json_peek(r));
 
         if (digit < 0) json_refuse(r, "\\u needs four hexadecimal digits");
         v = v << 4 | (unsigned) digit;
         r->at++;
     }
     return v;
-}
-
-static void put_utf8(struct buf *out, unsigned c)
-{
-    if (c < 0x80) {
-        buf_put_u8(out, (uint8_t) c);
-        return;
-    }
-    if (c < 0x800) {
-        buf_put_u8(out, (uint8_t) (0xc0 | c >> 6));
-    } else {
-        if (c < 0x10000) {
-            buf_put_u8(out, (uint8_t) (0xe0 | c >> 12));
-        } else {
-            buf_put_u8(out, (uint8_t) (0xf0 | c >> 18));
-            buf_put_u8(out, (uint8_t) (0x80 | (c >> 12 & 0x3f)));
-        }
-        buf_put_u8(out, (uint8_t) (0x80 | (c >> 6 & 0x3f)));
-    }
-    buf_put_u8(out, (uint8_t) (0x80 | (c & 0x3f)));
 }
 
 /* Two halves of a pair make one character; a half alone makes none. */
@@ -74,7 +51,7 @@ static void read_escape(struct json_reader *r)
     r->at++;
     if (json_peek(r) == 'u') {
         r->at++;
-        put_utf8(r->room, read_unicode(r));
+        utf8_put(r->room, read_unicode(r));
         return;
     }
     found = json_peek(r) > 0 ? strchr(from, json_peek(r)) : NULL;

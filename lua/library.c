@@ -10,6 +10,7 @@
 #include "lua/keys.h"
 #include "lua/sandbox.h"
 #include "lua/strings.h"
+#include "lua/text.h"
 #include "lua/tx.h"
 #include "lua/value.h"
 
@@ -276,16 +277,6 @@ static struct buf *scratch_of(lua_State *L)
     return scratch;
 }
 
-static struct bytes text_at_1(lua_State *L)
-{
-    size_t len;
-    const char *text;
-
-    luaL_checktype(L, 1, LUA_TSTRING);
-    text = lua_tolstring(L, 1, &len);
-    return bytes_of(text, len);
-}
-
 static int push_scratch(lua_State *L, const struct buf *scratch)
 {
     lua_pushlstring(L, (const char *) scratch->ptr, scratch->len);
@@ -303,7 +294,7 @@ static int json_encode(lua_State *L)
 
 static int json_decode(lua_State *L)
 {
-    json_value_push(L, text_at_1(L), scratch_of(L));
+    json_value_push(L, text_strictly_at(L, 1), scratch_of(L));
     return 1;
 }
 
@@ -318,7 +309,7 @@ static int msgpack_encode(lua_State *L)
 
 static int msgpack_decode(lua_State *L)
 {
-    value_push(L, text_at_1(L));
+    value_push(L, text_strictly_at(L, 1));
     return 1;
 }
 

@@ -11,14 +11,10 @@
 #include "core/base/errors.h"
 #include "core/tree/path.h"
 #include "lua/fault.h"
+#include "lua/text.h"
 #include "lua/tx_inside.h"
 
 enum { AT_PATH = 2, AT_DATA }; /* on the stack of each function here */
-
-static void push_bytes(lua_State *L, struct bytes s)
-{
-    lua_pushlstring(L, (const char *) s.ptr, s.len);
-}
 
 static void put_below(struct buf *out, struct bytes path, const char *directory)
 {
@@ -30,7 +26,7 @@ static void put_below(struct buf *out, struct bytes path, const char *directory)
 static void raise_if(lua_State *L, int err, struct bytes path)
 {
     if (err == 0) return;
-    push_bytes(L, path);
+    text_push(L, path);
     if (err == ERR_SESSION_EXPIRED) tx_raise_no_session(L, -1);
     tx_raise_if(L, err, -1);
 }
@@ -82,7 +78,7 @@ static bool push_numbered(lua_State *L, struct tx_run *run, struct bytes queue,
     path_join(&run->other, queue, bytes_str(name));
     tx_charge_read(L, run, TX_READ_FUEL);
     if (!tx_read(run->tx, buf_bytes(&run->other), &n)) return false;
-    push_bytes(L, buf_bytes(&run->other));
+    text_push(L, buf_bytes(&run->other));
     return true;
 }
 
@@ -91,7 +87,7 @@ static void push_last(lua_State *L, struct tx_run *run)
 {
     struct node queue;
 
-    put_below(&run->note, tx_text_at(L, AT_PATH), "/queue");
+    put_below(&run->note, text_strictly_at(L, AT_PATH), "/queue");
     tx_charge_read(L, run, TX_READ_FUEL);
     if (!tx_read(run->tx, buf_bytes(&run->note), &queue) || queue.children == 0) {
         lua_pushnil(L);
@@ -149,7 +145,7 @@ int tx_object_place(lua_State *L)
         lua_pushnil(L);
         push_last(L, run);
     } else {
-        push_bytes(L, place);
+        text_push(L, place);
         push_before(L, run, place);
     }
     return 2;
@@ -188,12 +184,12 @@ int tx_object_enter(lua_State *L)
 
     if (place.ptr == NULL) {
         tx_charge_writes(L, run, 2);
-        put_below(&run->queue, tx_text_at(L, AT_PATH), "/queue/");
+        put_below(&run->queue, text_strictly_at(L, AT_PATH), "/queue/");
         err = create_both(run, buf_bytes(&run->queue), tx_data_at(L, AT_DATA), &refused);
         raise_if(L, err, refused);
         place = buf_bytes(&run->name);
     }
-    push_bytes(L, place);
+    text_push(L, place);
     return 1;
 }
 

@@ -6,6 +6,7 @@
 #include "core/base/limits.h"
 #include "core/tree/path.h"
 #include "lua/fault.h"
+#include "lua/text.h"
 #include "lua/tx_inside.h"
 #include "lua/value.h"
 
@@ -17,11 +18,6 @@ enum {
     STAT_BYTES = 160,
 };
 
-static void push_text(lua_State *L, struct bytes s)
-{
-    lua_pushlstring(L, (const char *) s.ptr, s.len);
-}
-
 /* {name, data, stat}; how many bytes it takes in an answer. */
 static size_t push_node(lua_State *L, struct tx_run *run, struct bytes path)
 {
@@ -32,11 +28,11 @@ static size_t push_node(lua_State *L, struct tx_run *run, struct bytes path)
     path_join(&run->other, path, buf_bytes(&run->name));
     (void) tx_read(run->tx, buf_bytes(&run->other), &n);
     lua_createtable(L, 0, 3);
-    push_text(L, buf_bytes(&run->name));
+    text_push(L, buf_bytes(&run->name));
     lua_setfield(L, -2, "name");
     stat = node_stat(&n);
     if (n.data.ptr != NULL) {
-        push_text(L, n.data);
+        text_push(L, n.data);
         lua_setfield(L, -2, "data");
     }
     tx_stat_push(L, &stat);

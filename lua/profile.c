@@ -1,19 +1,10 @@
 #include "lua/profile.h"
 
 #include <stdio.h>
-#include <time.h>
 
-#include "core/base/check.h"
 #include "core/base/hash.h"
+#include "core/base/os_time.h"
 #include "lua/sandbox.h"
-
-static uint64_t now_ns(void)
-{
-    struct timespec now;
-
-    CHECK(clock_gettime(CLOCK_MONOTONIC, &now) == 0);
-    return (uint64_t) now.tv_sec * 1000000000u + (uint64_t) now.tv_nsec;
-}
 
 static struct script_line *line_at(const struct profile *p, uint16_t index)
 {
@@ -53,7 +44,7 @@ void profile_begin(struct profile *p, struct buf *lines)
 /* What was spent since the last call is the line's at hand. */
 static void settle(struct profile *p)
 {
-    const uint64_t now = now_ns(), took = now - p->ns;
+    const uint64_t now = os_ns(CLOCK_MONOTONIC), took = now - p->ns;
     struct script_line *l = p->here == 0 || p->at == NULL ? NULL : line_at(p, p->here);
 
     if (l != NULL) {

@@ -2,9 +2,9 @@
 
 #include <lauxlib.h>
 #include <stdio.h>
-#include <time.h>
 
 #include "core/base/check.h"
+#include "core/base/os_time.h"
 #include "lua/fault.h"
 #include "lua/library.h"
 #include "lua/profile.h"
@@ -106,20 +106,12 @@ static void end_run(lua_State *L, enum sandbox_over why)
     lua_error(L);
 }
 
-static uint64_t cpu_now_ns(void)
-{
-    struct timespec now;
-
-    CHECK(clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now) == 0);
-    return (uint64_t) now.tv_sec * 1000000000u + (uint64_t) now.tv_nsec + 1;
-}
-
 static bool cpu_spent(struct sandbox *s)
 {
     uint64_t now;
 
     if (s->budget.cpu_ms_max == 0) return false;
-    now = cpu_now_ns();
+    now = os_ns(CLOCK_THREAD_CPUTIME_ID) + 1;
     if (s->cpu_first_ns == 0) s->cpu_first_ns = now;
     return now - s->cpu_first_ns > s->budget.cpu_ms_max * 1000000u;
 }

@@ -9,14 +9,7 @@
 #include "lua/fault.h"
 #include "lua/pattern.h"
 #include "lua/sandbox.h"
-
-static struct bytes string_at(lua_State *L, int index)
-{
-    size_t len;
-    const char *text = luaL_checklstring(L, index, &len);
-
-    return bytes_of(text, len);
-}
+#include "lua/text.h"
 
 /* --- find and match --- */
 
@@ -50,7 +43,7 @@ static int push_span(lua_State *L, size_t from, size_t to)
 
 static int string_find(lua_State *L)
 {
-    struct bytes text = string_at(L, 1), wanted = string_at(L, 2);
+    struct bytes text = text_at(L, 1), wanted = text_at(L, 2);
     size_t start = start_of(luaL_optinteger(L, 3, 1), text.len), from, to;
     struct pattern p;
 
@@ -72,7 +65,7 @@ static int string_find(lua_State *L)
 
 static int string_match(lua_State *L)
 {
-    struct bytes text = string_at(L, 1), wanted = string_at(L, 2);
+    struct bytes text = text_at(L, 1), wanted = text_at(L, 2);
     size_t start = start_of(luaL_optinteger(L, 3, 1), text.len), from, to;
     struct pattern p;
 
@@ -87,14 +80,14 @@ static int string_match(lua_State *L)
 /* Upvalues: text, pattern, where to go on, where the last match ended (-1: none). */
 static int gmatch_next(lua_State *L)
 {
-    struct bytes text = string_at(L, lua_upvalueindex(1));
+    struct bytes text = text_at(L, lua_upvalueindex(1));
     size_t start = (size_t)lua_tointeger(L, lua_upvalueindex(3)), from, to;
     lua_Integer last = lua_tointeger(L, lua_upvalueindex(4));
     struct pattern p;
 
-    pattern_init(&p, L, text, string_at(L, lua_upvalueindex(2)));
+    pattern_init(&p, L, text, text_at(L, lua_upvalueindex(2)));
     p.anchored = false;
-    p.pattern = string_at(L, lua_upvalueindex(2)); /* a ^ means itself here */
+    p.pattern = text_at(L, lua_upvalueindex(2)); /* a ^ means itself here */
     while (pattern_next(&p, start, &from, &to)) {
         if ((lua_Integer)to == last) { /* an empty match where the last one ended */
             start = from + 1;
@@ -113,9 +106,9 @@ static int gmatch_next(lua_State *L)
 
 static int string_gmatch(lua_State *L)
 {
-    struct bytes text = string_at(L, 1);
+    struct bytes text = text_at(L, 1);
 
-    (void)string_at(L, 2);
+    (void) text_at(L, 2);
     size_t start = start_of(luaL_optinteger(L, 3, 1), text.len);
     lua_settop(L, 2);
     lua_pushinteger(L, (lua_Integer)start);
@@ -132,7 +125,7 @@ enum { MATCH_FUEL = 10, CONVERSION_FUEL = 20, FLOAT_FUEL = 80 };
 /* The replacement's text, with %0 to %9 in place. */
 static void add_text(struct pattern *p, luaL_Buffer *out, size_t from, size_t to)
 {
-    struct bytes text = string_at(p->L, REPLACEMENT);
+    struct bytes text = text_at(p->L, REPLACEMENT);
 
     for (size_t i = 0; i < text.len; i++) {
         char c = (char)text.ptr[i];
@@ -199,14 +192,14 @@ static void check_replacement(lua_State *L)
 
 static int string_gsub(lua_State *L)
 {
-    struct bytes text = string_at(L, SUBJECT);
+    struct bytes text = text_at(L, SUBJECT);
     lua_Integer limit = luaL_optinteger(L, LIMIT, (lua_Integer)text.len + 1), count = 0;
     size_t done = 0, start = 0, from, to;
     struct pattern p;
     luaL_Buffer out;
 
     check_replacement(L);
-    pattern_init(&p, L, text, string_at(L, PATTERN));
+    pattern_init(&p, L, text, text_at(L, PATTERN));
     luaL_buffinit(L, &out);
     for (bool matched = false; count < limit; matched = true) {
         if (!pattern_next(&p, start, &from, &to)) break;

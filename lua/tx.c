@@ -1,3 +1,4 @@
+#include "lua/text.h"
 #include "lua/tx_inside.h"
 
 #include <lauxlib.h>
@@ -24,19 +25,9 @@ struct tx_run *tx_run_of(lua_State *L)
     return *object;
 }
 
-struct bytes tx_text_at(lua_State *L, int index)
-{
-    size_t len;
-    const char *text;
-
-    luaL_checktype(L, index, LUA_TSTRING);
-    text = lua_tolstring(L, index, &len);
-    return bytes_of(text, len);
-}
-
 struct bytes tx_path_at(lua_State *L, int index)
 {
-    struct bytes path = tx_text_at(L, index);
+    struct bytes path = text_strictly_at(L, index);
     int err = path_check(path);
 
     if (err == ERR_TOO_LARGE) fault_raise(L, err, "a path is longer than %d bytes",
@@ -55,7 +46,7 @@ struct bytes tx_child_at(lua_State *L, int index)
 
 struct bytes tx_data_at(lua_State *L, int index)
 {
-    return lua_isnoneornil(L, index) ? (struct bytes){ 0 } : tx_text_at(L, index);
+    return lua_isnoneornil(L, index) ? (struct bytes){ 0 } : text_strictly_at(L, index);
 }
 
 /* An option that does not exist must not be overlooked. */
@@ -98,11 +89,6 @@ static int64_t version_at(lua_State *L, int index)
     return version;
 }
 
-static void push_bytes(lua_State *L, struct bytes s)
-{
-    lua_pushlstring(L, (const char *) s.ptr, s.len);
-}
-
 /* Which limit of one node it was, and the way around it. */
 static void raise_if_too_large(lua_State *L, int path_index)
 {
@@ -128,7 +114,7 @@ void tx_raise_if(lua_State *L, int err, int path_index)
     if (err == ERR_TOO_LARGE) raise_if_too_large(L, path_index);
     why = &tx_run_of(L)->tx->why;
     lua_pushvalue(L, path_index);
-    if (why->len > 0) push_bytes(L, buf_bytes(why));
+    if (why->len > 0) text_push(L, buf_bytes(why));
     else lua_pushstring(L, error_text(err));
     fault_raise(L, err, "%s: %s", lua_tostring(L, -2), lua_tostring(L, -1));
 }
@@ -232,7 +218,7 @@ static int tx_object_get(lua_State *L)
     struct node n;
 
     if (read_node(L, &n) && n.data.ptr != NULL) {
-        push_bytes(L, n.data);
+        text_push(L, n.data);
     } else {
         lua_pushnil(L);
     }
@@ -309,7 +295,7 @@ static int tx_object_children(lua_State *L)
     while (count < limit && step(run, path, KV_FORWARD)) {
         if (tx_gives_way(run->tx)) sandbox_put_off(L);
         sandbox_charge(L, TX_NAME_FUEL);
-        push_bytes(L, buf_bytes(&run->name));
+        text_push(L, buf_bytes(&run->name));
         lua_rawseti(L, -2, ++count);
     }
     run->far_known = false; /* a name's price holds what it takes to fetch many */
@@ -330,10 +316,10 @@ static int each_next(lua_State *L)
     buf_clear(&run->name);
     buf_put_bytes_raw(&run->name, name);
     if (!step(run, path, KV_FORWARD)) return 0;
-    push_bytes(L, buf_bytes(&run->name));
+    text_push(L, buf_bytes(&run->name));
     path_join(&run->other, path, buf_bytes(&run->name));
     if (!tx_read(run->tx, buf_bytes(&run->other), &n) || n.data.ptr == NULL) return 1;
-    push_bytes(L, n.data);
+    text_push(L, n.data);
     return 2;
 }
 
@@ -357,7 +343,7 @@ int tx_push_neighbour(lua_State *L, struct tx_run *run, struct bytes parent,
     tx_charge_read(L, run, TX_SEEK_FUEL);
     if (step(run, parent, direction)) {
         path_join(&run->other, parent, buf_bytes(&run->name));
-        push_bytes(L, buf_bytes(&run->other));
+        text_push(L, buf_bytes(&run->other));
     } else {
         lua_pushnil(L);
     }
@@ -406,7 +392,7 @@ static int tx_object_previous(lua_State *L)
 static int tx_object_find(lua_State *L)
 {
     struct tx_run *run = tx_run_of(L);
-    struct bytes path = tx_path_at(L, 2), prefix = tx_text_at(L, 3);
+    struct bytes path = tx_path_at(L, 2), prefix = text_strictly_at(L, 3);
     struct node n;
 
     buf_clear(&run->name);
@@ -415,13 +401,13 @@ static int tx_object_find(lua_State *L)
     tx_charge_read(L, run, TX_READ_FUEL + TX_SEEK_FUEL);
     if (path_check(buf_bytes(&run->other)) == 0 &&
         tx_read(run->tx, buf_bytes(&run->other), &n)) {
-        push_bytes(L, buf_bytes(&run->other));
+        text_push(L, buf_bytes(&run->other));
         return 1;
     }
     if (step(run, path, KV_FORWARD) && run->name.len >= prefix.len &&
         memcmp(run->name.ptr, prefix.ptr, prefix.len) == 0) {
         path_join(&run->other, path, buf_bytes(&run->name));
-        push_bytes(L, buf_bytes(&run->other));
+        text_push(L, buf_bytes(&run->other));
         return 1;
     }
     lua_pushnil(L);
@@ -437,7 +423,7 @@ static int tx_object_owned(lua_State *L)
     tx_charge_read(L, run, TX_SEEK_FUEL);
     if (run->call->session != 0 &&
         tx_owned_next(run->tx, run->call->session, path, after, &run->name)) {
-        push_bytes(L, buf_bytes(&run->name));
+        text_push(L, buf_bytes(&run->name));
     } else {
         lua_pushnil(L);
     }
@@ -479,7 +465,7 @@ struct tx_creation tx_creation_at(lua_State *L, int index)
 static int tx_object_create(lua_State *L)
 {
     struct tx_run *run = tx_run_of(L);
-    struct bytes path = tx_text_at(L, 2), data = tx_data_at(L, 3);
+    struct bytes path = text_strictly_at(L, 2), data = tx_data_at(L, 3);
     const struct tx_creation how = tx_creation_at(L, 4);
     int err;
 
@@ -491,7 +477,7 @@ static int tx_object_create(lua_State *L)
                     path.ptr);
     }
     tx_raise_if(L, err, 2);
-    push_bytes(L, buf_bytes(&run->name));
+    text_push(L, buf_bytes(&run->name));
     return 1;
 }
 
@@ -570,11 +556,12 @@ static int tx_object_fail(lua_State *L)
     (void) tx_run_of(L);
     luaL_checktype(L, 2, LUA_TSTRING);
     lua_settop(L, 4);
-    if (!is_word(tx_text_at(L, 2)) && all) {
+    if (!is_word(text_strictly_at(L, 2)) && all) {
         fault_raise(L, ERR_BAD_PARAMS, "fail: a code is a word of a-z, 0-9 and _, not %s",
                     lua_tostring(L, 2));
     }
-    if (lua_type(L, 3) != LUA_TSTRING || !is_word(tx_text_at(L, 2))) fault_refuse(L, 2, 3);
+    if (lua_type(L, 3) != LUA_TSTRING || !is_word(text_strictly_at(L, 2)))
+        fault_refuse(L, 2, 3);
 
     lua_createtable(L, 0, 2);
     lua_pushvalue(L, 2);
@@ -659,7 +646,7 @@ static int tx_object_call(lua_State *L)
 {
     struct tx_run *run = tx_run_of(L);
 
-    (void) tx_text_at(L, 2);
+    (void) text_strictly_at(L, 2);
     lua_settop(L, 3);
     sandbox_charge(L, TX_CALL_FUEL);
     run->call_other(L, run);
@@ -704,7 +691,7 @@ static int tx_object_value(lua_State *L)
     if (strcmp(name, "id") == 0) {
         buf_clear(&run->name);
         tx_put_id(L, run, &run->name);
-        push_bytes(L, buf_bytes(&run->name));
+        text_push(L, buf_bytes(&run->name));
     } else if (strcmp(name, "session") == 0) {
         lua_pushinteger(L, (lua_Integer) run->call->session);
     } else if (strcmp(name, "zxid") == 0) {

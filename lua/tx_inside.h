@@ -7,7 +7,6 @@
 #include "lua/tx.h"
 
 struct tx_run *tx_run_of(lua_State *L); /* of the object at 1 */
-struct bytes tx_text_at(lua_State *L, int index);
 struct bytes tx_path_at(lua_State *L, int index);
 struct bytes tx_child_at(lua_State *L, int index); /* not the root */
 struct bytes tx_data_at(lua_State *L, int index);  /* none and nil are null */

@@ -1,7 +1,6 @@
 /* bench.c -- `tidelock bench`: options in; loop.c does the work, report.c tells
  * the figures. */
 #include <stdio.h>
-#include <sys/random.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -104,9 +103,7 @@ static int read_config(const struct options *o, struct bench_config *config)
     config->timeout_ms = o->timeout_ms;
     config->prepared = options_given(o, FLAG_PREPARED);
     config->progress = options_given(o, FLAG_PROGRESS) || isatty(STDERR_FILENO);
-    if (getrandom(&config->seed, sizeof config->seed, 0) != (ssize_t)sizeof config->seed) {
-        config->seed = clock_now_us();
-    }
+    config->seed = os_seed();
     if ((uint64_t)config->clients * config->depth > OUTSTANDING_MAX) {
         return report_usage(o->command, "--clients times --depth must be %d at most",
                             OUTSTANDING_MAX);

@@ -38,18 +38,6 @@ static void number_put(struct buf *out, uint64_t number)
     buf_put_bytes_raw(out, bytes_str(text));
 }
 
-/* The part before the next `end`, which goes with it; without one all that is left. */
-static struct bytes part_take(struct bytes *rest, char end)
-{
-    const uint8_t *at = rest->len == 0 ? NULL : memchr(rest->ptr, end, rest->len);
-    const size_t len = at == NULL ? rest->len : (size_t) (at - rest->ptr);
-    const struct bytes part = bytes_of(rest->ptr, len);
-    const size_t used = len + (at != NULL);
-
-    *rest = bytes_of(rest->ptr + used, rest->len - used);
-    return part;
-}
-
 /* --- the owner's line --- */
 
 enum { SECRET_LETTERS = (KEY_SECRET_BYTES * 8 + 5) / 6 };
@@ -92,8 +80,8 @@ static void secret_put(struct buf *out, const uint8_t secret[KEY_SECRET_BYTES])
 bool key_read(struct bytes line, struct access_key *k)
 {
     if (line.len > KEY_LINE_MAX) return false;
-    k->name = part_take(&line, '.');
-    return access_name_fits(k->name) && number_read(part_take(&line, '.'), &k->number) &&
+    k->name = bytes_cut(&line, '.');
+    return access_name_fits(k->name) && number_read(bytes_cut(&line, '.'), &k->number) &&
            secret_read(line, k->secret);
 }
 
@@ -108,18 +96,17 @@ void key_put(struct buf *out, const struct access_key *k)
 
 /* --- the cluster's node --- */
 
-static int hex_digit(uint8_t c)
+static int small_digit(uint8_t c)
 {
-    if (c >= '0' && c <= '9') return c - '0';
-    if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-    return -1;
+    return c >= 'A' && c <= 'F' ? -1 : hex_digit(c); /* a key is written in one way */
 }
 
 static bool hash_read(struct bytes text, uint8_t hash[KEY_HASH_BYTES])
 {
     if (text.len != 2 * (size_t) KEY_HASH_BYTES) return false;
     for (size_t i = 0; i < KEY_HASH_BYTES; i++) {
-        const int high = hex_digit(text.ptr[2 * i]), low = hex_digit(text.ptr[2 * i + 1]);
+        const int high = small_digit(text.ptr[2 * i]),
+                  low = small_digit(text.ptr[2 * i + 1]);
 
         if (high < 0 || low < 0) return false;
         hash[i] = (uint8_t) (high << 4 | low);
@@ -129,7 +116,7 @@ static bool hash_read(struct bytes text, uint8_t hash[KEY_HASH_BYTES])
 
 static bool line_read(struct bytes line, struct key_record *r)
 {
-    const struct bytes word = part_take(&line, ' ');
+    const struct bytes word = bytes_cut(&line, ' ');
 
     if (bytes_equal(word, BYTES_LIT("user"))) {
         r->user = line;
@@ -150,7 +137,7 @@ bool key_record_read(struct bytes text, struct key_record *r)
 {
     *r = (struct key_record){ 0 };
     while (text.len > 0) {
-        if (!line_read(part_take(&text, '\n'), r)) return false;
+        if (!line_read(bytes_cut(&text, '\n'), r)) return false;
     }
     return access_name_fits(r->user);
 }

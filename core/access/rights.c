@@ -65,16 +65,6 @@ static bool text_of(void *ctx, struct bytes user, struct bytes *text)
     return true;
 }
 
-static bool text_of_state(void *ctx, struct bytes user, struct bytes *text)
-{
-    return text_of(&(struct reading){ .r = ctx }, user, text);
-}
-
-struct rules_source rights_source(struct rights *r)
-{
-    return (struct rules_source){ .ctx = r, .text_of = text_of_state };
-}
-
 /* A user that went, or came back, is a child that its parent lost or got. */
 static uint64_t users_changed(struct rights *r)
 {

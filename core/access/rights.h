@@ -58,7 +58,4 @@ struct rights_verdict {
 void rights_explain(struct rights *r, struct bytes user, struct bytes word,
                     struct bytes path, struct rights_verdict *v);
 
-/* What rules need to know of this state; `is_recipe` is the caller's to fill in. */
-struct rules_source rights_source(struct rights *r);
-
 #endif

@@ -1,5 +1,7 @@
 #include "core/base/bytes.h"
 
+#include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "core/base/check.h"
@@ -26,6 +28,24 @@ void *mem_zalloc(size_t size)
 void *mem_grow(void *ptr, size_t size)
 {
     return had(realloc(ptr, size == 0 ? 1 : size));
+}
+
+struct bytes bytes_cut(struct bytes *rest, uint8_t end)
+{
+    const uint8_t *at = rest->len == 0 ? NULL : memchr(rest->ptr, end, rest->len);
+    const struct bytes part =
+        bytes_of(rest->ptr, at == NULL ? rest->len : (size_t) (at - rest->ptr));
+    const size_t used = part.len + (at != NULL);
+
+    if (used > 0) *rest = bytes_of(rest->ptr + used, rest->len - used);
+    return part;
+}
+
+int hex_digit(int c)
+{
+    if (c >= '0' && c <= '9') return c - '0';
+    if (c >= 'A' && c <= 'F') return c - 'A' + 10;
+    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
 }
 
 int bytes_cmp(struct bytes a, struct bytes b)
@@ -75,6 +95,24 @@ void buf_drop(struct buf *b, size_t count)
     if (count == 0) return;
     memmove(b->ptr, b->ptr + count, b->len - count);
     b->len -= count;
+}
+
+void buf_printf(struct buf *b, const char *format, ...)
+{
+    va_list arguments;
+
+    for (size_t room = 128;;) { /* enough for most, which are then formatted once */
+        buf_reserve(b, room);
+        va_start(arguments, format);
+        const int len = vsnprintf((char *) b->ptr + b->len, room, format, arguments);
+        va_end(arguments);
+        CHECK(len >= 0);
+        if ((size_t) len < room) {
+            b->len += (size_t) len;
+            return;
+        }
+        room = (size_t) len + 1;
+    }
 }
 
 void buf_put_u32(struct buf *b, uint32_t v)

@@ -44,6 +44,16 @@ static inline bool bytes_equal(struct bytes a, struct bytes b)
     return a.len == b.len && (a.len == 0 || memcmp(a.ptr, b.ptr, a.len) == 0);
 }
 
+static inline bool bytes_begin_with(struct bytes s, struct bytes prefix)
+{
+    return s.len >= prefix.len && bytes_equal(bytes_of(s.ptr, prefix.len), prefix);
+}
+
+/* What stands before the first `end`, or all; `rest` goes on behind that. */
+struct bytes bytes_cut(struct bytes *rest, uint8_t end);
+
+int hex_digit(int c); /* of either case; -1: it is none */
+
 /* Like memcmp, the shorter first when one is the start of the other. */
 int bytes_cmp(struct bytes a, struct bytes b);
 
@@ -79,6 +89,15 @@ static inline void buf_put_bytes_raw(struct buf *b, struct bytes s)
 {
     buf_put(b, s.ptr, s.len);
 }
+
+static inline void buf_put_text(struct buf *b, const char *text)
+{
+    buf_put(b, text, strlen(text));
+}
+
+/* Appends; a NUL stands behind it, and is no part of the content. */
+void buf_printf(struct buf *b, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 
 static inline void buf_put_u8(struct buf *b, uint8_t v)
 {

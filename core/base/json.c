@@ -2,33 +2,7 @@
 
 #include <stdio.h>
 
-/* The length of the UTF-8 sequence at the front, 0 when it is none. Overlong forms,
- * surrogates and what is above U+10FFFF are none. */
-static size_t utf8_length(struct bytes s)
-{
-    const uint8_t c = s.ptr[0];
-    const size_t len = c < 0x80 ? 1 : c < 0xc2 ? 0 : c < 0xe0 ? 2 : c < 0xf0 ? 3 : 4;
-
-    if (len == 0 || c > 0xf4 || s.len < len) return 0;
-    for (size_t i = 1; i < len; i++) {
-        if ((s.ptr[i] & 0xc0) != 0x80) return 0;
-    }
-    if (c == 0xe0 && s.ptr[1] < 0xa0) return 0;
-    if (c == 0xed && s.ptr[1] > 0x9f) return 0;
-    if (c == 0xf0 && s.ptr[1] < 0x90) return 0;
-    if (c == 0xf4 && s.ptr[1] > 0x8f) return 0;
-    return len;
-}
-
-bool json_is_utf8(struct bytes s)
-{
-    while (s.len > 0) {
-        const size_t len = utf8_length(s);
-        if (len == 0) return false;
-        s = bytes_of(s.ptr + len, s.len - len);
-    }
-    return true;
-}
+#include "core/base/utf8.h"
 
 void json_put_string(struct buf *out, struct bytes utf8)
 {
@@ -74,7 +48,7 @@ void json_put_base64(struct buf *out, struct bytes s)
 
 void json_put_bytes(struct buf *out, struct bytes s)
 {
-    if (json_is_utf8(s)) {
+    if (utf8_is_text(s)) {
         json_put_string(out, s);
         return;
     }

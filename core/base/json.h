@@ -4,7 +4,6 @@
 
 #include "core/base/bytes.h"
 
-bool json_is_utf8(struct bytes s);
 void json_put_string(struct buf *out, struct bytes utf8); /* quoted and escaped */
 void json_put_base64(struct buf *out, struct bytes s);    /* quoted */
 /* Bytes that may be anything: a string, or {"base64": "..."} for those that are no UTF-8.

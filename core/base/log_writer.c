@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "core/base/log.h"
+#include "core/base/os_time.h"
 
 enum { FINISH_MS = 500, RETRY_MS = 1000, WRITE_BYTES = 4096 };
 
@@ -21,19 +22,6 @@ static bool started, failing;          /* all that follows is under `lock` */
 static char waiting[LOG_WAITING_BYTES];
 static size_t first, len; /* a ring: `len` bytes from `first` on */
 static unsigned long lost;
-
-static struct timespec after_ms(long ms)
-{
-    struct timespec t;
-
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    t.tv_sec += ms / 1000;
-    t.tv_nsec += ms % 1000 * 1000000;
-    if (t.tv_nsec < 1000000000) return t;
-    t.tv_sec++;
-    t.tv_nsec -= 1000000000;
-    return t;
-}
 
 /* --- the ring --- */
 
@@ -103,21 +91,10 @@ static void *run(void *arg)
         tell_lost();
         if (len == 0 || failing) pthread_cond_broadcast(&written);
         if (!failing) continue;
-        const struct timespec again = after_ms(RETRY_MS);
+        const struct timespec again = os_after_ms(CLOCK_MONOTONIC, RETRY_MS);
         while (pthread_cond_timedwait(&filled, &lock, &again) == 0) continue;
     }
     return arg;
-}
-
-static void conds_init(void)
-{
-    pthread_condattr_t monotonic;
-
-    pthread_condattr_init(&monotonic);
-    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-    pthread_cond_init(&filled, &monotonic);
-    pthread_cond_init(&written, &monotonic);
-    pthread_condattr_destroy(&monotonic);
 }
 
 void log_start(void)
@@ -125,7 +102,8 @@ void log_start(void)
     pthread_t thread;
     sigset_t all, before;
 
-    conds_init();
+    os_cond_init(&filled);
+    os_cond_init(&written);
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before); /* signals are for the others */
     started = pthread_create(&thread, NULL, run, NULL) == 0;
@@ -151,7 +129,7 @@ void log_put(const char *line, size_t count)
 
 void log_finish(void)
 {
-    const struct timespec end = after_ms(FINISH_MS);
+    const struct timespec end = os_after_ms(CLOCK_MONOTONIC, FINISH_MS);
 
     if (!started) return;
     pthread_mutex_lock(&lock);

@@ -36,3 +36,20 @@ bool utf8_is_text(struct bytes text)
     }
     return true;
 }
+
+struct bytes utf8_head(struct bytes text, size_t len_max)
+{
+    if (text.len <= len_max) return text;
+    text.len = len_max;
+    while (text.len > 0 && (text.ptr[text.len] & 0xc0) == 0x80) text.len--;
+    return text;
+}
+
+void utf8_put(struct buf *out, uint32_t c)
+{
+    static const uint8_t first[] = { 0, 0xc0, 0xe0, 0xf0 };
+    unsigned more = c < 0x80 ? 0 : c < 0x800 ? 1 : c < 0x10000 ? 2 : 3;
+
+    buf_put_u8(out, (uint8_t) (first[more] | c >> 6 * more));
+    while (more-- > 0) buf_put_u8(out, (uint8_t) (0x80 | (c >> 6 * more & 0x3f)));
+}

@@ -10,5 +10,8 @@
 /* How many bytes the first character of `text` has, which is not empty; 0: it is none. */
 size_t utf8_step(struct bytes text);
 bool utf8_is_text(struct bytes text);
+/* As much of its start as has room, and no half character. */
+struct bytes utf8_head(struct bytes text, size_t len_max);
+void utf8_put(struct buf *out, uint32_t c); /* a code point */
 
 #endif

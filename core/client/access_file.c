@@ -7,6 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "core/base/os_file.h"
+
 const char *access_file_path(const char *option)
 {
     const char *path = option != NULL ? option : getenv("TIDELOCK_ACCESS");
@@ -23,16 +25,8 @@ static bool refuse(const char *path, const char *text, char why[ACCESS_FILE_WHY_
 /* All of it at once: nothing that a buffer of stdio keeps. */
 static const char *read_all(int fd, struct buf *text)
 {
-    buf_reserve(text, ACCESS_BYTES_MAX + 1);
-    for (;;) {
-        const ssize_t n = read(fd, text->ptr + text->len, ACCESS_BYTES_MAX + 1 - text->len);
-
-        if (n < 0 && errno == EINTR) continue;
-        if (n < 0) return strerror(errno);
-        if (n == 0) return NULL;
-        text->len += (size_t) n;
-        if (text->len > ACCESS_BYTES_MAX) return "it is too long for an access file";
-    }
+    if (!os_read_all(fd, text, ACCESS_BYTES_MAX)) return strerror(errno);
+    return text->len > ACCESS_BYTES_MAX ? "it is too long for an access file" : NULL;
 }
 
 bool access_file_read(struct access_file *f, const char *path,

@@ -14,11 +14,6 @@ static uint64_t number(const msgpack_object *o)
     return rpc_uint(o, (uint64_t) negative);
 }
 
-static bool is_true(const msgpack_object *o)
-{
-    return o != NULL && o->type == MSGPACK_OBJECT_BOOLEAN && o->via.boolean;
-}
-
 /* With a zero byte behind it; NULL for null bytes. */
 static const char *text_of(struct buf *room, struct bytes s)
 {
@@ -196,7 +191,7 @@ void answer_fill(struct answer *a, const tl_client *c, const msgpack_object *obj
     nodes_read(a, c, rpc_member(object, "results"));
     paths_read(a, c, rpc_member(object, "results"));
     counts_read(a, object);
-    r->more = is_true(rpc_member(object, "more"));
+    r->more = rpc_is_true(rpc_member(object, "more"));
     value_read(a, rpc_member(object, "value"));
 }
 

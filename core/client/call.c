@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "core/base/check.h"
+#include "core/base/os_time.h"
 
 #define SLOT_BITS 20 /* the core's handles have a slot below; ours have slot 0 */
 
@@ -355,7 +356,7 @@ int call_wait(struct client_call *call, const struct call_out *out)
         client_unlock(c);
         return client_fail(ERR_CONFIG, why);
     }
-    client_wait_init(&w.ended_signal);
+    os_cond_init(&w.ended_signal);
     w.interrupts = atomic_load(&c->interrupts);
     list_push(&c->waiting, &w.link);
     w.handle = call_ask(call, waiting_ended, &w);

@@ -4,26 +4,18 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/random.h>
 #include <time.h>
 
 #include "core/base/check.h"
+#include "core/base/os_time.h"
 #include "core/client/fork.h"
 #include "core/client/way.h"
 
 enum { TIMEOUT_MS_DEFAULT = 10000 };
 
-static uint64_t now_ms_of(clockid_t clock)
-{
-    struct timespec t;
-
-    CHECK(clock_gettime(clock, &t) == 0);
-    return (uint64_t) t.tv_sec * 1000 + (uint64_t) t.tv_nsec / 1000000;
-}
-
 uint64_t client_now_ms(void)
 {
-    return now_ms_of(CLOCK_BOOTTIME);
+    return os_ms(CLOCK_BOOTTIME);
 }
 
 char *text_dup(const char *text)
@@ -60,16 +52,6 @@ static void lock_init(tl_client *c)
     pthread_mutexattr_destroy(&attributes);
 }
 
-void client_wait_init(pthread_cond_t *cond)
-{
-    pthread_condattr_t attributes;
-
-    CHECK(pthread_condattr_init(&attributes) == 0);
-    CHECK(pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC) == 0);
-    CHECK(pthread_cond_init(cond, &attributes) == 0);
-    pthread_condattr_destroy(&attributes);
-}
-
 void client_wait(tl_client *c, pthread_cond_t *cond, uint64_t until_ms)
 {
     const uint64_t now = client_now_ms();
@@ -80,9 +62,7 @@ void client_wait(tl_client *c, pthread_cond_t *cond, uint64_t until_ms)
     }
     if (now >= until_ms) return;
 
-    const uint64_t until = now_ms_of(CLOCK_MONOTONIC) + (until_ms - now);
-    const struct timespec at = { .tv_sec = (time_t) (until / 1000),
-                                 .tv_nsec = (long) (until % 1000) * 1000000 };
+    const struct timespec at = os_after_ms(CLOCK_MONOTONIC, until_ms - now);
 
     (void) pthread_cond_timedwait(cond, &c->lock, &at);
 }
@@ -333,14 +313,6 @@ static const char *options_wrong(const tl_options *o)
     return NULL;
 }
 
-static uint64_t seed_new(void)
-{
-    uint64_t seed = 0;
-
-    if (getrandom(&seed, sizeof seed, GRND_NONBLOCK) != sizeof seed) seed = client_now_ms();
-    return seed;
-}
-
 static tl_client *client_new(const tl_options *o)
 {
     tl_client *c = mem_zalloc(sizeof *c);
@@ -370,7 +342,7 @@ static void connection_begin(tl_client *c, const tl_options *o, const struct ser
                                                .name = o->name,
                                                .session_timeout_ms = o->session_timeout_ms,
                                                .replaces = *former,
-                                               .seed = seed_new() };
+                                               .seed = os_seed() };
 
     connection_open(&c->connection, servers, &config);
     c->connection.tls = c->tls;
@@ -398,7 +370,7 @@ static int open_with(const tl_options *options, const struct local *local,
     struct noted noted = { .path = options->session_file };
 
     lock_init(c);
-    client_wait_init(&c->turned);
+    os_cond_init(&c->turned);
     const int code = forks_follow(c, open_session_file, &noted);
 
     if (code != 0) {

@@ -102,7 +102,6 @@ uint64_t client_now_ms(void);
 char *text_dup(const char *text);
 void client_lock(tl_client *c);
 void client_unlock(tl_client *c);
-void client_wait_init(pthread_cond_t *cond);
 void client_memory_free(tl_client *c);
 /* Waits for `cond`, until `until_ms` at most. */
 void client_wait(tl_client *c, pthread_cond_t *cond, uint64_t until_ms);

@@ -26,11 +26,6 @@ struct tl_config {
     bool writes;     /* the question could not be answered by reading only */
 };
 
-static bool is_true(const msgpack_object *o)
-{
-    return o != NULL && o->type == MSGPACK_OBJECT_BOOLEAN && o->via.boolean;
-}
-
 /* `answer`: what came with the version. The program may close the object in it. */
 static void tell(tl_config *f, const msgpack_object *version, const msgpack_object *answer)
 {
@@ -46,8 +41,8 @@ static void tell(tl_config *f, const msgpack_object *version, const msgpack_obje
                                  .zxid = f->zxid,
                                  .data = (const char *) text.ptr,
                                  .len = data.len,
-                                 .skipped = is_true(rpc_member(answer, "skipped")),
-                                 .anew = is_true(rpc_member(answer, "anew")),
+                                 .skipped = rpc_is_true(rpc_member(answer, "skipped")),
+                                 .anew = rpc_is_true(rpc_member(answer, "anew")),
                                  .time = (int64_t) rpc_uint(rpc_member(version, "time"), 0),
                                  .session = rpc_uint(rpc_member(version, "session"), 0) });
     buf_fini(&text);
@@ -76,7 +71,7 @@ static bool take_history(tl_config *f, const msgpack_object *answer)
     for (uint32_t i = 0; i < versions->via.array.size; i++) {
         tell(f, &versions->via.array.ptr[i], i == 0 ? answer : NULL);
     }
-    return is_true(rpc_member(answer, "more")) && versions->via.array.size > 0;
+    return rpc_is_true(rpc_member(answer, "more")) && versions->via.array.size > 0;
 }
 
 static void take_member_value(tl_config *f, const msgpack_object *answer)

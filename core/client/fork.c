@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "core/base/check.h"
+#include "core/base/os_time.h"
 
 enum { FORK_WAITS_MS_MAX = 50 };
 
@@ -15,21 +16,9 @@ static struct list clients = { &clients, &clients };
 
 /* --- around a fork --- */
 
-static struct timespec fork_deadline(void)
-{
-    const long ns_per_s = 1000000000;
-    struct timespec t;
-
-    CHECK(clock_gettime(CLOCK_MONOTONIC, &t) == 0);
-    t.tv_nsec += FORK_WAITS_MS_MAX * 1000000L;
-    t.tv_sec += t.tv_nsec / ns_per_s;
-    t.tv_nsec %= ns_per_s;
-    return t;
-}
-
 static void before_fork(void)
 {
-    const struct timespec until = fork_deadline();
+    const struct timespec until = os_after_ms(CLOCK_MONOTONIC, FORK_WAITS_MS_MAX);
 
     pthread_mutex_lock(&clients_lock);
     LIST_EACH(at, &clients)

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "core/base/check.h"
+#include "core/base/os_file.h"
 #include "core/client/descriptor.h"
 
 enum { LINE_MAX_BYTES = 64 + 2 * SESSION_SECRET_BYTES_MAX };
@@ -146,32 +147,6 @@ int session_file_open(struct session_file *f, const char *path,
 
 /* --- writing --- */
 
-static bool file_fill(int fd, const char *line, size_t len)
-{
-    while (len > 0) {
-        const ssize_t n = write(fd, line, len);
-
-        if (n < 0 && errno == EINTR) continue;
-        if (n < 0) return false;
-        line += n;
-        len -= (size_t) n;
-    }
-    return fsync(fd) == 0;
-}
-
-/* So that the rename outlives a crash of the machine. */
-static bool folder_sync(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-    char *folder = slash == NULL ? NULL : strndup(path, (size_t) (slash - path) + 1);
-    const int fd = open(folder == NULL ? "." : folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    const bool done = fd >= 0 && fsync(fd) == 0;
-
-    if (fd >= 0) close(fd);
-    free(folder);
-    return done;
-}
-
 static bool file_replace(const struct session_file *f, const char *new, const char *line,
                          size_t len)
 {
@@ -180,9 +155,9 @@ static bool file_replace(const struct session_file *f, const char *new, const ch
     bool done;
 
     if (fd < 0) return false;
-    done = fchmod(fd, 0600) == 0 && file_fill(fd, line, len);
+    done = fchmod(fd, 0600) == 0 && os_write_all(fd, bytes_of(line, len)) && fsync(fd) == 0;
     close(fd);
-    return done && rename(new, f->path) == 0 && folder_sync(f->path);
+    return done && rename(new, f->path) == 0 && os_sync_folder_of(f->path);
 }
 
 int session_file_write(struct session_file *f, const struct client_session *session)

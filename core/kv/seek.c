@@ -27,11 +27,6 @@ void overlay_order(struct kv_overlay *o, struct bytes prefix)
     if (loose_of(prefix) != KV_LOOSE_NODES) order_loose(o, &o->loose[KV_LOOSE_OTHERS]);
 }
 
-static bool starts_with(struct bytes key, struct bytes prefix)
-{
-    return key.len >= prefix.len && bytes_equal(bytes_of(key.ptr, prefix.len), prefix);
-}
-
 static void buf_set(struct buf *b, struct bytes s)
 {
     buf_clear(b);
@@ -46,7 +41,7 @@ static struct kv_entry *own_next(struct kv_overlay *o, struct bytes prefix,
 {
     struct kv_entry *e = order_next(o->root, from, direction);
 
-    return e != NULL && starts_with(entry_key(e), prefix) ? e : NULL;
+    return e != NULL && bytes_begin_with(entry_key(e), prefix) ? e : NULL;
 }
 
 static bool below_seek(struct kv_overlay *o, struct bytes prefix, struct bytes from,
@@ -122,7 +117,8 @@ static enum seek_verdict verdict_of(const struct kv_search *s, struct kv_end *en
 {
     struct bytes key = buf_bytes(&end->key), value;
 
-    if (!starts_with(key, s->prefix)) return NONE; /* all further keys are as far away */
+    if (!bytes_begin_with(key, s->prefix))
+        return NONE; /* all further keys are as far away */
     if (end->kind == KV_END_UNKNOWN) {
         end->kind = kv_get(&s->o->view, key, &value) ? KV_END_KEY : KV_END_FREE; /* G2 */
     }

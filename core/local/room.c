@@ -3,7 +3,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,21 +12,9 @@
 #include <unistd.h>
 
 #include "core/base/errors.h"
+#include "core/base/os_file.h"
 
 #define ROOM_NAME "tidelock-local-"
-
-static int remove_one(const char *path, const struct stat *s, int type, struct FTW *ftw)
-{
-    (void) s;
-    (void) type;
-    (void) ftw;
-    return remove(path);
-}
-
-static void remove_all(const char *path)
-{
-    (void) nftw(path, remove_one, 16, FTW_DEPTH | FTW_PHYS);
-}
 
 /* The descriptor, or -1: it is another one's, or gone. */
 static int lock_of(const char *path)
@@ -58,7 +45,7 @@ static void remove_left(const char *base)
             continue;
         const int fd = lock_of(path);
         if (fd < 0) continue;
-        remove_all(path);
+        os_remove_tree(path);
         close(fd);
     }
     closedir(dir);
@@ -101,6 +88,6 @@ int room_make(struct room *r, char *why, size_t why_size)
 
 void room_remove(struct room *r)
 {
-    remove_all(r->path);
+    os_remove_tree(r->path);
     close(r->lock);
 }

@@ -16,6 +16,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/base/os_file.h"
 
 enum { LEFT_BYTES = 4 << 20 };
 
@@ -24,20 +25,7 @@ enum { LEFT_BYTES = 4 << 20 };
 
 int log_files_error(int error)
 {
-    switch (error) {
-    case ENOSPC:
-    case EDQUOT:
-    case EFBIG: /* the process's own limit on file sizes */
-        return ERR_DISK_FULL;
-    case EACCES:
-    case EPERM:
-    case EROFS:
-        return ERR_NOT_PERMITTED;
-    case EWOULDBLOCK:
-        return ERR_IN_USE;
-    default:
-        return ERR_IO;
-    }
+    return error == EWOULDBLOCK ? ERR_IN_USE : os_error_code(error);
 }
 
 int log_why(char *why, size_t size, int code, const char *format, ...)

@@ -7,6 +7,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/hash.h"
+#include "core/base/os_time.h"
 #include "core/log/inside.h"
 
 enum { SEGMENT_BYTES_MIN = 64 << 10, SEGMENT_BYTES_MAX = 1 << 30 };
@@ -40,17 +41,6 @@ int log_place_read(int fd, const struct log_place *place, struct buf *scratch,
     return 0;
 }
 
-static void sync_objects_init(struct log *l)
-{
-    pthread_condattr_t attr;
-
-    CHECK(pthread_mutex_init(&l->lock, NULL) == 0);
-    CHECK(pthread_condattr_init(&attr) == 0);
-    CHECK(pthread_condattr_setclock(&attr, CLOCK_MONOTONIC) == 0);
-    CHECK(pthread_cond_init(&l->wake, &attr) == 0);
-    pthread_condattr_destroy(&attr);
-}
-
 static struct log *log_new(const struct log_config *config)
 {
     struct log *l = mem_zalloc(sizeof *l);
@@ -62,7 +52,8 @@ static struct log *log_new(const struct log_config *config)
     l->spare.fd = -1;
     l->tail.blocks.fd = -1;
     l->serial_first = 1;
-    sync_objects_init(l);
+    CHECK(pthread_mutex_init(&l->lock, NULL) == 0);
+    os_cond_init(&l->wake);
     return l;
 }
 

@@ -111,10 +111,4 @@ struct log_printer {
  * `why` says how much; or another code. The directory is not locked. */
 int log_dump(const char *dir, const struct log_printer *to, char *why, size_t why_size);
 
-/* Puts a log that must not be voted with out of the way, for analysis: `dir` is renamed to
- * `dir`.damaged, durably, and one that was put there before is removed. Nothing may use it.
- * Whoever does this has lost its votes and promises: it is a new incarnation from then on.
- * ERR_IN_USE, ERR_NOT_PERMITTED, ERR_IO and one line in `why`; then `dir` is as it was. */
-int log_set_aside(const char *dir, char *why, size_t why_size);
-
 #endif

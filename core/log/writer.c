@@ -6,6 +6,7 @@
 
 #include "core/base/errors.h"
 #include "core/base/log.h"
+#include "core/base/os_time.h"
 #include "core/log/inside.h"
 
 /* Not CHECK: the disk is the world, not our bug, and a core dump says nothing about it. Not
@@ -22,30 +23,16 @@ static _Noreturn void stop_process(const struct log *l, const char *what, int er
     log_exit(70);
 }
 
-static struct timespec after_ms(long ms)
-{
-    struct timespec t;
-
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    t.tv_sec += ms / 1000;
-    t.tv_nsec += ms % 1000 * 1000000;
-    if (t.tv_nsec >= 1000000000) {
-        t.tv_sec++;
-        t.tv_nsec -= 1000000000;
-    }
-    return t;
-}
-
 static bool is_due(const struct timespec *t)
 {
-    struct timespec now = after_ms(0);
+    struct timespec now = os_after_ms(CLOCK_MONOTONIC, 0);
 
     return now.tv_sec > t->tv_sec || (now.tv_sec == t->tv_sec && now.tv_nsec >= t->tv_nsec);
 }
 
 static void set_scarce(struct log *l, bool scarce)
 {
-    if (scarce) l->chore_due = after_ms(LOG_FULL_RETRY_MS);
+    if (scarce) l->chore_due = os_after_ms(CLOCK_MONOTONIC, LOG_FULL_RETRY_MS);
     if (atomic_exchange(&l->scarce, scarce) == scarce) return;
     if (scarce) {
         log_line(LOG_ERROR, "log",
@@ -171,7 +158,7 @@ static void write_group(struct log *l, struct log_queue *group)
         log_queue_free(group);
         return;
     }
-    l->mark_due = after_ms(LOG_MARK_MS);
+    l->mark_due = os_after_ms(CLOCK_MONOTONIC, LOG_MARK_MS);
 
     pthread_mutex_lock(&l->lock);
     log_queue_splice(&l->done, group);
@@ -266,7 +253,7 @@ void *log_writer_run(void *arg)
     sigaddset(&set, SIGXFSZ);
     (void)pthread_sigmask(SIG_BLOCK, &set, NULL);
 
-    l->mark_due = after_ms(LOG_MARK_MS);
+    l->mark_due = os_after_ms(CLOCK_MONOTONIC, LOG_MARK_MS);
     for (;;) {
         struct log_queue group = { 0 };
         pthread_mutex_lock(&l->lock);

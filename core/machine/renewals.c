@@ -1,5 +1,5 @@
-/* The deadlines of sessions: what a new leader gives them, what renews them, and the marks by
- * which the log tells the next leader of those that are silent (silences.h). */
+/* The deadlines of sessions: what a new leader gives them, what renews them, and the marks
+ * by which the log tells the next leader of those that are silent (silences.h). */
 #include "core/base/check.h"
 #include "core/machine/inside.h"
 #include "core/session/session.h"
@@ -38,7 +38,8 @@ static bool pop(struct buf *all, void *one, size_t size)
     return true;
 }
 
-/* Disks that are nearly full may not take what lifts a mark, and sessions must outlive that. */
+/* Disks that are nearly full may not take what lifts a mark, and sessions must outlive
+ * that. */
 static void mark_due(struct resolver *r)
 {
     struct mark_due due;
@@ -70,9 +71,9 @@ bool resolver_lifts_marks(const struct resolver *r)
 
 /* --- a new leader --- */
 
-/* After a reign that lasted for its whole timeout a session is not marked: most leaders change
- * once, and cost no write then. The clock is that of the newest batch, never ahead of the
- * service's. */
+/* After a reign that lasted for its whole timeout a session is not marked: most leaders
+ * change once, and cost no write then. The clock is that of the newest batch, never ahead
+ * of the service's. */
 static void inherit(struct resolver *r, const struct session *s)
 {
     struct renewals *n = &r->renewals;
@@ -81,15 +82,18 @@ static void inherit(struct resolver *r, const struct session *s)
     const uint64_t silent_ms = r->clock_ms - due.since_ms;
 
     CHECK(due.since_ms <= r->clock_ms);
-    if (expiry_mark(r->expiry, s->id) != NULL) return; /* it was opened, or heard from, since */
+    if (expiry_mark(r->expiry, s->id) != NULL)
+        return; /* it was opened, or heard from, since */
     expiry_inherit(r->expiry, s->id, s->timeout_ms,
                    r->now_ms + (silent_ms < s->timeout_ms ? s->timeout_ms - silent_ms : 0));
-    if (marked || (n->before.saw_reign && r->clock_base_ms - n->before.reign_ms < s->timeout_ms)) {
+    if (marked ||
+        (n->before.saw_reign && r->clock_base_ms - n->before.reign_ms < s->timeout_ms)) {
         buf_put(&n->to_mark, &due, sizeof due);
     }
 }
 
-/* A session that is met later counts from then on: it never gets less than it was promised. */
+/* A session that is met later counts from then on: it never gets less than it was promised.
+ */
 static void load_some(struct resolver *r)
 {
     const struct patience patience = patience_of(&r->pending.view, 0);

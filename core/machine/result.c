@@ -2,6 +2,7 @@
 
 #include "core/base/errors.h"
 #include "core/base/limits.h"
+#include "core/base/utf8.h"
 #include "core/machine/request.h"
 
 enum { RESULT_VERSION = 2, RESULT_VERSION_FIRST = 1 };
@@ -128,20 +129,10 @@ int result_decode(struct bytes bytes, struct result *r)
     return reader_done(&reader) ? 0 : ERR_BAD_MESSAGE;
 }
 
-/* Cuts at the start of a character, so that what is left is UTF-8 if the whole was. */
-static struct bytes cut(struct bytes text)
-{
-    if (text.len <= RESULT_MESSAGE_BYTES_MAX) return text;
-    text.len = RESULT_MESSAGE_BYTES_MAX;
-    while (text.len > 0 && (text.ptr[text.len] & 0xc0) == 0x80)
-        text.len--;
-    return text;
-}
-
 void result_put_message(struct buf *out, int code, struct bytes detail)
 {
     buf_put_bytes_raw(out, bytes_str(error_name(code)));
     if (detail.len == 0) return;
     buf_put_bytes_raw(out, BYTES_LIT(": "));
-    buf_put_bytes_raw(out, cut(detail));
+    buf_put_bytes_raw(out, utf8_head(detail, RESULT_MESSAGE_BYTES_MAX));
 }

@@ -24,8 +24,8 @@ struct service_clock {
     int64_t wall_ms;
 };
 
-/* A batch was applied. It may tell the same time as the one before it, when its leader knew of
- * nothing that had passed: time goes on from there all the same. */
+/* A batch was applied. It may tell the same time as the one before it, when its leader knew
+ * of nothing that had passed: time goes on from there all the same. */
 static inline void service_clock_tell(struct service_clock *c)
 {
     c->told_ms = UINT64_MAX;

@@ -19,7 +19,8 @@ static uint64_t hash_of(uint64_t session)
 
 static struct silence *find(const struct silences *s, uint64_t session)
 {
-    struct table_link *at = s->marks.count == 0 ? NULL : table_chain(&s->marks, hash_of(session));
+    struct table_link *at =
+        s->marks.count == 0 ? NULL : table_chain(&s->marks, hash_of(session));
 
     for (; at != NULL; at = at->next) {
         struct silence *mark = CONTAINER_OF(at, struct silence, link);

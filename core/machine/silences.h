@@ -1,18 +1,18 @@
 /* silences.h -- sessions that the log says are silent, and since when; on every replica.
  *
  * Renewals stand in no log, so a new leader has to assume that each session was renewed a
- * moment ago. If that were all, a dead session would live for as long as leaders change faster
- * than it expires. So a leader whose predecessor did not last MARKS each session that it has
- * not heard from, and the next leader counts that session's time from the mark:
+ * moment ago. If that were all, a dead session would live for as long as leaders change
+ * faster than it expires. So a leader whose predecessor did not last MARKS each session
+ * that it has not heard from, and the next leader counts that session's time from the mark:
  *
  *     reign of 1 (3 s)   | reign of 2: marks A and B at 100 s   | reign of 3
- *                        |             A renews: mark lifted    | A has all of its time, B what
- *                        |                                      | is left of it since 100 s
+ *                        |             A renews: mark lifted    | A has all of its time, B
+ * what |                                      | is left of it since 100 s
  *
- * A mark is a transaction that changes nothing, so programs of every level apply it: origin 0,
- * the session, seq 0, and as its tag 1 + the service's clock since which the session is
- * silent. The same with tag 0 lifts it. Marks are no part of the state: a replica that has not
- * applied one since it was started gives that session its whole time.
+ * A mark is a transaction that changes nothing, so programs of every level apply it: origin
+ * 0, the session, seq 0, and as its tag 1 + the service's clock since which the session is
+ * silent. The same with tag 0 lifts it. Marks are no part of the state: a replica that has
+ * not applied one since it was started gives that session its whole time.
  *
  * Invariants: N1 a leader acknowledges no renewal and no request of a session that it has
  * marked before the mark is lifted and that is chosen. N2 a mark counts for the next reign
@@ -38,7 +38,8 @@ void silences_move(struct silences *from, struct silences *to);
 
 /* As they are applied. */
 void silences_reign(struct silences *s, uint64_t clock_ms);
-void silences_txn(struct silences *s, const struct txn *t); /* of a session, without a seq */
+void silences_txn(struct silences *s,
+                  const struct txn *t); /* of a session, without a seq */
 
 /* False: it has no mark. */
 bool silences_since(const struct silences *s, uint64_t session, uint64_t *since_ms);

@@ -102,6 +102,11 @@ int64_t rpc_int(const msgpack_object *o, int64_t otherwise)
     return o->type == MSGPACK_OBJECT_NEGATIVE_INTEGER ? o->via.i64 : otherwise;
 }
 
+bool rpc_is_true(const msgpack_object *o)
+{
+    return o != NULL && o->type == MSGPACK_OBJECT_BOOLEAN && o->via.boolean;
+}
+
 struct bytes rpc_bytes(const msgpack_object *o)
 {
     if (o == NULL) return (struct bytes){ 0 };

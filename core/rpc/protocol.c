@@ -172,22 +172,17 @@ static const char growth[] =
     "integer keys, which are str otherwise. Floats are never taken for integers; otherwise that\n"
     "holds for the arguments of recipes, too, from 2^32 on, where some languages have no others.\n";
 
-static void put_text(struct buf *out, const char *text)
-{
-    buf_put(out, text, strlen(text));
-}
-
 static void put_number_row(struct buf *out, const char *what, unsigned number)
 {
     char row[120];
 
     snprintf(row, sizeof row, "| %s | %u |\n", what, number);
-    put_text(out, row);
+    buf_put_text(out, row);
 }
 
 static void put_limits(struct buf *out)
 {
-    put_text(out, "\n## Limits\n\n| what | at most |\n|---|---|\n");
+    buf_put_text(out, "\n## Limits\n\n| what | at most |\n|---|---|\n");
     put_number_row(out, "bytes of one message", RPC_BYTES_MAX);
     put_number_row(out, "bytes of one message before `hello`", RPC_HELLO_BYTES_MAX);
     put_number_row(out, "containers within containers", RPC_DEPTH_MAX);
@@ -205,13 +200,13 @@ static void put_values(struct buf *out, const char *title, const struct spec *sp
                        unsigned from, unsigned to)
 {
     if (from == to) return;
-    put_text(out, title);
+    buf_put_text(out, title);
     for (unsigned i = from; i < to; i++) {
-        put_text(out, "- `");
+        buf_put_text(out, "- `");
         buf_put_bytes_raw(out, spec->at[i].name);
-        put_text(out, "`: ");
-        put_text(out, spec_type_text(spec->at[i].type));
-        put_text(out, "\n");
+        buf_put_text(out, "`: ");
+        buf_put_text(out, spec_type_text(spec->at[i].type));
+        buf_put_text(out, "\n");
     }
 }
 
@@ -219,47 +214,47 @@ static void put_method(struct buf *out, enum method method)
 {
     const struct spec *spec = spec_of(method);
 
-    put_text(out, "\n### ");
-    put_text(out, rpc_method_name(method));
-    put_text(out, "\n\n");
-    put_text(out, texts[method].text);
-    put_text(out, "\n");
+    buf_put_text(out, "\n### ");
+    buf_put_text(out, rpc_method_name(method));
+    buf_put_text(out, "\n\n");
+    buf_put_text(out, texts[method].text);
+    buf_put_text(out, "\n");
     put_values(out, "\nArguments:\n\n", spec, 0, spec->arguments_count);
     put_values(out, "\nOptions:\n\n", spec, spec->arguments_count, spec->count);
-    put_text(out, "\nResult: `");
-    put_text(out, texts[method].result);
-    put_text(out, "`\n\nWhere names are asked for it needs ");
-    put_text(out, rpc_needs_text(spec->needs));
-    put_text(out, ".\n");
+    buf_put_text(out, "\nResult: `");
+    buf_put_text(out, texts[method].result);
+    buf_put_text(out, "`\n\nWhere names are asked for it needs ");
+    buf_put_text(out, rpc_needs_text(spec->needs));
+    buf_put_text(out, ".\n");
 }
 
 static void put_errors(struct buf *out)
 {
     char row[256];
 
-    put_text(out, "\n## Errors\n\n| code | name | meaning |\n|---|---|---|\n");
-#define X(id, code, word, text)                                                      \
-    snprintf(row, sizeof row, "| %d | `%s` | %s |\n", code, word, text);             \
-    put_text(out, row);
+    buf_put_text(out, "\n## Errors\n\n| code | name | meaning |\n|---|---|---|\n");
+#define X(id, code, word, text)                                                            \
+    snprintf(row, sizeof row, "| %d | `%s` | %s |\n", code, word, text);                   \
+    buf_put_text(out, row);
     ERRORS(X)
 #undef X
 }
 
 void rpc_print_protocol(struct buf *out)
 {
-    put_text(out, introduction);
-#define F(member, name) put_text(out, "\n`" name "`,");
+    buf_put_text(out, introduction);
+#define F(member, name) buf_put_text(out, "\n`" name "`,");
     STAT_FIELDS(F)
 #undef F
     out->ptr[out->len - 1] = '.';
-    put_text(out, "\n");
-    put_text(out, introduction_end);
-    put_text(out, watches);
-    put_text(out, moved);
-    put_text(out, members);
-    put_text(out, growth);
+    buf_put_text(out, "\n");
+    buf_put_text(out, introduction_end);
+    buf_put_text(out, watches);
+    buf_put_text(out, moved);
+    buf_put_text(out, members);
+    buf_put_text(out, growth);
     put_limits(out);
-    put_text(out, "\n## Methods\n");
+    buf_put_text(out, "\n## Methods\n");
     for (enum method m = METHOD_NONE + 1; m < METHOD_COUNT; m++) put_method(out, m);
     put_errors(out);
 }

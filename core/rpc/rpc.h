@@ -142,6 +142,7 @@ const msgpack_object *rpc_member(const msgpack_object *map, const char *name);
 /* Reading a result with defaults. */
 uint64_t rpc_uint(const msgpack_object *o, uint64_t otherwise);
 int64_t rpc_int(const msgpack_object *o, int64_t otherwise);
+bool rpc_is_true(const msgpack_object *o);
 struct bytes rpc_bytes(const msgpack_object *o); /* str or bin; else null */
 bool rpc_is_text(const msgpack_object *o);       /* str or bin: some languages have one type */
 

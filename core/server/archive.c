@@ -10,6 +10,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/log.h"
+#include "core/base/os_file.h"
 #include "core/server/net/meters.h"
 
 enum {
@@ -27,22 +28,12 @@ enum {
 static int write_file(const struct archive *a)
 {
     char path[CONFIG_PATH_MAX + ARCHIVED_NAME_MAX], part[sizeof path + 32];
-    struct bytes left = buf_bytes(&a->bytes);
 
     snprintf(path, sizeof path, "%s/%s", a->folder, a->name);
     snprintf(part, sizeof part, "%s.%ld.part", path, (long) getpid());
     const int fd = open(part, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    bool done = fd >= 0;
-
-    while (done && left.len > 0) {
-        const ssize_t n = write(fd, left.ptr, left.len);
-
-        if (n < 0 && errno == EINTR) continue;
-        done = n > 0;
-        left.ptr += done ? n : 0;
-        left.len -= done ? (size_t) n : 0;
-    }
-    done = done && fsync(fd) == 0 && rename(part, path) == 0;
+    const bool done = fd >= 0 && os_write_all(fd, buf_bytes(&a->bytes)) && fsync(fd) == 0 &&
+                      rename(part, path) == 0;
     const int error = done ? 0 : errno;
     if (fd >= 0) close(fd);
     if (!done && fd >= 0) (void) unlink(part);

@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "core/base/check.h"
@@ -15,6 +14,7 @@
 #include "core/server/home/datadir.h"
 #include "core/server/home/restore.h"
 #include "core/server/loop/store.h"
+#include "core/server/net/clock.h"
 #include "core/session/session.h"
 
 enum { DIRTY_BYTES = 4 << 20, LOOK_US = 2000 };
@@ -162,14 +162,6 @@ static int make_roster(struct recovery *r)
     return 0;
 }
 
-static int64_t now_ms(void)
-{
-    struct timespec t;
-
-    clock_gettime(CLOCK_REALTIME, &t);
-    return (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000;
-}
-
 static uint64_t next_zxid(uint64_t zxid, int64_t time_ms)
 {
     const int64_t passed_ms = time_ms - RECOVER_EPOCH_MS;
@@ -205,7 +197,7 @@ static void end_sessions(struct machine *m)
 static int write_state(struct recovery *r)
 {
     const uint64_t slot = machine_slot(&r->machine);
-    const int64_t time_ms = now_ms();
+    const int64_t time_ms = clock_ms(CLOCK_REALTIME);
 
     if (r->ask->restores) {
         date_lineage(&r->machine.level, time_ms);

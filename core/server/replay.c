@@ -11,6 +11,7 @@
 #include "core/backup/slots.h"
 #include "core/base/blob.h"
 #include "core/base/errors.h"
+#include "core/base/os_file.h"
 #include "core/server/archived.h"
 
 enum { LOOK_US = 1000 };
@@ -119,12 +120,7 @@ static int apply_all(struct replaying *r)
 
 static long read_file(void *ctx, uint8_t *to, size_t len)
 {
-    const struct replaying *r = ctx;
-    ssize_t got;
-
-    do got = read(r->fd, to, len);
-    while (got < 0 && errno == EINTR);
-    return (long) got;
+    return os_read(((const struct replaying *) ctx)->fd, to, len);
 }
 
 static int apply_file(struct replaying *r, const char *name)

@@ -1,6 +1,5 @@
 #include "core/server/rescue.h"
 
-#include <ftw.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <uv.h>
@@ -8,6 +7,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/log.h"
+#include "core/base/os_file.h"
 #include "core/log/log.h"
 #include "core/replica/frame.h"
 #include "core/server/loop/store.h"
@@ -170,14 +170,6 @@ static void on_stop(void *ctx, int number)
 
 /* --- directories --- */
 
-static int remove_one(const char *path, const struct stat *s, int type, struct FTW *ftw)
-{
-    (void) s;
-    (void) type;
-    (void) ftw;
-    return remove(path);
-}
-
 static void coming_path(const struct datadir *d, char path[CONFIG_PATH_MAX + 16])
 {
     snprintf(path, CONFIG_PATH_MAX + 16, "%s-coming", d->state);
@@ -188,7 +180,7 @@ static void coming_remove(const struct datadir *d)
     char path[CONFIG_PATH_MAX + 16];
 
     coming_path(d, path);
-    (void) nftw(path, remove_one, 16, FTW_DEPTH | FTW_PHYS);
+    os_remove_tree(path);
 }
 
 /* After a crash between the two there is no state, and all of this begins again. */

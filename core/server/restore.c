@@ -12,6 +12,7 @@
 
 #include "core/backup/backup.h"
 #include "core/base/errors.h"
+#include "core/base/os_file.h"
 #include "core/server/home/datadir.h"
 #include "core/server/recover.h"
 #include "core/state/state.h"
@@ -29,25 +30,11 @@ struct restoring {
     struct replayed at;
 };
 
-static int fail(char *why, const char *path, const char *what)
-{
-    const int error = errno;
-
-    snprintf(why, CONFIG_WHY_MAX, "%s: cannot %s: %s", path, what, strerror(error));
-    if (error == ENOSPC || error == EDQUOT) return ERR_DISK_FULL;
-    return error == EACCES || error == EPERM ? ERR_NOT_PERMITTED : ERR_IO;
-}
-
 /* --- the backup --- */
 
 static long read_file(void *ctx, uint8_t *to, size_t len)
 {
-    const struct restoring *r = ctx;
-    ssize_t got;
-
-    do got = read(r->fd, to, len);
-    while (got < 0 && errno == EINTR);
-    return (long) got;
+    return os_read(((const struct restoring *) ctx)->fd, to, len);
 }
 
 static int refuse_backup(struct restoring *r, int code)
@@ -62,7 +49,7 @@ static int open_backup(struct restoring *r)
     struct stat s;
 
     r->fd = is_input ? STDIN_FILENO : open(r->ask->from, O_RDONLY | O_CLOEXEC);
-    if (r->fd < 0) return fail(r->why, r->ask->from, "open it");
+    if (r->fd < 0) return os_fail(r->why, CONFIG_WHY_MAX, r->ask->from, "open it");
     if (fstat(r->fd, &s) == 0 && S_ISDIR(s.st_mode)) {
         snprintf(r->why, CONFIG_WHY_MAX,
                  "%.300s is a folder: a copy of a data directory is restored by `tidelockd "
@@ -95,7 +82,7 @@ static int expect_empty(struct restoring *r, const char *data)
     DIR *dir = opendir(data);
     int code = 0;
 
-    if (dir == NULL) return fail(r->why, data, "read it");
+    if (dir == NULL) return os_fail(r->why, CONFIG_WHY_MAX, data, "read it");
     for (const struct dirent *e; code == 0 && (e = readdir(dir)) != NULL;) {
         if (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0) continue;
         if (strcmp(e->d_name, "lost+found") == 0) continue;
@@ -114,7 +101,8 @@ static int take_directory(struct restoring *r)
 {
     const char *data = r->ask->config->data;
 
-    if (mkdir(data, 0700) != 0 && errno != EEXIST) return fail(r->why, data, "create it");
+    if (mkdir(data, 0700) != 0 && errno != EEXIST)
+        return os_fail(r->why, CONFIG_WHY_MAX, data, "create it");
     const int code = expect_empty(r, data);
     return code == 0 ? datadir_clear(&r->dir, data, r->why) : code;
 }

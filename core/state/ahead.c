@@ -1,9 +1,9 @@
 #include "core/state/ahead.h"
 
 #include <sys/resource.h>
-#include <time.h>
 
 #include "core/base/check.h"
+#include "core/base/os_time.h"
 #include "core/state/disk_view.h"
 
 enum {
@@ -16,14 +16,6 @@ enum {
     SLOW_US = 25, /* no disk answers sooner, and to ask the system costs a microsecond */
 };
 
-static uint64_t now_ms(void)
-{
-    struct timespec t;
-
-    CHECK(clock_gettime(CLOCK_MONOTONIC_COARSE, &t) == 0);
-    return (uint64_t) t.tv_sec * 1000 + (uint64_t) t.tv_nsec / 1000000;
-}
-
 /* What this thread has had read from a disk so far. A system that does not count says 0. */
 static uint64_t blocks_waited_for(void)
 {
@@ -35,7 +27,7 @@ static uint64_t blocks_waited_for(void)
 
 static void turn_cold(struct ahead *a)
 {
-    atomic_store(&a->cold_until_ms, now_ms() + COLD_MS);
+    atomic_store(&a->cold_until_ms, os_ms(CLOCK_MONOTONIC_COARSE) + COLD_MS);
 }
 
 /* --- the threads --- */
@@ -160,18 +152,10 @@ void ahead_fini(struct ahead *a)
     pthread_mutex_destroy(&a->lock);
 }
 
-uint64_t ahead_now_us(void)
-{
-    struct timespec t;
-
-    CHECK(clock_gettime(CLOCK_MONOTONIC, &t) == 0);
-    return (uint64_t) t.tv_sec * 1000000 + (uint64_t) t.tv_nsec / 1000;
-}
-
 /* A read that was slow without the disk would be as slow the next time: that is no wait. */
 void ahead_note_read(struct ahead *a, uint64_t began_us)
 {
-    const uint64_t took_us = ahead_now_us() - began_us;
+    const uint64_t took_us = os_us(CLOCK_MONOTONIC) - began_us;
 
     a->far.reads++;
     if (took_us < SLOW_US) return;
@@ -179,8 +163,8 @@ void ahead_note_read(struct ahead *a, uint64_t began_us)
     a->waited = waited;
     if (blocks == 0) return;
     a->far.waited_us += took_us;
-    if (now_ms() - a->window_ms >= WINDOW_MS) {
-        a->window_ms = now_ms();
+    if (os_ms(CLOCK_MONOTONIC_COARSE) - a->window_ms >= WINDOW_MS) {
+        a->window_ms = os_ms(CLOCK_MONOTONIC_COARSE);
         a->window_blocks = 0;
     }
     a->window_blocks += blocks;
@@ -191,7 +175,7 @@ bool ahead_is_cold(struct ahead *a)
 {
     if (a->always || atomic_load(&a->doubts) > 0) return true;
     const uint64_t until_ms = atomic_load(&a->cold_until_ms);
-    return until_ms != 0 && now_ms() < until_ms;
+    return until_ms != 0 && os_ms(CLOCK_MONOTONIC_COARSE) < until_ms;
 }
 
 static void start(struct ahead *a)

@@ -50,8 +50,7 @@ struct ahead {
 void ahead_init(struct ahead *a, struct rocks *rocks);
 void ahead_fini(struct ahead *a); /* what was not done yet is given back undone */
 
-/* Around each read of the loop from `rocks`. */
-uint64_t ahead_now_us(void);
+/* After each read of the loop from `rocks`, which began then by CLOCK_MONOTONIC. */
 void ahead_note_read(struct ahead *a, uint64_t began_us);
 bool ahead_is_cold(struct ahead *a);
 /* One without cells and `read` is done at once: somebody needs nothing from the disk. */

@@ -3,6 +3,7 @@
 #include <time.h>
 
 #include "core/base/check.h"
+#include "core/base/os_time.h"
 
 enum {
     CELL_WORK_BYTES = 64, /* what a cell costs beyond its bytes, in bytes' worth */
@@ -46,16 +47,12 @@ static uint64_t do_chores(struct behind *b)
 /* Under `lock`. */
 static void wait_for_work(struct behind *b)
 {
-    struct timespec until;
-
     pthread_mutex_unlock(&b->lock);
     const uint64_t ms = do_chores(b);
     pthread_mutex_lock(&b->lock);
     if (b->stopping || behind_phase(b) == BEHIND_WRITING || atomic_load(&b->spent_full)) return;
-    clock_gettime(CLOCK_MONOTONIC, &until);
-    until.tv_nsec += (long) (ms % 1000) * 1000000;
-    until.tv_sec += (time_t) (ms / 1000) + until.tv_nsec / 1000000000;
-    until.tv_nsec %= 1000000000;
+    const struct timespec until = os_after_ms(CLOCK_MONOTONIC, ms);
+
     (void) pthread_cond_timedwait(&b->wake, &b->lock, &until);
 }
 
@@ -88,18 +85,13 @@ static void *writer_run(void *arg)
 void behind_init(struct behind *b, struct rocks *rocks, struct kv_view *below, uint64_t seed,
                  uint64_t audit_ms)
 {
-    pthread_condattr_t monotonic;
-
     *b = (struct behind){ .rocks = rocks, .audit_ms = audit_ms };
     atomic_init(&b->phase, BEHIND_EMPTY);
     kv_overlay_init(&b->frozen, below, seed);
     kv_overlay_remember(&b->frozen); /* what leaves it is below by then */
     kv_overlay_init(&b->spent, NULL, seed);
     CHECK(pthread_mutex_init(&b->lock, NULL) == 0);
-    CHECK(pthread_condattr_init(&monotonic) == 0);
-    CHECK(pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC) == 0);
-    CHECK(pthread_cond_init(&b->wake, &monotonic) == 0);
-    CHECK(pthread_condattr_destroy(&monotonic) == 0);
+    os_cond_init(&b->wake);
     CHECK(pthread_create(&b->writer, NULL, writer_run, b) == 0);
 }
 

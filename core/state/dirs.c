@@ -10,12 +10,7 @@
 #include <unistd.h>
 
 #include "core/base/errors.h"
-
-static int code_of_errno(void)
-{
-    if (errno == ENOSPC || errno == EDQUOT) return ERR_DISK_FULL;
-    return errno == EACCES || errno == EPERM || errno == EROFS ? ERR_NOT_PERMITTED : ERR_IO;
-}
+#include "core/base/os_file.h"
 
 int state_dirs_init(struct state_dirs *d, const char *dir)
 {
@@ -44,22 +39,12 @@ static bool is_there(const char *path)
 /* The names in the directory that holds DIR are on disk. */
 static int sync_names(const struct state_dirs *d)
 {
-    char parent[STATE_DIR_MAX];
-    const char *slash = strrchr(d->now, '/');
-    size_t len = slash == NULL ? 0 : (size_t)(slash - d->now);
-
-    memcpy(parent, d->now, len);
-    parent[len] = '\0';
-    int fd = open(slash == NULL ? "." : len == 0 ? "/" : parent, O_RDONLY | O_DIRECTORY);
-    if (fd < 0) return code_of_errno();
-    int code = fsync(fd) == 0 ? 0 : code_of_errno();
-    close(fd);
-    return code;
+    return os_sync_folder_of(d->now) ? 0 : os_error_code(errno);
 }
 
 static int move(const struct state_dirs *d, const char *from, const char *to)
 {
-    return rename(from, to) == 0 ? sync_names(d) : code_of_errno();
+    return rename(from, to) == 0 ? sync_names(d) : os_error_code(errno);
 }
 
 int state_dirs_remove(const char *dir)
@@ -67,18 +52,18 @@ int state_dirs_remove(const char *dir)
     char path[STATE_DIR_MAX + 300];
     DIR *listing = opendir(dir);
 
-    if (listing == NULL) return errno == ENOENT ? 0 : code_of_errno();
+    if (listing == NULL) return errno == ENOENT ? 0 : os_error_code(errno);
     for (struct dirent *e; (e = readdir(listing)) != NULL;) {
         if (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0) continue;
         snprintf(path, sizeof path, "%s/%s", dir, e->d_name);
         if (unlink(path) != 0 && errno != ENOENT) {
-            int code = code_of_errno();
+            int code = os_error_code(errno);
             closedir(listing);
             return code;
         }
     }
     closedir(listing);
-    return rmdir(dir) == 0 ? 0 : code_of_errno();
+    return rmdir(dir) == 0 ? 0 : os_error_code(errno);
 }
 
 /* What stands at DIR.old while DIR is there was to be removed already. */

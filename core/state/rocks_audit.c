@@ -1,7 +1,6 @@
 /* rocks_audit.c -- what is written, and what is read in the background, for audit.h. */
+#include "core/base/os_time.h"
 #include "core/state/rocks_inside.h"
-
-#include <time.h>
 
 #include "core/base/hash.h"
 #include "core/base/log.h"
@@ -197,17 +196,9 @@ static bool read_chunk(struct rocks *r, uint64_t *bytes)
     return is_readable(r, error) && ended;
 }
 
-static uint64_t now_ms(void)
-{
-    struct timespec t;
-
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (uint64_t) t.tv_sec * 1000 + (uint64_t) t.tv_nsec / 1000000;
-}
-
 uint64_t rocks_audit(struct rocks *r, uint64_t period_ms)
 {
-    const uint64_t now = now_ms();
+    const uint64_t now = os_ms(CLOCK_MONOTONIC);
     uint64_t bytes = 1, all = 0;
 
     if (period_ms == ROCKS_AUDIT_NEVER) return period_ms;

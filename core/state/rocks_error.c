@@ -6,26 +6,13 @@
 #include <string.h>
 
 #include "core/base/errors.h"
+#include "core/base/os_file.h"
 
 int rocks_errno_code(int number)
 {
-    switch (number) {
-    case ENOSPC:
-    case EDQUOT:
-    case EFBIG: /* the process's own limit on the size of files */
-        return ERR_DISK_FULL;
-    case EACCES:
-    case EPERM:
-    case EROFS:
-        return ERR_NOT_PERMITTED;
-    case ENOENT: /* it was there when it was written */
-        return ERR_DAMAGED;
-    case EAGAIN: /* another process has locked it, or, by ENOLCK, this one has */
-    case ENOLCK:
-        return ERR_IN_USE;
-    default:
-        return ERR_IO;
-    }
+    if (number == ENOENT) return ERR_DAMAGED; /* it was there when it was written */
+    /* Another process has locked it, or, by ENOLCK, this one has. */
+    return number == EAGAIN || number == ENOLCK ? ERR_IN_USE : os_error_code(number);
 }
 
 static bool starts(const char *text, const char *with)

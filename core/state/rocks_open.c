@@ -42,8 +42,8 @@ static void set_info_log(rocksdb_options_t *o)
     rocksdb_options_set_stats_dump_period_sec(o, 0);
 }
 
-/* RocksDB starts its threads once. A child of fork() has none of them, and would wait for ever
- * for what it has left to them. */
+/* RocksDB starts its threads once. A child of fork() has none of them, and would wait for
+ * ever for what it has left to them. */
 static bool has_threads(void)
 {
     static _Atomic pid_t starter;
@@ -75,7 +75,8 @@ static void set_options(struct rocks *r)
     rocksdb_options_set_level0_slowdown_writes_trigger(o, L0_FILES_SLOW);
     rocksdb_options_set_level0_stop_writes_trigger(o, L0_FILES_STOP);
     rocksdb_options_set_bytes_per_sync(o, 1 << 20);
-    /* Else the loop removes the files that it was the last to read, which took up to 40 ms. */
+    /* Else the loop removes the files that it was the last to read, which took up to 40 ms.
+     */
     rocksdb_options_set_avoid_unnecessary_blocking_io(o, has_threads());
     set_info_log(o);
     rocksdb_options_set_skip_stats_update_on_db_open(o, 1);

@@ -9,6 +9,8 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/base/os_file.h"
+#include "core/base/os_time.h"
 #include "core/state/ahead.h"
 #include "core/state/behind.h"
 #include "core/state/copier.h"
@@ -62,7 +64,7 @@ static bool clean_get(struct kv_view *v, struct bytes key, uint64_t hash,
     *value = (struct bytes){ 0 };
     if (absent_has(&s->cache.absent, key, hash)) return false;
 
-    const uint64_t began_us = ahead_now_us();
+    const uint64_t began_us = os_us(CLOCK_MONOTONIC);
     rocksdb_pinnableslice_t *slice = rocks_get(&s->rocks, key, value);
     ahead_note_read(&s->ahead, began_us);
     if (slice == NULL) {
@@ -79,17 +81,11 @@ static bool clean_seek(struct kv_view *v, struct bytes prefix, struct bytes from
                        enum kv_direction direction, struct buf *key)
 {
     struct state *s = CONTAINER_OF(v, struct state, clean);
-    const uint64_t began_us = ahead_now_us();
+    const uint64_t began_us = os_us(CLOCK_MONOTONIC);
     const bool found = rocks_seek(&s->rocks, prefix, from, direction, key);
 
     ahead_note_read(&s->ahead, began_us);
     return found;
-}
-
-static int code_of_errno(void)
-{
-    if (errno == ENOSPC || errno == EDQUOT) return ERR_DISK_FULL;
-    return errno == EACCES || errno == EPERM || errno == EROFS ? ERR_NOT_PERMITTED : ERR_IO;
 }
 
 static int make_dir(const char *dir, char *why, size_t why_size)
@@ -102,7 +98,7 @@ static int make_dir(const char *dir, char *why, size_t why_size)
         there = false;
     }
     if (there && access(dir, R_OK | W_OK | X_OK) == 0) return 0;
-    int code = code_of_errno();
+    int code = os_error_code(errno);
     snprintf(why, why_size, "%s: the state's directory cannot be used: %s", dir,
              strerror(errno));
     return code;

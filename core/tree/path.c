@@ -185,7 +185,7 @@ struct bytes path_name(struct bytes path)
 bool path_is_within(struct bytes path, struct bytes top)
 {
     if (path_is_root(top)) return true;
-    if (path.len < top.len || memcmp(path.ptr, top.ptr, top.len) != 0) return false;
+    if (!bytes_begin_with(path, top)) return false;
     return path.len == top.len || path.ptr[top.len] == '/';
 }
 

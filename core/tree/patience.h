@@ -1,9 +1,10 @@
 /* patience.h -- how long one try at a transaction or a query may wait for the disk.
  *
- * Nobody knows beforehand what a function will read, and everybody waits while it reads. So a
- * try that has waited for some milliseconds GIVES WAY before its next read: it is dropped, and
- * made again in a later turn. What it has read is in memory then, so each try gets further.
- * Later tries are more patient, so that even one that reads other nodes each time ends.
+ * Nobody knows beforehand what a function will read, and everybody waits while it reads. So
+ * a try that has waited for some milliseconds GIVES WAY before its next read: it is
+ * dropped, and made again in a later turn. What it has read is in memory then, so each try
+ * gets further. Later tries are more patient, so that even one that reads other nodes each
+ * time ends.
  *
  * Pure: the lowest layer of the view does the measuring (kv.h). */
 #ifndef CORE_TREE_PATIENCE_H

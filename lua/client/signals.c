@@ -18,10 +18,10 @@
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "core/base/check.h"
+#include "core/base/os_time.h"
 #include "lua/client/module.h"
 
 #define ENDING "tidelock.ending"
@@ -43,19 +43,11 @@ static struct {
 static _Thread_local bool waits, interrupted;
 static volatile sig_atomic_t ends_by; /* the signal that ends the program; 0: none */
 
-static uint64_t now_ms(void)
-{
-    struct timespec t;
-
-    (void) clock_gettime(CLOCK_MONOTONIC, &t);
-    return (uint64_t) t.tv_sec * 1000 + (uint64_t) t.tv_nsec / 1000000;
-}
-
 /* While the program ends. timeout(1) and service managers tell the process and then its
  * group, at once: that is one signal. */
 static void on_another(int number)
 {
-    if (now_ms() < the_wait.came_ms + ECHO_MS) return;
+    if (os_ms(CLOCK_MONOTONIC) < the_wait.came_ms + ECHO_MS) return;
     (void) signal(number, SIG_DFL);
     (void) raise(number); /* when we have returned */
 }
@@ -66,7 +58,7 @@ static void on_signal(int number)
     sem_t *wakes = atomic_load(&the_wait.wakes);
     const int error = errno;
 
-    the_wait.came_ms = now_ms();
+    the_wait.came_ms = os_ms(CLOCK_MONOTONIC);
     the_wait.came = number;
     if (client != NULL && *client != NULL) tl_interrupt(*client);
     if (wakes != NULL) (void) sem_post(wakes);

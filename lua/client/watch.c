@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "core/base/check.h"
+#include "core/base/os_time.h"
 #include "lua/client/module.h"
 
 #define WATCH "tidelock.watch"
@@ -131,20 +132,6 @@ static void on_event(void *ctx, const tl_event *e)
 
 /* --- next() --- */
 
-static struct timespec time_after(lua_Integer ms)
-{
-    struct timespec t;
-
-    CHECK(clock_gettime(CLOCK_MONOTONIC, &t) == 0);
-    t.tv_sec += (time_t) (ms / 1000);
-    t.tv_nsec += (long) (ms % 1000) * 1000000;
-    if (t.tv_nsec >= 1000000000) {
-        t.tv_nsec -= 1000000000;
-        t.tv_sec++;
-    }
-    return t;
-}
-
 /* The next one, if it is there. *ended: why there will be none; 0: there may. */
 static struct lua_told *look_for_event(struct lua_watch *w, int *ended)
 {
@@ -159,7 +146,8 @@ static struct lua_told *look_for_event(struct lua_watch *w, int *ended)
 /* timeout_ms -1: as long as it takes. NULL: *code says why there is none. */
 static struct lua_told *wait_event(struct lua_watch *w, lua_Integer timeout_ms, int *code)
 {
-    const struct timespec until = time_after(timeout_ms < 0 ? 0 : timeout_ms);
+    const struct timespec until =
+        os_after_ms(CLOCK_MONOTONIC, (uint64_t) (timeout_ms < 0 ? 0 : timeout_ms));
     struct lua_told *t = look_for_event(w, code);
 
     while (t == NULL && *code == 0) {

@@ -4,6 +4,7 @@
 
 #include "core/base/errors.h"
 #include "core/base/limits.h"
+#include "lua/text.h"
 #include "lua/tx.h"
 #include "lua/value.h"
 
@@ -24,25 +25,12 @@ static struct trial *trial_of(lua_State *L)
     return bindings_of(L)->trial;
 }
 
-static struct bytes text_at(lua_State *L, int index)
-{
-    size_t len;
-    const char *text = luaL_checklstring(L, index, &len);
-
-    return bytes_of(text, len);
-}
-
 static struct bytes data_at(lua_State *L, int index)
 {
     return lua_isnoneornil(L, index) ? (struct bytes){ 0 } : text_at(L, index);
 }
 
 /* --- answers --- */
-
-static void push_text(lua_State *L, struct bytes text)
-{
-    lua_pushlstring(L, (const char *) text.ptr, text.len);
-}
 
 /* "waits"; "done", value; "failed", name, message, details. */
 static int push_result(lua_State *L, const struct result *r)
@@ -54,7 +42,7 @@ static int push_result(lua_State *L, const struct result *r)
     }
     lua_pushliteral(L, "failed");
     lua_pushstring(L, error_name(r->code));
-    push_text(L, r->message);
+    text_push(L, r->message);
     if (r->value.ptr == NULL || r->value.len == 0) return 3;
     value_push(L, r->value);
     return 4;
@@ -68,7 +56,7 @@ static void push_created(lua_State *L, const struct result *r)
 
     for (uint32_t i = 0; i < r->parts_count && result_part_next(&parts, &part) == 0; i++) {
         if (part.kind != WANT_CREATE) continue;
-        push_text(L, part.path);
+        text_push(L, part.path);
         return;
     }
     lua_pushnil(L);
@@ -277,7 +265,7 @@ static int read_node(lua_State *L)
 
     if (!node_read(trial_view(trial_of(L)), text_at(L, 1), &n)) return 0;
     if (n.data.ptr != NULL) {
-        push_text(L, n.data);
+        text_push(L, n.data);
     } else {
         lua_pushnil(L);
     }
@@ -299,7 +287,7 @@ static int children(lua_State *L)
 
         b->next = b->name;
         b->name = reached;
-        push_text(L, buf_bytes(&b->name));
+        text_push(L, buf_bytes(&b->name));
         lua_rawseti(L, -2, ++count);
     }
     return 1;

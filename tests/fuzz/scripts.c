@@ -16,6 +16,7 @@
 #include <time.h>
 
 #include "core/base/check.h"
+#include "core/base/os_time.h"
 #include "core/base/rng.h"
 #include "core/tree/tree.h"
 #include "lua/shipped.h"
@@ -280,14 +281,6 @@ static struct script script;
 static struct buf source;
 static uint64_t seed_now;
 
-static uint64_t cpu_ms(void)
-{
-    struct timespec now;
-
-    CHECK(clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now) == 0);
-    return (uint64_t) now.tv_sec * 1000 + (uint64_t) now.tv_nsec / 1000000;
-}
-
 static void tell(void)
 {
     fprintf(stderr, "seed %llu\n%s\n--- and the source:\n%.*s\n", (unsigned long long) seed_now,
@@ -306,7 +299,7 @@ static void fuzz_one(uint64_t seed)
 {
     uint8_t value[600];
     struct rng rng;
-    uint64_t began = cpu_ms();
+    uint64_t began = os_ms(CLOCK_THREAD_CPUTIME_ID);
     size_t handle;
 
     seed_now = seed;
@@ -314,7 +307,7 @@ static void fuzz_one(uint64_t seed)
     bench_recipe_put(&b, "s", bytes_of(script.text, script.len));
     handle = bench_call(&b, 7, "s.f", "{ path = '/a', n = 3 }");
     if (bench_waits(&b, handle)) bench_cancel(&b, handle);
-    must(cpu_ms() - began < RUN_MS_MAX, "a script took too long");
+    must(os_ms(CLOCK_THREAD_CPUTIME_ID) - began < RUN_MS_MAX, "a script took too long");
 
     rng_init(&rng, seed);
     size_t len = 0;

@@ -2,7 +2,6 @@
 
 #include <poll.h>
 #include <stdlib.h>
-#include <time.h>
 #include <unistd.h>
 
 char async_address[64], async_dead_address[64];
@@ -141,14 +140,6 @@ static bool answer(const struct rpc_message *m, struct buf *b)
 }
 
 /* --- the program --- */
-
-int64_t async_now_ms(void)
-{
-    struct timespec t;
-
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return t.tv_sec * 1000 + t.tv_nsec / 1000000;
-}
 
 /* One round of the event loop. */
 int async_turn(tl_client *c)

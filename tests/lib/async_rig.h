@@ -9,6 +9,7 @@
 
 #include <stdatomic.h>
 
+#include "core/base/os_time.h"
 #include "core/client/tidelock.h"
 #include "tests/lib/fake_server.h"
 #include "tests/lib/tap.h"
@@ -25,13 +26,13 @@ void async_begin(void); /* the server; first of all */
 void async_end(void);
 void async_forget(void); /* what was told and heard */
 
-int64_t async_now_ms(void);
 int async_turn(tl_client *c); /* one round of the event loop */
 
 #define RUN_UNTIL(c, fact)                                                                 \
     do {                                                                                   \
-        const int64_t until_ = async_now_ms() + LIMIT_MS;                                  \
-        while (!(fact) && async_now_ms() < until_ && async_turn(c) == 0) continue;         \
+        const int64_t until_ = (int64_t) os_ms(CLOCK_MONOTONIC) + LIMIT_MS;                \
+        while (!(fact) && (int64_t) os_ms(CLOCK_MONOTONIC) < until_ && async_turn(c) == 0) \
+            continue;                                                                      \
         OK(fact);                                                                          \
     } while (0)
 

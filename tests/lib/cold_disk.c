@@ -11,7 +11,8 @@ static void touch(struct cold_disk *d, struct bytes key)
     if (!d->is_ahead) d->far.waited_us += d->read_us;
 }
 
-static bool cold_get(struct kv_view *v, struct bytes key, uint64_t hash, struct bytes *value)
+static bool cold_get(struct kv_view *v, struct bytes key, uint64_t hash,
+                     struct bytes *value)
 {
     struct cold_disk *d = (struct cold_disk *) v;
     const bool found = d->cells->get(d->cells, key, hash, value);
@@ -26,7 +27,8 @@ static bool cold_seek(struct kv_view *v, struct bytes prefix, struct bytes from,
     struct cold_disk *d = (struct cold_disk *) v;
     const bool found = kv_seek(d->cells, prefix, from, direction, key);
 
-    if (found && hash_bytes(buf_bytes(key), 1) % COLD_DISK_LISTED == 0) touch(d, buf_bytes(key));
+    if (found && hash_bytes(buf_bytes(key), 1) % COLD_DISK_LISTED == 0)
+        touch(d, buf_bytes(key));
     return found;
 }
 

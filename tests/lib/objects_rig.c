@@ -2,7 +2,6 @@
 
 #include <poll.h>
 #include <stdlib.h>
-#include <time.h>
 
 char objects_address[64];
 atomic_int objects_newest, objects_oldest; /* versions */
@@ -238,14 +237,6 @@ static bool answer(const struct rpc_message *m, struct buf *b)
 /* --- the program --- */
 
 tl_client *objects_client;
-
-int64_t objects_now_ms(void)
-{
-    struct timespec t;
-
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return t.tv_sec * 1000 + t.tv_nsec / 1000000;
-}
 
 int objects_turn(void)
 {

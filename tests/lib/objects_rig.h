@@ -8,6 +8,7 @@
 
 #include <stdatomic.h>
 
+#include "core/base/os_time.h"
 #include "core/client/tidelock.h"
 #include "tests/lib/fake_server.h"
 #include "tests/lib/tap.h"
@@ -40,13 +41,14 @@ void objects_end(void);
 /* The newest watch is told of an event of that kind. */
 void objects_tell(const char *kind);
 
-int64_t objects_now_ms(void);
 int objects_turn(void); /* one round of the event loop */
 
 #define RUN_UNTIL(fact)                                                                    \
     do {                                                                                   \
-        const int64_t until_ = objects_now_ms() + LIMIT_MS;                                \
-        while (!(fact) && objects_now_ms() < until_ && objects_turn() == 0) continue;      \
+        const int64_t until_ = (int64_t) os_ms(CLOCK_MONOTONIC) + LIMIT_MS;                \
+        while (!(fact) && (int64_t) os_ms(CLOCK_MONOTONIC) < until_ &&                     \
+               objects_turn() == 0)                                                        \
+            continue;                                                                      \
         OK(fact);                                                                          \
     } while (0)
 

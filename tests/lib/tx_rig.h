@@ -64,4 +64,22 @@ static inline void end(void)
     kv_overlay_fini(&state);
 }
 
+static inline void fresh(void)
+{
+    end();
+    begin();
+}
+
+static inline int create(const char *path, unsigned flags)
+{
+    return tx_create(&t, bytes_str(path), BYTES_LIT("data"), flags, &created);
+}
+
+static inline bool exists(const char *path)
+{
+    struct node n;
+
+    return tx_read(&t, bytes_str(path), &n);
+}
+
 #endif

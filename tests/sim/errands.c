@@ -44,8 +44,9 @@ uint64_t errand_send(struct world *w, uint32_t id, const struct request *q)
 
     buf_put(&w->errands, &(struct errand){ .code = ERRAND_OPEN }, sizeof(struct errand));
     request_encode(&request, q);
-    const int code = replica_submit(n->replica, node_time(n), number << 16 | ERRANDS_MARK << 8,
-                                    ERRANDS_MARK, buf_bytes(&request));
+    const int code =
+        replica_submit(n->replica, node_time(n), number << 16 | ERRANDS_MARK << 8,
+                       ERRANDS_MARK, buf_bytes(&request));
     if (code != 0) broken(w, "node %u does not take an errand: %s", id, error_name(code));
     buf_fini(&request);
     node_soon(n);

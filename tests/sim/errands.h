@@ -1,4 +1,5 @@
-/* errands.h -- requests that a scenario makes itself, beside the clients, and their answers. */
+/* errands.h -- requests that a scenario makes itself, beside the clients, and their
+ * answers. */
 #ifndef TESTS_SIM_ERRANDS_H
 #define TESTS_SIM_ERRANDS_H
 

@@ -33,7 +33,8 @@ static bool has(struct scripts *s, struct tx *tx, uint32_t level, struct bytes n
 
 struct scripts *work_scripts(struct server *n, struct scripts *counted)
 {
-    n->work = (struct work_clock){ .scripts = { run, check, has, NULL }, .counted = counted };
+    n->work =
+        (struct work_clock){ .scripts = { run, check, has, NULL }, .counted = counted };
     return &n->work.scripts;
 }
 
@@ -53,8 +54,8 @@ void work_end(struct server *n, const char *what)
     n->cold.is_ahead = true;
     w->stats.waited_us += waited_us;
     if (took_us > WORK_US_MAX) { /* W3 */
-        broken(w, "a %s of node %u takes %" PRIu64 " ms, %" PRIu64 " of them for its disk", what,
-               n->id, took_us / 1000, waited_us / 1000);
+        broken(w, "a %s of node %u takes %" PRIu64 " ms, %" PRIu64 " of them for its disk",
+               what, n->id, took_us / 1000, waited_us / 1000);
     }
     if (took_us >= NOTICED_US) n->work.until_us = w->now_us + took_us;
 }

@@ -56,18 +56,7 @@ core/server/admin core/server core/backup lua lua/trial cli" ;;
 pure="core/base core/paxos core/kv core/tree core/session core/access core/machine core/backup core/watch core/replica \
 core/client/protocol"
 pure="$pure core/jute"
-count=0
-fail=0
-result() { # name, output of the check
-    count=$((count + 1))
-    if [ -z "$2" ]; then
-        echo "ok $count - $1"
-    else
-        fail=1
-        echo "not ok $count - $1"
-        echo "$2" | sed 's/^/# /'
-    fi
-}
+. tests/lib/tap.sh
 
 for layer in core/base core/paxos core/kv core/tree core/session core/access core/machine core/backup core/watch core/replica \
     core/log core/state core/rpc core/jute core/seal core/client/protocol core/client lua lua/trial lua/client \
@@ -86,24 +75,23 @@ for layer in core/base core/paxos core/kv core/tree core/session core/access cor
             esac
         done
     done
-    result "$layer includes only what stands left of it" "$bad"
+    finds_nothing "$layer includes only what stands left of it" "$bad"
 done
 
 # shellcheck disable=SC2086  # a list of folders
-result "no pure layer names a library that does I/O" \
-    "$(grep -nE '#include <(uv|msgpack|lua|lauxlib|rocksdb|sys/|unistd|pthread|time\.h|poll|netinet)' \
-        -r $pure --include='*.[ch]' | grep -v '^core/base/log')"
+finds_nothing "no pure layer names a library that does I/O" \
+    "$(grep -nE '#include <(uv|msgpack|lua|lauxlib|rocksdb|sys/|unistd|pthread|time\.h|poll|netinet)|/os_' \
+        -r $pure --include='*.[ch]' | grep -v '^core/base/\(log\|os_\)')"
 # shellcheck disable=SC2046  # a list of folders
-result "no pure layer asks for the time or for randomness" \
+finds_nothing "no pure layer asks for the time or for randomness" \
     "$(grep -nE '\b(time|clock_gettime|gettimeofday|rand|random|getrandom)\(' -r $pure \
-        --include='*.c' | grep -v '^core/base/log')"
-result "only core/seal names OpenSSL" \
+        --include='*.c' | grep -v '^core/base/\(log\|os_\)')"
+finds_nothing "only core/seal names OpenSSL" \
     "$(grep -n '#include <openssl' -r core lua cli --include='*.[ch]' | grep -v '^core/seal/')"
-result "order, shares and watches of clients know of no wire's library" \
+finds_nothing "order, shares and watches of clients know of no wire's library" \
     "$(grep -n '#include <msgpack' core/server/clients/*.[ch])"
-result "machine takes from paxos only its words and the run rule" \
+finds_nothing "machine takes from paxos only its words and the run rule" \
     "$(grep -n '#include "core/paxos/' core/machine/*.[ch] | grep -vE 'paxos/(types|run)\.h')"
-result "tests are named in no source outside tests" \
+finds_nothing "tests are named in no source outside tests" \
     "$(grep -n '#include "tests/' -r core lua cli --include='*.[ch]')"
-echo "1..$count"
-exit $fail
+finish

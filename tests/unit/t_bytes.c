@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "core/base/bytes.h"
+#include "core/base/utf8.h"
 #include "tests/lib/tap.h"
 
 static struct buf b;
@@ -178,6 +179,38 @@ static void the_start_of_a_buffer_can_be_dropped_and_a_place_overwritten(void)
     IS(b.len, 0);
 }
 
+static void bytes_are_cut_at_each_end_and_nothing_is_lost(void)
+{
+    struct bytes rest = BYTES_LIT("a,,bc");
+
+    OK(bytes_equal(bytes_cut(&rest, ','), BYTES_LIT("a")));
+    IS(bytes_cut(&rest, ',').len, 0);
+    OK(bytes_equal(bytes_cut(&rest, ','), BYTES_LIT("bc")));
+    IS(rest.len + bytes_cut(&rest, ',').len, 0);
+}
+
+static void text_of_any_length_is_printed_whole(void)
+{
+    for (int len = 1; len < 300; len++) {
+        buf_clear(&b);
+        buf_printf(&b, "%0*d", len, 7);
+        OK(b.len == (size_t) len && b.ptr[len - 1] == '7' && b.ptr[len] == '\0');
+    }
+}
+
+static void every_character_is_written_as_text_and_never_cut_in_half(void)
+{
+    bool good = true;
+
+    for (uint32_t c = 0; c <= 0x10ffff; c += c == 0xd7ff ? 0x801 : 1) {
+        buf_clear(&b);
+        utf8_put(&b, c);
+        good &= utf8_step(buf_bytes(&b)) == b.len;
+        good &= utf8_head(buf_bytes(&b), b.len - 1).len == 0;
+    }
+    OK(good && bytes_equal(buf_bytes(&b), BYTES_LIT("\xf4\x8f\xbf\xbf")));
+}
+
 int main(void)
 {
     TEST(fixed_numbers_are_little_endian);
@@ -193,6 +226,9 @@ int main(void)
     TEST(secrets_are_equal_only_when_all_bytes_are);
     TEST(a_buffer_keeps_its_content_while_it_grows);
     TEST(the_start_of_a_buffer_can_be_dropped_and_a_place_overwritten);
+    TEST(bytes_are_cut_at_each_end_and_nothing_is_lost);
+    TEST(text_of_any_length_is_printed_whole);
+    TEST(every_character_is_written_as_text_and_never_cut_in_half);
     buf_fini(&b);
     return tap_done();
 }

@@ -42,7 +42,6 @@ static void all_that_a_program_needs_stands_in_one_file(void)
     IS(a.servers.count, 2);
     STR(a.servers.at[1].host, "10.0.0.2");
     STR(a.key, "web.42." SECRET);
-    IS(access_name_length(a.key), 3);
     OK(bytes_equal(a.pem, bytes_str(PEM)));
 }
 

@@ -149,13 +149,13 @@ static void a_call_that_cannot_be_sent_ends_in_time(void)
 {
     tl_client *c =
         async_open_client(&(tl_options){ .servers = async_dead_address, .timeout_ms = 60 });
-    const int64_t before = async_now_ms();
+    const int64_t before = (int64_t) os_ms(CLOCK_MONOTONIC);
 
     async_forget();
     tl_get_async(c, "/a", async_note, NULL);
     RUN_UNTIL(c, async_told.times == 1);
     IS(async_told.code, TL_UNREACHABLE);
-    OK(async_now_ms() - before < 1000);
+    OK((int64_t) os_ms(CLOCK_MONOTONIC) - before < 1000);
     tl_close(c);
 }
 
@@ -176,10 +176,10 @@ static void it_tells_whether_a_server_serves_it(void)
 static void processing_never_waits(void)
 {
     tl_client *c = async_open_client(&(tl_options){ .servers = async_dead_address });
-    const int64_t before = async_now_ms();
+    const int64_t before = (int64_t) os_ms(CLOCK_MONOTONIC);
 
     for (int i = 0; i < 1000; i++) IS(tl_process(c), TL_OK);
-    OK(async_now_ms() - before < 2000);
+    OK((int64_t) os_ms(CLOCK_MONOTONIC) - before < 2000);
     tl_close(c);
 }
 

@@ -34,9 +34,9 @@ static void a_session_is_kept_alive_by_the_loop(void)
 {
     async_forget();
     open_session();
-    const int64_t until = async_now_ms() + 2 * SESSION_MS;
+    const int64_t until = (int64_t) os_ms(CLOCK_MONOTONIC) + 2 * SESSION_MS;
 
-    while (async_now_ms() < until) IS(async_turn(session_client), TL_OK);
+    while ((int64_t) os_ms(CLOCK_MONOTONIC) < until) IS(async_turn(session_client), TL_OK);
     IS(states_count, 1);
     IS(tl_session(session_client), TL_SESSION_OK);
     tl_close(session_client);
@@ -65,13 +65,13 @@ static void a_session_ends_by_the_local_clock_when_no_server_answers(void)
     open_session();
     async_mute = true;
     tl_lock_acquire_async(session_client, "/late", 0, async_note, NULL);
-    const int64_t before = async_now_ms();
+    const int64_t before = (int64_t) os_ms(CLOCK_MONOTONIC);
 
     RUN_UNTIL(session_client, states_count == 3);
     IS(states[1], TL_SESSION_JEOPARDY);
     IS(states[2], TL_SESSION_OVER);
     IS(left_when_told[2], 0);
-    OK(async_now_ms() - before <= SESSION_MS + 300);
+    OK((int64_t) os_ms(CLOCK_MONOTONIC) - before <= SESSION_MS + 300);
     IS(async_told.times, 1);
     IS(async_told.code, TL_SESSION_EXPIRED);
     async_mute = false;

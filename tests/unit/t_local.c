@@ -3,12 +3,12 @@
  * Method: the client library as a program uses it. Children tell by their exit status what
  * they saw, as the line of the first statement that did not hold. */
 #include <dirent.h>
-#include <ftw.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "core/base/os_file.h"
 #include "core/client/tidelock.h"
 #include "tests/lib/scratch.h"
 #include "tests/lib/tap.h"
@@ -211,14 +211,6 @@ static void nothing_is_left(void)
     IS(rooms(), 0);
 }
 
-static int remove_one(const char *path, const struct stat *s, int type, struct FTW *ftw)
-{
-    (void) s;
-    (void) type;
-    (void) ftw;
-    return remove(path);
-}
-
 #ifdef __SANITIZE_ADDRESS__
 /* Their dlopen() does not look where the program says: begin anew, with the build's folder.
  */
@@ -253,6 +245,6 @@ int main(int argc, char **argv)
     TEST(signals_stay_the_programs);
     TEST(a_place_that_is_none_is_named);
     TEST(nothing_is_left);
-    (void) nftw(folder, remove_one, 16, FTW_DEPTH | FTW_PHYS);
+    (void) os_remove_tree(folder);
     return tap_done();
 }

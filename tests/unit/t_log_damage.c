@@ -10,12 +10,6 @@
 #include "tests/lib/scratch.h"
 #include "tests/lib/tap.h"
 
-static void no_line(void *ctx, const char *text)
-{
-    (void)ctx;
-    (void)text;
-}
-
 static void bytes_that_rotted_are_not_handed_out(void)
 {
     struct proposal p;
@@ -383,32 +377,6 @@ static void a_half_recycled_segment_is_a_spare(void)
     log_close(rig.log);
 }
 
-/* --- a log that is given up --- */
-
-static void a_log_is_set_aside_whole_and_one_is_kept(void)
-{
-    char aside[400], names[RIG_SEGMENTS_MAX][32];
-
-    snprintf(aside, sizeof aside, "%s.damaged", rig.dir);
-    for (int i = 0; i < 2; i++) {
-        build_small();
-        log_rig_reopen();
-        IS(log_set_aside(rig.dir, rig.why, sizeof rig.why), ERR_IN_USE);
-        OK(strstr(rig.why, rig.dir) != NULL);
-        log_close(rig.log);
-        IS(log_set_aside(rig.dir, rig.why, sizeof rig.why), 0);
-        OK(access(rig.dir, F_OK) != 0);
-        IS(log_dump(aside, &(struct log_printer){ .line = no_line }, rig.why,
-                    sizeof rig.why),
-           0);
-    }
-    log_rig_reopen();
-    IS(rig.got.boot, 1);
-    IS(log_rig_segments(names), 1);
-    log_close(rig.log);
-    scratch_wipe(aside);
-}
-
 /* What a power cut leaves of the last group: any of its sectors, in any order. */
 static void a_group_of_which_some_sectors_are_missing_is_cut_whole(void)
 {
@@ -471,7 +439,6 @@ int main(void)
     TEST(an_older_segment_may_be_lost_as_a_whole);
     TEST(a_header_of_zeros_is_damage_and_not_an_empty_log);
     TEST(a_half_recycled_segment_is_a_spare);
-    TEST(a_log_is_set_aside_whole_and_one_is_kept);
     log_rig_end();
     return tap_done();
 }

@@ -1,8 +1,8 @@
 /* t_patience.c -- on a cold disk work gives way to others, and comes to the same end.
  *
- * Method: the rig of tests/lib/resolver_rig.h with real recipes. Each read takes as long as a try
- * may wait, so work gives way wherever it can. What it leaves is compared with what the same work
- * leaves on a state in memory. */
+ * Method: the rig of tests/lib/resolver_rig.h with real recipes. Each read takes as long as
+ * a try may wait, so work gives way wherever it can. What it leaves is compared with what
+ * the same work leaves on a state in memory. */
 #include "core/base/errors.h"
 #include "core/machine/inspect.h"
 #include "core/machine/query.h"
@@ -18,7 +18,8 @@ enum { READS_MAX = 8 };
 
 #define SUM                                                                                \
     "local function sum(tx) local n = 0 "                                                  \
-    "for _, data in tx:each('/tree') do n = n + #data end tx:set('/sum', tostring(n)) end "
+    "for _, data in tx:each('/tree') do n = n + #data end tx:set('/sum', tostring(n)) "    \
+    "end "
 
 static const struct rig_id nobody;
 static struct rig rig;
@@ -108,8 +109,8 @@ static uint64_t write_one(const struct want *w)
     struct buf wants = { 0 };
 
     want_encode(&wants, w);
-    const uint64_t tag = insist(
-        &(struct request){ .kind = REQUEST_WRITE, .wants_count = 1, .wants = buf_bytes(&wants) });
+    const uint64_t tag = insist(&(struct request){
+        .kind = REQUEST_WRITE, .wants_count = 1, .wants = buf_bytes(&wants) });
     buf_fini(&wants);
     return tag;
 }
@@ -146,9 +147,11 @@ static void a_call_that_gives_way_leaves_what_it_would_have_left_at_once(void)
         "tx:delete_tree('/tree') tx:create('/tree')",
         "for name in tx:each('/tree') do tx:delete('/tree/' .. name) end",
         "tx:set('/sum', tostring(#tx:children('/tree')))",
-        "for i = 10, 39 do if not pcall(tx.get, tx, '/tree/' .. i) then tx:delete('/sum') end end",
+        "for i = 10, 39 do if not pcall(tx.get, tx, '/tree/' .. i) then tx:delete('/sum') "
+        "end end",
         "pcall(tx.call, tx, 'queue.add', { path = '/q', value = '1' }) tx:get('/tree/01')",
-        "tx:create('/e', '1', { ephemeral = true }) tx:get('/tree/01') return tx:wait('/none')",
+        "tx:create('/e', '1', { ephemeral = true }) tx:get('/tree/01') return "
+        "tx:wait('/none')",
     };
     char source[400];
 
@@ -175,7 +178,8 @@ static void a_call_that_gives_way_leaves_what_it_would_have_left_at_once(void)
 
 static void a_call_that_reads_other_nodes_at_each_try_ends_too(void)
 {
-    begin("return { f = function(tx) for i = 1, 3 do tx:get('/' .. tx:now() .. i) end end }");
+    begin(
+        "return { f = function(tx) for i = 1, 3 do tx:get('/' .. tx:now() .. i) end end }");
     rig_chill(&rig, PATIENCE_US);
     IS(rig_answer(&rig, call())->code, 0);
     end();
@@ -185,7 +189,9 @@ static void a_function_that_follows_a_write_gives_way(void)
 {
     begin(SUM "return { on = { { path = '/bell', react = '_f' } }, _f = sum }");
     rig_chill(&rig, PATIENCE_US);
-    const struct want ring = { .kind = WANT_SET, .path = BYTES_LIT("/bell"), .version = -1 };
+    const struct want ring = { .kind = WANT_SET,
+                               .path = BYTES_LIT("/bell"),
+                               .version = -1 };
     IS(rig_answer(&rig, write_one(&ring))->code, 0);
     expect_sum();
     IS(errors_counted(), 0);
@@ -223,7 +229,8 @@ static void a_function_whose_time_has_come_gives_way(void)
 static void a_function_that_follows_a_ttl_gives_way(void)
 {
     begin(AT_AN_END);
-    write_one(&(struct want){ .kind = WANT_CREATE_AS, .path = BYTES_LIT("/bell/t"), .ttl_ms = 50 });
+    write_one(&(struct want){
+        .kind = WANT_CREATE_AS, .path = BYTES_LIT("/bell/t"), .ttl_ms = 50 });
     rig_chill(&rig, PATIENCE_US);
     expect_sum();
     IS(errors_counted(), 0);

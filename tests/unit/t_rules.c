@@ -217,19 +217,15 @@ static void too_much_is_refused(void)
 
 /* --- random rules --- */
 
-static void put(struct buf *b, const char *text)
-{
-    buf_put(b, text, strlen(text));
-}
-
 static void put_path(struct rng *rng, struct buf *b, bool stars)
 {
     static const char *const parts[] = { "/a", "/b", "/bb", "/tidelock", "/a-longer-part",
                                          "/*" };
     const uint64_t count = rng_below(rng, 5);
 
-    for (uint64_t i = 0; i < count; i++) put(b, parts[rng_below(rng, stars ? 6 : 5)]);
-    if (count == 0) put(b, "/");
+    for (uint64_t i = 0; i < count; i++)
+        buf_put_text(b, parts[rng_below(rng, stars ? 6 : 5)]);
+    if (count == 0) buf_put_text(b, "/");
 }
 
 static void put_rules(struct rng *rng, struct buf *b)
@@ -238,11 +234,11 @@ static void put_rules(struct rng *rng, struct buf *b)
                                          "admin ", "lock ",   "election " };
 
     for (uint64_t i = rng_below(rng, 20); i > 0; i--) {
-        put(b, rng_below(rng, 4) == 0 ? "deny " : "allow ");
+        buf_put_text(b, rng_below(rng, 4) == 0 ? "deny " : "allow ");
         for (uint64_t k = 1 + rng_below(rng, 3); k > 0; k--)
-            put(b, words[rng_below(rng, 7)]);
+            buf_put_text(b, words[rng_below(rng, 7)]);
         put_path(rng, b, true);
-        put(b, rng_below(rng, 4) == 0 ? " only\n" : "\n");
+        buf_put_text(b, rng_below(rng, 4) == 0 ? " only\n" : "\n");
     }
 }
 
@@ -337,7 +333,7 @@ static void many_rules_cost_no_more_than_few(void)
 
     for (int i = 0; i < 500; i++) {
         snprintf(line, sizeof line, "allow read write /apps/team-%d/service\n", i);
-        put(&text, line);
+        buf_put_text(&text, line);
     }
     buf_put_u8(&text, '\0');
     struct rules *few = rules_of("allow read /apps/team-7/service"),

@@ -35,13 +35,8 @@ static void drop(void)
     next();
 }
 
-static int create(const char *path, unsigned flags)
-{
-    return tx_create(&t, bytes_str(path), BYTES_LIT("data"), flags, &created);
-}
-
 /* /big with so many nodes below it, ten a directory. */
-static void fresh(uint32_t count)
+static void fresh_tree(uint32_t count)
 {
     char path[32];
 
@@ -73,7 +68,7 @@ static void a_large_delete_is_put_off_until_it_was_read_in_steps(void)
 {
     struct tx_deleted deleted;
 
-    fresh(5 * STEP_NODES_MAX);
+    fresh_tree(5 * STEP_NODES_MAX);
     IS(tx_delete_tree(&t, BYTES_LIT("/big"), false, &deleted), ERR_PENDING);
     IS(t.over.count, 0);
     OK(work <= STEP_NODES_MAX + 1);
@@ -91,7 +86,7 @@ static void a_small_one_is_not_put_off(void)
     struct tx_deleted deleted;
     uint64_t nodes;
 
-    fresh(STEP_NODES_MAX / 2);
+    fresh_tree(STEP_NODES_MAX / 2);
     IS(tx_copy(&t, BYTES_LIT("/big"), BYTES_LIT("/copy"), &nodes), 0);
     IS(tx_delete_tree(&t, BYTES_LIT("/big"), false, &deleted), 0);
     IS(tx_quota(&t, BYTES_LIT("/copy"), 1000, 0), 0);
@@ -103,7 +98,7 @@ static void what_changes_meanwhile_goes_too(void)
 {
     struct tx_deleted deleted;
 
-    fresh(2 * STEP_NODES_MAX);
+    fresh_tree(2 * STEP_NODES_MAX);
     IS(tx_delete_tree(&t, BYTES_LIT("/big"), false, &deleted), ERR_PENDING);
     drop();
     survey();
@@ -123,7 +118,7 @@ static void what_comes_meanwhile_is_no_less_a_part_of_it(void)
     struct tx_deleted deleted;
     uint64_t nodes;
 
-    fresh(2 * STEP_NODES_MAX);
+    fresh_tree(2 * STEP_NODES_MAX);
     IS(tx_copy(&t, BYTES_LIT("/big"), BYTES_LIT("/copy"), &nodes), ERR_PENDING);
     IS(tx_delete_tree(&t, BYTES_LIT("/big"), false, &deleted), ERR_PENDING);
     drop();
@@ -143,7 +138,7 @@ static void one_that_is_too_large_is_refused_without_reading_it_all(void)
     struct tx_deleted deleted;
     uint64_t nodes;
 
-    fresh(2 * SUBTREE_NODES_MAX);
+    fresh_tree(2 * SUBTREE_NODES_MAX);
     IS(tx_delete_tree(&t, BYTES_LIT("/big"), false, &deleted), ERR_PENDING);
     IS(tx_copy(&t, BYTES_LIT("/big"), BYTES_LIT("/copy"), &nodes), ERR_PENDING);
     drop();
@@ -158,7 +153,7 @@ static void a_copy_leaves_out_what_is_ephemeral(void)
 {
     uint64_t nodes;
 
-    fresh(2 * STEP_NODES_MAX);
+    fresh_tree(2 * STEP_NODES_MAX);
     IS(create("/big/00000/e", TX_EPHEMERAL), 0);
     keep();
     IS(tx_copy(&t, BYTES_LIT("/big"), BYTES_LIT("/copy"), &nodes), ERR_PENDING);
@@ -197,7 +192,7 @@ static void a_count_stays_true_while_the_tree_changes(void)
 
     rng_init(&rng, seed);
     for (int round = 0; round < 10; round++) {
-        fresh(3 * STEP_NODES_MAX);
+        fresh_tree(3 * STEP_NODES_MAX);
         while ((err = tx_quota(&t, BYTES_LIT("/big"), 1000000, 0)) == ERR_PENDING) {
             drop();
             do {
@@ -217,7 +212,7 @@ static void the_whole_tree_can_be_counted(void)
 {
     struct quota q;
 
-    fresh(3 * STEP_NODES_MAX);
+    fresh_tree(3 * STEP_NODES_MAX);
     IS(tx_quota(&t, BYTES_LIT("/"), 1000000, 0), ERR_PENDING);
     drop();
     survey();
@@ -233,7 +228,7 @@ static void a_few_are_under_way_at_a_time_and_forgotten_ones_go(void)
     char path[16];
     uint32_t before;
 
-    fresh(2 * STEP_NODES_MAX);
+    fresh_tree(2 * STEP_NODES_MAX);
     for (int i = 0; i < 100; i++) {
         snprintf(path, sizeof path, "/%d", i);
         IS(surveys_want(&surveys, bytes_str(path), SURVEY_COUNT, 1), ERR_PENDING);

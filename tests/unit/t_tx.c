@@ -8,12 +8,6 @@
 #include "core/tree/path.h"
 #include "tests/lib/tx_rig.h"
 
-static void fresh(void)
-{
-    end();
-    begin();
-}
-
 /* What was built becomes the state that the next transaction stands on. */
 static void commit(void)
 {
@@ -22,11 +16,6 @@ static void commit(void)
     kv_overlay_move(&t.over, &state, zxid);
     tree_check(&state.view);
     begin_tx(zxid + 1);
-}
-
-static int create(const char *path, unsigned flags)
-{
-    return tx_create(&t, bytes_str(path), BYTES_LIT("data"), flags, &created);
 }
 
 static int set(const char *path, int64_t version)
@@ -45,13 +34,6 @@ static struct node node(const char *path)
 
     OK(tx_read(&t, bytes_str(path), &n));
     return n;
-}
-
-static bool exists(const char *path)
-{
-    struct node n;
-
-    return tx_read(&t, bytes_str(path), &n);
 }
 
 static const char *created_text(void)

@@ -5,12 +5,6 @@
 #include "core/tree/quota.h"
 #include "tests/lib/tx_rig.h"
 
-static void fresh(void)
-{
-    end();
-    begin();
-}
-
 static int create_as(const char *path, unsigned flags, uint64_t ttl_ms, uint64_t linger_ms)
 {
     const struct tx_creation how = { flags, ttl_ms, linger_ms };
@@ -18,21 +12,9 @@ static int create_as(const char *path, unsigned flags, uint64_t ttl_ms, uint64_t
     return tx_create_as(&t, bytes_str(path), BYTES_LIT("data"), &how, &created);
 }
 
-static int create(const char *path, unsigned flags)
-{
-    return create_as(path, flags, 0, 0);
-}
-
 static int del(const char *path)
 {
     return tx_delete(&t, bytes_str(path), -1);
-}
-
-static bool exists(const char *path)
-{
-    struct node n;
-
-    return tx_read(&t, bytes_str(path), &n);
 }
 
 static uint64_t expires(const char *path)

@@ -4,23 +4,11 @@
 #include "core/tree/walk.h"
 #include "tests/lib/tx_rig.h"
 
-static void fresh(void)
+static void fresh_unbounded(void)
 {
     end();
     begin();
     t.ops_max = UINT32_MAX;
-}
-
-static int create(const char *path, unsigned flags)
-{
-    return tx_create(&t, bytes_str(path), BYTES_LIT("data"), flags, &created);
-}
-
-static bool exists(const char *path)
-{
-    struct node n;
-
-    return tx_read(&t, bytes_str(path), &n);
 }
 
 /* /a with two levels below it, and neighbours whose names sort near. */
@@ -29,7 +17,7 @@ static void small_tree(void)
     static const char *const paths[] = { "/a", "/a!", "/a/x", "/a/x/1", "/a/x/2",
                                          "/a/y", "/b" };
 
-    fresh();
+    fresh_unbounded();
     for (size_t i = 0; i < sizeof paths / sizeof *paths; i++) IS(create(paths[i], 0), 0);
     keep_tx();
 }
@@ -39,7 +27,7 @@ static void big_tree(uint32_t count)
 {
     char path[32];
 
-    fresh();
+    fresh_unbounded();
     IS(create("/big", 0), 0);
     for (uint32_t i = 0; i < count; i++) {
         snprintf(path, sizeof path, "/big/%u", i);
@@ -133,7 +121,7 @@ static void a_subtree_takes_the_container_above_it_along(void)
 {
     struct tx_deleted deleted;
 
-    fresh();
+    fresh_unbounded();
     IS(create("/c", TX_CONTAINER), 0);
     IS(create("/c/a", 0), 0);
     IS(create("/c/a/b", 0), 0);
@@ -195,7 +183,7 @@ static void large_nodes_make_a_step_shorter(void)
     struct tx_deleted deleted;
     char path[32];
 
-    fresh();
+    fresh_unbounded();
     buf_reserve(&data, BYTES);
     memset(data.ptr, 'x', BYTES);
     IS(create("/big", 0), 0);

@@ -5,34 +5,16 @@
 #include "core/base/check.h"
 #include "core/base/hash.h"
 #include "core/server/clients/service.h"
-#include "tests/lib/tap.h"
-#include "tests/lib/zk_guest.h"
+#include "tests/lib/zk_pair.h"
 #include "tests/sim/port.h"
 #include "tests/sim/scenarios/scenarios.h"
 #include "tests/sim/tenure.h"
 
 enum { SEEDS = 10 };
 
-static struct world *world;
-static struct zk_guest one, other;
-
 static void begin(uint64_t seed)
 {
     world = zk_world_new(seed, 0);
-}
-
-static void end(void)
-{
-    zk_forget(&one);
-    zk_forget(&other);
-    zk_world_free(world);
-}
-
-static void join(struct zk_guest *g, uint32_t server)
-{
-    zk_dial(g, world, server);
-    zk_connect(g, 10000, 0);
-    STR(zk_hear(g, 1), "session");
 }
 
 /* --- sessions --- */

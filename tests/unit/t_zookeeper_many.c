@@ -11,8 +11,7 @@
 #include "core/base/check.h"
 #include "core/base/rng.h"
 #include "core/server/clients/zookeeper/listing.h"
-#include "tests/lib/tap.h"
-#include "tests/lib/zk_guest.h"
+#include "tests/lib/zk_pair.h"
 #include "tests/sim/scenarios/scenarios.h"
 
 enum {
@@ -23,8 +22,6 @@ enum {
     LISTS = 8,
 };
 
-static struct world *world;
-static struct zk_guest one, other;
 static struct rng rng;
 static uint32_t moves[MOVES_MAX][MOVED], moves_sent, moves_done;
 static bool
@@ -36,20 +33,6 @@ static void begin(uint64_t seed)
     rng_init(&rng, seed);
     memset(is_second, 0, sizeof is_second);
     moves_sent = moves_done = 0;
-}
-
-static void end(void)
-{
-    zk_forget(&one);
-    zk_forget(&other);
-    zk_world_free(world);
-}
-
-static void join(struct zk_guest *g, uint32_t server)
-{
-    zk_dial(g, world, server);
-    zk_connect(g, 10000, 0);
-    STR(zk_hear(g, 1), "session");
 }
 
 /* --- what stands below /many --- */

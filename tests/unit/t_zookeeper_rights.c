@@ -4,20 +4,9 @@
  * is nobody, at another server. */
 #include "core/base/check.h"
 #include "core/server/clients/service.h"
-#include "tests/lib/tap.h"
-#include "tests/lib/zk_guest.h"
+#include "tests/lib/zk_pair.h"
 
 #define ANN "ann:7RJfAeIvrl4zdj6sS2fXrQHDvHM=" /* her password is "secret" */
-
-static struct world *world;
-static struct zk_guest one, other;
-
-static void join(struct zk_guest *g, uint32_t server)
-{
-    zk_dial(g, world, server);
-    zk_connect(g, 10000, 0);
-    STR(zk_hear(g, 1), "session");
-}
 
 static void begin(void)
 {
@@ -26,13 +15,6 @@ static void begin(void)
     join(&other, 2);
     zk_ask(&one, JUTE_AUTH, "isd", 0, "digest", "ann:secret");
     STR(zk_hear(&one, 1), "1:0");
-}
-
-static void end(void)
-{
-    zk_forget(&one);
-    zk_forget(&other);
-    zk_world_free(world);
 }
 
 /* `other` sees all that `one` was told of. */

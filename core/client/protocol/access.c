@@ -34,13 +34,6 @@ static struct bytes trim(struct bytes t)
     return t;
 }
 
-static bool begins(struct bytes t, const char *with)
-{
-    const size_t len = strlen(with);
-
-    return t.len >= len && memcmp(t.ptr, with, len) == 0;
-}
-
 /* --- the values --- */
 
 static bool is_word(struct bytes t)
@@ -135,30 +128,19 @@ static bool take_line(struct access_parser *p, struct bytes line)
     return pass_over(p, name);
 }
 
-static struct bytes next_line(struct bytes *text)
-{
-    const uint8_t *end = memchr(text->ptr, '\n', text->len);
-    const size_t len = end == NULL ? text->len : (size_t) (end - text->ptr);
-    const struct bytes line = bytes_of(text->ptr, len);
-    const size_t taken = end == NULL ? len : len + 1;
-
-    *text = bytes_of(text->ptr + taken, text->len - taken);
-    return trim(line);
-}
-
 static bool take_lines(struct access_parser *p, struct bytes text)
 {
     bool in_pem = false;
 
     while (text.len > 0) {
-        const struct bytes at = text, line = next_line(&text);
+        const struct bytes at = text, line = trim(bytes_cut(&text, '\n'));
 
         p->line++;
-        if (begins(line, "-----BEGIN ")) {
+        if (bytes_begin_with(line, bytes_str("-----BEGIN "))) {
             if (p->a->pem.len == 0) p->a->pem = at;
             if (memmem(line.ptr, line.len, "PRIVATE KEY", 11) != NULL) p->has_own = true;
             in_pem = true;
-        } else if (begins(line, "-----END ")) {
+        } else if (bytes_begin_with(line, bytes_str("-----END "))) {
             in_pem = false;
         } else if (!in_pem && !take_line(p, line)) {
             return false;
@@ -172,7 +154,8 @@ bool access_parse(struct bytes text, struct access *a, char why[ACCESS_WHY_MAX])
     struct access_parser p = { .a = a, .why = why };
 
     *a = (struct access){ 0 };
-    if (begins(text, "\xef\xbb\xbf")) text = bytes_of(text.ptr + 3, text.len - 3);
+    if (bytes_begin_with(text, bytes_str("\xef\xbb\xbf")))
+        text = bytes_of(text.ptr + 3, text.len - 3);
     if (text.len == 0) return refuse(&p, "it is empty: have `tidelock user add` make one");
     if (!take_lines(&p, text)) return false;
     p.line = 0;
@@ -180,9 +163,4 @@ bool access_parse(struct bytes text, struct access *a, char why[ACCESS_WHY_MAX])
     return refuse(&p,
                   "it has no key: it is no access file, or not whole; `tidelock user add` "
                   "makes them");
-}
-
-size_t access_name_length(const char *key)
-{
-    return strcspn(key, ".");
 }

@@ -33,7 +33,4 @@ struct access {
 /* False: it is none; `why` names the line, what is wrong with it, and what to do. */
 bool access_parse(struct bytes text, struct access *a, char why[ACCESS_WHY_MAX]);
 
-/* "web.42.SECRET" -> "web"; the length of the name. */
-size_t access_name_length(const char *key);
-
 #endif

@@ -119,21 +119,15 @@ static void put_next(struct buf *out, struct bytes at)
     for (size_t i = 0; i < at.len; i++) {
         char digits[3];
         snprintf(digits, sizeof digits, "%02x", at.ptr[i]);
-        json_raw(out, digits);
+        buf_put_text(out, digits);
     }
     buf_put_u8(out, '"');
-}
-
-static int digit_of(uint8_t c)
-{
-    if (c >= '0' && c <= '9') return c - '0';
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
 }
 
 static void take_next(struct bytes text, struct buf *at)
 {
     for (size_t i = 0; i + 1 < text.len; i += 2) {
-        const int high = digit_of(text.ptr[i]), low = digit_of(text.ptr[i + 1]);
+        const int high = hex_digit(text.ptr[i]), low = hex_digit(text.ptr[i + 1]);
         if (high < 0 || low < 0) break;
         buf_put_u8(at, (uint8_t) (high * 16 + low));
     }
@@ -350,6 +344,6 @@ int api_answer(const struct admin *a, const struct http_request *r, struct buf *
         status = 404;
         json_text(body, "error", BYTES_LIT("there is nothing by that name"));
     }
-    json_raw(body, "}\n");
+    buf_put_text(body, "}\n");
     return status;
 }

@@ -5,11 +5,6 @@
 
 #include "core/base/json.h"
 
-void json_raw(struct buf *out, const char *text)
-{
-    buf_put_bytes_raw(out, bytes_str(text));
-}
-
 /* A member's name, with what stands before it. */
 void json_key(struct buf *out, const char *name)
 {
@@ -26,7 +21,7 @@ void json_number(struct buf *out, const char *name, int64_t value)
 
     json_key(out, name);
     snprintf(text, sizeof text, "%" PRId64, value);
-    json_raw(out, text);
+    buf_put_text(out, text);
 }
 
 /* Browsers know integers up to 2^53 only. */
@@ -36,13 +31,13 @@ void json_id(struct buf *out, const char *name, uint64_t value)
 
     json_key(out, name);
     snprintf(text, sizeof text, "\"%" PRIu64 "\"", value);
-    json_raw(out, text);
+    buf_put_text(out, text);
 }
 
 void json_bool(struct buf *out, const char *name, bool value)
 {
     json_key(out, name);
-    json_raw(out, value ? "true" : "false");
+    buf_put_text(out, value ? "true" : "false");
 }
 
 void json_text(struct buf *out, const char *name, struct bytes value)

@@ -4,7 +4,6 @@
 
 #include "core/base/bytes.h"
 
-void json_raw(struct buf *out, const char *text);
 void json_item(struct buf *out);                  /* begins an object of a list */
 void json_key(struct buf *out, const char *name); /* with the comma before it */
 void json_number(struct buf *out, const char *name, int64_t value);

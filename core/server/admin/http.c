@@ -63,17 +63,6 @@ static bool is_word(struct bytes s, const char *word)
     return s.len == strlen(word) && strncasecmp((const char *) s.ptr, word, s.len) == 0;
 }
 
-static struct bytes before(struct bytes *rest, uint8_t end)
-{
-    const uint8_t *at = rest->len == 0 ? NULL : memchr(rest->ptr, end, rest->len);
-    const size_t len = at == NULL ? rest->len : (size_t) (at - rest->ptr);
-    const struct bytes part = bytes_of(rest->ptr, len);
-    const size_t used = at == NULL ? len : len + 1;
-
-    *rest = bytes_of(rest->ptr + used, rest->len - used);
-    return part;
-}
-
 static struct bytes trim(struct bytes s)
 {
     while (s.len > 0 && (s.ptr[0] == ' ' || s.ptr[0] == '\t'))
@@ -86,7 +75,7 @@ static struct bytes trim(struct bytes s)
 static bool lists(struct bytes list, const char *word)
 {
     while (list.len > 0) {
-        if (is_word(trim(before(&list, ',')), word)) return true;
+        if (is_word(trim(bytes_cut(&list, ',')), word)) return true;
     }
     return false;
 }
@@ -97,9 +86,9 @@ static struct bytes host_of(struct bytes authority)
 {
     if (authority.len > 0 && authority.ptr[0] == '[') {
         authority = bytes_of(authority.ptr + 1, authority.len - 1);
-        return before(&authority, ']');
+        return bytes_cut(&authority, ']');
     }
-    return before(&authority, ':');
+    return bytes_cut(&authority, ':');
 }
 
 /* "/path?query", or the whole address, as one asks a proxy. */
@@ -117,14 +106,14 @@ static bool take_target(struct bytes target, struct http_request *r)
         target = slash == NULL ? BYTES_LIT("/") : bytes_of(slash, rest.len - len);
     }
     if (target.len == 0 || target.ptr[0] != '/') return false;
-    r->path = before(&target, '?');
+    r->path = bytes_cut(&target, '?');
     r->query = target;
     return true;
 }
 
 static int read_first_line(struct bytes line, struct http_request *r, const char **why)
 {
-    const struct bytes method = before(&line, ' '), target = before(&line, ' ');
+    const struct bytes method = bytes_cut(&line, ' '), target = bytes_cut(&line, ' ');
 
     if (!is_token(method) || !is_visible(target) || line.len != 8 ||
         memcmp(line.ptr, "HTTP/", 5) != 0)
@@ -142,7 +131,7 @@ static int read_field(struct bytes line, struct http_request *r, bool *has_host,
                       const char **why)
 {
     struct bytes rest = line;
-    const struct bytes name = before(&rest, ':'), value = trim(rest);
+    const struct bytes name = bytes_cut(&rest, ':'), value = trim(rest);
 
     if (name.len == line.len || !is_token(name))
         return refuse(why, 400, "a header line is not of the form \"Name: value\"");
@@ -174,7 +163,7 @@ static size_t head_length(struct bytes in)
 
 static struct bytes line_of(struct bytes *rest)
 {
-    struct bytes line = before(rest, '\n');
+    struct bytes line = bytes_cut(rest, '\n');
 
     if (line.len > 0 && line.ptr[line.len - 1] == '\r') line.len--;
     return line;
@@ -208,8 +197,8 @@ bool http_asks(const struct http_request *r, const char *word)
     struct bytes query = r->query;
 
     while (query.len > 0) {
-        struct bytes part = before(&query, '&');
-        const struct bytes whole = part, name = before(&part, '=');
+        struct bytes part = bytes_cut(&query, '&');
+        const struct bytes whole = part, name = bytes_cut(&part, '=');
         if (is_word(whole, word) || is_word(name, word)) return true;
     }
     return false;
@@ -220,17 +209,10 @@ struct bytes http_raw_value(const struct http_request *r, const char *name)
     struct bytes query = r->query;
 
     while (query.len > 0) {
-        struct bytes part = before(&query, '&');
-        if (is_word(before(&part, '='), name)) return part;
+        struct bytes part = bytes_cut(&query, '&');
+        if (is_word(bytes_cut(&part, '='), name)) return part;
     }
     return (struct bytes){ 0 };
-}
-
-static int digit_of(uint8_t c)
-{
-    if (c >= '0' && c <= '9') return c - '0';
-    c |= 0x20;
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
 }
 
 /* A percent sign that begins no escape stands for itself. */
@@ -240,10 +222,11 @@ void http_value(const struct http_request *r, const char *name, struct buf *out)
 
     for (size_t i = 0; i < raw.len; i++) {
         const bool escape = raw.ptr[i] == '%' && i + 2 < raw.len &&
-                            digit_of(raw.ptr[i + 1]) >= 0 && digit_of(raw.ptr[i + 2]) >= 0;
+                            hex_digit(raw.ptr[i + 1]) >= 0 &&
+                            hex_digit(raw.ptr[i + 2]) >= 0;
         if (escape) {
-            buf_put_u8(
-                out, (uint8_t) (digit_of(raw.ptr[i + 1]) * 16 + digit_of(raw.ptr[i + 2])));
+            buf_put_u8(out, (uint8_t) (hex_digit(raw.ptr[i + 1]) * 16 +
+                                       hex_digit(raw.ptr[i + 2])));
             i += 2;
         } else {
             buf_put_u8(out, raw.ptr[i] == '+' ? ' ' : raw.ptr[i]);

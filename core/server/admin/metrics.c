@@ -16,11 +16,6 @@ static const struct row {
 #undef ROW
 };
 
-static void put(struct buf *out, const char *text)
-{
-    buf_put_bytes_raw(out, bytes_str(text));
-}
-
 static bool is_of_process(const char *name)
 {
     return strncmp(name, "process_", 8) == 0; /* every program has these, by these names */
@@ -29,10 +24,10 @@ static bool is_of_process(const char *name)
 /* "tidelock_requests_total" */
 static void put_name(struct buf *out, const struct row *r)
 {
-    if (!is_of_process(r->name)) put(out, "tidelock_");
-    put(out, r->name);
-    if (r->type == TYPE_INFO) put(out, "_info");
-    if (r->type == TYPE_COUNTER) put(out, "_total");
+    if (!is_of_process(r->name)) buf_put_text(out, "tidelock_");
+    buf_put_text(out, r->name);
+    if (r->type == TYPE_INFO) buf_put_text(out, "_info");
+    if (r->type == TYPE_COUNTER) buf_put_text(out, "_total");
 }
 
 static const char *type_name(enum type type)
@@ -47,15 +42,15 @@ static void begin(struct metrics_out *o)
 
     if (o->begun) return;
     o->begun = true;
-    put(o->out, "# HELP ");
+    buf_put_text(o->out, "# HELP ");
     put_name(o->out, r);
-    put(o->out, " ");
-    put(o->out, r->help);
-    put(o->out, "\n# TYPE ");
+    buf_put_text(o->out, " ");
+    buf_put_text(o->out, r->help);
+    buf_put_text(o->out, "\n# TYPE ");
     put_name(o->out, r);
-    put(o->out, " ");
-    put(o->out, type_name(r->type));
-    put(o->out, "\n");
+    buf_put_text(o->out, " ");
+    buf_put_text(o->out, type_name(r->type));
+    buf_put_text(o->out, "\n");
 }
 
 static void put_number(struct buf *out, double value)
@@ -64,7 +59,7 @@ static void put_number(struct buf *out, double value)
 
     /* Whole numbers as such: counters of bytes have more digits than %g gives. */
     snprintf(text, sizeof text, value == floor(value) ? " %.0f\n" : " %.6f\n", value);
-    put(out, text);
+    buf_put_text(out, text);
 }
 
 void metrics_put(struct metrics_out *o, double value, const char *labels)
@@ -72,9 +67,9 @@ void metrics_put(struct metrics_out *o, double value, const char *labels)
     begin(o);
     put_name(o->out, &rows[o->metric]);
     if (labels != NULL) {
-        put(o->out, "{");
-        put(o->out, labels);
-        put(o->out, "}");
+        buf_put_text(o->out, "{");
+        buf_put_text(o->out, labels);
+        buf_put_text(o->out, "}");
     }
     put_number(o->out, value);
 }
@@ -85,7 +80,7 @@ static void put_escaped(struct buf *out, struct bytes text)
     for (size_t i = 0; i < text.len; i++) {
         const uint8_t c = text.ptr[i];
         if (c == '\n') {
-            put(out, "\\n");
+            buf_put_text(out, "\\n");
             continue;
         }
         if (c == '"' || c == '\\') buf_put_u8(out, '\\');
@@ -98,8 +93,8 @@ void metrics_put_by(struct metrics_out *o, const char *label, struct bytes name,
 {
     struct buf labels = { 0 };
 
-    put(&labels, label);
-    put(&labels, "=\"");
+    buf_put_text(&labels, label);
+    buf_put_text(&labels, "=\"");
     put_escaped(&labels, name);
     buf_put(&labels, "\"", 2); /* with its zero */
     metrics_put(o, value, (const char *) labels.ptr);
@@ -110,11 +105,11 @@ static void put_of(struct metrics_out *o, const char *part, const char *labels,
                    double value)
 {
     put_name(o->out, &rows[o->metric]);
-    put(o->out, part);
+    buf_put_text(o->out, part);
     if (labels[0] != '\0') {
-        put(o->out, "{");
-        put(o->out, labels);
-        put(o->out, "}");
+        buf_put_text(o->out, "{");
+        buf_put_text(o->out, labels);
+        buf_put_text(o->out, "}");
     }
     put_number(o->out, value);
 }
@@ -150,16 +145,16 @@ void metrics_write(struct buf *out, const struct admin *a)
 
 void metrics_print(struct buf *out)
 {
-    put(out, "| name | type | labels | what it tells |\n|---|---|---|---|\n");
+    buf_put_text(out, "| name | type | labels | what it tells |\n|---|---|---|---|\n");
     for (int i = 0; i < METRICS_COUNT; i++) {
-        put(out, "| `");
+        buf_put_text(out, "| `");
         put_name(out, &rows[i]);
-        put(out, "` | ");
-        put(out, type_name(rows[i].type));
-        put(out, " | ");
-        put(out, rows[i].labels);
-        put(out, " | ");
-        put(out, rows[i].help);
-        put(out, " |\n");
+        buf_put_text(out, "` | ");
+        buf_put_text(out, type_name(rows[i].type));
+        buf_put_text(out, " | ");
+        buf_put_text(out, rows[i].labels);
+        buf_put_text(out, " | ");
+        buf_put_text(out, rows[i].help);
+        buf_put_text(out, " |\n");
     }
 }

@@ -8,8 +8,9 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <time.h>
 #include <unistd.h>
+
+#include "core/base/os_time.h"
 
 enum { STAT_START_FIELD = 22, STAT_RESIDENT_FIELD = 24 }; /* proc(5), from 1 on */
 
@@ -27,11 +28,7 @@ static uint64_t stat_number(const char *text, int field)
 
 static uint64_t boot_s(void)
 {
-    struct timespec now, up;
-
-    clock_gettime(CLOCK_REALTIME, &now);
-    clock_gettime(CLOCK_BOOTTIME, &up);
-    return (uint64_t) (now.tv_sec - up.tv_sec);
+    return (os_ms(CLOCK_REALTIME) - os_ms(CLOCK_BOOTTIME)) / 1000;
 }
 
 static void look_at_process(struct system_facts *f)

@@ -5,6 +5,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/base/utf8.h"
 #include "core/server/clients/job_ahead.h"
 #include "core/server/clients/named.h"
 #include "core/server/clients/query_queue.h"
@@ -349,11 +350,7 @@ struct job *dispatch_job(struct conn *c)
 
 void dispatch_about(struct job *j, struct bytes about)
 {
-    /* Cut before a character, not within it. */
-    if (about.len > sizeof j->about) {
-        about.len = sizeof j->about;
-        while (about.len > 0 && (about.ptr[about.len] & 0xc0) == 0x80) about.len--;
-    }
+    about = utf8_head(about, sizeof j->about);
     j->about_len = (uint32_t) about.len;
     memcpy(j->about, about.ptr, j->about_len);
     busy_note(&j->conn->service->busy, about, uv_now(j->conn->service->loop));

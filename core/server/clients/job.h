@@ -44,11 +44,7 @@ enum job_kind {
 enum job_level { JOB_LEVEL_STRONG = 0, JOB_LEVEL_SESSION, JOB_LEVEL_BOUNDED };
 
 /* Whether threads read what it will read, before it does. */
-enum job_ahead {
-    JOB_NOT_AHEAD = 0,
-    JOB_ASKED_AHEAD,
-    JOB_READ_AHEAD
-};
+enum job_ahead { JOB_NOT_AHEAD = 0, JOB_ASKED_AHEAD, JOB_READ_AHEAD };
 
 enum { JOB_ABOUT_BYTES = 96 };
 
@@ -79,10 +75,10 @@ struct job {
     uint64_t renew; /* READ: the session that it renews; 0 = none */
     enum job_ahead ahead; /* job_ahead.h */
     uint32_t tries;       /* QUERIES: that gave way */
-    uint32_t guards;     /* how many wants before the request's own are its guards */
-    uint64_t timeout_ms; /* OPENS; of the session, when ATTACHES or RENEWS is answered: */
-    uint64_t last;       /* ... and its highest seq resolved */
-    uint32_t node;       /* HANDS_OVER: to that one; 0: any */
+    uint32_t guards;      /* how many wants before the request's own are its guards */
+    uint64_t timeout_ms;  /* OPENS; of the session, when ATTACHES or RENEWS is answered: */
+    uint64_t last;        /* ... and its highest seq resolved */
+    uint32_t node;        /* HANDS_OVER: to that one; 0: any */
     uint8_t secret[SESSION_SECRET_BYTES]; /* OPENS, ATTACHES */
     uint8_t drawn[KEY_SECRET_BYTES];      /* of a new user's key; 0: of none */
     struct refusal *refusal;              /* refusal.h; mostly NULL */

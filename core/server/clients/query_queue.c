@@ -12,7 +12,8 @@ static bool answer(struct job *j, struct buf *out)
     struct result result;
 
     if (j->explains) return wire->explain(out, j);
-    if (!queries_run(driver_queries(j->conn->service->driver), &query, &result)) return false;
+    if (!queries_run(driver_queries(j->conn->service->driver), &query, &result))
+        return false;
     j->code = result.code;
     wire->result(out, j, &result);
     return true;

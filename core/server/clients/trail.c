@@ -1,7 +1,6 @@
 #include "core/server/clients/trail.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <time.h>
 
@@ -9,26 +8,13 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/server/clients/conn.h"
+#include "core/server/net/clock.h"
 #include "core/tree/op.h"
 #include "core/tree/path.h"
 
 enum { SLOTS_A_TURN = 16, MARK_MS = 60000, SWEEP_MS = 1000 };
 
 /* --- a line --- */
-
-static void put(struct buf *out, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
-
-static void put(struct buf *out, const char *format, ...)
-{
-    char text[160];
-    va_list arguments;
-
-    va_start(arguments, format);
-    vsnprintf(text, sizeof text, format, arguments);
-    va_end(arguments);
-    buf_put_bytes_raw(out, bytes_str(text));
-}
 
 /* Somebody's text stays one value: with quotes where it would end sooner. */
 static void put_text(struct buf *out, struct bytes text)
@@ -55,15 +41,7 @@ static void put_time(struct buf *out, int64_t time_ms)
 
     gmtime_r(&seconds, &utc);
     strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", &utc);
-    put(out, "time=%s.%03dZ", text, (int) (time_ms % 1000));
-}
-
-static int64_t now_ms(void)
-{
-    struct timespec now;
-
-    clock_gettime(CLOCK_REALTIME, &now);
-    return (int64_t) now.tv_sec * 1000 + now.tv_nsec / 1000000;
+    buf_printf(out, "time=%s.%03dZ", text, (int) (time_ms % 1000));
 }
 
 /* By the newest state: of a key that is gone only the number is left. */
@@ -73,8 +51,8 @@ static void put_who(struct buf *out, struct service *s, uint64_t by)
 
     if (by == WHO_UNASKED) return;
     (void) who_find(driver_view(s->driver), by, &who);
-    put(out, " user=%s", who.name[0] != '\0' ? who.name : "-");
-    if (by >= WHO_KEYS_FIRST) put(out, " key=%" PRIu64, by);
+    buf_printf(out, " user=%s", who.name[0] != '\0' ? who.name : "-");
+    if (by >= WHO_KEYS_FIRST) buf_printf(out, " key=%" PRIu64, by);
 }
 
 /* --- transactions --- */
@@ -126,13 +104,13 @@ static void put_end(struct buf *out, const struct txn *t)
     struct result result;
 
     if ((t->flags & TXN_REPEATED) != 0) {
-        put(out, " result=repeated");
+        buf_printf(out, " result=repeated");
     } else if (t->result.ptr == NULL || result_decode(t->result, &result) != 0) {
-        put(out, " result=%s", (t->flags & TXN_FINAL) != 0 ? "ok" : "waits");
+        buf_printf(out, " result=%s", (t->flags & TXN_FINAL) != 0 ? "ok" : "waits");
     } else {
-        put(out, " result=%s", result.code == 0 ? "ok" : error_name(result.code));
+        buf_printf(out, " result=%s", result.code == 0 ? "ok" : error_name(result.code));
         if (result.code != 0 && result.message.len > 0) {
-            put(out, " why=");
+            buf_printf(out, " why=");
             put_text(out, result.message);
         }
     }
@@ -145,10 +123,10 @@ static void put_front(struct service *s, const struct txn *t, uint64_t zxid,
     struct buf *out = &s->trail.lines;
 
     put_time(out, time_ms);
-    put(out, " zxid=%" PRIu64, zxid);
+    buf_printf(out, " zxid=%" PRIu64, zxid);
     put_who(out, s, t->by);
-    if (t->origin != 0) put(out, " server=%" PRIu32, t->origin);
-    if (t->session != 0) put(out, " session=%" PRIu64, t->session);
+    if (t->origin != 0) buf_printf(out, " server=%" PRIu32, t->origin);
+    if (t->session != 0) buf_printf(out, " session=%" PRIu64, t->session);
 }
 
 /* A line for each op: so each path can be looked for. */
@@ -161,14 +139,14 @@ static void tell_txn(struct service *s, const struct txn *t, uint64_t zxid, int6
     s->trail.told = zxid;
     if (t->ops.len == 0) {
         put_front(s, t, zxid, time_ms);
-        put(out, " do=nothing");
+        buf_printf(out, " do=nothing");
         put_end(out, t);
     }
     while (reader_left(&ops) > 0 && op_decode(&ops, &op) == 0) {
         put_front(s, t, zxid, time_ms);
-        put(out, " do=%s", op_name(op.kind));
+        buf_printf(out, " do=%s", op_name(op.kind));
         if (op_is_of_tree(op.kind)) {
-            put(out, " path=");
+            buf_printf(out, " path=");
             put_text(out, op.path);
         }
         put_end(out, t);
@@ -200,7 +178,7 @@ static void tell_due(struct service *s)
         const uint64_t zxid = read_uint(&b.txns);
 
         CHECK(txn_next(&b, &t) == 0);
-        tell_txn(s, &t, zxid, now_ms());
+        tell_txn(s, &t, zxid, clock_ms(CLOCK_REALTIME));
     }
     buf_clear(&a->due);
 }
@@ -209,9 +187,9 @@ static void tell_due(struct service *s)
 
 static void tell_missing(struct trail *a, uint64_t to)
 {
-    put_time(&a->lines, now_ms());
-    put(&a->lines, " missing from=%" PRIu64 " to=%" PRIu64 " zxid=%" PRIu64 "\n",
-        a->zxid + 1, to, to);
+    put_time(&a->lines, clock_ms(CLOCK_REALTIME));
+    buf_printf(&a->lines, " missing from=%" PRIu64 " to=%" PRIu64 " zxid=%" PRIu64 "\n",
+               a->zxid + 1, to, to);
     a->zxid = a->told = to;
 }
 
@@ -268,9 +246,10 @@ static void tell_refusals(struct service *s)
         if (row->told == row->count) continue;
         put_time(out, row->time_ms);
         put_who(out, s, row->by);
-        put(out, " server=%" PRIu32 " do=%s path=", s->config->id, row->right);
+        buf_printf(out, " server=%" PRIu32 " do=%s path=", s->config->id, row->right);
         put_text(out, buf_bytes(&row->path));
-        put(out, " result=not_permitted count=%" PRIu64 "\n", row->count - row->told);
+        buf_printf(out, " result=not_permitted count=%" PRIu64 "\n",
+                   row->count - row->told);
         row->told = row->count;
     }
 }
@@ -283,10 +262,10 @@ void trail_login(const struct conn *c, const char *result)
 
     if (s->trail.files == NULL || c->who.key == WHO_UNASKED) return;
     address_of_caller(&c->stream, address);
-    put_time(out, now_ms());
+    put_time(out, clock_ms(CLOCK_REALTIME));
     put_who(out, s, c->who.key);
-    put(out, " server=%" PRIu32 " do=login from=%s result=%s\n", s->config->id, address,
-        result);
+    buf_printf(out, " server=%" PRIu32 " do=login from=%s result=%s\n", s->config->id,
+               address, result);
 }
 
 /* --- turns --- */
@@ -299,8 +278,8 @@ static void mark(struct service *s, uint64_t now)
     if (a->told >= a->zxid) return;
     a->marked_ms = now;
     a->told = a->zxid;
-    put_time(&a->lines, now_ms());
-    put(&a->lines, " zxid=%" PRIu64 " do=mark\n", a->zxid);
+    put_time(&a->lines, clock_ms(CLOCK_REALTIME));
+    buf_printf(&a->lines, " zxid=%" PRIu64 " do=mark\n", a->zxid);
 }
 
 /* Without room all is made anew later, out of the log. */
@@ -309,8 +288,8 @@ static void hand_over(struct trail *a)
     if (a->lines.len == 0) return;
     if (audit_files_have_room(a->files)) {
         if (a->lost) {
-            put_time(&a->lines, now_ms());
-            put(&a->lines, " missing what=\"logins and refusals before this\"\n");
+            put_time(&a->lines, clock_ms(CLOCK_REALTIME));
+            buf_printf(&a->lines, " missing what=\"logins and refusals before this\"\n");
             a->lost = false;
         }
         audit_files_put(a->files, buf_bytes(&a->lines));
@@ -328,7 +307,7 @@ void trail_turn(struct service *s)
     struct trail *a = &s->trail;
     const uint64_t now = uv_now(s->loop);
 
-    if (s->config->access != ACCESS_OPEN) s->refusals.now_ms = now_ms();
+    if (s->config->access != ACCESS_OPEN) s->refusals.now_ms = clock_ms(CLOCK_REALTIME);
     if (a->files == NULL) return;
     if (a->due.len > 0) tell_due(s);
     if (a->behind && audit_files_have_room(a->files)) catch_up(s);

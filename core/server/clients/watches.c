@@ -2,10 +2,10 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/random.h>
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/base/os_time.h"
 #include "core/server/clients/asker.h"
 #include "core/server/clients/asks.h"
 #include "core/server/clients/dispatch.h"
@@ -20,14 +20,6 @@ static uint64_t owner_of(const struct conn *c)
 static struct conn *conn_of(uint64_t owner)
 {
     return (struct conn *) (uintptr_t) owner;
-}
-
-static uint64_t random_seed(void)
-{
-    uint64_t seed;
-
-    CHECK(getrandom(&seed, sizeof seed, 0) == (ssize_t) sizeof seed);
-    return seed;
 }
 
 /* --- notifications --- */
@@ -245,7 +237,7 @@ void watches_init(struct service *s)
                                 .page = on_page,
                                 .ahead = on_ahead };
 
-    feed_init(&s->feed, &io, random_seed());
+    feed_init(&s->feed, &io, os_random());
 }
 
 /* --- what clients ask --- */

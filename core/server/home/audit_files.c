@@ -14,6 +14,7 @@
 
 #include "core/base/check.h"
 #include "core/base/log.h"
+#include "core/base/os_time.h"
 
 enum { FOLDER_MAX = 1024, TAIL_BYTES = 64 << 10, RETRY_S = 1, CLOSE_MS = 500 };
 
@@ -79,20 +80,6 @@ static size_t write_some(struct audit_files *f, struct bytes lines)
     return done;
 }
 
-static struct timespec in_ms(long ms)
-{
-    struct timespec t;
-
-    clock_gettime(CLOCK_REALTIME, &t);
-    t.tv_sec += ms / 1000;
-    t.tv_nsec += ms % 1000 * 1000000;
-    if (t.tv_nsec >= 1000000000) {
-        t.tv_sec++;
-        t.tv_nsec -= 1000000000;
-    }
-    return t;
-}
-
 static void *run(void *arg)
 {
     struct audit_files *f = arg;
@@ -117,7 +104,7 @@ static void *run(void *arg)
         f->is_writing = false;
         f->fails = lines.len > 0;
         if (f->fails) { /* what is left comes before what came meanwhile */
-            const struct timespec again = in_ms(RETRY_S * 1000);
+            const struct timespec again = os_after_ms(CLOCK_REALTIME, RETRY_S * 1000);
 
             buf_put_bytes_raw(&lines, buf_bytes(&f->waiting));
             buf_clear(&f->waiting);
@@ -210,7 +197,7 @@ struct audit_files *audit_files_open(const char *data, uint64_t *zxid)
 void audit_files_close(struct audit_files *f)
 {
     if (f == NULL) return;
-    const struct timespec end = in_ms(CLOSE_MS);
+    const struct timespec end = os_after_ms(CLOCK_REALTIME, CLOSE_MS);
 
     pthread_mutex_lock(&f->lock);
     while ((f->waiting.len > 0 || f->is_writing) && !f->fails &&

@@ -3,7 +3,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/file.h>
@@ -13,22 +12,8 @@
 
 #include "core/base/errors.h"
 #include "core/base/log.h"
+#include "core/base/os_file.h"
 #include "core/server/home/join.h"
-
-static int code_of_errno(int error)
-{
-    if (error == EACCES || error == EPERM || error == EROFS) return ERR_NOT_PERMITTED;
-    if (error == ENOSPC || error == EDQUOT) return ERR_DISK_FULL;
-    return ERR_IO;
-}
-
-static int fail_errno(char *why, const char *path, const char *what)
-{
-    int error = errno;
-
-    snprintf(why, CONFIG_WHY_MAX, "%s: cannot %s: %s", path, what, strerror(error));
-    return code_of_errno(error);
-}
 
 static void path_of(const struct datadir *d, const char *name, char *out, size_t size)
 {
@@ -42,12 +27,13 @@ static int directory_make(struct datadir *d, const struct config *c, char *why)
     if (c->data[0] == '\0') {
         const char *tmp = getenv("TMPDIR");
         snprintf(d->path, sizeof d->path, "%s/tidelock-dev-XXXXXX", tmp ? tmp : "/tmp");
-        if (mkdtemp(d->path) == NULL) return fail_errno(why, d->path, "create it");
+        if (mkdtemp(d->path) == NULL)
+            return os_fail(why, CONFIG_WHY_MAX, d->path, "create it");
         d->temporary = true;
     } else {
         snprintf(d->path, sizeof d->path, "%s", c->data);
         if (mkdir(d->path, 0700) != 0 && errno != EEXIST) {
-            return fail_errno(why, d->path, "create it");
+            return os_fail(why, CONFIG_WHY_MAX, d->path, "create it");
         }
     }
     path_of(d, "log", d->log, sizeof d->log);
@@ -59,7 +45,7 @@ static int lock_refused(const struct datadir *d, const char *path, char *why)
 {
     char pid[32] = "";
 
-    if (errno != EWOULDBLOCK) return fail_errno(why, path, "lock it");
+    if (errno != EWOULDBLOCK) return os_fail(why, CONFIG_WHY_MAX, path, "lock it");
     ssize_t got = pread(d->lock, pid, sizeof pid - 1, 0);
     pid[got > 0 ? got : 0] = '\0';
     pid[strcspn(pid, "\n")] = '\0';
@@ -74,7 +60,7 @@ static int lock_take(struct datadir *d, char *why)
 
     path_of(d, "lock", path, sizeof path);
     d->lock = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-    if (d->lock < 0) return fail_errno(why, path, "open it");
+    if (d->lock < 0) return os_fail(why, CONFIG_WHY_MAX, path, "open it");
     if (flock(d->lock, LOCK_EX | LOCK_NB) != 0) {
         int code = lock_refused(d, path, why);
         close(d->lock);
@@ -157,7 +143,7 @@ static int move_one(const struct datadir *d, const char *aside, const char *name
     snprintf(from, sizeof from, "%s/%.255s", d->path, name);
     snprintf(to, sizeof to, "%s/%.255s", aside, name);
     if (rename(from, to) == 0 || errno == ENOENT) return 0;
-    return fail_errno(why, from, "set it aside");
+    return os_fail(why, CONFIG_WHY_MAX, from, "set it aside");
 }
 
 /* The identity goes last: a crash between leaves one without a log, which is refused. */
@@ -166,7 +152,7 @@ static int move_all(const struct datadir *d, const char *aside, char *why)
     DIR *dir = opendir(d->path);
     int code = 0;
 
-    if (dir == NULL) return fail_errno(why, d->path, "read it");
+    if (dir == NULL) return os_fail(why, CONFIG_WHY_MAX, d->path, "read it");
     for (const struct dirent *e; code == 0 && (e = readdir(dir)) != NULL;) {
         bool now = is_ours(e->d_name) && strcmp(e->d_name, "identity") != 0;
         if (now) code = move_one(d, aside, e->d_name, why);
@@ -186,7 +172,8 @@ static int make_aside(const struct datadir *d, char *aside, size_t size, char *w
     strftime(stamp, sizeof stamp, "%Y%m%d-%H%M%S", &utc);
     snprintf(aside, size, "%s/aside-%s", d->path, stamp);
     for (int n = 2; mkdir(aside, 0700) != 0; n++) {
-        if (errno != EEXIST || n > ASIDE_TRIES_MAX) return fail_errno(why, aside, "create it");
+        if (errno != EEXIST || n > ASIDE_TRIES_MAX)
+            return os_fail(why, CONFIG_WHY_MAX, aside, "create it");
         snprintf(aside, size, "%s/aside-%s-%d", d->path, stamp, n);
     }
     return 0;
@@ -310,25 +297,18 @@ int datadir_set_state_aside(const struct datadir *d, char why[CONFIG_WHY_MAX])
 {
     char aside[CONFIG_PATH_MAX + 40];
 
-    if (is_empty(d->state)) return rmdir(d->state) == 0 || errno == ENOENT
-                                       ? 0
-                                       : fail_errno(why, d->state, "remove it");
+    if (is_empty(d->state))
+        return rmdir(d->state) == 0 || errno == ENOENT
+                   ? 0
+                   : os_fail(why, CONFIG_WHY_MAX, d->state, "remove it");
     int code = make_aside(d, aside, sizeof aside, why);
     if (code == 0) code = move_one(d, aside, "state", why);
     if (code == 0) log_line(LOG_INFO, "server", "msg=\"set the state aside\" in=%s", aside);
     return code;
 }
 
-static int remove_one(const char *path, const struct stat *s, int type, struct FTW *ftw)
-{
-    (void)s;
-    (void)type;
-    (void)ftw;
-    return remove(path);
-}
-
 void datadir_close(struct datadir *d)
 {
-    if (d->temporary) nftw(d->path, remove_one, 16, FTW_DEPTH | FTW_PHYS);
+    if (d->temporary) os_remove_tree(d->path);
     close(d->lock);
 }

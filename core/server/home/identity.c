@@ -5,30 +5,16 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/random.h>
 #include <unistd.h>
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/hash.h"
 #include "core/base/level.h"
+#include "core/base/os_file.h"
+#include "core/base/os_time.h"
 
 enum { IDENTITY_BYTES_MAX = 8192, PATH_MAX_HERE = CONFIG_PATH_MAX + 32 };
-
-static int code_of_errno(int error)
-{
-    if (error == EACCES || error == EPERM || error == EROFS) return ERR_NOT_PERMITTED;
-    if (error == ENOSPC || error == EDQUOT) return ERR_DISK_FULL;
-    return ERR_IO;
-}
-
-static int fail_errno(char *why, const char *path, const char *what)
-{
-    int error = errno;
-
-    snprintf(why, CONFIG_WHY_MAX, "%s: cannot %s: %s", path, what, strerror(error));
-    return code_of_errno(error);
-}
 
 static bool is_member(const struct identity *i, uint32_t id)
 {
@@ -44,12 +30,7 @@ static bool is_other(const struct identity *i, uint32_t id)
 
 static int sync_directory(const char *path, char *why)
 {
-    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-
-    if (fd < 0) return fail_errno(why, path, "open it");
-    int code = fsync(fd) == 0 ? 0 : fail_errno(why, path, "sync it");
-    close(fd);
-    return code;
+    return os_sync_folder(path) ? 0 : os_fail(why, CONFIG_WHY_MAX, path, "sync it");
 }
 
 static int write_whole(const char *path, struct bytes content, char *why)
@@ -57,18 +38,11 @@ static int write_whole(const char *path, struct bytes content, char *why)
     int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     int code = 0;
 
-    if (fd < 0) return fail_errno(why, path, "create it");
-    ssize_t done = write(fd, content.ptr, content.len);
-    if (done >= 0 && (size_t)done != content.len) errno = ENOSPC;
-    if (done < 0 || (size_t)done != content.len) code = fail_errno(why, path, "write it");
-    if (code == 0 && fsync(fd) != 0) code = fail_errno(why, path, "sync it");
+    if (fd < 0) return os_fail(why, CONFIG_WHY_MAX, path, "create it");
+    if (!os_write_all(fd, content)) code = os_fail(why, CONFIG_WHY_MAX, path, "write it");
+    if (code == 0 && fsync(fd) != 0) code = os_fail(why, CONFIG_WHY_MAX, path, "sync it");
     close(fd);
     return code;
-}
-
-static void put_text(struct buf *out, const char *text)
-{
-    buf_put_bytes_raw(out, bytes_str(text));
 }
 
 static void put_peers(const struct identity *i, struct buf *out)
@@ -80,7 +54,7 @@ static void put_peers(const struct identity *i, struct buf *out)
         if (i->known[id - 1] == 0) continue;
         snprintf(one, sizeof one, "%s%u=%016llx", comma, (unsigned)id,
                  (unsigned long long)i->known[id - 1]);
-        put_text(out, one);
+        buf_put_text(out, one);
         comma = ",";
     }
 }
@@ -103,7 +77,7 @@ static void put_format(const struct identity *i, struct buf *out)
         snprintf(text, sizeof text, "tidelock %d\nlevel = %u\n", IDENTITY_FORMAT,
                  (unsigned)i->level);
     }
-    put_text(out, text);
+    buf_put_text(out, text);
 }
 
 static void put_identity(const struct identity *i, struct buf *out)
@@ -114,17 +88,17 @@ static void put_identity(const struct identity *i, struct buf *out)
     put_format(i, out);
     snprintf(part, sizeof part, "cluster = %s\nid = %u\nmembers = ", i->config->cluster,
              (unsigned)i->config->id);
-    put_text(out, part);
+    buf_put_text(out, part);
     config_members_text(i->config, &members);
     buf_put_bytes_raw(out, buf_bytes(&members));
     buf_fini(&members);
     snprintf(part, sizeof part, "\nnumber = %u\nincarnation = %016llx\npeers = ",
              (unsigned)i->number, (unsigned long long)i->incarnation);
-    put_text(out, part);
+    buf_put_text(out, part);
     put_peers(i, out);
     snprintf(part, sizeof part, "\njoined = %s\nfounding = %016llx\n", standing(i),
              (unsigned long long)i->founding);
-    put_text(out, part);
+    buf_put_text(out, part);
 }
 
 static int write_as(const struct identity *i, const char *name, char *why)
@@ -136,7 +110,8 @@ static int write_as(const struct identity *i, const char *name, char *why)
     snprintf(tmp, sizeof tmp, "%s/identity.tmp", i->folder);
     put_identity(i, &text);
     int code = write_whole(tmp, buf_bytes(&text), why);
-    if (code == 0 && rename(tmp, path) != 0) code = fail_errno(why, path, "create it");
+    if (code == 0 && rename(tmp, path) != 0)
+        code = os_fail(why, CONFIG_WHY_MAX, path, "create it");
     if (code == 0) code = sync_directory(i->folder, why);
     buf_fini(&text);
     return code;
@@ -279,10 +254,10 @@ static int text_read(struct lines *l, const char *path, char *why)
     int fd = open(path, O_RDONLY | O_CLOEXEC);
 
     if (fd < 0 && errno == ENOENT) return 0;
-    if (fd < 0) return fail_errno(why, path, "open it");
+    if (fd < 0) return os_fail(why, CONFIG_WHY_MAX, path, "open it");
     ssize_t got = read(fd, l->text, sizeof l->text - 1);
     close(fd);
-    if (got < 0) return fail_errno(why, path, "read it");
+    if (got < 0) return os_fail(why, CONFIG_WHY_MAX, path, "read it");
     l->text[got] = '\0';
     return 1;
 }
@@ -454,7 +429,7 @@ uint64_t identity_draw(void)
 {
     uint64_t drawn = 0;
 
-    while (drawn == 0) CHECK(getrandom(&drawn, sizeof drawn, 0) == (ssize_t)sizeof drawn);
+    while (drawn == 0) drawn = os_random();
     return drawn;
 }
 

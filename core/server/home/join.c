@@ -6,6 +6,7 @@
 #include "core/base/errors.h"
 #include "core/base/level.h"
 #include "core/base/log.h"
+#include "core/base/os_time.h"
 #include "core/client/connection.h"
 #include "core/server/net/clock.h"
 
@@ -31,11 +32,6 @@ struct attempt { /* by one connection */
     bool over;
     char *why;
 };
-
-static uint64_t now_ms(void)
-{
-    return (uint64_t) clock_ms(CLOCK_BOOTTIME);
-}
 
 /* The first end counts: questions that are open then end with their connection. */
 static void end(struct attempt *a, int code, const char *text)
@@ -176,7 +172,7 @@ static void ask(struct attempt *a, enum method method, uint32_t args_count,
                                       .done = done,
                                       .ctx = a };
 
-    client_core_request(a->connection.core, now_ms(), &r);
+    client_core_request(a->connection.core, os_ms(CLOCK_BOOTTIME), &r);
     buf_clear(&a->args);
     buf_clear(&a->options);
 }
@@ -294,15 +290,16 @@ static void turn(struct attempt *a)
 {
     struct connection *c = &a->connection;
     struct pollfd fd = { .fd = c->dial.fd, .events = connection_events(c) };
-    const uint64_t now = now_ms(), wait_ms = c->next_ms > now ? c->next_ms - now : 0;
+    const uint64_t now = os_ms(CLOCK_BOOTTIME),
+                   wait_ms = c->next_ms > now ? c->next_ms - now : 0;
 
     if (poll(&fd, 1, wait_ms < ANSWER_MS ? (int) wait_ms : ANSWER_MS) > 0) {
-        connection_input(c, now_ms(), fd.revents);
+        connection_input(c, os_ms(CLOCK_BOOTTIME), fd.revents);
     }
-    connection_tick(c, now_ms());
+    connection_tick(c, os_ms(CLOCK_BOOTTIME));
     connection_flush(c);
 
-    const int code = connection_trouble(c, now_ms());
+    const int code = connection_trouble(c, os_ms(CLOCK_BOOTTIME));
 
     if (code == 0 || code == ERR_PENDING) return;
     end(a, code, code == ERR_UNREACHABLE ? c->dial.why : error_text(code));
@@ -348,7 +345,7 @@ static bool is_worth_another(int code)
 
 int join_ask(struct config *c, struct identity_place *place, char *why)
 {
-    const uint64_t begun_ms = now_ms();
+    const uint64_t begun_ms = os_ms(CLOCK_BOOTTIME);
     /* A cluster that is there may be without a majority for long. */
     const uint64_t until_ms = c->found_or_join ? UINT64_MAX : begun_ms + LIMIT_MS;
     struct servers servers;
@@ -359,11 +356,11 @@ int join_ask(struct config *c, struct identity_place *place, char *why)
         const bool taken = code == ERR_MEMBER_EXISTS && c->found_or_join;
 
         if (code == 0 || !(is_worth_another(code) || taken)) return code;
-        if (taken && now_ms() >= begun_ms + TAKEN_MS) return code;
+        if (taken && os_ms(CLOCK_BOOTTIME) >= begun_ms + TAKEN_MS) return code;
         /* Other servers are down or change the members, too: a later start may succeed. */
         const bool is_for_now =
             code == ERR_UNSAFE_CHANGE || code == ERR_BAD_VERSION || code == ERR_NOT_LEADER;
-        if (now_ms() >= until_ms) return is_for_now ? ERR_BUSY : code;
+        if (os_ms(CLOCK_BOOTTIME) >= until_ms) return is_for_now ? ERR_BUSY : code;
         if (number == 0)
             log_line(LOG_WARN, "server", "msg=\"will try again\" why=\"%s\"", why);
         poll(NULL, 0, PAUSE_MS);

@@ -11,18 +11,10 @@
 #include <unistd.h>
 
 #include "core/base/errors.h"
+#include "core/base/os_file.h"
 #include "core/server/home/datadir.h"
 
 enum { PIECE_BYTES = 1 << 20, PATH_ROOM = 2 * CONFIG_PATH_MAX + 300, FILES_OPEN_MAX = 16 };
-
-static int fail(char *why, const char *path, const char *what)
-{
-    const int error = errno;
-
-    snprintf(why, CONFIG_WHY_MAX, "%s: cannot %s: %s", path, what, strerror(error));
-    if (error == ENOSPC || error == EDQUOT) return ERR_DISK_FULL;
-    return error == EACCES || error == EPERM ? ERR_NOT_PERMITTED : ERR_IO;
-}
 
 static bool is_data(const char *folder)
 {
@@ -40,7 +32,7 @@ int restore_expect_whole(const char *folder, char why[CONFIG_WHY_MAX])
     char path[PATH_ROOM];
     int code = 0;
 
-    if (dir == NULL) return fail(why, folder, "read it");
+    if (dir == NULL) return os_fail(why, CONFIG_WHY_MAX, folder, "read it");
     for (const struct dirent *e; code == 0 && (e = readdir(dir)) != NULL;) {
         if (e->d_name[0] == '.' || strncmp(e->d_name, "aside-", 6) == 0) continue;
         snprintf(path, sizeof path, "%s/%s", folder, e->d_name);
@@ -70,25 +62,25 @@ static int copy_bytes(int from, int to, const char *path)
     ssize_t got;
 
     while ((got = read(from, copying.piece, PIECE_BYTES)) > 0) {
-        for (ssize_t at = 0, n; at < got; at += n) {
-            n = write(to, copying.piece + at, (size_t) (got - at));
-            if (n < 0) return fail(copying.why, path, "write it");
-        }
+        if (os_write_all(to, bytes_of(copying.piece, (size_t) got))) continue;
+        return os_fail(copying.why, CONFIG_WHY_MAX, path, "write it");
     }
-    if (got < 0) return fail(copying.why, path, "read the copy of it");
-    return fsync(to) == 0 ? 0 : fail(copying.why, path, "sync it");
+    if (got < 0) return os_fail(copying.why, CONFIG_WHY_MAX, path, "read the copy of it");
+    return fsync(to) == 0 ? 0 : os_fail(copying.why, CONFIG_WHY_MAX, path, "sync it");
 }
 
 static int copy_file(const char *from, const char *to)
 {
     const int in = open(from, O_RDONLY | O_CLOEXEC);
 
-    if (in < 0) return fail(copying.why, from, "open it");
+    if (in < 0) return os_fail(copying.why, CONFIG_WHY_MAX, from, "open it");
     const int out = open(to, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    int code = out < 0 ? fail(copying.why, to, "create it") : copy_bytes(in, out, to);
+    int code = out < 0 ? os_fail(copying.why, CONFIG_WHY_MAX, to, "create it")
+                       : copy_bytes(in, out, to);
 
     close(in);
-    if (out >= 0 && close(out) != 0 && code == 0) code = fail(copying.why, to, "write it");
+    if (out >= 0 && close(out) != 0 && code == 0)
+        code = os_fail(copying.why, CONFIG_WHY_MAX, to, "write it");
     return code;
 }
 
@@ -101,14 +93,15 @@ static int copy_one(const char *path, const struct stat *s, int type, struct FTW
     if (snprintf(to, sizeof to, "%s%s", copying.to, path + strlen(copying.from)) >=
         (int) sizeof to) {
         errno = ENAMETOOLONG;
-        copying.code = fail(copying.why, path, "copy it");
+        copying.code = os_fail(copying.why, CONFIG_WHY_MAX, path, "copy it");
     } else if (type == FTW_D) {
-        if (mkdir(to, 0700) != 0) copying.code = fail(copying.why, to, "create it");
+        if (mkdir(to, 0700) != 0)
+            copying.code = os_fail(copying.why, CONFIG_WHY_MAX, to, "create it");
     } else if (type == FTW_F) {
         copying.code = copy_file(path, to);
     } else {
         errno = EACCES;
-        copying.code = fail(copying.why, path, "read it");
+        copying.code = os_fail(copying.why, CONFIG_WHY_MAX, path, "read it");
     }
     return copying.code;
 }
@@ -126,7 +119,7 @@ static int copy_all(const char *from, const char *data, char *why)
         copying = (struct copying){ source, target, why, malloc(PIECE_BYTES), 0 };
         if (copying.piece == NULL) abort();
         if (nftw(source, copy_one, FILES_OPEN_MAX, FTW_PHYS) < 0) {
-            copying.code = fail(why, source, "read it");
+            copying.code = os_fail(why, CONFIG_WHY_MAX, source, "read it");
         }
         free(copying.piece);
         code = copying.code;
@@ -168,10 +161,12 @@ static int make_folder(const char *from, const char *data, char *why)
 {
     struct stat s;
 
-    if (mkdir(data, 0700) != 0) return errno == EEXIST ? 0 : fail(why, data, "create it");
+    if (mkdir(data, 0700) != 0)
+        return errno == EEXIST ? 0 : os_fail(why, CONFIG_WHY_MAX, data, "create it");
     if (geteuid() != 0 || stat(from, &s) != 0) return 0;
-    return chown(data, s.st_uid, s.st_gid) == 0 ? 0
-                                                : fail(why, data, "give it to its owner");
+    return chown(data, s.st_uid, s.st_gid) == 0
+               ? 0
+               : os_fail(why, CONFIG_WHY_MAX, data, "give it to its owner");
 }
 
 int restore_copy(const char *from, const char *data, char why[CONFIG_WHY_MAX])
@@ -203,7 +198,7 @@ int restore_owner(const char *data, char why[CONFIG_WHY_MAX])
 {
     if (geteuid() != 0) return 0;
     if (stat(data, &owner) != 0 || nftw(data, give, FILES_OPEN_MAX, FTW_PHYS) != 0) {
-        return fail(why, data, "give its files to its owner");
+        return os_fail(why, CONFIG_WHY_MAX, data, "give its files to its owner");
     }
     return 0;
 }

@@ -1,11 +1,11 @@
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/random.h>
 #include <unistd.h>
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/log.h"
+#include "core/base/os_time.h"
 #include "core/replica/due.h"
 #include "core/server/loop/driver_inside.h"
 #include "core/server/loop/say.h"
@@ -32,14 +32,6 @@ enum {
 
 /* A server alone needs no quorum but its own, so haste disturbs nobody. */
 enum { ALONE_HEARTBEAT_MS = 10, ALONE_ELECTION_MIN_MS = 30, ALONE_ELECTION_MAX_MS = 40 };
-
-static uint64_t random_seed(void)
-{
-    uint64_t seed;
-
-    CHECK(getrandom(&seed, sizeof seed, 0) == (ssize_t)sizeof seed);
-    return seed;
-}
 
 /* --- snapshots --- */
 
@@ -387,7 +379,7 @@ static int open_state(struct driver *d, char *why, size_t why_size)
     const struct state_config config = { .dir = d->config.datadir->state,
                                          .cache_bytes = d->config.config->cache_bytes,
                                          .dirty_bytes = DIRTY_BYTES,
-                                         .seed = random_seed(),
+                                         .seed = os_random(),
                                          .audit_ms = driver_audit_ms(d->config.config),
                                          .on_flushed = wake_loop,
                                          .ctx = d };
@@ -407,9 +399,9 @@ static void open_peers(struct driver *d)
                                          .identity = &d->config.datadir->identity,
                                          .advertise = d->config.advertise,
                                          .cluster = config_cluster_hash(d->config.config),
-                                         .seed = random_seed(),
-                                         .events = { d, on_frame, on_meets, on_speaks, on_up, on_down,
-                                                     on_refused } };
+                                         .seed = os_random(),
+                                         .events = { d, on_frame, on_meets, on_speaks,
+                                                     on_up, on_down, on_refused } };
 
     d->peers = peers_new(&config);
 }
@@ -421,7 +413,7 @@ static struct paxos_config paxos_config_of(const struct config *c)
                               .election_min_ms = c->election_min_ms,
                               .election_max_ms = c->election_max_ms,
                               .lease_ms = c->lease_ms,
-                              .seed = random_seed() };
+                              .seed = os_random() };
 
     if (config_is_alone(c)) {
         p.heartbeat_ms = ALONE_HEARTBEAT_MS;
@@ -448,8 +440,8 @@ static int open_replica(struct driver *d, const struct log_recovered *recovered,
         .scripts = host_scripts(d->host),
         .applied = state_applied(d->state),
         .boot = d->boot,
-        .process = random_seed(),
-        .seed = random_seed(),
+        .process = os_random(),
+        .seed = os_random(),
     };
     const struct replica_restored restored = { .promised = recovered->promised,
                                                .chosen = recovered->chosen,

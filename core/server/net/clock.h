@@ -14,25 +14,18 @@
 #ifndef CORE_SERVER_NET_CLOCK_H
 #define CORE_SERVER_NET_CLOCK_H
 
-#include <time.h>
-
+#include "core/base/os_time.h"
 #include "core/replica/replica.h"
 
 static inline int64_t clock_ms(clockid_t clock)
 {
-    struct timespec t;
-
-    clock_gettime(clock, &t);
-    return (int64_t) t.tv_sec * 1000 + t.tv_nsec / 1000000;
+    return (int64_t) os_ms(clock);
 }
 
 /* For short waits within the loop; from any start. */
 static inline uint64_t clock_us(void)
 {
-    struct timespec t;
-
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (uint64_t) t.tv_sec * 1000000 + (uint64_t) t.tv_nsec / 1000;
+    return os_us(CLOCK_MONOTONIC);
 }
 
 /* UTC, as above; `boot_ms` is CLOCK_BOOTTIME now. */

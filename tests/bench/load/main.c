@@ -10,10 +10,9 @@
 #include <getopt.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/random.h>
 #include <unistd.h>
 
-#include "core/base/check.h"
+#include "core/base/os_time.h"
 #include "tests/bench/load/load.h"
 
 enum { GRACE_SECONDS = 60, COUNT_SECONDS_MAX = 900 };
@@ -136,7 +135,7 @@ int main(int argc, char **argv)
                                     .seconds = 5,
                                     .warmup_seconds = 2 };
     read_flags(config, argc, argv);
-    CHECK(getrandom(&l.seed, sizeof l.seed, 0) == (ssize_t)sizeof l.seed);
+    l.seed = os_random();
     if (config->job == &JOB_PROBE) {
         config->warmup_seconds = 0;
         config->seconds = COUNT_SECONDS_MAX;

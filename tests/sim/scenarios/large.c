@@ -21,7 +21,8 @@ static const char RECIPE[] =
     "  local n = 0 for _ in tx:each('/tree') do n = n + 1 end "
     "  tx:set('/counted', tostring(n)) "
     "end "
-    "function r.count(tx) if not tx:exists('/go') then return tx:wait('/go') end r._count(tx) end "
+    "function r.count(tx) if not tx:exists('/go') then return tx:wait('/go') end "
+    "r._count(tx) end "
     "function r.wait(tx) if not tx:exists('/go') then return tx:wait('/go') end end "
     "return r";
 
@@ -31,7 +32,8 @@ static struct owner owner_of(struct world *w, uint32_t at, uint64_t timeout_ms)
                                .timeout_ms = timeout_ms,
                                .secret = BYTES_LIT("0123456789abcdef") };
 
-    return (struct owner){ .at = at, .session = errand_await(w, errand_send(w, at, &q)).id };
+    return (struct owner){ .at = at,
+                           .session = errand_await(w, errand_send(w, at, &q)).id };
 }
 
 static uint64_t send_as(struct world *w, struct owner *o, struct request q)
@@ -45,7 +47,8 @@ static void expect(struct world *w, uint64_t errand, int code)
 {
     const int got = errand_await(w, errand).code;
 
-    if (got != code) broken(w, "an errand ends as %s, not %s", error_name(got), error_name(code));
+    if (got != code)
+        broken(w, "an errand ends as %s, not %s", error_name(got), error_name(code));
 }
 
 static void write_all(struct world *w, struct owner *o, struct buf *wants, uint32_t count)
@@ -70,7 +73,8 @@ static void write_one(struct world *w, struct owner *o, struct want want)
 static void create(struct world *w, struct owner *o, const char *path, const char *data)
 {
     write_one(w, o,
-              (struct want){ .kind = WANT_CREATE, .path = bytes_str(path), .data = bytes_str(data) });
+              (struct want){
+                  .kind = WANT_CREATE, .path = bytes_str(path), .data = bytes_str(data) });
 }
 
 static void plant(struct world *w, struct owner *o, const char *top, uint32_t count,
@@ -89,7 +93,8 @@ static void plant(struct world *w, struct owner *o, const char *top, uint32_t co
     CHECK(wants.len == 0);
 }
 
-static uint64_t call(struct world *w, struct owner *o, const char *function, uint64_t limit_ms)
+static uint64_t call(struct world *w, struct owner *o, const char *function,
+                     uint64_t limit_ms)
 {
     return send_as(w, o,
                    (struct request){ .kind = REQUEST_CALL,
@@ -107,7 +112,8 @@ static void close_session(struct world *w, struct owner *o)
 
 static void chill(struct world *w)
 {
-    for (uint32_t id = 1; id <= w->options.nodes; id++) node_chill(scene_node(w, id), READ_US);
+    for (uint32_t id = 1; id <= w->options.nodes; id++)
+        node_chill(scene_node(w, id), READ_US);
 }
 
 /* The leader crashes and comes back; `spared` does not, but hands over if it leads. */
@@ -149,7 +155,8 @@ static void giants_end_on_cold_disks(struct world *w)
     const struct owner small = owner_of(w, 1, 2 * SESSION_TIMEOUT_MIN_MS);
     chill(w);
     scene_run(w, 2 * SESSION_TIMEOUT_MIN_MS + 300);
-    if (tenure_lives(w, small.session)) broken(w, "a session's end waits for that of a giant");
+    if (tenure_lives(w, small.session))
+        broken(w, "a session's end waits for that of a giant");
     change_leader(w, 1, 1000);
     chill(w);
     close_session(w, &closed);
@@ -160,7 +167,9 @@ static void large_trees_on_cold_disks(struct world *w)
 {
     enum { TREE = 2 * PER_WRITE };
     struct owner o = owner_of(w, scene_follower(w), LONG_MS), other = { .at = o.at };
-    const struct want reset = { .kind = WANT_SET, .path = BYTES_LIT("/counted"), .version = -1 };
+    const struct want reset = { .kind = WANT_SET,
+                                .path = BYTES_LIT("/counted"),
+                                .version = -1 };
 
     plant(w, &o, "/tree", TREE, 0);
     create(w, &o, "/counted", "0");
@@ -172,12 +181,14 @@ static void large_trees_on_cold_disks(struct world *w)
         if (way == 0) create(w, &other, "/go", "");
         if (way < 2) expect(w, way == 0 ? waits : call(w, &o, "count", 0), 0);
         if (way == 2) {
-            write_one(w, &o, (struct want){ .kind = WANT_CREATE,
-                                            .path = BYTES_LIT("/bell/rung"),
-                                            .flags = TX_EPHEMERAL });
+            write_one(w, &o,
+                      (struct want){ .kind = WANT_CREATE,
+                                     .path = BYTES_LIT("/bell/rung"),
+                                     .flags = TX_EPHEMERAL });
         }
         if (way == 3) close_session(w, &o);
-        if (number_at(w, "/counted") != TREE) broken(w, "by way %d a function miscounts", way);
+        if (number_at(w, "/counted") != TREE)
+            broken(w, "by way %d a function miscounts", way);
     }
     const struct want whole[] = {
         { .kind = WANT_QUOTA, .path = BYTES_LIT("/tree"), .nodes_max = 2 * TREE },
@@ -231,6 +242,7 @@ const struct scenario scenarios_large[] = {
     { "50-giants-end-on-cold-disks", 3, giants_end_on_cold_disks },
     { "51-large-trees-on-cold-disks", 3, large_trees_on_cold_disks },
     { "52-thousands-of-calls-wait", 3, thousands_of_calls_wait },
-    { "53-a-dead-session-ends-while-leaders-change", 3, a_dead_session_ends_while_leaders_change },
+    { "53-a-dead-session-ends-while-leaders-change", 3,
+      a_dead_session_ends_while_leaders_change },
     { NULL, 0, NULL },
 };

@@ -154,13 +154,10 @@ static uint32_t lines_put(struct buf *out, struct bytes text)
     uint32_t count = 0;
 
     while (text.len > 0) {
-        const uint8_t *end = memchr(text.ptr, '\n', text.len);
-        const size_t len = end == NULL ? text.len : (size_t) (end - text.ptr);
-        const size_t used = len + (end != NULL);
+        const struct bytes line = bytes_cut(&text, '\n');
 
-        if (len > 0) pack_str(out, bytes_of(text.ptr, len));
-        count += len > 0;
-        text = bytes_of(text.ptr + used, text.len - used);
+        if (line.len > 0) pack_str(out, line);
+        count += line.len > 0;
     }
     return count;
 }

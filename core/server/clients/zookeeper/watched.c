@@ -3,8 +3,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "core/server/clients/zookeeper/text.h"
-
 enum { WATCHED_MAX = 100000 }; /* that are listed */
 
 struct watched {
@@ -66,14 +64,14 @@ void zk_put_watched(struct buf *out, struct conn *c, bool sessions_first)
         const bool same_session = last != NULL && last->session == w->session;
         if (same_path && same_session) continue;
         if (sessions_first) {
-            if (!same_session) zk_print(out, "0x%016" PRIx64 "\n", w->session);
-            zk_print(out, "\t%.*s\n", (int) w->path.len, w->path.ptr);
+            if (!same_session) buf_printf(out, "0x%016" PRIx64 "\n", w->session);
+            buf_printf(out, "\t%.*s\n", (int) w->path.len, w->path.ptr);
         } else {
-            if (!same_path) zk_print(out, "%.*s\n", (int) w->path.len, w->path.ptr);
-            zk_print(out, "\t0x%016" PRIx64 "\n", w->session);
+            if (!same_path) buf_printf(out, "%.*s\n", (int) w->path.len, w->path.ptr);
+            buf_printf(out, "\t0x%016" PRIx64 "\n", w->session);
         }
     }
-    zk_print(out, "\n");
+    buf_printf(out, "\n");
     buf_fini(&l.items);
     buf_fini(&l.paths);
 }

@@ -10,7 +10,6 @@
 
 #include "core/base/check.h"
 #include "core/server/clients/named.h"
-#include "core/server/clients/zookeeper/text.h"
 #include "core/server/clients/zookeeper/watched.h"
 #include "core/tree/node.h"
 
@@ -95,12 +94,12 @@ static void put_server(struct buf *out, const struct conn *c)
     const struct zk_all *all = c->all;
     struct driver *d = c->service->driver;
 
-    zk_print(out, "Latency min/avg/max: %" PRIu64 "/%" PRIu64 "/%" PRIu64 "\n",
-             all->times.min_ms, average(&all->times), all->times.max_ms);
-    zk_print(out, "Received: %" PRIu64 "\nSent: %" PRIu64 "\n", all->received, all->sent);
-    zk_print(out, "Connections: %u\nOutstanding: %u\n", count_conns(c), count_jobs(c));
-    zk_print(out, "Zxid: 0x%" PRIx64 "\nMode: %s\n", driver_zxid(d), mode_of(c));
-    zk_print(out, "Node count: %" PRIu64 "\n", driver_tally(d)->nodes);
+    buf_printf(out, "Latency min/avg/max: %" PRIu64 "/%" PRIu64 "/%" PRIu64 "\n",
+               all->times.min_ms, average(&all->times), all->times.max_ms);
+    buf_printf(out, "Received: %" PRIu64 "\nSent: %" PRIu64 "\n", all->received, all->sent);
+    buf_printf(out, "Connections: %u\nOutstanding: %u\n", count_conns(c), count_jobs(c));
+    buf_printf(out, "Zxid: 0x%" PRIx64 "\nMode: %s\n", driver_zxid(d), mode_of(c));
+    buf_printf(out, "Node count: %" PRIu64 "\n", driver_tally(d)->nodes);
 }
 
 static void put_conn(struct buf *out, struct conn *c)
@@ -108,35 +107,35 @@ static void put_conn(struct buf *out, struct conn *c)
     const struct zk_conn *own = zk_conn_of(c);
     char address[64];
 
-    zk_print(out, " %s[%d](queued=%u,recved=%" PRIu64 ",sent=%" PRIu64,
-             address_of(c, address), c->greeted, c->jobs, own->received, own->sent);
+    buf_printf(out, " %s[%d](queued=%u,recved=%" PRIu64 ",sent=%" PRIu64,
+               address_of(c, address), c->greeted, c->jobs, own->received, own->sent);
 }
 
 static void say_srvr(struct buf *out, struct conn *c)
 {
     if (mode_of(c) == NULL) {
-        zk_print(out, "%s", not_serving);
+        buf_printf(out, "%s", not_serving);
         return;
     }
-    zk_print(out, "Zookeeper version: " VERSION "\n");
+    buf_printf(out, "Zookeeper version: " VERSION "\n");
     put_server(out, c);
 }
 
 static void say_stat(struct buf *out, struct conn *c)
 {
     if (mode_of(c) == NULL) {
-        zk_print(out, "%s", not_serving);
+        buf_printf(out, "%s", not_serving);
         return;
     }
-    zk_print(out, "Zookeeper version: " VERSION "\nClients:\n");
+    buf_printf(out, "Zookeeper version: " VERSION "\nClients:\n");
     LIST_EACH(at, &c->service->conns)
     {
         struct conn *other = CONTAINER_OF(at, struct conn, member);
         if (other != c && !zk_is_of_port(c, other)) continue;
         put_conn(out, other);
-        zk_print(out, ")\n");
+        buf_printf(out, ")\n");
     }
-    zk_print(out, "\n");
+    buf_printf(out, "\n");
     put_server(out, c);
 }
 
@@ -174,18 +173,18 @@ static void say_cons(struct buf *out, struct conn *c)
         if (other != c && !zk_is_of_port(c, other)) continue;
         put_conn(out, other);
         if (other != c) {
-            zk_print(out,
-                     ",sid=0x%016" PRIx64 ",lop=%s,est=%" PRIu64 ",to=%" PRIu64
-                     ",lcxid=0x%x,lzxid=0x%" PRIx64 ",lresp=%" PRIu64 ",llat=%" PRIu64
-                     ",minlat=%" PRIu64 ",avglat=%" PRIu64 ",maxlat=%" PRIu64,
-                     own->session, short_name(own->last_type), own->since_ms,
-                     own->timeout_ms, (unsigned) own->last_xid, own->zxid, own->told_ms,
-                     own->times.last_ms, own->times.min_ms, average(&own->times),
-                     own->times.max_ms);
+            buf_printf(out,
+                       ",sid=0x%016" PRIx64 ",lop=%s,est=%" PRIu64 ",to=%" PRIu64
+                       ",lcxid=0x%x,lzxid=0x%" PRIx64 ",lresp=%" PRIu64 ",llat=%" PRIu64
+                       ",minlat=%" PRIu64 ",avglat=%" PRIu64 ",maxlat=%" PRIu64,
+                       own->session, short_name(own->last_type), own->since_ms,
+                       own->timeout_ms, (unsigned) own->last_xid, own->zxid, own->told_ms,
+                       own->times.last_ms, own->times.min_ms, average(&own->times),
+                       own->times.max_ms);
         }
-        zk_print(out, ")\n");
+        buf_printf(out, ")\n");
     }
-    zk_print(out, "\n");
+    buf_printf(out, "\n");
 }
 
 /* --- for monitors --- */
@@ -220,39 +219,40 @@ static void say_mntr(struct buf *out, struct conn *c)
     struct rlimit files = { 0 };
 
     if (mode_of(c) == NULL) {
-        zk_print(out, "%s", not_serving);
+        buf_printf(out, "%s", not_serving);
         return;
     }
     (void) getrlimit(RLIMIT_NOFILE, &files);
-    zk_print(out, "zk_version\t" VERSION "\nzk_server_state\t%s\n", mode_of(c));
-    zk_print(out, "zk_avg_latency\t%" PRIu64 "\n", average(&all->times));
-    zk_print(out, "zk_max_latency\t%" PRIu64 "\n", all->times.max_ms);
-    zk_print(out, "zk_min_latency\t%" PRIu64 "\n", all->times.min_ms);
-    zk_print(out, "zk_packets_received\t%" PRIu64 "\n", all->received);
-    zk_print(out, "zk_packets_sent\t%" PRIu64 "\n", all->sent);
-    zk_print(out, "zk_num_alive_connections\t%u\n", count_conns(c));
-    zk_print(out, "zk_outstanding_requests\t%u\n", count_jobs(c));
-    zk_print(out, "zk_znode_count\t%" PRIu64 "\n", driver_tally(d)->nodes);
-    zk_print(out, "zk_watch_count\t%zu\n", watch_count(&c->service->feed.watches));
-    zk_print(out, "zk_ephemerals_count\t%u\n", count_ephemerals(c));
-    zk_print(out, "zk_approximate_data_size\t%" PRIu64 "\n", driver_tally(d)->bytes);
-    zk_print(out, "zk_open_file_descriptor_count\t%u\n", count_files());
-    zk_print(out, "zk_max_file_descriptor_count\t%" PRIu64 "\n", (uint64_t) files.rlim_cur);
-    zk_print(out, "zk_uptime\t%" PRIu64 "\n",
-             uv_now(c->service->loop) - c->service->started_ms);
+    buf_printf(out, "zk_version\t" VERSION "\nzk_server_state\t%s\n", mode_of(c));
+    buf_printf(out, "zk_avg_latency\t%" PRIu64 "\n", average(&all->times));
+    buf_printf(out, "zk_max_latency\t%" PRIu64 "\n", all->times.max_ms);
+    buf_printf(out, "zk_min_latency\t%" PRIu64 "\n", all->times.min_ms);
+    buf_printf(out, "zk_packets_received\t%" PRIu64 "\n", all->received);
+    buf_printf(out, "zk_packets_sent\t%" PRIu64 "\n", all->sent);
+    buf_printf(out, "zk_num_alive_connections\t%u\n", count_conns(c));
+    buf_printf(out, "zk_outstanding_requests\t%u\n", count_jobs(c));
+    buf_printf(out, "zk_znode_count\t%" PRIu64 "\n", driver_tally(d)->nodes);
+    buf_printf(out, "zk_watch_count\t%zu\n", watch_count(&c->service->feed.watches));
+    buf_printf(out, "zk_ephemerals_count\t%u\n", count_ephemerals(c));
+    buf_printf(out, "zk_approximate_data_size\t%" PRIu64 "\n", driver_tally(d)->bytes);
+    buf_printf(out, "zk_open_file_descriptor_count\t%u\n", count_files());
+    buf_printf(out, "zk_max_file_descriptor_count\t%" PRIu64 "\n",
+               (uint64_t) files.rlim_cur);
+    buf_printf(out, "zk_uptime\t%" PRIu64 "\n",
+               uv_now(c->service->loop) - c->service->started_ms);
 }
 
 static void say_conf(struct buf *out, struct conn *c)
 {
     const struct config *config = c->service->config;
 
-    zk_print(out, "clientPort=%u\nsecureClientPort=-1\n", config->zookeeper.port);
-    zk_print(out, "dataDir=%s\ndataLogDir=%s\n", config->data, config->data);
-    zk_print(out, "tickTime=2000\nmaxClientCnxns=%u\n",
-             c->service->conns_max * CONNS_ADDRESS_PERCENT / 100);
-    zk_print(out, "minSessionTimeout=%d\nmaxSessionTimeout=%d\n", ZK_TIMEOUT_MIN_MS,
-             ZK_TIMEOUT_MAX_MS);
-    zk_print(out, "serverId=%u\n", config->id);
+    buf_printf(out, "clientPort=%u\nsecureClientPort=-1\n", config->zookeeper.port);
+    buf_printf(out, "dataDir=%s\ndataLogDir=%s\n", config->data, config->data);
+    buf_printf(out, "tickTime=2000\nmaxClientCnxns=%u\n",
+               c->service->conns_max * CONNS_ADDRESS_PERCENT / 100);
+    buf_printf(out, "minSessionTimeout=%d\nmaxSessionTimeout=%d\n", ZK_TIMEOUT_MIN_MS,
+               ZK_TIMEOUT_MAX_MS);
+    buf_printf(out, "serverId=%u\n", config->id);
 }
 
 static void say_envi(struct buf *out, struct conn *c)
@@ -262,10 +262,10 @@ static void say_envi(struct buf *out, struct conn *c)
 
     (void) c;
     (void) uname(&system);
-    zk_print(out, "Environment:\nzookeeper.version=" VERSION "\n");
-    zk_print(out, "host.name=%s\nos.name=%s\nos.arch=%s\nos.version=%s\n", system.nodename,
-             system.sysname, system.machine, system.release);
-    zk_print(out, "user.name=%s\n", user == NULL ? "?" : user->pw_name);
+    buf_printf(out, "Environment:\nzookeeper.version=" VERSION "\n");
+    buf_printf(out, "host.name=%s\nos.name=%s\nos.arch=%s\nos.version=%s\n",
+               system.nodename, system.sysname, system.machine, system.release);
+    buf_printf(out, "user.name=%s\n", user == NULL ? "?" : user->pw_name);
 }
 
 /* --- sessions and watches --- */
@@ -280,13 +280,13 @@ static void say_dump(struct buf *out, struct conn *c)
            kv_next(driver_view(c->service->driver), BYTES_LIT("e"), &key)) {
         const struct bytes path = node_owner_key_path(buf_bytes(&key));
         const uint64_t of = get_u64_be(key.ptr + 1);
-        if (of != owner) zk_print(&paths, "0x%" PRIx64 ":\n", of);
+        if (of != owner) buf_printf(&paths, "0x%" PRIx64 ":\n", of);
         owners += of != owner;
         owner = of;
-        zk_print(&paths, "\t%.*s\n", (int) path.len, path.ptr);
+        buf_printf(&paths, "\t%.*s\n", (int) path.len, path.ptr);
     }
-    zk_print(out, "SessionTracker dump:\nephemeral nodes dump:\n");
-    zk_print(out, "Sessions with Ephemerals (%u):\n", owners);
+    buf_printf(out, "SessionTracker dump:\nephemeral nodes dump:\n");
+    buf_printf(out, "Sessions with Ephemerals (%u):\n", owners);
     buf_put_bytes_raw(out, buf_bytes(&paths));
     buf_fini(&paths);
     buf_fini(&key);
@@ -304,8 +304,8 @@ static void say_wchs(struct buf *out, struct conn *c)
         watching += count > 0;
         watches += count;
     }
-    zk_print(out, "%zu connections watching %zu paths\nTotal watches:%zu\n", watching,
-             feed->watches.paths.count, watches);
+    buf_printf(out, "%zu connections watching %zu paths\nTotal watches:%zu\n", watching,
+               feed->watches.paths.count, watches);
 }
 
 static void say_wchc(struct buf *out, struct conn *c)
@@ -321,12 +321,12 @@ static void say_wchp(struct buf *out, struct conn *c)
 static void say_ruok(struct buf *out, struct conn *c)
 {
     (void) c;
-    zk_print(out, "imok");
+    buf_printf(out, "imok");
 }
 
 static void say_isro(struct buf *out, struct conn *c)
 {
-    zk_print(out, "%s", mode_of(c) == NULL ? "null" : "rw");
+    buf_printf(out, "%s", mode_of(c) == NULL ? "null" : "rw");
 }
 
 /* --- the table --- */
@@ -357,8 +357,8 @@ bool zk_word(struct conn *c, struct bytes four)
         if (memcmp(four.ptr, words[i].name, 4) != 0) continue;
         if (may_ask(c, &words[i])) words[i].say(conn_out(c), c);
         else
-            zk_print(conn_out(c), "%s needs an administrator's certificate\n",
-                     words[i].name);
+            buf_printf(conn_out(c), "%s needs an administrator's certificate\n",
+                       words[i].name);
         return true;
     }
     return false;

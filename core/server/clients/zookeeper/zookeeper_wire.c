@@ -1,9 +1,8 @@
 #include "core/server/clients/zookeeper/zookeeper_wire.h"
 
-#include <sys/random.h>
-
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/base/os_time.h"
 #include "core/server/clients/asks.h"
 #include "core/server/clients/dispatch.h"
 #include "core/server/clients/zookeeper/greet.h"
@@ -22,7 +21,7 @@ static void open_all(struct service *s, void *own)
     struct zk_all *all = own;
 
     (void) s;
-    CHECK(getrandom(&all->seed, sizeof all->seed, 0) == (ssize_t) sizeof all->seed);
+    all->seed = os_random();
     zk_lists_init(&all->lists, all->seed);
     list_init(&all->listings);
 }

@@ -1,0 +1,92 @@
+#include "core/base/os_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "core/base/errors.h"
+
+enum { PIECE_BYTES = 1 << 16, FOLDERS_OPEN_MAX = 16 };
+
+long os_read(int fd, void *to, size_t len)
+{
+    ssize_t got;
+
+    do got = read(fd, to, len);
+    while (got < 0 && errno == EINTR);
+    return (long) got;
+}
+
+bool os_read_all(int fd, struct buf *to, size_t len_max)
+{
+    while (to->len <= len_max) {
+        buf_reserve(to, PIECE_BYTES);
+        const long got = os_read(fd, to->ptr + to->len, PIECE_BYTES);
+
+        if (got <= 0) return got == 0;
+        to->len += (size_t) got;
+    }
+    return true;
+}
+
+bool os_write_all(int fd, struct bytes content)
+{
+    while (content.len > 0) {
+        const ssize_t done = write(fd, content.ptr, content.len);
+
+        if (done < 0 && errno == EINTR) continue;
+        if (done == 0) errno = ENOSPC;
+        if (done <= 0) return false;
+        content = bytes_of(content.ptr + done, content.len - (size_t) done);
+    }
+    return true;
+}
+
+bool os_sync_folder(const char *folder)
+{
+    const int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const bool done = fd >= 0 && fsync(fd) == 0;
+
+    if (fd >= 0) close(fd);
+    return done;
+}
+
+bool os_sync_folder_of(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    struct buf folder = { 0 };
+
+    buf_printf(&folder, "%.*s.", slash == NULL ? 0 : (int) (slash - path) + 1, path);
+    const bool done = os_sync_folder((const char *) folder.ptr);
+
+    buf_fini(&folder);
+    return done;
+}
+
+static int remove_one(const char *path, const struct stat *s, int type, struct FTW *ftw)
+{
+    (void) s, (void) type, (void) ftw;
+    return remove(path);
+}
+
+void os_remove_tree(const char *path)
+{
+    (void) nftw(path, remove_one, FOLDERS_OPEN_MAX, FTW_DEPTH | FTW_PHYS);
+}
+
+int os_error_code(int error)
+{
+    /* EFBIG: the process's own limit on the size of files. */
+    if (error == ENOSPC || error == EDQUOT || error == EFBIG) return ERR_DISK_FULL;
+    return error == EACCES || error == EPERM || error == EROFS ? ERR_NOT_PERMITTED : ERR_IO;
+}
+
+int os_fail(char *why, size_t why_size, const char *path, const char *what)
+{
+    const int error = errno;
+
+    snprintf(why, why_size, "%s: cannot %s: %s", path, what, strerror(error));
+    return os_error_code(error);
+}

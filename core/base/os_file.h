@@ -1,0 +1,23 @@
+/* os_file.h -- files as all edges want them: whole, and durable. Not for pure layers.
+ *
+ * Calls that a signal interrupts are made again. After false or -1, errno says why. */
+#ifndef CORE_BASE_OS_FILE_H
+#define CORE_BASE_OS_FILE_H
+
+#include "core/base/bytes.h"
+
+long os_read(int fd, void *to, size_t len); /* as read() */
+/* Appends the rest of the file, or stops when `to` holds more than `len_max`. */
+bool os_read_all(int fd, struct buf *to, size_t len_max);
+bool os_write_all(int fd, struct bytes content);
+
+bool os_sync_folder(const char *folder);
+bool os_sync_folder_of(const char *path);
+void os_remove_tree(const char *path); /* as far as it can; follows no link */
+
+/* ERR_DISK_FULL, ERR_NOT_PERMITTED or ERR_IO, for an errno. */
+int os_error_code(int error);
+/* The same of errno, and "PATH: cannot WHAT: the reason" in `why`. */
+int os_fail(char *why, size_t why_size, const char *path, const char *what);
+
+#endif

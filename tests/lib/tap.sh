@@ -1,0 +1,34 @@
+# shellcheck shell=sh
+# tap.sh -- what tests in the shell share: a folder that goes at the end, and ways to tell of a rule.
+dir=$(mktemp -d) || exit 1
+trap 'rm -rf "$dir"' EXIT
+count=0
+failed=0
+
+result() { # STATUS NAME [FILE]: of a failure the end of the file, or of $dir/out, is shown
+    count=$((count + 1))
+    if [ "$1" -eq 0 ]; then
+        echo "ok $count - $2"
+    else
+        failed=1
+        echo "not ok $count - $2"
+        tail -n 100 "${3:-$dir/out}" | sed 's/^/# /'
+    fi
+}
+
+try() { # NAME COMMAND...
+    name=$1
+    shift
+    "$@" >"$dir/out" 2>&1
+    result $? "$name"
+}
+
+finds_nothing() { # NAME FOUND
+    echo "$2" >"$dir/out"
+    result "${#2}" "$1"
+}
+
+finish() { # the last command of a test
+    echo "1..$count"
+    return "$failed"
+}

@@ -1,0 +1,26 @@
+/* zk_pair.h -- a world of the simulator and two of ZooKeeper's clients. A test program
+ * includes it once and has its own. */
+#ifndef TESTS_LIB_ZK_PAIR_H
+#define TESTS_LIB_ZK_PAIR_H
+
+#include "tests/lib/tap.h"
+#include "tests/lib/zk_guest.h"
+
+static struct world *world;
+static struct zk_guest one, other;
+
+static inline void join(struct zk_guest *g, uint32_t server)
+{
+    zk_dial(g, world, server);
+    zk_connect(g, 10000, 0);
+    STR(zk_hear(g, 1), "session");
+}
+
+static inline void end(void)
+{
+    zk_forget(&one);
+    zk_forget(&other);
+    zk_world_free(world);
+}
+
+#endif
