@@ -1,5 +1,5 @@
-# Every tests/unit/t_*.c is one TAP program, linked with all layers. Shell tests sit beside
-# them as *.sh. tests/run.sh gives them all to prove; CTest runs the same files.
+# Every tests/unit/t_*.c is one TAP program, linked with all layers. Scripts sit beside
+# them as *.sh and *.py. tests/run.sh gives them all to prove; CTest runs the same files.
 file(GLOB unit_tests CONFIGURE_DEPENDS unit/t_*.c)
 add_library(tap STATIC lib/tap.c)
 target_include_directories(tap PUBLIC ${CMAKE_SOURCE_DIR})
@@ -22,18 +22,22 @@ foreach(name t_second_wire t_zookeeper t_zookeeper_any t_zookeeper_rights
   target_sources(${name} PRIVATE $<FILTER:$<TARGET_OBJECTS:tidelock-sim>,EXCLUDE,/main[.]c>)
 endforeach()
 
-file(GLOB shell_tests CONFIGURE_DEPENDS unit/*.sh sim/*.sh cluster/*.sh)
-foreach(source ${shell_tests})
+file(GLOB scripts CONFIGURE_DEPENDS unit/*.sh sim/*.sh cluster/*.sh cluster/*.py)
+foreach(source ${scripts})
   get_filename_component(name ${source} NAME_WE)
   get_filename_component(kind ${source} DIRECTORY)
   get_filename_component(kind ${kind} NAME)
   set(name ${kind}-${name})
-  add_test(NAME ${name} COMMAND sh ${source} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+  string(REGEX REPLACE "[.]py$" ".sh" runner ${source})
+  if(EXISTS ${runner} AND NOT runner STREQUAL source)
+    continue()
+  endif()
+  add_test(NAME ${name} COMMAND sh tests/lib/exec.sh ${source} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   set_tests_properties(${name} PROPERTIES
     ENVIRONMENT "TIDELOCK_BUILD=${CMAKE_BINARY_DIR}" RUN_SERIAL ON SKIP_RETURN_CODE 77)
 endforeach()
 
-# A disk that fails, for tests/cluster/disk.sh; loaded into a server by LD_PRELOAD.
+# A disk that fails, for tests/cluster/disk.py; loaded into a server by LD_PRELOAD.
 add_library(bad_disk MODULE cluster/bad_disk/bad_disk.c)
 set_target_properties(bad_disk PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 target_link_libraries(bad_disk PRIVATE ${CMAKE_DL_LIBS})

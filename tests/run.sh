@@ -30,7 +30,10 @@ for kind in ${*:-sim cluster unit}; do
     sim | cluster) ;;
     *) echo "run.sh: unknown kind of test '$kind': use unit, sim or cluster" >&2; exit 2 ;;
     esac
-    files="$files $(find "tests/$kind" -maxdepth 1 -name '*.sh' | sort)"
+    for file in "tests/$kind"/*.sh "tests/$kind"/*.py; do
+        # A script in Python that needs something prepared is run by the one in sh beside it.
+        if [ -f "$file" ] && [ ! -f "${file%.py}.sh" ]; then files="$files $file"; fi
+    done
 done
 # shellcheck disable=SC2086  # a list of files
 exec prove --jobs 2 --timer --exec tests/lib/exec.sh $files

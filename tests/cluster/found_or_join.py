@@ -8,35 +8,18 @@ import os
 import shutil
 import signal
 import sys
-from typing import Any, Dict, List
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
-from tidelock import (Closed, Connection, Refused, Server, Session, begin, free_port,  # noqa: E402
-                      make_folder, refusal, rule, run, same, wait_for)
-
-IDS = (1, 2, 3)
+import founders  # noqa: E402
+from founders import (IDS, check_has_all, clients, data_of, folder, members, peers,  # noqa: E402
+                      servers, tails, told, write)
+from tidelock import Connection, begin, free_port, refusal, rule, run, same, wait_for  # noqa: E402
 
 begin(80)
-folder = make_folder()
-clients = {i: "127.0.0.1:%d" % free_port() for i in IDS}
-peers = {i: "127.0.0.1:%d" % free_port() for i in IDS}
-servers: Dict[int, Server] = {}
-acknowledged: List[str] = []
 
 
-def data_of(node: int) -> str:
-    return os.path.join(folder, "data-%d" % node)
-
-
-def members_now() -> str:
-    return ",".join("%d=%s" % (i, peers[i]) for i in IDS)
-
-
-def start(node: int, members: str = "") -> None:
-    members = members or members_now()
-    servers[node] = Server("--id", str(node), "--client", clients[node], "--data", data_of(node),
-                           "--members", members, "--found-or-join", "yes",
-                           log=os.path.join(folder, "log-%d" % node))
+def start(node: int, named: str = "") -> None:
+    founders.start(node, "--members", named or members(), "--found-or-join", "yes")
 
 
 def text_of(path: str) -> str:
@@ -53,22 +36,6 @@ def lose(node: int) -> None:
     shutil.rmtree(data_of(node))
 
 
-def told(node: int) -> Any:
-    try:
-        with Connection(clients[node], 2) as c:
-            return c.call("status")
-    except (Closed, Refused):
-        return {"leader": 0, "members": {}}
-
-
-def write(*nodes: int) -> None:
-    path = "/w%d" % len(acknowledged)
-    session = Session([clients[i] for i in nodes], 60000)
-    session.write("create", path, b"")
-    session.drop()
-    acknowledged.append(path)
-
-
 def check_whole() -> None:
     """All three vote in one cluster, which has everything that was acknowledged."""
     def whole() -> bool:
@@ -79,9 +46,7 @@ def check_whole() -> None:
     wait_for(whole, "all three vote", 30)
     write(*IDS)
     for node in IDS:
-        with Connection(clients[node]) as c:
-            for path in acknowledged:
-                same(refusal(c, "get", path), "ok", path)
+        check_has_all(node)
         assert servers[node].process.poll() is None, "server %d has ended" % node
 
 
@@ -131,7 +96,7 @@ def a_server_that_lost_its_volume_and_moved_takes_its_own_place() -> None:
 
 @rule
 def a_server_whose_flags_know_only_old_addresses_is_found_by_the_others() -> None:
-    old = members_now()
+    old = members()
     for node in (1, 3):
         servers.pop(node).end()
         peers[node] = "127.0.0.1:%d" % free_port()
@@ -140,12 +105,6 @@ def a_server_whose_flags_know_only_old_addresses_is_found_by_the_others() -> Non
     lose(2)
     start(2, old)
     check_whole()
-
-
-def tails() -> None:
-    for node in IDS:
-        for line in text_of(os.path.join(folder, "log-%d" % node))[-2500:].splitlines():
-            print("# server %d: %s" % (node, line))
 
 
 run(tails)

@@ -12,12 +12,11 @@ import os
 import signal
 import subprocess
 import sys
-import threading
-import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
-from tidelock import (TIDELOCK, Cluster, Refused, Session, adopt, begin, is_alive, refusal,
-                      rule, run, same, wait_for)
+from tidelock import (TIDELOCK, Cluster, Refused, Session, adopt, begin, is_alive, refusal, rule,
+                      run, same, wait_for)
+from writers import Writer, get_on, stop_all
 
 WRITERS, STEPS, ROUNDS = 4, 20, 2
 STALL_MS_MAX = 3000
@@ -26,45 +25,9 @@ begin(100)
 cluster = Cluster(3)
 
 
-class Writer(threading.Thread):
-    def __init__(self, number):
-        super().__init__(daemon=True)
-        self.path, self.done, self.longest = "/w/%d" % number, 0, 0.0
-        self.failure, self.go_on = None, True
-        self.session = Session(cluster.addresses, 60000, first=number)
-        self.session.write("create", self.path, b"0")
-        self.start()
-
-    def step(self):
-        wanted, began = self.done + 1, time.monotonic()
-        stat = self.session.write("set", self.path, b"%d" % wanted)["stat"]
-        same(stat["version"], wanted, "the version that write %d made" % wanted)
-        self.done = wanted
-        self.longest = max(self.longest, time.monotonic() - began)
-
-    def run(self):
-        try:
-            while self.go_on:
-                self.step()
-        except Exception as e:  # pylint: disable=broad-except
-            self.failure = e
-
-
 with Session(cluster.addresses).connection as setup:
     setup.call("create", "/w", None)
-writers = [Writer(i) for i in range(WRITERS)]
-
-
-def get_on():
-    """Every writer gets on by some steps."""
-    marks = [w.done + STEPS for w in writers]
-
-    def passed():
-        for w in writers:
-            if w.failure:
-                raise w.failure
-        return all(w.done >= m for w, m in zip(writers, marks))
-    wait_for(passed, "every writer gets on", 20)
+writers = [Writer("/w/%d" % i, cluster.addresses, i) for i in range(WRITERS)]
 
 
 def forget_stall():
@@ -100,12 +63,12 @@ def start(node):
 def stop_one_after_another(what):
     for node in [cluster.leader()] + sorted(cluster.nodes):
         led = cluster.leader() == node
-        get_on()
+        get_on(writers, STEPS)
         stop(node)
-        get_on()
+        get_on(writers, STEPS)
         tell_stall("server %d, which %s, %s" % (node, "led" if led else "followed", what))
         start(node)
-        get_on()
+        get_on(writers, STEPS)
     tell_stall("the last start")
 
 
@@ -117,13 +80,13 @@ def transfer(*flags):
 @rule
 def a_transfer_under_writes_fails_none():
     for _ in range(3):
-        get_on()
+        get_on(writers, STEPS)
         before = cluster.leader()
         done = transfer("-o", "json")
         same(done.returncode, 0, "exit status of transfer: " + done.stderr)
         after = json.loads(done.stdout)["leader"]
         assert after != before, "server %d leads still" % before
-        get_on()
+        get_on(writers, STEPS)
         tell_stall("a transfer from %d to %d" % (before, after))
 
 
@@ -176,11 +139,11 @@ def a_hand_over_to_a_server_that_hangs_is_given_up():
         done = transfer("--node", str(follower))
         same(done.returncode, 1, "exit status of transfer")
         assert "timeout" in done.stderr, done.stderr
-        get_on()
+        get_on(writers, STEPS)
         same(cluster.leader(), leader, "the leader")
     finally:
         cluster.dev("resume", "--node", str(follower))
-    get_on()
+    get_on(writers, STEPS)
     forget_stall()  # who was connected to the server that hung waited for it
 
 
@@ -207,12 +170,7 @@ def the_c_client_fails_no_write_either():
 
 @rule
 def every_acknowledged_write_is_there_exactly_once():
-    for w in writers:
-        w.go_on = False
-    for w in writers:
-        w.join(30)
-        if w.failure:
-            raise w.failure
+    stop_all(writers)
     cluster.wait_equal()
     print("# %d writes, sessions moved %d times" %
           (sum(w.done for w in writers), sum(w.session.moves for w in writers)))

@@ -9,11 +9,11 @@ lower is a broken promise.
 import os
 import signal
 import sys
-import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
-from tidelock import (Closed, Cluster, Connection, Refused, Session, begin, rule, run,
-                      same, wait_for)
+from tidelock import (Closed, Cluster, Connection, Refused, Session, begin, rule, run, same,
+                      wait_for)
+from writers import Writer, get_on, stop_all
 
 WRITERS, STEPS = 6, 40
 
@@ -21,14 +21,12 @@ begin(100)
 cluster = Cluster(3)
 
 
-class Writer(threading.Thread):
+class Checker(Writer):
+    """Sees zxids rise, too, makes sequential nodes, and reads what it wrote."""
+
     def __init__(self, number):
-        super().__init__(daemon=True)
-        self.path, self.done, self.zxid = "/w/%d" % number, 0, 0
-        self.names, self.failure, self.go_on = [], None, True
-        self.session = Session(cluster.addresses, 60000, first=number, patience=60)
-        self.write("create", self.path, b"0")
-        self.start()
+        self.zxid, self.names = 0, []
+        super().__init__("/w/%d" % number, cluster.addresses, number)
 
     def write(self, method, *args, **options):
         answer = self.session.write(method, *args, **options)
@@ -38,11 +36,8 @@ class Writer(threading.Thread):
         return answer
 
     def step(self):
-        wanted = self.done + 1
-        stat = self.write("set", self.path, b"%d" % wanted)["stat"]
-        if stat["version"] != wanted:
-            raise AssertionError("set %d made version %d" % (wanted, stat["version"]))
-        self.done = wanted
+        super().step()
+        wanted = self.done
         if wanted % 5 == 0:
             made = self.write("create", "/seq/n-", self.path.encode(), sequential=True)
             self.names.append(made["path"])
@@ -55,50 +50,31 @@ class Writer(threading.Thread):
             raise AssertionError("read %r at zxid %d, after %d was acknowledged at %d" %
                                  (got["data"], got["zxid"], wanted, self.zxid))
 
-    def run(self):
-        try:
-            while self.go_on:
-                self.step()
-        except Exception as e:  # pylint: disable=broad-except
-            self.failure = e
-
 
 with Session(cluster.addresses).connection as setup:
     setup.call("create", "/w", None)
     setup.call("create", "/seq", None)
-writers = [Writer(i) for i in range(WRITERS)]
-
-
-def get_on():
-    """Every writer gets on by some steps."""
-    marks = [w.done + STEPS for w in writers]
-
-    def passed():
-        for w in writers:
-            if w.failure:
-                raise w.failure
-        return all(w.done >= m for w, m in zip(writers, marks))
-    wait_for(passed, "every writer gets on", 40)
+writers = [Checker(i) for i in range(WRITERS)]
 
 
 @rule
 def writes_go_on_when_the_leader_is_killed_again_and_again():
     for _ in range(6):
-        get_on()
+        get_on(writers, STEPS)
         leader = cluster.leader()
         cluster.kill(leader)
-        get_on()
+        get_on(writers, STEPS)
         cluster.restart(leader)
-    get_on()
+    get_on(writers, STEPS)
 
 
 @rule
 def writes_go_on_when_a_follower_is_killed():
     follower = cluster.follower()
     cluster.kill(follower)
-    get_on()
+    get_on(writers, STEPS)
     cluster.restart(follower)
-    get_on()
+    get_on(writers, STEPS)
 
 
 @rule
@@ -107,18 +83,18 @@ def writes_go_on_when_followers_are_killed_in_turn():
         if node != cluster.leader():
             cluster.kill(node)
             cluster.restart(node)
-    get_on()
+    get_on(writers, STEPS)
 
 
 @rule
 def all_servers_killed_at_once_serve_again_after_a_restart():
-    get_on()
+    get_on(writers, STEPS)
     pids = [cluster.pid(node) for node in cluster.nodes]
     for pid in pids:
         os.kill(pid, signal.SIGKILL)
     for node in cluster.nodes:
         cluster.restart(node)
-    get_on()
+    get_on(writers, STEPS)
 
 
 def read_number(connection, path, **options):
@@ -127,18 +103,18 @@ def read_number(connection, path, **options):
 
 @rule
 def a_paused_leader_comes_back_as_a_follower_and_reads_nothing_stale():
-    get_on()
+    get_on(writers, STEPS)
     old = cluster.leader()
     writer = writers[0]
     with cluster.connect(old, 20) as c:
         read_number(c, writer.path)
         cluster.dev("pause", "--node", str(old))
         try:
-            get_on()
+            get_on(writers, STEPS)
             asked_after = writer.done
             asked = c.send("get", writer.path)
             assert cluster.leader() != old, "another one leads"
-            get_on()
+            get_on(writers, STEPS)
         finally:
             cluster.dev("resume", "--node", str(old))
         try:
@@ -148,7 +124,7 @@ def a_paused_leader_comes_back_as_a_follower_and_reads_nothing_stale():
             print("# the read was answered with: %s" % e)
     wait_for(lambda: (cluster.told(old) or {}).get("role") == "follower",
              "the paused leader follows")
-    get_on()
+    get_on(writers, STEPS)
 
 
 @rule
@@ -160,7 +136,7 @@ def a_leader_paused_over_and_over_answers_no_stale_read():
         with cluster.connect(old, 20) as c:
             os.kill(pid, signal.SIGSTOP)
             try:
-                get_on()
+                get_on(writers, STEPS)
                 least = writer.done
                 asked = [c.send("get", writer.path) for _ in range(20)]
             finally:
@@ -171,17 +147,12 @@ def a_leader_paused_over_and_over_answers_no_stale_read():
                     assert got >= least, "read %d after %d was there" % (got, least)
                 except Refused as e:
                     assert e.name in ("no_quorum", "busy"), e
-    get_on()
+    get_on(writers, STEPS)
 
 
 @rule
 def every_acknowledged_write_is_there_exactly_once():
-    for w in writers:
-        w.go_on = False
-    for w in writers:
-        w.join(30)
-        if w.failure:
-            raise w.failure
+    stop_all(writers)
     told = cluster.wait_equal()
     print("# %d sets, sessions moved %d times, zxid %d, round %d" %
           (sum(w.done for w in writers), sum(w.session.moves for w in writers),

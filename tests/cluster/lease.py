@@ -16,8 +16,9 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
 from relay import Cut, Relay
-from tidelock import (Closed, Connection, Refused, Server, Session, begin, free_port,
-                      make_folder, rule, run, same, wait_for)
+from tidelock import (Closed, Connection, Refused, Server, begin, free_port, make_folder, rule, run,
+                      same, wait_for)
+from writers import Writer, get_on, stop_all
 
 LEASE_MS, ROUNDS, STEPS, NODES = 100, 3, 10, (1, 2, 3)
 
@@ -70,34 +71,6 @@ class Relayed:
 cluster = Relayed()
 
 
-class Writer(threading.Thread):
-    """`done` is the highest number that was acknowledged."""
-
-    def __init__(self):
-        super().__init__(daemon=True)
-        cluster.leader()
-        self.session = Session(cluster.addresses, 60000)
-        self.session.write("create", "/register", b"0")
-        self.done, self.go_on, self.failure = 0, True, None
-        self.start()
-
-    def run(self):
-        try:
-            while self.go_on:
-                self.session.write("set", "/register", b"%d" % (self.done + 1))
-                self.done += 1
-        except Exception as e:  # pylint: disable=broad-except
-            self.failure = e
-
-    def get_on(self, steps=STEPS):
-        mark = self.done + steps
-
-        def passed():
-            assert self.failure is None, self.failure
-            return self.done >= mark
-        wait_for(passed, "writes go on", 30)
-
-
 class Reader(threading.Thread):
     """Reads at one server all the time, wherever the leadership is."""
 
@@ -127,14 +100,15 @@ class Reader(threading.Thread):
                 time.sleep(0.01)
 
 
-writer = Writer()
+cluster.leader()
+writer = Writer("/register", cluster.addresses)
 readers = [Reader(node) for node in cluster.nodes]
 
 
 def check(done):
     """All have read since then, and nobody read the past."""
     marks = [r.count for r in readers]
-    writer.get_on()
+    get_on([writer], STEPS)
     wait_for(lambda: all(r.count >= m + STEPS for r, m in zip(readers, marks)),
              "every server answers reads", 30)
     for r in readers:
@@ -158,7 +132,7 @@ def a_leader_answers_reads_without_the_others_for_a_while():
             finally:
                 for pid in others:
                     os.kill(pid, signal.SIGCONT)
-    writer.get_on()
+    get_on([writer], STEPS)
     wait_for(alone, "a read is answered while all others are paused")
     check("a pause of the followers")
 
@@ -168,7 +142,7 @@ def no_read_is_stale_when_the_leader_is_killed():
     for _ in range(ROUNDS):
         leader = cluster.leader()
         cluster.kill(leader)
-        writer.get_on()
+        get_on([writer], STEPS)
         cluster.start(leader)
         check("kill -9 of server %d" % leader)
 
@@ -180,7 +154,7 @@ def no_read_is_stale_when_the_leader_is_cut_off():
         try:
             cluster.cut.set(leader)
             cluster.leader(*cluster.others(leader))
-            writer.get_on()
+            get_on([writer], STEPS)
         finally:
             cluster.cut.set()
         check("server %d was cut off" % leader)
@@ -205,7 +179,7 @@ def no_read_is_stale_when_the_leader_was_paused_and_hears_nothing_when_it_goes_o
             try:
                 cluster.cut.set(leader)
                 cluster.leader(*cluster.others(leader))
-                writer.get_on()
+                get_on([writer], STEPS)
                 floor = writer.done
                 asked = [c.send("get", "/register") for _ in range(20)]
                 os.kill(pid, signal.SIGCONT)
@@ -241,8 +215,7 @@ def no_read_is_stale_when_the_leader_hands_over():
 
 @rule
 def the_register_ends_with_the_last_number():
-    writer.go_on = False
-    writer.join(30)
+    stop_all([writer])
     for r in readers:
         r.go_on = False
         r.join(10)

@@ -12,11 +12,11 @@ import os
 import shutil
 import subprocess
 import sys
-import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
-from tidelock import (TIDELOCK, Cluster, Server, Session, begin,
-                      free_port, make_folder, refusal, rule, run, same, wait_for)
+from tidelock import (TIDELOCK, Cluster, Server, begin, free_port, make_folder, refusal, rule, run,
+                      same, wait_for)
+from writers import Writer, get_on, stop_all
 
 STEPS = 20
 
@@ -24,51 +24,20 @@ begin(110)
 cluster = Cluster(1)
 
 
-class Writer(threading.Thread):
-    def __init__(self, path):
-        super().__init__(daemon=True)
-        self.path, self.done, self.failure, self.go_on = path, 0, None, True
-
-    def run(self):
-        try:
-            while self.go_on:
-                stat = self.set(b"%d" % (self.done + 1))["stat"]
-                same(stat["version"], self.done + 1, "version of " + self.path)
-                self.done += 1
-        except Exception as e:  # pylint: disable=broad-except
-            self.failure = e
-
-    def stop(self):
-        self.go_on = False
-        self.join(30)
-        if self.failure:
-            raise self.failure
-
-
 class Steady(Writer):
     """One connection to one server; nothing is repeated."""
 
     def __init__(self, node):
-        super().__init__("/w/steady-%d-%d" % (node, len(writers)))
         self.connection = cluster.connect(node, 30)
-        self.connection.call("create", self.path, b"0")
-        self.start()
+        super().__init__("/w/steady-%d-%d" % (node, len(writers)), None)
 
-    def set(self, data):
-        return self.connection.call("set", self.path, data)
+    def write(self, method, *args):
+        return self.connection.call(method, *args)
 
 
 class Roving(Writer):
-    """A session that goes where it is served."""
-
     def __init__(self, number):
-        super().__init__("/w/roving-%d" % number)
-        self.session = Session(list(cluster.addresses), 60000, first=number, patience=40)
-        self.session.write("create", self.path, b"0")
-        self.start()
-
-    def set(self, data):
-        return self.session.write("set", self.path, data)
+        super().__init__("/w/roving-%d" % number, cluster.addresses, number)
 
     def look(self):
         self.session.addresses = list(cluster.addresses)
@@ -77,18 +46,6 @@ class Roving(Writer):
 writers = []
 with cluster.connect(1) as setup:
     setup.call("create", "/w", None)
-
-
-def get_on():
-    """Every writer gets on by some steps, and none has failed."""
-    marks = [(w, w.done + STEPS) for w in writers if w.go_on]
-
-    def passed():
-        for w, _ in marks:
-            if w.failure:
-                raise w.failure
-        return all(w.done >= m for w, m in marks)
-    wait_for(passed, "every writer gets on", 30)
 
 
 def rove():
@@ -174,12 +131,12 @@ def a_cluster_grows_from_1_to_5_under_writes_that_never_fail():
     writers.append(Steady(1))
     for node in (2, 3, 4, 5):
         same(add(), node, "the id of the new server")
-        get_on()
+        get_on(writers, STEPS)
         writers.append(Roving(node))
         if node == 3:
             writers.append(Steady(3))
     same(kinds(), {i: "voter" for i in (1, 2, 3, 4, 5)}, "members")
-    get_on()
+    get_on(writers, STEPS)
 
 
 @rule
@@ -187,11 +144,11 @@ def it_can_lose_two_of_five_then():
     let_lead(1)
     for node in (4, 5):
         cluster.kill(node)
-    get_on()
+    get_on(writers, STEPS)
     for node in (4, 5):
         cluster.restart(node)
     cluster.leader()
-    get_on()
+    get_on(writers, STEPS)
 
 
 @rule
@@ -201,9 +158,9 @@ def a_follower_and_the_leader_are_removed_and_no_request_fails():
         leader = 4
         let_lead(4)
     remove(next(i for i in (2, 4, 5) if i != leader))
-    get_on()
+    get_on(writers, STEPS)
     remove(leader)
-    get_on()
+    get_on(writers, STEPS)
     same(len(kinds()), 3, "members")
     assert cluster.leader() != leader
 
@@ -214,10 +171,10 @@ def a_steady_writer_survives_the_leader_being_demoted_below_it():
     member("demote", "1")
     same(kinds()[1], "learner", "the kind of server 1")
     assert cluster.leader() != 1
-    get_on()
+    get_on(writers, STEPS)
     member("promote", "1")
     wait_kind(1, "voter")
-    get_on()
+    get_on(writers, STEPS)
 
 
 @rule
@@ -232,7 +189,7 @@ def who_was_removed_stays_out_until_it_joins_anew():
     cluster.dev("add", "--node", str(gone))
     wait_kind(gone, "voter")
     same({i: cluster.pid(i) for i in pids}, pids, "the others' processes")
-    get_on()
+    get_on(writers, STEPS)
 
 
 def wipe(node):
@@ -255,12 +212,12 @@ def a_wiped_server_comes_back_as_a_learner_and_votes_again():
     number = member("list")["number"]
     flags, old = wipe(node)
     assert "--join" in flags or "--members" in flags
-    get_on()
+    get_on(writers, STEPS)
     cluster.restart(node)  # with --join, as dev starts who joined
     wait_kind(node, "voter")
     same(member("list")["number"], number + 2, "changes: its loss, and its vote")
     assert "joined" in log_of(node)
-    get_on()
+    get_on(writers, STEPS)
     zombies.append((node, old))
 
 
@@ -280,27 +237,25 @@ def its_old_directory_is_a_zombie_that_is_refused():
     wait_gone(node)
     assert "knows it by another data directory" in log_of(node), done.stderr
     same(member("list")["number"], number, "the configuration")
-    get_on()
+    get_on(writers, STEPS)
     cluster.dev("add", "--node", str(node))
     wait_kind(node, "voter")
-    get_on()
+    get_on(writers, STEPS)
 
 
 @rule
 def a_wiped_founder_with_its_old_flags_is_told_to_join():
     """Server 1 founded the cluster alone: with the same flags it would found another."""
-    for w in writers:
-        if isinstance(w, Steady) and w.connection.hello["node"] == 1:
-            w.stop()
+    stop_all([w for w in writers if isinstance(w, Steady) and w.connection.hello["node"] == 1])
     flags, _ = wipe(1)
     assert "--members" in flags, flags
     lone = start_without_dev(1, flags, "lone")
     wait_end(lone, "another cluster has a member at this address")
     assert "--join" in lone.text()
-    get_on()
+    get_on(writers, STEPS)
     cluster.dev("add", "--node", "1")
     wait_kind(1, "voter")
-    get_on()
+    get_on(writers, STEPS)
 
 
 @rule
@@ -316,7 +271,7 @@ def a_learner_learns_for_good_and_votes_when_it_is_promoted():
         c.call("get", "/w")  # it serves as any other
     member("promote", str(node))
     wait_kind(node, "voter")
-    get_on()
+    get_on(writers, STEPS)
     remove(node)
 
 
@@ -329,7 +284,7 @@ def replace_may_be_given_before_the_new_one_has_started():
     told = json.loads(asked.communicate(timeout=60)[0])
     same({m["id"] for m in told["members"]} & {old, new}, {new}, "the two")
     wait_gone(old)
-    get_on()
+    get_on(writers, STEPS)
 
 
 @rule
@@ -339,7 +294,7 @@ def replace_waits_for_the_new_one_and_removes_the_old():
     same({m["id"] for m in member("replace", str(old), str(new))["members"]} & {old, new},
          {new}, "the two")
     wait_gone(old)
-    get_on()
+    get_on(writers, STEPS)
     done = tidelock("member", "replace", str(new), "--timeout", "500")
     same(done.returncode, 4, "exit status when nobody joins")
     assert "no server is joining" in done.stderr, done.stderr
@@ -362,7 +317,7 @@ def a_place_is_kept_for_a_server_that_will_join():
     wait_for(lambda: Cluster.told_at(client), "it answers")
     member("remove", "12")
     wait_end(server, "removed from the cluster")
-    get_on()
+    get_on(writers, STEPS)
 
 
 @rule
@@ -406,15 +361,14 @@ def a_change_that_would_leave_no_living_majority_is_refused():
         with cluster.connect(3) as c:
             return refusal(c, "member.remove", alive[0] if alive[0] != 3 else alive[1])
     wait_for(lambda: refused() == "unsafe_change", "the removal is refused")
-    get_on()
+    get_on(writers, STEPS)
     cluster.restart(down)
-    get_on()
+    get_on(writers, STEPS)
 
 
 @rule
 def every_acknowledged_write_is_there_and_all_members_are_alike():
-    for w in writers:
-        w.stop()
+    stop_all(writers)
     members = sorted(kinds())
 
     def equal():

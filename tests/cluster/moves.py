@@ -10,56 +10,19 @@ import os
 import shutil
 import signal
 import sys
-from typing import Any, Dict, List
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
-from tidelock import (Closed, Connection, Refused, Server, Session, begin, free_port,  # noqa: E402
-                      make_folder, refusal, rule, run, same, wait_for)
-
-IDS = (1, 2, 3)
+from founders import (IDS, check_has_all, clients, folder, members, peers, start,  # noqa: E402
+                      stop, tails, told, write)
+from tidelock import Connection, Server, begin, free_port, rule, run, same, wait_for  # noqa: E402
 
 begin(60)
-folder = make_folder()
-clients = {i: "127.0.0.1:%d" % free_port() for i in IDS}
-peers = {i: "127.0.0.1:%d" % free_port() for i in IDS}
-servers: Dict[int, Server] = {}
-acknowledged: List[str] = []
-
-
-def members() -> str:
-    return ",".join("%d=%s" % (i, peers[i]) for i in IDS)
-
-
-def start(node: int, *flags: str) -> None:
-    servers[node] = Server("--id", str(node), "--client", clients[node], "--data",
-                           os.path.join(folder, "data-%d" % node), *flags,
-                           log=os.path.join(folder, "log-%d" % node))
-
-
-def stop(node: int, signo: int = signal.SIGTERM) -> None:
-    servers.pop(node).end(signo)
 
 
 def move(*nodes: int) -> None:
     for node in nodes:
         peers[node] = "127.0.0.1:%d" % free_port()
         clients[node] = "127.0.0.1:%d" % free_port()
-
-
-def told(node: int) -> Any:
-    try:
-        with Connection(clients[node], 2) as c:
-            return c.call("status")
-    except (Closed, Refused):
-        return {"leader": 0, "members": {}, "chosen": 0}
-
-
-def write(*nodes: int) -> None:
-    path = "/w%d" % len(acknowledged)
-    session = Session([clients[i] for i in nodes], 60000)
-    session.write("create", path, b"")
-    session.drop()
-    acknowledged.append(path)
 
 
 def check(*nodes: int) -> None:
@@ -73,9 +36,7 @@ def check(*nodes: int) -> None:
                 all(s["members"][i]["client"] == clients[i] for s in all_told for i in nodes))
     wait_for(agree, "all agree on where they are")
     for node in nodes:
-        with Connection(clients[node]) as c:
-            for path in acknowledged:
-                same(refusal(c, "get", path), "ok", path)
+        check_has_all(node)
 
 
 @rule
@@ -167,13 +128,6 @@ def a_copy_that_is_started_beside_its_server_is_refused_and_says_so() -> None:
     move(2)
     start(2, "--peer", peers[2])  # moved to another machine, with its data
     check(*IDS)
-
-
-def tails() -> None:
-    for node in IDS:
-        with open(os.path.join(folder, "log-%d" % node), errors="replace") as file:
-            for line in file.read()[-2500:].splitlines():
-                print("# server %d: %s" % (node, line))
 
 
 run(tails)

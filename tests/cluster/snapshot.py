@@ -10,12 +10,12 @@ import os
 import random
 import signal
 import sys
-import threading
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
-from tidelock import (Closed, Cluster, Connection, Refused, Session, begin, rule, run,
-                      same, wait_for)
+from tidelock import (Closed, Cluster, Connection, Refused, Session, begin, rule, run, same,
+                      wait_for)
+from writers import Writer, get_on, stop_all
 
 WRITERS, STEPS, NODES, NODE_BYTES = 3, 20, 400, 60000
 BEGINS = "a copy of a peer's state begins"
@@ -29,41 +29,11 @@ begin(120)
 cluster = Cluster(3, "--log-segment-bytes", "262144", "--log-keep-bytes", "1048576")
 
 
-class Writer(threading.Thread):
-    def __init__(self, number):
-        super().__init__(daemon=True)
-        self.path, self.done, self.go_on, self.failure = "/w/%d" % number, 0, True, None
-        self.session = Session(cluster.addresses, 60000, first=number, patience=60)
-        self.session.write("create", self.path, b"0")
-        self.start()
-
-    def run(self):
-        try:
-            while self.go_on:
-                stat = self.session.write("set", self.path, b"%d" % (self.done + 1))["stat"]
-                same(stat["version"], self.done + 1, "version of " + self.path)
-                self.done += 1
-        except Exception as e:  # pylint: disable=broad-except
-            self.failure = e
-
-
 bulk = Session(cluster.addresses, 60000)
 bulk.write("create", "/w", None)
 bulk.write("create", "/bulk", None)
-writers = [Writer(i) for i in range(WRITERS)]
+writers = [Writer("/w/%d" % i, cluster.addresses, i) for i in range(WRITERS)]
 rounds = 0
-
-
-def get_on():
-    """Every writer gets on by some steps."""
-    marks = [w.done + STEPS for w in writers]
-
-    def passed():
-        for w in writers:
-            if w.failure:
-                raise w.failure
-        return all(w.done >= m for w, m in zip(writers, marks))
-    wait_for(passed, "every writer gets on", 40)
 
 
 def write_much():
@@ -113,10 +83,10 @@ def a_server_that_lags_too_far_gets_the_state_while_writes_go_on():
     node = cluster.follower()
     ends = Count(node, ENDS)
     leave_behind(node)
-    get_on()
+    get_on(writers, STEPS)
     cluster.restart(node)
     ends.wait()
-    get_on()
+    get_on(writers, STEPS)
 
 
 @rule
@@ -126,7 +96,7 @@ def the_leader_that_was_is_served_like_any_other():
     leave_behind(node)
     cluster.restart(node)
     ends.wait()
-    get_on()
+    get_on(writers, STEPS)
 
 
 @rule
@@ -140,10 +110,10 @@ def a_receiver_killed_in_the_middle_again_and_again_gets_there_in_the_end():
         wait_for(lambda: begins.more() or has_reached(node, zxid), "a copy begins or is there")
         time.sleep(random.random() * 0.3)
         cluster.kill(node)
-        get_on()
+        get_on(writers, STEPS)
     cluster.restart(node)
     wait_for(lambda: has_reached(node, zxid), "the copy is there", 30)
-    get_on()
+    get_on(writers, STEPS)
 
 
 @rule
@@ -160,7 +130,7 @@ def a_sender_killed_in_the_middle_is_replaced():
         cluster.kill(sender)
         cluster.restart(sender)
         ends.wait()
-        get_on()
+        get_on(writers, STEPS)
 
 
 @rule
@@ -184,17 +154,12 @@ def a_client_of_a_server_that_copies_is_told_to_go_elsewhere():
         os.kill(pid, signal.SIGCONT)
     print("# %s" % (names or "answered: the copy was over"))
     assert names <= {"stopping", "closed"}, names
-    get_on()
+    get_on(writers, STEPS)
 
 
 @rule
 def every_acknowledged_write_is_there_and_all_servers_have_the_same_state():
-    for w in writers:
-        w.go_on = False
-    for w in writers:
-        w.join(30)
-        if w.failure:
-            raise w.failure
+    stop_all(writers)
     cluster.wait_equal()
     for address in cluster.addresses:
         with Connection(address) as c:

@@ -13,32 +13,26 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
-from tidelock import (Closed, Connection, Refused, Server, Session, begin, copy_data,
-                      free_port, make_folder, refusal, rule, run, same, wait_for)
+import founders
+from founders import (IDS, acknowledged, clients, data_of, folder, log_of, members, servers,
+                      tails, write)
+from tidelock import Cluster, Connection, begin, copy_data, refusal, rule, run, same, wait_for
 
-IDS = (1, 2, 3)
 NEVER_S = 2.0  # an election takes 0.3 s
 
 begin(60)
-folder = make_folder()
-clients = {i: "127.0.0.1:%d" % free_port() for i in IDS}
-members = ",".join("%d=127.0.0.1:%d" % (i, free_port()) for i in IDS)
-servers = {}
-acknowledged = []
-
-
-def data_of(node):
-    return os.path.join(folder, "data-%d" % node)
 
 
 def start(node):
-    servers[node] = Server("--id", str(node), "--client", clients[node], "--members",
-                           members, "--data", data_of(node),
-                           log=os.path.join(folder, "log-%d" % node))
+    founders.start(node, "--members", members())
 
 
 def kill(node):
     servers.pop(node).end(signal.SIGKILL)
+
+
+def told(node):
+    return Cluster.told_at(clients[node])
 
 
 def move_away(node):
@@ -48,28 +42,6 @@ def move_away(node):
 def put_back(node):
     shutil.rmtree(data_of(node), ignore_errors=True)
     os.rename(data_of(node) + ".old", data_of(node))
-
-
-def told(node):
-    try:
-        with Connection(clients[node], 2) as c:
-            return c.call("status")
-    except (Closed, Refused):
-        return None
-
-
-def log_of(node):
-    with open(os.path.join(folder, "log-%d" % node), errors="replace") as file:
-        return file.read()
-
-
-def write(*nodes):
-    """One more acknowledged write, by any of these servers."""
-    path = "/w%d" % len(acknowledged)
-    session = Session([clients[i] for i in nodes], 60000)
-    session.write("create", path, b"")
-    session.drop()
-    acknowledged.append(path)
 
 
 def check_refuses(node, seconds):
@@ -275,12 +247,6 @@ def two_wiped_servers_cannot_outvote_the_third():
         start(node)
     check_all_there(3)
     write(*IDS)
-
-
-def tails():
-    for node in IDS:
-        for line in log_of(node)[-1500:].splitlines():
-            print("# server %d: %s" % (node, line))
 
 
 run(tails)

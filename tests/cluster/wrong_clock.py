@@ -8,25 +8,22 @@ import os
 import subprocess
 import sys
 import time
-from typing import Any, Dict
+from typing import Any  # noqa: E402
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
-from tidelock import (TIDELOCK, Closed, Connection, Refused, Server, Session,  # noqa: E402
-                      begin, free_port, make_folder, refusal, rule, run, same, wait_for)
+import founders  # noqa: E402
+from founders import IDS, clients, folder, members, servers, tails  # noqa: E402
+from tidelock import (TIDELOCK, Closed, Connection, Refused, Session, begin,  # noqa: E402
+                      free_port, refusal, rule, run, same, wait_for)
 
-IDS = (1, 2, 3)
 YEAR_S = 365 * 86400
 NEAR_MS = 10000
 
 begin(60)
-folder = make_folder()
 shim = os.path.join(folder, "wrong_clock.so")
 subprocess.run(["cc", "-shared", "-fPIC", "-D_GNU_SOURCE", "-o", shim,
                 os.path.join(os.path.dirname(os.path.abspath(__file__)), "wrong_clock.c"), "-ldl"],
                check=True)
-clients = {i: "127.0.0.1:%d" % free_port() for i in IDS}
-members = ",".join("%d=127.0.0.1:%d" % (i, free_port()) for i in IDS)
-servers: Dict[int, Server] = {}
 
 
 def set_clock(node: int, wrong_s: int) -> None:
@@ -36,8 +33,7 @@ def set_clock(node: int, wrong_s: int) -> None:
 
 def start(node: int, *flags: str) -> None:
     os.environ.update(LD_PRELOAD=shim, WRONG_CLOCK=os.path.join(folder, "clock-%d" % node))
-    servers[node] = Server("--id", str(node), "--client", clients[node], "--data",
-                           os.path.join(folder, str(node)), *flags)
+    founders.start(node, *flags)
     del os.environ["LD_PRELOAD"], os.environ["WRONG_CLOCK"]
 
 
@@ -75,7 +71,7 @@ def written_ms() -> int:
 def a_leader_whose_clock_is_a_year_ahead_goes_by_the_others() -> None:
     for node in IDS:
         set_clock(node, YEAR_S if node == 2 else 0)
-        start(node, "--members", members)
+        start(node, "--members", members())
     wait_for(lambda: leads(2), "server 2 leads")
     Session(list(clients.values()), 60000).write("create", "/t", b"")
     off_ms = written_ms() - time.time() * 1000
@@ -120,12 +116,6 @@ def time_that_is_ahead_already_goes_on_and_is_told() -> None:
     wait_for(lambda: written_ms() > first_ms + 200, "time goes on")
     assert time.monotonic() - begun > 0.3, "it should go on slowly"
     assert "s ahead of the clocks" in servers[1].text(), servers[1].text()
-
-
-def tails() -> None:
-    for node, server in servers.items():
-        for line in server.text()[-1500:].splitlines():
-            print("# server %d: %s" % (node, line))
 
 
 run(tails)

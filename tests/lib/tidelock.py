@@ -9,6 +9,7 @@ import atexit
 import faulthandler
 import json
 import os
+import random
 import resource
 import shutil
 import signal
@@ -324,10 +325,23 @@ def copy_data(source, to):
     return shutil.copytree(source, to, ignore=shutil.ignore_patterns("admin.sock"))
 
 
+_claims = []
+
+
 def free_port():
-    with socket.socket() as s:
-        s.bind(("127.0.0.1", 0))
-        return s.getsockname()[1]
+    """One that stays free while its server is down: below those that the system gives to
+    connections and that `tidelock dev` picks, and claimed against other tests by a name."""
+    while True:
+        port, claim = random.SystemRandom().randrange(10000, 20000), socket.socket(socket.AF_UNIX)
+        try:
+            claim.bind("\0tidelock-test-port-%d" % port)
+            with socket.socket() as s:
+                s.bind(("127.0.0.1", port))
+        except OSError:
+            claim.close()
+            continue
+        _claims.append(claim)
+        return port
 
 
 def is_alive(pid):

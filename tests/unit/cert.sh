@@ -3,22 +3,9 @@
 # nothing.
 set -u
 tidelock=${TIDELOCK_BUILD:?set it to the build directory}/bin/tidelock
-dir=$(mktemp -d) || exit 1
-trap 'rm -rf "$dir"' EXIT
+# shellcheck source=tests/lib/tap.sh
+. "$(dirname "$0")/../lib/tap.sh"
 cd "$dir" || exit 1
-count=0
-
-try() { # NAME COMMAND...
-    name=$1
-    shift
-    count=$((count + 1))
-    if "$@" >out 2>&1; then
-        echo "ok $count - $name"
-    else
-        echo "not ok $count - $name"
-        sed 's/^/# /' out
-    fi
-}
 
 modes() { # FILE WANTED
     [ "$(stat -c %a "$1")" = "$2" ]
@@ -37,7 +24,7 @@ is_there_alone() { # the file that stood there before
 
 umask 000
 try the_files_are_made "$tidelock" cert new prod
-try no_key_is_printed sh -c '! grep -q PRIVATE out'
+finds_nothing no_key_is_printed "$(grep PRIVATE out)"
 try the_servers_file_is_for_one_user modes server.pem 600
 try and_so_is_the_key_of_the_ca modes ca.key 600
 try openssl_takes_the_certificate openssl verify -x509_strict -purpose sslserver -CAfile ca.pem server.pem
@@ -51,4 +38,4 @@ mkdir half && : >half/server.pem
 try where_one_is_there_none_is_made sh -c "cd half && ! '$tidelock' cert new prod"
 try and_nothing_is_left_behind is_there_alone
 try a_name_with_a_blank_is_refused status 2 "$tidelock" cert new "my cluster"
-echo "1..$count"
+finish

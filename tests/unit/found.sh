@@ -3,21 +3,7 @@
 # define themselves stays theirs: libtidelock shows tl_* alone.
 cd "$(dirname "$0")/../.." || exit 1
 checkout=$PWD
-dir=$(mktemp -d) || exit 1
-trap 'rm -rf "$dir"' EXIT
-count=0
-
-try() { # NAME COMMAND...
-    name=$1
-    shift
-    count=$((count + 1))
-    if "$@" >"$dir/out" 2>&1; then
-        echo "ok $count - $name"
-    else
-        echo "not ok $count - $name"
-        tail -n 40 "$dir/out" | sed 's/^/# /'
-    fi
-}
+. tests/lib/tap.sh
 
 # Its functions have names that the library uses inside.
 mkdir "$dir/app"
@@ -143,4 +129,4 @@ stage() {
         ! grep rpath "$(find "$dir/stage" -name tidelock.pc)"
 }
 try "a package for /usr names no other folder" stage
-echo "1..$count"
+finish

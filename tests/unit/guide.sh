@@ -4,19 +4,7 @@
 # the same there. Links lead somewhere. And the page names all there is.
 cd "$(dirname "$0")/../.." || exit 1
 tidelock=${TIDELOCK_BUILD:-$PWD/build}/bin/tidelock
-dir=$(mktemp -d) || exit 1
-trap 'rm -rf "$dir"' EXIT
-count=0
-
-result() { # 0 or not, name, file of output
-    count=$((count + 1))
-    if [ "$1" -eq 0 ]; then
-        echo "ok $count - $2"
-    else
-        echo "not ok $count - $2"
-        sed 's/^/# /' "$3"
-    fi
-}
+. tests/lib/tap.sh
 
 awk -v dir="$dir" '
     /^```/ { file = ""; inside = !inside; first = inside && $0 == "```lua"; next }
@@ -65,4 +53,4 @@ named "every function of the library" ""
 sed -n 's/^function \([a-z]*\.[a-z][a-z_]*\)(tx, args.*/\1/p' recipes/*.lua |
     grep -v '\.cancel$' | sort -u > "$dir/names"
 named "every function of the shipped recipes" "| \`" shipped-recipes.md
-echo "1..$count"
+finish

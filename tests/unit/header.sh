@@ -3,21 +3,7 @@
 # programs use, and programs of its first release are compiled as they were written. These
 # programs are not edited to fit.
 cd "$(dirname "$0")/../.." || exit 1
-dir=$(mktemp -d) || exit 1
-trap 'rm -rf "$dir"' EXIT
-count=0
-
-try() { # NAME COMMAND...
-    name=$1
-    shift
-    count=$((count + 1))
-    if "$@" >"$dir/out" 2>&1; then
-        echo "ok $count - $name"
-    else
-        echo "not ok $count - $name"
-        sed 's/^/# /' "$dir/out"
-    fi
-}
+. tests/lib/tap.sh
 
 cat >"$dir/released.c" <<'END'
 #include <tidelock.h>
@@ -106,4 +92,4 @@ for compiler in g++ clang++; do
         try "$compiler knows the kinds of ops as $standard" accept $compiler $standard "$dir/today.cc"
     done
 done
-echo "1..$count"
+finish

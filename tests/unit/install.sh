@@ -2,21 +2,7 @@
 # What is installed works by itself: a C program is built with what pkg-config says and nothing
 # else, a stock Lua finds the module, and the programs start.
 cd "$(dirname "$0")/../.." || exit 1
-dir=$(mktemp -d) || exit 1
-trap 'rm -rf "$dir"' EXIT
-count=0
-
-try() { # NAME COMMAND...
-    name=$1
-    shift
-    count=$((count + 1))
-    if "$@" >"$dir/out" 2>&1; then
-        echo "ok $count - $name"
-    else
-        echo "not ok $count - $name"
-        sed 's/^/# /' "$dir/out"
-    fi
-}
+. tests/lib/tap.sh
 
 cat >"$dir/program.c" <<'END'
 #include <string.h>
@@ -48,4 +34,4 @@ if [ -z "${SANITIZE:-}" ]; then # a stock Lua has no sanitizer's runtime
     try "a stock Lua loads the module" env LUA_CPATH="$(find "$dir/usr" -path '*lua/5.4' -type d)/?.so" \
         lua5.4 -e 'assert(require("tidelock").connect)'
 fi
-echo "1..$count"
+finish

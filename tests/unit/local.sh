@@ -6,21 +6,7 @@ if nm "$TIDELOCK_BUILD/libtidelock.a" | grep -q __asan_init; then
     echo "1..0 # SKIP sanitizers refuse what is loaded here; builds without them check it"
     exit 0
 fi
-dir=$(mktemp -d) || exit 1
-trap 'rm -rf "$dir"' EXIT
-count=0
-
-try() { # NAME COMMAND...
-    name=$1
-    shift
-    count=$((count + 1))
-    if "$@" >"$dir/out" 2>&1; then
-        echo "ok $count - $name"
-    else
-        echo "not ok $count - $name"
-        tail -n 40 "$dir/out" | sed 's/^/# /'
-    fi
-}
+. tests/lib/tap.sh
 
 cat >"$dir/program.c" <<'END'
 #include <stdio.h>
@@ -75,4 +61,4 @@ try "a disk that fails stops the server, and not the program" \
     "$dir/program" "local:$dir/data" "$dir/bad"
 rm -f "$dir/bad"
 try "what it had acknowledged is there" "$dir/program" "local:$dir/data"
-echo "1..$count"
+finish

@@ -4,21 +4,7 @@
 cd "$(dirname "$0")/../.." || exit 1
 build=${TIDELOCK_BUILD:-$PWD/build}
 rules=cli/install/monitoring/alerts.yml
-dir=$(mktemp -d) || exit 1
-trap 'rm -rf "$dir"' EXIT
-count=0
-fail=0
-
-result() { # 0 or not, name; the output is in $dir/out
-    count=$((count + 1))
-    if [ "$1" -eq 0 ]; then
-        echo "ok $count - $2"
-    else
-        fail=1
-        echo "not ok $count - $2"
-        sed 's/^/# /' "$dir/out"
-    fi
-}
+. tests/lib/tap.sh
 
 promtool=$(sh .ci/promtool "$build/promtool" 2>"$dir/out")
 result $? "promtool is there"
@@ -51,5 +37,4 @@ result $? "alerts and dashboard name metrics that there are"
 sed -n '/^| name /,/^$/p' docs/metrics.md | sed '/^$/d' | diff - "$dir/metrics" >"$dir/out"
 result $? "docs/metrics.md has the program's table: tidelockd --print-metrics"
 
-echo "1..$count"
-exit $fail
+finish

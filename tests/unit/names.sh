@@ -3,28 +3,15 @@
 # sources, and no function or variable that other files can see is defined twice.
 cd "$(dirname "$0")/../.." || exit 1
 build=${TIDELOCK_BUILD:-$PWD/build}
-count=0
-fail=0
-
-result() { # name, what was found
-    count=$((count + 1))
-    if [ -z "$2" ]; then
-        echo "ok $count - $1"
-    else
-        fail=1
-        echo "not ok $count - $1"
-        echo "$2" | sed 's/^/# /'
-    fi
-}
+. tests/lib/tap.sh
 
 tags=$(find core cli lua -name '*.[ch]' -exec grep -HoE '^(struct|enum|union) [a-z_0-9]+ \{' {} + |
     sed 's/:\(struct\|enum\|union\) \([a-z_0-9]*\) {/ \2/' | sort -k 2 |
     awk '$2 == tag { print tag ": " file " and " $1 } { tag = $2; file = $1 }')
-result "no tag is defined twice" "$tags"
+finds_nothing "no tag is defined twice" "$tags"
 
 # libtidelock.a has the objects of other libraries in it.
 symbols=$(for library in "$build"/libtl_*.a; do nm -g --defined-only "$library" 2>/dev/null; done |
     awk 'NF == 3 { print $3 }' | sort | uniq -d)
-result "no symbol is defined twice" "$symbols"
-echo "1..$count"
-exit $fail
+finds_nothing "no symbol is defined twice" "$symbols"
+finish

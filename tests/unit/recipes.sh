@@ -3,19 +3,7 @@
 # a good recipe from a bad one.
 cd "$(dirname "$0")/../.." || exit 1
 tidelock=${TIDELOCK_BUILD:-$PWD/build}/bin/tidelock
-dir=$(mktemp -d) || exit 1
-trap 'rm -rf "$dir"' EXIT
-count=0
-
-result() { # 0 or not, name, file of output
-    count=$((count + 1))
-    if [ "$1" -eq 0 ]; then
-        echo "ok $count - $2"
-    else
-        echo "not ok $count - $2"
-        sed 's/^/# /' "$3"
-    fi
-}
+. tests/lib/tap.sh
 
 for tests in recipes/*_test.lua examples/*_test.lua tests/recipes/*_test.lua; do
     "$tidelock" recipe test "${tests%_test.lua}.lua" > "$dir/out" 2>&1
@@ -184,4 +172,4 @@ result $? "a recipe alone may use those beside it, and these hear nothing" "$dir
 result $? "a new recipe is in order and passes its tests" "$dir/out"
 (cd "$dir" && ! "$tidelock" recipe new fresh && grep -q hello fresh.lua) > "$dir/out" 2>&1
 result $? "no file is written over" "$dir/out"
-echo "1..$count"
+finish

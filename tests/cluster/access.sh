@@ -1,3 +1,0 @@
-#!/bin/sh
-# access.sh -- users get files, and come in with them; see access.py.
-exec python3 -B "$(dirname "$0")/access.py"

@@ -1,3 +1,0 @@
-#!/bin/sh
-# minority.sh -- one server of three: refuses at once what needs a majority; see minority.py.
-exec python3 -B "$(dirname "$0")/minority.py"
