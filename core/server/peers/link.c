@@ -40,6 +40,7 @@ static void on_closed(uv_handle_t *handle)
     seal_free(l->seal);
     l->seal = NULL;
     buf_fini(&l->in);
+    l->refusal = 0;
     l->state = LINK_IDLE;
     if (l->stopping) {
         end(l);

@@ -159,6 +159,16 @@ static int judge_member(const struct peers *p, struct peer_id peer, uint32_t num
     return roster_find(&p->roster, peer.node) != NULL ? ERR_OTHER_DATA : ERR_NO_MEMBER;
 }
 
+/* One that had not joined when it answered our hello tells its level by its own, later. */
+static void link_learn_level(struct peers *p, uint32_t node)
+{
+    struct link *l = p->links[node - 1];
+
+    if (l == NULL || l->state != LINK_UP || l->level_newest != 0) return;
+    l->level_newest = p->places[node - 1].level_newest;
+    link_tell_place(l);
+}
+
 static int on_greeted(void *ctx, const struct wire_hello *theirs)
 {
     struct peers *p = ctx;
@@ -170,13 +180,19 @@ static int on_greeted(void *ctx, const struct wire_hello *theirs)
     if (code == 0 && !p->config.events.meets(p->config.events.ctx, peer, &theirs->claim)) {
         code = ERR_OTHER_DATA;
     }
-    if (code == 0 && !p->config.events.speaks(p->config.events.ctx, peer.node, theirs->level_newest)) {
+    /* What it said before it joined may come later than what it has said since. */
+    const bool tells =
+        theirs->joined || p->places[peer.node - 1].process != theirs->claim.process;
+    if (code == 0 && tells &&
+        !p->config.events.speaks(p->config.events.ctx, peer.node, theirs->level_newest)) {
         code = ERR_OTHER_LEVEL;
     }
     if (code != 0) return code;
     know_client(p, theirs->from, theirs->client);
     p->places[theirs->from - 1].process = theirs->claim.process;
     p->places[theirs->from - 1].greeted_ms = uv_now(p->config.loop);
+    if (tells) p->places[theirs->from - 1].level_newest = theirs->level_newest;
+    link_learn_level(p, theirs->from);
     return 0;
 }
 
@@ -198,8 +214,9 @@ static nodes_set others_of(const struct peers *p)
 static void greet_again(struct peers *p)
 {
     for (uint32_t id = 1; id <= NODES_MAX; id++) {
-        if (p->links[id - 1] != NULL && p->links[id - 1]->state == LINK_UP)
-            link_close(p->links[id - 1]);
+        struct link *l = p->links[id - 1];
+
+        if (l != NULL && (l->state == LINK_UP || l->state == LINK_GREETING)) link_close(l);
     }
 }
 
@@ -337,6 +354,7 @@ static void on_up(void *ctx, uint32_t node)
 {
     struct peers *p = ctx;
 
+    link_learn_level(p, node);
     if (p->config.identity->joined) p->config.events.up(p->config.events.ctx, node);
 }
 

@@ -21,10 +21,11 @@ struct place {                            /* of one member */
     struct address
         dialled;      /* where it has reached this server; not given: it did not say */
     uint64_t process; /* which of all that run with that data directory, or a copy of it */
-    int64_t clock;    /* its wall clock less CLOCK_BOOTTIME here; 0: not told */
-    uint64_t came_ms; /* a founder: when it was met first by this process */
-    uint64_t greeted_ms; /* when it has connected last, or was connected to */
-    uint64_t asked_ms;   /* when a change of the roster was last asked for */
+    uint32_t level_newest; /* that this process speaks; 0: not told */
+    int64_t clock;         /* its wall clock less CLOCK_BOOTTIME here; 0: not told */
+    uint64_t came_ms;      /* a founder: when it was met first by this process */
+    uint64_t greeted_ms;   /* when it has connected last, or was connected to */
+    uint64_t asked_ms;     /* when a change of the roster was last asked for */
 };
 
 /* The address to be dialled at the n-th try since it was last reached, from 0. `last`: all
