@@ -123,8 +123,9 @@ class Load:
         while not self.over.is_set():
             try:
                 session.write("set", "/load", b"x" * 500)
-            except Refused:
-                pass  # as it must, on a full disk
+            except Refused as e:
+                assert e.name == "disk_full", e
+                session.seq -= 1  # refused for now: its number is not used up
 
 
 for one in IDS:

@@ -5,6 +5,7 @@ Method: wrong_clock.c is preloaded into servers, and a file says by how much the
 wrong, while it runs, too.
 """
 import os
+import re
 import subprocess
 import sys
 import time
@@ -17,6 +18,7 @@ from tidelock import (TIDELOCK, Closed, Connection, Refused, Session, begin,  # 
                       free_port, refusal, rule, run, same, wait_for)
 
 YEAR_S = 365 * 86400
+A_YEAR = r"3153(599|600)\d s"  # as long as the others' time was on its way
 NEAR_MS = 10000
 
 begin(60)
@@ -76,11 +78,11 @@ def a_leader_whose_clock_is_a_year_ahead_goes_by_the_others() -> None:
     Session(list(clients.values()), 60000).write("create", "/t", b"")
     off_ms = written_ms() - time.time() * 1000
     assert abs(off_ms) < NEAR_MS, "the service's time is %d s off" % (off_ms / 1000)
-    assert "clock of this machine is 31536000 s ahead of" in servers[2].text(), servers[2].text()
+    wait_for(lambda: re.search("machine is %s ahead of" % A_YEAR, servers[2].text()), "it says so")
     done = subprocess.run([TIDELOCK, "status", "--servers", clients[1]], capture_output=True,
                           text=True, check=False)
     same(done.returncode, 0, "exit status")
-    assert "the clock of server 2 is 31536000 s ahead of" in done.stderr, done.stderr
+    assert re.search("the clock of server 2 is %s ahead of" % A_YEAR, done.stderr), done.stderr
 
 
 @rule
@@ -100,7 +102,7 @@ def time_that_is_ahead_already_goes_on_and_is_told() -> None:
         servers.pop(node).end()
     clients.clear()
     clients[1] = "127.0.0.1:%d" % free_port()
-    os.rename(os.path.join(folder, "1"), os.path.join(folder, "left"))
+    os.rename(founders.data_of(1), os.path.join(folder, "left"))
     set_clock(1, YEAR_S)  # nobody else is there to ask
     start(1)
     servers[1].wait_serving(clients[1])
