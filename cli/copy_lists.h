@@ -5,8 +5,8 @@
 
 #include "cli/copy_tree.h"
 #include "core/base/list.h"
+#include "core/base/table.h"
 #include "core/client/tidelock.h"
-#include "core/machine/table.h"
 
 struct copy_lists {
     struct table by_czxid;

@@ -17,7 +17,6 @@
 enum {
     RECORD_END = 0,
     RECORD_BYTES_MAX = 16 << 20, /* of a body */
-    RECORD_FRAME_BYTES = 1 + 4 + 8,
     RECORDS_WHY_MAX = 400,
 };
 

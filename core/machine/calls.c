@@ -48,10 +48,23 @@ static void leave_lane(struct resolver *r, struct parked_call *c)
     r->kept_bytes -= c->request.len;
 }
 
+void call_due_changed(struct resolver *r, struct parked_call *c)
+{
+    const bool again =
+        c->again_ms != 0 && (c->deadline_ms == 0 || c->again_ms < c->deadline_ms);
+
+    c->due.order = c->order;
+    if (again || c->deadline_ms != 0) {
+        deadlines_set(&r->deadlines, &c->due, again ? c->again_ms : c->deadline_ms);
+    } else {
+        deadlines_remove(&r->deadlines, &c->due);
+    }
+}
+
 void call_drop(struct resolver *r, struct parked_call *c)
 {
     watches_drop(r, c);
-    deadline_remove(r, c);
+    deadlines_remove(&r->deadlines, &c->due);
     list_remove(&c->by_ready);
     if (c->waits) leave_lane(r, c);
     LIST_EACH_SAFE(at, after, &c->also) also_drop(also_of(at));
@@ -191,7 +204,7 @@ static int call_wait(struct resolver *r, struct parked_call *c, const struct req
         if (!c->waits) call_register(r, c, q->timeout_ms);
         watches_set(r, c, paths_of_run(r), r->out.until_gone);
         c->again_ms = ms_from_now(r, r->out.within_ms);
-        deadline_place(r, c);
+        call_due_changed(r, c);
         wake_by_others(r);
         return ERR_PENDING;
     }
@@ -411,9 +424,11 @@ void call_cancel(struct resolver *r, const struct asker *a, uint64_t target_seq)
 void calls_time_out(struct resolver *r)
 {
     while (resolver_room(r)) {
-        struct parked_call *c = deadline_due(r, r->now_ms);
+        struct deadline *due = deadlines_due(&r->deadlines, r->now_ms);
 
-        if (c == NULL) return;
+        if (due == NULL) return;
+        struct parked_call *c = CONTAINER_OF(due, struct parked_call, due);
+
         if (c->again_ms != 0 && c->again_ms <= r->now_ms) call_ready(r, c);
         else call_withdraw(r, c, ERR_TIMEOUT);
     }

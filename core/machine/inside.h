@@ -17,7 +17,6 @@
  *     calls.c       recipe calls: run, wait, end
  *     watches.c     which calls a changed path wakes
  *     inspect.c     which calls wait, and what one would do: for people
- *     deadlines.c   calls by their time limit, and by when they run again
  *     expiring.c    nodes that expire
  *     rulebook.c    the rules of users: checked, and kept when they are replaced
  *     judged.c      what the one who asks may do
@@ -28,11 +27,12 @@
 #define CORE_MACHINE_INSIDE_H
 
 #include "core/access/rights.h"
+#include "core/base/deadlines.h"
 #include "core/base/list.h"
+#include "core/base/table.h"
 #include "core/machine/request.h"
 #include "core/machine/resolver.h"
 #include "core/machine/result.h"
-#include "core/machine/table.h"
 #include "core/session/expiry.h"
 
 /* A session that ends answers all that it still has here in the same batch as its end. */
@@ -91,7 +91,7 @@ struct parked_call {
     uint64_t deadline_ms; /* the caller's time limit; 0 = none */
     int64_t since_ms;     /* UTC: when this reign had it wait first */
     uint64_t again_ms;    /* it runs again then, whatever changes; 0 = it does not */
-    size_t deadline_at;   /* place in the heap, from 1; 0 = not in it */
+    struct deadline due;  /* the earlier of the two, in resolver.deadlines */
     bool waits;           /* it is in its session's lane */
     bool recorded;        /* this reign has put it into a batch */
     bool woken;
@@ -191,8 +191,7 @@ struct resolver {
     struct list helds; /* all, the oldest first */
     struct parked_call **woken;
     size_t woken_count, woken_cap;
-    struct parked_call **deadlines;
-    size_t deadlines_count, deadlines_cap;
+    struct deadlines deadlines;
     uint64_t calls_begun; /* the next call's `order` */
     uint64_t calls_count, helds_count, runs, expiries;
     unsigned ticks; /* which kind of what is due comes first */
@@ -381,6 +380,8 @@ void held_run_first(struct resolver *r);
 void helds_time_out(struct resolver *r);
 
 /* calls.c */
+void call_due_changed(struct resolver *r,
+                      struct parked_call *c); /* deadline_ms or again_ms */
 int call_start(struct resolver *r, const struct asker *a, struct bytes request);
 /* The call that waits will answer this one too. False: it does not wait here. */
 bool call_attach(struct resolver *r, const struct asker *a);
@@ -404,11 +405,5 @@ void watches_wake(struct resolver *r, struct bytes ops);
 void watches_list(const struct parked_call *c, struct buf *paths);
 /* The names of the calls that these ops would wake, the same; nobody is woken. */
 void watches_would_wake(struct resolver *r, struct bytes ops, struct buf *names);
-
-/* deadlines.c */
-/* After a change of deadline_ms or again_ms: its place, if it has any of them. */
-void deadline_place(struct resolver *r, struct parked_call *c);
-void deadline_remove(struct resolver *r, struct parked_call *c);
-struct parked_call *deadline_due(const struct resolver *r, uint64_t now_ms); /* NULL: none */
 
 #endif

@@ -64,7 +64,7 @@ void resolver_free(struct resolver *r)
     buf_fini(&r->kept_source);
     buf_fini(&r->event);
     free(r->woken);
-    free(r->deadlines);
+    deadlines_fini(&r->deadlines);
     free(r);
 }
 
@@ -91,7 +91,7 @@ void resolver_stop(struct resolver *r)
 {
     lanes_clear(r);
     CHECK(r->calls_count == 0 && r->helds_count == 0 && r->kept_bytes == 0); /* V4 */
-    CHECK(r->watch_paths.count == 0 && r->deadlines_count == 0);
+    CHECK(r->watch_paths.count == 0 && r->deadlines.count == 0);
     leases_clear(r);
     surveys_clear(&r->surveys);
     rights_forget(&r->rights);

@@ -19,8 +19,7 @@ static uint64_t hash_of(uint64_t session)
 
 static struct silence *find(const struct silences *s, uint64_t session)
 {
-    struct table_link *at =
-        s->marks.count == 0 ? NULL : table_chain(&s->marks, hash_of(session));
+    struct table_link *at = table_chain(&s->marks, hash_of(session));
 
     for (; at != NULL; at = at->next) {
         struct silence *mark = CONTAINER_OF(at, struct silence, link);
@@ -41,7 +40,6 @@ static void lift_all(struct silences *s)
 {
     while (s->marks.count > 0) lift(s, LIST_FIRST(&s->all, struct silence, in_all));
     table_fini(&s->marks);
-    s->marks = (struct table){ 0 };
 }
 
 void silences_init(struct silences *s)

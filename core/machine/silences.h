@@ -21,8 +21,8 @@
 #define CORE_MACHINE_SILENCES_H
 
 #include "core/base/list.h"
+#include "core/base/table.h"
 #include "core/machine/batch.h"
-#include "core/machine/table.h"
 
 struct silences {
     struct table marks; /* of the newest reign, by session */

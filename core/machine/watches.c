@@ -181,7 +181,7 @@ void call_ready(struct resolver *r, struct parked_call *c)
     list_push(&r->ready, &c->by_ready);
     if (c->again_ms == 0) return;
     c->again_ms = 0;
-    deadline_place(r, c);
+    call_due_changed(r, c);
 }
 
 /* One that waits until all of its paths are gone may sleep on. */

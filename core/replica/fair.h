@@ -14,7 +14,7 @@
 #define CORE_REPLICA_FAIR_H
 
 #include "core/base/list.h"
-#include "core/machine/table.h"
+#include "core/base/table.h"
 
 enum { FAIR_USER_SHIFT = 40 };
 

@@ -4,109 +4,37 @@
 
 #include "core/base/bytes.h"
 #include "core/base/check.h"
+#include "core/base/deadlines.h"
 #include "core/base/hash.h"
+#include "core/base/table.h"
 
-/* A lease is found by its id in a table, and by its turn in a binary heap. A renewal moves
+/* A lease is found by its id in a table, and by its turn in a heap. A renewal moves
  * only the deadline: `turn`, by which the heap is ordered, stays at or below it, and is put
  * right when the lease comes to the top. So a renewal costs one look into the table. */
 struct session_lease {
-    struct session_lease *chain; /* next in the same bucket */
-    uint64_t id;
-    uint64_t timeout_ms;
-    uint64_t deadline; /* as are `turn`s: without expiry.shift_ms */
-    uint64_t turn;     /* <= deadline */
-    size_t at;         /* in the heap */
+    struct table_link link;
+    struct deadline turn; /* its order is the session's id */
+    uint64_t deadline;    /* as are `turn`s: without expiry.shift_ms */
+    uint32_t timeout_ms;  /* at most SESSION_TIMEOUT_MAX_MS */
     enum lease_mark mark;
 };
 
 struct expiry {
-    struct session_lease **table;
-    struct session_lease **heap; /* by turn, then id; the children of i are at 2i+1 and 2i+2 */
-    size_t size;         /* of both, a power of two */
-    size_t count;
+    struct table table;
+    struct deadlines turns;
     uint64_t shift_ms; /* what all deadlines have moved by: E2 */
 };
 
-enum { SIZE_MIN = 16 };
-
-/* -- The heap ------------------------------------------------------------------------- */
-
-static bool is_before(const struct session_lease *a, const struct session_lease *b)
-{
-    return a->turn != b->turn ? a->turn < b->turn : a->id < b->id;
-}
-
-static void heap_set(struct expiry *e, size_t at, struct session_lease *l)
-{
-    e->heap[at] = l;
-    l->at = at;
-}
-
-static void heap_up(struct expiry *e, struct session_lease *l)
-{
-    size_t at = l->at;
-
-    for (; at > 0 && is_before(l, e->heap[(at - 1) / 2]); at = (at - 1) / 2) {
-        heap_set(e, at, e->heap[(at - 1) / 2]);
-    }
-    heap_set(e, at, l);
-}
-
-static void heap_down(struct expiry *e, struct session_lease *l)
-{
-    size_t at = l->at;
-
-    for (;;) {
-        size_t child = 2 * at + 1;
-
-        if (child >= e->count) break;
-        if (child + 1 < e->count && is_before(e->heap[child + 1], e->heap[child])) child++;
-        if (!is_before(e->heap[child], l)) break;
-        heap_set(e, at, e->heap[child]);
-        at = child;
-    }
-    heap_set(e, at, l);
-}
-
-/* -- The table ------------------------------------------------------------------------ */
-
 /* Ids are zxids, which nobody chooses, so no seed is needed. */
-static struct session_lease **bucket_of(const struct expiry *e, uint64_t id)
-{
-    return &e->table[hash_u64(id, 0) & (e->size - 1)];
-}
-
 static struct session_lease *find(const struct expiry *e, uint64_t id)
 {
-    struct session_lease *l = e->count == 0 ? NULL : *bucket_of(e, id);
+    for (struct table_link *at = table_chain(&e->table, hash_u64(id, 0)); at != NULL;
+         at = at->next) {
+        struct session_lease *l = CONTAINER_OF(at, struct session_lease, link);
 
-    while (l != NULL && l->id != id) l = l->chain;
-    return l;
-}
-
-static void table_add(struct expiry *e, struct session_lease *l)
-{
-    struct session_lease **bucket = bucket_of(e, l->id);
-
-    l->chain = *bucket;
-    *bucket = l;
-}
-
-static void table_remove(struct expiry *e, const struct session_lease *l)
-{
-    struct session_lease **link = bucket_of(e, l->id);
-
-    while (*link != l) link = &(*link)->chain;
-    *link = l->chain;
-}
-
-static void grow(struct expiry *e)
-{
-    e->size = e->size == 0 ? SIZE_MIN : 2 * e->size;
-    e->heap = mem_grow(e->heap, e->size * sizeof(struct session_lease *));
-    free(e->table);
-    e->table = mem_zalloc(e->size * sizeof(struct session_lease *));
-    for (size_t i = 0; i < e->count; i++) table_add(e, e->heap[i]);
+        if (l->turn.order == id) return l;
+    }
+    return NULL;
 }
 
 /* -- Leases --------------------------------------------------------------------------- */
@@ -120,14 +48,8 @@ static void extend(const struct expiry *e, struct session_lease *l, uint64_t dea
 
 static void take_out(struct expiry *e, struct session_lease *l)
 {
-    struct session_lease *last = e->heap[--e->count];
-
-    table_remove(e, l);
-    if (last != l) {
-        heap_set(e, l->at, last);
-        heap_up(e, last);
-        heap_down(e, last);
-    }
+    table_remove(&e->table, &l->link);
+    deadlines_remove(&e->turns, &l->turn);
     free(l);
 }
 
@@ -136,13 +58,10 @@ static struct session_lease *put_in(struct expiry *e, uint64_t id, uint64_t dead
     struct session_lease *l = mem_zalloc(sizeof *l);
 
     CHECK(id != 0);
-    if (e->count == e->size) grow(e);
-    l->id = id;
+    l->turn.order = id;
     extend(e, l, deadline);
-    l->turn = l->deadline;
-    table_add(e, l);
-    heap_set(e, e->count++, l);
-    heap_up(e, l);
+    table_add(&e->table, &l->link, hash_u64(id, 0));
+    deadlines_set(&e->turns, &l->turn, l->deadline);
     return l;
 }
 
@@ -151,7 +70,7 @@ void expiry_add(struct expiry *e, uint64_t id, uint64_t timeout_ms, uint64_t now
     struct session_lease *l = find(e, id);
 
     if (l == NULL) l = put_in(e, id, now_ms + timeout_ms);
-    l->timeout_ms = timeout_ms;
+    l->timeout_ms = (uint32_t) timeout_ms;
     extend(e, l, now_ms + timeout_ms);
 }
 
@@ -160,7 +79,7 @@ void expiry_inherit(struct expiry *e, uint64_t id, uint64_t timeout_ms, uint64_t
     CHECK(find(e, id) == NULL);
     struct session_lease *l = put_in(e, id, deadline_ms);
 
-    l->timeout_ms = timeout_ms;
+    l->timeout_ms = (uint32_t) timeout_ms;
     l->mark = LEASE_UNHEARD;
 }
 
@@ -194,24 +113,25 @@ void expiry_stalled(struct expiry *e, uint64_t lost_ms)
 
 uint64_t expiry_take_due(struct expiry *e, uint64_t now_ms)
 {
-    while (e->count > 0) {
-        struct session_lease *first = e->heap[0];
-        uint64_t id = first->id;
+    struct deadline *first;
 
-        if (first->turn + e->shift_ms > now_ms) return 0;
-        if (first->turn == first->deadline) {
-            take_out(e, first);
+    if (now_ms < e->shift_ms) return 0;
+    while ((first = deadlines_due(&e->turns, now_ms - e->shift_ms)) != NULL) {
+        struct session_lease *l = CONTAINER_OF(first, struct session_lease, turn);
+        const uint64_t id = first->order;
+
+        if (first->ms == l->deadline) {
+            take_out(e, l);
             return id;
         }
-        first->turn = first->deadline;
-        heap_down(e, first);
+        deadlines_set(&e->turns, first, l->deadline);
     }
     return 0;
 }
 
 uint64_t expiry_count(const struct expiry *e)
 {
-    return e->count;
+    return e->table.count;
 }
 
 /* -- Life ----------------------------------------------------------------------------- */
@@ -223,9 +143,12 @@ struct expiry *expiry_new(void)
 
 void expiry_clear(struct expiry *e)
 {
-    for (size_t i = 0; i < e->count; i++) free(e->heap[i]);
-    free(e->heap);
-    free(e->table);
+    while (e->turns.count > 0) { /* from the end, where nothing has to move */
+        take_out(
+            e, CONTAINER_OF(e->turns.heap[e->turns.count - 1], struct session_lease, turn));
+    }
+    deadlines_fini(&e->turns);
+    table_fini(&e->table);
     *e = (struct expiry){ 0 };
 }
 

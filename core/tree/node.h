@@ -71,7 +71,6 @@ struct stat_view node_stat(const struct node *n);
 enum {
     NODE_KEY_BYTES_MAX = PATH_BYTES_MAX + 2, /* no key of a node is longer */
     NODE_HEAD_BYTES_MAX = 96, /* what a cell takes beside the data */
-    NODE_EXPIRY_KEY_BYTES_MAX = KV_ID_KEY_BYTES + PATH_BYTES_MAX,
 };
 
 /* Keys, into `out` (cleared first). */

@@ -25,7 +25,7 @@
 #define CORE_WATCH_WATCH_H
 
 #include "core/base/limits.h"
-#include "core/machine/table.h"
+#include "core/base/table.h"
 #include "core/watch/changes.h"
 #include "core/watch/walk.h"
 

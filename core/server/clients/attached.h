@@ -10,7 +10,7 @@
 #define CORE_SERVER_CLIENTS_ATTACHED_H
 
 #include "core/base/list.h"
-#include "core/machine/table.h"
+#include "core/base/table.h"
 
 struct conn;
 struct service;

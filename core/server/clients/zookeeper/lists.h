@@ -15,8 +15,8 @@
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_LISTS_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_LISTS_H
 
+#include "core/base/table.h"
 #include "core/jute/kept.h"
-#include "core/machine/table.h"
 #include "core/server/clients/zookeeper/memory.h"
 #include "core/tree/node.h"
 

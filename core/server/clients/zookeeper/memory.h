@@ -3,8 +3,8 @@
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_MEMORY_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_MEMORY_H
 
+#include "core/base/table.h"
 #include "core/jute/ops.h"
-#include "core/machine/table.h"
 #include "core/server/clients/conn.h"
 
 enum {

@@ -2,8 +2,8 @@
  *
  * The caller hashes and compares. Nothing walks a table in its own order, so no output can
  * depend on a hash. Pure. */
-#ifndef CORE_MACHINE_TABLE_H
-#define CORE_MACHINE_TABLE_H
+#ifndef CORE_BASE_TABLE_H
+#define CORE_BASE_TABLE_H
 
 #include <stddef.h>
 #include <stdint.h>

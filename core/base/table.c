@@ -1,4 +1,4 @@
-#include "core/machine/table.h"
+#include "core/base/table.h"
 
 #include <stdlib.h>
 

@@ -1,0 +1,28 @@
+/* deadlines.h -- things by the time at which they are due: a binary heap of links that they
+ * bring themselves. It owns none of them. Pure. */
+#ifndef CORE_BASE_DEADLINES_H
+#define CORE_BASE_DEADLINES_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+struct deadline {
+    uint64_t ms;
+    uint64_t order; /* of those that are due at once the least is first */
+    size_t place;   /* in the heap, from 1; 0 = not in it */
+};
+
+struct deadlines {
+    struct deadline **heap; /* place 1 is kept at index 0 */
+    size_t count, cap;
+};
+
+void deadlines_fini(struct deadlines *all); /* it is empty and usable again */
+
+/* Adds it, or puts it in its place after a change. */
+void deadlines_set(struct deadlines *all, struct deadline *d, uint64_t ms);
+void deadlines_remove(struct deadlines *all, struct deadline *d); /* if it is there */
+struct deadline *deadlines_due(const struct deadlines *all,
+                               uint64_t now_ms); /* NULL: none */
+
+#endif
