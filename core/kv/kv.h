@@ -36,7 +36,8 @@ enum kv_direction { KV_FORWARD = 1, KV_BACKWARD };
 /* What memory did not answer, as the lowest layer counts it. */
 struct kv_far {
     uint64_t reads;
-    uint64_t waited_us; /* for a disk, by those reads */
+    uint64_t took_us;   /* by those reads */
+    uint64_t waited_us; /* ... of that, for a disk */
 };
 
 struct kv_view {
@@ -52,6 +53,11 @@ struct kv_view {
                  enum kv_direction direction, struct buf *key);
     const struct kv_far *far; /* NULL: memory answers all */
 };
+
+static inline uint64_t kv_took_us(const struct kv_view *v)
+{
+    return v->far == NULL ? 0 : v->far->took_us;
+}
 
 static inline uint64_t kv_waited_us(const struct kv_view *v)
 {

@@ -61,13 +61,13 @@ typedef void (*machine_txn_fn)(void *ctx, const struct txn *t, uint64_t zxid,
 int machine_init(struct machine *m, struct kv_overlay *applied);
 void machine_fini(struct machine *m);
 
-/* What all runs of a turn may cost together, a part of one run's budget: near 3 ms. The run that
- * goes over it is the last of its turn. So the loop sees its heartbeats and everybody else's
- * requests in time, also on a machine that has other things to do: a hundred runs of 1.3 ms that
- * came together took 55 turns, and without a budget one of more than a second. */
+/* What all runs of a turn may cost together, a part of one run's budget: near 3 ms. The run
+ * that goes over it is the last of its turn. So the loop sees its heartbeats and everybody
+ * else's requests in time, also on a machine that has other things to do
+ * (docs/performance.md). */
 enum {
     TURN_FUEL_MAX = SCRIPT_FUEL_MAX / 4,
-    FUEL_OF_A_US = 100, /* what a wait for the disk takes of it */
+    FUEL_OF_A_US = 100, /* what reads below the cache take of it */
 };
 
 /* Applies what was chosen in slot m->run.slot + 1. `counted` tells whether it was valid.

@@ -51,7 +51,7 @@ bool try_end(struct resolver *r)
 {
     const bool put_off = r->surveys.wanted || r->patience.gave_way;
 
-    r->fuel += patience_spent_us(&r->patience) * FUEL_OF_A_US;
+    r->fuel += patience_cost_us(&r->patience) * FUEL_OF_A_US;
     r->gave_way = r->gave_way || r->patience.gave_way;
     r->trying = r->patience.gave_way = false;
     r->tx.surveys = NULL; /* what the caller adds is not put off */

@@ -64,7 +64,7 @@ static void run_script(struct queries *q, const struct query *query)
     q->tx.clock_ms = service_clock_ms(&m->clock, m->clock_ms);
     script_result_clear(&q->out);
     q->scripts->run(q->scripts, &call, &q->tx, &q->out);
-    q->fuel += q->out.fuel + patience_spent_us(&q->patience) * FUEL_OF_A_US;
+    q->fuel += q->out.fuel + patience_cost_us(&q->patience) * FUEL_OF_A_US;
     CHECK(q->tx.ops_count == 0 && q->tx.over.count == 0); /* Q1 */
     if (who != NULL && who->denied != 0 && !who->only_notes) script_result_deny(&q->out, who);
 }

@@ -384,6 +384,11 @@ bool request_is_member(struct bytes bytes)
            bytes.ptr[0] >= REQUEST_VERSION_FIRST && bytes.ptr[0] <= REQUEST_VERSION_NAMED;
 }
 
+bool request_is_call(struct bytes bytes)
+{
+    return bytes.len >= 2 && bytes.ptr[1] == REQUEST_CALL;
+}
+
 int request_decode(struct bytes bytes, struct request *r)
 {
     struct reader reader = reader_of(bytes);

@@ -104,6 +104,7 @@ void request_encode(struct buf *out, const struct request *r); /* appends */
 /* All ranges and every want checked; borrowed from `bytes`. ERR_BAD_MESSAGE, ERR_TOO_LARGE,
  * ERR_OTHER_VERSION. Paths are judged later, by tx.h, which can say what is wrong. */
 int request_decode(struct bytes bytes, struct request *r);
+bool request_is_call(struct bytes bytes); /* at a glance */
 /* Whether these bytes, if they decode, are a request of kind MEMBER. */
 bool request_is_member(struct bytes bytes);
 

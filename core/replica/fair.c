@@ -15,6 +15,7 @@ void fair_init(struct fair *f)
 {
     *f = (struct fair){ 0 };
     list_init(&f->ring);
+    list_init(&f->hurried);
     list_init(&f->spare);
     list_init(&f->resting);
 }
@@ -59,6 +60,7 @@ static struct fair_crowd *crowd_of(struct fair *f, struct fair_flow *flow)
     }
     struct fair_crowd *crowd = mem_zalloc(sizeof *crowd);
     list_init(&crowd->in_ring);
+    list_init(&crowd->in_hurry);
     list_init(&crowd->flows);
     crowd->user = user;
     table_add(&f->crowds, &crowd->link, hash);
@@ -95,6 +97,8 @@ static void step_out(struct fair *f, struct fair_flow *flow)
     if (!list_empty(&crowd->flows)) return;
     if (first) f->crowd_spent = 0;
     list_remove(&crowd->in_ring);
+    list_remove(&crowd->in_hurry);
+    crowd->is_ahead = false;
 }
 
 /* --- flows --- */
@@ -108,6 +112,7 @@ static struct fair_flow *begin_flow(struct fair *f, uint32_t origin, uint64_t nu
         list_init(&flow->in_ring);
         list_init(&flow->items);
         list_init(&flow->own.in_ring);
+        list_init(&flow->own.in_hurry);
         list_init(&flow->own.flows);
     } else {
         flow = LIST_FIRST(&f->spare, struct fair_flow, in_ring);
@@ -144,6 +149,14 @@ void fair_push(struct fair *f, uint32_t origin, uint64_t number, struct fair_ite
     f->count++;
 }
 
+void fair_hurry(struct fair *f, struct fair_item *item)
+{
+    struct fair_flow *flow = item->flow;
+
+    if (flow->items.next != &item->link || flow->crowd->count > 1) return;
+    list_push(&f->hurried, &flow->crowd->in_hurry);
+}
+
 struct fair_item *fair_first(const struct fair *f)
 {
     if (list_empty(&f->ring)) return NULL;
@@ -170,9 +183,28 @@ static void turn_round(struct list *ring)
     list_push(ring, first);
 }
 
+/* Between two turns. They keep their order. */
+static void let_ahead(struct fair *f)
+{
+    while (!list_empty(&f->hurried)) {
+        struct fair_crowd *last =
+            CONTAINER_OF(f->hurried.prev, struct fair_crowd, in_hurry);
+
+        list_remove(&last->in_hurry);
+        list_remove(&last->in_ring);
+        list_push(f->ring.next, &last->in_ring); /* a ring: before that link */
+        last->is_ahead = true;
+    }
+}
+
 void fair_end(struct fair *f, uint64_t cost)
 {
     CHECK(f->count > 0);
+    struct fair_crowd *crowd = first_crowd(f);
+    const bool lets_ahead = cost >= FAIR_TURN && !crowd->is_ahead;
+
+    list_remove(&crowd->in_hurry);
+    if (cost >= FAIR_TURN) crowd->is_ahead = false;
     f->spent += cost;
     f->crowd_spent += cost;
     fair_remove(f, fair_first(f));
@@ -185,6 +217,7 @@ void fair_end(struct fair *f, uint64_t cost)
         f->spent = f->crowd_spent = 0;
         turn_round(&f->ring);
     }
+    if (lets_ahead) let_ahead(f);
 }
 
 void fair_rest(struct fair *f)

@@ -116,6 +116,7 @@ static void pending_add(struct replica *r, uint64_t tag, uint64_t flow, struct b
     list_init(&p->by_sent);
     list_push(&w->all, &p->link);
     fair_push(&w->queue, r->self, flow, &p->turn);
+    if (!request_is_call(request)) fair_hurry(&w->queue, &p->turn);
 }
 
 static void pending_drop(struct writes *w, struct pending *p)
@@ -422,6 +423,7 @@ static void inbox_add(struct writes *w, uint32_t origin, uint64_t tag, uint64_t 
     *in = (struct inbound){ .origin = origin, .tag = tag, .len = request.len };
     memcpy(in->request, request.ptr, request.len);
     fair_push(&w->queue, origin, flow, &in->turn);
+    if (!request_is_call(request)) fair_hurry(&w->queue, &in->turn);
     c->count++;
     c->bytes += request.len;
 }

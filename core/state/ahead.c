@@ -158,6 +158,7 @@ void ahead_note_read(struct ahead *a, uint64_t began_us)
     const uint64_t took_us = os_us(CLOCK_MONOTONIC) - began_us;
 
     a->far.reads++;
+    a->far.took_us += took_us;
     if (took_us < SLOW_US) return;
     const uint64_t waited = blocks_waited_for(), blocks = waited - a->waited;
     a->waited = waited;

@@ -8,6 +8,7 @@ static void touch(struct cold_disk *d, struct bytes key)
     if (d->read_us == 0 || (d->warm[block / 64] & bit) != 0) return;
     d->warm[block / 64] |= bit;
     d->far.reads++;
+    if (!d->is_ahead) d->far.took_us += d->read_us;
     if (!d->is_ahead) d->far.waited_us += d->read_us;
 }
 

@@ -169,6 +169,36 @@ static void what_is_removed_is_never_met(void)
 }
 
 /* Nobody waits for more than one thing of each other flow. */
+static void push_cheap(int i, uint64_t flow)
+{
+    push(i, 1, flow);
+    fair_hurry(&f, &things[i].item);
+}
+
+static void what_looks_cheap_waits_for_one_dear_thing_and_not_for_a_round(void)
+{
+    for (int i = 0; i < 50; i++) push(i, 1, 1 + (uint64_t) i);
+    push_cheap(50, 1); /* it stays behind what its flow has */
+    push_cheap(100, 100);
+    push_cheap(101, 101);
+    IS(take(), 0);
+    IS(take_at(1), 100);
+    IS(take_at(1), 101);
+    for (int i = 1; i <= 50; i++) IS(take(), i);
+}
+
+static void what_only_looks_cheap_does_not_stop_the_round(void)
+{
+    for (int i = 0; i < 3; i++) push(i, 1, 1 + (uint64_t) i);
+    push_cheap(100, 100);
+    for (int i = 0; i < 3; i++) {
+        IS(take(), i);
+        push_cheap(101 + i, 101 + (uint64_t) i);
+        IS(take(), 100 + i);
+    }
+    IS(take(), 103);
+}
+
 static void in_a_storm_each_flow_keeps_its_order_and_nothing_is_lost(void)
 {
     uint64_t newest[4][8] = { 0 };
@@ -180,6 +210,7 @@ static void in_a_storm_each_flow_keeps_its_order_and_nothing_is_lost(void)
         if (things[i].number == 0) {
             const uint64_t flow = rng_below(&rng, 8);
             push(i, (uint32_t)rng_below(&rng, 4), flow_of(flow % 3, flow));
+            if (rng_below(&rng, 2) == 0) fair_hurry(&f, &things[i].item);
             if (rng_below(&rng, 50) == 0) fair_rest(&f);
             if (rng_below(&rng, 20) == 0 || first() < 0) fair_wake(&f);
         } else if (rng_below(&rng, 3) == 0) {
@@ -214,6 +245,8 @@ int main(void)
     TEST(a_turn_is_some_cheap_things);
     TEST(whose_turn_it_is_stays_so_until_it_is_removed);
     TEST(what_is_removed_is_never_met);
+    TEST(what_looks_cheap_waits_for_one_dear_thing_and_not_for_a_round);
+    TEST(what_only_looks_cheap_does_not_stop_the_round);
     TEST(in_a_storm_each_flow_keeps_its_order_and_nothing_is_lost);
     fair_fini(&f);
     return tap_done();

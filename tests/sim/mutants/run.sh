@@ -22,7 +22,7 @@ copy_tree() {
     rm -rf "$work/tree"
     mkdir "$work/tree"
     cp -rp CMakeLists.txt core lua recipes cli tests examples "$work/tree"
-    sed -i 's/ -Werror//' "$work/tree/CMakeLists.txt" # a planted bug may leave things unused
+    sed -i 's/-Werror//' "$work/tree/CMakeLists.txt" # a planted bug may leave things unused
 }
 copy_tree
 build() {

@@ -113,6 +113,8 @@ static int answer_children(struct buf *out, const struct job *j, struct kv_view 
     const struct names_page page = children_page(view, args, conn_asks(j->conn), scratch);
     const bool partial = page.hidden.count > 0;
 
+    /* To find a name takes half a microsecond, more than its few bytes stand for. */
+    conn_spend(j->conn, (page.count + page.hidden.count) * (size_t) SHARE_UNIT_BYTES / 2);
     if (page.hidden.count > HIDDEN_MAX) return answer_too_hidden(out, j);
     rpc_response_begin(out, j->id);
     pack_map(out, 4u + (j->class == JOB_LOCAL) + partial);
