@@ -159,6 +159,21 @@ static void print_log_tail(const struct options *o, const struct dev_node *n)
     if (len > 0 && room[len - 1] != '\n') fputc('\n', stderr);
 }
 
+/* Somebody leads. The founder that joins last would refuse its clients for a moment yet. */
+static void wait_for_followers(void)
+{
+    const uint64_t until = clock_now_ms() + LEADER_MS_MAX;
+
+    for (unsigned i = 0; i < state.nodes_count; i++) {
+        struct probe p;
+
+        while (dev_node_is_alive(&state, &state.nodes[i]) && clock_now_ms() < until &&
+               (!dev_node_probe(&state, &state.nodes[i], &p) || p.leader == 0)) {
+            usleep(LOOK_US);
+        }
+    }
+}
+
 /* Waits until `n` answers or, when it is NULL, until a leader serves; tells of a
  * failure. */
 static int wait_until_serving(const struct options *o, const struct dev_node *n)
@@ -375,6 +390,7 @@ int command_dev_start(const struct options *o)
     dev_state_unlock(lock);
     if (status != 0) return status;
     status = wait_until_serving(o, NULL);
+    if (status == 0) wait_for_followers();
     if (status == 0) status = let_in(o);
     if (status == 0) return print_servers(o);
     stop_all();
