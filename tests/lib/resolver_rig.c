@@ -72,9 +72,10 @@ void rig_fini(struct rig *g)
 static void keep_answer(void *ctx, const struct txn *t, uint64_t zxid, struct bytes result)
 {
     struct rig *g = ctx;
-    struct rig_answer *a = &g->answers[t->tag];
 
     if (t->origin == 0 || (t->flags & TXN_FINAL) == 0) return;
+    struct rig_answer *a = &g->answers[t->tag];
+
     a->count++;
     a->zxid = zxid;
     buf_clear(&a->bytes);
