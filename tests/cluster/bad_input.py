@@ -95,7 +95,8 @@ def start(*flags, user=None):
         command = ["setpriv", "--reuid", user, "--regid", user, "--clear-groups"] + command
     done = subprocess.run(command, capture_output=True, text=True, timeout=20,
                           stdin=subprocess.DEVNULL)
-    return done.returncode, done.stdout + done.stderr
+    # The usual admin port may be that of another test's server.
+    return done.returncode, re.sub(r'.*msg="no admin port: .*\n', "", done.stdout + done.stderr)
 
 
 def refuses(status, parts, *flags, user=None):
