@@ -15,6 +15,10 @@
 
 enum { LEVEL_FIRST = 1, LEVEL_OLDEST = 1, LEVEL_NEWEST = 2 };
 
+/* The level that each release introduced. Code that writes a newer format compares the cluster's
+ * level with one of these. */
+enum { LEVEL_0_2 = 2, LEVEL_0_3 = 3 };
+
 static_assert(LEVEL_OLDEST >= LEVEL_FIRST && LEVEL_NEWEST - LEVEL_OLDEST <= 1,
               "a build speaks two levels");
 
