@@ -1,4 +1,4 @@
-"""conversation.py -- docs/protocol.md is true: what is said there is said, and errors exist.
+"""conversation.py -- the conversation in docs/clients/writing-a-client.md is real; its errors exist.
 
 Method: its conversation is held with a new server, and compared with the page. With `--write` the
 page gets it. What differs each time, as times do, is left out; so are bytes of answers, which may
@@ -15,7 +15,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../lib"))
 from tidelock import TIDELOCKD, Cluster, Connection, begin, pack  # noqa: E402
 
-PAGE = os.path.join(HERE, "../../docs/protocol.md")
+PAGE = os.path.join(HERE, "../../docs/clients/writing-a-client.md")
 SHOWN = {"proto", "node", "members", "id", "client", "secret", "timeout_ms", "zxid", "path", "stat",
          "czxid", "version", "value", "token", "code", "name", "message", "last", "data"}
 SECRET = "(secret)"
@@ -119,14 +119,14 @@ def main() -> None:
     with open(PAGE, encoding="utf-8") as file:
         page = file.read()
     found = re.search(r"```text\n(# The first request.*?)\n```", page, re.S)
-    assert found, "docs/protocol.md has no conversation"
+    assert found, "docs/clients/writing-a-client.md has no conversation"
     held = talk(Cluster(1).addresses[0])
     if sys.argv[1:] == ["--write"]:
         with open(PAGE, "w", encoding="utf-8") as file:
             file.write(page[:found.start(1)] + held + page[found.end(1):])
         return
     same = held == found[1]
-    print("1..2\n%sok 1 - docs/protocol.md shows what is said" % ("" if same else "not "))
+    print("1..2\n%sok 1 - the page shows the real messages" % ("" if same else "not "))
     if not same:
         print("# it would be true with: python3 tests/clients/conversation.py --write")
         for old, new in zip(found[1].splitlines(), held.splitlines()):

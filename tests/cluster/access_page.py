@@ -1,6 +1,6 @@
-"""access_page.py -- the first commands of docs/access.md, as they stand there, secure a cluster.
+"""access_page.py -- the first commands of docs/operations/security.md secure a cluster.
 
-Method: three machines of their own (tests/lib/machines.py), configured as docs/production.md says.
+Method: three machines (tests/lib/machines.py), configured as in docs/operations/deploy.md.
 The commands are read out of the page and typed where its comments say; nothing is added but
 waiting.
 """
@@ -27,7 +27,7 @@ OWN, EACH, ANY = ("on your own machine", "on each server, as root", "on any serv
 def read_page() -> Dict[str, List[str]]:
     """The commands of the first block, by where they are typed."""
     commands: Dict[str, List[str]] = {}
-    with open(os.path.join(HERE, "../../docs/access.md"), encoding="utf-8") as page:
+    with open(os.path.join(HERE, "../../docs/operations/security.md"), encoding="utf-8") as page:
         block = page.read().split("```console\n", 1)[1].split("```", 1)[0]
     for line in block.splitlines():
         if line.startswith("# "):

@@ -1,10 +1,9 @@
-"""first_steps.py -- the programs on the pages docs/first-*.md work as they stand there.
+"""first_steps.py -- the programs in docs/getting-started/ work as printed.
 
 Method: each block is written into a file beside the client that its page names, compiled if its
 language asks for it, and run on one cluster; what it must leave behind is looked at. Languages
 whose tools are not here (sh .ci/packages ci) are named and left out.
 """
-import glob
 import os
 import re
 import shutil
@@ -27,7 +26,8 @@ cluster = Cluster(1)
 folder = make_folder()
 variables = environment(TIDELOCK_SERVERS=cluster.servers,
                         PATH=BIN + os.pathsep + os.environ["PATH"])
-pages = {os.path.basename(page)[6:-3]: page for page in glob.glob(ROOT + "/docs/first-*.md")}
+pages = {name: os.path.join(ROOT, "docs/getting-started", file) for name, file in
+         (("lock", "lock.md"), ("leader", "leader-election.md"), ("recipe", "first-recipe.md"))}
 
 
 def blocks(page: str, language: str) -> list[str]:
@@ -106,7 +106,6 @@ def languages() -> list[str]:
 
 @rule
 def programs_of_all_pages_can_be_built() -> None:
-    same(sorted(pages), ["leader", "lock", "recipe"], "pages")
     for language in languages():
         prepare(language)
 

@@ -1,4 +1,4 @@
-"""how_it_works.py -- every command of docs/how-it-works.md gives what the page shows.
+"""how_it_works.py -- every command of docs/concepts/paxos-tutorial.md gives what the page shows.
 
 Method: one shell types them all; see tests/lib/console.py.
 """
@@ -11,7 +11,7 @@ sys.path.insert(0, os.path.join(HERE, "../lib"))
 from console import check_page, matches  # noqa: E402
 from tidelock import BIN, TIDELOCK, begin, make_folder, rule, run  # noqa: E402
 
-PAGE = os.path.join(HERE, "../../docs/how-it-works.md")
+PAGE = os.path.join(HERE, "../../docs/concepts/paxos-tutorial.md")
 
 begin(120)
 

@@ -96,7 +96,7 @@ def the_lua_of_the_readme():
 @rule
 def the_page_about_the_shell():
     clear()
-    out = run_shell("docs/shell.md")
+    out = run_shell("docs/clients/cli.md")
     assert "/jobs/0000000000\n" in out and "colour = blue{" in out, out
     assert "- colour = blue\n+ colour = red\n" in out and '"version":4' in out, out
     same(execute("tidelock", "get", "/ledger"), "paid", "the guarded write")
@@ -105,7 +105,7 @@ def the_page_about_the_shell():
 @rule
 def the_page_about_locks():
     clear()
-    same(run_shell("docs/locks.md"),
+    same(run_shell("docs/clients/jobs-under-a-lock.md"),
          "one machine at a time\nthe report of today\nsent\n", "each once")
 
 
@@ -114,7 +114,7 @@ def the_page_about_c():
     clear()
     execute("tidelock", "create", "/ledger")
     execute("tidelock", "config", "put", "/config/app", "blue")
-    paid, follows = blocks("docs/c.md", "c")
+    paid, follows = blocks("docs/clients/c.md", "c")
     run_c(paid)
     same(execute("tidelock", "get", "/ledger"), "paid", "the guarded write")
     same(sorted(run_c(follows).splitlines()),
@@ -124,25 +124,25 @@ def the_page_about_c():
 @rule
 def the_page_about_lua():
     clear()
-    out = run_lua("docs/lua.md")
+    out = run_lua("docs/clients/lua.md")
     assert "limits\n" in out and "host-7\n" in out and "1\tcolour = blue\n" in out, out
     same(execute("tidelock", "get", "/ledger"), "closed", "the guarded writes")
 
 
 @rule
 def the_page_about_a_server_within_the_program():
-    same(run_lua("docs/local.md"), "", "what it prints")
+    same(run_lua("docs/clients/embedded-server.md"), "", "what it prints")
 
 
 @rule
 def the_page_about_servers():
-    assert "leader" in run_shell("docs/servers.md")
+    assert "leader" in run_shell("docs/operations/membership.md")
 
 
 @rule
 def the_other_pages():
     clear()
-    run_shell("docs/production.md")
+    run_shell("docs/operations/deploy.md")
     same(run_shell("docs/shipped-recipes.md").split("\n")[0], '{"value":2}', "a counter")
     run_lua("docs/shipped-recipes.md")
     same(execute("tidelock", "get", "/visits"), "4", "the counter")
@@ -166,7 +166,8 @@ def anchors(page):
 @rule
 def every_link_leads_somewhere():
     pages = [os.path.relpath(page, ROOT) for page in
-             glob.glob(ROOT + "/*.md") + glob.glob(ROOT + "/docs/*.md")]
+             glob.glob(ROOT + "/*.md") + glob.glob(ROOT + "/docs/**/*.md", recursive=True)
+             + glob.glob(ROOT + "/examples/**/*.md", recursive=True)]
     for page in pages:
         for link in re.findall(r"\]\(([^)\s]+)\)", text_of(page)):
             if link.startswith("http"):

@@ -1,5 +1,4 @@
-"""restore.py -- a backup is made and restored by the words of docs/production.md, on machines that
-were set up by them.
+"""restore.py -- the backup and restore commands of the manual work as printed.
 
 Method: three folders stand for three machines, each with its /etc, /var/lib and the sample
 configuration, in which only the addresses and the id are changed. The commands are those of the
@@ -53,7 +52,7 @@ def configure() -> None:
 
 def console(word: str) -> List[str]:
     """The commands of the first block of the page that has this in it."""
-    section = text_of(TOP, "docs/production.md").split("## Backup and restore")[1]
+    section = text_of(TOP, "docs/operations/deploy.md").split("## Backup and restore")[1]
     blocks = re.findall(r"```console\n(.*?)```", section, re.S)
     return next(b.splitlines() for b in blocks if word in b)
 
