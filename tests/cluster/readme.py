@@ -3,7 +3,7 @@
 Method: all blocks marked `sh` of a page are one script, all marked `lua` one program, and each
 marked `c` is a program of its own. What cannot be run here (other machines, systemd, a watch
 that goes on for ever) is marked `console`. Links must lead somewhere. The recipes of
-docs/recipes.md are run by tests/unit/guide.sh.
+docs/recipes/ are run by tests/unit/guide.sh.
 """
 import glob
 import os
@@ -143,16 +143,16 @@ def the_page_about_servers():
 def the_other_pages():
     clear()
     run_shell("docs/operations/deploy.md")
-    same(run_shell("docs/shipped-recipes.md").split("\n")[0], '{"value":2}', "a counter")
-    run_lua("docs/shipped-recipes.md")
+    same(run_shell("docs/reference/built-in-recipes.md").split("\n")[0], '{"value":2}', "a counter")
+    run_lua("docs/reference/built-in-recipes.md")
     same(execute("tidelock", "get", "/visits"), "4", "the counter")
 
 
 @rule
 def every_shipped_recipe_answers_as_called():
     clear()
-    run_shell("docs/recipes.md")
-    shown = "".join(blocks("docs/recipes.md", "sh"))
+    run_shell("docs/recipes/tutorial.md")
+    shown = "".join(blocks("docs/recipes/tutorial.md", "sh"))
     shipped = [line.split()[0] for line in execute("tidelock", "recipe", "list").splitlines()
                if line.endswith(" shipped")]
     same([name for name in shipped if "call %s." % name not in shown], [], "not shown")

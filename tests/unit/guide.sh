@@ -1,7 +1,7 @@
 #!/bin/sh
-# The examples of docs/recipes.md and docs/recipes/ are right: each block of Lua that begins with the
+# The examples of docs/recipes/ are right: each block of Lua that begins with the
 # name of a file is written there, and every recipe passes its tests. What stands in examples/ too is
-# the same there. Links lead somewhere. And the page names all there is.
+# the same there. And the page names all there is.
 cd "$(dirname "$0")/../.." || exit 1
 tidelock=${TIDELOCK_BUILD:-$PWD/build}/bin/tidelock
 . tests/lib/tap.sh
@@ -10,7 +10,7 @@ awk -v dir="$dir" '
     /^```/ { file = ""; inside = !inside; first = inside && $0 == "```lua"; next }
     first { first = 0; if ($1 == "--" && $2 ~ /\.lua$/) file = dir "/" $2 }
     inside && file != "" { print > file }
-' docs/recipes.md docs/recipes/*.md
+' docs/recipes/*.md docs/recipes/examples/*.md
 
 for tests in "$dir"/*_test.lua; do
     recipe=${tests%_test.lua}.lua
@@ -27,19 +27,10 @@ for file in "$dir"/*.lua; do
     result $? "the guide shows $same as it is" "$dir/out"
 done
 
-# Links from page to page, without what follows a #.
-for page in docs/recipes.md docs/recipes/*.md; do
-    grep -o '](\([^)#:]*\)' "$page" | cut -c 3- | grep . | sort -u | while read -r link; do
-        [ -e "$(dirname "$page")/$link" ] || echo "$page: $link is not there"
-    done
-done > "$dir/out"
-[ ! -s "$dir/out" ]
-result $? "links of the guide lead to pages" "$dir/out"
-
 # named WHAT PREFIX [PAGE]: every name in $dir/names stands in the page, behind PREFIX.
 named() {
     while read -r name; do
-        grep -qF -- "$2$name" "docs/${3:-recipes.md}" || echo "$name is missing"
+        grep -qF -- "$2$name" "docs/${3:-recipes/tutorial.md}" || echo "$name is missing"
     done < "$dir/names" > "$dir/out"
     [ ! -s "$dir/out" ]
     result $? "the page names $1" "$dir/out"
@@ -52,5 +43,5 @@ sed -n 's/^ \*     \(array\|math\|string\|table\|utf8\) *\(.*\)/\2/p' lua/librar
 named "every function of the library" ""
 sed -n 's/^function \([a-z]*\.[a-z][a-z_]*\)(tx, args.*/\1/p' recipes/*.lua |
     grep -v '\.cancel$' | sort -u > "$dir/names"
-named "every function of the shipped recipes" "| \`" shipped-recipes.md
+named "every function of the shipped recipes" "| \`" reference/built-in-recipes.md
 finish

@@ -94,9 +94,9 @@ for recipe in recipes/*.lua; do
     result $? "$(basename "$recipe") is in order" "$dir/out"
 done
 
-# Programs tell refusals apart by their codes, which docs/shipped-recipes.md lists.
+# Programs tell refusals apart by their codes, which docs/reference/built-in-recipes.md lists.
 cat > "$dir/codes.lua" <<'END'
-local page <const> = io.open("docs/shipped-recipes.md"):read("a"):match("## Codes.*")
+local page <const> = io.open("docs/reference/built-in-recipes.md"):read("a"):match("## Codes.*")
 local name <const> = arg[1]:match("([%l]+)%.lua$")
 local rows <const> = page:match("\n| `" .. name .. "` (.-)\n| `%l") or page:match("\n| `" .. name .. "` (.*)")
 local source <const> = io.open(arg[1]):read("a")
