@@ -9,7 +9,7 @@
 
 #include "core/base/bytes.h"
 
-#define CLI_VERSION "0.1.0"
+#define CLI_VERSION "0.3.0"
 
 enum cli_exit {
     CLI_OK = 0,

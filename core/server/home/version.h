@@ -2,6 +2,6 @@
 #ifndef CORE_SERVER_HOME_VERSION_H
 #define CORE_SERVER_HOME_VERSION_H
 
-#define TIDELOCK_VERSION "0.1.0"
+#define TIDELOCK_VERSION "0.3.0"
 
 #endif
