@@ -70,7 +70,7 @@ void resolver_change(struct resolver *r, const struct resolver_request *request,
 }
 
 void resolver_found(struct resolver *r, const struct roster *founders,
-                    struct resolver_time time)
+                    const struct level *level, struct resolver_time time)
 {
     static const struct asker nobody = { 0 };
     struct roster roster;
@@ -79,7 +79,12 @@ void resolver_found(struct resolver *r, const struct roster *founders,
     CHECK(roster_read(&r->pending.view, &roster) == 0 && roster.number == 0);
     r->now_ms = time.now_ms;
     r->wall_ms = time.wall_ms;
-    txn_begin(r, 0, 1);
+    txn_begin(r, 0, 2);
     roster_put(&r->tx, founders);
+    if (level->number > r->level.number) {
+        r->level = *level;
+        r->level_open = level->number;
+        level_put(&r->tx, level);
+    }
     txn_commit(r, &nobody, TXN_FINAL, (struct bytes){ 0 });
 }

@@ -50,6 +50,16 @@ void level_apply(struct kv_overlay *o, uint64_t zxid, struct bytes bytes)
     }
 }
 
+void level_preset(struct kv_overlay *o, uint32_t number)
+{
+    struct buf bytes = { 0 };
+
+    if (number == LEVEL_FIRST) return;
+    level_encode(&bytes, &(struct level){ .number = number, .founding = 1 });
+    level_apply(o, 0, buf_bytes(&bytes));
+    buf_fini(&bytes);
+}
+
 void level_put(struct tx *t, const struct level *l)
 {
     struct buf bytes = { 0 };

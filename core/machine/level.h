@@ -28,6 +28,9 @@ int level_decode(struct bytes bytes, struct level *l);
 int level_read(struct kv_view *v, struct level *l);
 /* The cell, of whom an op puts; the same for the leader's pending state and for apply. */
 void level_apply(struct kv_overlay *o, uint64_t zxid, struct bytes level);
+/* Stores the level in an empty state before machine_init(), without a transaction. For
+ * in-memory clusters, which have no bootstrap. */
+void level_preset(struct kv_overlay *o, uint32_t number);
 void level_put(struct tx *t, const struct level *l);
 
 /* For who moves cells without a machine: the level that this cell names, 0 if it is another

@@ -157,11 +157,10 @@ int migration_allows(struct resolver *r, struct bytes name)
                   "until that is done");
 }
 
-/* A server of release 0.1.0 would run the new source at once. Who has no peers is a test.
- */
+/* A server of release 0.1.0 would run the new source at once. */
 static bool all_know_migrations(const struct resolver *r)
 {
-    return r->level.number > LEVEL_FIRST || r->peers.newest == 0;
+    return r->level.number > LEVEL_FIRST;
 }
 
 /* One that was removed has left its tree. */

@@ -81,9 +81,10 @@ struct resolver_peers {
     uint32_t newest;
 };
 void resolver_peers(struct resolver *r, const struct resolver_peers *peers);
-/* On a state that has no roster yet: puts the one that the cluster was founded with. */
+/* On a state that has no roster yet: puts the one that the cluster was founded with, and
+ * the format level at which it starts, in one transaction. */
 void resolver_found(struct resolver *r, const struct roster *founders,
-                    struct resolver_time time);
+                    const struct level *level, struct resolver_time time);
 
 /* Answers a request that was not taken, through the batch like everything else, with `code`
  * and no effect, not even on its session: the same seq may be sent again. */

@@ -27,14 +27,21 @@ static void name_missing(const struct resolver *r, const struct roster *roster, 
     }
 }
 
-/* 0, or why the cluster cannot go there. The way back needs nobody's consent: each program
- * that speaks a level speaks the one below, until it is given up by a release. */
+/* Returns 0, or an error with its reason in `why`. A rollback needs no check of the other
+ * members, because every release supports all levels below its newest. */
 static int judge(struct resolver *r, uint32_t to, char *why)
 {
     const uint32_t from = r->level.number;
     struct roster roster;
 
     why[0] = '\0';
+    if (to < from && from > LEVEL_REVERSIBLE_MAX) {
+        snprintf(why, REASON_BYTES_MAX,
+                 "format level %u cannot be rolled back: to run an older version, restore "
+                 "a backup from before the upgrade was finished",
+                 (unsigned) from);
+        return ERR_BAD_PARAMS;
+    }
     if (to < LEVEL_OLDEST || to > r->peers.newest || (to != from + 1 && to + 1 != from)) {
         snprintf(why, REASON_BYTES_MAX,
                  "the cluster is at level %u, and its leader speaks %u to %u",
@@ -59,6 +66,13 @@ static void change(struct resolver *r, const struct request *q)
     if (r->level.number > r->level_open) r->level_open = r->level.number;
 }
 
+/* Applications written for release 0.2 request level 2 as a set-up step. A cluster above
+ * that level has all its features, so the request succeeds without a change. */
+static bool is_satisfied(const struct resolver *r, uint32_t to)
+{
+    return to == r->level.number || (to >= LEVEL_REVERSIBLE_MAX && to < r->level.number);
+}
+
 void level_resolve(struct resolver *r, const struct asker *a, const struct request *q)
 {
     struct result result = { .index = -1 };
@@ -68,15 +82,15 @@ void level_resolve(struct resolver *r, const struct asker *a, const struct reque
         txn_refuse_script(r, a);
         return;
     }
-    const int code =
-        q->level.number == r->level.number ? 0 : judge(r, q->level.number, why);
+    const bool satisfied = is_satisfied(r, q->level.number);
+    const int code = satisfied ? 0 : judge(r, q->level.number, why);
 
     if (code != 0) {
         txn_refuse(r, a, code, bytes_str(why), -1);
         return;
     }
     txn_begin(r, 0, 1);
-    if (q->level.number != r->level.number) change(r, q);
+    if (!satisfied) change(r, q);
     txn_answer(r, a, &result);
 }
 

@@ -167,7 +167,7 @@ struct membership {
 struct levels {
     uint32_t newest; /* that this program speaks */
     uint32_t used;   /* the highest of anything in the log or the state here */
-    uint64_t slot;   /* the last slot that has something above the first level; 0 = none */
+    uint64_t slots[LEVEL_NEWEST + 1]; /* by level: the last slot that uses it; 0 = none */
     uint32_t speaks[NODES_MAX]; /* by id - 1: the newest that it said; 0 = nothing yet */
 };
 
@@ -238,6 +238,7 @@ void levels_use(struct replica *r, uint64_t slot, uint32_t level); /* before it 
 void levels_use_batch(struct replica *r, uint64_t slot, const struct proposal *p);
 bool levels_is_deaf(const struct replica *r, uint32_t id);
 nodes_set levels_deaf(const struct replica *r);
+struct level levels_initial(const struct replica *r); /* of a new cluster */
 void levels_turn(struct replica *r); /* leader */
 
 bool full_refuses(const struct replica *r, struct bytes request); /* it could not be taken */

@@ -25,7 +25,7 @@ void levels_init(struct replica *r)
 
 void levels_use(struct replica *r, uint64_t slot, uint32_t level)
 {
-    if (level > LEVEL_FIRST && slot > r->levels.slot) r->levels.slot = slot;
+    if (level <= LEVEL_NEWEST && slot > r->levels.slots[level]) r->levels.slots[level] = slot;
     if (level <= r->levels.used || r->stopped) return;
     if (level > r->levels.newest) {
         replica_stop(r, machine_slot(&r->machine), REPLICA_OTHER_LEVEL);
@@ -65,14 +65,47 @@ bool replica_speaks(struct replica *r, uint32_t node, uint32_t newest)
 
 uint64_t replica_level_slot(const struct replica *r)
 {
-    return r->machine.level.number < r->levels.used ? r->levels.slot : 0;
+    uint64_t last = 0;
+
+    for (uint32_t level = r->machine.level.number + 1; level <= r->levels.used; level++) {
+        if (r->levels.slots[level] > last) last = r->levels.slots[level];
+    }
+    return last;
 }
 
 void replica_level_settle(struct replica *r)
 {
     CHECK(r->machine.level.number < r->levels.used);
     r->levels.used = r->machine.level.number;
-    r->levels.slot = 0;
+}
+
+/* The newest level that all initial members support; 0 while a member has not reported. */
+static uint32_t common_level(const struct replica *r)
+{
+    const struct roster *members = &r->config.founders;
+    uint32_t common = r->levels.newest;
+
+    for (uint32_t i = 0; i < members->count; i++) {
+        const uint32_t id = members->at[i].id;
+
+        if (id != r->self && r->levels.speaks[id - 1] < common)
+            common = r->levels.speaks[id - 1];
+    }
+    return common;
+}
+
+bool replica_awaits_levels(const struct replica *r)
+{
+    return !r->membership.stated && common_level(r) == 0;
+}
+
+/* A member that has not reported its level may run the first release. */
+struct level levels_initial(const struct replica *r)
+{
+    const uint32_t common = common_level(r);
+
+    if (common <= LEVEL_FIRST) return (struct level){ .number = LEVEL_FIRST };
+    return (struct level){ .number = common, .founding = r->config.founding };
 }
 
 /* Before the leader resolves: who could follow it to the next level. */

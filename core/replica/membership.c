@@ -35,10 +35,11 @@ void membership_tell_paxos(struct replica *r)
     paxos_alien(r->paxos, self != NULL && self->incarnation != r->config.incarnation);
 }
 
-void replica_found(struct replica *r, const struct roster *founders)
+void replica_found(struct replica *r, const struct roster *founders, uint64_t founding)
 {
     if (r->membership.stated) return;
     r->config.founders = *founders;
+    r->config.founding = founding;
     membership_init(r);
     membership_tell_paxos(r);
 }

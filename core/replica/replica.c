@@ -113,7 +113,9 @@ static void take_opening(struct replica *r)
         resolver_take_opening(r->resolver, resolver_now(r), &r->batch);
         return;
     }
-    resolver_found(r->resolver, &r->config.founders, resolver_now(r));
+    const struct level level = levels_initial(r);
+
+    resolver_found(r->resolver, &r->config.founders, &level, resolver_now(r));
     CHECK(resolver_take(r->resolver, &r->batch, &origins));
 }
 
@@ -578,7 +580,7 @@ struct replica *replica_new(const struct replica_config *config,
         if (restored->votes[i].slot > chosen) paxos_restore(r->paxos, &restored->votes[i]);
     }
     make_claim(r, restored);
-    r->levels.slot = r->claim.slot; /* any of what the log kept may be of its level */
+    levels_use(r, r->claim.slot, r->levels.used); /* any slot in the log may have that level */
     return r;
 fail:
     replica_free(r);

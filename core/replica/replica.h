@@ -106,6 +106,7 @@ struct replica_config {
     struct paxos_config paxos;
     struct roster founders; /* what the cluster was founded with, number 1; number 0 for a
                                server that joined later and learns it. See replica_found() */
+    uint64_t founding;      /* the cluster ID that a new cluster stores with its level */
     uint64_t incarnation;   /* of this server */
     uint32_t level_newest;  /* that it speaks; 0 = LEVEL_NEWEST */
     uint32_t level_used;    /* by the log and the state: what io.level said last; 0 = the first */
@@ -137,7 +138,7 @@ void replica_free(struct replica *r);
 
 /* The founders, known only now: before the first tick, and only on a state that knows no
  * roster of its own yet; else it is ignored. The sets of ids are those of the first start. */
-void replica_found(struct replica *r, const struct roster *founders);
+void replica_found(struct replica *r, const struct roster *founders, uint64_t founding);
 
 /* This server was a member, and what it has applied says that it is none any more, and it may
  * be the only one that knows so: as at io.removed, which is not called. Before the first tick. */
@@ -162,6 +163,9 @@ bool replica_meets(struct replica *r, struct replica_peer peer,
 /* `node` connects, and its program speaks the levels up to `newest` (0: it does not say). False
  * when it could not read what this server stores by now: then it is not heard, either. */
 bool replica_speaks(struct replica *r, uint32_t node, uint32_t newest);
+/* True while the cluster is new and an initial member has not reported its newest level. If
+ * this replica became the first leader now, the cluster would start at level 1. */
+bool replica_awaits_levels(const struct replica *r);
 /* The last slot whose place in the log or the state may be of a higher level than the one in
  * force; 0 = there is none. Once the state at rest is at it, and the log holds nothing of it and
  * before it, older programs may open them again, and are heard. */

@@ -63,10 +63,10 @@ def greeting(node: int, key: str) -> str:
 
 
 @rule
-def users_wait_for_the_end_of_the_upgrade() -> None:
+def a_new_cluster_accepts_users_without_an_upgrade() -> None:
     with admin() as root:
-        same(refusal(root, "user.add", "web"), "not_all_ready")
-        root.call("upgrade", 2)
+        same(refusal(root, "user.add", "first"), "ok")
+        root.call("user.remove", "first")
 
 
 @rule

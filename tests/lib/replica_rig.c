@@ -386,6 +386,9 @@ bool trio_restart(struct trio *t, uint32_t id)
     };
 
     n->replica = replica_new(&config, &restored, trio_now(t), why, sizeof why);
+    for (uint32_t peer = 1; n->replica != NULL && peer <= TRIO_NODES; peer++) {
+        if (peer != id) (void) replica_speaks(n->replica, peer, LEVEL_NEWEST);
+    }
     return n->replica != NULL;
 }
 

@@ -37,6 +37,11 @@ void rig_chill(struct rig *g, uint32_t read_us)
 
 void rig_init_with(struct rig *g, uint64_t seed, struct scripts *scripts)
 {
+    rig_init_at_level(g, seed, scripts, LEVEL_NEWEST);
+}
+
+void rig_init_at_level(struct rig *g, uint64_t seed, struct scripts *scripts, uint32_t level)
+{
     struct resolver_config config = { .scripts = scripts, .seed = seed };
 
     memset(g, 0, sizeof *g);
@@ -47,6 +52,8 @@ void rig_init_with(struct rig *g, uint64_t seed, struct scripts *scripts)
     cold_disk_init(&g->disk, &g->written.view);
     kv_overlay_init(&g->store, &g->disk.view, seed);
     kv_overlay_init(&g->twin_store, NULL, seed + 1);
+    level_preset(&g->store, level);
+    level_preset(&g->twin_store, level);
     CHECK(machine_init(&g->machine, &g->store) == 0);
     CHECK(machine_init(&g->twin, &g->twin_store) == 0);
     g->resolver = resolver_new(&config, &g->machine);

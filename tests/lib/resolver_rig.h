@@ -52,6 +52,8 @@ struct rig {
 
 void rig_init(struct rig *g, uint64_t seed);
 void rig_init_with(struct rig *g, uint64_t seed, struct scripts *scripts); /* not the rig's */
+/* The two functions above start at LEVEL_NEWEST. */
+void rig_init_at_level(struct rig *g, uint64_t seed, struct scripts *scripts, uint32_t level);
 void rig_fini(struct rig *g);
 /* All that the leader has applied lies on a disk whose reads take so long. */
 void rig_chill(struct rig *g, uint32_t read_us);

@@ -1,6 +1,7 @@
 #include "tests/sim/upgrades.h"
 
 #include "core/base/check.h"
+#include "core/base/hash.h"
 #include "core/machine/request.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/world.h"
@@ -19,14 +20,26 @@ static bool is_on(const struct world *w)
     return w->options.upgrade_gap_ms > 0;
 }
 
+/* The newest level of the older release in this run. */
+static uint32_t older_level(const struct world *w)
+{
+    return LEVEL_FIRST + (uint32_t) (hash_u64(w->options.seed, 1) % (LEVEL_NEWEST - 1));
+}
+
+/* All initial members run the older release, if the run has one. */
+static uint32_t initial_level(const struct world *w)
+{
+    return is_on(w) ? older_level(w) : LEVEL_NEWEST;
+}
+
 uint32_t upgrades_newest(const struct server *n)
 {
-    return n->is_older ? LEVEL_FIRST : LEVEL_NEWEST;
+    return n->is_older ? older_level(n->world) : LEVEL_NEWEST;
 }
 
 void upgrades_stores(struct server *n, uint32_t level)
 {
-    if (level > n->world->level_asked) {
+    if (level > n->world->level_asked && level > initial_level(n->world)) {
         broken(n->world, "node %u stores level %u, for which nobody asked", n->id, level);
     }
     trace(n->world, "node %u stores level %u", n->id, level);
@@ -65,6 +78,7 @@ void upgrades_tick(struct server *n)
     for (uint32_t id = 1; id <= w->options.nodes; id++) {
         const struct server *peer = &w->nodes[id - 1];
 
+        if (peer != n && !is_on(w)) (void) replica_speaks(n->replica, id, LEVEL_NEWEST);
         if (peer == n || !peer->up || peer->frozen || upgrades_greeted(n, peer)) continue;
         if (!w->cut[id - 1][n->id - 1] && !w->cut[n->id - 1][id - 1])
             upgrades_greet(n, peer);
@@ -76,12 +90,13 @@ void upgrades_tick(struct server *n)
 /* Nobody puts a program back that would not start. */
 static void exchange(struct server *n, bool older)
 {
-    if (n->is_older == older || (older && n->level_stored > LEVEL_FIRST)) return;
+    const uint32_t supported = older ? older_level(n->world) : LEVEL_NEWEST;
+
+    if (n->is_older == older || n->level_stored > supported) return;
     if (n->frozen || n->lost || n->away) return;
     trace(n->world, "node %u gets the %s program", n->id, older ? "older" : "newer");
     if (n->up) node_crash(n);
-    if (older && n->level_stored > LEVEL_FIRST)
-        return; /* it wrote that with its last effect */
+    if (n->level_stored > supported) return; /* it wrote that with its last effect */
     n->is_older = older;
     n->world->stats.exchanged++;
 }
@@ -104,8 +119,10 @@ static void ask(struct world *w, struct server *n)
     struct buf request = { 0 };
 
     if (!n->up || n->frozen || n->is_older) return;
-    if (level > LEVEL_FIRST && !chance(w, BACK_PERMILLE)) return;
-    q.level.number = level > LEVEL_FIRST ? level - 1 : level + 1;
+    const bool back = level > LEVEL_FIRST && chance(w, BACK_PERMILLE);
+
+    if (!back && level == LEVEL_NEWEST) return;
+    q.level.number = back ? level - 1 : level + 1;
     if (q.level.number > w->level_asked) w->level_asked = q.level.number;
     trace(w, "the operator asks node %u for level %u", n->id, q.level.number);
     request_encode(&request, &q);
@@ -113,7 +130,7 @@ static void ask(struct world *w, struct server *n)
                           buf_bytes(&request));
     buf_fini(&request);
     node_soon(n);
-    if (level == LEVEL_FIRST && chance(w, HASTY_PERMILLE))
+    if (!back && chance(w, HASTY_PERMILLE))
         world_at(w, rng_below(&w->rng, HASTY_US), put_back, some_node(w));
 }
 
@@ -125,6 +142,14 @@ static struct server *find_older(struct world *w)
     return NULL;
 }
 
+static bool is_bootstrapped(const struct world *w)
+{
+    for (uint32_t i = 0; i < w->options.nodes; i++) {
+        if (w->nodes[i].up && replica_status(w->nodes[i].replica).zxid > 0) return true;
+    }
+    return false;
+}
+
 /* Mostly he gets on with it: the last older program is exchanged, and the upgrade finished.
  */
 static void live(struct world *w, void *ctx)
@@ -133,7 +158,9 @@ static void live(struct world *w, void *ctx)
 
     (void) ctx;
     if (w->healed != 0) return;
-    if (older != NULL && chance(w, NEWER_PERMILLE)) {
+    if (!is_bootstrapped(w)) {
+        trace(w, "the operator waits for the cluster to start");
+    } else if (older != NULL && chance(w, NEWER_PERMILLE)) {
         exchange(older, false);
     } else if (chance(w, ASKS_PERMILLE)) {
         ask(w, some_node(w));
@@ -151,6 +178,7 @@ void upgrades_start(struct world *w)
 
 void upgrades_end(struct world *w)
 {
+    if (!is_bootstrapped(w)) w->level_asked = LEVEL_NEWEST; /* it will start at that level */
     for (uint32_t i = 0; i < w->options.nodes; i++) {
         struct server *n = &w->nodes[i];
 

@@ -15,14 +15,14 @@ static void three_servers(nodes_set heard, nodes_set able)
 {
     struct roster roster = { .number = 1, .count = 3 };
 
-    begin();
+    rig_init_at_level(&g, 1, &g.scripts, LEVEL_FIRST);
     for (uint32_t i = 0; i < 3; i++) {
         roster.at[i] =
             (struct member){ .id = i + 1, .kind = MEMBER_VOTER, .incarnation = i + 1 };
         snprintf(roster.at[i].peer, sizeof roster.at[i].peer, "h%u:1", i + 1);
     }
     rig_settle(&g);
-    resolver_found(g.resolver, &roster, g.now);
+    resolver_found(g.resolver, &roster, &(struct level){ .number = LEVEL_FIRST }, g.now);
     rig_settle(&g);
     resolver_peers(g.resolver, &(struct resolver_peers){ heard, able, LEVEL_NEWEST });
 }
@@ -54,7 +54,7 @@ static bool has_cell(void)
     return kv_get(&g.store.view, BYTES_LIT("mlevel"), &cell);
 }
 
-static void a_cluster_begins_at_the_level_of_the_first_release(void)
+static void level_1_stores_no_level(void)
 {
     three_servers(7, 7);
     IS(g.machine.level.number, 1);
@@ -107,8 +107,20 @@ static void a_level_that_nobody_speaks_is_refused(void)
 {
     three_servers(7, 7);
     IS(ask(3), ERR_BAD_PARAMS);
+    for (uint32_t level = 2; level <= LEVEL_NEWEST; level++) IS(ask(level), 0);
+    IS(ask(LEVEL_NEWEST + 1), ERR_BAD_PARAMS);
+    end();
+}
+
+static void level_3_cannot_be_rolled_back(void)
+{
+    three_servers(7, 7);
     IS(ask(2), 0);
-    IS(ask(3), ERR_BAD_PARAMS);
+    IS(ask(3), 0);
+    OK(g.machine.level.founding == FOUNDING);
+    IS(ask(2), 0); /* the set-up step of release 0.2 */
+    IS(ask(1), ERR_BAD_PARAMS);
+    IS(g.machine.level.number, 3);
     end();
 }
 
@@ -163,11 +175,12 @@ static void a_recovery_is_counted_from_the_second_level_on(void)
 
 int main(void)
 {
-    TEST(a_cluster_begins_at_the_level_of_the_first_release);
+    TEST(level_1_stores_no_level);
     TEST(the_level_waits_for_the_last_server);
     TEST(with_all_of_them_it_rises_and_what_follows_is_written_so);
     TEST(the_way_back_leaves_nothing_of_it_in_the_state);
     TEST(a_level_that_nobody_speaks_is_refused);
+    TEST(level_3_cannot_be_rolled_back);
     TEST(a_batch_of_a_later_level_is_no_damage);
     TEST(a_change_of_the_level_stands_in_no_batch_of_the_first);
     TEST(a_recovery_is_counted_from_the_second_level_on);

@@ -5,6 +5,7 @@
  * turn after each request. So there is time to ask, and to change leaders, in between. */
 #include "core/machine/inspect.h"
 #include "core/tree/node.h"
+#include "core/machine/inside.h"
 #include "tests/lib/trial_one.h"
 
 enum { SLICES = 12 };
@@ -148,7 +149,7 @@ static void one_that_fails_is_undone_by_whoever_leads(void)
 static void it_needs_a_cluster_whose_servers_all_know_of_it(void)
 {
     fill();
-    resolver_peers(t.resolver, &(struct resolver_peers){ .newest = LEVEL_NEWEST });
+    t.resolver->level.number = LEVEL_FIRST;
     IS(put_source("ledger", NEW), ERR_NOT_ALL_READY);
     STR(data("/tidelock/recipes/ledger"), OLD);
     end();

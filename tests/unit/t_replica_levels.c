@@ -15,6 +15,13 @@ static void all_speak(uint32_t newest)
     }
 }
 
+static void begin_at_level(uint32_t level)
+{
+    t = trio_new(3);
+    all_speak(level);
+    trio_lead(t, 1);
+}
+
 /* What is chosen is told to all with the next heartbeat. */
 static void spread(void)
 {
@@ -34,7 +41,7 @@ static int finish(uint32_t at)
 
 static void the_level_rises_on_all_or_on_none(void)
 {
-    begin(3);
+    begin_at_level(1);
     all_speak(2);
     OK(replica_speaks(trio_replica(t, 1), 3, 1));
     IS(finish(2), ERR_NOT_ALL_READY);
@@ -52,7 +59,7 @@ static void the_level_rises_on_all_or_on_none(void)
 
 static void an_older_program_that_comes_back_is_sent_nothing_and_not_heard(void)
 {
-    begin(3);
+    begin_at_level(1);
     all_speak(2);
     IS(finish(1), 0);
     OK(!replica_speaks(trio_replica(t, 1), 3, 1));
@@ -79,7 +86,7 @@ static void an_older_program_that_comes_back_is_sent_nothing_and_not_heard(void)
 
 static void at_the_first_level_everybody_is_heard_whatever_he_speaks(void)
 {
-    begin(3);
+    begin_at_level(1);
     all_speak(0);
     trio_create(t, 3, "/x");
     spread();
@@ -91,8 +98,57 @@ static void at_the_first_level_everybody_is_heard_whatever_he_speaks(void)
     end();
 }
 
+/* Server 3 reports `reported` as its newest level, and the others LEVEL_NEWEST. */
+static void check_initial_level(uint32_t reported, uint32_t expected)
+{
+    t = trio_new(3);
+    OK(replica_speaks(trio_replica(t, 1), 3, reported));
+    IS(replica_awaits_levels(trio_replica(t, 1)), reported == 0);
+    trio_lead(t, 1);
+    spread();
+    OK(!replica_awaits_levels(trio_replica(t, 1)));
+    for (uint32_t id = 1; id <= 3; id++) {
+        IS(trio_status(t, id).zxid, 1);
+        IS(trio_status(t, id).level.number, expected);
+        IS(trio_status(t, id).level_used, expected);
+    }
+    all_agree();
+    end();
+}
+
+static void a_new_cluster_starts_at_the_newest_level_of_its_oldest_member(void)
+{
+    for (uint32_t level = LEVEL_FIRST; level <= LEVEL_NEWEST; level++)
+        check_initial_level(level, level);
+    check_initial_level(LEVEL_NEWEST + 1, LEVEL_NEWEST);
+}
+
+static void a_member_that_reports_no_level_counts_as_the_first_release(void)
+{
+    check_initial_level(0, LEVEL_FIRST);
+}
+
+static void a_new_leader_does_not_raise_the_level_of_an_existing_cluster(void)
+{
+    for (uint32_t level = LEVEL_FIRST; level < LEVEL_NEWEST; level++) {
+        begin_at_level(level);
+        spread();
+        all_speak(LEVEL_NEWEST);
+        trio_crash(t, 1);
+        trio_pass(t, 4 * ELECTION_MAX_MS);
+        trio_create(t, 2, "/x");
+        spread();
+        OK(trio_exists(t, 2, "/x"));
+        IS(trio_status(t, 2).level.number, level);
+        end();
+    }
+}
+
 int main(void)
 {
+    TEST(a_new_cluster_starts_at_the_newest_level_of_its_oldest_member);
+    TEST(a_member_that_reports_no_level_counts_as_the_first_release);
+    TEST(a_new_leader_does_not_raise_the_level_of_an_existing_cluster);
     TEST(the_level_rises_on_all_or_on_none);
     TEST(an_older_program_that_comes_back_is_sent_nothing_and_not_heard);
     TEST(at_the_first_level_everybody_is_heard_whatever_he_speaks);

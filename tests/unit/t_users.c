@@ -24,13 +24,11 @@ static void begin_at(uint32_t level)
                              .count = 1,
                              .at = {
                                  { .id = 1, .kind = MEMBER_VOTER, .incarnation = 1 } } };
-    const struct request q = { .kind = REQUEST_LEVEL, .level = { level, 9, 0 } };
 
-    begin();
-    resolver_found(g.resolver, &roster, g.now);
-    rig_settle(&g);
-    resolver_peers(g.resolver, &(struct resolver_peers){ 1, 1, LEVEL_NEWEST });
-    IS(code(rig_submit(&g, &q)), 1);
+    rig_init_at_level(&g, 7, &g.scripts, LEVEL_FIRST);
+    a = rig_open(&g);
+    b = rig_open(&g);
+    resolver_found(g.resolver, &roster, &(struct level){ level, 9, 0 }, g.now);
     rig_settle(&g);
     IS(g.machine.level.number, level);
 }

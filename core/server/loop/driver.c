@@ -27,6 +27,9 @@ enum {
     /* Whoever dials this address does so again in less, and would know of a cluster that was
      * founded here before: the clients of that one must not meet an empty tree. */
     FOUND_ALONE_MS = 600,
+    /* How long the first election of a new cluster waits for all initial members to report
+     * their format levels. A member that is lost for good must not block the others. */
+    LEVELS_WAIT_MS = 5000,
     LEADERLESS_MS = 2000, /* longer than any election: the operator has to hear of it */
 };
 
@@ -67,7 +70,7 @@ static void follow_snapshots(struct driver *d)
  * not driven at all. */
 static bool takes_part(const struct driver *d)
 {
-    return d->begun && d->config.datadir->identity.joined;
+    return d->founded && (d->levels_due_ms == 0 || !replica_awaits_levels(d->replica));
 }
 
 /* One that never took part has nothing to tidy, and lingering would only mislead. */
@@ -122,11 +125,25 @@ static void follow_removal(struct driver *d)
 /* Who the others are is known once this server has joined. */
 static void found_when_joined(struct driver *d)
 {
-    if (d->founded || !takes_part(d)) return;
+    if (d->founded || !d->begun || !d->config.datadir->identity.joined) return;
     const struct roster founders =
         membership_founders(&d->config.datadir->identity, d->config.advertise);
-    if (founders.number != 0) replica_found(d->replica, &founders);
+    if (founders.number != 0) replica_found(d->replica, &founders, driver_founding(d));
     d->founded = true;
+    d->levels_due_ms = clock_now().now_ms + LEVELS_WAIT_MS;
+}
+
+static void end_wait_for_levels(struct driver *d, uint64_t now_ms)
+{
+    const bool awaits = replica_awaits_levels(d->replica);
+
+    if (d->levels_due_ms == 0 || (awaits && now_ms < d->levels_due_ms)) return;
+    d->levels_due_ms = 0;
+    if (!awaits) return;
+    log_line(LOG_WARN, "server",
+             "msg=\"an initial member has not reported its format level\" text=\"the "
+             "cluster may start at level 1; run `tidelock upgrade finish` when all members "
+             "are up\"");
 }
 
 static bool on_meets(void *ctx, struct peer_id peer, const struct witness_claim *claim)
@@ -342,6 +359,7 @@ static void on_tick(uv_timer_t *timer)
     replica_listens(d->replica, d->config.clients.listens(d->config.clients.ctx));
     d->begun = d->begun || time.now_ms >= d->begins_ms;
     found_when_joined(d);
+    end_wait_for_levels(d, time.now_ms);
     if (takes_part(d)) {
         replica_tick(d->replica, time);
         tell_leaderless(d, time);
@@ -507,6 +525,7 @@ int driver_open(const struct driver_config *config, struct driver **driver, char
     votes_release(recovered);
     free(recovered);
     if (code != 0) return code;
+    found_when_joined(d);
     start_handles(d);
 
     const struct witness_claim claim = replica_claim(d->replica);
