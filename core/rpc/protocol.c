@@ -13,164 +13,201 @@ static const struct {
 };
 
 static const char introduction[] =
-    "# The protocol of Tidelock\n"
+    "# Protocol reference\n"
     "\n"
-    "This document is printed by `tidelockd --print-protocol` from the tables that the\n"
-    "server itself obeys.\n"
+    "This document is the output of `tidelockd --print-protocol`. The methods, limits and\n"
+    "errors come from the tables that the server uses.\n"
     "\n"
     "## Messages\n"
     "\n"
-    "Client and server speak\n"
-    "[MessagePack-RPC](https://github.com/msgpack-rpc/msgpack-rpc) over TCP: one\n"
-    "message behind the other, without any framing around them.\n"
+    "Clients and servers exchange\n"
+    "[MessagePack-RPC](https://github.com/msgpack-rpc/msgpack-rpc) messages over TCP.\n"
+    "Messages follow each other directly, without additional framing.\n"
     "\n"
-    "| message | form |\n"
+    "| Message | Format |\n"
     "|---|---|\n"
     "| request | `[0, msgid, method, params]` |\n"
     "| response | `[1, msgid, error, result]` |\n"
     "| notification | `[2, method, params]` |\n"
     "\n"
-    "`msgid` is an unsigned number of 32 bits that the response repeats. Requests may\n"
-    "be sent without waiting for earlier responses, and responses may come in any\n"
-    "order. `params` is an array: the method's arguments in order and then, if any\n"
-    "option is given, one map of options. All arguments are required; all options may\n"
-    "be left out. Names and other texts may be str or bin, integers floats without a fraction.\n"
-    "An unknown method, option or a value of a wrong type is answered with an error.\n"
-    "Notifications of a client are ignored.\n"
+    "`msgid` is a 32-bit unsigned integer that the server copies into the response. A\n"
+    "client may send requests without waiting for earlier responses, and responses may\n"
+    "arrive in any order.\n"
     "\n"
-    "The first request of a connection is `hello`:\n"
+    "`params` is an array that contains the method's arguments in order, optionally\n"
+    "followed by one map of options. Every argument is required and every option is\n"
+    "optional. Text may be encoded as str or bin, and an integer may be encoded as a float\n"
+    "without a fractional part. An unknown method, an unknown option or a value of the\n"
+    "wrong type produces an error response. The server ignores notifications from clients.\n"
+    "\n"
+    "The first request on a connection must be `hello`:\n"
     "\n"
     "    [0, 1, \"hello\", []]\n"
     "    [1, 1, nil, {\"proto\": 2, \"node\": 1, \"leader\": 3, \"members\": [...], ...}]\n"
     "\n"
-    "MessagePack-RPC libraries do that, such as pynvim's for Python and npm's msgpack5rpc and\n"
-    "neovim; with a MessagePack library alone it is a page of code.\n"
+    "Generic MessagePack-RPC libraries work, for example pynvim for Python, and msgpack5rpc\n"
+    "and neovim from npm. With a plain MessagePack library, a client is about a page of code.\n"
     "\n"
-    "Bytes that are no message close the connection. The last that comes on it says why: the\n"
-    "answer to that request, or else `[2, \"closing\", [text]]`.\n"
+    "If the server receives bytes that are not a valid message, it closes the connection.\n"
+    "Its last message gives the reason. That message is either the response to the invalid\n"
+    "request or `[2, \"closing\", [text]]`.\n"
     "\n"
-    "A failed request has a nil result and the error\n"
-    "`{code: int, name: str, message: str, details}`. `details` is nil or a map:\n"
-    "`zxid` of the transaction that refused it; for a `multi` also `index`, which op was\n"
-    "refused, counted from 0 (-1: a guard among the options); for a `call` or a `query` also\n"
-    "`value`, if the recipe gave one; for `busy`, `retry_ms`: when to ask again; for\n"
-    "`bad_protocol`, `min` and `max`: the protocols that the server speaks.\n"
+    "The response to a failed request has a nil result and the error\n"
+    "`{code: int, name: str, message: str, details}`. `details` is nil or a map with these\n"
+    "fields:\n"
     "\n"
-    "A `stat` is a map of these members:";
+    "| Field | Meaning |\n"
+    "|---|---|\n"
+    "| `zxid` | The transaction in which the request was rejected. |\n"
+    "| `index` | For `multi`: the zero-based index of the failed op, or -1 if a guard in the options failed. |\n"
+    "| `value` | For `call` and `query`: the details that the recipe provided, if any. |\n"
+    "| `retry_ms` | For `busy`: how long to wait before retrying. |\n"
+    "| `min`, `max` | For `bad_protocol`: the protocol versions that the server supports. |\n"
+    "\n"
+    "A `stat` is a map with these fields:";
 
 static const char introduction_end[] =
     "\n"
-    "Data is accepted as str, bin or nil, and comes back as bin or nil.\n"
+    "The server accepts node data as str, bin or nil, and returns it as bin or nil.\n"
     "\n"
-    "A write with the options `session` and `seq` is done once, however often and to\n"
-    "whichever server it is sent: `seq` counts the session's writes 1, 2, 3, ... and a\n"
-    "repeated one gets the first result. One that is refused as broken (`bad_option`, say)\n"
-    "has used its `seq` or may give it again, as the client likes; one that is refused for now\n"
-    "(`busy`, `no_quorum`) is to be sent again. `ack` says that all results up to it have been\n"
-    "received. A write with a `guard` takes place only if each node named there exists\n"
-    "with that czxid.\n";
+    "A write with the options `session` and `seq` is applied exactly once, no matter how\n"
+    "often or to which server it is sent. `seq` numbers the session's writes 1, 2, 3 and so\n"
+    "on, and a repeated write returns the original result. If a write is rejected as\n"
+    "malformed (for example with `bad_option`), the client may either reuse its `seq` or\n"
+    "continue with the next number. If it fails with a temporary error (`busy`, `no_quorum`),\n"
+    "the client must send it again. `ack` confirms that the client has received all results\n"
+    "up to that `seq`.\n"
+    "\n"
+    "A write with the option `guard` is applied only if each listed node exists and has the\n"
+    "given czxid.\n";
 
 static const char watches[] =
-    "\n## Watches\n"
     "\n"
-    "A watch tells of changes at one path, whether a node stands there or not, until it is\n"
-    "ended by `unwatch` or the connection closes. `data` (true unless given) is for the node\n"
-    "itself, `children` for its list of children, `recursive` for the node and all nodes below\n"
-    "it, without `children`. With `once` it ends with its first event. The client chooses the\n"
-    "number, one that is not in use on the connection.\n"
+    "## Watches\n"
+    "\n"
+    "A watch reports changes at one path, whether or not a node exists there. It lasts until\n"
+    "the client calls `unwatch` or the connection closes. The client chooses the watch's\n"
+    "number, which must not be in use on the connection.\n"
+    "\n"
+    "| Option | Effect |\n"
+    "|---|---|\n"
+    "| `data` | Report changes to the node itself. Default: true. |\n"
+    "| `children` | Report changes to the node's list of children. |\n"
+    "| `recursive` | Report changes to the node and all its descendants. Cannot be combined with `children`. |\n"
+    "| `once` | Remove the watch after its first event. |\n"
+    "| `value` | Include the node's data in events. |\n"
+    "\n"
+    "One notification contains all events that one transaction causes on the connection:\n"
     "\n"
     "    [2, \"events\", [zxid, [[watch, kind, path, data], ...]]]\n"
     "\n"
-    "is all that one transaction means to the connection's armed watches; for several watches\n"
-    "that hear of the same, `watch` is an array of their numbers. `kind` is `created`,\n"
-    "`changed`, `deleted` or `children` (a child was created or deleted); `data` comes with\n"
-    "`created` and `changed` if the watch was armed with `value`, and is the data that the\n"
-    "transaction left. Notifications come in the order of zxids, and before any answer on the\n"
-    "same connection that shows their change: an answer that names a zxid says that all events\n"
-    "of armed watches up to it have come.\n"
+    "If an event matches several watches, `watch` is an array of their numbers. `kind` is\n"
+    "`created`, `changed`, `deleted` or `children` (a child was created or deleted). If the\n"
+    "watch has the option `value`, `created` and `changed` events include the node's data as\n"
+    "of the end of the transaction.\n"
     "\n"
-    "The answer to `watch` names the zxid behind which events come, and the node's stat then,\n"
-    "or nil. With `since`, the last zxid of which the client has seen everything, the events\n"
-    "above it come first, as notifications before the answer, each once; a `once` watch that\n"
-    "fires so is not armed. The error `lagged` means that they are no longer kept: arm without\n"
-    "`since`, then read again. `watch.many` does the same for many watches, which are answered\n"
-    "together; an error is of all of them.\n"
+    "Notifications arrive in zxid order, and before any response on the same connection that\n"
+    "reflects the change. A response that contains a zxid therefore means that the client has\n"
+    "received all events up to that zxid.\n"
+    "\n"
+    "The response to `watch` contains the zxid after which events are reported, and the\n"
+    "node's stat at that zxid (nil if the node does not exist).\n"
+    "\n"
+    "To resume a watch, set `since` to the last zxid for which the client has all events. The\n"
+    "server sends each later event once, before the response. If one of these events fires a\n"
+    "`once` watch, the watch is not registered. The error `lagged` means that the server no\n"
+    "longer has these events: register the watch without `since`, then read the data again.\n"
+    "`watch.many` registers many watches with a single response. An error response applies\n"
+    "to all of them.\n"
+    "\n"
+    "If a client leaves too many events unread, the server removes watches and sends:\n"
     "\n"
     "    [2, \"lagged\", [zxid, [watch, ...]]]\n"
     "\n"
-    "says that these armed watches are gone, because the connection left too many events\n"
-    "unread; everything up to that zxid was sent, so they can be armed again with it as\n"
-    "`since`. To a connection with armed watches that had nothing to hear for long,\n"
+    "All events up to `zxid` were sent, so the client can register these watches again with\n"
+    "that zxid as `since`.\n"
+    "\n"
+    "If a connection's watches have had no events for a long time, the server sends:\n"
     "\n"
     "    [2, \"progress\", [zxid]]\n"
     "\n"
-    "says up to where that is everything.\n"
+    "This means that the client has received all events up to `zxid`.\n"
     "\n"
-    "With `snapshot` a watch is told what stands at its path, and with `recursive` below it,\n"
-    "after its answer:\n"
+    "With the option `snapshot`, the response is followed by the current state of the node\n"
+    "and, with `recursive`, of its descendants:\n"
     "\n"
     "    [2, \"nodes\", [zxid, watch, [[path, mzxid, data], ...], more]]\n"
     "\n"
-    "page by page as the connection reads, a node before those below it, with the transaction\n"
-    "that changed its data last, and with the data if the watch was armed with `value`. Pages\n"
-    "are of different zxids: between them the watch hears of changes of nodes that it was told\n"
-    "of (or would have been, had they stood there). With the page whose `more` is false, all\n"
-    "that came adds up to the tree at exactly its zxid, and whole transactions follow.\n";
+    "The server sends one page at a time, as fast as the client reads them, with parents\n"
+    "before their children. `mzxid` is the transaction that last changed the node's data,\n"
+    "and `data` is present if the watch has the option `value`. Pages may be read at\n"
+    "different zxids. Between pages, the watch reports changes to the paths that the snapshot\n"
+    "has already passed. After the page in which `more` is false, the pages and events\n"
+    "together equal the tree at that page's zxid. From then on, the watch reports complete\n"
+    "transactions.\n";
 
 static const char moved[] =
-    "\n## Sessions that move\n"
     "\n"
-    "A session is on the connection where it was opened or attached last, at whichever server.\n"
-    "The one that had it before is told, unless that is lost on the way,\n"
+    "## Moving a session\n"
+    "\n"
+    "A session is attached to the connection on which it was most recently opened or\n"
+    "attached, on any server. The previous connection receives this notification, although\n"
+    "delivery is not guaranteed:\n"
     "\n"
     "    [2, \"moved\", [session]]\n"
     "\n"
-    "and what it asks of the session is refused with `not_attached`.\n";
+    "Further requests for the session on the previous connection fail with `not_attached`.\n";
 
 static const char members[] =
-    "\n## Members\n"
     "\n"
-    "The answer to `hello` names each member of the cluster and where it serves clients, so\n"
-    "that a client need know one of them only. When that changes, connections that have said\n"
-    "`hello` with `members` (false unless given) get the whole list anew:\n"
+    "## Members\n"
+    "\n"
+    "The response to `hello` lists each cluster member and its client address, so a client\n"
+    "needs to be configured with only one address. If `hello` had the option `members`\n"
+    "(default: false), the server sends the complete list again whenever it changes:\n"
     "\n"
     "    [2, \"members\", [[{id, client}, ...]]]\n"
     "\n"
-    "An address is empty while the server has not heard of it, and is what its server was\n"
-    "told to announce: one that nobody can connect to, `0.0.0.0:7400`, says nothing.\n";
+    "An address is empty until the server has learned it. Each address is the value that the\n"
+    "member was configured to advertise. Ignore wildcard addresses such as `0.0.0.0:7400`.\n";
 
 static const char growth[] =
-    "\n## What may grow\n"
     "\n"
-    "What this document says of a method, an answer or a notification stays true in later\n"
-    "versions, but they may say more. A client goes on working when it passes over what it does\n"
-    "not know:\n"
+    "## Compatibility\n"
     "\n"
-    "- members of maps; the order of members means nothing;\n"
-    "- elements at the end of arrays of a fixed form, as of an event;\n"
-    "- notifications, errors, roles and kinds of members, features: new words. An error that is\n"
-    "  not known is a failure with a name and a text.\n"
+    "Later versions keep every method, response and notification described here, but may\n"
+    "extend them. To remain compatible, a client must tolerate:\n"
     "\n"
-    "New kinds of events come only to watches that were armed with a new option. Arguments are\n"
-    "never added, options may be. A server refuses options that it does not know, so that\n"
-    "nothing is left out in silence; `hello` alone ignores them. What a server can do beyond the\n"
-    "first release has a name in `features` of the answer to `hello`:\n"
+    "- unknown fields in maps, and any order of fields;\n"
+    "- additional elements at the end of fixed-format arrays, such as events;\n"
+    "- unknown notifications, errors, roles, member kinds and features. Treat an unknown error\n"
+    "  as a failure, and report its name and message.\n"
     "\n"
-    "| feature | meaning |\n"
+    "New kinds of events are sent only to watches that were registered with a new option.\n"
+    "Methods may gain options, but never arguments. A server rejects options that it does not\n"
+    "support, so that no option is silently ignored; only `hello` ignores unknown options.\n"
+    "The `features` field of the response to `hello` lists the server's capabilities that\n"
+    "were added after the first release:\n"
+    "\n"
+    "| Feature | Meaning |\n"
     "|---|---|\n"
 #define F(name, meaning) "| `" name "` | " meaning " |\n"
     FEATURES(F)
 #undef F
     "\n"
-    "What `tidelock` prints with `-o json` grows by the same rules. Paths below `/tidelock` are the\n"
-    "servers': a version that needs a name there moves what it finds to `/tidelock/aside`.\n"
+    "The same rules apply to the output of `tidelock -o json`. Paths under `/tidelock` are\n"
+    "reserved for the servers. If a new version needs a name there, it moves any existing node\n"
+    "with that name to `/tidelock/aside`.\n"
     "\n"
-    "**Protocol 1**, `hello` with the argument 1, is served by every version. It differs in what\n"
-    "many languages read only when told to, maps with integers for keys: `members` in the answer\n"
-    "to `hello` and in the notification is `{id: client address}`, `members` in the answer to\n"
-    "`status` is `{id: {kind, peer, client, chosen}}`, and maps that recipes answer keep their\n"
-    "integer keys, which are str otherwise. Floats are never taken for integers; otherwise that\n"
-    "holds for the arguments of recipes, too, from 2^32 on, where some languages have no others.\n";
+    "**Protocol 1** is selected by `hello` with the argument 1, and every version supports it.\n"
+    "Unlike protocol 2, it uses maps with integer keys, which many MessagePack libraries reject\n"
+    "by default:\n"
+    "\n"
+    "- `members` is `{id: client address}` in the response to `hello` and in the notification,\n"
+    "  and `{id: {kind, peer, client, chosen}}` in the response to `status`.\n"
+    "- Maps returned by recipes keep their integer keys. Protocol 2 converts these keys to str.\n"
+    "- Floats are never treated as integers. Protocol 2 also converts whole floats of 2^32 or\n"
+    "  more in recipe arguments, because some languages cannot encode such integers otherwise.\n";
 
 static void put_number_row(struct buf *out, const char *what, unsigned number)
 {
@@ -182,18 +219,18 @@ static void put_number_row(struct buf *out, const char *what, unsigned number)
 
 static void put_limits(struct buf *out)
 {
-    buf_put_text(out, "\n## Limits\n\n| what | at most |\n|---|---|\n");
-    put_number_row(out, "bytes of one message", RPC_BYTES_MAX);
-    put_number_row(out, "bytes of one message before `hello`", RPC_HELLO_BYTES_MAX);
-    put_number_row(out, "containers within containers", RPC_DEPTH_MAX);
-    put_number_row(out, "bytes of a path", PATH_BYTES_MAX);
-    put_number_row(out, "ops of one `multi`", MULTI_OPS_MAX);
+    buf_put_text(out, "\n## Limits\n\n| Limit | Value |\n|---|---|\n");
+    put_number_row(out, "message size, bytes", RPC_BYTES_MAX);
+    put_number_row(out, "message size before `hello`, bytes", RPC_HELLO_BYTES_MAX);
+    put_number_row(out, "nesting depth of arrays and maps", RPC_DEPTH_MAX);
+    put_number_row(out, "path length, bytes", PATH_BYTES_MAX);
+    put_number_row(out, "ops in one `multi`", MULTI_OPS_MAX);
     put_number_row(out, "names in one page of `children`", LIST_COUNT_MAX);
-    put_number_row(out, "results of one session not yet acknowledged", SESSION_RESULTS_MAX);
-    put_number_row(out, "watches of one connection", CONN_WATCHES_MAX);
-    put_number_row(out, "watches of one `watch.many`", WATCH_MANY_MAX);
-    put_number_row(out, "timeout of a session, ms", SESSION_TIMEOUT_MAX_MS);
-    put_number_row(out, "timeout of a session, ms, at least", SESSION_TIMEOUT_MIN_MS);
+    put_number_row(out, "unacknowledged results per session", SESSION_RESULTS_MAX);
+    put_number_row(out, "watches per connection", CONN_WATCHES_MAX);
+    put_number_row(out, "watches in one `watch.many`", WATCH_MANY_MAX);
+    put_number_row(out, "maximum session timeout, ms", SESSION_TIMEOUT_MAX_MS);
+    put_number_row(out, "minimum session timeout, ms", SESSION_TIMEOUT_MIN_MS);
 }
 
 static void put_values(struct buf *out, const char *title, const struct spec *spec,
@@ -223,14 +260,14 @@ static void put_method(struct buf *out, enum method method)
     put_values(out, "\nOptions:\n\n", spec, spec->arguments_count, spec->count);
     buf_put_text(out, "\nResult: `");
     buf_put_text(out, texts[method].result);
-    buf_put_text(out, "`\n\nWhere names are asked for it needs ");
+    buf_put_text(out, "`\n\nWith access control, it requires ");
     buf_put_text(out, rpc_needs_text(spec->needs));
     buf_put_text(out, ".\n");
 }
 
 static void put_errors(struct buf *out)
 {
-    char row[256];
+    char row[512];
 
     buf_put_text(out, "\n## Errors\n\n| code | name | meaning |\n|---|---|---|\n");
 #define X(id, code, word, text)                                                            \

@@ -1,7 +1,7 @@
 """growing.py -- a server as a later version may be: it says more than its clients know.
 
-It stands in front of the servers of a cluster and adds to what they say, within the rules of "What
-may grow" (`tidelockd --print-protocol`): members of maps, elements at the end of arrays,
+It stands in front of the servers of a cluster and adds to what they say, within the rules of
+"Compatibility" (`tidelockd --print-protocol`): members of maps, elements at the end of arrays,
 notifications, kinds of members, roles, features, and an error without a known code. What recipes
 answer is theirs, and stays. Clients are told the addresses of these fronts, so none goes past them.
 """

@@ -34,7 +34,4 @@ done >"$dir/out"
 [ ! -s "$dir/out" ]
 result $? "alerts and dashboard name metrics that there are"
 
-sed -n '/^| name /,/^$/p' docs/reference/metrics.md | sed '/^$/d' | diff - "$dir/metrics" >"$dir/out"
-result $? "docs/reference/metrics.md has the program's table: tidelockd --print-metrics"
-
 finish

@@ -1,0 +1,135 @@
+"""generate.py -- writes the generated parts of docs/reference from the tables in the code.
+
+    python3 tests/docs/generate.py           builds the three binaries it needs, updates the pages
+    python3 tests/docs/generate.py --check   builds and writes nothing; prints one TAP line per page
+
+TIDELOCK_BUILD names the build directory (default: build). In each page, the text between the
+lines BEGIN and END is replaced, and the rest is written by hand.
+"""
+import difflib
+import os
+import re
+import subprocess
+import sys
+import tempfile
+from typing import Callable, Dict, Iterable, List, Sequence
+
+ROOT = os.path.realpath(os.path.join(os.path.dirname(__file__), "../.."))
+BUILD = os.environ.get("TIDELOCK_BUILD", os.path.join(ROOT, "build"))
+COMMAND = "python3 tests/docs/generate.py"
+BEGIN = "<!-- Generated from the code. To update, run: %s -->\n" % COMMAND
+END = "<!-- End of generated text. -->\n"
+
+
+def output(program: str, *arguments: str) -> str:
+    return subprocess.run([os.path.join(BUILD, "bin", program), *arguments], check=True,
+                          stdout=subprocess.PIPE, encoding="utf-8").stdout
+
+
+def rows_of(name: str) -> List[List[str]]:
+    return [line.split("\t") for line in output("doc-tables", name).splitlines()]
+
+
+def escape(text: str) -> str:
+    """Makes plain text, which may contain `code`, safe for a Markdown table cell."""
+    parts = text.replace("|", "\\|").split("`")
+    parts[::2] = [re.sub(r"([*<])", r"\\\1", part) for part in parts[::2]]
+    return "`".join(parts)
+
+
+def table(head: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
+    lines = ["| %s |\n" % " | ".join(escape(cell) for cell in row) for row in [head, *rows]]
+    return lines[0] + "|---" * len(head) + "|\n" + "".join(lines[1:])
+
+
+def block(text: str) -> str:
+    return "```text\n%s\n```\n" % text.strip("\n")
+
+
+def configuration() -> str:
+    rows = []
+    for name, values, text in rows_of("keys"):
+        description, _, default = text.partition(" Default: ")
+        rows.append(["`%s`" % name, description, values, default])
+    return table(["Key", "Description", "Values", "Default"], rows)
+
+
+def errors() -> str:
+    return table(["Name", "Code", "Message", "Retried", "Exit status"],
+                 [["`%s`" % name, *rest] for name, *rest in rows_of("errors")])
+
+
+def command_names(overview: str) -> List[str]:
+    """Each command has a manual page. The order is that of `tidelock --help`."""
+    def position(name: str) -> int:
+        found = re.search(r"^ +%s\b" % name, overview, re.M)
+        return found.start() if found else len(overview)
+
+    with tempfile.TemporaryDirectory() as pages:
+        output("tidelock", "man", "--dir", pages)
+        names = [page[len("tidelock-"):-len(".1")].replace("-", " ", 1)
+                 for page in sorted(os.listdir(pages)) if page.startswith("tidelock-")]
+    return sorted(names, key=position)
+
+
+def cli() -> str:
+    overview = output("tidelock", "--help")
+    helps = {name: output("tidelock", *name.split(), "--help").strip().split("\n\n")
+             for name in command_names(overview)}
+    text = "## Overview\n\n" + block(overview)
+    global_flags = helps["get"][-1]  # the overview lists them already
+    for name, paragraphs in helps.items():
+        own = [paragraph for paragraph in paragraphs if paragraph != global_flags]
+        text += "\n## tidelock %s\n\n%s" % (name, block("\n\n".join(own)))
+    return text
+
+
+PAGES: Dict[str, Callable[[], str]] = {
+    "cli.md": cli,
+    "configuration.md": configuration,
+    "errors.md": errors,
+    "metrics.md": lambda: output("tidelockd", "--print-metrics"),
+    "protocol.md": lambda: output("tidelockd", "--print-protocol"),
+}
+
+
+def updated(page: str, generated: str) -> str:
+    before, rest = page.split(BEGIN)
+    return before + BEGIN + "\n" + generated + "\n" + END + rest.split(END)[1]
+
+
+def report(number: int, name: str, old: str, new: str) -> None:
+    print("%sok %d - docs/reference/%s matches the code"
+          % ("" if old == new else "not ", number, name))
+    if old != new:
+        for line in list(difflib.unified_diff(old.splitlines(), new.splitlines(), n=0))[2:40]:
+            print("# " + line.rstrip())
+        print("# The page is out of date. Run: " + COMMAND)
+
+
+def main(check: bool) -> int:
+    stale = False
+    if check:
+        print("1..%d" % len(PAGES))
+    else:
+        subprocess.run(["cmake", "--build", BUILD, "--target", "tidelock", "tidelockd",
+                        "doc-tables"], check=True)
+    for number, (name, generate) in enumerate(PAGES.items(), 1):
+        path = os.path.join(ROOT, "docs/reference", name)
+        with open(path, encoding="utf-8") as file:
+            old = file.read()
+        new = updated(old, generate())
+        if check:
+            report(number, name, old, new)
+            stale = stale or old != new
+        elif old != new:
+            with open(path, "w", encoding="utf-8") as file:
+                file.write(new)
+            print("updated docs/reference/" + name)
+    return 1 if stale else 0
+
+
+if __name__ == "__main__":
+    if sys.argv[1:] not in ([], ["--check"]):
+        sys.exit("usage: %s [--check]" % COMMAND)
+    sys.exit(main(check=len(sys.argv) > 1))
