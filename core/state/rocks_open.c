@@ -21,7 +21,7 @@ enum {
     BLOOM_BITS = 14, /* of a key; 0.1 % of the questions for absent keys read a block */
     ROCKS_TABLE_FORMAT =
         5, /* of its files: docs/formats.md. Debian 12's reads no later one */
-    INFO_LOG_NOTHING = 6, /* above all levels that it writes at */
+    INFO_LOG_HEADER = 5, /* HEADER_LEVEL, the highest level that RocksDB defines */
     INFO_LOGS_MAX = 1,
     /* Every write leaves some small files there, which few questions have to look into; to
      * compact at each of them would cost more than all else. */
@@ -36,7 +36,7 @@ enum {
  * write to it that found no room some builds end the process. */
 static void set_info_log(rocksdb_options_t *o)
 {
-    rocksdb_options_set_info_log_level(o, INFO_LOG_NOTHING);
+    rocksdb_options_set_info_log_level(o, INFO_LOG_HEADER);
     rocksdb_options_set_max_log_file_size(o, 0); /* else its head is written at any level */
     rocksdb_options_set_keep_log_file_num(o, INFO_LOGS_MAX);
     rocksdb_options_set_stats_dump_period_sec(o, 0);
@@ -74,6 +74,8 @@ static void set_options(struct rocks *r)
     rocksdb_options_set_level0_file_num_compaction_trigger(o, L0_FILES_COMPACT);
     rocksdb_options_set_level0_slowdown_writes_trigger(o, L0_FILES_SLOW);
     rocksdb_options_set_level0_stop_writes_trigger(o, L0_FILES_STOP);
+    /* The default changed in RocksDB 8.4. Files stay in their levels across versions. */
+    rocksdb_options_set_level_compaction_dynamic_level_bytes(o, 0);
     rocksdb_options_set_bytes_per_sync(o, 1 << 20);
     /* Else the loop removes the files that it was the last to read, which took up to 40 ms.
      */
@@ -117,8 +119,7 @@ static void make_tools(struct rocks *r)
 
 /* --- opening --- */
 
-/* What RocksDB leaves at each start: it writes its options down, which cannot hold our
- * level of its log, and gives up. */
+/* RocksDB leaves a temporary file behind when it fails to write its OPTIONS file. */
 static void remove_leftovers(const struct rocks *r)
 {
     DIR *listing = opendir(r->dir);

@@ -4,7 +4,9 @@
  * Method: the last bytes of each table tell the format that it is in: a version of four
  * bytes, then a magic number of eight. */
 #include <dirent.h>
+#include <glob.h>
 #include <stdio.h>
+#include <sys/stat.h>
 
 #include "core/base/bytes.h"
 #include "tests/lib/state_rig.h"
@@ -55,10 +57,41 @@ static void every_table_is_of_the_format_that_debian_12_reads(void)
     OK(tables > 0);
 }
 
+/* From version 9 on, RocksDB does not open a database whose options it cannot write. */
+static void rocksdb_can_write_its_options_file(void)
+{
+    char pattern[400];
+    glob_t found;
+
+    fresh();
+    state_close(s);
+    snprintf(pattern, sizeof pattern, "%s/OPTIONS-*[0-9]", dir);
+    IS(glob(pattern, 0, NULL, &found), 0);
+    globfree(&found);
+}
+
+/* Debian's RocksDB 7.8 aborts after a write to its LOG file fails on a full disk. */
+static void rocksdb_writes_nothing_to_its_log_file(void)
+{
+    char path[400];
+    struct stat file;
+
+    fresh();
+    slot++;
+    put("nkey", "value");
+    flush();
+    state_close(s);
+    snprintf(path, sizeof path, "%s/LOG", dir);
+    IS(stat(path, &file), 0);
+    IS(file.st_size, 0);
+}
+
 int main(void)
 {
     if (!rig_begin("t_state_files")) return 1;
     TEST(every_table_is_of_the_format_that_debian_12_reads);
+    TEST(rocksdb_can_write_its_options_file);
+    TEST(rocksdb_writes_nothing_to_its_log_file);
     rig_end();
     return tap_done();
 }
