@@ -42,7 +42,11 @@ endif()
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
 pkg_check_modules(TL_XXHASH REQUIRED IMPORTED_TARGET libxxhash)
-pkg_check_modules(TL_MSGPACK REQUIRED IMPORTED_TARGET msgpack)
+# The pkg-config module and the library are msgpack and msgpackc up to version 5, and msgpack-c from version 6.
+pkg_search_module(TL_MSGPACK REQUIRED IMPORTED_TARGET msgpack-c msgpack)
+# Version 6.0.1 lists the relative directory "include", which CMake rejects in an imported target.
+list(FILTER TL_MSGPACK_INCLUDE_DIRS INCLUDE REGEX "^/")
+set_target_properties(PkgConfig::TL_MSGPACK PROPERTIES INTERFACE_INCLUDE_DIRECTORIES "${TL_MSGPACK_INCLUDE_DIRS}")
 
 # One library per layer. Its sources are the folder's; what it may link, and so include,
 # stands here and is checked for every #include by tests/unit/layers.sh.

@@ -1,10 +1,12 @@
 # podman build -t tidelock .
 # A server that reads /etc/tidelock/tidelockd.conf, and the command line. examples/kubernetes uses it.
-FROM docker.io/library/debian:bookworm-slim AS build
+# For Debian 13, add --build-arg DEBIAN=trixie.
+ARG DEBIAN=bookworm
+FROM docker.io/library/debian:${DEBIAN}-slim AS build
 COPY . /source
 RUN apt-get update && cd /source && sh .ci/packages build package && sh cli/install/packages.sh /packages
 
-FROM docker.io/library/debian:bookworm-slim
+FROM docker.io/library/debian:${DEBIAN}-slim
 # The user has the same number in each image: volumes are owned by it.
 RUN --mount=type=bind,from=build,source=/packages,target=/packages \
     groupadd --system --gid 999 tidelock && \

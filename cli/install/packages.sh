@@ -23,8 +23,9 @@ if commits=$(git -C "$source" rev-list --count HEAD 2>/dev/null); then
 fi
 maintainer=$(last "%an <%ae>" "root <root@$(uname -n)>")
 if [ -n "${DEBEMAIL:-}" ]; then maintainer="${DEBFULLNAME:-$DEBEMAIL} <$DEBEMAIL>"; fi
+release=$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)
 cat >debian/changelog <<END
-tidelock ($version) bookworm; urgency=medium
+tidelock ($version) ${release:-unstable}; urgency=medium
 
   * As CHANGES.md of this version tells.
 

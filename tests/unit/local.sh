@@ -47,11 +47,12 @@ int main(int argc, char **argv)
     return 0;
 }
 END
+if pkg-config --exists msgpack-c; then msgpack=-lmsgpack-c; else msgpack=-lmsgpackc; fi
 build() { # PROGRAM FLAGS...
     program=$1
     shift
     cc -rdynamic "$dir/program.c" -I"$TIDELOCK_BUILD/include" "$TIDELOCK_BUILD/libtidelock.a" \
-        -lmsgpackc -lpthread -Wl,-rpath,"$TIDELOCK_BUILD" -o "$dir/$program" "$@"
+        "$msgpack" -lpthread -Wl,-rpath,"$TIDELOCK_BUILD" -o "$dir/$program" "$@"
 }
 try "a program is built" build program
 try "one with another Lua is built" build other -DOTHER_LUA
