@@ -12,6 +12,7 @@ enum {
 struct rights_of {
     bool there; /* else the place is free */
     bool admin;
+    bool administers; /* its rules allow `admin` at "/" */
     char name[ACCESS_NAME_MAX + 1];
     uint64_t by;
     uint64_t since;
@@ -130,6 +131,8 @@ static const struct rights_of *find(struct rights *r, uint64_t changed, uint64_t
     of->admin = who.admin;
     memcpy(of->name, who.name, sizeof of->name);
     if (!who.admin) of->rules = read_rules(r, bytes_str(who.name), &of->since);
+    of->administers =
+        of->rules != NULL && rules_may(of->rules, 0, RIGHT_ADMIN, BYTES_LIT("/"));
     return of;
 }
 
@@ -185,6 +188,14 @@ bool rights_known(struct rights *r, uint64_t changed, uint64_t by)
 
     return of->admin ||
            (of->rules != NULL && (by != WHO_ANYBODY || !rules_are_empty(of->rules)));
+}
+
+struct bytes rights_limited_user(struct rights *r, uint64_t changed, uint64_t by)
+{
+    if (r->mode != ACCESS_CLOSED) return BYTES_LIT("");
+    const struct rights_of *of = find(r, changed, by);
+
+    return of->admin || of->administers ? BYTES_LIT("") : bytes_str(of->name);
 }
 
 uint64_t rights_since(struct rights *r, uint64_t changed, uint64_t by)

@@ -44,6 +44,11 @@ struct asked_for *rights_ask(struct rights *r, uint64_t changed, uint64_t by,
 /* It has a name; or it has none, and rules say what such may do. */
 bool rights_known(struct rights *r, uint64_t changed, uint64_t by);
 
+/* The name of the user whose shares (user_shares.h) a request of `by` draws on. Empty if
+ * none apply: the server is not closed, the user administers "/", or the key was deleted.
+ * Borrowed like the result of rights_ask(). */
+struct bytes rights_limited_user(struct rights *r, uint64_t changed, uint64_t by);
+
 /* The transaction since which these rights are what they are; 0: as long as anybody can
  * tell. */
 uint64_t rights_since(struct rights *r, uint64_t changed, uint64_t by);

@@ -61,6 +61,19 @@
 #define WATCH_MANY_MAX   LIMIT(1000u, 16u) /* of one request */
 #define WATCHES_MAX      LIMIT(1000000u, 256u) /* of one server */
 
+/* Default shares of one user (core/access/user_shares.h). Most are a quarter of what all users
+ * together may hold, so that several users at their limits still leave room. */
+#define USER_CONNECTIONS_MAX     5000u /* or half of the server's connections, if that is less */
+#define USER_SESSIONS_MAX        30000u /* two for each connection to three servers */
+#define USER_WATCHES_MAX         250000u
+#define USER_WAITING_CALLS_MAX   16384u
+#define USER_WAITING_BYTES_MAX   (16u << 20)
+#define USER_RESULT_BYTES_MAX    (64u << 20)
+#define USER_REQUESTS_MAX        16384u
+#define USER_REQUEST_BYTES_MAX   (16u << 20)
+#define USER_OUTPUT_BYTES_MAX    (64u << 20)
+#define USER_REQUESTS_PER_SECOND 200000u
+
 /* Messages. */
 #define RPC_BYTES_MAX      (REQUEST_BYTES_MAX + 4096u) /* one request with its envelope */
 #define RPC_HELLO_BYTES_MAX 4096u /* one request before hello: a stranger costs no more */

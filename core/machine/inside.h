@@ -20,6 +20,7 @@
  *     expiring.c    nodes that expire
  *     rulebook.c    the rules of users: checked, and kept when they are replaced
  *     judged.c      what the one who asks may do
+ *     shares.c      what each user holds of its shares
  *     changes.c     changes of the members
  *     upgrade.c     changes of the level
  *     users.c       users and their keys */
@@ -98,6 +99,7 @@ struct parked_call {
     uint32_t tries;       /* that were put off since it was woken */
     struct list by_lane, by_ready;
     struct list watches;
+    struct user_usage *usage; /* charged while it waits; may be NULL */
     struct buf until_gone; /* it sleeps on while one of these paths is there; mostly empty */
     struct bytes request; /* the bytes that follow this struct */
 };
@@ -109,6 +111,7 @@ struct held_request {
     struct list by_ripe; /* linked once the one before it is resolved */
     struct list by_age;
     uint64_t since_ms;
+    struct user_usage *usage; /* charged for it; may be NULL */
     struct bytes request;
 };
 
@@ -164,6 +167,8 @@ struct resolver {
     struct resolver_peers peers;
 
     struct rights rights; /* of pending */
+    struct user_shares *shares; /* may be NULL */
+    struct user_ledger usage;   /* of this reign */
     struct tx tx; /* the transaction at hand */
     struct surveys surveys; /* of pending */
     bool trying;            /* between try_begin() and try_end() */
@@ -252,6 +257,13 @@ void txn_ask(struct resolver *r, const struct asker *a, struct bytes recipe);
 int txn_allowed(struct resolver *r);
 /* For what has no path: 0, or ERR_NOT_PERMITTED, and r->out says so. */
 int asker_administers(struct resolver *r, const struct asker *a);
+
+/* shares.c. An entry is valid until the reign ends. */
+/* The entry to check this request against; NULL if no share applies to its user. */
+struct user_usage *asker_usage(struct resolver *r, const struct asker *a);
+/* The entry of the session's owner, who may be an administrator; NULL if it has no owner, or if
+ * shares apply to no user. */
+struct user_usage *session_usage(struct resolver *r, uint64_t session);
 
 /* writes.c */
 void write_resolve(struct resolver *r, const struct asker *a, const struct request *q);

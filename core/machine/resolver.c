@@ -22,6 +22,8 @@ struct resolver *resolver_new(const struct resolver_config *config, struct machi
     tx_init(&r->tx, &r->pending.view, m->applied->view.seed);
     rights_init(&r->rights, &r->pending.view, config->access);
     r->rights.refusals = config->refusals;
+    r->shares = config->shares;
+    user_ledger_init(&r->usage, sizeof(struct user_usage));
     surveys_init(&r->surveys, &r->pending.view);
     list_init(&r->lanes_all);
     list_init(&r->endings);
@@ -93,6 +95,7 @@ void resolver_stop(struct resolver *r)
     CHECK(r->calls_count == 0 && r->helds_count == 0 && r->kept_bytes == 0); /* V4 */
     CHECK(r->watch_paths.count == 0 && r->deadlines.count == 0);
     leases_clear(r);
+    user_ledger_clear(&r->usage);
     surveys_clear(&r->surveys);
     rights_forget(&r->rights);
     tx_reset(&r->tx);

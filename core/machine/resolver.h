@@ -16,6 +16,7 @@
 #ifndef CORE_MACHINE_RESOLVER_H
 #define CORE_MACHINE_RESOLVER_H
 
+#include "core/access/user_shares.h"
 #include "core/access/who.h"
 #include "core/machine/machine.h"
 #include "core/machine/roster.h"
@@ -29,6 +30,7 @@ struct resolver_config {
     struct tx_limits limits; /* of the whole tree; 0 = none */
     enum access_mode access; /* whether those who ask are judged */
     struct refusals *refusals; /* where it notes who was refused what; may be NULL */
+    struct user_shares *shares; /* borrowed: limits per user, and their hits; NULL: no limits */
 };
 
 struct resolver *resolver_new(const struct resolver_config *config, struct machine *m);

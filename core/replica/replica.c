@@ -482,7 +482,7 @@ int replica_load(struct replica *r)
 {
     const struct resolver_config resolver = { r->config.scripts, r->config.seed,
                                               r->config.limits, r->config.access,
-                                              r->config.refusals };
+                                              r->config.refusals, r->config.shares };
     int code = machine_init(&r->machine, r->config.applied);
 
     r->resolver = resolver_new(&resolver, &r->machine); /* on what machine_init() loaded */

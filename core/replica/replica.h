@@ -116,6 +116,7 @@ struct replica_config {
     struct tx_limits limits;      /* of the whole tree, when it leads; 0 = none */
     enum access_mode access;      /* whether those who ask here, or of whom it leads, are judged */
     struct refusals *refusals;    /* where those who were refused are noted; may be NULL */
+    struct user_shares *shares;   /* of each user, when it leads; NULL: no limits */
     struct kv_overlay *applied;   /* the state, borrowed */
     uint64_t boot;                /* this start's number: the log counts them */
     uint64_t process;             /* random: of this start alone */

@@ -188,6 +188,7 @@ static int parts_open(struct serving *s, char *why)
                                           .advertise = &s->advertise,
                                           .clients = service_clients(&s->service),
                                           .refusals = &s->service.refusals,
+                                          .shares = &s->service.user_shares,
                                           .ended = on_ended,
                                           .ctx = s };
     code = driver_open(&config, &s->driver, why, CONFIG_WHY_MAX);

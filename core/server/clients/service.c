@@ -272,6 +272,7 @@ void service_init(struct service *s, uv_loop_t *loop, const struct config *confi
     list_init(&s->wakes);
     list_init(&s->dirties);
     list_init(&s->queries);
+    memcpy(s->user_shares.max, config->user_max, sizeof s->user_shares.max);
     jobs_init(&s->jobs);
     watches_init(s);
     s->read_buffer = mem_alloc(SERVICE_READ_BYTES);

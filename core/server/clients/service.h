@@ -141,6 +141,7 @@ struct service {
     bool names_travel;     /* with requests: named.h */
     uint64_t keys_changed; /* the zxid at which keys were made or deleted last */
     struct refusals refusals;
+    struct user_shares user_shares;
     struct trail trail;
     bool stopping;
     bool installing; /* its state is about to be replaced by a peer's */

@@ -15,6 +15,7 @@
 #ifndef CORE_SERVER_HOME_CONFIG_H
 #define CORE_SERVER_HOME_CONFIG_H
 
+#include "core/access/user_shares.h"
 #include "core/access/who.h"
 #include "core/base/bytes.h"
 #include "core/base/limits.h"
@@ -60,6 +61,7 @@ struct config {
     bool learner;               /* with join: for good, never a voter */
     bool rejoin;                /* with join: what the directory holds is set aside first */
     uint64_t tree_nodes_max, tree_bytes_max; /* of the whole tree; 0 = without a limit */
+    uint64_t user_max[SHARE_KINDS];          /* one user's shares; 0 = without a limit */
     uint64_t log_segment_bytes, log_keep_bytes, cache_bytes;
     char archive[CONFIG_PATH_MAX]; /* what is chosen goes there, too; or empty */
     uint32_t audit_hours; /* the state at rest is read once in so many; 0 = never */

@@ -362,6 +362,8 @@ static bool set_log_level(struct config *c, const char *value)
 
 enum { AUDIT_HOURS_MAX = 8760 }; /* a year */
 
+#define USER_SHARE_MAX (UINT64_C(1) << 40)
+
 #define AT(field)                                                                          \
     .at = offsetof(struct config, field), .size = sizeof((struct config *) 0)->field
 
@@ -420,6 +422,36 @@ static const struct config_key keys[] = {
     { "tree-bytes-max", CONFIG_NUMBER,
       "bytes of all nodes' data, while this server leads; 0: any number [17179869184]",
       AT(tree_bytes_max), .max = UINT64_C(1) << 50 },
+    { "user-connections-max", CONFIG_NUMBER,
+      "connections of one user to this server; 0: no limit [5000, at most half of all]",
+      AT(user_max[SHARE_CONNECTIONS]), .max = USER_SHARE_MAX },
+    { "user-sessions-max", CONFIG_NUMBER,
+      "sessions of one user, while this server leads; 0: no limit [30000]",
+      AT(user_max[SHARE_SESSIONS]), .max = USER_SHARE_MAX },
+    { "user-watches-max", CONFIG_NUMBER,
+      "watches of one user on this server; 0: no limit [250000]",
+      AT(user_max[SHARE_WATCHES]), .max = USER_SHARE_MAX },
+    { "user-waiting-calls-max", CONFIG_NUMBER,
+      "waiting calls of one user; 0: no limit [16384]", AT(user_max[SHARE_WAITING_CALLS]),
+      .max = USER_SHARE_MAX },
+    { "user-waiting-bytes-max", CONFIG_NUMBER,
+      "size of the waiting calls of one user; 0: no limit [16777216]",
+      AT(user_max[SHARE_WAITING_BYTES]), .max = USER_SHARE_MAX },
+    { "user-result-bytes-max", CONFIG_NUMBER,
+      "unacknowledged results of one user, while this server leads; 0: no limit [67108864]",
+      AT(user_max[SHARE_RESULT_BYTES]), .max = USER_SHARE_MAX },
+    { "user-requests-max", CONFIG_NUMBER,
+      "requests of one user in flight on this server; 0: no limit [16384]",
+      AT(user_max[SHARE_REQUESTS]), .max = USER_SHARE_MAX },
+    { "user-request-bytes-max", CONFIG_NUMBER,
+      "size of the requests of one user in flight on this server; 0: no limit [16777216]",
+      AT(user_max[SHARE_REQUEST_BYTES]), .max = USER_SHARE_MAX },
+    { "user-output-bytes-max", CONFIG_NUMBER,
+      "responses that one user has not read from this server; 0: no limit [67108864]",
+      AT(user_max[SHARE_OUTPUT_BYTES]), .max = USER_SHARE_MAX },
+    { "user-requests-per-second", CONFIG_NUMBER,
+      "request rate of one user on this server; 0: no limit [200000]",
+      AT(user_max[SHARE_RATE]), .max = USER_SHARE_MAX },
     { "log-segment-bytes", CONFIG_NUMBER, "size of one log file [67108864]",
       AT(log_segment_bytes), .min = 64u << 10, .max = 1u << 30 },
     { "log-keep-bytes", CONFIG_NUMBER,
@@ -595,7 +627,7 @@ void config_print_keys(struct buf *out)
     char line[200];
 
     for (size_t i = 0; i < KEYS_COUNT; i++) {
-        snprintf(line, sizeof line, "  --%-18s %s\n", keys[i].name, keys[i].help);
+        snprintf(line, sizeof line, "  --%-24s %s\n", keys[i].name, keys[i].help);
         buf_put_bytes_raw(out, bytes_str(line));
     }
 }

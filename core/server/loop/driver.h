@@ -54,6 +54,7 @@ struct driver_config {
     const struct address *advertise;
     struct driver_clients clients;
     struct refusals *refusals; /* borrowed: core/access/refusals.h */
+    struct user_shares *shares; /* borrowed: core/access/user_shares.h */
     /* This server is no member any more: it is to stop, and need not hurry. */
     void (*ended)(void *ctx);
     void *ctx;
