@@ -209,6 +209,12 @@ static void text_life(struct text *t, const struct op *op)
     case NODE_LINGERS:
         text_number(t, " linger_ms=", op->life_ms);
         break;
+    case NODE_TRANSIENT:
+        text_put(t, " transient");
+        break;
+    case NODE_ATTACHED:
+        text_put(t, " attached");
+        break;
     }
 }
 

@@ -64,6 +64,12 @@ static void ending_free(struct ending *e)
     free(e);
 }
 
+/* Lock delays apply unless the session's own client closed it. */
+static bool ending_delays_locks(const struct ending *e)
+{
+    return e->expired || (e->asker.seq == 0 && e->asker.ack == REQUEST_CLOSE_FORCED);
+}
+
 static struct ending *ending_new(struct resolver *r, const struct asker *a, bool expired)
 {
     struct ending *e = mem_zalloc(sizeof *e);
@@ -87,7 +93,8 @@ static int close_some(struct resolver *r, struct ending *e, uint64_t nodes_max)
         buf_clear(&e->next);
         buf_put_bytes_raw(&e->next, buf_bytes(&e->last));
         txn_begin_try(r, 0, UINT32_MAX);
-        code = session_close(&r->tx, e->asker.session, e->expired, nodes_max, &e->next);
+        code = session_close(&r->tx, e->asker.session, ending_delays_locks(e), nodes_max,
+                             &e->next);
         CHECK(code == 0 || code == ERR_PENDING);
         heard = events_follow(r, cause);
         if (heard == SIZE_MAX || nodes_max == 1 || is_put_off(r)) break;

@@ -9,7 +9,7 @@
  *                    | count | count wants, guards only
  *     CANCEL         seq of the waiting call; seq itself is 0
  *     SESSION_OPEN   timeout_ms | secret bytes (drawn by the server, never by a client)
- *     SESSION_CLOSE  nothing more; seq may be 0
+ *     SESSION_CLOSE  nothing more; seq may be 0, and then ack may be REQUEST_CLOSE_FORCED
  *     MEMBER         action u8 | id | kind u8 | incarnation u64 | peer bytes | client bytes;
  *                    in no session
  *     LEVEL          level | founding u64; in no session
@@ -39,6 +39,10 @@ enum request_kind {
     REQUEST_LEVEL,  /* a server of level 1 refuses it as ERR_BAD_MESSAGE */
     REQUEST_USER,
 };
+
+/* The `ack` of a SESSION_CLOSE without a seq that an administrator sends for another client. That
+ * client may still be running, so its lock delays apply. Earlier releases ignore the value. */
+enum { REQUEST_CLOSE_FORCED = 1 };
 
 enum want_kind {
     WANT_CHECK = 1,

@@ -164,13 +164,17 @@ static bool life_is_legal(const struct node *n)
         return n->owner == 0 && n->life_ms > 0 && (n->expires != 0) == (n->children == 0);
     case NODE_LINGERS:
         return n->owner != 0 && n->life_ms > 0 && n->expires == 0;
+    case NODE_TRANSIENT:
+        return n->owner == 0 && (n->expires != 0 || n->children > 0);
+    case NODE_ATTACHED:
+        return n->owner == 0 && n->life_ms == 0 && n->expires == 0;
     }
     return false;
 }
 
 static int decode_life(const uint8_t *head, struct node *n)
 {
-    if (head[2] > NODE_LINGERS) return ERR_DAMAGED;
+    if (head[2] > NODE_ATTACHED) return ERR_DAMAGED;
     n->life = (enum node_life) head[2];
     n->life_ms = get_u64(head + 80);
     n->expires = get_u64(head + 88);

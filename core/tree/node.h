@@ -24,7 +24,9 @@
  *
  *     80     8    life_ms      TTL: how long it stays unchanged; LINGERS: how long after its
  *                              owner has expired
+ *                              TRANSIENT: when it was last in use, by the service's clock
  *     88     8    expires      TTL: when it goes, by the service's clock; 0: it has children
+ *                              TRANSIENT: when the leader checks whether it is still in use
  *
  * Cell of an ephemeral node's owner ('e' owner path) and of a node that expires ('t' expires
  * path): empty value. Pure. */
@@ -41,6 +43,8 @@ enum node_life {
     NODE_TTL,       /* goes when it was not changed for life_ms and has no children */
     NODE_LINGERS,   /* ephemeral: if its owner expires, an empty TTL node of life_ms takes its
                        place, so that the name is not free at once (a lock's delay) */
+    NODE_TRANSIENT, /* from LEVEL_0_3: a recipe's directory, deleted when unused (transient.h) */
+    NODE_ATTACHED,  /* from LEVEL_0_3: a recipe's state, deleted with its transient parent */
 };
 
 struct node {
@@ -51,8 +55,11 @@ struct node {
     uint64_t children;
     uint64_t created;
     enum node_life life;
-    uint64_t life_ms; /* TTL, LINGERS */
-    uint64_t expires; /* TTL without children: by the service's clock; else 0 */
+    union {
+        uint64_t life_ms; /* TTL, LINGERS */
+        uint64_t used_ms; /* TRANSIENT */
+    };
+    uint64_t expires; /* the time in its 't' cell, by the service's clock; 0: it has none */
     struct bytes data; /* ptr NULL = null data; borrowed from the cell */
 };
 
