@@ -273,14 +273,6 @@ static void a_state_in_use_is_refused(void)
     state_close(s);
 }
 
-static bool is_there(const char *name)
-{
-    char path[600];
-
-    snprintf(path, sizeof path, "%s/%s", dir, name);
-    return access(path, F_OK) == 0;
-}
-
 /* Whether the log goes on from an earlier state is for the server to find out; until it writes, the
  * directory is as it was, so that files which are put back make it whole. */
 static void a_state_that_lacks_files_opens_as_an_earlier_one_and_changes_nothing(void)
@@ -289,17 +281,16 @@ static void a_state_that_lacks_files_opens_as_an_earlier_one_and_changes_nothing
     slot = 1;
     put("n/a", "one");
     flush();
-    OK(is_there("000007.sst"));
     state_close(s);
     char command[1000];
-    snprintf(command, sizeof command, "mv %s/000007.sst %s/kept", dir, scratch);
+    snprintf(command, sizeof command, "mv %s/*.sst %s", dir, scratch);
     reopen();
     state_close(s);
     IS(system(command), 0);
     reopen();
     OK(!has("n/a"));
     state_close(s);
-    snprintf(command, sizeof command, "mv %s/kept %s/000007.sst", scratch, dir);
+    snprintf(command, sizeof command, "mv %s/*.sst %s", scratch, dir);
     IS(system(command), 0);
     reopen();
     OK(holds("n/a", "one"));
