@@ -67,9 +67,6 @@ static bool joins_too_old(const struct rpc_values *v, const struct job *j)
 
 static int read_join(struct rpc_values *v, const struct job *j, struct member_ask *m)
 {
-    if (joins_too_old(v, j)) {
-        return requests_refuse(v, ERR_OTHER_LEVEL, error_text(ERR_OTHER_LEVEL));
-    }
     if (!conn_is_server(j->conn)) {
         return requests_refuse(
             v, ERR_NOT_PERMITTED,
@@ -85,7 +82,9 @@ static int read_join(struct rpc_values *v, const struct job *j, struct member_as
                               .peer = v->MEMBER_JOIN.peer.bytes,
                               .client = v->MEMBER_JOIN.client.bytes };
     int code = read_number(v, &v->MEMBER_JOIN.number, m);
-    return code != 0 ? code : check_addresses(v, m);
+    if (code == 0) code = check_addresses(v, m);
+    if (code != 0 || !joins_too_old(v, j)) return code;
+    return requests_refuse(v, ERR_OTHER_LEVEL, error_text(ERR_OTHER_LEVEL));
 }
 
 static int read_id(struct rpc_values *v, enum member_action action,
