@@ -48,7 +48,7 @@ int command_restart(const struct options *o);
 int command_transfer(const struct options *o);
 int command_upgrade_status(const struct options *o);
 int command_upgrade_finish(const struct options *o);
-int command_upgrade_back(const struct options *o);
+int command_upgrade_rollback(const struct options *o);
 int command_member_list(const struct options *o);
 int command_member_add(const struct options *o);
 int command_member_promote(const struct options *o);

@@ -58,17 +58,21 @@
     "NAME:PASSWORD, best of ZooKeeper's super user. docs/zookeeper.md has more."
 
 #define UPGRADE_STATUS_HELP                                                                 \
-    "A new version stores nothing that the one before cannot read until `tidelock upgrade\n"  \
-    "finish`: up to then the old programs can be put back, on each server. -o json prints\n" \
+    "Until `tidelock upgrade finish`, upgraded servers write only formats that the previous\n" \
+    "version can read, so you can reinstall that version. -o json prints\n"                  \
     "{\"level\", \"next\" (null: finished), \"ready\", \"open_ms\", \"servers\"}.\n"
 
 #define UPGRADE_FINISH_HELP                                                                 \
-    "Refused while a server cannot be reached or runs an older program: the exit status is 5\n" \
-    "then. From then on such a program does not start on these servers' data any more.\n"
+    "Raises the format level to the newest level that all members support. Exits with 5 if a\n" \
+    "member is unreachable or runs an older version, and with 0 if there is nothing to do.\n" \
+    "Level 3 cannot be rolled back: older versions no longer start on this data. Save a\n"   \
+    "backup first.\n"
 
-#define UPGRADE_BACK_HELP                                                                   \
-    "The older programs can be started again where `tidelock upgrade status` says so, which\n" \
-    "takes some seconds.\n"
+#define UPGRADE_ROLLBACK_HELP                                                               \
+    "Lowers the format level from 2 to 1, which version 0.1.0 can read. Level 1 has no users.\n" \
+    "Wait until `tidelock upgrade status` shows that every server stores level 1. Fails at\n" \
+    "level 3. To undo an upgrade that is not finished, do not run this command: reinstall the\n" \
+    "previous version, one server at a time.\n"
 
 #define WATCH_HELP                                                                          \
     "Prints one line per event, \"ZXID KIND PATH\", until it is interrupted; KIND is created,\n" \
@@ -404,12 +408,14 @@ static const struct command commands[] = {
       false, command_member_remove },
     { "member replace", "OLD [NEW]", "remove a server once another one votes",
       MEMBER_REPLACE_HELP, 0, 1, 2, false, command_member_replace },
-    { "upgrade status", "", "print which levels the servers speak, and who is missing",
+    { "upgrade status", "", "print the format level of the cluster and of each server",
       UPGRADE_STATUS_HELP, 0, 0, 0, false, command_upgrade_status },
-    { "upgrade finish", "", "let the servers use what the new version stores",
+    { "upgrade finish", "", "raise the format level after all servers are upgraded",
       UPGRADE_FINISH_HELP, 0, 0, 0, false, command_upgrade_finish },
-    { "upgrade back", "", "go back to what the version before can read", UPGRADE_BACK_HELP, 0,
-      0, 0, false, command_upgrade_back },
+    { "upgrade rollback", "", "lower the format level from 2 to 1", UPGRADE_ROLLBACK_HELP, 0,
+      0, 0, false, command_upgrade_rollback },
+    { "upgrade back", "", "an alias of `upgrade rollback`", UPGRADE_ROLLBACK_HELP, 0, 0, 0,
+      false, command_upgrade_rollback },
     { "cert new", "CLUSTER", "make the keys with which servers encrypt", CERT_NEW_HELP, 0, 1, 1,
       false, command_cert_new },
     { "user add", "NAME", "let somebody in: writes NAME.access", USER_ADD_HELP,

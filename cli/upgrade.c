@@ -1,9 +1,7 @@
-/* upgrade.c -- `tidelock upgrade`: the level of the formats that the servers store and
- * send.
+/* upgrade.c -- `tidelock upgrade`: shows and changes the cluster's format level.
  *
- * Whoever is asked says what it speaks itself, so `status` also sees who is missing when
- * nobody leads. A change is asked of the leader alone: it is the same one however often it
- * is sent. */
+ * Each server reports its own levels, so `status` also works without a leader. A change is
+ * sent to the leader. It names the target level, so it is safe to retry. */
 #include <stdio.h>
 #include <unistd.h>
 
@@ -21,30 +19,35 @@ enum { LOOK_US = 50000 };
 static struct servers servers;
 static struct probe probes[SERVERS_MAX];
 
-struct upgrade_standing { /* of the cluster */
-    uint32_t level;       /* 0: nobody answered */
-    uint32_t next;        /* that some of its servers speak; 0 = none */
-    size_t missing;       /* those that do not, or cannot be asked */
-    uint64_t open_ms;
+struct upgrade_standing {
+    uint32_t level;   /* of the cluster; 0 if no server responded */
+    uint32_t next;    /* the newest level that any server supports; 0 if that is `level` */
+    size_t missing;   /* servers that do not support `next`, or did not respond */
+    uint64_t open_ms; /* the longest uptime of a server that supports `next` */
 };
 
-/* Any server may lag: the highest level that one has heard of is in force. */
+/* A server may lag, so the highest level that any server reports is in force. */
 static struct upgrade_standing look(void)
 {
     struct upgrade_standing s = { 0 };
+    uint32_t newest = 0;
 
-    for (size_t i = 0; i < servers.count; i++) {
-        if (probes[i].node != 0 && probes[i].level > s.level) s.level = probes[i].level;
-    }
     for (size_t i = 0; i < servers.count; i++) {
         const struct probe *p = &probes[i];
 
-        if (p->node == 0 || p->level_newest <= s.level) {
+        if (p->node != 0 && p->level > s.level) s.level = p->level;
+        if (p->node != 0 && p->level_newest > newest) newest = p->level_newest;
+    }
+    if (newest <= s.level) return s;
+    s.next = newest;
+    for (size_t i = 0; i < servers.count; i++) {
+        const struct probe *p = &probes[i];
+
+        if (p->node == 0 || p->level_newest < s.next) {
             s.missing++;
-            continue;
+        } else if (p->uptime_ms > s.open_ms) {
+            s.open_ms = p->uptime_ms;
         }
-        s.next = s.level + 1;
-        if (p->uptime_ms > s.open_ms) s.open_ms = p->uptime_ms;
     }
     return s;
 }
@@ -176,57 +179,97 @@ static int ask_leader(const struct options *o, const struct server *leader, uint
     return code;
 }
 
-/* `up`: to the level above the one in force, else to the one below. A leader that has gone
- * is replaced within a moment, and the next one is asked for the same. */
-static int change(const struct options *o, bool up)
+/* Probes all servers and stores the leader's index in `at`. Returns an exit status. */
+static int find_leader(const struct options *o, uint64_t until_ms, int *at)
 {
-    const uint64_t until_ms = clock_now_ms() + o->timeout_ms;
-    uint32_t wanted = 0, leader = 0;
-    char message[600] = "";
-    bool again;
-    int code;
+    const uint64_t now_ms = clock_now_ms();
+    size_t answered;
 
-    do {
-        const uint64_t now_ms = clock_now_ms();
-        size_t answered;
-        const int at = probe_await_leader(
-            probes, &servers, now_ms < until_ms ? until_ms - now_ms : 1, &answered);
+    *at = probe_await_leader(probes, &servers, now_ms < until_ms ? until_ms - now_ms : 1,
+                             &answered);
+    if (*at >= 0) return CLI_OK;
+    return report_error(o->command, answered == 0 ? ERR_UNREACHABLE : ERR_NO_QUORUM,
+                        answered == 0 ? probes[0].why : "the cluster has no leader");
+}
 
-        if (at < 0) {
-            return report_error(o->command, answered == 0 ? ERR_UNREACHABLE : ERR_NO_QUORUM,
-                                answered == 0 ? probes[0].why : "no server leads");
-        }
-        leader = probes[at].node;
-        const struct upgrade_standing s = look();
-        if (wanted == 0 && up && s.next == 0)
-            return print(o); /* there is nothing to finish */
-        if (wanted == 0 && !up && s.level <= LEVEL_OLDEST) return print(o);
-        if (wanted == 0) wanted = up ? s.level + 1 : s.level - 1;
-        code = ask_leader(o, &servers.at[at], wanted, message, sizeof message);
-        /* A leader that has just begun has not heard from all that are well. */
-        again = code == ERR_UNREACHABLE || code == ERR_STOPPING ||
-                (code == ERR_NOT_ALL_READY && s.missing == 0);
-        if (again) usleep(LOOK_US);
-    } while (again && clock_now_ms() < until_ms);
-    if (code == ERR_UNKNOWN_METHOD) {
-        code = ERR_NOT_ALL_READY;
-        snprintf(message, sizeof message, "server %u runs an older program", leader);
+static bool all_support(uint32_t level)
+{
+    for (size_t i = 0; i < servers.count; i++) {
+        if (probes[i].node == 0 || probes[i].level_newest < level) return false;
     }
-    if (code != 0) return report_error(o->command, code, message);
+    return true;
+}
+
+/* Requests `level`, and retries across a leader change. Returns an exit status. */
+static int request_level(const struct options *o, uint32_t level, uint64_t until_ms)
+{
+    char message[600];
+
+    for (;;) {
+        int at, code = ERR_NOT_ALL_READY;
+        const int status = find_leader(o, until_ms, &at);
+
+        if (status != CLI_OK) return status;
+        snprintf(message, sizeof message, "server %u runs an older program", probes[at].node);
+        if (probes[at].level_newest >= level && probes[at].level_newest > LEVEL_FIRST)
+            code = ask_leader(o, &servers.at[at], level, message, sizeof message);
+        if (code == 0) return CLI_OK;
+        /* A new leader has not yet received a response from every healthy member. */
+        const bool retry = code == ERR_UNREACHABLE || code == ERR_STOPPING ||
+                           (code == ERR_NOT_ALL_READY && all_support(level));
+        if (!retry || clock_now_ms() >= until_ms)
+            return report_error(o->command, code, message);
+        usleep(LOOK_US);
+    }
+}
+
+static int find_cluster(const struct options *o, uint64_t until_ms)
+{
+    const int status = find_servers(o);
+    int at;
+
+    return status == CLI_OK ? find_leader(o, until_ms, &at) : status;
+}
+
+static int print_after_change(const struct options *o)
+{
     (void) probe_all(probes, &servers, 2000);
     return print(o);
 }
 
+/* Raises the level one step at a time, so the cluster reaches the newest level that all
+ * members support even if an older member blocks the last step. */
 int command_upgrade_finish(const struct options *o)
 {
-    const int status = find_servers(o);
+    const uint64_t until_ms = clock_now_ms() + o->timeout_ms;
+    int status = find_cluster(o, until_ms);
 
-    return status == CLI_OK ? change(o, true) : status;
+    if (status != CLI_OK) return status;
+    const struct upgrade_standing s = look();
+
+    if (s.next == 0) return print(o);
+    for (uint32_t level = s.level + 1; level <= s.next; level++) {
+        status = request_level(o, level, until_ms);
+        if (status == CLI_OK) continue;
+        if (level > s.level + 1) {
+            char note[80];
+
+            snprintf(note, sizeof note, "the cluster was raised to level %u only", level - 1);
+            report_note(o->command, note);
+        }
+        return status;
+    }
+    return print_after_change(o);
 }
 
-int command_upgrade_back(const struct options *o)
+/* Level 1 is the only target of a rollback. The leader rejects it above LEVEL_REVERSIBLE_MAX. */
+int command_upgrade_rollback(const struct options *o)
 {
-    const int status = find_servers(o);
+    const uint64_t until_ms = clock_now_ms() + o->timeout_ms;
+    int status = find_cluster(o, until_ms);
 
-    return status == CLI_OK ? change(o, false) : status;
+    if (status != CLI_OK) return status;
+    if (look().level == LEVEL_FIRST) return print(o);
+    status = request_level(o, LEVEL_FIRST, until_ms);
+    return status == CLI_OK ? print_after_change(o) : status;
 }

@@ -13,6 +13,7 @@
 #include "cli/user_file.h"
 #include "core/access/key.h"
 #include "core/base/errors.h"
+#include "core/base/level.h"
 
 /* After a first start the leader may have lost sight of a server for a moment. */
 enum { MEET_MS = 5000, LOOK_US = 50000 };
@@ -156,14 +157,13 @@ static int write_file(const struct options *o, struct remote *remote, struct use
 /* --- users need what this version stores --- */
 
 struct user_levels {
-    uint64_t now, newest;
+    uint64_t newest;
 };
 
 static void on_levels(void *ctx, const msgpack_object *result)
 {
     struct user_levels *l = ctx;
 
-    l->now = rpc_uint(rpc_member(result, "level"), 1);
     l->newest = rpc_uint(rpc_member(result, "level_newest"), 1);
 }
 
@@ -175,22 +175,21 @@ static int ask_level_up(const struct options *o, struct remote *remote)
     ask_init(&a, o, METHOD_STATUS, false);
     int code = ask_send(&a, remote, on_levels, &levels);
     ask_fini(&a);
-    if (code != 0 || levels.now >= levels.newest)
+    if (code != 0 || levels.newest < LEVEL_0_2)
         return code != 0 ? code : ERR_NOT_ALL_READY;
     ask_init(&a, o, METHOD_UPGRADE, false);
-    pack_uint(&a.params, levels.now + 1);
+    pack_uint(&a.params, LEVEL_0_2);
     a.args_count = 1;
     code = ask_send(&a, remote, NULL, NULL);
     ask_fini(&a);
     if (code == 0 && !options_given(o, FLAG_QUIET)) {
         report_note(o->command,
-                    "the first user: the servers use now what this version stores, as by "
-                    "`tidelock upgrade finish`");
+                    "raised the cluster's format level to 2, which the first user requires");
     }
     return code;
 }
 
-/* A new cluster could still go back to the version before, which knows no users. */
+/* Level 1 cannot store users. Never go above level 2 here: only that level can be rolled back. */
 static int send_add(const struct options *o, struct remote *remote, struct added *added)
 {
     const uint64_t until_ms = clock_now_ms() + MEET_MS;
