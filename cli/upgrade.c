@@ -210,7 +210,8 @@ static int request_level(const struct options *o, uint32_t level, uint64_t until
         const int status = find_leader(o, until_ms, &at);
 
         if (status != CLI_OK) return status;
-        snprintf(message, sizeof message, "server %u runs an older program", probes[at].node);
+        snprintf(message, sizeof message, "server %u runs an older program",
+                 probes[at].node);
         if (probes[at].level_newest >= level && probes[at].level_newest > LEVEL_FIRST)
             code = ask_leader(o, &servers.at[at], level, message, sizeof message);
         if (code == 0) return CLI_OK;
@@ -254,7 +255,8 @@ int command_upgrade_finish(const struct options *o)
         if (level > s.level + 1) {
             char note[80];
 
-            snprintf(note, sizeof note, "the cluster was raised to level %u only", level - 1);
+            snprintf(note, sizeof note, "the cluster was raised to level %u only",
+                     level - 1);
             report_note(o->command, note);
         }
         return status;
@@ -262,7 +264,8 @@ int command_upgrade_finish(const struct options *o)
     return print_after_change(o);
 }
 
-/* Level 1 is the only target of a rollback. The leader rejects it above LEVEL_REVERSIBLE_MAX. */
+/* Level 1 is the only target of a rollback. The leader rejects it above
+ * LEVEL_REVERSIBLE_MAX. */
 int command_upgrade_rollback(const struct options *o)
 {
     const uint64_t until_ms = clock_now_ms() + o->timeout_ms;

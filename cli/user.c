@@ -175,21 +175,22 @@ static int ask_level_up(const struct options *o, struct remote *remote)
     ask_init(&a, o, METHOD_STATUS, false);
     int code = ask_send(&a, remote, on_levels, &levels);
     ask_fini(&a);
-    if (code != 0 || levels.newest < LEVEL_0_2)
-        return code != 0 ? code : ERR_NOT_ALL_READY;
+    if (code != 0 || levels.newest < LEVEL_0_2) return code != 0 ? code : ERR_NOT_ALL_READY;
     ask_init(&a, o, METHOD_UPGRADE, false);
     pack_uint(&a.params, LEVEL_0_2);
     a.args_count = 1;
     code = ask_send(&a, remote, NULL, NULL);
     ask_fini(&a);
     if (code == 0 && !options_given(o, FLAG_QUIET)) {
-        report_note(o->command,
-                    "raised the cluster's format level to 2, which the first user requires");
+        report_note(
+            o->command,
+            "raised the cluster's format level to 2, which the first user requires");
     }
     return code;
 }
 
-/* Level 1 cannot store users. Never go above level 2 here: only that level can be rolled back. */
+/* Level 1 cannot store users. Never go above level 2 here: only that level can be rolled
+ * back. */
 static int send_add(const struct options *o, struct remote *remote, struct added *added)
 {
     const uint64_t until_ms = clock_now_ms() + MEET_MS;

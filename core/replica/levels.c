@@ -25,7 +25,8 @@ void levels_init(struct replica *r)
 
 void levels_use(struct replica *r, uint64_t slot, uint32_t level)
 {
-    if (level <= LEVEL_NEWEST && slot > r->levels.slots[level]) r->levels.slots[level] = slot;
+    if (level <= LEVEL_NEWEST && slot > r->levels.slots[level])
+        r->levels.slots[level] = slot;
     if (level <= r->levels.used || r->stopped) return;
     if (level > r->levels.newest) {
         replica_stop(r, machine_slot(&r->machine), REPLICA_OTHER_LEVEL);

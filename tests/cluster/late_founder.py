@@ -1,4 +1,5 @@
-"""late_founder.py -- the founder that joins last tells all others which levels it speaks.
+"""late_founder.py -- the founder that joins last tells all others which levels it speaks. The
+others wait only a limited time for it, and then start the cluster at level 1.
 
 Method: what server 3 dials is held up by relays, and let go one server after the other. So it joins
 while the hello that it wrote before is still on its way to the leader.
@@ -9,7 +10,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
 from founders import IDS, clients, log_of, peers, start, tails, told  # noqa: E402
 from relay import Cut, Relay  # noqa: E402
-from tidelock import Connection, begin, refusal, rule, run, wait_for  # noqa: E402
+from tidelock import Connection, begin, refusal, rule, run, same, wait_for  # noqa: E402
 
 begin(60)
 
@@ -23,6 +24,8 @@ def the_cluster_can_go_to_the_next_level() -> None:
     for node in IDS:
         start(node, "--members", named, "--peer", peers[node])
     leader = wait_for(lambda: told(1)["leader"], "one of the others leads")
+    same(told(leader)["level_stored"], 1, "the level without a report from server 3")
+    assert "has not reported its format level" in log_of(leader)
     cuts[3 - leader].set()
     wait_for(lambda: "all members know each other" in log_of(3), "server 3 joins")
     cuts[leader].set()

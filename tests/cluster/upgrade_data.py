@@ -1,9 +1,9 @@
-"""upgrade_data.py -- data directories, states and session files that the released version really
-wrote open in this one, whole; and until an upgrade is finished its servers open what this one
-writes.
+"""upgrade_data.py -- data directories, snapshots, backups, archives and session files that the
+released builds wrote open in this build, at their own format level. Until an upgrade is finished,
+the released builds open what this one writes.
 
-Method: a tree with everything that the released version knows is written through its servers.
-The servers' digests cover every cell, so two that name one digest have one state.
+Method: a released server stores every kind of entry. The servers' digests cover all entries, so
+servers with equal digests have equal states.
 """
 import os
 import signal
@@ -13,11 +13,12 @@ from typing import Dict, List, Tuple
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
 from mixed import NEW, Mixed, released  # noqa: E402
-from tidelock import (BIN, Connection, Session, adopt, begin, make_folder, refusal,  # noqa: E402
+from tidelock import (BIN, Connection, Server, Session, adopt, begin, make_folder,  # noqa: E402
                       rule, run, same, wait_for)
 
 begin(300)
-OLD = released()
+V1, V2 = released("0.1.0"), released("0.2.0")
+RELEASED_LEVELS = ((V1, 1), (V2, 1), (V2, 2))
 BULK, BULK_BYTES = 150, 30000
 SMALL_LOGS = ["--log-segment-bytes", "262144", "--log-keep-bytes", "524288"]
 TAKEN_UP = "took up a peer's state"
@@ -59,19 +60,45 @@ def place(cluster: Mixed) -> Tuple[int, str]:
     return told["zxid"], told["digest"]
 
 
+def released_cluster(programs: str, level: int, count: int = 1, *flags: str) -> Mixed:
+    cluster = Mixed([programs] * count, *flags)
+    if level == 2:
+        cluster.succeed(programs, "upgrade", "finish")
+    return cluster
+
+
+def restart(cluster: Mixed, programs: str, signo: int = signal.SIGTERM) -> None:
+    cluster.stop(1, signo)
+    cluster.start(1, programs)
+    cluster.leader()
+
+
 @rule
 def a_data_directory_of_either_version_opens_whole_in_the_other() -> None:
-    cluster = Mixed([OLD])
-    session = fill(cluster.addresses)
-    before = tree(cluster.addresses[0])
-    for programs, signo in ((NEW, signal.SIGKILL), (OLD, signal.SIGTERM)):
-        cluster.stop(1, signo)
-        cluster.start(1, programs)
-        cluster.leader()
-        same(tree(cluster.addresses[0]), before, "all nodes and quotas")
-    session.write("set", "/a/own", b"still mine")  # its session, secret and numbers are there
+    for old, level in RELEASED_LEVELS:
+        cluster = released_cluster(old, level)
+        session = fill(cluster.addresses)
+        before = tree(cluster.addresses[0])
+        for programs, signo in ((NEW, signal.SIGKILL), (old, signal.SIGTERM),
+                                (NEW, signal.SIGTERM)):
+            restart(cluster, programs, signo)
+            same(tree(cluster.addresses[0]), before, "all nodes and quotas")
+            same(cluster.levels(), [level], "levels")
+        cluster.succeed(NEW, "upgrade", "finish")
+        same(cluster.levels(), [3], "levels")
+        check_old_entries_work(session)
+        cluster.close()
+
+
+def check_old_entries_work(session: Session) -> None:
+    """The session, the recipe and the lock from fill() are usable at the newest level."""
+    session.write("set", "/a/own", b"still mine")
     session.write("call", "mine.add", {})
-    cluster.stop(1)
+    other = Session(session.addresses)
+    attempt = {"path": "/held", "try": True}
+    same(other.write("call", "lock.acquire", attempt)["value"], None, "a held lock")
+    session.insist("session.close", session.id)
+    assert other.write("call", "lock.acquire", {"path": "/held"})["value"]["token"] > 0
 
 
 def fill_more(cluster: Mixed, text: bytes) -> None:
@@ -82,29 +109,32 @@ def fill_more(cluster: Mixed, text: bytes) -> None:
         s.write("create", "/bulk-%s/%d" % (text.decode(), i), text.ljust(BULK_BYTES, b"."))
 
 
-def lags_and_takes_up(programs: List[str], text: bytes) -> None:
-    """Server 1 is away until only a whole state helps; the others are of the other version."""
-    cluster = Mixed(programs, *SMALL_LOGS)
+def lags_and_takes_up(old: str, level: int, upgraded: List[int], text: bytes) -> None:
+    """Server 1 is down until it needs a snapshot. The servers in `upgraded` run this build."""
+    cluster = released_cluster(old, level, 3, *SMALL_LOGS)
+    for node in upgraded:
+        cluster.roll(node, NEW)
     fill(cluster.addresses)
     cluster.stop(1, signal.SIGKILL)
     fill_more(cluster, text)
-    cluster.start(1, programs[0])
+    cluster.start(1, NEW if 1 in upgraded else old)
     wait_for(lambda: TAKEN_UP in cluster.text(1), "server 1 takes up a state", 60)
     place(cluster)
     fill_more(cluster, text + b"-2")  # it goes on from there, and agrees with the others
     place(cluster)
-    for node in list(cluster.running):
-        cluster.stop(node)
+    cluster.close()
 
 
 @rule
 def a_state_that_the_released_version_sends_is_taken_up() -> None:
-    lags_and_takes_up([NEW, OLD, OLD], b"from-old")
+    for old, level in ((V1, 1), (V2, 2)):
+        lags_and_takes_up(old, level, [1], b"from-old")
 
 
 @rule
 def the_released_version_takes_up_a_state_that_this_one_sends() -> None:
-    lags_and_takes_up([OLD, NEW, NEW], b"from-new")
+    for old, level in ((V1, 1), (V2, 2)):
+        lags_and_takes_up(old, level, [2, 3], b"from-new")
 
 
 def lua(programs: str, cluster: Mixed, code: str) -> subprocess.Popen:
@@ -132,7 +162,7 @@ def a_session_file_of_either_version_is_taken_over_by_the_other() -> None:
     cluster = Mixed([NEW])
     path = os.path.join(make_folder(), "session")
     tokens = []
-    for programs in (OLD, BIN, OLD):
+    for programs in (V1, BIN, V2, BIN, V1):
         holder = lua(programs, cluster, HOLD % path)
         assert holder.stdout is not None
         tokens.append(int(holder.stdout.readline()))  # long before its predecessor's lease is over
@@ -147,35 +177,86 @@ def hello(cluster: Mixed) -> dict:
         return c.hello
 
 
-@rule
-def after_the_upgrade_the_state_names_its_lineage_and_counts_recoveries() -> None:
-    cluster = Mixed([OLD])
-    cluster.stop(1)
-    cluster.start(1, NEW)
-    cluster.leader()
-    assert "founding" not in hello(cluster), "the first level has no lineage"
-    with Connection(cluster.addresses[0]) as c:
-        c.call("upgrade", 2)
-    before = hello(cluster)
-    same((before["level"], before["recoveries"]), (2, 0), "level and recoveries")
+def recover(cluster: Mixed) -> None:
     cluster.stop(1)
     subprocess.run([os.path.join(NEW, "tidelockd"), "recover", "--data", cluster.data(1),
                     "--i-lost-the-majority"], check=True, capture_output=True)
     cluster.start(1, NEW)
     cluster.leader()
-    after = hello(cluster)
-    same((after["founding"], after["recoveries"]), (before["founding"], 1), "the lineage")
-    cluster.stop(1)
 
 
 @rule
-def an_old_program_is_told_why_it_cannot_join() -> None:
-    cluster = Mixed([NEW])
-    with Connection(cluster.addresses[0]) as c:
-        c.call("upgrade", 2)
-        same(refusal(c, "member.join", "127.0.0.1:1", "127.0.0.1:2", 7), "other_level", "a join")
-        same(refusal(c, "member.join", "127.0.0.1:1", "127.0.0.1:2", 7, level=2), "ok", "a join")
-    cluster.stop(1)
+def a_recovery_keeps_the_level_and_is_counted_from_level_2_on() -> None:
+    cluster = Mixed([V1])
+    recover(cluster)
+    same(cluster.levels(), [1], "levels")
+    assert "founding" not in hello(cluster), "level 1 stores no cluster ID"
+    for level in (2, 3):
+        with Connection(cluster.addresses[0]) as c:
+            c.call("upgrade", level)
+        before = hello(cluster)
+        recover(cluster)
+        after = hello(cluster)
+        same((after["level"], after["founding"], after["recoveries"]),
+             (level, before["founding"], level - 1), "level, cluster ID and recoveries")
+    cluster.close()
+
+
+def restore(programs: str, cluster: Mixed, archive: str) -> Server:
+    """Restores the backup of a stopped cluster at its address, and starts the server."""
+    tidelockd = os.path.join(programs, "tidelockd")
+    flags = ["--data", os.path.join(make_folder(), "data"), "--client", cluster.addresses[0]]
+    done = subprocess.run([tidelockd, "restore", "--from", os.path.join(cluster.dir, "backup"),
+                           "--archive", archive, *flags], capture_output=True, check=False)
+    same(done.returncode, 0, "exit status of the restore: %r" % done.stderr)
+    server = Server("--id", "1", *flags, program=tidelockd)
+    server.wait_serving(cluster.addresses[0])
+    return server
+
+
+def persistent_nodes(address: str) -> list:
+    """Subtrees without ephemeral nodes, which a restore deletes."""
+    with Connection(address) as c:
+        return [c.call("tree", path, data=True)["nodes"]
+                for path in ("/box", "/q", "/c", "/conf", "/later", "/tidelock/recipes")]
+
+
+def check_restore(cluster: Mixed, archive: str, programs: str, level: int) -> None:
+    expected = persistent_nodes(cluster.addresses[0])
+    cluster.stop(1)  # completes the archive
+    server = restore(programs, cluster, archive)
+    same(persistent_nodes(cluster.addresses[0]), expected, "restored nodes")
+    same(hello(cluster)["level"], level, "level")
+    server.end()
+
+
+def backed_up_cluster(level: int, saver: str) -> Tuple[Mixed, str]:
+    """A cluster of release 0.2.0 and its archive. `saver` runs it when the backup is saved."""
+    archive = os.path.join(make_folder(), "archive")
+    cluster = released_cluster(V2, level, 1, "--archive", archive)
+    wait_for(lambda: os.path.isdir(archive), "the archive is started")
+    session = fill(cluster.addresses)
+    if saver != V2:
+        restart(cluster, saver)
+    cluster.succeed(saver, "backup", "save", "backup")
+    session.write("create", "/later", b"only in the archive")
+    return cluster, archive
+
+
+@rule
+def a_backup_and_an_archive_of_either_version_restore_in_the_other_at_their_level() -> None:
+    for level in (1, 2):
+        for saver, restorer in ((V2, NEW), (NEW, V2)):
+            check_restore(*backed_up_cluster(level, saver), restorer, level)
+
+
+@rule
+def an_archive_that_spans_the_upgrade_restores_at_level_3() -> None:
+    cluster, archive = backed_up_cluster(1, V2)
+    restart(cluster, NEW)
+    cluster.succeed(NEW, "upgrade", "finish")
+    Session(cluster.addresses).write("set", "/later", b"after the upgrade")
+    check_restore(cluster, archive, NEW, 3)
 
 
 run()

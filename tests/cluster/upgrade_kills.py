@@ -21,8 +21,15 @@ seed = int(os.environ.get("SEED", random.randrange(1 << 32)))
 print("# SEED=%d" % seed)
 random.seed(seed)
 begin(300)
-OLD = released()
-cluster = Mixed([OLD, NEW, OLD])
+OLD = released("0.2.0")
+cluster = Mixed([OLD, OLD, OLD])
+# Release 0.2.0 supports two levels. At level 1, release 0.1.0 can take part as well.
+VERSIONS = [OLD, NEW, NEW]
+if random.random() < 0.5:
+    cluster.succeed(OLD, "upgrade", "finish")
+else:
+    VERSIONS.append(released("0.1.0"))
+cluster.roll(2, NEW)
 load = Load(cluster)
 
 
@@ -41,7 +48,7 @@ def mix() -> List[str]:
 def two_versions_keep_their_promises_while_their_servers_are_killed() -> None:
     for count in range(KILLS):
         node = cluster.leader() if count % 2 == 0 else cluster.follower()
-        kill(node, random.choice([OLD, NEW]))
+        kill(node, random.choice(VERSIONS))
         print("# server %d was killed; now they are %s" % (node, " ".join(mix())))
 
 

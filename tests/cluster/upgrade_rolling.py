@@ -1,94 +1,117 @@
-"""upgrade_rolling.py -- three servers of the released version are exchanged for this one, one
-by one, and the upgrade is finished; another time the old ones come back half way.
+"""upgrade_rolling.py -- each release is upgraded to this build one server at a time, rolled back
+before the upgrade is finished, upgraded again and finished.
 
-Method: clients write, read, lock, wait and watch all the time. Nothing that they ask may fail,
-and nothing may take half a second on a machine that is quiet; the longest is printed.
+Method: clients write, read, lock, wait and watch throughout, and no request may fail. The slowest
+request of each step is printed; with SLOW_S it must be shorter than that many seconds.
 """
+import contextlib
+import json
 import os
-import subprocess
 import sys
+from typing import Iterator, List
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
-from mixed import CHANGED, NEW, Load, Mixed, released  # noqa: E402
+from mixed import NEW, Load, Mixed, released  # noqa: E402
 from tidelock import begin, rule, run, same, wait_for  # noqa: E402
 
 begin(400)
-OLD = released()
-SLOW_S = float(os.environ.get("SLOW_S", "0"))  # 0: only printed, as the machine may be busy
-cluster = Mixed([OLD, OLD, OLD])
-load = Load(cluster)
+V1, V2 = released("0.1.0"), released("0.2.0")
+SLOW_S = float(os.environ.get("SLOW_S", "0"))
 
 
-def upgrade(verb: str) -> subprocess.CompletedProcess:
-    command = [os.path.join(NEW, "tidelock"), "upgrade", verb, "--servers", cluster.servers]
-    return subprocess.run(command, capture_output=True, text=True, check=False, timeout=60)
+class LoadedCluster(Mixed):
+    """Three servers under load."""
+
+    def __init__(self, programs: str) -> None:
+        super().__init__([programs] * 3)
+        self.load = Load(self)
+
+    def replace(self, programs: str, *nodes: int) -> None:
+        for node in nodes:
+            self.roll(node, programs)
+            self.check_load("server %d replaced" % node)
+
+    def check_load(self, step: str) -> None:
+        self.load.get_on(10)
+        slowest = self.load.slowest()
+        print("# %s: no request failed, the slowest took %.3f s" % (step, slowest))
+        assert SLOW_S == 0 or slowest < SLOW_S, slowest
+
+    def stored_levels(self) -> List[int]:
+        return [(self.told(node) or {}).get("level_stored", 1) for node in self.nodes]
+
+    def expect_level(self, level: int) -> None:
+        wait_for(lambda: self.stored_levels() == [level] * 3, "all store level %d" % level, 60)
+        self.check_load("at level %d" % level)
+
+    def expect_blocked_finish(self, node: int) -> None:
+        done = self.command(NEW, "upgrade", "finish")
+        same(done.returncode, 5, "exit status of a finish with an older member")
+        assert "server %d runs an older program" % node in done.stderr, done.stderr
+
+    def expect_no_start(self, programs: str, message: str) -> None:
+        self.stop(3)
+        rejected = self.start(3, programs)
+        assert rejected.process.wait(20) != 0
+        last = rejected.text().splitlines()[-1]
+        assert message in last, last
+        self.replace(NEW, 3)
 
 
-def roll(node: int, programs: str) -> None:
-    cluster.roll(node, programs)
-    load.get_on()
-    slowest = load.slowest()
-    print("# server %d exchanged: no request failed, the slowest took %.3f s" % (node, slowest))
-    assert SLOW_S == 0 or slowest < SLOW_S, slowest
-
-
-def levels() -> list:
-    return [t.get("level_stored", 1) for t in cluster.wait_equal()]
-
-
-@rule
-def half_way_the_old_programs_can_be_put_back() -> None:
-    roll(1, NEW)
-    roll(2, NEW)
-    same(upgrade("finish").returncode, 5, "a finish while one server is old")
-    assert "server 3 runs an older program" in upgrade("finish").stderr, upgrade("finish").stderr
-    roll(1, OLD)
-    roll(2, OLD)
-
-
-@rule
-def new_programs_store_nothing_new_until_the_upgrade_is_finished() -> None:
-    for node in cluster.nodes:
-        roll(node, NEW)
-        assert CHANGED not in cluster.text(node)
-        with open(os.path.join(cluster.data(node), "identity"), encoding="utf-8") as file:
-            same(file.readline(), "tidelock 3\n", "the format of the identity")
-    same(levels(), [1, 1, 1], "levels on disk")
-
-
-@rule
-def the_upgrade_is_finished_while_clients_work() -> None:
-    done = upgrade("finish")
-    same(done.returncode, 0, "status of the finish: " + done.stderr)
-    load.get_on()
-    same(levels(), [2, 2, 2], "levels on disk")
-    print("# finished: the slowest request took %.3f s" % load.slowest())
-
-
-@rule
-def a_program_of_the_old_version_does_not_start_on_what_the_new_one_stores() -> None:
-    cluster.stop(3)
-    refused = cluster.start(3, OLD)
-    assert refused.process.wait(20) != 0
-    last = refused.text().splitlines()[-1]
-    assert "is of another version of Tidelock" in last, last
-    cluster.running.pop(3)
-    cluster.start(3, NEW)
-    cluster.wait_equal()
+@contextlib.contextmanager
+def loaded_cluster(programs: str) -> Iterator[LoadedCluster]:
+    cluster = LoadedCluster(programs)
+    try:
+        yield cluster
+        cluster.load.end()
+    except BaseException:
+        cluster.log_tails()
+        raise
+    finally:
+        for client in cluster.load.all:
+            client.go_on = False
+        cluster.close()
 
 
 @rule
-def the_way_back_lets_the_old_programs_start_again() -> None:
-    done = upgrade("back")
-    same(done.returncode, 0, "status of the way back: " + done.stderr)
-    wait_for(lambda: levels() == [1, 1, 1], "every server stores level 1", 60)
-    for node in cluster.nodes:
-        roll(node, OLD)
+def release_0_1_0_upgrades_directly_and_can_return_until_the_finish() -> None:
+    with loaded_cluster(V1) as cluster:
+        cluster.replace(NEW, 1, 2)
+        cluster.expect_blocked_finish(3)
+        cluster.expect_level(1)
+        cluster.replace(V1, 1, 2)
+        cluster.replace(NEW, 1, 2, 3)
+        cluster.succeed(NEW, "upgrade", "finish")
+        cluster.expect_level(3)
+        cluster.expect_no_start(V1, "is of another version of Tidelock")
 
 
 @rule
-def every_promise_to_the_clients_was_kept() -> None:
-    load.end()
+def release_0_2_0_at_level_2_upgrades_and_can_return_until_the_finish() -> None:
+    with loaded_cluster(V2) as cluster:
+        cluster.succeed(V2, "upgrade", "finish")
+        cluster.replace(NEW, 1, 2)
+        cluster.expect_blocked_finish(3)
+        cluster.replace(NEW, 3)
+        cluster.expect_level(2)
+        cluster.replace(V2, 1, 2, 3)
+        cluster.replace(NEW, 1, 2, 3)
+        status = json.loads(cluster.succeed(NEW, "upgrade", "status", "-o", "json"))
+        same((status["level"], status["next"], status["ready"]), (2, 3, True), "the status")
+        cluster.succeed(NEW, "upgrade", "finish")
+        cluster.expect_level(3)
+        cluster.expect_no_start(V2, "is of level 3")
 
 
-run(cluster.log_tails)
+@rule
+def a_finish_stops_at_level_2_for_a_0_2_0_member_and_can_be_rolled_back() -> None:
+    with loaded_cluster(V2) as cluster:
+        cluster.replace(NEW, 1, 2)
+        cluster.expect_blocked_finish(3)
+        cluster.expect_level(2)
+        cluster.succeed(NEW, "upgrade", "rollback")
+        cluster.expect_level(1)
+        cluster.replace(V1, 1, 3)
+
+
+run()

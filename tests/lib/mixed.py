@@ -1,7 +1,7 @@
-"""mixed.py -- a cluster whose servers run either this build or the released one, and clients
-that count what goes wrong while servers are exchanged.
+"""mixed.py -- a cluster whose servers run this build or a released version, and clients that
+detect errors while servers are replaced.
 
-The released programs are built by tests/upgrade/released.sh.
+tests/upgrade/released.sh builds the released versions.
 """
 import os
 import signal
@@ -18,10 +18,10 @@ NEW = BIN
 CHANGED = "stores formats of another level"
 
 
-def released() -> str:
-    """The folder of the released programs, which are built first if they must be."""
+def released(version: str = "0.1.0") -> str:
+    """The directory with the programs of a release. Builds them on first use."""
     script = os.path.join(HERE, "../upgrade/released.sh")
-    done = subprocess.run(["sh", script], capture_output=True, text=True, check=False)
+    done = subprocess.run(["sh", script, version], capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
     return os.path.join(done.stdout.strip(), "bin")
 
@@ -72,9 +72,13 @@ class Mixed:
         wait_for(lambda: (self.told(node) or {"applied": 0})["applied"] >= goal,
                  "server %d has caught up" % node, 30)
 
+    def admin_socket(self, node: int) -> str:
+        return "unix:" + os.path.join(self.data(node), "admin.sock")
+
     def told(self, node: int) -> Optional[dict]:
+        address = self.admin_socket(node) if "--tls" in self.flags else self.nodes[node]
         try:
-            with Connection(self.nodes[node], 2) as c:
+            with Connection(address, 2) as c:
                 return c.call("status")
         except (Closed, Refused):
             return None
@@ -95,6 +99,25 @@ class Mixed:
             places = {(t["applied"], t["zxid"], t["digest"]) for t in told}
             return told if len(told) == len(self.running) and len(places) == 1 else None
         return wait_for(equal, "all servers have applied the same", 30)
+
+    def command(self, programs: str, *words: str) -> subprocess.CompletedProcess:
+        """Runs `tidelock` from the directory `programs` against this cluster."""
+        return subprocess.run([os.path.join(programs, "tidelock"), *words], cwd=self.dir,
+                              env=dict(os.environ, TIDELOCK_SERVERS=self.servers), text=True,
+                              capture_output=True, check=False, timeout=60)
+
+    def succeed(self, programs: str, *words: str) -> str:
+        done = self.command(programs, *words)
+        same(done.returncode, 0, "exit status of %s (%s)" % (" ".join(words), done.stderr))
+        return done.stdout
+
+    def levels(self, field: str = "level") -> List[int]:
+        """The format level of each server, once all have applied the same transactions."""
+        return [t.get(field, 1) for t in self.wait_equal()]
+
+    def close(self) -> None:
+        for node in list(self.running):
+            self.stop(node, signal.SIGKILL)
 
     def text(self, node: int) -> str:
         with open(self.log(node), encoding="utf-8", errors="replace") as file:

@@ -178,7 +178,8 @@ void upgrades_start(struct world *w)
 
 void upgrades_end(struct world *w)
 {
-    if (!is_bootstrapped(w)) w->level_asked = LEVEL_NEWEST; /* it will start at that level */
+    if (!is_bootstrapped(w))
+        w->level_asked = LEVEL_NEWEST; /* it will start at that level */
     for (uint32_t i = 0; i < w->options.nodes; i++) {
         struct server *n = &w->nodes[i];
 

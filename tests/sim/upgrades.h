@@ -1,9 +1,9 @@
 /* upgrades.h -- servers whose programs are exchanged, older ones for newer ones and back,
  * while everything goes on, and an operator who finishes the upgrade, or takes it back.
  *
- * An older program is this one, limited to a lower level that the seed selects. Runs without
- * upgrades use the newest level. What a connection does for a server, its hello, this file
- * does: nobody sends to a process that has not greeted him.
+ * An older program is this one, limited to a lower level that the seed selects. Runs
+ * without upgrades use the newest level. What a connection does for a server, its hello,
+ * this file does: nobody sends to a process that has not greeted him.
  *
  *     L1  nothing of a level is stored before somebody asked for that level, except
  *         the level at which the cluster starts

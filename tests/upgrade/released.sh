@@ -1,32 +1,52 @@
 #!/bin/sh
-# released.sh -- builds the programs of the released commit, out of this repository's history, once for
-# a build directory, and prints where they are. They are what other releases must get along with, so they
-# are built as that commit builds them.
+# released.sh [VERSION...] -- builds released versions from this repository's history and prints
+# their build directories, one per line. Default: all releases.
+#
+# Each release is built once per build directory, without optimization: the compatibility tests
+# measure no speed, and the build is much shorter.
 set -eu
 cd "$(dirname "$0")/../.."
-released=7be49aa
 : "${TIDELOCK_BUILD:?set it to the build directory}"
-at=$TIDELOCK_BUILD/released-$released
 
-git cat-file -e "$released^{commit}" 2>/dev/null || {
-    echo "released.sh: commit $released, which is the released version, is not here: these tests build it" \
-        "from the history, so fetch all of it (git fetch --unshallow)" >&2
-    exit 1
+# Sets `commit` and `targets` for the version in $1.
+describe() {
+    targets="tidelockd tidelock tidelock-lua tidelock-client"
+    case $1 in
+    0.1.0) commit=7be49aa ;;
+    0.2.0) commit=3d8d43e targets="$targets tidelock-shared tidelock-tls" ;;
+    *)
+        echo "released.sh: $1 is not a released version: use 0.1.0 or 0.2.0" >&2
+        exit 2
+        ;;
+    esac
 }
-mkdir -p "$at"
-exec 9>"$at/lock" # two tests may ask at once
-flock 9
-if [ ! -e "$at/built" ]; then
+
+build() {
+    git cat-file -e "$commit^{commit}" 2>/dev/null || {
+        echo "released.sh: commit $commit is not in this clone: run git fetch --unshallow" >&2
+        exit 1
+    }
     mkdir -p "$at/source"
-    git archive "$released" | tar -x -C "$at/source"
+    git archive "$commit" | tar -x -C "$at/source"
+    # shellcheck disable=SC2086 # $targets is a list of words
     {
-        cmake -G Ninja -S "$at/source" -B "$at/build" -DCMAKE_C_FLAGS_RELEASE=-O1
-        cmake --build "$at/build" -j "$(nproc)" --target tidelockd tidelock tidelock-lua \
-            tidelock-client
+        cmake -G Ninja -S "$at/source" -B "$at/build" -DTIDELOCK_TESTS=OFF \
+            -DCMAKE_BUILD_TYPE=Plain -DCMAKE_C_FLAGS_PLAIN="-O0 -pipe -w" &&
+            cmake --build "$at/build" -j "$(nproc)" --target $targets
     } >"$at/log" 2>&1 || {
         tail -n 30 "$at/log" >&2
         exit 1
     }
     touch "$at/built"
-fi
-echo "$at/build"
+}
+
+[ $# -gt 0 ] || set -- 0.1.0 0.2.0
+for version; do
+    describe "$version"
+    at=$TIDELOCK_BUILD/released-$commit
+    mkdir -p "$at"
+    exec 9>"$at/lock" # two tests may need the same release at once
+    flock 9
+    [ -e "$at/built" ] || build
+    echo "$at/build"
+done

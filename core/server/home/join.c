@@ -24,7 +24,7 @@ struct attempt { /* by one connection */
     struct identity_place *place;
     struct connection connection;
     struct buf args, options; /* of the next question */
-    uint64_t level_newest; /* supported by the server that responded */
+    uint64_t level_newest;    /* supported by the server that responded */
     uint64_t number;          /* of the roster to be changed */
     uint64_t lost; /* incarnation of the member that has this server's id; 0: none */
     enum presence lost_presence;
@@ -341,8 +341,8 @@ static bool is_worth_another(int code)
 {
     return code == ERR_UNREACHABLE || code == ERR_NO_QUORUM || code == ERR_BUSY ||
            code == ERR_STOPPING || code == ERR_DISK_FULL || code == ERR_BAD_MESSAGE ||
-           code == ERR_UNSAFE_CHANGE || code == ERR_BAD_VERSION ||
-           code == ERR_NOT_LEADER || code == ERR_BAD_OPTION; /* a server of release 0.1.0 */
+           code == ERR_UNSAFE_CHANGE || code == ERR_BAD_VERSION || code == ERR_NOT_LEADER ||
+           code == ERR_BAD_OPTION; /* a server of release 0.1.0 */
 }
 
 int join_ask(struct config *c, struct identity_place *place, char *why)

@@ -1,0 +1,109 @@
+"""upgrade_clients.py -- clients of release 0.2.0 work with this build's servers, and this build's
+clients work with servers of release 0.2.0.
+
+Method: the programs in tests/released use the C library, the Lua module and `tidelock`. The
+Python, JavaScript, Go and Java clients of that release run its own conformance test.
+"""
+import os
+import shutil
+import subprocess
+import sys
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.insert(0, os.path.join(HERE, "../lib"))
+from mixed import NEW, Mixed, released  # noqa: E402
+from tidelock import begin, make_folder, rule, run, same  # noqa: E402
+
+begin(600)
+OLD = released("0.2.0")
+OLD_SOURCE = os.path.join(OLD, "../../source")
+NEW_SOURCE = os.path.join(HERE, "../..")
+PROGRAMS = os.path.join(HERE, "../released")
+C_PROGRAMS = ("ledger", "inventory", "leader", "nodes", "strange")
+
+
+def check(*words: str, **environment: str) -> str:
+    done = subprocess.run(words, env=dict(os.environ, **environment), capture_output=True,
+                          text=True, timeout=300, check=False, stdin=subprocess.DEVNULL)
+    same(done.returncode, 0, "exit status of %s (%s%s)" % (words, done.stdout, done.stderr))
+    return done.stdout
+
+
+def run_program(cluster: Mixed, clients: str, *words: str) -> str:
+    """Runs a program with the library, module and `tidelock` of the directory `clients`."""
+    build = os.path.join(clients, "..")
+    return check(*words, TIDELOCK_SERVERS=cluster.servers, WORK=make_folder(),
+                 PATH=clients + ":" + os.environ["PATH"], LD_LIBRARY_PATH=build,
+                 LUA_CPATH=os.path.join(build, "lua/?.so;;"),
+                 SESSION_FILE=os.path.join(make_folder(), "session"))
+
+
+def empty_tree(cluster: Mixed) -> None:
+    for name in cluster.succeed(NEW, "ls", "/").split():
+        if name != "tidelock":
+            cluster.succeed(NEW, "delete", "/" + name, "--recursive")
+
+
+def compile_for_release(name: str) -> str:
+    """Uses the header and the shared library of release 0.2.0."""
+    binary = os.path.join(make_folder(), name)
+    check("cc", "-std=gnu11", os.path.join(PROGRAMS, name + ".c"), "-o", binary,
+          "-I" + os.path.join(OLD_SOURCE, "core/client"), "-L" + os.path.join(OLD, ".."),
+          "-ltidelock", "-lpthread")
+    return binary
+
+
+binaries = [compile_for_release(name) for name in C_PROGRAMS]
+
+
+def check_programs(clients: str, servers: str) -> None:
+    cluster = Mixed([servers] * 3)
+    for binary in binaries:
+        run_program(cluster, clients, binary)
+    for interpreter, script, output in (("lua5.4", "desk.lua", "2 tickets\n"),
+                                        ("sh", "deploy.sh", "deployed\n")):
+        empty_tree(cluster)
+        same(run_program(cluster, clients, interpreter, os.path.join(PROGRAMS, script)), output,
+             "output of " + script)
+    cluster.close()
+
+
+def build_with_server(programs: str) -> str:
+    """A build directory with the released `tidelock`, whose `dev start` runs another server."""
+    build = make_folder()
+    os.mkdir(os.path.join(build, "bin"))
+    shutil.copy(os.path.join(OLD, "tidelock"), os.path.join(build, "bin"))
+    os.symlink(os.path.abspath(os.path.join(programs, "tidelockd")),
+               os.path.join(build, "bin/tidelockd"))
+    return build
+
+
+@rule
+def the_released_library_module_and_command_work_with_new_servers() -> None:
+    check_programs(clients=OLD, servers=NEW)
+
+
+@rule
+def the_new_library_module_and_command_work_with_released_servers() -> None:
+    check_programs(clients=NEW, servers=OLD)
+
+
+@rule
+def the_released_one_file_clients_work_with_new_servers() -> None:
+    build = build_with_server(NEW)
+    go_cache = os.path.abspath(os.path.join(NEW, "../clients/cache"))  # shared with clients.sh
+    os.makedirs(go_cache, exist_ok=True)
+    os.mkdir(os.path.join(build, "clients"))
+    os.symlink(go_cache, os.path.join(build, "clients/cache"))
+    output = check("sh", os.path.join(OLD_SOURCE, "tests/cluster/clients.sh"), TIDELOCK_BUILD=build)
+    print("".join(line for line in output.splitlines(True) if "left out" in line), end="")
+
+
+@rule
+def the_new_python_client_works_with_released_servers() -> None:
+    check("python3", "-B", os.path.join(OLD_SOURCE, "tests/clients/conformance.py"),
+          "python3 -B '%s'" % os.path.join(NEW_SOURCE, "tests/clients/driver.py"),
+          TIDELOCK_BUILD=build_with_server(OLD))
+
+
+run()
