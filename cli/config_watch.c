@@ -32,7 +32,7 @@ static void say_what_is_missing(struct watching *w, const tl_version *v)
     const struct options *o = w->follow.o;
 
     if (v->anew) {
-        report_note(o->command, "%s was deleted and made again: versions begin anew",
+        report_note(o->command, "%s was deleted and made again, or restored: versions begin anew",
                     o->words[0]);
         w->number = 0;
     }

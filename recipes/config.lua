@@ -17,6 +17,8 @@
 --           F5  Who deletes <path> with all below it ends the history, and the next value
 --               is version 1 of another. A version is of the history at hand when it is
 --               not older than <path>/.versions.
+--           F6  A restore from a backup takes versions back, and their numbers are used again.
+--               A watcher that has such a version gets the newest one next, with anew.
 -- Liveness  A watcher waits for <path> only, and asks for the version after the one it has,
 --           so it gets each version while it is not more than `keep` of them behind.
 
@@ -264,13 +266,17 @@ function config.rollback(tx, args)
 end
 
 -- The version that the caller has, 0 when that is none of the history at hand (F5); and
--- whether it is so because there was another history.
+-- whether it is so because there was another history. After a restore it is the one before the
+-- newest (F6): the watcher must not go through the older values again.
 local function reached(tx, args, newest)
   if args.after == 0 or newest == 0 then return args.after, false end
   local history <const> = tx:stat(args.path .. "/.versions")
   local anew = args.after > newest
   if args.zxid then anew = args.zxid < history.czxid end
-  return anew and 0 or args.after, anew
+  if anew or not args.zxid then return anew and 0 or args.after, anew end
+  local same_number <const> = tx:stat(node_of(args.path, args.after))
+  local undone <const> = args.after > newest or same_number ~= nil and same_number.czxid ~= args.zxid
+  return undone and newest - 1 or args.after, undone
 end
 
 --- The version after the one that you have, waiting for it if need be. Begin with get (0
@@ -283,7 +289,8 @@ end
 --                    made again, and its versions count from 1 once more
 -- @return as get; with skipped = true when the version after yours is not kept any more
 --         and this is the newest; with anew = true when yours was deleted with all others,
---         and this is one of those that were stored since
+--         and this is one of those that were stored since, or when a restore took yours back,
+--         and this is the newest
 function config.watch(tx, args)
   tx:check(args, { path = "path", after = "natural", zxid = "natural?" })
   local newest <const> = newest_of(tx, args.path)
