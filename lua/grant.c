@@ -1,4 +1,5 @@
 /* tx:granted() of tx.h: the node of a grant, by its own path or by that of what was taken.
+ * tx:delay(): how long the path of a deleted grant must stay free.
  *
  * A token is the zxid of the transaction that made the node, which no index knows. Most who
  * give something back are its owner, and an index of their nodes there is; for the others
@@ -6,6 +7,7 @@
 #include <lauxlib.h>
 
 #include "core/base/errors.h"
+#include "core/tree/lock_delay.h"
 #include "core/tree/path.h"
 #include "lua/fault.h"
 #include "lua/text.h"
@@ -95,5 +97,19 @@ int tx_object_granted(lua_State *L)
     if (path_check(directory) != 0) return 1; /* too long: it has no children */
     if (find_own(L, run, directory, token)) return push_path(L, buf_bytes(&run->name));
     if (find_any(L, run, directory, token)) return push_path(L, buf_bytes(&run->note));
+    return 1;
+}
+
+int tx_object_delay(lua_State *L)
+{
+    struct tx_run *run = tx_run_of(L);
+    const struct bytes path = tx_path_at(L, AT_PATH);
+
+    tx_charge_read(L, run, TX_READ_FUEL);
+    tx_raise_if(L, tx_ask(run->tx, RIGHT_READ, path), AT_PATH);
+    const uint64_t left_ms = lock_delay_left_ms(run->tx, path);
+
+    if (left_ms > 0) lua_pushinteger(L, (lua_Integer) left_ms);
+    else lua_pushnil(L);
     return 1;
 }

@@ -4,8 +4,13 @@
  *     <path>/calls/<tx.id>     ephemeral; the path of that call's place, so that a call
  *                              which runs again finds it without a search, whoever leads
  *
- * Places are numbered, so neighbours are mostly found by their number: a seek is dearer. */
+ * Places are numbered, so neighbours are mostly found by their number: a seek is dearer.
+ *
+ * Both directories are transient (core/tree/transient.h), and the paths of other locks may run
+ * through them. Only an ephemeral node whose name starts with ten digits is a place. If another
+ * lock has taken the next number as its name, the place gets a suffix: 0000000042+. */
 #include <inttypes.h>
+#include <lauxlib.h>
 #include <stdio.h>
 
 #include "core/base/errors.h"
@@ -15,6 +20,7 @@
 #include "lua/tx_inside.h"
 
 enum { AT_PATH = 2, AT_DATA }; /* on the stack of each function here */
+enum { PLACE_DIGITS = 10 };
 
 static void put_below(struct buf *out, struct bytes path, const char *directory)
 {
@@ -56,7 +62,7 @@ static struct bytes find_place(lua_State *L, struct tx_run *run)
     tx_put_id(L, run, &run->note);
     tx_charge_read(L, run, TX_READ_FUEL);
     if (!some_wait(run, path) || !tx_read(run->tx, buf_bytes(&run->note), &n) ||
-        n.data.ptr == NULL) {
+        n.data.ptr == NULL || n.owner == 0) {
         return (struct bytes){ 0 };
     }
     if (path_check(n.data) != 0 || path_is_root(n.data)) {
@@ -67,17 +73,60 @@ static struct bytes find_place(lua_State *L, struct tx_run *run)
 
 /* --- neighbours --- */
 
+static bool has_number(struct bytes name)
+{
+    size_t digits = 0;
+
+    while (digits < name.len && name.ptr[digits] >= '0' && name.ptr[digits] <= '9') digits++;
+    return digits >= PLACE_DIGITS;
+}
+
+/* Whether the child of `queue` with this name is a place. Its path is left in run->other. */
+static bool is_place(lua_State *L, struct tx_run *run, struct bytes queue, struct bytes name)
+{
+    struct node n;
+
+    if (!has_number(name)) return false;
+    path_join(&run->other, queue, name);
+    tx_charge_read(L, run, TX_READ_FUEL);
+    return tx_read(run->tx, buf_bytes(&run->other), &n) && n.owner != 0;
+}
+
+/* Moves run->name to the next place in that direction, and leaves its path in run->other. Names
+ * that do not start with a digit sort before or after all places, and are never visited. */
+static bool step_to_place(lua_State *L, struct tx_run *run, struct bytes queue,
+                          enum kv_direction direction)
+{
+    if (run->name.len == 0) buf_put_u8(&run->name, direction == KV_FORWARD ? '0' : '9' + 1);
+    do {
+        tx_charge_read(L, run, TX_SEEK_FUEL);
+        if (!tx_child_next(run->tx, queue, buf_bytes(&run->name), direction, &run->other) ||
+            run->other.ptr[0] < '0' || run->other.ptr[0] > '9') {
+            return false;
+        }
+        buf_clear(&run->name);
+        buf_put_bytes_raw(&run->name, buf_bytes(&run->other));
+    } while (!is_place(L, run, queue, buf_bytes(&run->name)));
+    return true;
+}
+
+/* Pushes the path of the last place before `name` (empty: of all), or nil. */
+static void push_previous(lua_State *L, struct tx_run *run, struct bytes queue, struct bytes name)
+{
+    buf_clear(&run->name);
+    buf_put_bytes_raw(&run->name, name);
+    if (step_to_place(L, run, queue, KV_BACKWARD)) text_push(L, buf_bytes(&run->other));
+    else lua_pushnil(L);
+}
+
 /* Pushes the path of the place with this number; false when there is none. */
 static bool push_numbered(lua_State *L, struct tx_run *run, struct bytes queue,
                           uint64_t number)
 {
-    struct node n;
     char name[24];
 
     snprintf(name, sizeof name, "%010" PRIu64, number);
-    path_join(&run->other, queue, bytes_str(name));
-    tx_charge_read(L, run, TX_READ_FUEL);
-    if (!tx_read(run->tx, buf_bytes(&run->other), &n)) return false;
+    if (!is_place(L, run, queue, bytes_str(name))) return false;
     text_push(L, buf_bytes(&run->other));
     return true;
 }
@@ -92,8 +141,7 @@ static void push_last(lua_State *L, struct tx_run *run)
     if (!tx_read(run->tx, buf_bytes(&run->note), &queue) || queue.children == 0) {
         lua_pushnil(L);
     } else if (!push_numbered(L, run, buf_bytes(&run->note), queue.created - 1)) {
-        buf_clear(&run->name);
-        (void) tx_push_neighbour(L, run, buf_bytes(&run->note), KV_BACKWARD);
+        push_previous(L, run, buf_bytes(&run->note), BYTES_LIT(""));
     }
 }
 
@@ -131,9 +179,7 @@ static void push_before(lua_State *L, struct tx_run *run, struct bytes place)
         lua_pushnil(L);
         return;
     }
-    buf_clear(&run->name);
-    buf_put_bytes_raw(&run->name, path_name(place));
-    (void) tx_push_neighbour(L, run, queue, KV_BACKWARD);
+    push_previous(L, run, queue, path_name(place));
 }
 
 int tx_object_place(lua_State *L)
@@ -151,7 +197,71 @@ int tx_object_place(lua_State *L)
     return 2;
 }
 
+/* --- listing --- */
+
+/* Returns the number of children of <path><directory>, whose path is left in run->note. */
+static uint64_t count_below(lua_State *L, struct tx_run *run, const char *directory)
+{
+    struct node n;
+
+    put_below(&run->note, tx_path_at(L, AT_PATH), directory);
+    tx_charge_read(L, run, TX_READ_FUEL);
+    return tx_read(run->tx, buf_bytes(&run->note), &n) ? n.children : 0;
+}
+
+int tx_object_waiters(lua_State *L)
+{
+    struct tx_run *run = tx_run_of(L);
+    const struct bytes after = tx_data_at(L, AT_DATA);
+    const lua_Integer limit = luaL_optinteger(L, AT_DATA + 1, LIST_COUNT_MAX);
+    const bool any = count_below(L, run, "/queue") > 0;
+
+    lua_newtable(L);
+    buf_clear(&run->name);
+    buf_put_bytes_raw(&run->name, after);
+    for (lua_Integer i = 1; any && i <= limit; i++) {
+        if (!step_to_place(L, run, buf_bytes(&run->note), KV_FORWARD)) break;
+        text_push(L, buf_bytes(&run->name));
+        lua_rawseti(L, -2, i);
+    }
+    return 1;
+}
+
+/* Each place has one note, so the smaller directory is an upper bound that is exact unless other
+ * paths run through both. A long queue reports that bound, because a walk would be too slow. */
+int tx_object_waiting(lua_State *L)
+{
+    enum { WALKED_MAX = 200 };
+    struct tx_run *run = tx_run_of(L);
+    const uint64_t notes = count_below(L, run, "/calls"), children = count_below(L, run, "/queue");
+    const uint64_t most = notes < children ? notes : children;
+    uint64_t count = most > WALKED_MAX ? most : 0;
+
+    buf_clear(&run->name);
+    while (count < most && step_to_place(L, run, buf_bytes(&run->note), KV_FORWARD)) count++;
+    lua_pushinteger(L, (lua_Integer) count);
+    return 1;
+}
+
 /* --- coming and going --- */
+
+/* Creates the place in `queue`, which ends with a slash. Its path goes to run->name. */
+static int create_place(struct tx_run *run, struct tx *t, struct bytes queue, struct bytes data,
+                        unsigned flags)
+{
+    int err = tx_create(t, queue, data, flags | TX_SEQUENTIAL, &run->name);
+    struct node n;
+    char name[24];
+
+    if (err != ERR_NODE_EXISTS || !tx_read(t, bytes_of(queue.ptr, queue.len - 1), &n)) return err;
+    snprintf(name, sizeof name, "%010" PRIu64, n.created);
+    put_below(&run->other, queue, name);
+    while (err == ERR_NODE_EXISTS) { /* ends at the limit of a path's length, if not before */
+        buf_put_u8(&run->other, '+');
+        err = tx_create(t, buf_bytes(&run->other), data, flags, &run->name);
+    }
+    return err;
+}
 
 /* The place and its note, each an ephemeral node of the caller's. Raises nothing, and neither
  * is there without the other: a place without its note would be in everybody's way. The path
@@ -159,14 +269,14 @@ int tx_object_place(lua_State *L)
 static int create_both(struct tx_run *run, struct bytes queue, struct bytes data,
                        struct bytes *refused)
 {
-    static const unsigned flags = TX_EPHEMERAL | TX_PARENTS;
+    static const unsigned flags = TX_EPHEMERAL | TX_PARENTS | TX_TRANSIENT;
     struct tx both;
     int err;
 
     *refused = queue;
     if (tx_ops_left(run->tx) == 0) return ERR_TOO_LARGE;
     tx_begin_inside(&both, run->tx);
-    err = tx_create(&both, queue, data, flags | TX_SEQUENTIAL, &run->name);
+    err = create_place(run, &both, queue, data, flags);
     if (err == 0) {
         *refused = buf_bytes(&run->note);
         err = tx_create(&both, *refused, buf_bytes(&run->name), flags, &run->other);
@@ -193,17 +303,20 @@ int tx_object_enter(lua_State *L)
     return 1;
 }
 
-/* Somebody may have taken the place away by hand; its note goes all the same. */
+/* Somebody may have taken the place away by hand; its note goes all the same. A cancel runs
+ * without permission checks, so a note that was overwritten must not delete what it names. */
 int tx_object_leave(lua_State *L)
 {
     struct tx_run *run = tx_run_of(L);
     struct bytes place = find_place(L, run);
+    struct node n;
     int err;
 
     if (place.ptr == NULL) return 0;
     tx_charge_writes(L, run, 2);
-    err = tx_delete(run->tx, place, -1);
-    if (err != ERR_NO_NODE) raise_if(L, err, place);
+    if (tx_read(run->tx, place, &n) && n.owner == run->tx->session) {
+        raise_if(L, tx_delete(run->tx, place, -1), place);
+    }
     err = tx_delete(run->tx, buf_bytes(&run->note), -1);
     raise_if(L, err, buf_bytes(&run->note));
     return 0;

@@ -74,9 +74,9 @@ static unsigned flag_at(lua_State *L, int index, const char *name, unsigned flag
     return set ? flag : 0;
 }
 
-static int64_t version_at(lua_State *L, int index)
+/* `names` lists all options of the function. */
+static int64_t version_at(lua_State *L, int index, const char *const names[])
 {
-    static const char *const names[] = { "version", NULL };
     int64_t version = -1;
 
     check_options(L, index, names);
@@ -449,14 +449,17 @@ static uint64_t ms_at(lua_State *L, int index, const char *name)
 struct tx_creation tx_creation_at(lua_State *L, int index)
 {
     static const char *const names[] = { "ephemeral", "sequential", "parents",
-                                         "container", "ttl", "linger", NULL };
+                                         "container", "ttl", "linger",
+                                         "transient", "attached", NULL };
     struct tx_creation how = { 0 };
 
     check_options(L, index, names);
     how.flags = flag_at(L, index, "ephemeral", TX_EPHEMERAL) |
                 flag_at(L, index, "sequential", TX_SEQUENTIAL) |
                 flag_at(L, index, "parents", TX_PARENTS) |
-                flag_at(L, index, "container", TX_CONTAINER);
+                flag_at(L, index, "container", TX_CONTAINER) |
+                flag_at(L, index, "transient", TX_TRANSIENT) |
+                flag_at(L, index, "attached", TX_ATTACHED);
     how.ttl_ms = ms_at(L, index, "ttl");
     how.linger_ms = ms_at(L, index, "linger");
     return how;
@@ -506,20 +509,24 @@ static int tx_object_delete_tree(lua_State *L)
 
 static int tx_object_set(lua_State *L)
 {
+    static const char *const names[] = { "version", "transient", "shared", NULL };
     struct tx_run *run = tx_run_of(L);
     struct bytes path = tx_path_at(L, 2), data = tx_data_at(L, 3);
-    int64_t version = version_at(L, 4);
+    int64_t version = version_at(L, 4, names);
+    const unsigned flags =
+        flag_at(L, 4, "transient", TX_TRANSIENT) | flag_at(L, 4, "shared", TX_SHARED);
 
     tx_charge_writes(L, run, 1);
-    tx_raise_if(L, tx_set(run->tx, path, data, version), 2);
+    tx_raise_if(L, tx_set_as(run->tx, path, data, version, flags), 2);
     return 0;
 }
 
 static int tx_object_delete(lua_State *L)
 {
+    static const char *const names[] = { "version", NULL };
     struct tx_run *run = tx_run_of(L);
     struct bytes path = tx_path_at(L, 2);
-    int64_t version = version_at(L, 3);
+    int64_t version = version_at(L, 3, names);
 
     tx_charge_writes(L, run, 1);
     tx_raise_if(L, tx_delete(run->tx, path, version), 2);
@@ -718,7 +725,9 @@ static const luaL_Reg METHODS[] = {
     { "wait_gone", tx_object_wait_gone }, { "count", tx_object_count },
     { "validate", tx_object_validate },   { "log", tx_object_log },
     { "each", tx_object_each },           { "granted", tx_object_granted },
-    { "page", tx_object_page },           { NULL, NULL },
+    { "page", tx_object_page },           { "reserve", tx_object_reserve },
+    { "waiters", tx_object_waiters },     { "waiting", tx_object_waiting },
+    { "delay", tx_object_delay },         { NULL, NULL },
 };
 
 static void push_functions(lua_State *L, int object)

@@ -27,17 +27,28 @@
  *
  *     tx:granted(path, token [, name])  path of the ephemeral node that `token` names: `path`
  *                          itself, or a child of it, or of path/name; or nil
+ *     tx:delay(path)       milliseconds until `path` may be granted again, after a node with
+ *                          `linger` was deleted there by another session; or nil
+ *     tx:reserve(path, name, ...)  fails with wrong_kind if `path` runs through the state of a
+ *                          built-in recipe, or if one of these children is used for something
+ *                          else. "name" must be a grant or missing, "name/" empty or missing
  *
  *     tx:place(path)       this call's place in the queue at `path`, nil if it has none, and
  *                          the place just before it (without one: the last), or nil
  *     tx:enter(path [, data])  takes a place, with this data, unless it has one; the place
  *     tx:leave(path)       gives the place up, if it has one. The queue's tree: line.c
+ *     tx:waiting(path)     the number of places
+ *     tx:waiters(path [, after [, limit]])  the names of the places, the next one first
  *
  *     tx:create(path, data [, {ephemeral, sequential, parents, container, ttl, linger}])
  *                          the path created. container: it goes with its last child; ttl:
  *                          when not changed for so many ms; linger: an ephemeral one stays
  *                          so many ms when its session expires
- *     tx:set(path, data [, {version}])
+ *                          With {transient}, missing parents and a node without another
+ *                          lifetime are deleted when unused. With {attached}, the node is
+ *                          deleted with its transient parent: core/tree/transient.h
+ *     tx:set(path, data [, {version, transient, shared}])  transient: a transient or attached
+ *                          node stays so; shared: the node may be another user's ephemeral one
  *     tx:touch(path)       its ttl begins anew; nothing else changes
  *     tx:delete(path [, {version}])
  *     tx:delete_tree(path) it and all below, ephemeral nodes too; returns how many

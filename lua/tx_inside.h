@@ -26,7 +26,11 @@ int tx_push_neighbour(lua_State *L, struct tx_run *run, struct bytes parent,
 int tx_object_place(lua_State *L);
 int tx_object_enter(lua_State *L);
 int tx_object_leave(lua_State *L);
+int tx_object_waiters(lua_State *L);
+int tx_object_waiting(lua_State *L);
 
+int tx_object_reserve(lua_State *L); /* in nesting.c */
+int tx_object_delay(lua_State *L);   /* in grant.c */
 int tx_object_granted(lua_State *L); /* in grant.c */
 int tx_object_page(lua_State *L);    /* in page.c */
 

@@ -6,6 +6,8 @@
 --           <path>/leavers/<call id>  ephemeral; who has left and waits for the others
 --           <path>/full               the newest round that was complete
 --           <path>/queue, <path>/calls  as in lock.lua: who waits for the next round
+--           An unused barrier is deleted and then starts at round 1 again, unless a user
+--           created <path>.
 -- Invariant B1  Nobody is answered that a round has begun before its members are complete.
 --           B2  Nobody is answered that a round is over while a member of it is in it.
 --           B3  Nobody enters a round that is complete: he waits for the next one.
@@ -16,8 +18,8 @@
 
 local barrier <const> = {}
 
-local EPHEMERAL <const> = { ephemeral = true, parents = true }
-local PARENTS <const> = { parents = true }
+local EPHEMERAL <const> = { ephemeral = true, parents = true, transient = true }
+local TRANSIENT <const> = { transient = true }
 
 local function read(tx, path)
   local text <const> = tx:get(path)
@@ -30,7 +32,7 @@ local function read(tx, path)
 end
 
 local function write(tx, path, count, round)
-  tx:set(path, count .. " " .. round)
+  tx:set(path, count .. " " .. round, TRANSIENT)
 end
 
 -- How many it takes is the first one's word; the others must say the same.
@@ -41,11 +43,12 @@ local function open(tx, args)
     tx:fail("the barrier takes " .. count .. ", not " .. args.count,
             { code = "conflict", count = count })
   end
-  if not tx:exists(args.path) then tx:create(args.path, nil, PARENTS) end
+  tx:reserve(args.path, "members/", "leavers/", "full")
+  for _, node in ipairs { args.path, args.path .. "/members", args.path .. "/leavers" } do
+    if not tx:exists(node) then tx:create(node, nil, { parents = true, transient = true }) end
+  end
   write(tx, args.path, args.count, 1)
-  tx:create(args.path .. "/members")
-  tx:create(args.path .. "/leavers")
-  tx:create(args.path .. "/full", "0")
+  tx:create(args.path .. "/full", "0", { attached = true })
   return 1
 end
 
@@ -93,7 +96,7 @@ function barrier.enter(tx, args)
     tx:leave(path)
     tx:create(member, tostring(round), EPHEMERAL)
     if tx:count(path .. "/members") == args.count then
-      tx:set(path .. "/full", tostring(round))
+      tx:set(path .. "/full", tostring(round), TRANSIENT)
     end
   end
   if round_full(tx, path) >= (mine or round) then

@@ -13,6 +13,7 @@
 --                                    call which runs again finds it without a search
 --           <path>/heir              the place to which a leader handed its office over;
 --                                    means nothing once that place is gone
+--           Directories that the recipe creates are transient: they are deleted when unused.
 -- Invariant E1  Whoever leads owns <path>/leader, so a guard on that node and token fences.
 --           E2  Tokens only rise: a token is the zxid of the transaction that elected.
 --           E3  A place and its entry in calls come and go in one transaction.
@@ -28,7 +29,7 @@ local election <const> = {}
 
 local VALUE_BYTES_MAX <const> = 4096 -- so that a page of candidates fits an answer
 local PAGE_MAX <const> = 200
-local EPHEMERAL <const> = { ephemeral = true, parents = true }
+local EPHEMERAL <const> = { ephemeral = true, parents = true, transient = true }
 
 local function check_value(tx, value)
   if value and #value > VALUE_BYTES_MAX then
@@ -37,9 +38,14 @@ local function check_value(tx, value)
   end
 end
 
+local function read_heir(tx, path)
+  local heir <const>, queue <const> = tx:get(path .. "/heir"), path .. "/queue/"
+  return heir and heir:sub(1, #queue) == queue and heir or nil -- else a nested path's data
+end
+
 -- The place whose turn it is, whoever stands before it; nil: the first one's.
 local function find_heir(tx, path)
-  local heir <const> = tx:get(path .. "/heir")
+  local heir <const> = read_heir(tx, path)
   return heir and tx:exists(heir) and heir
 end
 
@@ -54,7 +60,7 @@ end
 
 local function take_office(tx, args)
   local leader <const>, heir <const> = args.path .. "/leader", args.path .. "/heir"
-  if tx:exists(heir) then tx:delete(heir) end
+  if read_heir(tx, args.path) then tx:delete(heir) end
   tx:create(leader, args.value, EPHEMERAL)
   return { path = leader, token = tx.zxid, value = args.value }
 end
@@ -63,7 +69,7 @@ end
 local function describe(tx, path)
   local leader <const> = path .. "/leader"
   local stat <const> = tx:stat(leader)
-  if not stat then return nil end
+  if not stat or stat.ephemeralOwner == 0 then return nil end
   return { path = leader, session = stat.ephemeralOwner, token = stat.czxid,
            value = tx:get(leader), since = stat.ctime, after = stat.mzxid }
 end
@@ -97,6 +103,7 @@ end
 function election.campaign(tx, args)
   tx:check(args, { path = "path", value = "string?", try = "boolean?" })
   check_value(tx, args.value)
+  tx:reserve(args.path, "leader")
   local mine <const>, before <const> = tx:place(args.path)
   local blocker <const> = find_blocker(tx, args.path, mine, before)
 
@@ -177,12 +184,14 @@ function election.transfer(tx, args)
   tx:check(args, { path = "path", token = "integer", to = "string", ["..."] = "any" })
   local path <const> = check_term(tx, args)
   local place <const> = path .. "/queue/" .. args.to
-  if args.to == "" or not tx:exists(place) then
+  local stat <const> = args.to:find("^%d+%+*$") and tx:stat(place)
+  if not stat or stat.ephemeralOwner == 0 then
     tx:fail("no candidate has the place " .. args.to, { code = "not_found" })
   end
   tx:delete(path .. "/leader")
-  tx:create(path .. "/heir", place)
-  tx:set(place, tx:get(place)) -- calls the candidate, whatever else it waits for
+  tx:reserve(path, "heir")
+  tx:create(path .. "/heir", place, { attached = true })
+  tx:set(place, tx:get(place), { shared = true }) -- calls the candidate, whatever else it waits for
   return { to = args.to }
 end
 
@@ -192,12 +201,12 @@ end
 -- @param args.path  the election's directory
 -- @return {led = boolean, waiting = integer, path = string, session = integer, token =
 --         integer, value = string, since = milliseconds, after = integer}, without the last
---         six while nobody leads; or nil when nobody ever stood
+--         six while nobody leads; or nil when nobody has stood recently
 function election.state(tx, args)
   tx:check(args, { path = "path" })
   if not tx:exists(args.path) then return nil end
   local found <const> = describe(tx, args.path) or {}
-  found.led, found.waiting = found.token ~= nil, tx:count(args.path .. "/queue")
+  found.led, found.waiting = found.token ~= nil, tx:waiting(args.path)
   return found
 end
 
@@ -217,7 +226,7 @@ function election.candidates(tx, args)
     tx:fail("limit must be 1 to " .. PAGE_MAX, { code = "bad_argument", argument = "limit" })
   end
   local queue <const>, found <const> = args.path .. "/queue", array {}
-  for i, name in ipairs(tx:children(queue, args.after, limit)) do
+  for i, name in ipairs(tx:waiters(args.path, args.after, limit)) do
     local place <const> = queue .. "/" .. name
     local stat <const> = tx:stat(place)
     found[i] = { place = name, session = stat.ephemeralOwner, value = tx:get(place),
@@ -236,7 +245,7 @@ end
 function election.list(tx, args)
   local found <const> = election.candidates(tx, args)
   local last <const> = found[#found]
-  local more <const> = last and tx:next(args.path .. "/queue/" .. last.place) ~= nil
+  local more <const> = last and #tx:waiters(args.path, last.place, 1) > 0
   return { candidates = found, more = more or false }
 end
 

@@ -15,7 +15,7 @@ local id <const> = {}
 
 local COUNT_MAX <const> = 1000000000
 local SIZE_MAX <const> = 1024 -- of a pool: the lowest free number is looked for one by one
-local EPHEMERAL <const> = { ephemeral = true, parents = true }
+local EPHEMERAL <const> = { ephemeral = true, parents = true, transient = true }
 
 local function highest(tx, path)
   local text <const> = tx:get(path)
@@ -114,7 +114,7 @@ function id.state(tx, args)
   tx:check(args, { path = "path" })
   if not tx:exists(args.path) then return nil end
   return { last = highest(tx, args.path), leased = tx:count(args.path .. "/leases"),
-           waiting = tx:count(args.path .. "/queue") }
+           waiting = tx:waiting(args.path) }
 end
 
 return id

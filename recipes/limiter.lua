@@ -77,7 +77,8 @@ end
 -- withdrawn in between counts until those before it have gone.
 local function wanted(tx, path, last)
   if not last then return 0 end
-  local first <const>, cost <const> = read_place(tx, tx:first(path .. "/queue"))
+  local place <const> = path .. "/queue/" .. tx:waiters(path, nil, 1)[1]
+  local first <const>, cost <const> = read_place(tx, place)
   return read_place(tx, last) - first + cost
 end
 
@@ -143,7 +144,7 @@ function limiter.state(tx, args)
   if not tx:get(args.path) then return nil end
   local parts <const>, since <const> = read(tx, args.path)
   return { left = parts // TOKEN, idle_ms = tx:clock() - since,
-           waiting = tx:count(args.path .. "/queue") }
+           waiting = tx:waiting(args.path) }
 end
 
 return limiter

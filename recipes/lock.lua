@@ -3,6 +3,10 @@
 -- Every acquire is a hold of its own: a second one of the same session waits like anybody,
 -- so that threads which share a session exclude each other. With reentrant = true the
 -- session that holds the lock gets the same token again, and must release it as often.
+--
+-- The lock delay follows every end of a grant except a release or close by the holder's own
+-- session. That includes a release with the holder's token from another session: tokens are
+-- public, so it does not show that the holder has stopped.
 -- @module lock
 
 -- Tree      <path>/holder            ephemeral; its czxid is the token of the one who holds
@@ -12,11 +16,13 @@
 --           <path>/queue/0000000042  ephemeral; a waiting call's place, the lowest is next
 --           <path>/calls/<call id>   ephemeral; the path of that call's place, so that a
 --                                    call which runs again finds it without a search
+--           Directories that the recipe creates are transient: they are deleted when unused.
 -- Invariant L1  Whoever holds the lock owns <path>/holder, so a guard on that node and
 --               token fences.
 --           L2  Tokens only rise: a token is the zxid of the transaction that granted it.
 --           L3  A place and its entry in calls come and go in one transaction.
 --           L4  Nobody is granted the lock while an earlier place is in the queue.
+--           L5  Nobody is granted the lock during the delay of the previous grant.
 -- Liveness  A dead session's nodes go with it. Each waiter waits until the place just before
 --           its own is gone, and then the holder: so a release runs one waiter, however many
 --           there are.
@@ -43,7 +49,7 @@ end
 
 local function grant(tx, args, holder)
   local delay <const> = args.delay or DELAY_MS
-  tx:create(holder, "1", { ephemeral = true, parents = true,
+  tx:create(holder, "1", { ephemeral = true, parents = true, transient = true,
                            linger = delay > 0 and delay or nil })
   return { path = holder, token = tx.zxid }
 end
@@ -71,7 +77,8 @@ end
 -- @param args.reentrant  true: the session that holds the lock gets it once more
 -- @param args.delay      milliseconds for which nobody gets the lock after this holder's
 --                        session has expired: 0 to 60000; 5000 if left out. A release, and
---                        a session that is closed, free it at once
+--                        a close by the holder's session free it at once. If anyone else
+--                        ends the grant or the session, the delay applies
 -- @return {path = string, token = integer}  what to put into a guard, and into release
 function lock.acquire(tx, args)
   tx:check(args, { path = "path", try = "boolean?", reentrant = "boolean?",
@@ -80,6 +87,7 @@ function lock.acquire(tx, args)
     tx:fail("delay must be 0 to " .. DELAY_MS_MAX .. " milliseconds",
             { code = "bad_argument", argument = "delay" })
   end
+  tx:reserve(args.path, "holder")
   check_kind(tx, args.path)
   local holder <const> = args.path .. "/holder"
 
@@ -89,13 +97,16 @@ function lock.acquire(tx, args)
   end
 
   local mine <const>, ahead <const> = tx:place(args.path)
-  if not ahead and not tx:exists(holder) then
+  local next_up <const> = not ahead and not tx:exists(holder)
+  local delay <const> = next_up and tx:delay(holder)
+  if next_up and not delay then
     if mine then tx:leave(args.path) end
     return grant(tx, args, holder)
   end
 
   if args.try then return nil end
   if not mine then tx:enter(args.path, tx.id) end
+  if delay then return tx:wait(holder, { within = delay }) end
   if args.reentrant then return tx:wait(ahead or holder) end -- mine may be who gets it next
   return tx:wait_gone(ahead, holder) -- run me again when nobody is before me
 end
@@ -135,20 +146,22 @@ function lock.holder(tx, args)
            since = stat.ctime }
 end
 
---- How it stands. A lock rests for a while after its holder's session has expired: see delay
--- of acquire.
+--- How it stands. A lock is resting during its lock delay: see delay of acquire.
 -- @param tx
 -- @param args
 -- @param args.path  the lock's directory
 -- @return {held = boolean, resting = boolean, waiting = integer, path = string, session =
 --         integer, token = integer, since = milliseconds}, without the last four while
---         nobody holds it; or nil when nobody ever did
+--         nobody holds it; or nil when nobody has used it recently
 function lock.state(tx, args)
   local found <const> = lock.holder(tx, args) or {}
   check_kind(tx, args.path)
-  if not tx:exists(args.path) then return nil end
-  found.held, found.waiting = found.token ~= nil, tx:count(args.path .. "/queue")
-  found.resting = not found.held and tx:exists(args.path .. "/holder")
+  local holder <const> = args.path .. "/holder"
+  local delayed <const> = tx:delay(holder) ~= nil
+  if not delayed and not tx:exists(args.path) then return nil end
+  local stat <const> = tx:stat(holder)
+  found.held, found.waiting = found.token ~= nil, tx:waiting(args.path)
+  found.resting = not found.held and (delayed or stat ~= nil and stat.ttl > 0)
   return found
 end
 

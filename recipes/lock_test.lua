@@ -54,10 +54,10 @@ end)
 
 test("a release runs one of those who wait, also when some gave up", function(t)
   local calls <const> = {}
-  local grant = acquire(t:session()):value()
+  local grant = acquire(t:session(), { delay = 0 }):value()
   for i = 1, 9 do
     local limit <const> = i % 3 == 0 and 100 or nil
-    calls[i] = t:session():start("lock.acquire", { path = "/l" }, limit)
+    calls[i] = t:session():start("lock.acquire", { path = "/l", delay = 0 }, limit)
   end
   t:advance(200)
   for i = 1, 9 do
@@ -78,4 +78,45 @@ test("a lock that has many locks below it is given back by its own path", functi
   local back <const> = { path = "/top", token = grant.token }
   t:equal(t:call("lock.release", back), { released = true })
   t:equal(t:call("lock.release", back), { released = false })
+end)
+
+local WIPE <const> = "return { all = function(tx, path) return tx:delete_tree(path) end }"
+
+for name, remove in pairs {
+  ["a delete"] = function(t, grant) t:delete(grant.path) end,
+  ["a release by another session"] = function(t, grant) t:session():call("lock.release", grant) end,
+  ["a release without a session"] = function(t, grant) t:call("lock.release", grant) end,
+  ["a recursive delete"] = function(t)
+    t:create("/tidelock/recipes/wipe", WIPE, { parents = true })
+    t:call("wipe.all", "/l")
+  end,
+} do
+  test("the delay follows " .. name .. ", also under the next leader", function(t)
+    local grant <const> = acquire(t:session(), { delay = 3000 }):value()
+    local second <const>, third <const> = acquire(t:session()), acquire(t:session())
+    remove(t, grant)
+    t:equal(t:call("lock.state", { path = "/l" }), { held = false, resting = true, waiting = 2 })
+    t:advance(1000)
+    t:new_leader()
+    t:advance(1900)
+    t:ok(second:waits())
+    t:advance(200)
+    t:ok(second:value().token > grant.token and third:waits())
+    t:ok(not t:exists("/tidelock/lock-delays"))
+  end)
+end
+
+test("the delay outlasts the lock's directory, and holds for try", function(t)
+  local client <const> = t:session()
+  t:delete(acquire(client):value().path)
+  t:delete("/l")
+  t:ok(t:call("lock.state", { path = "/l" }).resting)
+  t:equal(acquire(client, { try = true }):value(), nil)
+  t:advance(5000)
+  t:ok(acquire(client, { try = true }):value())
+end)
+
+test("a lock without a delay is free at once when another session releases it", function(t)
+  t:call("lock.release", acquire(t:session(), { delay = 0 }):value())
+  t:ok(not acquire(t:session()):waits())
 end)

@@ -223,7 +223,7 @@ function queue.peek(tx, args)
   tx:check(args, { path = "path" })
   local path <const>, item <const> = args.path, find_item(tx, args.path)
   return { size = tx:count(path .. "/items"), claimed = tx:count(path .. "/claimed"),
-           waiting = tx:count(path .. "/queue"), next = item and tx:get(item) }
+           waiting = tx:waiting(path), next = item and tx:get(item) }
 end
 
 --- How much there is, without a value.
@@ -239,7 +239,7 @@ function queue.state(tx, args)
   local claimed <const> = tx:count(path .. "/claimed")
   return { size = tx:count(path .. "/items"), claimed = claimed,
            abandoned = claimed - tx:count(path .. "/claims"),
-           waiting = tx:count(path .. "/queue") }
+           waiting = tx:waiting(path) }
 end
 
 return queue

@@ -12,6 +12,7 @@
 --                                whose going is not: how many, and who: "2/web-1/web-7/"
 --           <path>/.known/<share>/<id>
 --                                ephemeral; it goes with the member
+--           A group without members is deleted with its changes, unless a user created <path>.
 -- Invariant G1  A member is there while its session lives and it has not left.
 --           G2  Of an id there is one member. Who comes with an id that another session has
 --               is refused, unless it says that it takes over.
@@ -31,8 +32,12 @@ local LOOKED_MAX <const> = 1000 -- members that one call looks at
 local CHANGES_MAX <const> = 1000 -- that are kept
 local GONE_MAX <const> = 100 -- members whose going one call records
 local SHARES <const> = 64
-local PARENTS <const> = { parents = true }
-local EPHEMERAL <const> = { ephemeral = true, parents = true }
+-- A restore advances the zxid by more than this. Without a restore, such a gap after a version
+-- that is not among the changes is rare, and costs its follower one needless list.
+local RESTORE_GAP <const> = 1 << 20
+local ATTACHED <const> = { parents = true, attached = true }
+local TRANSIENT <const> = { transient = true }
+local EPHEMERAL <const> = { ephemeral = true, parents = true, transient = true }
 
 local function member_of(path, id)
   return path .. "/members/" .. id
@@ -70,7 +75,7 @@ local function read(text)
 end
 
 local function put(tx, node, text)
-  if tx:exists(node) then tx:set(node, text) else tx:create(node, text, PARENTS) end
+  if tx:exists(node) then tx:set(node, text, TRANSIENT) else tx:create(node, text, ATTACHED) end
 end
 
 -- --- the record of changes ---
@@ -80,7 +85,8 @@ local function record(tx, path, change)
   local newest <const> = tx:last(directory)
   local number <const> = newest and tonumber(newest:match("%d+$")) + 1 or 0
   local name <const> = string.format("/%020d-%010d", tx.zxid, number)
-  tx:create(directory .. name, change, PARENTS)
+  if not newest then put(tx, directory) end
+  tx:create(directory .. name, change, ATTACHED)
   if tx:count(directory) > CHANGES_MAX then tx:delete(tx:first(directory)) end
 end
 
@@ -111,15 +117,21 @@ local function record_gone(tx, path, share, most)
       here[#here + 1] = id .. "/"
     end
   end
-  tx:set(share, #here .. "/" .. table.concat(here))
+  tx:set(share, #here .. "/" .. table.concat(here), TRANSIENT)
   return gone, count
+end
+
+-- The zxid of the newest coming or going, or 0. An empty <path>/members is deleted after a while,
+-- also where the rest of the group stays.
+local function last_turnover(tx, path)
+  local stat <const> = tx:stat(path .. "/members") or tx:exists(path .. "/.known") and tx:stat(path)
+  return stat and stat.pzxid or 0
 end
 
 -- Has a member come or gone since <path>/.known was touched?
 local function is_open(tx, path)
-  local members <const> = tx:stat(path .. "/members")
   local known <const> = tx:stat(path .. "/.known")
-  return members ~= nil and (known == nil or members.pzxid > known.mzxid)
+  return last_turnover(tx, path) > (known and known.mzxid or 0)
 end
 
 -- Records all who went, as far as one call can. What it leaves open the next one does.
@@ -151,10 +163,13 @@ local function remove(tx, path, id)
   record_gone(tx, path, share, GONE_MAX)
 end
 
+-- Any user may change a member's state, for health checks. Its data belongs to its own user.
 local function change(tx, path, id, text)
-  tx:set(member_of(path, id), text)
+  local node <const> = member_of(path, id)
+  local same_data <const> = select(2, read(text)) == (tx:get(node) or ""):match(" (.*)")
+  tx:set(node, text, { shared = same_data })
   record(tx, path, "changed " .. id .. "/" .. text)
-  tx:set(path .. "/.changes")
+  tx:set(path .. "/.changes", nil, TRANSIENT)
 end
 
 local function describe(tx, path, id)
@@ -167,9 +182,8 @@ end
 
 -- G3: the newest coming, going or change.
 local function version_of(tx, path)
-  local members <const> = tx:stat(path .. "/members")
   local changes <const> = tx:stat(path .. "/.changes")
-  return math.max(members and members.pzxid or 0, changes and changes.mzxid or 0)
+  return math.max(last_turnover(tx, path), changes and changes.mzxid or 0)
 end
 
 --- Be a member while this session lives. The same session again changes state and data.
@@ -187,6 +201,7 @@ function registry.join(tx, args)
                    take_over = "boolean?" })
   check_member(tx, args)
   if tx.session == 0 then tx:fail("a member needs a session", { code = "no_session" }) end
+  tx:reserve(args.path)
   settle(tx, args.path)
   local node <const> = member_of(args.path, args.id)
   local text <const> = write(args.state or "up", args.data or "")
@@ -205,7 +220,8 @@ function registry.join(tx, args)
   return { path = node, token = stat and stat.czxid or tx.zxid, version = tx.zxid }
 end
 
---- Change a member's state or data: its own session may, and any other (health checks).
+--- Change a member's state or data: its own session may, and any other (health checks). On a
+-- secured cluster another user may change the state only.
 -- @param tx
 -- @param args
 -- @param args.path   the group's directory
@@ -278,7 +294,7 @@ end
 -- @param tx
 -- @param args
 -- @param args.path  the group's directory
--- @return {members = integer, version = integer}, or nil when nobody ever joined
+-- @return {members = integer, version = integer}, or nil when nobody has joined recently
 function registry.state(tx, args)
   tx:check(args, { path = "path" })
   if not tx:exists(args.path) then return nil end
@@ -330,6 +346,18 @@ local function is_lost(tx, directory, after)
   return after > 0 and after < tx:stat(directory).czxid
 end
 
+-- Is this version from a history that no longer exists? The group may have been deleted, or the
+-- cluster restored from a backup that is older than the version.
+local function is_foreign(tx, path, after)
+  local directory <const>, version <const> = path .. "/.changes", version_of(tx, path)
+  if after == 0 or after == version then return false end
+  if not tx:exists(directory) then return after > version end
+  local name <const> = string.format("%020d", after)
+  if tx:find(directory, name) then return false end
+  local following <const> = tx:next(directory .. "/" .. name)
+  return (following and tx:stat(following).czxid or tx.zxid) - after > RESTORE_GAP
+end
+
 local function describe_change(tx, node)
   local text <const> = tx:get(node)
   local kind <const>, id <const> = text:match("^(%l+) ([^/]+)")
@@ -348,14 +376,16 @@ end
 -- @param args.after  the version that you have; 0: none, the group was not there
 -- @return {changes = array of {kind = "joined", "changed" or "left", id = string, state =
 --         string, data = string, zxid = integer}, version = integer, lost = boolean}
---         lost: more changed since yours than is kept (1000): list the members anew, and go
---         on behind that. One that left has no state and data
+--         lost: more changed since yours than is kept (1000), or the group was deleted or
+--         restored from a backup: list the members anew, and go on behind that.
+--         One that left has no state and data
 function registry.changes(tx, args)
   tx:check(args, { path = "path", after = "natural" })
   local directory <const>, found <const> = args.path .. "/.changes", array {}
   if is_open(tx, args.path) then settle(tx, args.path) end
-  if is_lost(tx, directory, args.after) then
-    return { changes = found, version = tx:stat(tx:last(directory)).czxid, lost = true }
+  if is_lost(tx, directory, args.after) or is_foreign(tx, args.path, args.after) then
+    local newest <const> = tx:last(directory)
+    return { changes = found, version = newest and tx:stat(newest).czxid or 0, lost = true }
   end
 
   local node, version = tx:next(string.format("%s/%020d~", directory, args.after)), 0

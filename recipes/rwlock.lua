@@ -13,6 +13,7 @@
 --           <path>/queue/0000000042    ephemeral; a waiting call's place, the lowest is
 --                                      next; its data is "read" or "write"
 --           <path>/calls/<call id>     ephemeral; the path of that call's place
+--           Directories that the recipe creates are transient: they are deleted when unused.
 -- Invariant W1  There is a writer and no reader, or no writer.
 --           W2  Nobody is granted while an earlier place is in the queue, or while a reader
 --               is to become the writer, but that one.
@@ -25,21 +26,23 @@
 
 local rwlock <const> = {}
 
-local EPHEMERAL <const> = { ephemeral = true, parents = true }
+local EPHEMERAL <const> = { ephemeral = true, parents = true, transient = true }
 
 -- Makes <path> a read-write lock, unless it is something else.
 local function open(tx, path)
   local kind <const> = tx:get(path)
   if kind == "rwlock" then return end
-  if kind or tx:exists(path .. "/holder") then
+  local holder <const> = tx:stat(path .. "/holder")
+  if kind or holder and holder.ephemeralOwner + holder.ttl ~= 0 then
     tx:fail(path .. " is no read-write lock: " .. (kind and "it holds " .. kind
                                                          or "lock.acquire has taken it"),
             { code = "wrong_kind" })
   end
+  tx:reserve(path, "writer", "upgrade", "readers/")
   if tx:exists(path) then
-    tx:set(path, "rwlock")
+    tx:set(path, "rwlock", { transient = true })
   else
-    tx:create(path, "rwlock", { parents = true })
+    tx:create(path, "rwlock", { parents = true, transient = true })
   end
 end
 
@@ -225,7 +228,7 @@ function rwlock.state(tx, args)
   local writer <const> = tx:stat(args.path .. "/writer")
   return { readers = tx:count(args.path .. "/readers"),
            writer = writer and writer.ephemeralOwner,
-           waiting = tx:count(args.path .. "/queue") }
+           waiting = tx:waiting(args.path) }
 end
 
 return rwlock

@@ -7,6 +7,8 @@
 --                                      of two: weight 6 is the holder, more/1 and more/4
 --           <path>/queue/0000000042    ephemeral; a waiting call's place, the lowest is next
 --           <path>/calls/<call id>     ephemeral; the path of that call's place
+--           <path> stays, because later callers may omit the limit. The directories below it
+--           are transient: they are deleted when unused.
 -- Invariant M1  The weights of the holders add up to the limit at most, at each grant.
 --           M2  Nobody is granted while an earlier place is in the queue.
 --           M3  A place and its entry in calls come and go in one transaction.
@@ -18,7 +20,7 @@
 local semaphore <const> = {}
 
 local PARENTS <const> = { parents = true }
-local EPHEMERAL <const> = { ephemeral = true, parents = true }
+local EPHEMERAL <const> = { ephemeral = true, parents = true, transient = true }
 
 -- Nil: nobody has set it yet.
 local function limit_of(tx, path)
@@ -66,11 +68,15 @@ local function open(tx, args)
     tx:fail("limit is missing: nobody has set it yet",
             { code = "bad_argument", argument = "limit" })
   end
-  if not limit and tx:exists(args.path .. "/holder") then
+  local holder <const> = not limit and tx:stat(args.path .. "/holder")
+  if holder and holder.ephemeralOwner + holder.ttl ~= 0 then
     tx:fail(args.path .. " is no semaphore: lock.acquire has taken it",
             { code = "wrong_kind" })
   end
-  if not limit then set_limit(tx, args.path, args.limit) end
+  if not limit then
+    tx:reserve(args.path, "holders/", "more/")
+    set_limit(tx, args.path, args.limit)
+  end
   if limit and args.limit and args.limit ~= limit then
     tx:fail("the limit is " .. limit .. ", not " .. args.limit ..
             ": semaphore.resize changes it", { code = "conflict", limit = limit })
@@ -180,7 +186,7 @@ function semaphore.state(tx, args)
   if not limit then return nil end
   return { limit = limit, used = (used(tx, args.path)),
            holders = tx:count(args.path .. "/holders"),
-           waiting = tx:count(args.path .. "/queue") }
+           waiting = tx:waiting(args.path) }
 end
 
 return semaphore

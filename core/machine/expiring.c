@@ -2,6 +2,7 @@
  * look, so that a leader keeps nothing of them in memory and looks for none in vain. */
 #include "core/base/check.h"
 #include "core/machine/inside.h"
+#include "core/tree/transient.h"
 
 static const struct asker nobody = { 0 };
 
@@ -23,7 +24,7 @@ static bool node_expire(struct resolver *r, struct bytes path)
 {
     try_begin(r, r->due_tries);
     txn_begin_try(r, 0, UINT32_MAX);
-    tx_append_delete(&r->tx, path);
+    tx_expire(&r->tx, path);
     MAYBE(events_follow(r, SCRIPT_TTL));
     txn_spend_ending(r);
     if (!is_put_off(r)) txn_commit(r, &nobody, TXN_FINAL, (struct bytes){ 0 });

@@ -5,8 +5,8 @@
 #include "core/base/limits.h"
 #include "core/tree/path.h"
 
-/* On the wire only: a create that says more. */
-enum { CODE_CREATE_WITH_LIFE = 32 };
+/* On the wire only: a create that says more, and a touch with `keeps`. */
+enum { CODE_CREATE_WITH_LIFE = 32, CODE_KEEP = 33 };
 static_assert((int) OP_LEVEL < (int) CODE_CREATE_WITH_LIFE, "no op has this code");
 
 bool op_is_of_tree(enum op_kind kind)
@@ -33,13 +33,17 @@ static void put_quota(struct buf *out, const struct op *op)
     buf_put_uint(out, op->bytes);
 }
 
+static uint8_t code_of(const struct op *op)
+{
+    if (op->kind == OP_CREATE && op->life != NODE_STAYS) return CODE_CREATE_WITH_LIFE;
+    return op->keeps ? CODE_KEEP : (uint8_t) op->kind;
+}
+
 void op_encode(struct buf *out, const struct op *op)
 {
-    const bool with_life = op->kind == OP_CREATE && op->life != NODE_STAYS;
-
     CHECK(op->kind >= OP_CREATE);
     CHECK(op->kind <= OP_LEVEL);
-    buf_put_u8(out, with_life ? CODE_CREATE_WITH_LIFE : (uint8_t) op->kind);
+    buf_put_u8(out, code_of(op));
     switch (op->kind) {
     case OP_CREATE:
         put_create(out, op);
@@ -76,9 +80,9 @@ static void read_life(struct reader *r, struct op *op)
     uint8_t life = read_u8(r);
 
     op->life_ms = read_uint(r);
-    if (life == NODE_STAYS || life > NODE_LINGERS) r->bad = true;
+    if (life == NODE_STAYS || life > NODE_ATTACHED) r->bad = true;
     if ((life == NODE_LINGERS) != (op->owner != 0)) r->bad = true;
-    if ((life == NODE_CONTAINER) != (op->life_ms == 0)) r->bad = true;
+    if ((life == NODE_TTL || life == NODE_LINGERS) != (op->life_ms > 0)) r->bad = true;
     op->life = (enum node_life) life;
 }
 
@@ -122,8 +126,9 @@ int op_decode(struct reader *r, struct op *op)
     uint8_t code = read_u8(r);
     const bool with_life = code == CODE_CREATE_WITH_LIFE;
 
-    *op = (struct op){ 0 };
+    *op = (struct op){ .keeps = code == CODE_KEEP };
     if (with_life) code = OP_CREATE;
+    if (op->keeps) code = OP_TOUCH;
     if (code < OP_CREATE || code > OP_LEVEL) return ERR_BAD_MESSAGE;
     op->kind = (enum op_kind) code;
     if (op_is_of_tree(op->kind)) {

@@ -12,11 +12,13 @@
  *     SESSION_OPEN   id timeout_ms secret
  *     SESSION_CLOSE  id                     its ephemerals are deleted by DELETEs before it
  *     MEMBERS        roster bytes           (core/machine/roster.h, who looks into them)
- *     TOUCH          path                   its TTL begins anew
+ *     TOUCH          path                   its TTL begins anew; of a transient node, the next
+ *                                           check is scheduled (transient.h)
  *     QUOTA          path nodes_max bytes_max nodes bytes   used now; all 0: no quota more
  *     SESSION_END    id                     over, though not all of its nodes are gone yet
  *     LEVEL          level bytes            (core/machine/level.h); from level 2 on
  *     CREATE (32)    path data owner life u8 life_ms        of a node with a life (node.h)
+ *     TOUCH (33)     path                   makes a transient node persistent; from level 3 on
  *
  * Pure. */
 #ifndef CORE_TREE_OP_H
@@ -46,6 +48,7 @@ struct op {
     uint64_t timeout_ms; /* SESSION_OPEN */
     enum node_life life; /* CREATE */
     uint64_t life_ms;
+    bool keeps; /* TOUCH: the node becomes persistent */
     uint64_t nodes_max, bytes_max, nodes, bytes; /* QUOTA */
 };
 

@@ -4,6 +4,7 @@
 #include "core/tree/node.h"
 #include "core/tree/path.h"
 #include "core/tree/quota.h"
+#include "core/tree/transient.h"
 #include "core/tree/walk.h"
 
 enum {
@@ -71,18 +72,27 @@ static void expiry_forget(struct change *c, struct bytes path, struct node *n)
     n->expires = 0;
 }
 
-/* A TTL node without children was changed: its time begins anew. */
-static void expiry_begin(struct change *c, struct bytes path, struct node *n)
+static void expiry_set(struct change *c, struct bytes path, struct node *n, uint64_t expires)
 {
     struct tree_tally *tally = c->context->tally;
-    uint64_t expires = c->context->clock_ms + n->life_ms;
 
-    if (n->life != NODE_TTL || n->children > 0 || n->expires == expires) return;
+    if (n->expires == expires) return;
     expiry_forget(c, path, n);
     n->expires = expires;
     node_expiry_key(&c->key, expires, path);
     kv_put(c->o, buf_bytes(&c->key), BYTES_LIT(""), c->context->zxid);
     if (tally != NULL && expires < tally->expires_first) tally->expires_first = expires;
+}
+
+/* A node was changed. Without children, a TTL begins anew and a transient node needs a check. */
+static void expiry_begin(struct change *c, struct bytes path, struct node *n)
+{
+    if (n->children > 0) return;
+    if (n->life == NODE_TTL) {
+        expiry_set(c, path, n, c->context->clock_ms + n->life_ms);
+    } else if (n->life == NODE_TRANSIENT && n->expires == 0) {
+        expiry_set(c, path, n, n->used_ms + TRANSIENT_CHECK_MS);
+    }
 }
 
 /* -- What the tree adds up to --------------------------------------------------------- */
@@ -107,15 +117,19 @@ static void parent_gains(struct change *c, struct bytes path)
     parent.children++;
     parent.created++;
     parent.pzxid = c->context->zxid;
-    expiry_forget(c, path, &parent);
+    if (parent.life == NODE_TTL) expiry_forget(c, path, &parent);
     put_node(c, path, &parent);
 }
 
-static void parent_loses(struct change *c, struct bytes path)
+/* A transient child was in use only until its own last use, so the directories of a path expire
+ * together and not one grace period after another. */
+static void parent_loses(struct change *c, struct bytes path, const struct node *child)
 {
+    const uint64_t used_ms = node_is_transient(child) ? child->used_ms : c->context->clock_ms;
     struct node parent = need_node(c, path);
 
     CHECK(parent.children > 0); /* T1 */
+    if (parent.life == NODE_TRANSIENT && used_ms > parent.used_ms) parent.used_ms = used_ms;
     parent.children--;
     parent.pzxid = c->context->zxid;
     expiry_begin(c, path, &parent);
@@ -137,6 +151,7 @@ static void apply_create(struct change *c, const struct op *op)
     /* That the path is free was seen when the op was resolved: to ask the whole state again
      * on every server would be the dearest part of a create. */
     parent_gains(c, path_parent(op->path));
+    if (n.life == NODE_TRANSIENT) n.used_ms = c->context->clock_ms;
     expiry_begin(c, op->path, &n);
     put_cell(c, op->path, &n, kv_put_new);
     account(c, op->path, 1, (int64_t) op->data.len);
@@ -170,7 +185,12 @@ static void apply_touch(struct change *c, const struct op *op)
 {
     struct node n = need_node(c, op->path);
 
-    n.mtime = c->context->time_ms;
+    if (node_is_transient(&n)) expiry_forget(c, op->path, &n);
+    else n.mtime = c->context->time_ms;
+    if (op->keeps) {
+        n.life = NODE_STAYS;
+        n.used_ms = 0;
+    }
     expiry_begin(c, op->path, &n);
     put_node(c, op->path, &n);
 }
@@ -182,7 +202,7 @@ static void apply_delete(struct change *c, const struct op *op)
     CHECK(n.children == 0); /* T3 */
     account(c, op->path, -1, -(int64_t) n.data.len);
     expiry_forget(c, op->path, &n);
-    parent_loses(c, path_parent(op->path));
+    parent_loses(c, path_parent(op->path), &n);
     node_key(&c->key, op->path);
     kv_delete(c->o, buf_bytes(&c->key), c->context->zxid);
     if (n.owner == 0) return;
@@ -266,7 +286,8 @@ static void check_expiry(struct kv_view *v, struct bytes path, const struct node
     struct buf key = { 0 };
     struct bytes value;
 
-    CHECK((n->expires != 0) == (n->life == NODE_TTL && n->children == 0)); /* T5 */
+    if (n->life == NODE_TRANSIENT) CHECK(n->expires != 0 || n->children > 0); /* T5 */
+    else CHECK((n->expires != 0) == (n->life == NODE_TTL && n->children == 0)); /* T5 */
     if (n->expires == 0) return;
     node_expiry_key(&key, n->expires, path);
     CHECK(kv_get(v, buf_bytes(&key), &value)); /* T5 */

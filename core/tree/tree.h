@@ -3,8 +3,10 @@
  *
  * Invariants: T1 a node's `children` is the number of its child cells. T2 an ephemeral node
  * has an 'e' cell, has no children, and its owner is a live session. T3 every node but the
- * root has a parent. T4 czxid <= mzxid. T5 a TTL node without children, and no other, has a 't'
- * cell, at the time that it names. T6 the counts of a quota are those of its subtree, and the
+ * root has a parent. T4 czxid <= mzxid. T5 a TTL node has a 't' cell, at the time that it
+ * names, if and only if it has no children. A transient node has one at least when it has no
+ * children, and no other node has one.
+ * T6 the counts of a quota are those of its subtree, and the
  * tally is that of the tree. */
 #ifndef CORE_TREE_TREE_H
 #define CORE_TREE_TREE_H

@@ -6,9 +6,12 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/base/level.h"
 #include "core/base/limits.h"
+#include "core/tree/lock_delay.h"
 #include "core/tree/path.h"
 #include "core/tree/quota.h"
+#include "core/tree/transient.h"
 #include "core/tree/tx_inside.h"
 #include "core/tree/walk.h"
 
@@ -166,6 +169,12 @@ void tx_append(struct tx *t, const struct op *op)
     /* The log first: the op may borrow from a cell that its effect replaces. */
     tx_append_session(t, op);
     tree_apply(&t->over, &c, op);
+}
+
+void tx_append_uncounted(struct tx *t, const struct op *op)
+{
+    tx_append(t, op);
+    t->ops_count--;
 }
 
 void tx_why(struct tx *t, const char *format, ...)
@@ -343,20 +352,31 @@ static bool session_is_alive(struct tx *t, uint64_t id)
 /* What is missing above a new node. */
 struct missing {
     uint64_t count, bytes;
+    struct bytes above; /* the nearest ancestor that exists */
+    struct node ancestor;
 };
 
 /* Finds the nearest ancestor that is there; it must be able to have children. */
 static int check_ancestors(struct tx *t, struct bytes path, unsigned flags,
                            struct missing *missing)
 {
-    struct node above;
+    struct node *above = &missing->ancestor;
 
-    for (path = path_parent(path); !tx_find(t, path, &above); path = path_parent(path)) {
+    for (path = path_parent(path); !tx_find(t, path, above); path = path_parent(path)) {
         if ((flags & TX_PARENTS) == 0 || path_is_root(path)) return ERR_NO_NODE;
         missing->count++;
         missing->bytes += path.len;
     }
-    return above.owner != 0 ? ERR_EPHEMERAL_PARENT : 0;
+    missing->above = path;
+    return above->owner != 0 ? ERR_EPHEMERAL_PARENT : 0;
+}
+
+/* The life of missing parents. Earlier format levels have no transient nodes. */
+static enum node_life parents_life(const struct tx *t, unsigned flags)
+{
+    const bool transient = (flags & (TX_TRANSIENT | TX_ATTACHED)) != 0;
+
+    return transient && t->level >= LEVEL_0_3 ? NODE_TRANSIENT : NODE_STAYS;
 }
 
 /* What `how` asks for, into the op; ERR_BAD_OPTION when it does not fit together. */
@@ -364,8 +384,9 @@ static int resolve_life(struct tx *t, const struct tx_creation *how, struct op *
 {
     const bool ephemeral = (how->flags & TX_EPHEMERAL) != 0;
     const bool container = (how->flags & TX_CONTAINER) != 0;
+    const bool attached = (how->flags & TX_ATTACHED) != 0;
 
-    if (container + (how->ttl_ms > 0) + ephemeral > 1) {
+    if (container + (how->ttl_ms > 0) + ephemeral + attached > 1) {
         tx_why(t, "a node is ephemeral, or a container, or has a TTL");
         return ERR_BAD_OPTION;
     }
@@ -380,7 +401,9 @@ static int resolve_life(struct tx *t, const struct tx_creation *how, struct op *
     op->life = container            ? NODE_CONTAINER
                : how->ttl_ms > 0    ? NODE_TTL
                : how->linger_ms > 0 ? NODE_LINGERS
-                                    : NODE_STAYS;
+               : ephemeral          ? NODE_STAYS
+                                    : parents_life(t, how->flags);
+    if (attached && op->life == NODE_TRANSIENT) op->life = NODE_ATTACHED;
     return 0;
 }
 
@@ -403,7 +426,7 @@ static int check_create(struct tx *t, const struct op *op, unsigned flags,
     return tx_check_quotas(t, op->path, missing->count + 1, op->data.len);
 }
 
-static void create_parents(struct tx *t, struct bytes path)
+static void create_parents(struct tx *t, struct bytes path, enum node_life life)
 {
     struct bytes top = path;
     struct node n;
@@ -413,7 +436,7 @@ static void create_parents(struct tx *t, struct bytes path)
         if (path.ptr[i] != '/') continue;
         top.len = i;
         if (node_find(&t->over.view, top, &n)) continue;
-        tx_append(t, &(struct op){ .kind = OP_CREATE, .path = top });
+        tx_append(t, &(struct op){ .kind = OP_CREATE, .path = top, .life = life });
     }
 }
 
@@ -437,7 +460,10 @@ int tx_create_as(struct tx *t, struct bytes path, struct bytes data,
         buf_clear(created);
         return err;
     }
-    if (missing.count > 0) create_parents(t, op.path);
+    const enum node_life life = parents_life(t, how->flags);
+
+    if (life == NODE_STAYS) tx_keep(t, missing.above, &missing.ancestor);
+    if (missing.count > 0) create_parents(t, op.path, life);
     tx_append(t, &op);
     return 0;
 }
@@ -452,17 +478,25 @@ static int read_at_version(struct tx *t, struct bytes path, int64_t version, str
 
 int tx_set(struct tx *t, struct bytes path, struct bytes data, int64_t version)
 {
+    return tx_set_as(t, path, data, version, 0);
+}
+
+int tx_set_as(struct tx *t, struct bytes path, struct bytes data, int64_t version,
+              unsigned flags)
+{
     struct node n;
     int err = tx_check_writable(t, RIGHT_WRITE, path);
 
     if (err == 0 && data.len > REQUEST_BYTES_MAX) err = ERR_TOO_LARGE;
     if (err == 0) err = read_at_version(t, path, version, &n);
+    if (err == 0 && (flags & TX_SHARED) == 0) err = tx_ask_owner(t, path, &n);
     if (err == 0) err = tx_check_room(t, 1, path.len + data.len);
     if (err == 0 && data.len > n.data.len) {
         err = tx_check_quotas(t, path, 0, data.len - n.data.len);
     }
     if (err != 0) return err;
     tx_append(t, &(struct op){ .kind = OP_SET, .path = path, .data = data });
+    if ((flags & TX_TRANSIENT) == 0) tx_keep(t, path, &n);
     return 0;
 }
 
@@ -472,8 +506,10 @@ int tx_touch(struct tx *t, struct bytes path)
     int err = tx_check_writable(t, RIGHT_WRITE, path);
 
     if (err == 0) err = read_at_version(t, path, -1, &n);
+    if (err == 0) err = tx_ask_owner(t, path, &n);
     if (err == 0) err = tx_check_room(t, 1, path.len);
     if (err != 0) return err;
+    tx_keep(t, path, &n);
     tx_append(t, &(struct op){ .kind = OP_TOUCH, .path = path });
     return 0;
 }
@@ -485,11 +521,18 @@ int tx_delete(struct tx *t, struct bytes path, int64_t version)
 
     if (err == 0) err = tx_check_not_root(t, path);
     if (err == 0) err = read_at_version(t, path, version, &n);
+    if (err == 0) err = tx_ask_owner(t, path, &n);
     if (err == 0 && n.children > 0) err = ERR_NOT_EMPTY;
     if (err == 0) err = tx_check_room(t, 1, path.len);
     if (err != 0) return err;
-    tx_append_delete(t, path);
+    tx_remove(t, path, &n);
     return 0;
+}
+
+void tx_remove(struct tx *t, struct bytes path, const struct node *n)
+{
+    if (n->life == NODE_LINGERS && n->owner != t->session) lock_delay_start(t, path, n->life_ms);
+    tx_append_delete(t, path);
 }
 
 void tx_append_delete(struct tx *t, struct bytes path)

@@ -11,7 +11,9 @@
  * Invariants: X1 a failed change leaves the transaction as it was. X2 replaying `ops` with
  * tree_apply() on what the transaction was built upon gives exactly the cells of `over`.
  * X3 one that is read-only has neither. X4 after tx_finish() no container is there whose
- * last child went in this transaction. */
+ * last child went in this transaction. X5 only an administrator of its path changes or deletes
+ * an ephemeral node of another user. X6 a node with a lock delay that is deleted by anyone but its
+ * own session starts that delay (lock_delay.h). */
 #ifndef CORE_TREE_TX_H
 #define CORE_TREE_TX_H
 
@@ -28,6 +30,10 @@ enum tx_create_flags {
     TX_SEQUENTIAL = 2, /* append the parent's next sequence number, ten digits at least */
     TX_PARENTS = 4,    /* create missing parents, persistent, null data */
     TX_CONTAINER = 8,  /* gone with its last child; one that never had a child stays */
+    /* The remaining flags are for recipes only. See transient.h for the first two. */
+    TX_TRANSIENT = 16, /* missing parents are transient, and so is the node unless ephemeral */
+    TX_ATTACHED = 32,  /* missing parents are transient, and the node is attached */
+    TX_SHARED = 64,    /* of tx_set_as(): the node may be another user's, despite X5 */
 };
 
 struct tx_creation {
@@ -132,6 +138,9 @@ int tx_create_as(struct tx *t, struct bytes path, struct bytes data,
 
 /* `version` -1 = any. ERR_BAD_PATH, ERR_NO_NODE, ERR_BAD_VERSION, ERR_TOO_LARGE, ... */
 int tx_set(struct tx *t, struct bytes path, struct bytes data, int64_t version);
+/* The same with TX_SHARED, or with TX_TRANSIENT, which leaves a transient node transient. */
+int tx_set_as(struct tx *t, struct bytes path, struct bytes data, int64_t version,
+              unsigned flags);
 
 /* ... and ERR_NOT_EMPTY. The root cannot be deleted (ERR_BAD_PATH). */
 int tx_delete(struct tx *t, struct bytes path, int64_t version);

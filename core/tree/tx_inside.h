@@ -12,6 +12,15 @@ void tx_why(struct tx *t, const char *format, ...) __attribute__((format(printf,
 /* Notes the read, and asks for no right: another one was there already. The path is valid. */
 bool tx_find(struct tx *t, struct bytes path, struct node *n);
 
+/* Adds an op that the server needs for its own records. It counts against no limit on ops. */
+void tx_append_uncounted(struct tx *t, const struct op *op);
+/* Makes the node `n` at `path` persistent if it is transient or attached: D2 of transient.h. */
+void tx_keep(struct tx *t, struct bytes path, const struct node *n);
+/* Deletes the node `n` at `path` on request, and starts its lock delay: X6. */
+void tx_remove(struct tx *t, struct bytes path, const struct node *n);
+/* 0, or ERR_NOT_PERMITTED if the node `n` at `path` is protected by X5. */
+int tx_ask_owner(struct tx *t, struct bytes path, const struct node *n);
+
 /* Room for `count` more ops that hold `bytes` of paths and data. */
 int tx_check_room(struct tx *t, uint64_t count, uint64_t bytes);
 /* ... `right`: what is to be done there. */

@@ -14,10 +14,12 @@ void tx_begin_inside(struct tx *t, struct tx *around)
     CHECK(tx_ops_left(around) > 0);
     tx_init(t, &around->over.view, around->over.view.seed);
     t->ops_max = tx_ops_left(around);
-    t->ops_count = t->subtree_ops = around->subtree_ops; /* these have a bound of their own */
+    t->ops_count = t->subtree_ops =
+        around->subtree_ops; /* these have a bound of their own */
     t->zxid = around->zxid;
     t->time_ms = around->time_ms;
     t->clock_ms = around->clock_ms;
+    t->level = around->level;
     t->tally = around->tally;
     t->limits = around->limits;
     t->full = around->full;

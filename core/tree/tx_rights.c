@@ -1,12 +1,27 @@
 /* Whose rights a transaction needs: see right.h. */
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/tree/lock_delay.h"
 #include "core/tree/path.h"
-#include "core/tree/tx.h"
+#include "core/tree/tx_inside.h"
 
 int tx_ask(struct tx *t, enum right right, struct bytes path)
 {
     return right_ask(t->who, right, path) ? 0 : ERR_NOT_PERMITTED;
+}
+
+/* Tokens are no secret, and a recipe may write anything at its paths, so permissions alone
+ * do not protect a grant. The 'w' cell of a session holds its user, if it was opened by
+ * one. */
+int tx_ask_owner(struct tx *t, struct bytes path, const struct node *n)
+{
+    uint8_t room[KV_ID_KEY_BYTES];
+    struct bytes user;
+
+    if (t->who == NULL || n->owner == 0 || n->owner == t->session) return 0;
+    if (!kv_get(&t->over.view, kv_id_key(room, 'w', n->owner), &user)) return 0;
+    if (bytes_equal(user, bytes_str(t->who->name))) return 0;
+    return right_ask(t->who, RIGHT_ADMIN | RIGHT_ALONE, path) ? 0 : ERR_NOT_PERMITTED;
 }
 
 struct tx_unasked tx_unasked_begin(struct tx *t)
@@ -55,9 +70,15 @@ static bool is_parent(const struct op *op, struct reader next)
     struct op below;
 
     return op->kind == OP_CREATE && op->data.ptr == NULL && op->owner == 0 &&
-           op->life == NODE_STAYS && reader_left(&next) > 0 &&
-           op_decode(&next, &below) == 0 && below.kind == OP_CREATE &&
-           bytes_equal(path_parent(below.path), op->path);
+           (op->life == NODE_STAYS || op->life == NODE_TRANSIENT) &&
+           reader_left(&next) > 0 && op_decode(&next, &below) == 0 &&
+           below.kind == OP_CREATE && bytes_equal(path_parent(below.path), op->path);
+}
+
+/* The server adds these ops as the consequence of another op, which needs a permission. */
+static bool is_consequence(const struct op *op)
+{
+    return op->keeps || path_is_within(op->path, BYTES_LIT(TREE_LOCK_DELAYS));
 }
 
 bool tx_is_covered(struct tx *t)
@@ -77,7 +98,7 @@ bool tx_is_covered(struct tx *t)
         CHECK(op_decode(&ops, &op) == 0);
         if (at >= from && at < to) continue;
         const enum right right = right_of_op(&op);
-        if (right == 0 || is_parent(&op, ops)) continue;
+        if (right == 0 || is_parent(&op, ops) || is_consequence(&op)) continue;
         if (!right_ask(t->who, right, op.path)) return false;
     }
     return true;

@@ -5,6 +5,7 @@
 #include "core/base/limits.h"
 #include "core/tree/path.h"
 #include "core/tree/quota.h"
+#include "core/tree/transient.h"
 #include "core/tree/tx_inside.h"
 #include "core/tree/walk.h"
 
@@ -72,6 +73,27 @@ static uint64_t work_max_of(const struct tx *t, const struct survey *s)
 
 /* -- Delete --------------------------------------------------------------------------- */
 
+static int ask_to_delete(struct tx *t, struct bytes path)
+{
+    struct node n;
+    const int err = tx_ask(t, RIGHT_DELETE, path);
+
+    if (err != 0 || t->who == NULL) return err;
+    CHECK(node_find(&t->over.view, path, &n));
+    return tx_ask_owner(t, path, &n);
+}
+
+static void delete_one(struct tx *t, struct bytes path)
+{
+    struct node n;
+
+    CHECK(node_find(&t->over.view, path, &n));
+    /* A record of a lock delay here could lie in the very subtree that is being deleted. */
+    if (path_is_reserved(path)) tx_append_delete(t, path);
+    else tx_remove(t, path, &n);
+    t->subtree_ops++;
+}
+
 /* Paths, leaves first, until there is no room for more, or `work_max` is done. */
 static int gather_up(struct tx *t, struct bytes top, uint64_t work_max, struct buf *paths,
                      struct tx_deleted *deleted)
@@ -82,7 +104,7 @@ static int gather_up(struct tx *t, struct bytes top, uint64_t work_max, struct b
 
     tree_walk_init(&w, &t->over.view, top, BYTES_LIT(""));
     while (err == 0 && !deleted->more && tree_walk_up(&w)) {
-        err = tx_ask(t, RIGHT_DELETE, buf_bytes(&w.path));
+        err = ask_to_delete(t, buf_bytes(&w.path));
         if (work_max == UINT64_MAX && tx_gives_way(t)) err = ERR_PENDING;
         bytes += w.path.len + OP_HEAD_BYTES_MAX;
         deleted->more = deleted->nodes == ops_left(t) || bytes > bytes_left(t) ||
@@ -99,10 +121,7 @@ static void delete_gathered(struct tx *t, struct bytes paths)
 {
     struct reader r = reader_of(paths);
 
-    while (reader_left(&r) > 0) {
-        tx_append_delete(t, read_bytes(&r, PATH_BYTES_MAX));
-        t->subtree_ops++;
-    }
+    while (reader_left(&r) > 0) delete_one(t, read_bytes(&r, PATH_BYTES_MAX));
 }
 
 static int delete_partly(struct tx *t, struct bytes path, struct tx_deleted *deleted)
@@ -125,12 +144,9 @@ static int delete_listed(struct tx *t, const struct survey *s, struct tx_deleted
         return too_large(t, "the subtree; delete it in steps");
     }
     for (uint64_t i = 0; i < s->nodes; i++) {
-        if (tx_ask(t, RIGHT_DELETE, survey_path(s, i)) != 0) return ERR_NOT_PERMITTED;
+        if (ask_to_delete(t, survey_path(s, i)) != 0) return ERR_NOT_PERMITTED;
     }
-    for (uint64_t i = s->nodes; i > 0; i--) {
-        tx_append_delete(t, survey_path(s, i - 1));
-        t->subtree_ops++;
-    }
+    for (uint64_t i = s->nodes; i > 0; i--) delete_one(t, survey_path(s, i - 1));
     deleted->nodes = s->nodes;
     return 0;
 }
@@ -251,14 +267,16 @@ static int copy_measure(struct subtree_copy *c, const struct node *n)
     return err;
 }
 
-/* The new nodes are no part of the source. */
+/* The new nodes are no part of the source. They are the user's, so none is transient. */
 static int copy_node(struct subtree_copy *c, const struct node *n)
 {
+    const bool transient = node_is_transient(n);
+
     tx_append(c->t, &(struct op){ .kind = OP_CREATE,
                                   .path = buf_bytes(&c->path),
                                   .data = n->data,
-                                  .life = n->life,
-                                  .life_ms = n->life_ms });
+                                  .life = transient ? NODE_STAYS : n->life,
+                                  .life_ms = transient ? 0 : n->life_ms });
     c->t->subtree_ops++;
     return 0;
 }
@@ -324,6 +342,7 @@ static int check_ends(struct tx *t, struct bytes from, struct bytes to)
 int tx_copy(struct tx *t, struct bytes from, struct bytes to, uint64_t *nodes)
 {
     struct subtree_copy c = { .t = t, .from = from, .to = to };
+    struct node parent;
     int err = check_ends(t, from, to);
 
     *nodes = 0;
@@ -341,6 +360,7 @@ int tx_copy(struct tx *t, struct bytes from, struct bytes to, uint64_t *nodes)
     if (err == 0) err = check_quotas_below(&c);
     if (err == 0) err = copy_each(&c, copy_node);
     if (err == 0) *nodes = c.nodes;
+    if (err == 0 && tx_find(t, path_parent(to), &parent)) tx_keep(t, path_parent(to), &parent);
     buf_fini(&c.path);
     buf_fini(&c.found);
     return err;

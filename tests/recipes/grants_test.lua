@@ -52,7 +52,7 @@ end)
 
 -- How something is taken, what it is taken from, and how it is given back.
 local TAKEN <const> = {
-  { "lock.acquire", { path = "/o" }, "lock.release", "released" },
+  { "lock.acquire", { path = "/o", delay = 0 }, "lock.release", "released" },
   { "rwlock.read", { path = "/o" }, "rwlock.release", "released" },
   { "rwlock.write", { path = "/o" }, "rwlock.release", "released" },
   { "semaphore.acquire", { path = "/o", limit = 9, weight = 6 }, "semaphore.release",

@@ -21,6 +21,7 @@
 #include "tests/sim/clients.h"
 #include "tests/sim/hearing.h"
 #include "tests/sim/people.h"
+#include "tests/sim/lifetimes.h"
 #include "tests/sim/tenure.h"
 #include "tests/sim/world.h"
 
@@ -226,13 +227,15 @@ static void once(struct world *w, const struct txn *t)
     }
 }
 
-static void judge_ops(struct world *w, const struct txn *t, uint64_t zxid, uint32_t leader)
+static void judge_ops(struct world *w, const struct txn *t, uint64_t zxid, uint32_t leader,
+                      uint64_t clock_ms)
 {
     struct reader ops = reader_of(t->ops);
     struct op op;
 
     while (reader_left(&ops) > 0 && op_decode(&ops, &op) == 0) {
         tenure_op(w, &op);
+        lifetimes_op(w, t, clock_ms, &op);
         people_op(w, zxid, &op);
         if (op.kind == OP_CREATE) hearing_op(w, HEARING_CREATED, op.path, op.data);
         if (op.kind == OP_SET) hearing_op(w, HEARING_CHANGED, op.path, op.data);
@@ -264,7 +267,7 @@ static void remember_zxids(struct world *w, struct slot_truth *truth,
 
         if (w->options.guests > 0) hearing_txn(w, zxid);
         tenure_txn(w, &t, zxid);
-        judge_ops(w, &t, zxid, p->reign.node);
+        judge_ops(w, &t, zxid, p->reign.node, b.clock_ms);
         tenure_txn_end(w);
     }
 }

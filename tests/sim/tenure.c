@@ -5,6 +5,7 @@
 #include "core/base/check.h"
 #include "core/base/hash.h"
 #include "tests/sim/guests.h"
+#include "tests/sim/lifetimes.h"
 #include "tests/sim/world.h"
 
 enum { SESSIONS_MAX = 1 << 12, NODES_KNOWN_MAX = 1 << 16, DELETED_MAX = 256 };
@@ -30,16 +31,24 @@ struct tenure {
     bool cleans;                  /* it is what a refused call leaves behind it */
     uint64_t bereft[DELETED_MAX]; /* owners of ephemeral nodes that it deletes */
     uint32_t bereft_count;
+    struct lifetimes *lifetimes;
 };
 
 void tenure_init(struct world *w)
 {
     w->tenure = mem_zalloc(sizeof *w->tenure);
+    w->tenure->lifetimes = lifetimes_new();
 }
 
 void tenure_fini(struct world *w)
 {
+    free(w->tenure->lifetimes);
     free(w->tenure);
+}
+
+struct lifetimes *tenure_lifetimes(const struct world *w)
+{
+    return w->tenure->lifetimes;
 }
 
 static struct known_session *session_at(struct tenure *t, uint64_t id)
@@ -67,7 +76,8 @@ static struct known_node *node_at(struct tenure *t, struct bytes path)
 
 void tenure_refounded(struct world *w, uint64_t zxid)
 {
-    memset(w->tenure, 0, sizeof *w->tenure);
+    tenure_fini(w);
+    tenure_init(w);
     w->tenure->unknown = zxid;
 }
 

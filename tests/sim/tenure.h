@@ -14,11 +14,15 @@
 #include "core/base/bytes.h"
 #include "tests/sim/base.h"
 
+struct lifetimes;
 struct op;
 struct txn;
 
 void tenure_init(struct world *w);
 void tenure_fini(struct world *w);
+
+/* The records of lifetimes.h, which are kept and reset together with these. */
+struct lifetimes *tenure_lifetimes(const struct world *w);
 
 /* The history. */
 void tenure_txn(struct world *w, const struct txn *t, uint64_t zxid);

@@ -347,7 +347,7 @@ static void storm_step(struct rng *rng)
     bench.newest_first = rng_below(rng, 2) == 1;
     switch (rng_below(rng, 8)) {
     case 0: case 1: case 2: acquire(session); break;
-    case 3: case 4: case 5: release(session, token()); break;
+    case 3: case 4: case 5: release(holder() != 0 ? holder() : session, token()); break;
     case 6:
         call = (size_t) rng_below(rng, bench.calls_count + 1);
         if (call < bench.calls_count && bench_waits(&bench, call))

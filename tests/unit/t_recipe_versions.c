@@ -136,7 +136,7 @@ static void one_that_began_with_a_shipped_recipe_stays_with_it(void)
     struct request q = { .kind = REQUEST_CALL,
                          .recipe = BYTES_LIT("lock"),
                          .function = BYTES_LIT("acquire"),
-                         .args = BYTES_LIT("\x81\xa4path\xa2/l") };
+                         .args = BYTES_LIT("\x82\xa4path\xa2/l\xa5" "delay\x00") };
     size_t first = trial_send(&t, session, &q), second = trial_send(&t, session, &q);
     IS(answer(first)->code, 0);
     IS(answer(second)->code, 1);

@@ -48,6 +48,13 @@ static uint64_t holder_token(void)
     return node_read(trial_view(&t), BYTES_LIT("/l/holder"), &n) ? n.czxid : 0;
 }
 
+static uint64_t holder_session(void)
+{
+    struct node n;
+
+    return node_read(trial_view(&t), BYTES_LIT("/l/holder"), &n) ? n.owner : 0;
+}
+
 static size_t first;
 
 static void all_wait_behind_one(void)
@@ -69,7 +76,7 @@ static void a_release_wakes_one_in_the_same_slot(void)
     for (int i = 0; i < 5; i++) {
         const uint64_t runs = trial_runs(&t), slot = t.slot, token = holder_token();
 
-        (void) call_lock(0, "release", token);
+        (void) call_lock(holder_session(), "release", token);
         OK(holder_token() > token);
         IS(trial_runs(&t) - runs, 2);
         IS(t.slot - slot, 1);
@@ -85,7 +92,7 @@ static void another_leader_takes_all_of_them(void)
     trial_new_leader(&t);
     IS(resolver_stats(t.resolver).waiting, WAITERS - 5);
     IS(holder_token(), token);
-    (void) call_lock(0, "release", token);
+    (void) call_lock(holder_session(), "release", token);
     IS(resolver_stats(t.resolver).waiting, WAITERS - 6);
 }
 

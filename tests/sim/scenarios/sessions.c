@@ -1,7 +1,8 @@
-/* sessions.c -- scenarios 29 to 41 of the catalogue: sessions, locks, fencing. */
+/* sessions.c -- scenarios 29 to 43 of the catalogue: sessions, locks, fencing. */
 #include "core/base/check.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/pauses.h"
+#include "tests/sim/scenarios/locks.h"
 #include "tests/sim/scenarios/scenarios.h"
 
 /* 29, 31: sessions end while leaders change. */
@@ -69,5 +70,7 @@ const struct scenario scenarios_sessions[] = {
     { "34-asked-at-two-servers", 3, asked_at_two_servers },
     { "40-holder-sleeps-past-its-session", 3, holder_sleeps_past_its_session },
     { "41-tokens-rise-over-restarts", 3, tokens_rise_over_restarts },
+    { "42-grant-removed-by-others", 3, grant_removed_by_others },
+    { "43-unused-locks-leave-nothing", 3, unused_locks_leave_nothing },
     { NULL, 0, NULL },
 };

@@ -61,11 +61,15 @@ static int session_ask(struct rpc_values *v, struct job *j)
     return 0;
 }
 
-/* As its own client would, but from any connection. */
+/* From any connection. Unlike a close by the session's own client, it starts the lock
+ * delays. */
 static int session_end(struct rpc_values *v, struct job *j)
 {
-    ask_close(j, v->SESSION_END.id.number);
+    ask_write(j, &(struct request){ .kind = REQUEST_SESSION_CLOSE,
+                                    .session = v->SESSION_END.id.number,
+                                    .ack = REQUEST_CLOSE_FORCED });
     j->kind = JOB_PLAIN;
+    j->express = true;
     j->session = 0;
     return 0;
 }

@@ -1,0 +1,22 @@
+/* lock_delay.h -- the delay after a grant was deleted by anyone but its holder.
+ *
+ * The holder may still be running, as after a session expiry. An expiry leaves a
+ * placeholder at the grant's path (NODE_LINGERS). A delete cannot do that, because the
+ * placeholder would make the rest of a recursive delete fail, or be deleted by it. The
+ * delay is instead recorded as an empty TTL node in TREE_LOCK_DELAYS, named by a hash of
+ * the grant's path. The record is exempt from quotas, permissions and the full-disk check,
+ * so it never makes the delete fail. Pure. */
+#ifndef CORE_TREE_LOCK_DELAY_H
+#define CORE_TREE_LOCK_DELAY_H
+
+#include "core/tree/tx.h"
+
+#define TREE_LOCK_DELAYS "/tidelock/lock-delays"
+
+/* Starts the delay of the grant at `path`, or extends it to `delay_ms` from now. */
+void lock_delay_start(struct tx *t, struct bytes path, uint64_t delay_ms);
+
+/* The milliseconds until `path` may be granted again, or 0. Needs no permission. */
+uint64_t lock_delay_left_ms(struct tx *t, struct bytes path);
+
+#endif

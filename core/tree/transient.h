@@ -1,0 +1,45 @@
+/* transient.h -- nodes that a recipe creates for its own use, and that are deleted when
+ * unused.
+ *
+ * A TRANSIENT node is a directory, such as that of a lock, or a missing parent of one. It
+ * is deleted 30 to 60 s after its last use. An ATTACHED node holds state that has no
+ * meaning without users, such as the change log of a registry. It has no timer, and is
+ * deleted with its transient parent when the parent's last transient child is.
+ *
+ * A busy lock must not write an index cell for each release. A node therefore only records
+ * its last use, and keeps its 't' cell. When that cell is due, the leader either deletes
+ * the node or reschedules the check with a TOUCH. Below LEVEL_0_3 all these nodes are
+ * created as persistent ones. Pure.
+ *
+ * Invariants: D1 a transient node is deleted only without children, and not within
+ * TRANSIENT_IDLE_MS of its last use. D2 a node becomes persistent when anything but a
+ * recipe's transient write sets it, touches it or creates a child in it. */
+#ifndef CORE_TREE_TRANSIENT_H
+#define CORE_TREE_TRANSIENT_H
+
+#include "core/tree/tx.h"
+
+enum {
+    /* From the last use to the check. Replicas compute it, so it is part of format level 3.
+     */
+    TRANSIENT_CHECK_MS = 60000,
+    /* Shorter than the above, so that a lock that was used once is deleted at the first
+       check. */
+    TRANSIENT_IDLE_MS = TRANSIENT_CHECK_MS / 2,
+    /* Nodes that are deleted together. A registry has up to 1,066 attached nodes. */
+    TRANSIENT_TREE_NODES_MAX = 2000,
+};
+
+/* True for TRANSIENT and ATTACHED. */
+bool node_is_transient(const struct node *n);
+
+/* Handles a node whose 't' cell is due: deletes it, or reschedules the check if it is a
+ * transient node in use. May give way (patience.h). */
+void tx_expire(struct tx *t, struct bytes path);
+
+/* Deletes a subtree without waiting for its timers. Returns ERR_NOT_EMPTY, and changes
+ * nothing, unless it consists of at most TRANSIENT_TREE_NODES_MAX transient and attached
+ * nodes. */
+int tx_reclaim(struct tx *t, struct bytes top);
+
+#endif
