@@ -1,4 +1,4 @@
-"""conversation.py -- the conversation in docs/clients/writing-a-client.md is real; its errors exist.
+"""conversation.py -- the example in docs/clients/writing-a-client.md matches a real server.
 
 Method: its conversation is held with a new server, and compared with the page. With `--write` the
 page gets it. What differs each time, as times do, is left out; so are bytes of answers, which may
@@ -78,37 +78,37 @@ class Talk:
 
 def talk(address: str) -> str:
     t = Talk(address)
-    t.say("# The first request of a connection; 2 is the protocol.")
+    t.say("# The first request on a connection. The argument is the protocol version.")
     t.ask("hello", 2)
-    t.say("# A session of 10 seconds. Its id and secret are kept.")
+    t.say("# Open a session with a 10-second timeout, and save its id and secret.")
     session = t.ask("session.open", {"timeout_ms": 10000})
     ids = {"session": session["id"]}
     t.secret = session["secret"]
-    t.say("# The first write: seq 1, and no answer has come that could be acknowledged.")
+    t.say("# The first write has seq 1. There is no earlier response to acknowledge.")
     t.ask("create", "/colour", b"blue", {**ids, "seq": 1, "ack": 0})
-    t.say("# The second one. The connection is lost before its answer comes ...")
+    t.say("# The second write. The connection fails before the response arrives.")
     second = ("/colour", b"green", {**ids, "seq": 2, "ack": 1})
     t.ask("set", *second, answered=False)
     t.connection.receive()  # it came, but the client does not see it
     t.connection.close()
-    t.say("# ... so it is sent again on the next one, to any server, as it was. It is done once:\n"
-          "# the version is 1.")
+    t.say("# Connect to any server, attach the session and resend the write. It is applied "
+          "only once:\n# the version is 1.")
     t.connect()
     t.ask("hello", 2)
     t.ask("session.attach", session["id"], session["secret"])
     t.ask("set", *second)
-    t.say("# A watch, number 1, that first tells what stands there.")
+    t.say("# Register watch 1, starting with a snapshot of the node.")
     t.ask("watch", "/colour", 1, {"value": True, "snapshot": True})
     t.lines.append("< " + words(t.connection.receive(), False))
-    t.say("# The event comes before the answer that shows its change.")
+    t.say("# The event arrives before the response that shows the same change.")
     t.ask("set", "/colour", b"red", {**ids, "seq": 3, "ack": 2})
-    t.say("# A lock, and a write that only its holder can make.")
+    t.say("# Acquire a lock, and use it to guard a write.")
     grant = t.ask("call", "lock.acquire", {"path": "/lock"}, {**ids, "seq": 4, "ack": 3})["value"]
     guard = [[grant["path"], grant["token"]]]
     t.ask("set", "/colour", b"grey", {**ids, "seq": 5, "ack": 4, "guard": guard})
-    t.say("# A refusal. It is an answer like any other: the next write has seq 7.")
+    t.say("# A rejected write also consumes its number, so the next write has seq 7.")
     t.ask("set", "/colour", b"pink", {**ids, "seq": 6, "ack": 5, "version": 0})
-    t.say("# After each third of the session's time; and in the end, which frees the lock.")
+    t.say("# Renew after each third of the timeout. Closing the session releases the lock.")
     t.ask("session.renew", session["id"])
     t.ask("session.close", session["id"])
     return "\n".join(t.lines)
@@ -133,7 +133,7 @@ def main() -> None:
             if old != new:
                 print("# page:   %s\n# server: %s" % (old, new))
                 break
-    asked = re.search(r"^## What an error asks for\n(.*?)^## ", page, re.S | re.M)
+    asked = re.search(r"^## Error handling\n(.*?)^## ", page, re.S | re.M)
     rows = re.findall(r"^\|([^|]*`[^|]*)\|", asked[1] if asked else "", re.M)
     named = set(re.findall(r"`(\w+)`", " ".join(rows))) - {"watch", "hello"}
     told = subprocess.run([TIDELOCKD, "--print-protocol"], capture_output=True, text=True,

@@ -1,10 +1,11 @@
-"""access_page.py -- the first commands of docs/operations/security.md secure a cluster.
+"""access_page.py -- the operations pages secure a cluster, and their procedures then work on it.
 
 Method: three machines (tests/lib/machines.py), configured as in docs/operations/deploy.md.
 The commands are read out of the page and typed where its comments say; nothing is added but
 waiting.
 """
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -20,7 +21,7 @@ if WHY:
     print("1..0 # SKIP " + WHY)
     sys.exit(0)
 machines.enter()
-begin(60)
+begin(90)
 OWN, EACH, ANY = ("on your own machine", "on each server, as root", "on any server")
 
 
@@ -37,10 +38,26 @@ def read_page() -> Dict[str, List[str]]:
     return commands
 
 
+def block(page_name: str, language: str, word: str) -> str:
+    """The first code block of an operations page that contains `word`."""
+    with open(os.path.join(HERE, "../../docs/operations", page_name), encoding="utf-8") as file:
+        found = re.findall(r"```%s\n(.*?)```" % language, file.read(), re.S)
+    return next(text for text in found if word in text)
+
+
 page = read_page()
 servers = machines.make(3)
 own = make_folder()
 ann = "/var/lib/ann"  # where she works on the first server
+
+
+@rule
+def the_servers_have_the_configuration_of_the_deploy_page() -> None:
+    text = block("deploy.md", "ini", "members")
+    for number, server in enumerate(servers, 1):
+        own_text = re.sub(r"(?m)^(id +=) 1$", r"\1 %d" % number, text)
+        machines.write(server.root + "/etc/tidelock/tidelockd.conf",
+                       own_text.replace("= 10.0.0.1:", "= %s:" % server.address))
 
 
 @rule
@@ -95,6 +112,58 @@ def a_program_does_what_its_rules_allow_and_no_more() -> None:
 def when_all_keys_are_lost_root_comes_in_again() -> None:
     servers[2].do("sudo tidelock user add ann --admin --to ann2.access", folder="/var/lib")
     servers[2].do("TIDELOCK_ACCESS=ann2.access tidelock get /apps/web/colour", folder="/var/lib")
+
+
+@rule
+def a_key_is_rotated() -> None:
+    admin = "set -e; export TIDELOCK_ACCESS=ann.access\n"
+    servers[0].do("cp web.access old.access", machines.ANN, ann)
+    servers[0].do(admin + block("security.md", "console", "new.access"), machines.ANN, ann)
+    servers[0].do("! cmp -s web.access old.access", machines.ANN, ann)
+    servers[0].do("tidelock get /apps/web/colour --access web.access", machines.ANN, ann)
+
+
+@rule
+def the_ca_is_replaced_in_three_steps() -> None:
+    folder = make_folder()
+    shutil.copytree(own, folder + "/old")
+    subprocess.run(["sh", "-e", "-c", block("security.md", "sh", "step1.pem")], cwd=folder,
+                   check=True, stdout=subprocess.DEVNULL,
+                   env={"PATH": BIN + ":" + os.environ["PATH"]})
+    shutil.copy(folder + "/new/ca.pem", servers[0].root + "/var/ca.pem")
+    servers[0].do("cat /var/lib/ca.pem >>web.access", folder=ann)
+    for step in (1, 2, 3):
+        for server in servers:
+            shutil.copyfile("%s/step%d.pem" % (folder, step),
+                            server.root + "/etc/tidelock/server.pem")
+            server.do("systemctl restart tidelockd")
+            wait_for(lambda: server.run("tidelock status --check").returncode == 0, "it is back")
+        servers[0].do("tidelock get /apps/web/colour --access web.access", machines.ANN, ann)
+
+
+@rule
+def the_backup_timer_works_with_the_documented_environment() -> None:
+    first = block("backup-restore.md", "console", "backup.env").splitlines()[0]
+    servers[1].do(first + "; echo TIDELOCK_TLS=/etc/tidelock/server.pem >>/etc/tidelock/backup.env")
+    servers[1].do("install -d -o tidelock /var/lib/tidelock-backup")
+    servers[1].do("set -a; . /etc/tidelock/backup.env; cd /var/lib/tidelock-backup; "
+                  "tidelock backup save --dir . --keep 24h,14d,8w && tidelock backup verify *",
+                  user=7400)
+
+
+@rule
+def a_server_is_added_and_replaces_another() -> None:
+    new = machines.Machine(4, 3)
+    machines.write(new.root + "/etc/tidelock/tidelockd.conf",
+                   block("membership.md", "ini", "join"))
+    shutil.copy(servers[0].root + "/etc/tidelock/server.pem", new.root + "/etc/tidelock/")
+    servers.append(new)
+    for line in page[EACH]:
+        new.do(line)
+    wait_for(lambda: servers[0].do("tidelock member list").count("voter") == 4, "server 4 votes")
+    servers[0].do(block("membership.md", "console", "member replace"))
+    servers[0].do(block("membership.md", "console", "member remove"))
+    same(re.findall(r"(?m)^(\d) +voter", servers[0].do("tidelock member list")), ["1", "3"], "ids")
 
 
 def show() -> None:

@@ -56,7 +56,7 @@ def clear():
 
 def run_shell(page):
     """Without what builds and tests the whole, which this is a part of."""
-    script = "".join(blocks(page, "sh")).replace("/tmp/cell", os.path.join(folder, "cell"))
+    script = "".join(blocks(page, "sh")).replace("/tmp/tidelock-demo", os.path.join(folder, "cell"))
     return execute("sh", "-e", "-c", re.sub(r"^sh .*$", "", script, flags=re.M))
 
 
@@ -83,13 +83,14 @@ def run_c(text):
 @rule
 def the_first_screen_goes_as_shown():
     out = run_shell("README.md")
-    assert "one machine at a time\nI lead\n" in out, out
+    assert "I am the leader\n" in out, out
     assert out.index("\n97\n") < out.index("\n94\n"), "a recipe, before and after a kill: " + out
 
 
 @rule
-def the_lua_of_the_readme():
-    run_lua("README.md")
+def the_python_of_the_readme():
+    execute("python3", "-B", "-c", blocks("README.md", "python")[0],
+            env=dict(variables, PYTHONPATH=ROOT + "/examples/clients/python"))
     same(execute("tidelock", "get", "/ledger"), "paid", "what it wrote")
 
 
@@ -106,7 +107,7 @@ def the_page_about_the_shell():
 def the_page_about_locks():
     clear()
     same(run_shell("docs/clients/jobs-under-a-lock.md"),
-         "one machine at a time\nthe report of today\nsent\n", "each once")
+         "one machine at a time\nreport created\nsent\n", "each once")
 
 
 @rule
@@ -118,7 +119,7 @@ def the_page_about_c():
     run_c(paid)
     same(execute("tidelock", "get", "/ledger"), "paid", "the guarded write")
     same(sorted(run_c(follows).splitlines()),
-         ["over: session_expired", "version 1: blue", "we lead"], "callbacks, to the end")
+         ["elected", "term ended: session_expired", "version 1: blue"], "callbacks, to the end")
 
 
 @rule
@@ -135,14 +136,13 @@ def the_page_about_a_server_within_the_program():
 
 
 @rule
-def the_page_about_servers():
-    assert "leader" in run_shell("docs/operations/membership.md")
+def the_local_cluster_of_the_install_page():
+    assert "leader" in run_shell("docs/getting-started/install.md")
 
 
 @rule
 def the_other_pages():
     clear()
-    run_shell("docs/operations/deploy.md")
     same(run_shell("docs/reference/built-in-recipes.md").split("\n")[0], '{"value":2}', "a counter")
     run_lua("docs/reference/built-in-recipes.md")
     same(execute("tidelock", "get", "/visits"), "4", "the counter")

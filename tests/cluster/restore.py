@@ -6,8 +6,10 @@ page, line by line; `systemctl` starts and stops the server with the unit's comm
 """
 import os
 import re
+import shutil
 import subprocess
 import sys
+import time
 from typing import Dict, List, Set
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
@@ -21,6 +23,7 @@ begin(80)
 world = make_folder()
 clients: Dict[int, str] = {}
 servers: Dict[int, Server] = {}
+target_time = ""  # replaces the time in the page's --to-time
 
 
 def text_of(*path: str) -> str:
@@ -47,14 +50,13 @@ def configure() -> None:
         os.makedirs(machine(node) + "/etc/tidelock", exist_ok=True)
         os.makedirs(machine(node) + "/var/lib/tidelock", exist_ok=True)  # as systemd does
         with open(machine(node) + "/etc/tidelock/tidelockd.conf", "w") as file:
-            file.write(text)
+            file.write(text + "archive = %s/archive\n" % machine(node))
 
 
-def console(word: str) -> List[str]:
-    """The commands of the first block of the page that has this in it."""
-    section = text_of(TOP, "docs/operations/deploy.md").split("## Backup and restore")[1]
-    blocks = re.findall(r"```console\n(.*?)```", section, re.S)
-    return next(b.splitlines() for b in blocks if word in b)
+def console(word: str, page: str = "backup-restore.md") -> List[str]:
+    """The commands of the first block of the page that contains `word`."""
+    blocks = re.findall(r"```console\n(.*?)\n *```", text_of(TOP, "docs/operations", page), re.S)
+    return next([line.strip() for line in b.splitlines()] for b in blocks if word in b)
 
 
 def systemctl(node: int, verb: str) -> None:
@@ -74,10 +76,13 @@ def type_at(node: int, commands: List[str]) -> None:
             continue
         command = command.replace("$(date +%F)", "2026-01-31")
         command = re.sub("^tidelock(d?) ", os.path.dirname(TIDELOCK) + r"/tidelock\1 ", command)
-        command = re.sub(r"--servers \S+", "--servers " + clients[node], command)
+        command = command.replace("2026-01-31T14:04:59Z", target_time)
+        command = command.replace("/tmp/tidelock-trial", world + "/trial")
+        command = command.replace(" /archive", " %s/archive" % machine(node))
         command = re.sub(r"(^| )/(var|etc)", r"\1%s/\2" % machine(node), command)
         command = command.replace(" /backup", " %s/backup" % world)
-        done = subprocess.run(command, shell=True, capture_output=True, text=True, check=False)
+        done = subprocess.run(command, shell=True, capture_output=True, text=True, check=False,
+                              env=dict(os.environ, TIDELOCK_SERVERS=clients[node]))
         same(done.returncode, 0, command + ": " + done.stderr)
 
 
@@ -113,32 +118,59 @@ def check(data: bytes) -> None:
 
 @rule
 def a_backup_is_taken_while_the_cluster_serves() -> None:
+    global target_time
     os.mkdir(os.path.join(world, "backup"))
     configure()
     for node in IDS:
         systemctl(node, "start")
+    wait_for(lambda: os.path.isdir(machine(1) + "/archive"), "the archive has started")
     write("create", b"good")
     check(b"good")
     type_at(1, console("tidelock backup save"))
+    write("set", b"after the backup")
+    second = int(time.time()) + 1
+    target_time = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(second))
+    wait_for(lambda: time.time() > second + 1, "the target time has passed")
     write("set", b"mistake")
     check(b"mistake")
 
 
-def restore(word: str, data: bytes) -> None:
+@rule
+def a_backup_can_be_tested_on_any_machine() -> None:
+    restore_line, start_line = console("tidelock-trial")
+    address = "127.0.0.1:%d" % free_port()
+    type_at(1, [restore_line.replace("127.0.0.1:7500", address)])
+    flags = start_line.replace("127.0.0.1:7500", address).replace("/tmp/tidelock-", world + "/")
+    trial = Server(*flags.split()[1:], "--admin", "off", log=os.path.join(world, "log-trial"))
+    reader = Session([address], 60000)
+    same(reader.insist("get", "/pay")["data"], b"good", "the restored value")
+    reader.drop()
+    same(trial.end(), 0, "exit status")
+
+
+def restore(word: str, data: bytes, foreign_owner: bool = False) -> None:
     """On machine 1, with that block; the others join. All have other addresses than before."""
     for node in IDS:
-        systemctl(node, "stop")
+        shutil.rmtree(machine(node) + "/var/lib/tidelock-before", ignore_errors=True)
+        type_at(node, console("tidelock-before"))
     configure()
+    if foreign_owner:
+        give_away(machine(1) + "/var/lib/tidelock")
     folder = machine(1) + "/var/lib/tidelock"
     type_at(1, console(word)[:-1])
     same(owners(folder), {os.stat(folder).st_uid}, "whose files these are")
     type_at(1, console(word)[-1:])
     for node in (2, 3):
-        type_at(node, console("tidelock-before\nsystemctl start"))
+        systemctl(node, "start")
     check(data)
     with Connection(clients[1]) as c:
         same(sorted(c.call("status")["members"]), list(IDS), "the ids")
         same(c.call("status")["node"], 1, "the id on machine 1")
+
+
+@rule
+def an_archive_restores_a_point_in_time() -> None:
+    restore("--to-time", b"after the backup")
 
 
 @rule
@@ -155,11 +187,18 @@ def a_copy_of_a_data_directory_is_made_while_the_others_go_on() -> None:
 
 @rule
 def it_is_restored_on_another_machine() -> None:
-    give_away(machine(1) + "/var/lib/tidelock")
+    restore("tidelockd recover", b"good", foreign_owner=True)
+
+
+@rule
+def a_lost_quorum_is_recovered_from_the_survivor() -> None:
     for node in (2, 3):
         systemctl(node, "stop")
-        os.rename(machine(node) + "/var/lib/tidelock-before", machine(node) + "/var/lib/older")
-    restore("tidelockd recover", b"good")
+        shutil.rmtree(machine(node) + "/var/lib/tidelock")
+    type_at(1, console("tidelockd recover", "disaster-recovery.md"))
+    for node in (2, 3):
+        systemctl(node, "start")
+    check(b"good")
 
 
 @rule
