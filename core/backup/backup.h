@@ -11,8 +11,9 @@
  *     clock_ms | digest u64 | nodes | bytes | quotas | level | founding of the lineage u64
  * | recoveries | roster bytes
  *
- * The cells are those of docs/formats.md at the level that the head names; the head repeats
- * what some of them say, so that a backup can be judged by its first kilobyte. Pure.
+ * The cells are those of docs/internals/formats.md at the level that the head names; the
+ * head repeats what some of them say, so that a backup can be judged by its first kilobyte.
+ * Pure.
  *
  * Invariants: B1 what was read to its end without a code is every cell of one state, and
  * that state's own place is the head's. */
