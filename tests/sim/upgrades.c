@@ -20,21 +20,31 @@ static bool is_on(const struct world *w)
     return w->options.upgrade_gap_ms > 0;
 }
 
-/* The newest level of the older release in this run. */
-static uint32_t older_level(const struct world *w)
+/* The newest level of this server's older release. In a third of the runs the servers have
+ * different older releases. */
+static uint32_t older_level(const struct server *n)
 {
-    return LEVEL_FIRST + (uint32_t) (hash_u64(w->options.seed, 1) % (LEVEL_NEWEST - 1));
+    const uint64_t seed = n->world->options.seed;
+    const bool mixed = hash_u64(seed, 0) % 3 == 0;
+
+    return LEVEL_FIRST +
+           (uint32_t) (hash_u64(seed, mixed ? n->id : 1) % (LEVEL_NEWEST - 1));
 }
 
-/* All initial members run the older release, if the run has one. */
+/* In a run with upgrades, all initial members start with their older release. */
 static uint32_t initial_level(const struct world *w)
 {
-    return is_on(w) ? older_level(w) : LEVEL_NEWEST;
+    uint32_t level = LEVEL_NEWEST;
+
+    for (uint32_t i = 0; is_on(w) && i < w->options.founders; i++) {
+        if (older_level(&w->nodes[i]) < level) level = older_level(&w->nodes[i]);
+    }
+    return level;
 }
 
 uint32_t upgrades_newest(const struct server *n)
 {
-    return n->is_older ? older_level(n->world) : LEVEL_NEWEST;
+    return n->is_older ? older_level(n) : LEVEL_NEWEST;
 }
 
 void upgrades_stores(struct server *n, uint32_t level)
@@ -90,7 +100,7 @@ void upgrades_tick(struct server *n)
 /* Nobody puts a program back that would not start. */
 static void exchange(struct server *n, bool older)
 {
-    const uint32_t supported = older ? older_level(n->world) : LEVEL_NEWEST;
+    const uint32_t supported = older ? older_level(n) : LEVEL_NEWEST;
 
     if (n->is_older == older || n->level_stored > supported) return;
     if (n->frozen || n->lost || n->away) return;
