@@ -271,6 +271,11 @@ bool log_full(const struct log *l)
     return atomic_load(&l->scarce);
 }
 
+void log_defer_spare(struct log *l, bool defer)
+{
+    atomic_store(&l->spare_deferred, defer);
+}
+
 static bool has_left(const struct log *l, uint64_t share)
 {
     return atomic_load(&l->left) >= l->config.segment_bytes / share;

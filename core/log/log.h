@@ -97,6 +97,9 @@ bool log_parted(struct log *l); /* it has left */
 bool log_full(const struct log *l);
 /* ... until what is left there is for promises, new reigns and starts alone. */
 bool log_spent(const struct log *l);
+/* While `defer` is true, a full log does not allocate its next segment ahead of time: the free
+ * space belongs to a compaction of the state. */
+void log_defer_spare(struct log *l, bool defer);
 uint64_t log_bytes(const struct log *l); /* on disk, spares included */
 
 struct log_printer {

@@ -104,7 +104,12 @@ static void prepare_spare(struct log *l)
 
 static void do_chore(struct log *l)
 {
-    if (!recycle_one(l, false) && !l->spare.ready) prepare_spare(l);
+    if (recycle_one(l, false) || l->spare.ready) return;
+    if (atomic_load(&l->scarce) && atomic_load(&l->spare_deferred)) {
+        set_scarce(l, true); /* schedules the next attempt */
+        return;
+    }
+    prepare_spare(l);
 }
 
 /* Until there may be room again; false: the log is closed meanwhile. */

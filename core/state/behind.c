@@ -39,7 +39,9 @@ static uint64_t do_chores(struct behind *b)
 {
     const uint64_t audit = rocks_audit(b->rocks, b->audit_ms);
 
-    if (!rocks_is_short(b->rocks)) return audit < CHORES_MS_MAX ? audit : CHORES_MS_MAX;
+    if (!rocks_is_short(b->rocks) && reclaim_phase(&b->rocks->reclaim) == RECLAIM_IDLE) {
+        return audit < CHORES_MS_MAX ? audit : CHORES_MS_MAX;
+    }
     rocks_look(b->rocks);
     return ROCKS_LOOK_MS;
 }
@@ -151,6 +153,13 @@ void behind_settle(struct behind *b, struct cache *cache, size_t bytes_max)
         cache_renew(cache, change.key, change.hash, change.value); /* B1 */
         bytes += change.key.len + change.value.len;
     } while (bytes < bytes_max);
+}
+
+void behind_wake(struct behind *b)
+{
+    pthread_mutex_lock(&b->lock);
+    pthread_cond_broadcast(&b->wake);
+    pthread_mutex_unlock(&b->lock);
 }
 
 void behind_wait(struct behind *b)

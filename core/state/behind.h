@@ -61,6 +61,8 @@ static inline enum behind_phase behind_phase(const struct behind *b)
 void behind_freeze(struct behind *b, struct kv_overlay *dirty, uint64_t slot);
 /* Renews the cache by some cells of a written layer, `bytes_max` or one at least. */
 void behind_settle(struct behind *b, struct cache *cache, size_t bytes_max);
+/* Makes an idle writing thread check the disk now. */
+void behind_wake(struct behind *b);
 /* Returns when the writing thread has nothing in its hands: then behind_settle() can
  * take all at once. The way out when changes come faster than the disk takes them. */
 void behind_wait(struct behind *b);

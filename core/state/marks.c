@@ -88,12 +88,12 @@ static bool tidy_one(struct rocks *r, uint64_t marks_min, uint64_t share)
 }
 
 /* A copy for a peer keeps what it shows, marks too: then it is for another time. A disk
- * without room has none for this either. */
+ * without room has none for this either: there a reclaim removes the marks. */
 void rocks_tidy(struct rocks *r, uint64_t marks_min, uint64_t share)
 {
     uint64_t before = UINT64_MAX, now = rocks_marks(r);
 
-    while (now < before && !atomic_load(&r->tidy_stops) && !atomic_load(&r->full) &&
+    while (now < before && !atomic_load(&r->tidy_stops) && !rocks_is_short(r) &&
            atomic_load(&r->phase) == ROCKS_SOUND && tidy_one(r, marks_min, share)) {
         before = now;
         now = rocks_marks(r);

@@ -41,6 +41,7 @@
 
 #include "core/kv/kv.h"
 #include "core/state/audit.h"
+#include "core/state/reclaim.h"
 #include "core/state/reserve.h"
 #include "core/state/sorted.h"
 
@@ -67,6 +68,7 @@ struct rocks {
     size_t largest;         /* the writer's: of what it has gathered so far */
     struct reserve reserve; /* the writer's */
     struct audit audit;     /* the writer's */
+    struct reclaim reclaim;
     char *dir;
     int dir_fd;
     atomic_int phase;    /* enum rocks_phase */

@@ -60,6 +60,13 @@ static struct bytes value_at(const rocksdb_iterator_t *it)
     return value;
 }
 
+/* This is the only place that reads the value that a write replaces. */
+static void replace(struct rocks *r, const struct kv_change *c, struct bytes old)
+{
+    audit_change(&r->audit, c->key, old, c->value);
+    if (old.ptr != NULL) reclaim_count_garbage(&r->reclaim, c->key.len + old.len);
+}
+
 static void change(struct rocks *r, const struct kv_change *c)
 {
     rocksdb_pinnableslice_t *slice = NULL;
@@ -73,7 +80,7 @@ static void change(struct rocks *r, const struct kv_change *c)
     (void) is_readable(r, error);
     if (slice != NULL)
         old.ptr = (const uint8_t *) rocksdb_pinnableslice_value(slice, &old.len);
-    audit_change(&r->audit, c->key, old, c->value);
+    replace(r, c, old);
     if (slice != NULL) rocksdb_pinnableslice_destroy(slice);
 }
 
@@ -101,7 +108,7 @@ static void change_deleted(struct rocks *r, const struct kv_change *cells, size_
             rocksdb_iter_seek(it, (const char *) key.ptr, key.len);
             stands = rocksdb_iter_valid(it) && bytes_equal(key_at(it), key);
         }
-        if (stands) audit_change(&r->audit, key, value_at(it), cells[i].value);
+        if (stands) replace(r, &cells[i], value_at(it));
         if (stands && i + 1 < count) rocksdb_iter_next(it);
         if (!stands) change(r, &cells[i]);
     }

@@ -7,6 +7,7 @@
  *     rocks_audit.c  whether it is what was written
  *     rocks_copy.c   a copy for a peer
  *     marks.c        marks of deletions
+ *     reclaim.c      compaction on a full disk
  *     rocks_error.c  what an error means */
 #ifndef CORE_STATE_ROCKS_INSIDE_H
 #define CORE_STATE_ROCKS_INSIDE_H
@@ -27,6 +28,9 @@ char *rocks_damage_told(int dir_fd);
 
 /* What a crash or a failure left of a write. 0, or a code: some of it is still there. */
 int rocks_remove_parts(const struct rocks *r);
+/* Writes the cell that names the slot again, unchanged, as a file of its own. It tries
+ * once; false: there was no space. */
+bool rocks_rewrite_slot_cell(struct rocks *r);
 /* Free on its disk, for this user, the reserve not counted. */
 uint64_t rocks_space(const struct rocks *r);
 /* So much is free, or is made free out of the reserve; false: there is less. */

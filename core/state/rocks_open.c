@@ -74,6 +74,9 @@ static void set_options(struct rocks *r)
     rocksdb_options_set_level0_file_num_compaction_trigger(o, L0_FILES_COMPACT);
     rocksdb_options_set_level0_slowdown_writes_trigger(o, L0_FILES_SLOW);
     rocksdb_options_set_level0_stop_writes_trigger(o, L0_FILES_STOP);
+    rocksdb_options_set_target_file_size_base(o, RECLAIM_FILE_BYTES);
+    rocksdb_options_set_max_bytes_for_level_base(o, RECLAIM_LEVEL_BYTES);
+    rocksdb_options_set_max_compaction_bytes(o, RECLAIM_COMPACTION_BYTES);
     /* The default changed in RocksDB 8.4. Files stay in their levels across versions. */
     rocksdb_options_set_level_compaction_dynamic_level_bytes(o, 0);
     rocksdb_options_set_bytes_per_sync(o, 1 << 20);
@@ -258,6 +261,7 @@ int rocks_open(struct rocks *r, const char *dir, char *why, size_t why_size)
     r->dir = mem_alloc(strlen(dir) + 1);
     memcpy(r->dir, dir, strlen(dir) + 1);
     reserve_init(&r->reserve, r->dir_fd);
+    reclaim_init(&r->reclaim);
     (void) rocks_remove_parts(r); /* before: they take room */
     remove_leftovers(r);
     error = rocks_damage_told(r->dir_fd);

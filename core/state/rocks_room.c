@@ -11,9 +11,7 @@
 #include "core/base/log.h"
 
 enum {
-    RESERVE_SHARE = 8, /* of the files, to merge those in which much was deleted ... */
-    RESERVE_SHARE_MAX = 64 << 20, /* ... which takes no more at a time */
-    RESERVE_STEP = 1 << 20,       /* it is not made anew for less */
+    RESERVE_STEP = 1 << 20, /* it is not made anew for less */
     LOOKS_A_COMMIT = 5,
 };
 
@@ -109,13 +107,39 @@ bool rocks_wait_for_room(struct rocks *r)
  */
 static uint64_t reserve_due(const struct rocks *r)
 {
-    uint64_t files = 0;
+    const uint64_t due = 2 * SPACE_BYTES_MIN + 2 * r->largest + reclaim_room_bytes(r);
 
-    if (rocksdb_property_int(r->db, "rocksdb.total-sst-files-size", &files) != 0) files = 0;
-    files /= RESERVE_SHARE;
-    if (files > RESERVE_SHARE_MAX) files = RESERVE_SHARE_MAX;
-    const uint64_t due = 2 * SPACE_BYTES_MIN + 2 * r->largest + files;
     return due + RESERVE_STEP - due % RESERVE_STEP;
+}
+
+/* The room that a reclaim released is allocated again, even if the reserve stays too small.
+ */
+static void refill_partly(struct rocks *r)
+{
+    const uint64_t space = rocks_space(r);
+
+    if (r->reserve.bytes >= r->reclaim.refill_bytes || space <= SPACE_BYTES_MIN) return;
+    uint64_t more = r->reclaim.refill_bytes - r->reserve.bytes;
+
+    if (more > space - SPACE_BYTES_MIN) more = space - SPACE_BYTES_MIN;
+    (void) reserve_keep(&r->reserve, r->reserve.bytes + more);
+}
+
+/* Returns whether the reserve is whole. It stays released during a compaction, unless the
+ * disk has room for both. */
+static bool keep_reserve(struct rocks *r)
+{
+    const enum reclaim_phase phase = reclaim_phase(&r->reclaim);
+    const bool released = phase != RECLAIM_IDLE && phase != RECLAIM_SETTLING;
+    const uint64_t due = reserve_due(r);
+
+    if (released && rocks_space(r) / 2 < due) return false;
+    if (reserve_keep(&r->reserve, due)) {
+        r->reclaim.refill_bytes = 0;
+        return true;
+    }
+    if (!released) refill_partly(r);
+    return false;
 }
 
 /* btrfs gives the room of deleted files back when it commits, up to half a minute later. */
@@ -133,7 +157,11 @@ void rocks_look(struct rocks *r)
     bool room = may_write(r);
 
     if (rocks_asks(r)) return; /* it is opened anew first */
-    if (room) room = reserve_keep(&r->reserve, reserve_due(r));
+    const bool settled = reclaim_phase(&r->reclaim) == RECLAIM_SETTLING;
+
+    reclaim_step(r, room);
+    if (room) room = keep_reserve(r);
+    if (settled) reclaim_finish(&r->reclaim);
     set_scarce(r, !room || rocks_space(r) < SPACE_BYTES_MIN);
 }
 

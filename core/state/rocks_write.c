@@ -125,6 +125,7 @@ static bool write_gathered(struct rocks *r)
     size_t count = sorted_part(&r->gathered, first);
     char *error = NULL;
 
+    if (rocks_is_short(r)) count = 1; /* it has the slot cell: see begin() in reclaim.c */
     first[count] = r->gathered.count;
     for (size_t i = 0; i < count && error == NULL; i++) {
         list[i] = names[i];
@@ -148,9 +149,28 @@ bool rocks_write(struct rocks *r)
         added = true;
         written = r->gathered.count == 0 || (begin_parts(r) && write_gathered(r));
     }
-    if (written && r->gathered.count > 0) audit_end(&r->audit);
+    if (written && r->gathered.count > 0) {
+        audit_end(&r->audit);
+        reclaim_count_write(&r->reclaim);
+    }
     if (r->gathered.bytes > r->largest) r->largest = r->gathered.bytes;
     sorted_fini(&r->gathered);
+    return written;
+}
+
+bool rocks_rewrite_slot_cell(struct rocks *r)
+{
+    struct rocks_copy copy;
+    struct kv_change cell = { 0 };
+    bool written = true;
+
+    rocks_copy_open(r, &copy);
+    if (rocks_copy_next(&copy, BYTES_LIT("m"), &cell.key, &cell.value)) {
+        rocks_gather(r, &cell);
+        written = begin_parts(r) && write_gathered(r);
+        sorted_fini(&r->gathered);
+    }
+    rocks_copy_close(&copy);
     return written;
 }
 

@@ -33,6 +33,8 @@ enum {
     AUDIT_MS = 24 * 3600 * 1000,
     /* While a write waits for room on the disk, so much may gather before all must be refused. */
     DIRTY_FULL = 4,
+    /* On a full disk changes are written this often: a delete frees nothing before that. */
+    FULL_FLUSH_MS = 1000,
 };
 
 struct state {
@@ -52,6 +54,7 @@ struct state {
     struct state_dirs dirs;
     uint64_t slot;          /* the last that a turn named */
     bool flush_wanted;      /* by state_flush() */
+    uint64_t full_tick_ms;  /* when state_reclaim() next flushes */
 };
 
 static bool clean_get(struct kv_view *v, struct bytes key, uint64_t hash,
@@ -243,6 +246,25 @@ void state_turn(struct state *s, uint64_t slot)
     sort_when_numerous(s);
     tidy_when_written(s);
     cache_trim(&s->cache);
+}
+
+/* An open copy keeps the input files of a compaction on the disk, so a reclaim waits for it.
+ * The reader's iterator would keep them too. */
+bool state_reclaim(struct state *s, bool log_is_full)
+{
+    struct reclaim *reclaim = &s->rocks.reclaim;
+    const bool full = log_is_full || state_full(s);
+
+    if (full && !copier_is_open(&s->copier)) reclaim_request(reclaim);
+    if (full && os_ms(CLOCK_MONOTONIC) >= s->full_tick_ms) {
+        s->full_tick_ms = os_ms(CLOCK_MONOTONIC) + FULL_FLUSH_MS;
+        s->flush_wanted = true;
+        behind_wake(&s->behind);
+    }
+    if (reclaim_phase(reclaim) == RECLAIM_IDLE) return false;
+    if (reclaim_phase(reclaim) == RECLAIM_RUNNING) tidy_look(&s->tidy);
+    rocks_refresh(&s->rocks);
+    return true;
 }
 
 bool state_full(const struct state *s)

@@ -58,6 +58,10 @@ void state_turn(struct state *s, uint64_t slot);
 bool state_full(const struct state *s);
 /* ... until that is used up as well: then no more changes must come. */
 bool state_spent(const struct state *s);
+/* Call this every few milliseconds, between turns. While the state or the log is out of space, it
+ * frees the space of deleted and overwritten values (reclaim.h). True: the reserve is released
+ * for a compaction, and nothing else should allocate disk space. */
+bool state_reclaim(struct state *s, bool log_is_full);
 /* What is at rest is not what was written there (audit.h): it must not be served. */
 bool state_differs(const struct state *s);
 /* How many deletions the disk still knows of: what a seek may have to pass (tidy.h). */

@@ -16,6 +16,7 @@ static void *run(void *arg)
         }
         t->asked = false;
         pthread_mutex_unlock(&t->lock);
+        reclaim_run(t->rocks);
         rocks_tidy(t->rocks, TIDY_MARKS_MIN, TIDY_SHARE);
         pthread_mutex_lock(&t->lock);
     }

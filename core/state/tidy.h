@@ -11,7 +11,8 @@
  * cells
  *
  * so each mark costs some cells that are written again, and no more. Nothing depends on it
- * but time. All calls come from the loop. */
+ * but time. The thread also runs the compaction of reclaim.h. All calls come from the loop.
+ */
 #ifndef CORE_STATE_TIDY_H
 #define CORE_STATE_TIDY_H
 

@@ -1,0 +1,183 @@
+#include "core/state/reclaim.h"
+
+#include "core/base/log.h"
+#include "core/base/os_time.h"
+#include "core/state/rocks_inside.h"
+
+enum {
+    GARBAGE_BYTES_MIN = 256 << 10, /* less is not worth a compaction */
+    /* A reclaim follows this many writes at the latest. Otherwise their files would trigger
+     * an automatic compaction, which cannot use the reserve and would fail. */
+    WRITES_MAX = 16,
+    RETRY_MS = 30000,
+    /* A file at each end of a compacted range can overlap RECLAIM_COMPACTION_BYTES of the
+     * next level, plus some partly covered files. */
+    STEP_BYTES_MAX = 2 * RECLAIM_COMPACTION_BYTES + 4 * (2 * RECLAIM_FILE_BYTES),
+};
+
+/* An earlier run may have left any amount of garbage. */
+void reclaim_init(struct reclaim *c)
+{
+    *c = (struct reclaim){ .garbage_bytes = GARBAGE_BYTES_MIN };
+}
+
+void reclaim_count_garbage(struct reclaim *c, uint64_t bytes)
+{
+    atomic_fetch_add(&c->garbage_bytes, bytes);
+}
+
+void reclaim_count_write(struct reclaim *c)
+{
+    reclaim_count_garbage(c, GARBAGE_BYTES_MIN / WRITES_MAX);
+}
+
+void reclaim_request(struct reclaim *c)
+{
+    if (reclaim_phase(c) != RECLAIM_IDLE) return;
+    const uint64_t retry_ms = atomic_load(&c->retry_ms);
+
+    if (atomic_load(&c->garbage_bytes) >= GARBAGE_BYTES_MIN ||
+        (retry_ms != 0 && os_ms(CLOCK_MONOTONIC) >= retry_ms)) {
+        atomic_store(&c->phase, RECLAIM_REQUESTED);
+    }
+}
+
+/* Levels 0 and 1 are compacted together, however large they have grown. */
+uint64_t reclaim_room_bytes(const struct rocks *r)
+{
+    const rocksdb_livefiles_t *files = rocksdb_livefiles(r->db);
+    uint64_t all = 0, top = 0;
+
+    for (int i = 0; i < rocksdb_livefiles_count(files); i++) {
+        all += rocksdb_livefiles_size(files, i);
+        if (rocksdb_livefiles_level(files, i) <= 1) top += rocksdb_livefiles_size(files, i);
+    }
+    rocksdb_livefiles_destroy(files);
+    if (top > STEP_BYTES_MAX) return top;
+    return all < STEP_BYTES_MAX ? all : STEP_BYTES_MAX;
+}
+
+/* What remains is for the writes that continue during the compaction. */
+static void release_room(struct rocks *r)
+{
+    const uint64_t keep = 2 * SPACE_BYTES_MIN, held = r->reserve.bytes;
+
+    if (held > r->reclaim.refill_bytes) r->reclaim.refill_bytes = held;
+    if (held > keep) reserve_yield(&r->reserve, held - keep);
+}
+
+/* RocksDB places an ingested file directly above the files that it overlaps. A small file
+ * with distant keys could therefore pull the whole last level into one compaction. A second
+ * file above it forces a merge first, and RocksDB cuts the output of a merge into files
+ * that each overlap at most RECLAIM_COMPACTION_BYTES. */
+static void begin(struct rocks *r, bool may_write)
+{
+    release_room(r);
+    if (!may_write || !rocks_rewrite_slot_cell(r)) return;
+    atomic_store(&r->reclaim.garbage_bytes, 0);
+    atomic_store(&r->reclaim.retry_ms, 0);
+    atomic_store(&r->reclaim.phase, RECLAIM_RUNNING);
+}
+
+/* RocksDB keeps a background error until it is reopened. The first failure may be that of
+ * an earlier automatic compaction, which had no room. */
+static void handle_failure(struct rocks *r)
+{
+    struct reclaim *c = &r->reclaim;
+
+    atomic_store(&r->phase, ROCKS_BROKEN);
+    if (!c->retried) {
+        c->retried = true;
+        atomic_store(&c->phase, RECLAIM_REQUESTED);
+        return;
+    }
+    log_line(LOG_WARN, "state",
+             "msg=\"the compaction that frees the space of deleted data failed and will be "
+             "retried; free some disk space or delete more nodes\" needs_bytes=%llu",
+             (unsigned long long) reclaim_room_bytes(r));
+    atomic_store(&c->retry_ms, os_ms(CLOCK_MONOTONIC) + RETRY_MS);
+    atomic_store(&c->phase, RECLAIM_SETTLING);
+}
+
+void reclaim_step(struct rocks *r, bool may_write)
+{
+    const enum reclaim_phase phase = reclaim_phase(&r->reclaim);
+
+    if (phase == RECLAIM_REQUESTED) begin(r, may_write);
+    if (phase == RECLAIM_FAILED) handle_failure(r);
+    if (phase == RECLAIM_DONE) atomic_store(&r->reclaim.phase, RECLAIM_SETTLING);
+}
+
+void reclaim_finish(struct reclaim *c)
+{
+    c->retried = false;
+    atomic_store(&c->phase, RECLAIM_IDLE);
+}
+
+/* Ordinary compactions run at the lowest CPU priority (tidy.c), which can take minutes on a
+ * busy machine while writes fail. With this thread, those that produce the last level run
+ * at normal priority. It is never removed, because a compaction may already be queued for
+ * it. */
+static void add_normal_priority_thread(void)
+{
+    rocksdb_env_t *env = rocksdb_create_default_env();
+
+    rocksdb_env_set_bottom_priority_background_threads(env, 1);
+    rocksdb_env_destroy(env);
+}
+
+/* Compacts the keys from `first` to `last`; a NULL pointer leaves that end open. The C API
+ * does not return the status of a manual compaction. */
+static bool compact_range(struct rocks *r, struct bytes first, struct bytes last)
+{
+    rocksdb_compactoptions_t *how = rocksdb_compactoptions_create();
+    uint64_t errors = 0;
+
+    rocksdb_compactoptions_set_exclusive_manual_compaction(how, 1); /* room is for one */
+    rocksdb_compact_range_opt(r->db, how, (const char *) first.ptr, first.len,
+                              (const char *) last.ptr, last.len);
+    rocksdb_compactoptions_destroy(how);
+    return rocksdb_property_int(r->db, "rocksdb.background-errors", &errors) == 0 &&
+           errors == 0 && !atomic_load(&r->tidy_stops);
+}
+
+/* Each range is one file of the last level, which lists its files in key order. With a
+ * wider range, RocksDB would compact two distant files together with everything between
+ * them. */
+static bool compact_all(struct rocks *r)
+{
+    const rocksdb_livefiles_t *files = rocksdb_livefiles(r->db);
+    const int count = rocksdb_livefiles_count(files);
+    struct bytes first = { 0 }, last;
+    int last_level = 1;
+    bool done = true;
+
+    for (int i = 0; i < count; i++) {
+        const int level = rocksdb_livefiles_level(files, i);
+
+        if (level > last_level) last_level = level;
+    }
+    for (int i = 0; done && i < count; i++) {
+        if (rocksdb_livefiles_level(files, i) != last_level) continue;
+        last.ptr = (const uint8_t *) rocksdb_livefiles_largestkey(files, i, &last.len);
+        done = compact_range(r, first, last);
+        first = last;
+    }
+    done = done && compact_range(r, first, (struct bytes){ 0 });
+    rocksdb_livefiles_destroy(files);
+    return done;
+}
+
+void reclaim_run(struct rocks *r)
+{
+    enum reclaim_phase next = RECLAIM_REQUESTED;
+
+    if (reclaim_phase(&r->reclaim) != RECLAIM_RUNNING) return;
+    if (atomic_load(&r->phase) == ROCKS_SOUND) {
+        add_normal_priority_thread();
+        const bool done = compact_all(r);
+
+        if (!atomic_load(&r->tidy_stops)) next = done ? RECLAIM_DONE : RECLAIM_FAILED;
+    }
+    atomic_store(&r->reclaim.phase, next);
+}

@@ -1,0 +1,79 @@
+/* reclaim.h -- frees the space of deleted and overwritten values while the disk is full.
+ *
+ * Internal to core/state. An old value stays in its file until a compaction merges that
+ * file with the newer one, and a compaction writes its output before it deletes its input.
+ * The reserve (reserve.h) therefore includes room for one compaction. A reclaim releases
+ * that room, compacts every level into the last one, and allocates the room again. Files
+ * that overlap no other file are moved, not rewritten.
+ *
+ *     IDLE -> REQUESTED          [reclaim_request]  the loop: the disk is full, and there
+ * is garbage REQUESTED -> RUNNING       [reclaim_step]     the writer: it has released the
+ * room RUNNING -> DONE or FAILED  [reclaim_run]      the tidy thread RUNNING -> REQUESTED
+ * [reclaim_run]      the database is being closed or reopened FAILED -> REQUESTED
+ * [reclaim_step]     the first failure: reopen and retry DONE or FAILED -> SETTLING
+ * [reclaim_step]     RocksDB deletes the input files meanwhile SETTLING -> IDLE
+ * [reclaim_finish]   the writer: it has refilled the reserve
+ *
+ * Only one thread may leave each phase. */
+#ifndef CORE_STATE_RECLAIM_H
+#define CORE_STATE_RECLAIM_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+/* These RocksDB options limit the input of one compaction, and so the size of the reserve.
+ */
+enum {
+    RECLAIM_FILE_BYTES = 8 << 20,   /* target_file_size_base; a file may double it */
+    RECLAIM_LEVEL_BYTES = 64 << 20, /* max_bytes_for_level_base, of levels 0 and 1 each */
+    RECLAIM_COMPACTION_BYTES = 48 << 20, /* max_compaction_bytes */
+};
+
+enum reclaim_phase {
+    RECLAIM_IDLE = 0,
+    RECLAIM_REQUESTED,
+    RECLAIM_RUNNING,
+    RECLAIM_DONE,
+    RECLAIM_FAILED,
+    RECLAIM_SETTLING,
+};
+
+struct reclaim {
+    _Atomic enum reclaim_phase phase;
+    _Atomic uint64_t garbage_bytes; /* an upper estimate, since the last reclaim began */
+    _Atomic uint64_t retry_ms; /* when a failed reclaim is repeated; 0: none has failed */
+    uint64_t refill_bytes;     /* the writer's: the reserve's size before the release */
+    bool retried;              /* the writer's */
+};
+
+struct rocks;
+
+void reclaim_init(struct reclaim *c);
+
+static inline enum reclaim_phase reclaim_phase(const struct reclaim *c)
+{
+    return atomic_load(&c->phase);
+}
+
+/* --- the loop --- */
+
+/* Starts a reclaim if none is in progress and there is enough garbage. */
+void reclaim_request(struct reclaim *c);
+
+/* --- the writer --- */
+
+void reclaim_count_garbage(struct reclaim *c, uint64_t bytes);
+void reclaim_count_write(struct reclaim *c);
+/* The room that the largest compaction of the current files needs. */
+uint64_t reclaim_room_bytes(const struct rocks *r);
+/* Never blocks for lack of space. `may_write`: the database is open for writing, and there
+ * is room for a small write. */
+void reclaim_step(struct rocks *r, bool may_write);
+void reclaim_finish(struct reclaim *c);
+
+/* --- the tidy thread --- */
+
+void reclaim_run(struct rocks *r);
+
+#endif

@@ -1,0 +1,158 @@
+/* t_state_reclaim.c -- on a full disk, deleted and overwritten values free their space.
+ *
+ * Method: the test reports the log as full and measures the state's table files.
+ * tests/cluster/full_disk_reclaim.py covers file systems that are really full. */
+#include <glob.h>
+#include <stdio.h>
+#include <sys/stat.h>
+
+#include "tests/lib/state_rig.h"
+
+enum { VALUES = 8, VALUE_BYTES = 500000, TICKS_MAX = 10000 };
+
+static char large[VALUE_BYTES + 1];
+
+static uint64_t bytes_of_files(const char *pattern)
+{
+    char path[400];
+    uint64_t bytes = 0;
+    struct stat file;
+    glob_t found;
+
+    snprintf(path, sizeof path, "%s/%s", dir, pattern);
+    (void) glob(path, 0, NULL, &found);
+    for (size_t i = 0; i < found.gl_pathc; i++) {
+        if (stat(found.gl_pathv[i], &file) == 0) bytes += (uint64_t) file.st_size;
+    }
+    globfree(&found);
+    return bytes;
+}
+
+static uint64_t values_on_disk(void)
+{
+    return bytes_of_files("*.sst") / VALUE_BYTES;
+}
+
+/* Sets every `step`-th key of a kind to `value`, or deletes it if `value` is NULL. */
+static void change(char kind, int step, const char *value)
+{
+    char key[32];
+
+    snprintf(key, sizeof key, "%llu", (unsigned long long) ++slot);
+    put("mapplied", key);
+    for (int i = 0; i < VALUES; i += step) {
+        snprintf(key, sizeof key, "%c%d", kind, i);
+        if (value != NULL) put(key, value);
+        else kv_delete(state_applied(s), bytes_str(key), slot);
+    }
+}
+
+static void start_with_large_values(char kind)
+{
+    fresh();
+    change(kind, 1, large);
+    flush();
+    IS(values_on_disk(), VALUES);
+}
+
+static bool tick(void)
+{
+    const bool active = state_reclaim(s, true);
+
+    state_turn(s, slot);
+    usleep(1000);
+    return active;
+}
+
+static bool shrinks_to(uint64_t values)
+{
+    for (int i = 0; i < TICKS_MAX; i++) {
+        if (!tick() && values_on_disk() == values) return true;
+    }
+    return false;
+}
+
+static void deleting_a_few_large_nodes_frees_their_space(void)
+{
+    start_with_large_values('n');
+    OK(shrinks_to(VALUES)); /* the reclaim that follows a start */
+    change('n', 2, NULL);
+    OK(shrinks_to(VALUES / 2));
+    OK(!has("n0") && holds("n1", large));
+    state_close(s);
+}
+
+static void overwriting_large_values_frees_their_space(void)
+{
+    start_with_large_values('r');
+    OK(shrinks_to(VALUES));
+    change('r', 2, "small");
+    OK(shrinks_to(VALUES / 2));
+    OK(holds("r0", "small") && holds("r1", large));
+    state_close(s);
+}
+
+static void values_deleted_before_a_restart_are_freed(void)
+{
+    start_with_large_values('n');
+    change('n', 1, NULL);
+    state_close(s);
+    reopen();
+    IS(values_on_disk(), VALUES);
+    OK(shrinks_to(0));
+    OK(!state_differs(s));
+    state_close(s);
+}
+
+static void an_idle_iterator_keeps_no_deleted_value_on_disk(void)
+{
+    struct buf key = { 0 };
+
+    start_with_large_values('n');
+    change('n', 2, NULL);
+    flush();
+    settle();
+    OK(kv_seek(view(), BYTES_LIT("n"), BYTES_LIT("n"), KV_FORWARD, &key));
+    OK(shrinks_to(VALUES / 2));
+    buf_fini(&key);
+    state_close(s);
+}
+
+static void a_reclaim_waits_for_an_open_copy(void)
+{
+    start_with_large_values('n');
+    change('n', 1, NULL);
+    flush();
+    state_copy_open(s);
+    OK(!tick());
+    state_copy_close(s);
+    OK(shrinks_to(0));
+    state_close(s);
+}
+
+static void the_reserve_has_room_to_rewrite_a_small_state(void)
+{
+    fresh();
+    for (char kind = 'n'; kind <= 'r'; kind++) {
+        change(kind, 1, large);
+        flush();
+    }
+    state_close(s);
+    reopen();
+    state_close(s);
+    OK(bytes_of_files("reserve.tmp") > bytes_of_files("*.sst"));
+}
+
+int main(void)
+{
+    if (!rig_begin("t_state_reclaim")) return 1;
+    memset(large, 'x', VALUE_BYTES);
+    TEST(deleting_a_few_large_nodes_frees_their_space);
+    TEST(overwriting_large_values_frees_their_space);
+    TEST(values_deleted_before_a_restart_are_freed);
+    TEST(an_idle_iterator_keeps_no_deleted_value_on_disk);
+    TEST(a_reclaim_waits_for_an_open_copy);
+    TEST(the_reserve_has_room_to_rewrite_a_small_state);
+    rig_end();
+    return tap_done();
+}
