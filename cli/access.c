@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "cli/report.h"
+#include "core/base/os_input.h"
 #include "core/client/access_file.h"
 
 #define CONFIG       "/etc/tidelock/tidelockd.conf"
@@ -47,13 +48,16 @@ static void take_file(struct options *o, const char *path, bool wants_servers)
 /* A key's value in the server's configuration, as it stands there; false: there is none. */
 static bool find_value(const char *key, char *value, size_t size)
 {
-    FILE *f = fopen(CONFIG, "re");
+    enum { CONFIG_BYTES_MAX = 1 << 20 }; /* as in the server */
+    FILE *f = os_input_fopen(CONFIG);
+    struct os_input in = { .file = f, .bytes_max = CONFIG_BYTES_MAX };
     const size_t len = strlen(key);
-    char line[1024];
+    struct buf text = { 0 };
     bool found = false;
 
     if (f == NULL) return false;
-    while (fgets(line, sizeof line, f) != NULL) {
+    while (os_input_line(&in, &text, CONFIG_BYTES_MAX)) {
+        const char *line = (const char *) text.ptr;
         const char *at = line + strspn(line, " \t");
 
         if (strncmp(at, key, len) != 0) continue;
@@ -66,6 +70,7 @@ static bool find_value(const char *key, char *value, size_t size)
         snprintf(value, size, "%.*s", (int) end, at);
         found = end > 0;
     }
+    buf_fini(&text);
     fclose(f);
     return found;
 }

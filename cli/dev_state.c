@@ -15,6 +15,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/base/os_input.h"
 
 enum { PORT_FIRST = 20000, PORT_COUNT = 12000, PORT_TRIES = 2000 };
 enum { FILE_PATH_MAX = PATH_MAX + 32, LINE_BYTES_MAX = DEV_FLAG_BYTES_MAX + 16 };
@@ -87,7 +88,7 @@ int dev_state_load(struct dev_state *s, const char *dir)
     memset(s, 0, sizeof *s);
     if (realpath(dir, s->dir) == NULL) return errno == ENOENT ? ERR_NO_NODE : ERR_IO;
     file_path(s, "cluster", path);
-    file = fopen(path, "re");
+    file = os_input_fopen(path);
     if (file == NULL) return errno == ENOENT || errno == ENOTDIR ? ERR_NO_NODE : ERR_IO;
     code = read_lines(s, file);
     fclose(file);

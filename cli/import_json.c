@@ -5,8 +5,9 @@
  * change under the version that was read: what somebody else writes meanwhile is never
  * written over. Deletions come last, children first. */
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli/ask.h"
@@ -14,7 +15,7 @@
 #include "cli/json_tree.h"
 #include "cli/report.h"
 #include "cli/nodes_walk.h"
-#include "core/base/os_file.h"
+#include "core/base/os_input.h"
 
 enum {
     OPS_MAX = 500,
@@ -242,18 +243,57 @@ static int import_all(struct importing *im, struct remote *remote)
 
 /* --- the command --- */
 
-/* Unlike a node's data, a file may be larger than a request. */
-static int read_file(const struct options *o, struct buf *text)
+/* All nodes are sorted in memory, which takes up to three times the size of their text. A
+ * regular file is limited by its own size; a stream by the memory that this process may
+ * use. */
+static uint64_t input_bytes_max(FILE *file)
 {
-    const bool input = strcmp(o->words[0], "-") == 0;
-    const int fd = input ? STDIN_FILENO : open(o->words[0], O_RDONLY | O_CLOEXEC);
-    const bool done = fd >= 0 && os_read_all(fd, text, SIZE_MAX);
-    const int why = errno;
+    uint64_t memory = (uint64_t) sysconf(_SC_PHYS_PAGES) * (uint64_t) sysconf(_SC_PAGESIZE);
+    struct rlimit limit;
+    struct stat st;
 
-    if (fd >= 0 && !input) close(fd);
-    if (done) return 0;
-    report_note(o->command, "%s: %s", o->words[0], strerror(why));
-    return CLI_FAILED;
+    if (getrlimit(RLIMIT_AS, &limit) == 0 && limit.rlim_cur < memory)
+        memory = limit.rlim_cur;
+    const bool regular = fstat(fileno(file), &st) == 0 && S_ISREG(st.st_mode);
+
+    return regular && (uint64_t) st.st_size > memory / 3 ? (uint64_t) st.st_size
+                                                         : memory / 3;
+}
+
+static int report_input(const struct options *o, const struct os_input *in, const char *why)
+{
+    if (in->status == OS_INPUT_FAILED) {
+        report_note(o->command, "%s: %s", o->words[0], strerror(in->error));
+        return CLI_FAILED;
+    }
+    if (in->status == OS_INPUT_TOO_LARGE) {
+        report_note(o->command,
+                    "%s: the input exceeds %" PRIu64
+                    " bytes, a third of the memory: import "
+                    "its subtrees one by one",
+                    o->words[0], in->bytes_max);
+        return CLI_FAILED;
+    }
+    return why == NULL ? 0 : report_usage(o->command, "%s: %s", o->words[0], why);
+}
+
+/* json_tree_fini() is due only after a return of 0. */
+static int read_tree(const struct options *o, struct json_tree *tree)
+{
+    FILE *file = strcmp(o->words[0], "-") == 0 ? stdin : fopen(o->words[0], "re");
+
+    if (file == NULL) {
+        report_note(o->command, "%s: %s", o->words[0], strerror(errno));
+        return CLI_FAILED;
+    }
+    struct os_input in = { .file = file, .bytes_max = input_bytes_max(file) };
+    const char *why =
+        json_tree_read_stream(tree, &in, o->words_count > 1 ? o->words[1] : NULL);
+    const int status = report_input(o, &in, why);
+
+    if (file != stdin) fclose(file);
+    if (status != 0) json_tree_fini(tree);
+    return status;
 }
 
 static int tell_result(struct importing *im)
@@ -286,20 +326,10 @@ int command_import_json(const struct options *o)
 {
     struct importing im = { .o = o };
     struct remote remote;
-    struct buf text = { 0 };
-    int status = read_file(o, &text), code;
+    int status = read_tree(o, &im.tree), code;
 
-    if (status != 0) {
-        buf_fini(&text);
-        return status;
-    }
-    const char *why =
-        json_tree_read(&im.tree, buf_bytes(&text), o->words_count > 1 ? o->words[1] : NULL);
-
-    buf_fini(&text);
-    if (why != NULL) {
-        status = report_usage(o->command, "%s: %s", o->words[0], why);
-    } else if (im.tree.count == 0) {
+    if (status != 0) return status;
+    if (im.tree.count == 0) {
         status = report_usage(o->command, "%s: there is no node in it", o->words[0]);
     } else if (options_given(o, FLAG_MIRROR) && im.tree.top.len == 0) {
         status = report_usage(o->command,

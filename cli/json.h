@@ -20,6 +20,7 @@
 
 #include "core/base/json.h"
 #include "core/base/limits.h"
+#include "core/base/os_input.h"
 
 /* A request's envelope takes two levels of RPC_DEPTH_MAX, and its root is one. */
 enum { JSON_DEPTH_MAX = RPC_DEPTH_MAX - 3 };
@@ -27,6 +28,9 @@ enum { JSON_DEPTH_MAX = RPC_DEPTH_MAX - 3 };
 /* Appends the MessagePack form of exactly one JSON value. False: *why says what is wrong
  * and where (static room, until the next call). */
 bool json_to_msgpack(struct bytes text, struct buf *out, const char **why);
+/* The same for a stream, which it stops reading at the first error. After false, check the
+ * stream's status first: it may have failed or exceeded its limit. */
+bool json_stream_to_msgpack(struct os_input *stream, struct buf *out, const char **why);
 
 /* Appends the JSON form, on one line. */
 void json_from_msgpack(struct buf *out, const msgpack_object *value);

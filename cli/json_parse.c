@@ -3,6 +3,7 @@
  * MessagePack counts its elements in front of them, so the elements of an array or object
  * are packed aside first; the depth bounds how often a byte is copied for that. */
 #include <errno.h>
+#include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,8 +12,15 @@
 #include "core/base/utf8.h"
 #include "core/rpc/rpc.h"
 
+/* A stream has no end that would limit these. No valid import comes near them. */
+enum { STREAM_TOKEN_BYTES_MAX = 16 << 20, STREAM_MEMBERS_MAX = 10000 };
+
 struct parse {
     const uint8_t *start, *at, *end;
+    struct os_input *stream; /* NULL: all of the text is between start and end */
+    struct buf window;       /* of a stream: holds start..end */
+    uint64_t dropped;        /* bytes of the stream before start */
+    const uint8_t *token;    /* where the current token began; the window keeps it */
     unsigned depth;
     const char *why; /* of the first mistake; at stands there */
 };
@@ -25,17 +33,48 @@ static bool wrong(struct parse *p, const char *why)
     return false;
 }
 
+/* Drops the text before the current token, and appends the next piece of the stream. */
+static bool read_more(struct parse *p)
+{
+    const size_t kept = (size_t) (p->end - p->token), at = (size_t) (p->at - p->token);
+
+    if (p->stream == NULL || p->why != NULL) return false;
+    if (kept > STREAM_TOKEN_BYTES_MAX) {
+        return wrong(p, "a string, number or run of spaces is longer than 16 MiB");
+    }
+    p->dropped += (uint64_t) (p->token - p->start);
+    if (p->token > p->start) memmove(p->window.ptr, p->token, kept);
+    p->window.len = kept;
+    const bool more = os_input_more(p->stream, &p->window);
+
+    p->start = p->token = p->window.ptr;
+    p->at = p->start + at;
+    p->end = p->start + p->window.len;
+    return more || (p->stream->status != OS_INPUT_END && wrong(p, "it cannot be read"));
+}
+
+/* Whether `count` bytes follow. It may move the text: only pointers in `p` stay valid. */
+static inline bool has(struct parse *p, size_t count)
+{
+    while ((size_t) (p->end - p->at) < count) {
+        if (!read_more(p)) return false;
+    }
+    return true;
+}
+
 static void skip_space(struct parse *p)
 {
-    while (p->at < p->end &&
+    p->token = p->at;
+    while (has(p, 1) &&
            (*p->at == ' ' || *p->at == '\t' || *p->at == '\n' || *p->at == '\r')) {
         p->at++;
     }
+    p->token = p->at;
 }
 
-static bool at_char(const struct parse *p, char c)
+static bool at_char(struct parse *p, char c)
 {
-    return p->at < p->end && *p->at == (uint8_t) c;
+    return has(p, 1) && *p->at == (uint8_t) c;
 }
 
 static bool skip_char(struct parse *p, char c)
@@ -47,7 +86,7 @@ static bool skip_char(struct parse *p, char c)
 
 static bool parse_word(struct parse *p, struct bytes word)
 {
-    if ((size_t) (p->end - p->at) < word.len || memcmp(p->at, word.ptr, word.len) != 0) {
+    if (!has(p, word.len) || memcmp(p->at, word.ptr, word.len) != 0) {
         return wrong(p, "a value was expected");
     }
     p->at += word.len;
@@ -59,7 +98,7 @@ static bool parse_word(struct parse *p, struct bytes word)
 static bool parse_hex4(struct parse *p, uint32_t *unit)
 {
     *unit = 0;
-    if (p->end - p->at < 4) return wrong(p, "\\u needs four hexadecimal digits");
+    if (!has(p, 4)) return wrong(p, "\\u needs four hexadecimal digits");
     for (int i = 0; i < 4; i++, p->at++) {
         if (hex_digit(*p->at) < 0) return wrong(p, "\\u needs four hexadecimal digits");
         *unit = *unit * 16 + (uint32_t) hex_digit(*p->at);
@@ -104,7 +143,7 @@ static bool parse_text(struct parse *p, struct buf *text)
     buf_clear(text);
     if (!skip_char(p, '"')) return wrong(p, "a string was expected");
     while (!skip_char(p, '"')) {
-        if (p->at == p->end) return wrong(p, "a string does not end");
+        if (!has(p, 1)) return wrong(p, "a string does not end");
         if (*p->at < 0x20)
             return wrong(p, "a control character in a string must be escaped");
         if (skip_char(p, '\\')) {
@@ -113,7 +152,8 @@ static bool parse_text(struct parse *p, struct buf *text)
             buf_put_u8(text, *p->at++);
         }
     }
-    return true;
+    return p->stream == NULL || utf8_is_text(buf_bytes(text)) ||
+           wrong(p, "it is not UTF-8");
 }
 
 static bool parse_string(struct parse *p, struct buf *out)
@@ -131,10 +171,10 @@ static bool parse_string(struct parse *p, struct buf *out)
 
 static bool skip_digits(struct parse *p)
 {
-    const uint8_t *first = p->at;
+    bool any = false;
 
-    while (p->at < p->end && *p->at >= '0' && *p->at <= '9') p->at++;
-    return p->at > first;
+    for (; has(p, 1) && *p->at >= '0' && *p->at <= '9'; p->at++) any = true;
+    return any;
 }
 
 /* Walks over a number by JSON's grammar; *whole tells whether it is an integer. */
@@ -183,12 +223,11 @@ static bool pack_number(struct parse *p, const char *text, bool whole, struct bu
 
 static bool parse_number(struct parse *p, struct buf *out)
 {
-    const uint8_t *first = p->at;
     bool whole, good;
     char *text;
 
     if (!scan_number(p, &whole)) return false;
-    text = strndup((const char *) first, (size_t) (p->at - first));
+    text = strndup((const char *) p->token, (size_t) (p->at - p->token));
     good = text != NULL && pack_number(p, text, whole, out);
     free(text);
     return good;
@@ -248,6 +287,9 @@ static bool parse_members(struct parse *p, struct buf *content, struct buf *keys
     skip_space(p);
     if (skip_char(p, '}')) return true;
     for (;;) {
+        if (p->stream != NULL && *count == STREAM_MEMBERS_MAX) {
+            return wrong(p, "an object has more than 10000 members");
+        }
         if (!parse_member(p, content, keys)) return false;
         *count += 1;
         skip_space(p);
@@ -279,7 +321,7 @@ static bool parse_container(struct parse *p, struct buf *out)
 static bool parse_value(struct parse *p, struct buf *out)
 {
     skip_space(p);
-    if (p->at == p->end) return wrong(p, "a value was expected");
+    if (!has(p, 1)) return wrong(p, "a value was expected");
     switch (*p->at) {
     case '{':
     case '[':
@@ -303,31 +345,52 @@ static bool parse_value(struct parse *p, struct buf *out)
 /* As some editors and shells of Windows write text: two bytes for each character. */
 static bool is_utf16(struct bytes text)
 {
-    return text.len >= 2 && (memcmp(text.ptr, "\xff\xfe", 2) == 0 ||
-                             memcmp(text.ptr, "\xfe\xff", 2) == 0 || text.ptr[1] == '\0');
+    return text.len >= 2 &&
+           (memcmp(text.ptr, "\xff\xfe", 2) == 0 || memcmp(text.ptr, "\xfe\xff", 2) == 0 ||
+            (text.ptr[0] != '\0' && text.ptr[1] == '\0'));
+}
+
+static bool parse_document(struct parse *p, struct buf *out, const char **why)
+{
+    static char room[120];
+    static const char mark[] = "\xef\xbb\xbf"; /* some editors put it in front of UTF-8 */
+    const size_t before = out->len;
+
+    p->token = p->at;
+    if (has(p, 2) && is_utf16(bytes_of(p->at, 2)))
+        wrong(p, "it is UTF-16: save it as UTF-8");
+    if (p->stream == NULL && !utf8_is_text(bytes_of(p->at, (size_t) (p->end - p->at)))) {
+        wrong(p, "it is not UTF-8");
+    }
+    if (at_char(p, mark[0]) && has(p, 3) && memcmp(p->at, mark, 3) == 0) p->at += 3;
+    skip_space(p);
+    if (!has(p, 1)) wrong(p, "there is nothing in it");
+    if (p->why == NULL) (void) parse_value(p, out);
+    skip_space(p);
+    if (has(p, 1)) wrong(p, "something follows the value");
+    if (p->why == NULL) return true;
+    out->len = before;
+    snprintf(room, sizeof room, "%s, at byte %" PRIu64, p->why,
+             p->dropped + (uint64_t) (p->at - p->start) + 1);
+    *why = room;
+    return false;
 }
 
 bool json_to_msgpack(struct bytes text, struct buf *out, const char **why)
 {
-    static char room[120];
-    static const char mark[] = "\xef\xbb\xbf"; /* some editors put it in front of UTF-8 */
     struct parse p = { .start = text.ptr, .at = text.ptr, .end = text.ptr + text.len };
-    const size_t before = out->len;
-    bool good = !is_utf16(text) || wrong(&p, "it is UTF-16: save it as UTF-8");
 
-    good = good && (utf8_is_text(text) || wrong(&p, "it is not UTF-8"));
+    return parse_document(&p, out, why);
+}
 
-    if (text.len >= 3 && memcmp(text.ptr, mark, 3) == 0) p.at += 3;
-    skip_space(&p);
-    if (good && p.at == p.end) good = wrong(&p, "there is nothing in it");
-    good = good && parse_value(&p, out);
-    skip_space(&p);
-    if (good && p.at != p.end) good = wrong(&p, "something follows the value");
-    if (!good) {
-        out->len = before;
-        snprintf(room, sizeof room, "%s, at byte %zu", p.why,
-                 (size_t) (p.at - p.start) + 1);
-        *why = room;
-    }
+bool json_stream_to_msgpack(struct os_input *stream, struct buf *out, const char **why)
+{
+    struct parse p = { .stream = stream };
+
+    buf_reserve(&p.window, 1);
+    p.start = p.at = p.end = p.window.ptr;
+    const bool good = parse_document(&p, out, why);
+
+    buf_fini(&p.window);
     return good;
 }

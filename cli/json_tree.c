@@ -188,15 +188,16 @@ static const char *read_nodes(struct json_tree *t, const msgpack_object *nodes,
     return sort(t);
 }
 
-const char *json_tree_read(struct json_tree *t, struct bytes text, const char *to)
+static void tree_init(struct json_tree *t)
 {
-    const char *why;
-
     *t = (struct json_tree){ 0 };
     msgpack_unpacked_init(&t->value);
     t->made = msgpack_zone_new(MSGPACK_ZONE_CHUNK_SIZE);
     CHECK(t->made != NULL);
-    if (!json_to_msgpack(text, &t->packed, &why)) return why;
+}
+
+static const char *read_packed(struct json_tree *t, const char *to)
+{
     if (msgpack_unpack_next(&t->value, (const char *) t->packed.ptr, t->packed.len, NULL) !=
         MSGPACK_UNPACK_SUCCESS) {
         return "it cannot be read";
@@ -210,6 +211,23 @@ const char *json_tree_read(struct json_tree *t, struct bytes text, const char *t
     }
     if (from.len > 0) t->top = to == NULL ? from : bytes_str(to);
     return read_nodes(t, nodes, from.len == 0 ? BYTES_LIT("/") : from, to);
+}
+
+const char *json_tree_read(struct json_tree *t, struct bytes text, const char *to)
+{
+    const char *why;
+
+    tree_init(t);
+    return json_to_msgpack(text, &t->packed, &why) ? read_packed(t, to) : why;
+}
+
+const char *json_tree_read_stream(struct json_tree *t, struct os_input *stream,
+                                  const char *to)
+{
+    const char *why;
+
+    tree_init(t);
+    return json_stream_to_msgpack(stream, &t->packed, &why) ? read_packed(t, to) : why;
 }
 
 void json_tree_fini(struct json_tree *t)

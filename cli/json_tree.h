@@ -15,6 +15,7 @@
 #include <msgpack.h>
 
 #include "core/base/bytes.h"
+#include "core/base/os_input.h"
 
 struct json_node {
     struct bytes path, data; /* data.ptr NULL: null */
@@ -34,6 +35,8 @@ struct json_tree {
 /* `to` NULL: the nodes go where they were. NULL, or what is wrong (static room). Borrows
  * nothing; json_tree_fini() is due in any case. */
 const char *json_tree_read(struct json_tree *t, struct bytes text, const char *to);
+const char *json_tree_read_stream(struct json_tree *t, struct os_input *stream,
+                                  const char *to);
 void json_tree_fini(struct json_tree *t);
 
 #endif

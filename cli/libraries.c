@@ -1,16 +1,16 @@
 #include "cli/libraries.h"
 
-#include <fcntl.h>
 #include <stdio.h>
 #include <unistd.h>
 
 #include "core/base/limits.h"
 #include "core/base/os_file.h"
+#include "core/base/os_input.h"
 
 /* Appends the file; false: there is none that could be a recipe. */
 static bool read_file(const char *path, struct buf *source)
 {
-    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    const int fd = os_input_open(path);
     const bool done = fd >= 0 && os_read_all(fd, source, REQUEST_BYTES_MAX);
 
     if (fd >= 0) close(fd);

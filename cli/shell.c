@@ -17,6 +17,9 @@
 #include "cli/shell_path.h"
 #include "cli/shell_run.h"
 #include "cli/shell_words.h"
+#include "core/base/os_input.h"
+
+enum { STATEMENT_BYTES_MAX = 8 << 20 }; /* the largest value, with every byte escaped */
 
 struct shell {
     const struct options *o;
@@ -239,17 +242,37 @@ static int talk(struct shell *s)
     return CLI_OK;
 }
 
+static int report_input(const struct os_input *in)
+{
+    if (in->status == OS_INPUT_FAILED) {
+        report_note("shell", "standard input: %s", strerror(in->error));
+        return CLI_FAILED;
+    }
+    if (in->status == OS_INPUT_NOT_TEXT) {
+        return report_usage("shell",
+                            "the script contains a NUL byte: save it as UTF-8 text");
+    }
+    return report_usage("shell",
+                        "a line or Lua statement of the script is longer than %d bytes",
+                        STATEMENT_BYTES_MAX);
+}
+
 /* From a file or a pipe: nothing is asked, and the status is the last command's. */
 static int obey(struct shell *s)
 {
-    char *line = NULL;
-    size_t size = 0;
+    /* A script may be endless, as each statement runs and is forgotten. */
+    struct os_input in = { .file = stdin, .bytes_max = UINT64_MAX };
+    struct buf line = { 0 };
 
-    while (!s->ends && getline(&line, &size, stdin) >= 0) {
-        line[strcspn(line, "\r\n")] = '\0';
-        run_line(s, line);
+    while (!s->ends && os_input_line(&in, &line, STATEMENT_BYTES_MAX - s->text.len)) {
+        char *text = (char *) line.ptr;
+
+        text[strcspn(text, "\r\n")] = '\0';
+        run_line(s, text);
+        if (s->text.len >= STATEMENT_BYTES_MAX) in.status = OS_INPUT_LINE_TOO_LONG;
     }
-    free(line);
+    buf_fini(&line);
+    if (in.status != OS_INPUT_OK && in.status != OS_INPUT_END) return report_input(&in);
     if (s->text.len > 0) {
         s->status = report_usage("lua", "the text ends in the middle of a statement");
     }

@@ -6,7 +6,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cli/report.h"
 #include "cli/shell_words.h"
+#include "core/base/os_input.h"
 
 enum { HISTORY_LINES = 1000, SHOWN_MAX = 200 };
 
@@ -167,17 +169,28 @@ static void keep(struct shell_edit *e, const char *line)
 
 static void load(struct shell_edit *e)
 {
-    FILE *file = e->file == NULL ? NULL : fopen(e->file, "re");
-    size_t size = 0, lines = 0;
-    char *line = NULL;
+    enum { HISTORY_BYTES_MAX = 16 << 20 };
+    FILE *file = e->file == NULL ? NULL : os_input_fopen(e->file);
+    struct os_input in = { .file = file, .bytes_max = HISTORY_BYTES_MAX };
+    struct buf line = { 0 };
+    size_t lines = 0;
     HistEvent event;
 
-    for (; file != NULL && getline(&line, &size, file) > 0; lines++) {
-        line[strcspn(line, "\n")] = '\0';
-        history(e->history, &event, H_ENTER, line);
+    for (; file != NULL && os_input_line(&in, &line, HISTORY_BYTES_MAX); lines++) {
+        char *text = (char *) line.ptr;
+
+        text[strcspn(text, "\n")] = '\0';
+        history(e->history, &event, H_ENTER, text);
     }
-    free(line);
+    buf_fini(&line);
     if (file != NULL) fclose(file);
+    if (file != NULL && in.status != OS_INPUT_END) {
+        report_note("shell",
+                    "%s is not a readable text file of at most 16 MiB: the history "
+                    "is not saved until you remove it",
+                    e->file);
+        e->file = NULL;
+    }
     if (lines < 2 * HISTORY_LINES) return;
     file = open_file(e, "we"); /* what is too old goes */
     for (int more = history(e->history, &event, H_LAST); file != NULL && more >= 0;

@@ -203,6 +203,10 @@ static int read_input(struct txn_ops *t)
     struct buf text = { 0 };
     int status = input_read(t->o, "-", &text);
 
+    if (status == 0 && memchr(text.ptr, '\0', text.len) != NULL) {
+        status = report_usage(t->o->command,
+                              "standard input contains a NUL byte: pass UTF-8 text");
+    }
     buf_put_u8(&text, '\0');
     t->from_input = true;
     for (char *line = (char *) text.ptr, *next; status == 0 && line != NULL; line = next) {

@@ -7,12 +7,16 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "core/base/check.h"
 #include "core/base/hash.h"
+#include "core/base/os_file.h"
+#include "core/base/os_input.h"
 #include "core/seal/inside.h"
 
 enum { DAY_S = 86400, PATH_MAX_SHOWN = 200, CHAIN_BYTES_MAX = 32 << 10 };
+enum { PEM_BYTES_MAX = 16 << 20 }; /* a system's bundle of authorities has about 200 kB */
 static const int64_t never_s = INT64_C(200) * 365 * DAY_S; /* from now */
 
 /* What the files held. */
@@ -94,17 +98,6 @@ static bool read_pem(struct load *l, const char *file, FILE *f)
     return any || refuse(l, file, "holds neither a key nor a certificate (PEM)");
 }
 
-static bool read_file(struct load *l, const char *file)
-{
-    FILE *f = fopen(file, "re");
-
-    if (f == NULL) return refuse(l, file, strerror(errno));
-    const bool sound = read_pem(l, file, f);
-
-    fclose(f);
-    return sound;
-}
-
 static bool read_text(struct load *l, const char *name, struct bytes text)
 {
     FILE *f = text.len == 0 ? NULL : fmemopen((void *) (uintptr_t) text.ptr, text.len, "r");
@@ -113,6 +106,31 @@ static bool read_text(struct load *l, const char *name, struct bytes text)
     const bool sound = read_pem(l, name, f);
 
     fclose(f);
+    return sound;
+}
+
+/* A server reloads these files while it runs, so a FIFO without a writer must not block it.
+ */
+static bool read_file(struct load *l, const char *file)
+{
+    const int fd = os_input_open(file);
+    struct buf text = { 0 };
+    bool sound;
+
+    if (fd < 0) return refuse(l, file, strerror(errno));
+    if (!os_read_all(fd, &text, PEM_BYTES_MAX)) {
+        sound = refuse(l, file, strerror(errno));
+    } else if (text.len > PEM_BYTES_MAX) {
+        sound =
+            refuse(l, file, "is larger than 16 MiB: name a file of keys and certificates");
+    } else if (text.len == 0) {
+        sound = refuse(l, file, "holds neither a key nor a certificate (PEM)");
+    } else {
+        sound = read_text(l, file, buf_bytes(&text));
+    }
+    close(fd);
+    explicit_bzero(text.ptr, text.len);
+    buf_fini(&text);
     return sound;
 }
 

@@ -2,6 +2,9 @@
  *
  * Method: text is read into MessagePack, that is decoded by msgpack-c, and printed again. A
  * storm then cuts and flips good texts: reading must end, with a verdict. */
+#include <sys/socket.h>
+#include <unistd.h>
+
 #include "cli/json.h"
 #include "core/base/rng.h"
 #include "tests/lib/tap.h"
@@ -211,6 +214,53 @@ static void broken_texts_always_get_a_verdict(void)
     buf_fini(&out);
 }
 
+/* A datagram socket returns one piece for each read, so every token is split somewhere. */
+static bool parse_in_pieces(struct bytes text, struct rng *rng, struct buf *out)
+{
+    const char *why;
+    int ends[2];
+
+    IS(socketpair(AF_UNIX, SOCK_SEQPACKET, 0, ends), 0);
+    for (size_t at = 0, len; at < text.len; at += len) {
+        len = 1 + rng_below(rng, text.len - at < 4 ? text.len - at : 4);
+        if (write(ends[1], text.ptr + at, len) != (ssize_t) len) OK(false);
+    }
+    close(ends[1]);
+    struct os_input in = { .file = fdopen(ends[0], "r"), .bytes_max = text.len };
+    const bool good = json_stream_to_msgpack(&in, out, &why);
+
+    fclose(in.file);
+    return good;
+}
+
+static void a_stream_is_parsed_like_the_whole_text(void)
+{
+    static const char good[] =
+        "\xef\xbb\xbf{\"a\": [1,-2.5e3,\"\xc3\xa9\\ud83d\\ude00\"],\n"
+        "\"c\":{\"d\":[true,false,null]}} ";
+    struct buf whole = { 0 }, pieces = { 0 };
+    struct rng rng;
+
+    rng_init(&rng, tap_seed(20260302));
+    for (int i = 0; i < 2000; i++) {
+        char text[sizeof good];
+        const struct bytes all = bytes_of(text, sizeof good - 1);
+        const char *why;
+
+        memcpy(text, good, sizeof good);
+        if (i % 2 == 1) text[rng_below(&rng, all.len)] = (char) rng_below(&rng, 256);
+        buf_clear(&whole);
+        buf_clear(&pieces);
+        const bool valid = json_to_msgpack(all, &whole, &why);
+
+        OK(valid || i % 2 == 1);
+        IS(parse_in_pieces(all, &rng, &pieces), valid);
+        OK(bytes_equal(buf_bytes(&whole), buf_bytes(&pieces)));
+    }
+    buf_fini(&whole);
+    buf_fini(&pieces);
+}
+
 int main(void)
 {
     TEST(values_of_every_kind_come_back);
@@ -224,5 +274,6 @@ int main(void)
     TEST(what_an_editor_made_of_a_file_is_named);
     TEST(bytes_that_are_no_text_are_printed_as_base64);
     TEST(broken_texts_always_get_a_verdict);
+    TEST(a_stream_is_parsed_like_the_whole_text);
     return tap_done();
 }
