@@ -1,5 +1,8 @@
 #include "core/state/reclaim.h"
 
+#include <stdlib.h>
+
+#include "core/base/check.h"
 #include "core/base/log.h"
 #include "core/base/os_time.h"
 #include "core/state/rocks_inside.h"
@@ -141,29 +144,32 @@ static bool compact_range(struct rocks *r, struct bytes first, struct bytes last
            errors == 0 && !atomic_load(&r->tidy_stops);
 }
 
-/* Each range is one file of the last level, which lists its files in key order. With a
- * wider range, RocksDB would compact two distant files together with everything between
- * them. */
+static int compare_keys(const void *a, const void *b)
+{
+    return bytes_cmp(*(const struct bytes *) a, *(const struct bytes *) b);
+}
+
+/* The last keys of all files divide the key space into ranges of at most one file per
+ * level. With a wider range, RocksDB would compact two distant files with everything
+ * between them. */
 static bool compact_all(struct rocks *r)
 {
     const rocksdb_livefiles_t *files = rocksdb_livefiles(r->db);
     const int count = rocksdb_livefiles_count(files);
-    struct bytes first = { 0 }, last;
-    int last_level = 1;
+    struct bytes *ends = mem_zalloc(((size_t) count + 1) * sizeof *ends); /* [0] is open */
     bool done = true;
 
     for (int i = 0; i < count; i++) {
-        const int level = rocksdb_livefiles_level(files, i);
+        struct bytes *end = &ends[i + 1];
 
-        if (level > last_level) last_level = level;
+        end->ptr = (const uint8_t *) rocksdb_livefiles_largestkey(files, i, &end->len);
     }
+    qsort(ends + 1, (size_t) count, sizeof *ends, compare_keys);
     for (int i = 0; done && i < count; i++) {
-        if (rocksdb_livefiles_level(files, i) != last_level) continue;
-        last.ptr = (const uint8_t *) rocksdb_livefiles_largestkey(files, i, &last.len);
-        done = compact_range(r, first, last);
-        first = last;
+        if (!bytes_equal(ends[i], ends[i + 1]))
+            done = compact_range(r, ends[i], ends[i + 1]);
     }
-    done = done && compact_range(r, first, (struct bytes){ 0 });
+    free(ends);
     rocksdb_livefiles_destroy(files);
     return done;
 }
