@@ -1,0 +1,131 @@
+"""full_disk_reclaim.py -- on a full disk, deleted data frees its space within seconds.
+
+Method: one server on a tmpfs, which only root can mount. DISK_MB sets the size of the tmpfs.
+"""
+import contextlib
+import os
+import random
+import signal
+import subprocess
+import sys
+import time
+from collections.abc import Iterator
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+from tidelock import (Connection, Server, begin, free_port, make_folder, refusal,  # noqa: E402
+                      rule, run, same, wait_for)
+
+DISK_MB = int(os.environ.get("DISK_MB", "120"))
+SEED = int(os.environ.get("SEED", "1"))
+VALUE = bytes(900000)
+SEGMENT_BYTES = 8 << 20
+
+if os.geteuid() != 0:
+    print("1..0 # SKIP only root can mount a file system")
+    sys.exit(0)
+begin(120 + DISK_MB // 10)
+print("# seed %d" % SEED)
+rng = random.Random(SEED)
+
+
+class Disk:
+    """A server with a file system of its own."""
+
+    def __init__(self, path: str) -> None:
+        self.path, self.address = path, "127.0.0.1:%d" % free_port()
+        self.server = self.start()
+
+    def start(self) -> Server:
+        server = Server("--id", "1", "--client", self.address, "--data", self.path + "/data",
+                        "--peer", "127.0.0.1:%d" % free_port(), "--log-segment-bytes",
+                        str(SEGMENT_BYTES), "--log-keep-bytes", str(SEGMENT_BYTES),
+                        "--admin", "off")
+        server.wait_serving(self.address)
+        return server
+
+    def fill_and_restart(self) -> None:
+        same(self.server.end(signal.SIGTERM), 0, "the exit status")
+        with open(self.path + "/filler", "ab", 0) as file, contextlib.suppress(OSError):
+            for _ in range(DISK_MB + 1):
+                file.write(bytes(1 << 20))
+        self.server = self.start()
+
+
+@contextlib.contextmanager
+def mounted_disk() -> Iterator[Disk]:
+    path = make_folder()
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=%dm" % DISK_MB, "none", path], check=True)
+    try:
+        disk = Disk(path)
+        yield disk
+        same(disk.server.end(), 0, "the exit status")
+    finally:
+        subprocess.run(["umount", "-l", path], check=False)
+
+
+def create_large(c: Connection, count: int) -> list[str]:
+    """Creates up to `count` nodes in random order, so that the state's files overlap."""
+    paths = []
+    for number in rng.sample(range(100000), count):
+        result = refusal(c, "create", "/n%05d" % number, VALUE)
+        if result == "disk_full":
+            break
+        same(result, "ok", "a create")
+        paths.append("/n%05d" % number)
+    return paths
+
+
+def wait_until_full(c: Connection) -> None:
+    wait_for(lambda: refusal(c, "create", "/probe-", b"", sequential=True) == "disk_full",
+             "creates fail with disk_full")
+
+
+def wait_until_writable(c: Connection) -> None:
+    began = time.monotonic()
+    wait_for(lambda: refusal(c, "create", "/again", VALUE) == "ok", "a create succeeds", 40)
+    print("# writable after %.1f s" % (time.monotonic() - began))
+
+
+@rule
+def deleting_some_nodes_frees_a_disk_that_the_server_filled() -> None:
+    with mounted_disk() as disk, Connection(disk.address) as c:
+        paths = create_large(c, 2 * DISK_MB)
+        assert len(paths) < 2 * DISK_MB, "the disk did not fill up"
+        deleted = len(paths) // 2
+        print("# deleting %d of %d nodes" % (deleted, len(paths)))
+        for path in paths[0:2 * deleted:2]:
+            c.call("delete", path)
+        wait_until_writable(c)
+        same(c.call("get", paths[1])["data"], VALUE, "a node that was not deleted")
+
+
+@rule
+def a_compaction_of_mostly_live_data_fits_into_the_reserve() -> None:
+    with mounted_disk() as disk:
+        with Connection(disk.address) as c:
+            paths = create_large(c, DISK_MB // 4)
+        disk.fill_and_restart()
+        with Connection(disk.address) as c:
+            wait_until_full(c)
+            for path in rng.sample(paths, 6):
+                c.call("delete", path)
+            wait_until_writable(c)
+
+
+@rule
+def closing_a_session_frees_its_stored_results() -> None:
+    with mounted_disk() as disk:
+        with Connection(disk.address) as c:
+            c.call("create", "/large", VALUE)
+            opened = c.call("session.open", timeout_ms=60000)
+            for seq in range(1, 9):
+                c.call("multi", [["get", "/large"]], session=opened["id"], seq=seq, ack=0)
+        disk.fill_and_restart()
+        with Connection(disk.address) as c:
+            wait_until_full(c)
+            c.call("session.attach", opened["id"], opened["secret"])
+            c.call("session.close", opened["id"])
+            wait_until_writable(c)
+
+
+run()
