@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "core/base/errors.h"
+#include "core/base/os_input.h"
 #include "core/base/hash.h"
 #include "core/base/nearest.h"
 #include "core/base/visible.h"
@@ -71,6 +72,8 @@ static int key_set(struct config *c, struct source *s, const char *name, const c
 
 /* --- the file --- */
 
+enum { CONFIG_BYTES_MAX = 1 << 20 };
+
 /* What 0.1.0 read, where it could work with that. */
 static void literal_keep(struct config *c, const struct config_line *l)
 {
@@ -115,36 +118,50 @@ static int code_of_errno(int error)
                : ERR_IO;
 }
 
+static int file_fail(const char *path, int error, char *why)
+{
+    snprintf(why, CONFIG_WHY_MAX, "--config %s: %s", path, strerror(error));
+    return code_of_errno(error);
+}
+
+/* `line` is the part of a line that was read before the input stopped. */
+static int input_check(struct source *s, const struct os_input *in, const char *line)
+{
+    switch (in->status) {
+    case OS_INPUT_FAILED:
+        return file_fail(s->file, in->error, s->why);
+    case OS_INPUT_TOO_LARGE:
+        return refuse(s, "the file", "is larger than 1 MiB: check the path given to --config");
+    case OS_INPUT_LINE_TOO_LONG:
+        return refuse(s, "this line", "is too long");
+    case OS_INPUT_NOT_TEXT:
+    case OS_INPUT_OK:
+    case OS_INPUT_END:
+        break;
+    }
+    if (s->line == 1 && is_wide(line)) return refuse(s, "the file", "is UTF-16: save it as UTF-8");
+    if (in->status != OS_INPUT_NOT_TEXT) return 0;
+    return refuse(s, "this line", "contains a NUL byte: save the file as UTF-8 text");
+}
+
 static int file_read(struct config *c, const char *path, char *why)
 {
     struct source s = { .why = why, .file = path };
-    char line[CONFIG_LINE_MAX];
-    FILE *file = fopen(path, "r");
+    struct os_input in = { .file = fopen(path, "re"), .bytes_max = CONFIG_BYTES_MAX };
+    struct buf line = { 0 };
     int code = 0;
 
-    if (file == NULL) {
-        const int error = errno;
+    if (in.file == NULL) return file_fail(path, errno, why);
+    while (code == 0 && in.status == OS_INPUT_OK) {
+        const bool read = os_input_line(&in, &line, CONFIG_LINE_MAX - 2);
+        char *text = (char *) line.ptr;
 
-        snprintf(why, CONFIG_WHY_MAX, "--config %s: %s", path, strerror(error));
-        return code_of_errno(error);
-    }
-    while (code == 0 && fgets(line, sizeof line, file) != NULL) {
         s.line++;
-        if (strlen(line) == sizeof line - 1) {
-            code = refuse(&s, "this line", "is too long");
-        } else if (s.line == 1 && is_wide(line)) {
-            code = refuse(&s, "the file", "is UTF-16: save it as UTF-8");
-        } else {
-            code = line_read(c, &s, s.line == 1 ? mark_skip(line) : line);
-        }
+        code = input_check(&s, &in, text);
+        if (code == 0 && read) code = line_read(c, &s, s.line == 1 ? mark_skip(text) : text);
     }
-    if (code == 0 && ferror(file)) {
-        const int error = errno;
-
-        snprintf(why, CONFIG_WHY_MAX, "--config %s: %s", path, strerror(error));
-        code = code_of_errno(error);
-    }
-    fclose(file);
+    buf_fini(&line);
+    fclose(in.file);
     return code;
 }
 
