@@ -204,7 +204,10 @@ void named_turn(struct service *s)
 {
     struct node keys;
 
-    s->names_travel = driver_status(s->driver).level.number > LEVEL_FIRST;
+    const struct replica_status status = driver_status(s->driver);
+
+    /* A request that waits for a new cluster's first transaction runs at its initial level. */
+    s->names_travel = status.level.number > LEVEL_FIRST || status.zxid == 0;
     if (!s->names_travel) return;
     const uint64_t changed =
         node_find(driver_view(s->driver), BYTES_LIT(ACCESS_KEYS), &keys) ? keys.pzxid : 0;
