@@ -1,6 +1,11 @@
 # What is installed beside the client library (client.cmake). Each component is a Debian package:
 # debian/control.
 install(TARGETS tidelock RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT tidelock)
+# Messages refer to the manual as docs/PAGE.md. The layout matches the source tree, so links work.
+install(DIRECTORY docs examples DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT tidelock
+        PATTERN __pycache__ EXCLUDE)
+install(FILES README.md ARCHITECTURE.md CHANGES.md CONTRIBUTING.md SECURITY.md
+        DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT tidelock)
 while(lua_modules)
   list(POP_FRONT lua_modules version module)
   install(TARGETS ${module} LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR}/lua/${version}

@@ -95,6 +95,14 @@ def there_is_a_package_for_each_use() -> None:
 
 
 @rule
+def every_page_of_the_manual_is_installed_under_its_own_name() -> None:
+    pages = glob.glob(os.path.join(CHECKOUT, "docs/**/*.md"), recursive=True)
+    assert pages
+    for page in pages:
+        found("usr/share/doc/tidelock/" + os.path.relpath(page, CHECKOUT))
+
+
+@rule
 def debian_has_what_they_depend_on() -> None:
     """apt makes a plan, and does nothing."""
     plan = tell("apt-get", "--simulate", "--no-install-recommends", "install", *packages)
