@@ -1,5 +1,6 @@
 """compare.py -- what tests/bench/compare.sh makes of its measurements: medians, ratios,
 verdicts, tables, the chart. No server runs here."""
+import json
 import os
 import sys
 import xml.dom.minidom
@@ -118,6 +119,13 @@ def a_document_keeps_all_that_is_not_ours():
     text = "a\n<begin>\nold\n<end>\nb\n"
     same(document.replace_between(text, "<begin>", "<end>", "new\n"),
          "a\n<begin>\nnew\n<end>\nb\n")
+
+
+@rule
+def the_benchmark_page_shows_the_recorded_run():
+    page = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../docs/internals/benchmarks")
+    with open(page + ".json", encoding="utf-8") as data, open(page + ".md", encoding="utf-8") as text:
+        assert document.tables(json.load(data), figures.markdown, targets=False) in text.read()
 
 
 @rule

@@ -9,13 +9,15 @@ TITLE = "Three servers and the load on one machine, every write synced, 100-byte
 DOC_BEGIN, DOC_END = "<!-- compare.sh: begin -->", "<!-- compare.sh: end -->"
 
 
-def tables(data, show):
+def tables(data, show, targets=True):
+    """`targets`: whether to include the project's own goals, which the manual omits."""
     results = data["results"]
-    parts = [("The comparison", figures.comparison(results)),
-             ("What must be reached", figures.judgement(results, data["machine"]["cores"]))]
+    parts = [("Throughput, latency and resource use", figures.comparison(results))]
+    if targets:
+        parts.append(("Targets", figures.judgement(results, data["machine"]["cores"])))
     if data["limits"]:
-        parts.append(("What the machine can do", figures.limits(results, data["limits"])))
-    parts.append(("CPU microseconds of an operation", figures.costs(results)))
+        parts.append(("Tidelock compared with the limits of the machine", figures.limits(results, data["limits"])))
+    parts.append(("CPU time per operation, in microseconds", figures.costs(results)))
     return "\n".join("%s:\n\n%s" % (title, show(lines))
                      for title, lines in parts if len(lines) > 1)
 
@@ -31,7 +33,7 @@ def write_doc(path, data):
     both are made from stand beside it."""
     with open(path, encoding="utf-8") as file:
         text = file.read()
-    content = tables(data, figures.markdown)
+    content = tables(data, figures.markdown, targets=False)
     with open(path, "w", encoding="utf-8") as file:
         file.write(replace_between(text, DOC_BEGIN, DOC_END, content))
     base = os.path.splitext(path)[0]

@@ -157,9 +157,9 @@ def limits(results, measured):
 
     def row(key):
         return next(r for r in ROWS if r.key == key)
-    lines = [["limit", "of the machine", "Tidelock", "share"]]
+    lines = [["limit", "machine", "Tidelock", "share of the limit"]]
     sync, trip = of("sync_p10_us"), of("trip_p50_us")
-    lines.append(["one sync (fdatasync of 4 KiB): the best tenth; median",
+    lines.append(["one sync (fdatasync of 4 KiB): 10th percentile; median",
                   "%s; %s" % (show("p10_us", sync), show("p50_us", of("sync_p50_us"))),
                   "", ""])
     lines.append(["one loopback round trip", show("p50_us", trip), "", ""])
@@ -172,6 +172,6 @@ def limits(results, measured):
         value = figure(results, row(key), "tidelock", "ops_per_s")
         best = of("echo_%s_per_s" % key.split("-")[1])
         if value and best:
-            lines.append(["%s: libuv's echo" % row(key).title, show("ops_per_s", best),
+            lines.append(["%s: libuv echo server" % row(key).title, show("ops_per_s", best),
                           show("ops_per_s", value), "%.0f %%" % (100 * value / best)])
     return lines
