@@ -1,7 +1,7 @@
 #!/bin/sh
-# The examples of docs/recipes/ are right: each block of Lua that begins with the
-# name of a file is written there, and every recipe passes its tests. What stands in examples/ too is
-# the same there. And the page names all there is.
+# guide.sh -- the Lua examples in docs/recipes work: each block that starts with a file name is saved
+# under that name, and each recipe must pass its tests and match its copy in examples/, if it has one.
+# The API references in docs/reference must mention every function.
 cd "$(dirname "$0")/../.." || exit 1
 tidelock=${TIDELOCK_BUILD:-$PWD/build}/bin/tidelock
 . tests/lib/tap.sh
@@ -27,21 +27,27 @@ for file in "$dir"/*.lua; do
     result $? "the guide shows $same as it is" "$dir/out"
 done
 
-# named WHAT PREFIX [PAGE]: every name in $dir/names stands in the page, behind PREFIX.
+# named WHAT PREFIX PAGE: each name in $dir/names appears in docs/reference/PAGE, after PREFIX.
 named() {
+    [ -s "$dir/names" ] || echo "no names were found in the source" > "$dir/names"
     while read -r name; do
-        grep -qF -- "$2$name" "docs/${3:-recipes/tutorial.md}" || echo "$name is missing"
+        grep -q -- "$2$name\b" "docs/reference/$3" || echo "$name is missing"
     done < "$dir/names" > "$dir/out"
     [ ! -s "$dir/out" ]
-    result $? "the page names $1" "$dir/out"
+    result $? "$3 documents $1" "$dir/out"
 }
 
 grep -o '"[a-z_]*", tx_object_' lua/tx.c | cut -d '"' -f 2 > "$dir/names"
-named "every function of tx" "tx:"
+named "every method of tx" "tx:" recipe-api.md
 sed -n 's/^ \*     \(array\|math\|string\|table\|utf8\) *\(.*\)/\2/p' lua/library.h |
     tr ' ' '\n' | grep -E '^[a-z]+$' > "$dir/names"
-named "every function of the library" ""
+named "every function of the sandbox" "" recipe-api.md
 sed -n 's/^function \([a-z]*\.[a-z][a-z_]*\)(tx, args.*/\1/p' recipes/*.lua |
     grep -v '\.cancel$' | sort -u > "$dir/names"
-named "every function of the shipped recipes" "| \`" reference/built-in-recipes.md
+named "every function of the built-in recipes" "| \`" built-in-recipes.md
+grep -o '\btl_[a-z_]*;' core/client/tidelock.map | tr -d ';' > "$dir/names"
+named "every exported function" "\`" c-api.md
+sed -n 's/^\(-- @\)\?function \(client\|lock\|election\|leadership\|config\):\([a-z][a-z_]*\).*/\2:\3/p' \
+    lua/client/tidelock.lua | sed 's/^client:/c:/' > "$dir/names"
+named "every method" "\`" lua-api.md
 finish

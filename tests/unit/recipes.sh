@@ -96,7 +96,7 @@ done
 
 # Programs tell refusals apart by their codes, which docs/reference/built-in-recipes.md lists.
 cat > "$dir/codes.lua" <<'END'
-local page <const> = io.open("docs/reference/built-in-recipes.md"):read("a"):match("## Codes.*")
+local page <const> = io.open("docs/reference/built-in-recipes.md"):read("a"):match("## Error codes.*")
 local name <const> = arg[1]:match("([%l]+)%.lua$")
 local rows <const> = page:match("\n| `" .. name .. "` (.-)\n| `%l") or page:match("\n| `" .. name .. "` (.*)")
 local source <const> = io.open(arg[1]):read("a")
