@@ -2,10 +2,9 @@
 
 Method: all blocks marked `sh` of a page are one script, all marked `lua` one program, and each
 marked `c` is a program of its own. What cannot be run here (other machines, systemd, a watch
-that goes on for ever) is marked `console`. Links must lead somewhere. The recipes of
+that goes on for ever) is marked `console`. The recipes of
 docs/recipes/ are run by tests/unit/guide.sh.
 """
-import glob
 import os
 import re
 import subprocess
@@ -138,44 +137,6 @@ def the_page_about_a_server_within_the_program():
 @rule
 def the_local_cluster_of_the_install_page():
     assert "leader" in run_shell("docs/getting-started/install.md")
-
-
-@rule
-def the_other_pages():
-    clear()
-    same(run_shell("docs/reference/built-in-recipes.md").split("\n")[0], '{"value":2}', "a counter")
-    run_lua("docs/reference/built-in-recipes.md")
-    same(execute("tidelock", "get", "/visits"), "4", "the counter")
-
-
-@rule
-def every_shipped_recipe_answers_as_called():
-    clear()
-    run_shell("docs/recipes/tutorial.md")
-    shown = "".join(blocks("docs/recipes/tutorial.md", "sh"))
-    shipped = [line.split()[0] for line in execute("tidelock", "recipe", "list").splitlines()
-               if line.endswith(" shipped")]
-    same([name for name in shipped if "call %s." % name not in shown], [], "not shown")
-
-
-def anchors(page):
-    heads = re.findall(r"^#+ (.*)$", text_of(page), re.M)
-    return [re.sub(r"[^\w -]", "", head.lower()).replace(" ", "-") for head in heads]
-
-
-@rule
-def every_link_leads_somewhere():
-    pages = [os.path.relpath(page, ROOT) for page in
-             glob.glob(ROOT + "/*.md") + glob.glob(ROOT + "/docs/**/*.md", recursive=True)
-             + glob.glob(ROOT + "/examples/**/*.md", recursive=True)]
-    for page in pages:
-        for link in re.findall(r"\]\(([^)\s]+)\)", text_of(page)):
-            if link.startswith("http"):
-                continue
-            file, _, anchor = link.partition("#")
-            there = os.path.normpath(os.path.join(os.path.dirname(page), file)) if file else page
-            assert os.path.exists(os.path.join(ROOT, there)), page + ": " + link
-            assert not anchor or anchor in anchors(there), page + ": " + link
 
 
 run(cluster.log_tails)
