@@ -56,3 +56,4 @@ target_link_libraries(t_load_wires bench_load)
 # Prints the tables from which tests/docs/generate.py builds the reference pages.
 add_executable(doc-tables docs/tables.c)
 target_link_libraries(doc-tables tl_server tl_cli)
+add_subdirectory(fuzz)

@@ -1,0 +1,52 @@
+/* client.h -- a connection with at most one session, in either protocol. */
+#ifndef TESTS_FUZZ_REQUESTS_CLIENT_H
+#define TESTS_FUZZ_REQUESTS_CLIENT_H
+
+#include "core/base/limits.h"
+#include "tests/fuzz/requests/cluster.h"
+#include "tests/fuzz/requests/identity.h"
+
+struct client;
+
+struct protocol {
+    const struct client_wire *wire;
+    void (*greet)(struct client *c, bool plainly); /* handshake, then open or attach */
+    void (*send)(struct client *c);                /* one generated request */
+    /* Checks and uses the first message of `in`; its length, or 0 if it is incomplete. */
+    size_t (*receive)(struct client *c, struct bytes in);
+};
+
+extern const struct protocol MSGPACK_PROTOCOL, ZOOKEEPER_PROTOCOL;
+
+struct client {
+    const struct protocol *protocol;
+    enum client_identity identity;
+    uint32_t server;
+    struct wire *wire; /* NULL: not connected */
+    struct buf in;
+    bool paused; /* it does not read */
+    bool greeted;
+    uint32_t sent;         /* requests */
+    uint64_t session, seq; /* 0: none */
+    uint64_t written_us;   /* when it last used a seq */
+    uint8_t secret[SESSION_SECRET_BYTES];
+};
+
+enum { RESPONSE_US = 1000 }; /* enough for an ordinary request on three servers */
+
+void client_connect(struct client *c, bool plainly); /* keeps its session */
+void client_close(struct client *c);
+void client_pause(struct client *c, bool paused);
+void client_send(struct client *c, struct bytes message);
+uint64_t clients_take_traffic(void); /* bytes in both directions since the last call */
+
+/* With `trace` set, requests and responses are printed. */
+extern bool trace_messages;
+
+/* --- msgpack.c --- */
+
+/* Creates the users, their rules and the probe recipes, and raises the format level. */
+void msgpack_prepare(struct client *admin, uint32_t level, bool users, bool triggers);
+void msgpack_print_gaps(void); /* methods and functions that never succeeded */
+
+#endif

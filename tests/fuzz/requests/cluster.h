@@ -1,0 +1,43 @@
+/* cluster.h -- the servers under test: the production service, replica and recipe host on
+ * the simulator's virtual time and sockets (tests/sim/front.c, sockets.c).
+ *
+ * The log and the state are in memory, and links between servers lose nothing. The
+ * simulator's own servers are not used, because their checkers model its own workloads. */
+#ifndef TESTS_FUZZ_REQUESTS_CLUSTER_H
+#define TESTS_FUZZ_REQUESTS_CLUSTER_H
+
+#include "core/access/who.h"
+#include "tests/sim/sockets.h"
+
+struct client_wire;
+struct conn;
+
+struct cluster_options {
+    uint32_t servers;
+    enum access_mode access;
+    uint32_t
+        level_newest;  /* the newest format level that servers support until a restart */
+    bool small_tree;   /* the tree's size limits are within reach of a few requests */
+    bool small_shares; /* and so are the per-user shares */
+};
+
+/* There is one cluster at a time. It has a leader when cluster_start() returns. */
+void cluster_start(const struct cluster_options *options);
+/* Checks the state's invariants and frees everything. The caller has closed its wires. */
+void cluster_stop(void);
+
+void cluster_run(uint64_t us);
+uint64_t cluster_now_us(void);
+uint64_t cluster_events(void); /* since the start: a measure of work */
+uint32_t cluster_level(void);
+struct kv_view *cluster_view(void); /* the applied state of the most advanced server */
+
+/* `server` is any number; it is taken modulo the size of the cluster. */
+void cluster_restart(uint32_t server);
+void cluster_fill_disk(uint32_t server, uint64_t ms, bool completely);
+void cluster_shift_wall_clock(uint32_t server, int64_t ms);
+/* `*conn` is the server's end until time passes, or NULL if the server did not accept. */
+struct wire *cluster_connect(uint32_t server, const struct client_wire *protocol,
+                             const struct wire_owner *owner, const struct conn **conn);
+
+#endif

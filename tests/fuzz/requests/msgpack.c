@@ -1,0 +1,425 @@
+/* msgpack.c -- generates requests of the native protocol from the method table. */
+#include <stdio.h>
+
+#include "core/base/check.h"
+#include "core/machine/script.h"
+#include "core/rpc/spec.h"
+#include "core/server/clients/msgpack/msgpack_wire.h"
+#include "core/session/session.h"
+#include "tests/fuzz/requests/choices.h"
+#include "tests/fuzz/requests/client.h"
+#include "tests/fuzz/requests/recipes.h"
+#include "tests/fuzz/requests/values.h"
+
+/* The low bits of a message id identify the operation: a method, or METHOD_COUNT plus the
+ * number of a recipe function. */
+enum { OPERATIONS_MAX = 512, TRACED_BYTES = 400 };
+
+static bool succeeded[OPERATIONS_MAX];
+
+static bool is(struct bytes name, const char *text)
+{
+    return bytes_equal(name, bytes_str(text));
+}
+
+static void trace_message(const char *direction, struct bytes message)
+{
+    msgpack_unpacked m;
+    char text[TRACED_BYTES] = "";
+
+    if (!trace_messages) return;
+    msgpack_unpacked_init(&m);
+    if (msgpack_unpack_next(&m, (const char *) message.ptr, message.len, NULL) > 0)
+        (void) msgpack_object_print_buffer(text, sizeof text - 1, m.data);
+    msgpack_unpacked_destroy(&m);
+    fprintf(stderr, "%10.3f ms %s %zu bytes: %s\n", (double) cluster_now_us() / 1000,
+            direction, message.len, text);
+}
+
+static void send_request(struct client *c, enum method method, uint32_t operation,
+                         struct buf *params)
+{
+    struct buf message = { 0 };
+
+    rpc_request_begin(&message, c->sent * OPERATIONS_MAX + operation, method);
+    buf_put_bytes_raw(&message, buf_bytes(params));
+    trace_message("->", buf_bytes(&message));
+    client_send(c, buf_bytes(&message));
+    buf_fini(&message);
+    buf_fini(params);
+}
+
+/* --- lists --- */
+
+static void pack_some_options(struct buf *out, const char *const names[], size_t count)
+{
+    const uint32_t given = choose(3);
+
+    pack_map(out, given);
+    for (uint32_t i = 0; i < given; i++) {
+        const char *name = names[choose(count)];
+
+        pack_cstr(out, name);
+        if (strstr(name, "_ms") != NULL) pack_uint(out, value_number());
+        else pack_bool(out, !one_in(4));
+    }
+}
+
+static void pack_token(struct buf *out)
+{
+    if (!value_pack_remembered(out, BYTES_LIT("token"))) pack_uint(out, value_number());
+}
+
+static void pack_path(struct buf *out)
+{
+    if (one_in(2) && value_pack_remembered(out, BYTES_LIT("path"))) return;
+    pack_str(out, value_path());
+}
+
+static void pack_multi_op(struct buf *out, const struct client *c)
+{
+    static const char *const options[] = { "ephemeral", "sequential", "parents",
+                                           "container", "ttl_ms",     "linger_ms" };
+    static const char *const ops[][2] = {
+        { "create", "pdo" }, { "set", "pdv" },  { "delete", "pv" },     { "check", "pv" },
+        { "absent", "p" },   { "guard", "pt" }, { "alive", "s" },       { "get", "p" },
+        { "stat", "p" },     { "touch", "p" },  { "delete_tree", "p" }, { "copy", "pp" },
+    };
+    const char *const *op = CHOOSE_IN(ops);
+
+    pack_array(out, 1 + (uint32_t) strlen(op[1]));
+    pack_cstr(out, op[0]);
+    for (const char *part = op[1]; *part != '\0'; part++) {
+        if (*part == 'p') pack_path(out);
+        if (*part == 'd') pack_bin(out, value_data());
+        if (*part == 'o') pack_some_options(out, options, COUNT_OF(options));
+        if (*part == 'v') pack_int(out, one_in(4) ? value_integer() : -1);
+        if (*part == 't') pack_token(out);
+        if (*part == 's') pack_uint(out, one_in(4) ? value_number() : c->session);
+    }
+}
+
+static void pack_element(struct buf *out, const struct client *c, char type)
+{
+    static const char *const options[] = { "data", "children", "recursive", "once",
+                                           "value" };
+
+    if (type == 'o') {
+        pack_multi_op(out, c);
+    } else if (type == 'g') {
+        pack_array(out, 2);
+        pack_path(out);
+        pack_token(out);
+    } else {
+        pack_array(out, 3);
+        pack_uint(out, value_number());
+        pack_path(out);
+        pack_some_options(out, options, COUNT_OF(options));
+    }
+}
+
+/* A long list repeats one element: among a thousand different ones, one would be invalid.
+ */
+static void pack_list(struct buf *out, const struct client *c, char type)
+{
+    const uint32_t count = value_count(type == 'w' ? WATCH_MANY_MAX : MULTI_OPS_MAX);
+    struct buf element = { 0 };
+
+    pack_array(out, count);
+    for (uint32_t i = 0; i < count; i++) {
+        if (i == 0 || count < 8 || element.len > 2 * PATH_BYTES_MAX) {
+            buf_clear(&element);
+            pack_element(&element, c, type);
+        }
+        buf_put_bytes_raw(out, buf_bytes(&element));
+    }
+    buf_fini(&element);
+}
+
+/* --- values --- */
+
+static bool pack_session_value(struct buf *out, const struct client *c,
+                               const struct spec *spec, struct bytes name)
+{
+    const bool is_about_session = bytes_begin_with(spec->name, BYTES_LIT("session."));
+
+    if (is(name, "session") || is(name, "alive") || (is(name, "id") && is_about_session))
+        pack_uint(out, c->session);
+    else if (is(name, "seq")) pack_uint(out, c->seq - choose(2));
+    else if (is(name, "secret")) pack_bin(out, bytes_of(c->secret, sizeof c->secret));
+    else return false;
+    return true;
+}
+
+static void pack_value(struct buf *out, const struct client *c, const struct spec *spec,
+                       const struct spec_value *v)
+{
+    const uint32_t source = choose(64);
+
+    if (source < 48 && pack_session_value(out, c, spec, v->name)) return;
+    if (source < 56 && v->type != 'p' && value_pack_remembered(out, v->name)) return;
+    switch (source == 63 ? 'v' : v->type) {
+    case 'p':
+        pack_path(out);
+        break;
+    case 'd':
+    case 'x':
+        if (one_in(16)) pack_nil(out);
+        else pack_bin(out, value_data());
+        break;
+    case 'u':
+        pack_uint(out, value_number());
+        break;
+    case 'i':
+        pack_int(out, value_integer());
+        break;
+    case 's':
+        pack_str(out, value_text(v->name));
+        break;
+    case 'b':
+        pack_bool(out, !one_in(4));
+        break;
+    case 'o':
+    case 'g':
+    case 'w':
+        pack_list(out, c, v->type);
+        break;
+    default:
+        value_pack_any(out);
+    }
+}
+
+/* --- options --- */
+
+/* A rejected request may or may not use up its number. A real client infers which from the
+ * error; this one reads the state, unless requests are still in flight. */
+static uint64_t next_seq(struct client *c)
+{
+    struct session s;
+
+    if (cluster_now_us() >= c->written_us + RESPONSE_US &&
+        session_read(cluster_view(), c->session, &s))
+        c->seq = s.last;
+    c->written_us = cluster_now_us();
+    return ++c->seq;
+}
+
+static uint32_t pack_session_options(struct buf *out, struct client *c)
+{
+    if (c->session == 0 || one_in(8)) return 0;
+    const uint64_t seq = next_seq(c);
+    const bool acknowledges = one_in(2);
+
+    pack_cstr(out, "session");
+    pack_uint(out, one_in(64) ? value_number() : c->session);
+    pack_cstr(out, "seq");
+    pack_uint(out, one_in(16) ? seq + (uint64_t) value_integer() : seq);
+    if (!acknowledges) return 2;
+    pack_cstr(out, "ack");
+    pack_uint(out, one_in(16) ? value_number() : seq - 1 - (seq > 2 ? choose(3) : 0));
+    return 3;
+}
+
+static bool is_wanted(const struct spec *spec, const struct spec_value *v)
+{
+    if (is(v->name, "parents")) return !one_in(3);
+    if (is(v->name, "guard") || is(v->name, "alive")) return one_in(16);
+    return one_in(spec->count - spec->arguments_count > 3 ? 6 : 3);
+}
+
+static void pack_options(struct buf *out, struct client *c, const struct spec *spec)
+{
+    struct buf members = { 0 };
+    uint32_t count = 0;
+
+    for (unsigned i = spec->arguments_count; i < spec->count; i++) {
+        const struct spec_value *v = &spec->at[i];
+
+        if (is(v->name, "seq")) count += pack_session_options(&members, c);
+        if (is(v->name, "session") || is(v->name, "seq") || is(v->name, "ack")) continue;
+        if (!is_wanted(spec, v)) continue;
+        pack_str(&members, v->name);
+        pack_value(&members, c, spec, v);
+        count++;
+    }
+    pack_map(out, count);
+    buf_put_bytes_raw(out, value_keep(&members));
+}
+
+/* --- requests --- */
+
+static void send_generated(struct client *c, enum method method)
+{
+    const struct spec *spec = spec_of(method);
+    const bool has_options = spec->count > spec->arguments_count;
+    const bool is_call = spec->arguments_count == 2 && is(spec->at[0].name, "function");
+    uint32_t operation = method;
+    struct buf params = { 0 };
+
+    pack_array(&params, spec->arguments_count + has_options);
+    if (is_call && !one_in(32)) {
+        const uint32_t function = recipes_choose();
+
+        if (method == METHOD_CALL) operation = METHOD_COUNT + function;
+        recipes_pack_call(&params, function);
+    } else {
+        for (unsigned i = 0; i < spec->arguments_count; i++)
+            pack_value(&params, c, spec, &spec->at[i]);
+    }
+    if (has_options) pack_options(&params, c, spec);
+    send_request(c, method, operation, &params);
+}
+
+static void send_any(struct client *c)
+{
+    static const enum method frequent[] = { METHOD_CALL,   METHOD_CALL,   METHOD_CALL,
+                                            METHOD_CALL,   METHOD_CALL,   METHOD_QUERY,
+                                            METHOD_CREATE, METHOD_CREATE, METHOD_SET,
+                                            METHOD_MULTI,  METHOD_WATCH };
+    const enum method method =
+        one_in(3) ? (enum method)(1 + choose(METHOD_COUNT - 1)) : CHOOSE_IN(frequent);
+
+    values_pick_result();
+    send_generated(c, method);
+}
+
+static void send_and_wait(struct client *c, enum method method, struct buf *params)
+{
+    send_request(c, method, method, params);
+    cluster_run(RESPONSE_US);
+}
+
+static void greet(struct client *c, bool plainly)
+{
+    struct buf params = { 0 };
+
+    if (plainly) {
+        pack_array(&params, 1);
+        pack_uint(&params, RPC_PROTO_MAX);
+        send_request(c, METHOD_HELLO, METHOD_HELLO, &params);
+    } else {
+        values_pick_result();
+        send_generated(c, METHOD_HELLO);
+    }
+    pack_array(&params, c->session == 0 ? 0 : 2);
+    if (c->session != 0) {
+        pack_uint(&params, c->session);
+        pack_bin(&params, bytes_of(c->secret, sizeof c->secret));
+    }
+    send_and_wait(c, c->session == 0 ? METHOD_SESSION_OPEN : METHOD_SESSION_ATTACH,
+                  &params);
+}
+
+/* --- responses --- */
+
+static void use_result(struct client *c, uint32_t operation, const msgpack_object *result)
+{
+    const msgpack_object *value = rpc_member(result, "value");
+    const struct bytes secret = rpc_bytes(rpc_member(result, "secret"));
+
+    succeeded[operation] = true;
+    if (operation >= METHOD_COUNT) succeeded[METHOD_CALL] = true;
+    /* These results contain the process id or measured times, which differ between runs. */
+    if (operation != METHOD_STATUS && operation != METHOD_HELLO)
+        values_remember(value != NULL ? value : result);
+    if (operation != METHOD_SESSION_OPEN) return;
+    CHECK(secret.len == sizeof c->secret);
+    memcpy(c->secret, secret.ptr, secret.len);
+    c->session = rpc_uint(rpc_member(result, "id"), 0);
+    c->seq = 0;
+}
+
+/* Whatever the request was, the server must send valid messages. */
+static size_t receive(struct client *c, struct bytes in)
+{
+    struct rpc_scan scan;
+    struct rpc_message m;
+    msgpack_zone zone;
+    size_t len = 0;
+
+    rpc_scan_init(&scan);
+    const enum rpc_scan_verdict verdict = rpc_scan(&scan, in, SIZE_MAX, &len);
+
+    if (verdict == RPC_SCAN_MORE) return 0;
+    trace_message("<-", in);
+    CHECK(verdict == RPC_SCAN_WHOLE);
+    CHECK(msgpack_zone_init(&zone, 1024));
+    CHECK(rpc_decode(bytes_of(in.ptr, len), &zone, &m) == 0);
+    if (m.type == 1 && m.error->type == MSGPACK_OBJECT_NIL)
+        use_result(c, m.msgid % OPERATIONS_MAX, m.result);
+    msgpack_zone_destroy(&zone);
+    return len;
+}
+
+const struct protocol MSGPACK_PROTOCOL = { &MSGPACK_WIRE, greet, send_any, receive };
+
+void msgpack_print_gaps(void)
+{
+    fprintf(stderr, "never succeeded:");
+    for (uint32_t i = 1; i < METHOD_COUNT + recipes_count(); i++) {
+        if (succeeded[i]) continue;
+        fprintf(stderr, " %s",
+                i < METHOD_COUNT ? rpc_method_name((enum method) i)
+                                 : recipes_label(i - METHOD_COUNT));
+    }
+    fprintf(stderr, "\n");
+}
+
+/* --- preparation --- */
+
+static void send_texts(struct client *c, enum method method, const char *first,
+                       const char *second, const char *option, const char *value)
+{
+    struct buf params = { 0 };
+
+    pack_array(&params, 2);
+    pack_cstr(&params, first);
+    if (option == NULL) {
+        pack_cstr(&params, second);
+    } else {
+        pack_map(&params, 1);
+        pack_cstr(&params, option);
+        pack_cstr(&params, value);
+    }
+    send_and_wait(c, method, &params);
+}
+
+static void put_recipe(struct client *c, const struct recipe_shipped *recipe)
+{
+    struct buf params = { 0 };
+    char path[128];
+
+    snprintf(path, sizeof path, SCRIPT_DIRECTORY "/%s", recipe->name);
+    pack_array(&params, 3);
+    pack_cstr(&params, path);
+    pack_bin(&params, bytes_of(recipe->source, recipe->len));
+    pack_map(&params, 1);
+    pack_cstr(&params, "parents");
+    pack_bool(&params, true);
+    send_and_wait(c, METHOD_CREATE, &params);
+}
+
+static void raise_level(struct client *c, uint32_t level)
+{
+    for (uint32_t next = cluster_level() + 1; next <= level; next++) {
+        struct buf params = { 0 };
+
+        pack_array(&params, 1);
+        pack_uint(&params, next);
+        send_and_wait(c, METHOD_UPGRADE, &params);
+    }
+}
+
+void msgpack_prepare(struct client *admin, uint32_t level, bool users, bool triggers)
+{
+    client_connect(admin, true);
+    raise_level(admin, level);
+    put_recipe(admin, &PROBE_RECIPES[0]);
+    if (triggers) put_recipe(admin, &PROBE_RECIPES[1]);
+    if (!users) return;
+    send_texts(admin, METHOD_USER_ADD, "ann", NULL, "cert", CERT_ANN);
+    send_texts(admin, METHOD_USER_ADD, "bob", NULL, "cert", CERT_BOB);
+    send_texts(admin, METHOD_USER_ALLOW, "ann", "read,create,write,delete /", NULL, NULL);
+    send_texts(admin, METHOD_USER_ALLOW, "bob", "lock,election,queue,probe /a", NULL, NULL);
+    send_texts(admin, METHOD_USER_ALLOW, "bob", "read /b", NULL, NULL);
+}
