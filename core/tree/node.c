@@ -218,11 +218,11 @@ bool node_read(struct kv_view *v, struct bytes path, struct node *n)
 bool node_find(struct kv_view *v, struct bytes path, struct node *n)
 {
     uint8_t room[NODE_KEY_BYTES_MAX];
-    struct buf key = { .ptr = room, .cap = sizeof room }; /* a path is bounded: no growth */
+    struct buf key = { .ptr = room, .cap = sizeof room }; /* must not grow */
     struct bytes cell;
 
+    if (path.len > PATH_BYTES_MAX) return false;
     node_key(&key, path);
-    CHECK(key.ptr == room);
     if (!kv_get(v, buf_bytes(&key), &cell)) return false;
     CHECK(node_decode(cell, n) == 0);
     return true;

@@ -101,7 +101,8 @@ int node_decode(struct bytes cell, struct node *n);
 /* Reads the node at `path`; false when there is none. A cell that does not decode is a
  * broken store and stops the process (CHECK): core/state verified it when reading. */
 bool node_read(struct kv_view *v, struct bytes path, struct node *n);
-/* The same, for who knows that path_check() passes: some do for each op several times. */
+/* The same without the syntax check, for a valid path or one that was built from valid parts.
+ * Such a path may have become too long; then there is no node. */
 bool node_find(struct kv_view *v, struct bytes path, struct node *n);
 
 /* The child name next after (before) `name` in byte order, into `out` (cleared first); false

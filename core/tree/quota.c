@@ -33,7 +33,7 @@ bool quota_read(struct kv_view *v, struct bytes path, struct quota *q)
 {
     uint8_t room[KEY_BYTES_MAX];
 
-    return read_cell(v, quota_key(room, path), q);
+    return path.len <= PATH_BYTES_MAX && read_cell(v, quota_key(room, path), q);
 }
 
 /* The nearest quota at or above *at, which moves there; `key` is that of a path that *at is the
