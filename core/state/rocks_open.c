@@ -20,7 +20,7 @@ enum {
     OPEN_FILES_MAX = 512, /* an open file takes some 50 kB of memory */
     BLOOM_BITS = 14, /* of a key; 0.1 % of the questions for absent keys read a block */
     ROCKS_TABLE_FORMAT =
-        5, /* of its files: docs/formats.md. Debian 12's reads no later one */
+        5,               /* of its files: docs/formats.md. Debian 12's reads no later one */
     INFO_LOG_HEADER = 5, /* HEADER_LEVEL, the highest level that RocksDB defines */
     INFO_LOGS_MAX = 1,
     /* Every write leaves some small files there, which few questions have to look into; to
@@ -52,6 +52,24 @@ static bool has_threads(void)
     return atomic_compare_exchange_strong(&starter, &first, getpid()) || first == getpid();
 }
 
+/* A compaction must fit into the reserve: reclaim.h. By default RocksDB 7.8 adds any number
+ * of input files beyond the limit. Versions without that option never do, and may reject
+ * its name. */
+static void limit_compactions(rocksdb_options_t *o)
+{
+    char *unknown = NULL;
+
+    rocksdb_options_set_target_file_size_base(o, RECLAIM_FILE_BYTES);
+    rocksdb_options_set_max_bytes_for_level_base(o, RECLAIM_LEVEL_BYTES);
+    rocksdb_options_set_max_compaction_bytes(o, RECLAIM_COMPACTION_BYTES);
+    rocksdb_options_t *base = rocksdb_options_create_copy(o);
+
+    rocksdb_get_options_from_string(base, "ignore_max_compaction_bytes_for_input=false", o,
+                                    &unknown);
+    rocksdb_options_destroy(base);
+    if (unknown != NULL) rocksdb_free(unknown);
+}
+
 static void set_options(struct rocks *r)
 {
     rocksdb_options_t *o = r->options = rocksdb_options_create();
@@ -74,9 +92,7 @@ static void set_options(struct rocks *r)
     rocksdb_options_set_level0_file_num_compaction_trigger(o, L0_FILES_COMPACT);
     rocksdb_options_set_level0_slowdown_writes_trigger(o, L0_FILES_SLOW);
     rocksdb_options_set_level0_stop_writes_trigger(o, L0_FILES_STOP);
-    rocksdb_options_set_target_file_size_base(o, RECLAIM_FILE_BYTES);
-    rocksdb_options_set_max_bytes_for_level_base(o, RECLAIM_LEVEL_BYTES);
-    rocksdb_options_set_max_compaction_bytes(o, RECLAIM_COMPACTION_BYTES);
+    limit_compactions(o);
     /* The default changed in RocksDB 8.4. Files stay in their levels across versions. */
     rocksdb_options_set_level_compaction_dynamic_level_bytes(o, 0);
     rocksdb_options_set_bytes_per_sync(o, 1 << 20);

@@ -6,6 +6,7 @@
 #include <dirent.h>
 #include <glob.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 
 #include "core/base/bytes.h"
@@ -70,6 +71,19 @@ static void rocksdb_can_write_its_options_file(void)
     globfree(&found);
 }
 
+/* The state ignores an error about this option, because later versions of RocksDB lack it.
+ */
+static void no_compaction_may_ignore_its_size_limit(void)
+{
+    char command[500];
+
+    fresh();
+    state_close(s);
+    snprintf(command, sizeof command,
+             "grep -q ignore_max_compaction_bytes_for_input=true %s/OPTIONS-*", dir);
+    IS(WEXITSTATUS(system(command)), 1);
+}
+
 /* Debian's RocksDB 7.8 aborts after a write to its LOG file fails on a full disk. */
 static void rocksdb_writes_nothing_to_its_log_file(void)
 {
@@ -91,6 +105,7 @@ int main(void)
     if (!rig_begin("t_state_files")) return 1;
     TEST(every_table_is_of_the_format_that_debian_12_reads);
     TEST(rocksdb_can_write_its_options_file);
+    TEST(no_compaction_may_ignore_its_size_limit);
     TEST(rocksdb_writes_nothing_to_its_log_file);
     rig_end();
     return tap_done();
