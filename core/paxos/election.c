@@ -23,7 +23,7 @@ void election_init(struct election *e, const struct paxos_config *config,
 
 static uint64_t patience(struct election *e)
 {
-    return e->min_ms + rng_below(&e->rng, e->max_ms - e->min_ms + 1);
+    return e->slack_ms + e->min_ms + rng_below(&e->rng, e->max_ms - e->min_ms + 1);
 }
 
 void election_wait(struct election *e, uint64_t now_ms)
@@ -36,8 +36,29 @@ void election_leader_spoke(struct election *e, const struct paxos_message *m,
 {
     e->leader = m->from;
     e->leader_ballot = m->ballot;
-    e->leader_ms = now_ms;
+    e->leader_ms = e->active_ms = now_ms;
+    e->candidate = 0;
     election_wait(e, now_ms);
+}
+
+void election_leader_active(struct election *e, uint64_t now_ms)
+{
+    if (now_ms - e->leader_ms >= PEER_ACTIVE_MS_MAX) return;
+    e->active_ms = now_ms;
+    election_wait(e, now_ms);
+}
+
+void election_candidate_spoke(struct election *e, uint32_t node, uint64_t now_ms)
+{
+    e->candidate = node;
+    e->candidate_ms = now_ms;
+}
+
+void election_adapt(struct election *e, uint32_t rtt_ms)
+{
+    const uint32_t needed_ms = rtt_ms + e->heartbeat_ms;
+
+    e->slack_ms = needed_ms > e->min_ms ? needed_ms - e->min_ms : 0;
 }
 
 void election_forget_leader(struct election *e)
@@ -114,13 +135,21 @@ bool election_has_quorum(const struct election *e, const struct acceptor *a)
  * he leads no more. */
 static bool leader_lives(const struct election *e, uint32_t asker, uint64_t now_ms)
 {
-    return e->leader != 0 && e->leader != asker && now_ms - e->leader_ms < e->min_ms;
+    return e->leader != 0 && e->leader != asker &&
+           now_ms - e->active_ms < e->min_ms + e->slack_ms;
+}
+
+static bool candidate_lives(const struct election *e, uint32_t asker, uint64_t now_ms)
+{
+    return e->candidate != 0 && e->candidate != asker &&
+           now_ms - e->candidate_ms < e->min_ms;
 }
 
 void election_answer(const struct election *e, const struct acceptor *a,
                      const struct paxos_message *m, uint64_t now_ms, bool engaged,
                      struct paxos_output *out)
 {
+    engaged = engaged || candidate_lives(e, m->from, now_ms);
     output_send(
         out, node_bit(m->from), 0,
         &(struct paxos_message){

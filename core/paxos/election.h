@@ -15,12 +15,16 @@ enum { PEER_DOWN_JITTER_MS = 16 };
 struct election {
     uint32_t self;
     uint32_t heartbeat_ms, min_ms, max_ms;
+    uint32_t slack_ms; /* added to every timeout, for a long round trip */
     struct rng rng;
 
     uint64_t round_seen; /* the highest in any message, or own */
     uint32_t leader;     /* who leads, as heard; 0 = not known */
     struct ballot leader_ballot;
     uint64_t leader_ms;   /* when he was heard last */
+    uint64_t active_ms;   /* the same, or when a transfer with him last made progress */
+    uint32_t candidate;   /* still collects promises and has ours; 0 = none */
+    uint64_t candidate_ms;
     uint64_t deadline_ms; /* the present role's patience ends */
     uint64_t resend_ms;   /* ASKING, PREPARING: ask once more who did not answer */
     uint64_t nonce;       /* of the would-you round; an answer to another is stale */
@@ -34,6 +38,12 @@ void election_init(struct election *e, const struct paxos_config *config,
 void election_wait(struct election *e, uint64_t now_ms);
 void election_leader_spoke(struct election *e, const struct paxos_message *m,
                            uint64_t now_ms);
+void election_leader_active(struct election *e, uint64_t now_ms);
+/* `node` repeated the PREPARE that this server has promised. Its phase 1 lasts as long as the
+ * votes take to reach it, and another election would only start that transfer again. */
+void election_candidate_spoke(struct election *e, uint32_t node, uint64_t now_ms);
+/* Sets slack_ms so that the shortest timeout covers the round trip and a heartbeat interval. */
+void election_adapt(struct election *e, uint32_t rtt_ms);
 void election_forget_leader(struct election *e);
 /* The connection to the leader closed: forgets him and waits next to nothing. */
 void election_leader_down(struct election *e, uint64_t now_ms);

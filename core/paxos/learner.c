@@ -47,7 +47,7 @@ void learner_obey(struct learner *l, const struct paxos_message *m)
     const int newer = ballot_cmp(m->ballot, l->leader);
 
     /* A leader that knows as much as another is the better one to ask: he answers. */
-    if (m->chosen >= l->known) ask_from(l, m->from, m->chosen);
+    if (m->chosen >= l->known && !m->overtook) ask_from(l, m->from, m->chosen);
     if (newer < 0 || (newer == 0 && m->chosen <= l->leader_chosen)) return;
     l->leader = m->ballot;
     l->leader_chosen = m->chosen;

@@ -67,6 +67,8 @@ struct paxos_message {
     uint32_t disk_us;       /* HEARTBEAT_OK */
     bool yes;               /* WOULD; HEARTBEAT: answer me; HEARTBEAT_OK: clients listen
                                here; LEARN: last of this answer */
+    bool overtook;          /* set by the transport: ACCEPTs that were sent earlier are still
+                               on their way, so a slot up to `chosen` need not be missing */
     uint32_t count, index;  /* PROMISE: votes in all, and which this is */
     struct vote vote;       /* PROMISE: the vote; ACCEPT, LEARN: vote.proposal */
 };

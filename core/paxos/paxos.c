@@ -28,7 +28,8 @@ static void tell_chosen(struct paxos *p)
     if (p->told < p->acceptor.chosen) p->beat_to |= paxos_others(p);
 }
 
-static void tick_reign(struct paxos *p, struct paxos_output *out)
+static void tick_reign(struct paxos *p, const struct link_delay *delays,
+                       struct paxos_output *out)
 {
     if (!nodes_quorum(peers_lately(&p->peers, p->now_ms), p->acceptor.members.voters)) {
         reign_end(p);
@@ -39,7 +40,7 @@ static void tick_reign(struct paxos *p, struct paxos_output *out)
     p->beat_due_ms = p->now_ms + p->config.heartbeat_ms;
     reign_beat_all(p);
     step_aside(p);
-    proposer_send_again(&p->proposer, &p->acceptor, ~p->peers.down, p->now_ms,
+    proposer_send_again(&p->proposer, &p->acceptor, ~p->peers.down, delays, p->now_ms,
                         p->config.heartbeat_ms, out);
 }
 
@@ -63,7 +64,24 @@ static void follow_nobody(struct paxos *p, struct paxos_output *out)
     }
 }
 
-static void on_tick(struct paxos *p, struct paxos_output *out)
+/* A follower's timeout depends on the link to its leader. All others depend on the voters. */
+static void adapt_timeouts(struct paxos *p, const struct link_delay *delays)
+{
+    const uint32_t leader = p->election.leader;
+    const nodes_set awaited = leader != 0 ? node_bit(leader) : p->acceptor.members.voters;
+    uint32_t rtt_ms = 0;
+
+    for (uint32_t id = 1; id <= NODES_MAX; id++) {
+        if (nodes_has(awaited, id) && delays[id - 1].rtt_ms > rtt_ms)
+            rtt_ms = delays[id - 1].rtt_ms;
+    }
+    election_adapt(&p->election, rtt_ms);
+    p->peers.silent_ms = p->config.election_max_ms + p->election.slack_ms;
+    p->transfer.patience_ms = p->config.election_max_ms + 3 * rtt_ms;
+}
+
+static void on_tick(struct paxos *p, const struct link_delay *delays,
+                    struct paxos_output *out)
 {
     const bool late = p->now_ms >= p->election.deadline_ms;
 
@@ -84,7 +102,7 @@ static void on_tick(struct paxos *p, struct paxos_output *out)
         return;
     case PAXOS_RECOVERING:
     case PAXOS_LEADING:
-        tick_reign(p, out);
+        tick_reign(p, delays, out);
         return;
     }
 }
@@ -113,7 +131,23 @@ static void on_peer_down(struct paxos *p, uint32_t node)
     CHECK(node >= 1 && node <= NODES_MAX);
     peers_down(&p->peers, node);
     learner_peer_down(&p->learner, node);
+    if (p->election.candidate == node) p->election.candidate = 0;
     if (p->election.leader == node) election_leader_down(&p->election, p->now_ms);
+}
+
+/* This only postpones timeouts. It confirms no read round and extends no lease. */
+static void on_peer_active(struct paxos *p, uint32_t node)
+{
+    if (!nodes_has(paxos_others(p), node)) return;
+    if (paxos_reigns(p)) {
+        peers_active(&p->peers, node, p->now_ms);
+    } else if (p->role == PAXOS_PREPARING) {
+        const nodes_set awaited = p->acceptor.members.voters & ~p->proposer.promised;
+
+        if (nodes_has(awaited, node)) reign_await_promises(p);
+    } else if (p->election.leader == node) {
+        election_leader_active(&p->election, p->now_ms);
+    }
 }
 
 static void on_transfer(struct paxos *p, uint32_t node)
@@ -141,7 +175,8 @@ static void on_input(struct paxos *p, const struct paxos_input *in,
     switch (in->kind) {
     case PAXOS_IN_TICK:
         p->disk.told_us = in->disk_us;
-        on_tick(p, out);
+        if (in->delays != NULL) adapt_timeouts(p, in->delays);
+        on_tick(p, in->delays, out);
         return;
     case PAXOS_IN_MESSAGE:
         paxos_receive(p, in->message, in->strange, out);
@@ -159,6 +194,9 @@ static void on_input(struct paxos *p, const struct paxos_input *in,
         return;
     case PAXOS_IN_PEER_DOWN:
         on_peer_down(p, in->node);
+        return;
+    case PAXOS_IN_PEER_ACTIVE:
+        on_peer_active(p, in->node);
         return;
     case PAXOS_IN_TRANSFER:
         on_transfer(p, in->node);

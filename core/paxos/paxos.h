@@ -67,6 +67,10 @@
 
 enum { TICK_MS = 10 };
 
+/* For how long PAXOS_IN_PEER_ACTIVE can replace a leader's heartbeats or a follower's responses.
+ * The limit ends a term in which data flows but these messages never arrive. */
+enum { PEER_ACTIVE_MS_MAX = 10000 };
+
 enum paxos_role {
     PAXOS_FOLLOWER = 1,
     PAXOS_ASKING,
@@ -95,6 +99,8 @@ enum paxos_input_kind {
                            run->slot, which is above the chosen prefix, and is on disk */
     PAXOS_IN_TRANSFER,  /* node: hand over to it, 0 = to whom is ready first; ignored by who
                            does not lead or hands over, and for who is no other voter */
+    PAXOS_IN_PEER_ACTIVE, /* node: a long transfer from or to it made progress, so the messages
+                             that are expected from it may only be delayed */
 };
 
 struct paxos_input {
@@ -112,6 +118,7 @@ struct paxos_input {
                      predecessor there may have had another memory): only learned from */
     uint32_t disk_us;   /* TICK: how long log writes take, or one hangs, as measured beside the
                            driver's loop; 0: the steps' own times are all that is known */
+    const struct link_delay *delays; /* TICK: NODES_MAX of them, by id - 1; NULL: not known */
     nodes_set urgent;   /* PROPOSE: nodes to tell at once when this is chosen, since a
                            client waits there; the others hear with the next message */
 };

@@ -31,7 +31,15 @@ void peers_heard(struct paxos_peers *p, uint32_t node, uint64_t now_ms)
     struct peer *peer = peer_of(p, node);
 
     peer->heard = true;
-    peer->heard_ms = now_ms;
+    peer->heard_ms = peer->active_ms = now_ms;
+}
+
+void peers_active(struct paxos_peers *p, uint32_t node, uint64_t now_ms)
+{
+    struct peer *peer = peer_of(p, node);
+
+    if (nodes_has(p->down, node) || now_ms - peer->heard_ms >= PEER_ACTIVE_MS_MAX) return;
+    peer->active_ms = now_ms;
 }
 
 void peers_up(struct paxos_peers *p, uint32_t node)
@@ -51,7 +59,7 @@ nodes_set peers_lately(const struct paxos_peers *p, uint64_t now_ms)
     for (uint32_t id = 1; id <= NODES_MAX; id++) {
         const struct peer *peer = &p->of[id - 1];
 
-        if (peer->heard && now_ms - peer->heard_ms < p->silent_ms) set |= node_bit(id);
+        if (peer->heard && now_ms - peer->active_ms < p->silent_ms) set |= node_bit(id);
     }
     return set;
 }

@@ -18,6 +18,7 @@ struct paxos_peers {
     struct peer {
         bool heard; /* in this reign, at heard_ms */
         uint64_t heard_ms;
+        uint64_t active_ms; /* the same, or when a transfer last made progress */
         uint64_t round;
         uint64_t chosen; /* its prefix, as it said in this reign */
         bool listens;    /* it is to be told of what is chosen at once */
@@ -31,6 +32,7 @@ void peers_init(struct paxos_peers *p, const struct paxos_config *config);
 void peers_begin(struct paxos_peers *p, nodes_set promised, uint64_t now_ms);
 
 void peers_heard(struct paxos_peers *p, uint32_t node, uint64_t now_ms); /* at our ballot */
+void peers_active(struct paxos_peers *p, uint32_t node, uint64_t now_ms);
 void peers_up(struct paxos_peers *p, uint32_t node);                     /* it said anything */
 void peers_down(struct paxos_peers *p, uint32_t node);
 

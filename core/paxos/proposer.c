@@ -126,6 +126,7 @@ static void propose(struct proposer *p, struct acceptor *a, const struct proposa
     acceptor_vote(a, &(struct vote){ slot, p->ballot, *proposal }, out);
     *slot_at(p, slot) = (struct proposer_slot){
         .vote_seq = a->write_seq,
+        .proposed_ms = now_ms,
         .sent_ms = now_ms,
     };
     send_accept(p, a, slot, others(p, a), out);
@@ -257,16 +258,32 @@ void proposer_durable(struct proposer *p, const struct acceptor *a, uint64_t seq
 
 enum { SEND_AGAIN_MAX = 2 }; /* doublings of the pause */
 
+/* The servers whose links explain why a response is `overdue_ms` late. */
+static nodes_set in_flight(const struct link_delay *delays, uint64_t overdue_ms)
+{
+    nodes_set set = 0;
+
+    for (uint32_t id = 1; id <= NODES_MAX && delays != NULL; id++) {
+        const struct link_delay *d = &delays[id - 1];
+
+        if (d->backlog_ms > 0 || overdue_ms < d->rtt_ms) set |= node_bit(id);
+    }
+    return set;
+}
+
 void proposer_send_again(struct proposer *p, const struct acceptor *a, nodes_set to,
-                         uint64_t now_ms, uint32_t age_ms, struct paxos_output *out)
+                         const struct link_delay *delays, uint64_t now_ms, uint32_t age_ms,
+                         struct paxos_output *out)
 {
     for (uint64_t s = a->chosen + 1; slot_is_open(p, a, s); s++) {
         struct proposer_slot *slot = slot_at(p, s);
 
         if (now_ms - slot->sent_ms < (uint64_t)age_ms << slot->again) continue;
+        const nodes_set due = to & ~in_flight(delays, now_ms - slot->proposed_ms - age_ms);
+
         slot->sent_ms = now_ms;
         if (slot->again < SEND_AGAIN_MAX) slot->again++;
-        send_accept(p, a, s, others(p, a) & to & ~slot->accepted, out);
+        send_accept(p, a, s, others(p, a) & due & ~slot->accepted, out);
     }
 }
 

@@ -40,7 +40,7 @@ struct proposer {
         nodes_set accepted;
         nodes_set urgent;
         uint64_t vote_seq; /* the write of own vote; counts when it is on disk */
-        uint64_t sent_ms;
+        uint64_t proposed_ms, sent_ms;
         uint32_t again; /* how often it was sent again */
     } slots[WINDOW_MAX]; /* slot s at s % WINDOW_MAX */
 };
@@ -84,9 +84,11 @@ nodes_set proposer_advance(struct proposer *p, struct acceptor *a,
 void proposer_durable(struct proposer *p, const struct acceptor *a, uint64_t seq);
 
 /* Sends open slots again that were not sent for `age_ms`, to who has not accepted them. Each time
- * it waits twice as long, up to four times that: who is slow is not to get slower. */
+ * it waits twice as long, up to four times that: who is slow is not to get slower. A server is
+ * skipped while `delays` (may be NULL) show that the first copy or its response is in flight. */
 void proposer_send_again(struct proposer *p, const struct acceptor *a, nodes_set to,
-                         uint64_t now_ms, uint32_t age_ms, struct paxos_output *out);
+                         const struct link_delay *delays, uint64_t now_ms, uint32_t age_ms,
+                         struct paxos_output *out);
 
 void proposer_check(const struct proposer *p, const struct acceptor *a);
 

@@ -59,6 +59,11 @@ static void on_prepare(struct paxos *p, const struct paxos_message *m,
     /* It asks again with each heartbeat, and then the grant is over. */
     if (lease_forbids(&p->lease, m->from, m->promised, p->now_ms)) return; /* L2 */
     acceptor_prepare(&p->acceptor, m, out);
+    if (ballot_cmp(m->ballot, before) == 0 && p->election.leader == 0) {
+        election_candidate_spoke(&p->election, m->from, p->now_ms);
+        reign_end(p);
+        election_wait(&p->election, p->now_ms);
+    }
     if (ballot_cmp(p->acceptor.promised, before) == 0) return;
     reign_end(p);
     election_forget_leader(&p->election);
@@ -273,7 +278,7 @@ void paxos_receive(struct paxos *p, const struct paxos_message *m, bool strange,
     CHECK(m->kind > 0 && m->kind < PAXOS_MESSAGE_KINDS_END);
     CHECK(m->from >= 1 && m->from <= NODES_MAX);
     if (m->from == p->config.self) return;
-    learner_hear(&p->learner, m->from, prefix_told(m));
+    if (!m->overtook) learner_hear(&p->learner, m->from, prefix_told(m));
     if (belongs && !strange && nodes_has(all, m->from)) {
         receive_known(p, m, out);
     } else {

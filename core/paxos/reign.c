@@ -84,10 +84,15 @@ void reign_recover_if_promised(struct paxos *p, struct paxos_output *out)
     lead_if_recovered(p);
 }
 
+void reign_await_promises(struct paxos *p)
+{
+    p->election.deadline_ms = p->now_ms + p->config.election_max_ms + p->election.slack_ms;
+}
+
 void reign_prepare(struct paxos *p, struct ballot released, struct paxos_output *out)
 {
     role_move(p, PAXOS_PREPARING);
-    p->election.deadline_ms = p->now_ms + p->config.election_max_ms;
+    reign_await_promises(p);
     p->election.resend_ms = p->now_ms + p->config.heartbeat_ms;
     proposer_prepare(&p->proposer, &p->acceptor,
                      election_round_next(&p->election, &p->acceptor), released, out);

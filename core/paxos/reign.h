@@ -27,4 +27,7 @@ void reign_hand_over(struct paxos *p, struct paxos_output *out);
 /* The configuration changed in this step. */
 void reign_follow_members(struct paxos *p);
 
+/* PREPARING: starts or restarts the timeout of phase 1. */
+void reign_await_promises(struct paxos *p);
+
 #endif

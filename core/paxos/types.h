@@ -28,6 +28,14 @@ static inline nodes_set node_bit(uint32_t id)
     return (nodes_set) 1 << (id - 1);
 }
 
+/* What the transport has measured on the link to another server. All zero: nothing. */
+struct link_delay {
+    uint32_t rtt_ms;
+    /* Values that were sent within this time may still be on their way; 0 = none are. */
+    uint32_t backlog_ms;
+    bool is_paced; /* values do not delay other frames, however many are sent */
+};
+
 /* A configuration: who votes, and who only learns.  See members.h. */
 struct members {
     uint32_t number; /* rises by one with each change; 0 = none: no change, none known */

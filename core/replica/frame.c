@@ -180,15 +180,20 @@ static void read_chunk(struct reader *r, struct frame *f)
 
 int frame_decode(struct bytes bytes, struct frame *f)
 {
+    const bool overtook = bytes.len > 0 && bytes.ptr[0] == FRAME_OVERTOOK;
     struct reader r = reader_of(bytes);
+    int code;
 
     *f = (struct frame){ 0 };
+    if (overtook) (void) read_u8(&r);
     if (read_u8(&r) != FRAME_VERSION) return ERR_BAD_MESSAGE;
     f->kind = (enum frame_kind) read_u8(&r);
     if (r.bad) return ERR_BAD_MESSAGE;
     switch (f->kind) {
     case FRAME_PAXOS:
-        return paxos_message_decode(bytes_of(r.at, reader_left(&r)), &f->paxos);
+        code = paxos_message_decode(bytes_of(r.at, reader_left(&r)), &f->paxos);
+        f->paxos.overtook = overtook;
+        return code;
     case FRAME_FORWARD:
         read_reign(&r, f);
         read_items(&r, f);
@@ -233,6 +238,15 @@ int frame_decode(struct bytes bytes, struct frame *f)
         return ERR_BAD_MESSAGE;
     }
     return reader_done(&r) ? 0 : ERR_BAD_MESSAGE;
+}
+
+bool frame_is_bulk(struct bytes frame)
+{
+    if (frame.len < 3) return false;
+    const uint8_t kind = frame.ptr[1], message = frame.ptr[2];
+
+    if (kind != FRAME_PAXOS) return kind == FRAME_FORWARD || kind == FRAME_SNAPSHOT_CHUNK;
+    return message == PAXOS_ACCEPT || message == PAXOS_PROMISE || message == PAXOS_LEARN;
 }
 
 const char *frame_name(const struct frame *f)

@@ -16,6 +16,9 @@
  *     SNAPSHOT_CHUNK  slot number last u8 sum_before u64 sum u64, then cells to the end
  *                     (see core/replica/snapshot.h)
  *
+ * The transport puts the byte FRAME_OVERTOOK before a frame that overtakes a bulk frame. It does
+ * so only for servers that support format version 3.
+ *
  * Length and checksum around a body are the transport's (core/server/peers/peers.h). Pure. */
 #ifndef CORE_REPLICA_FRAME_H
 #define CORE_REPLICA_FRAME_H
@@ -23,6 +26,8 @@
 #include "core/paxos/message.h"
 
 enum { FRAME_CELL_KEY_MAX = 4 * PATH_BYTES_MAX }; /* no cell's key is near that long */
+
+enum { FRAME_OVERTOOK = 0xf0 };
 
 enum frame_kind {
     FRAME_PAXOS = 1,
@@ -61,6 +66,10 @@ int frame_decode(struct bytes bytes, struct frame *f);
 void frame_next_request(struct reader *items, uint64_t *tag, uint64_t *flow,
                         struct bytes *request);
 uint64_t frame_next_session(struct reader *items);
+
+/* True for the encoded frames that carry values: ACCEPT, PROMISE, LEARN, FORWARD and
+ * SNAPSHOT_CHUNK. On a slow link they stay in order, and all other frames may overtake them. */
+bool frame_is_bulk(struct bytes frame);
 
 const char *frame_name(const struct frame *f);
 

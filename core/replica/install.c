@@ -44,12 +44,23 @@ static uint64_t has_up_to(const struct replica *r)
     return r->snapshots.repairs ? 0 : paxos_chosen(r->paxos);
 }
 
+/* A receiver repeats its request when no chunk has arrived for a while. Chunks that are still
+ * in flight are not sent again. */
+static void on_ask(struct replica *r, uint32_t from, const struct frame *f)
+{
+    const struct snapshot_pull *pull = &r->snapshots.pulls[from - 1];
+    struct frame ask = *f;
+
+    if (f->number < pull->number && links_in_flight(r, from, pull->sent_ms)) ask.again = false;
+    snapshots_asked(&r->snapshots, r->time.now_ms, from, &ask);
+}
+
 void install_frame_came(struct replica *r, uint32_t from, const struct frame *f)
 {
     uint64_t now_ms = r->time.now_ms;
 
     if (f->kind == FRAME_SNAPSHOT_ASK) {
-        snapshots_asked(&r->snapshots, now_ms, from, f);
+        on_ask(r, from, f);
     } else if (f->kind == FRAME_SNAPSHOT_OFFER) {
         if (r->snapshots.repairs && !log_goes_on_from(r, f->slot)) return;
         snapshots_offered(&r->snapshots, now_ms, has_up_to(r), from, f);

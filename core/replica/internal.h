@@ -17,13 +17,16 @@
 #define CORE_REPLICA_INTERNAL_H
 
 #include "core/base/list.h"
+#include "core/replica/catch_up.h"
 #include "core/replica/fair.h"
 #include "core/replica/frame.h"
+#include "core/replica/links.h"
 #include "core/replica/replica.h"
 
 enum {
     /* Nothing is refused while a normal election may still be going on. */
     HOPELESS_MS = 2 * ELECTION_MAX_MS,
+    HOPELESS_TRIPS = 4, /* round trips of such an election, which come on top */
     /* After so long without a sign of receipt a forward or an ask is sent again. */
     RESEND_MS = 100,
     FORWARD_BYTES_AIM = 256 << 10, /* one frame of forwarded requests, one at least */
@@ -190,6 +193,8 @@ struct replica {
     struct buf frame, batch; /* work space */
     struct writes writes;
     struct reads reads;
+    struct links links;
+    struct catch_up catch_up;
     struct snapshots snapshots;
     struct digests digests;
     struct full full;

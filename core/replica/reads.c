@@ -138,7 +138,9 @@ static void ask(struct replica *r, struct read_group *g, uint32_t leader)
 static bool ask_is_stale(const struct replica *r, const struct read_group *g)
 {
     if (ballot_cmp(g->asked, paxos_ballot(r->paxos)) != 0) return true;
-    return !g->confirmed && g->round == 0 && r->time.now_ms - g->asked_ms >= RESEND_MS;
+    if (g->confirmed || g->round != 0) return false;
+    /* The response takes a round trip to the leader, and the leader's round takes another. */
+    return r->time.now_ms - g->asked_ms >= RESEND_MS + 2 * links_rtt_ms_max(r);
 }
 
 static void close_open_group(struct reads *s)

@@ -52,47 +52,6 @@ static void apply(struct replica *r, uint64_t slot, const struct proposal *p)
     membership_applied(r, p, counted);
 }
 
-/* --- catch-up: a peer asked for chosen slots --- */
-
-static void send_learn(struct replica *r, uint32_t to, uint64_t slot,
-                       const struct proposal *p, bool last)
-{
-    struct ballot ballot = paxos_promised(r->paxos);
-    struct frame f = { .kind = FRAME_PAXOS };
-
-    /* A message needs a ballot; what is chosen is so whatever the ballot. */
-    if (ballot.round == 0) ballot = (struct ballot){ 1, r->self };
-    f.paxos = (struct paxos_message){ .kind = PAXOS_LEARN,
-                                      .ballot = ballot,
-                                      .slot = slot,
-                                      .chosen = paxos_chosen(r->paxos),
-                                      .yes = last,
-                                      .vote = { .proposal = *p } };
-    buf_clear(&r->frame);
-    frame_encode(&r->frame, &f);
-    replica_send(r, node_bit(to), 0);
-}
-
-/* One answer is bounded in slots and bytes; its last LEARN says so, and the peer asks on. */
-static void serve(struct replica *r, uint32_t to, uint64_t slot_first)
-{
-    uint64_t chosen = paxos_chosen(r->paxos), bytes = 0;
-    uint64_t slot_last = slot_first + WINDOW_MAX - 1;
-    struct proposal p;
-
-    if (slot_last > chosen) slot_last = chosen;
-    for (uint64_t slot = slot_first; slot <= slot_last; slot++) {
-        if (r->io.read_log(r->io.ctx, slot, &p) != 0) {
-            if (slot == slot_first) install_offer(r, to, slot_first);
-            return;
-        }
-        bytes += blob_bytes(p.batch).len;
-        if (bytes >= LEARN_BYTES_MAX) slot_last = slot;
-        send_learn(r, to, slot, &p, slot == slot_last);
-        blob_unref(p.batch);
-    }
-}
-
 /* --- roles --- */
 
 static void leadership_lost(struct replica *r)
@@ -166,11 +125,15 @@ static void send_all(struct replica *r)
 
     for (uint32_t i = 0; i < r->out.sends_count; i++) {
         const struct paxos_send *s = &r->out.sends[i];
+        nodes_set to = s->to;
 
+        if (links_is_duplicate(r, s)) continue;
+        if (s->message.kind == PAXOS_ACCEPT) to &= ~catch_up_too_far_behind(r, s->message.slot);
+        if (to == 0) continue;
         f.paxos = s->message;
         buf_clear(&r->frame);
         frame_encode(&r->frame, &f);
-        replica_send(r, s->to, s->after);
+        replica_send(r, to, s->after);
     }
 }
 
@@ -179,6 +142,7 @@ void replica_step(struct replica *r, const struct paxos_input *in)
     struct paxos_input timed = *in;
 
     timed.now_ms = r->time.now_ms;
+    links_before_step(r, &timed);
     paxos_step(r->paxos, &timed, &r->out);
     for (uint32_t i = 0; i < r->out.writes_count; i++) {
         levels_use_batch(r, r->out.writes[i].vote.slot, &r->out.writes[i].vote.proposal);
@@ -194,7 +158,7 @@ void replica_step(struct replica *r, const struct paxos_input *in)
         r->io.role(r->io.ctx);
     }
     if (r->out.round_confirmed != 0) reads_confirmed(r, r->out.round_confirmed);
-    if (r->out.serve.to != 0) serve(r, r->out.serve.to, r->out.serve.slot_first);
+    if (r->out.serve.to != 0) catch_up_request(r, r->out.serve.to, r->out.serve.slot_first);
 }
 
 uint32_t replica_serving(const struct replica *r)
@@ -221,7 +185,8 @@ uint64_t replica_leaderless_ms(const struct replica *r, struct replica_time time
 bool replica_hopeless(const struct replica *r)
 {
     if (r->membership.removed) return true;
-    return r->leaderless_ms != 0 && r->time.now_ms - r->leaderless_ms > HOPELESS_MS;
+    return r->leaderless_ms != 0 && r->time.now_ms - r->leaderless_ms >
+                                        HOPELESS_MS + HOPELESS_TRIPS * links_rtt_ms_max(r);
 }
 
 /* --- inputs --- */
@@ -363,7 +328,17 @@ void replica_listens(struct replica *r, bool listens)
 void replica_peer_down(struct replica *r, struct replica_time time, uint32_t node)
 {
     if (!enter(r, time)) return;
+    catch_up_peer_down(r, node);
     replica_step(r, &(struct paxos_input){ .kind = PAXOS_IN_PEER_DOWN, .node = node });
+}
+
+void replica_peer_active(struct replica *r, struct replica_time time,
+                         struct replica_peer peer)
+{
+    if (!enter(r, time) || levels_is_deaf(r, peer.id)) return;
+    snapshots_source_active(&r->snapshots, time.now_ms, peer.id);
+    if (membership_is_stranger(r, peer)) return;
+    replica_step(r, &(struct paxos_input){ .kind = PAXOS_IN_PEER_ACTIVE, .node = peer.id });
 }
 
 void replica_peer_up(struct replica *r, struct replica_time time, uint32_t node)
@@ -423,6 +398,7 @@ void replica_turn(struct replica *r, struct replica_time time)
 {
     if (!enter(r, time)) return;
     if (r->reign.round == 0 && paxos_role(r->paxos) == PAXOS_LEADING) reign_open(r);
+    catch_up_turn(r);
     writes_turn_begin(r);
     writes_turn(r);
     if (resolves(r)) {
@@ -431,7 +407,7 @@ void replica_turn(struct replica *r, struct replica_time time)
         writes_survey(r);
         do {
             do {
-                writes_resolve(r);
+                if (!links_hold_requests(r)) writes_resolve(r);
             } while (propose_next(r));
         } while (resolves(r) && membership_turn(r));
     }
@@ -443,7 +419,7 @@ void replica_turn(struct replica *r, struct replica_time time)
 bool replica_again(const struct replica *r)
 {
     if (r->stopped) return false;
-    if (snapshots_again(&r->snapshots)) return true;
+    if (snapshots_again(&r->snapshots) || catch_up_again(r)) return true;
     return resolves(r) && (resolver_is_tired(r->resolver) || writes_again(r) ||
                            resolver_surveys(r->resolver));
 }

@@ -100,6 +100,10 @@ struct replica_io {
     /* How long writes to the log take, or one hangs, as measured beside the driver's loop; 0 or
      * NULL: not known, and paxos.h says what counts then. */
     uint32_t (*disk_us)(void *ctx);
+    /* The state of the link to `node`, and the links on which more values wait than they can
+     * carry in a round trip. replica_turn() follows when a link has room again. Both may be NULL. */
+    struct link_delay (*link_delay)(void *ctx, uint32_t node);
+    nodes_set (*congested)(void *ctx);
 };
 
 struct replica_config {
@@ -185,6 +189,8 @@ bool replica_receive(struct replica *r, struct replica_time time, struct replica
 void replica_durable(struct replica *r, struct replica_time time, uint64_t seq);
 void replica_peer_down(struct replica *r, struct replica_time time, uint32_t node);
 void replica_peer_up(struct replica *r, struct replica_time time, uint32_t node);
+/* Part of a long transfer arrived from `peer`, or was confirmed by it. */
+void replica_peer_active(struct replica *r, struct replica_time time, struct replica_peer peer);
 void replica_turn(struct replica *r, struct replica_time time);
 /* True: the turn is used up and requests may be left, so do not sleep before the next. */
 bool replica_again(const struct replica *r);

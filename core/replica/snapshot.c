@@ -179,7 +179,7 @@ static bool is_ready(const struct snapshots *s, const struct snapshot_pull *p)
 }
 
 /* Whose chunk is being read keeps its turn: two that pull would else undo each other's. */
-static void send_some(struct snapshots *s)
+static void send_some(struct snapshots *s, uint64_t now_ms)
 {
     s->waits = false;
     for (uint32_t i = 0; i < NODES_MAX; i++) {
@@ -191,6 +191,7 @@ static void send_some(struct snapshots *s)
         s->next = (s->next + 1) % NODES_MAX;
         if (!wants_chunk(p)) continue;
         send_chunk(s, node, p);
+        p->sent_ms = now_ms;
         return;
     }
 }
@@ -256,7 +257,13 @@ static void begin(struct snapshots *s, uint64_t now_ms, uint32_t source, uint64_
 
 static bool is_silent(const struct snapshots *s, uint64_t now_ms)
 {
-    return now_ms - s->heard_ms >= SNAPSHOT_SILENT_MS;
+    return now_ms - s->heard_ms >= SNAPSHOT_SILENT_MS &&
+           now_ms - s->active_ms >= SNAPSHOT_AGAIN_MS;
+}
+
+void snapshots_source_active(struct snapshots *s, uint64_t now_ms, uint32_t node)
+{
+    if (node == s->source) s->active_ms = now_ms;
 }
 
 void snapshots_offered(struct snapshots *s, uint64_t now_ms, uint64_t chosen, uint32_t from,
@@ -436,7 +443,7 @@ void snapshots_turn(struct snapshots *s, uint64_t now_ms, uint64_t chosen, nodes
         ask_others(s, now_ms, others);
     }
     forget_silent(s, now_ms);
-    send_some(s);
+    send_some(s, now_ms);
 }
 
 bool snapshots_again(const struct snapshots *s)

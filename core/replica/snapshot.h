@@ -89,6 +89,7 @@ enum snapshot_phase {
 struct snapshot_pull { /* one receiver, at the sender */
     uint64_t asked_ms; /* 0: it does not pull */
     uint64_t number;   /* of the last chunk sent */
+    uint64_t sent_ms;  /* of that chunk */
     uint64_t limit;    /* the last that it has room for */
     uint64_t sum;      /* of all up to `number` */
     struct buf cursor; /* the last key up to there */
@@ -115,6 +116,7 @@ struct snapshots {
     uint64_t staged;            /* how many chunks of that */
     uint64_t limit_told;
     uint64_t heard_ms, asked_ms, others_ms;
+    uint64_t active_ms;         /* when a transfer with the source last made progress */
     uint64_t gap;               /* the place of the last ask because of a gap */
     uint32_t damages;
     bool place_seen;
@@ -147,6 +149,8 @@ void snapshots_offered(struct snapshots *s, uint64_t now_ms, uint64_t chosen, ui
                        const struct frame *f);
 void snapshots_came(struct snapshots *s, uint64_t now_ms, uint32_t from,
                     const struct frame *f);
+/* Data from `node` is arriving. If it is the source, the next chunk may be behind that data. */
+void snapshots_source_active(struct snapshots *s, uint64_t now_ms, uint32_t node);
 /* The state here is wrong. From now on it is sent to nobody, and others are asked for theirs until
  * one is installed, whatever slot that stands at: `chosen` is to be 0 meanwhile. Again: begins anew. */
 void snapshots_repair(struct snapshots *s);

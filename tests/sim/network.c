@@ -7,6 +7,7 @@
 #include "tests/sim/effects.h"
 #include "tests/sim/network.h"
 #include "tests/sim/pauses.h"
+#include "tests/sim/streams.h"
 #include "tests/sim/upgrades.h"
 #include "tests/sim/world.h"
 
@@ -69,6 +70,12 @@ static uint64_t behind(struct world *w, uint64_t *newest_us, uint64_t delay_us)
 
 static void fly(struct world *w, uint32_t from, uint32_t to, struct bytes frame)
 {
+    if (w->options.link_kbit > 0) {
+        w->stats.frames++;
+        streams_send(&w->nodes[from - 1], to, frame);
+        return;
+    }
+
     uint64_t delay_us = 100 + rng_below(&w->rng, w->options.flight_us);
     uint64_t free_us = w->clogged_until_us[from - 1][to - 1];
 

@@ -61,7 +61,7 @@ void options_crowd(struct options *o)
     o->use = USE_NOTHING;
     o->guests = CROWD;
     o->clients = 2;
-    o->bulk_bytes = 0;
+    o->bulk_bytes = o->own_bytes = 0;
     o->nap_permille = CROWD_NAPS;
     o->client_gap_us = CROWD_GAP_US;
     o->session_ms = SESSION_TIMEOUT_MIN_MS;
@@ -115,6 +115,18 @@ static void draw_people(uint64_t seed, struct options *o)
     if (o->people) o->guests = 0;
 }
 
+/* An eighth of the seeds without upgrades: older programs do not pace their links. */
+static void draw_bandwidth(uint64_t seed, struct options *o)
+{
+    struct rng rng;
+
+    rng_init(&rng, seed ^ 0xba9d);
+    if (rng_below(&rng, 8) != 0 || o->upgrade_gap_ms > 0) return;
+    o->link_kbit = between(&rng, 10000, 50000);
+    o->own_bytes = between(&rng, 1000, 300000);
+    o->distance_us = maybe(&rng, 40000);
+}
+
 struct options options_draw(uint64_t seed)
 {
     struct rng rng;
@@ -146,6 +158,7 @@ struct options options_draw(uint64_t seed)
     o.woods = rng_below(&rng, 8) == 0;
     if (rng_below(&rng, o.woods ? 2 : 4) == 0) o.cold_us = between(&rng, 50, 600);
     draw_people(seed, &o);
+    draw_bandwidth(seed, &o);
     return o;
 }
 
@@ -156,6 +169,7 @@ struct options options_calm(uint64_t seed)
     o.faults = 0;
     o.use = USE_NOTHING;
     o.admin_gap_ms = o.upgrade_gap_ms = o.cold_us = 0;
+    o.link_kbit = o.own_bytes = o.distance_us = 0;
     o.woods = o.people = false;
     o.client_gap_us += 10000; /* scenarios last long, and count their slots */
     o.founders = o.nodes;
@@ -171,6 +185,10 @@ void options_print(const struct options *o)
            o->seed, o->nodes, o->founders, o->admin_gap_ms, o->clients, o->client_gap_us,
            o->session_ms, use_name(o->use), o->use_followed ? ", which is followed" : "",
            o->guests, o->nap_permille, o->bulk_bytes);
+    if (o->link_kbit > 0) {
+        printf("links of %u kbit/s and %u us, values of %u bytes, ", o->link_kbit,
+               o->distance_us, o->own_bytes);
+    }
     printf("%u ms of faults, one every %u ms; of 1000 frames %u lost, %u doubled, %u late, "
            "%s; flight to %u us, sync to %u us, cold reads of %u us, "
            "clocks off by up to %u permille, leases of "

@@ -77,6 +77,8 @@ struct options {
     uint32_t loss_permille, double_permille, slow_permille; /* of frames */
     bool ordered;                /* frames of one link do not overtake each other */
     uint32_t flight_us, sync_us; /* at most, when nothing is slow */
+    uint32_t link_kbit;   /* per second on each link (streams.h); 0 = unlimited */
+    uint32_t distance_us; /* added to every flight on such a link */
     uint32_t cold_us; /* a read of what was written behind; 0 = all stays in memory */
     uint32_t session_ms;
     uint32_t own_bytes;      /* that clients write into their own nodes; 0 = a few */

@@ -9,6 +9,7 @@
 #include "tests/sim/hearing.h"
 #include "tests/sim/network.h"
 #include "tests/sim/people.h"
+#include "tests/sim/streams.h"
 #include "tests/sim/tenure.h"
 #include "tests/sim/woods.h"
 #include "tests/sim/world.h"
@@ -77,6 +78,7 @@ void world_init(struct world *w, const struct options *o)
     w->options = *o;
     rng_init(&w->rng, o->seed);
     events_init(w);
+    streams_init(w);
     checks_init(w);
     hearing_init(w);
     tenure_init(w);
@@ -100,5 +102,6 @@ void world_fini(struct world *w)
     errands_fini(w);
     people_fini(w);
     network_fini(w);
+    streams_fini(w);
     events_fini(w);
 }

@@ -16,6 +16,7 @@ struct guests;
 struct hearing;
 struct people;
 struct shared;
+struct streams;
 struct tenure;
 struct woods;
 
@@ -31,6 +32,7 @@ struct world {
     uint64_t clogged_until_us[SIM_NODES_MAX][SIM_NODES_MAX];
     uint64_t newest_us[SIM_NODES_MAX][SIM_NODES_MAX]; /* when the newest frame arrives */
     struct flight *old_frames[OLD_FRAMES];
+    struct streams *streams;
     uint32_t founding; /* how often the cluster was founded anew */
     nodes_set healed;  /* 0 while faults strike; then those that must get on */
     bool some_dying;

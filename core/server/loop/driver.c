@@ -196,6 +196,14 @@ static void on_down(void *ctx, uint32_t node)
     if (d->replica != NULL) replica_peer_down(d->replica, clock_now(), node);
 }
 
+static void on_active(void *ctx, struct peer_id peer)
+{
+    struct driver *d = ctx;
+    const struct replica_peer sender = { peer.node, peer.incarnation };
+
+    if (d->replica != NULL) replica_peer_active(d->replica, clock_now(), sender);
+}
+
 /* --- a turn --- */
 
 static void tell_durable(struct driver *d)
@@ -420,7 +428,7 @@ static void open_peers(struct driver *d)
                                          .cluster = config_cluster_hash(d->config.config),
                                          .seed = os_random(),
                                          .events = { d, on_frame, on_meets, on_speaks,
-                                                     on_up, on_down, on_refused } };
+                                                     on_up, on_down, on_refused, on_active } };
 
     d->peers = peers_new(&config);
 }

@@ -154,6 +154,20 @@ static uint32_t io_disk_us(void *ctx)
     return syncs_us(&d->syncs, clock_us());
 }
 
+static struct link_delay io_link_delay(void *ctx, uint32_t node)
+{
+    struct driver *d = ctx;
+
+    return peers_delay(d->peers, node);
+}
+
+static nodes_set io_congested(void *ctx)
+{
+    struct driver *d = ctx;
+
+    return peers_congested(d->peers);
+}
+
 struct replica_io driver_io(struct driver *d)
 {
     return (struct replica_io){ .ctx = d,
@@ -172,5 +186,7 @@ struct replica_io driver_io(struct driver *d)
                                 .removed = io_removed,
                                 .level = io_level,
                                 .stop = io_stop,
-                                .disk_us = io_disk_us };
+                                .disk_us = io_disk_us,
+                                .link_delay = io_link_delay,
+                                .congested = io_congested };
 }

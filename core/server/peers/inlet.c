@@ -7,6 +7,8 @@
 #include "core/base/errors.h"
 #include "core/base/limits.h"
 
+enum { RECEIPTS_BYTES_MAX = 1 << 20 }; /* queued for a sender that does not read them */
+
 static void on_closed(uv_handle_t *handle)
 {
     struct inlet *i = handle->data;
@@ -15,6 +17,7 @@ static void on_closed(uv_handle_t *handle)
     gate_fini(&i->gate);
     out_fini(&i->out);
     buf_fini(&i->in);
+    reassembly_fini(&i->reassembly);
     free(i);
 }
 
@@ -96,9 +99,14 @@ static bool on_hello(struct inlet *i, struct bytes body)
 static bool on_frame(void *ctx, struct bytes body)
 {
     struct inlet *i = ctx;
+    struct bytes frame;
 
     if (i->peer.node == 0) return on_hello(i, body);
-    if (i->context->frame(i->context->peers, i->peer, body)) return true;
+    const enum reassembly_result result = reassembly_take(&i->reassembly, body, &frame);
+
+    if (result == REASSEMBLY_PENDING) return true;
+    if (result == REASSEMBLY_FRAME && i->context->frame(i->context->peers, i->peer, frame))
+        return true;
     refuse(i, ERR_BAD_MESSAGE);
     return false;
 }
@@ -122,11 +130,28 @@ static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
     }
 }
 
+bool inlet_is_transferring(const struct inlet *i)
+{
+    return i->peer.node != 0 && (i->in.len > 0 || reassembly_is_partial(&i->reassembly));
+}
+
+static void report_progress(struct inlet *i)
+{
+    if (out_queued(&i->out) > RECEIPTS_BYTES_MAX) {
+        refuse(i, ERR_BAD_MESSAGE);
+        return;
+    }
+    if (reassembly_owes_receipt(&i->reassembly))
+        reassembly_put_receipt(&i->reassembly, out_buf(&i->out));
+    if (inlet_is_transferring(i)) i->context->active(i->context->peers, i->peer);
+}
+
 static void on_heard(void *ctx, struct bytes said)
 {
     struct inlet *i = ctx;
 
     if (!wire_feed(&i->in, said, &i->body_max, on_frame, i)) refuse(i, ERR_BAD_MESSAGE);
+    if (!i->closing && i->peer.node != 0) report_progress(i);
 }
 
 static void on_no_tls(void *ctx, const char *why)

@@ -9,6 +9,7 @@
 
 #include "core/server/net/gate.h"
 #include "core/server/peers/peer_context.h"
+#include "core/server/peers/pieces.h"
 
 struct inlet {
     struct peer_context *context;
@@ -24,10 +25,13 @@ struct inlet {
     struct out out;
     struct gate gate;
     struct buf in;
+    struct reassembly reassembly;
 };
 
 /* Takes the next connection off the listener; it frees itself when it ends. */
 void inlet_accept(uv_stream_t *listener, struct peer_context *context, struct list *all);
 void inlet_close(struct inlet *i);
+/* True while only a part of a member's frame has arrived. */
+bool inlet_is_transferring(const struct inlet *i);
 
 #endif

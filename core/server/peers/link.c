@@ -7,12 +7,12 @@
 #include "core/base/errors.h"
 #include "core/base/level.h"
 #include "core/base/log.h"
+#include "core/server/peers/pieces.h"
 
 enum {
     DELAY_MIN_MS = 20,
     DELAY_MAX_MS = 200,
     SILENT_MAX = 8, /* so many dials take more than a second */
-    GREETING_LIMIT_MS = 500,     /* from dialling to their hello */
     QUEUED_BYTES_MAX = 32 << 20, /* to a peer that does not read */
 };
 
@@ -55,6 +55,7 @@ void link_close(struct link *l)
 
     if (l->state != LINK_DIALLING && l->state != LINK_GREETING && !was_up) return;
     l->state = LINK_CLOSING;
+    pacer_fini(&l->pacer);
     uv_timer_stop(&l->timer);
     uv_close((uv_handle_t *)&l->tcp, on_closed);
     if (!was_up) return;
@@ -62,7 +63,48 @@ void link_close(struct link *l)
     l->context->down(l->context->peers, l->peer);
 }
 
+/* --- pacing --- */
+
+static bool is_paced(const struct link *l)
+{
+    return l->state == LINK_UP && l->level_newest >= LEVEL_0_3;
+}
+
+void link_probe(struct link *l)
+{
+    if (is_paced(l)) pacer_probe(&l->pacer, uv_now(l->context->loop), out_buf(&l->out));
+}
+
+/* Frames are stamped with the time at which their loop iteration began, and the backlog ends at
+ * the current time. It therefore never looks shorter than it does by the replica's clock. */
+struct link_delay link_delay(struct link *l)
+{
+    const uint64_t now_ms = uv_hrtime() / 1000000;
+
+    return is_paced(l) ? pacer_delay(&l->pacer, now_ms) : (struct link_delay){ 0 };
+}
+
+/* Returns false if `body` is not a receipt that this link expects. */
+static bool take_receipt(struct link *l, struct bytes body)
+{
+    const bool transfers = link_delay(l).backlog_ms > 0;
+    uint64_t position;
+
+    if (!is_paced(l) || !piece_read_receipt(body, &position)) return false;
+    if (!pacer_take_receipt(&l->pacer, uv_now(l->context->loop), position, out_buf(&l->out)))
+        return false;
+    if (transfers) l->context->active(l->context->peers, l->peer);
+    return true;
+}
+
 /* --- greeting --- */
+
+static void set_greeting_limit(struct link *l, uint64_t limit_ms)
+{
+    if (limit_ms < LINK_GREETING_MS_MIN) limit_ms = LINK_GREETING_MS_MIN;
+    if (limit_ms > LINK_GREETING_MS_MAX) limit_ms = LINK_GREETING_MS_MAX;
+    l->greeting_limit_ms = (uint32_t)limit_ms;
+}
 
 static void refuse(struct link *l, int code)
 {
@@ -98,7 +140,9 @@ static void up(struct link *l)
     l->sure = false;
     uv_timer_stop(&l->timer);
     log_line(LOG_INFO, "peers", "msg=\"peer connected\" node=%u", l->peer.node);
+    set_greeting_limit(l, 2 * (uv_now(l->context->loop) - l->dialled_ms));
     link_tell_place(l);
+    link_probe(l);
     l->context->up(l->context->peers, l->peer.node);
 }
 
@@ -143,6 +187,7 @@ static bool on_hello(void *ctx, struct bytes body)
     struct wire_hello theirs;
     uint32_t number;
 
+    if (l->state == LINK_UP && take_receipt(l, body)) return true;
     if (l->refusal != 0) return on_refuser(l, body);
     int code = l->state == LINK_GREETING ? wire_refusal_read(body, &number) : 0;
     if (code != 0) return on_refusal(l, code, number);
@@ -287,7 +332,11 @@ static void on_connected(uv_connect_t *request, int status)
 
 static void on_time_limit(uv_timer_t *timer)
 {
-    close_refused(timer->data);
+    struct link *l = timer->data;
+
+    /* A host that does not accept the connection is down rather than distant. */
+    if (l->state == LINK_GREETING) set_greeting_limit(l, 2 * (uint64_t)l->greeting_limit_ms);
+    close_refused(l);
 }
 
 static void connect_to(struct link *l, const struct sockaddr *name)
@@ -296,7 +345,8 @@ static void connect_to(struct link *l, const struct sockaddr *name)
     l->tcp.data = l->connect.data = l;
     out_init(&l->out, (uv_stream_t *)&l->tcp, &l->context->dirties);
     l->state = LINK_DIALLING;
-    uv_timer_start(&l->timer, on_time_limit, GREETING_LIMIT_MS, 0);
+    l->dialled_ms = uv_now(l->context->loop);
+    uv_timer_start(&l->timer, on_time_limit, l->greeting_limit_ms, 0);
     if (uv_tcp_connect(&l->connect, &l->tcp, name, on_connected) != 0) link_close(l);
 }
 
@@ -374,6 +424,8 @@ struct link *link_new(struct peer_context *context, uint32_t node)
     l->peer.node = node;
     l->state = LINK_IDLE;
     l->delay_ms = DELAY_MIN_MS;
+    l->greeting_limit_ms = LINK_GREETING_MS_MIN;
+    pacer_init(&l->pacer);
     CHECK(uv_timer_init(context->loop, &l->timer) == 0);
     l->timer.data = l;
     uv_timer_start(&l->timer, dial, 0, 0);
@@ -392,10 +444,13 @@ void link_send(struct link *l, struct bytes body)
 {
     if (l->state != LINK_UP) return;
     if (out_queued(&l->out) > QUEUED_BYTES_MAX) {
-        out_drop(&l->out);
-        return;
+        /* What a paced link has written must stay: it may hold pieces of a frame. */
+        if (!is_paced(l)) out_drop(&l->out);
+    } else if (is_paced(l)) {
+        pacer_send(&l->pacer, uv_now(l->context->loop), body, out_buf(&l->out));
+    } else {
+        wire_frame_put(out_buf(&l->out), body);
     }
-    wire_frame_put(out_buf(&l->out), body);
 }
 
 void link_stop(struct link *l)

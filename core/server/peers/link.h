@@ -2,8 +2,8 @@
  *
  * Each server dials every other: two connections a pair, each with one sender. So there is
  * no question of who keeps which when both dial at once, and a broken one is replaced by
- * the side that needs it. The other side answers with its hello and is silent then; we go
- * on reading only to notice the end.
+ * the side that needs it. The other side answers with its hello, and then sends only
+ * receipts. A server of a release before 0.3 sends none, and its link is not paced (pacer.h).
  *
  *     IDLE      -> RESOLVING [dial]         after a delay of 20..200 ms; IDLE again where no
  *                                           address is known
@@ -23,7 +23,11 @@
 #define CORE_SERVER_PEERS_LINK_H
 
 #include "core/server/net/out.h"
+#include "core/server/peers/pacer.h"
 #include "core/server/peers/peer_context.h"
+
+/* The limit for dialling and greeting doubles after each attempt that exceeds it. */
+enum { LINK_GREETING_MS_MIN = 500, LINK_GREETING_MS_MAX = 2000 };
 
 enum link_state {
     LINK_IDLE = 1,
@@ -47,11 +51,14 @@ struct link {
     enum link_state state;
     bool stopping;
     uint32_t delay_ms; /* before the next dial */
+    uint32_t greeting_limit_ms;
+    uint64_t dialled_ms;
     uv_timer_t timer;  /* IDLE: the delay. DIALLING, GREETING: the time limit */
     uv_getaddrinfo_t resolve;
     uv_connect_t connect;
     uv_tcp_t tcp;
     struct out out;
+    struct pacer pacer;
     struct seal *seal; /* NULL: this connection is plain */
     bool is_plain_next; /* the next one is to be */
     bool speaks_tls; /* that server, when it connected here last */
@@ -62,6 +69,9 @@ struct link {
 struct link *link_new(struct peer_context *context, uint32_t node);
 /* Dropped unless UP, and when too much is queued already: Paxos stands loss. */
 void link_send(struct link *l, struct bytes body);
+/* Measures the round trip: see pacer_probe(). */
+void link_probe(struct link *l);
+struct link_delay link_delay(struct link *l);
 /* Says again where this server is, and what time. */
 void link_tell_place(struct link *l);
 /* That server has connected, by TLS or not: so it can be dialled. Not to be called within an

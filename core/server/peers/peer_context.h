@@ -54,6 +54,7 @@ struct peer_context {
     bool (*frame)(void *peers, struct peer_id from, struct bytes body); /* false: none */
     void (*up)(void *peers, uint32_t node);
     void (*down)(void *peers, struct peer_id peer);
+    void (*active)(void *peers, struct peer_id peer); /* see peers_events */
     /* How that server has connected last. */
     void (*speaks_tls)(void *peers, uint32_t node, bool does);
     /* Where members are: places.h. */

@@ -15,8 +15,8 @@
 
 enum {
     HELD_BYTES_MAX = 64 << 20, /* waiting for our own disk; more is lost, which is legal */
-    GREETING_LIMIT_MS = 2000,
-    SWEEP_MS = 1000,
+    GREETING_LIMIT_MS = LINK_GREETING_MS_MAX,
+    SWEEP_MS = PACER_PROBE_MS,
     GUESS_MS = 2000, /* many tries of the others to dial this server */
     THERE_MS = 1000, /* a founder greets several times in it */
     TWIN_MS = 3000, /* longer than it takes to notice that a machine has gone */
@@ -98,6 +98,25 @@ void peers_flush(struct peers *p)
     out_flush_all(&p->context.dirties, on_flushed);
 }
 
+struct link_delay peers_delay(struct peers *p, uint32_t node)
+{
+    struct link *l = p->links[node - 1];
+
+    return l == NULL ? (struct link_delay){ 0 } : link_delay(l);
+}
+
+nodes_set peers_congested(const struct peers *p)
+{
+    nodes_set congested = 0;
+
+    for (uint32_t id = 1; id <= NODES_MAX; id++) {
+        const struct link *l = p->links[id - 1];
+
+        if (l != NULL && pacer_is_congested(&l->pacer)) congested |= node_bit(id);
+    }
+    return congested;
+}
+
 /* --- what links and inlets tell --- */
 
 static void know_client(struct peers *p, uint32_t node, struct bytes client)
@@ -167,6 +186,7 @@ static void link_learn_level(struct peers *p, uint32_t node)
     if (l == NULL || l->state != LINK_UP || l->level_newest != 0) return;
     l->level_newest = p->places[node - 1].level_newest;
     link_tell_place(l);
+    link_probe(l);
 }
 
 static int on_greeted(void *ctx, const struct wire_hello *theirs)
@@ -367,6 +387,13 @@ static void on_down(void *ctx, struct peer_id peer)
     p->config.events.down(p->config.events.ctx, peer.node);
 }
 
+static void on_active(void *ctx, struct peer_id peer)
+{
+    struct peers *p = ctx;
+
+    if (p->config.identity->joined) p->config.events.active(p->config.events.ctx, peer);
+}
+
 static void on_speaks_tls(void *ctx, uint32_t node, bool does)
 {
     struct peers *p = ctx;
@@ -403,6 +430,26 @@ static void say_waiting(const struct peers *p)
              list);
 }
 
+static bool is_transferring(const struct peers *p)
+{
+    LIST_EACH(at, &p->inlets)
+    {
+        if (inlet_is_transferring(CONTAINER_OF(at, struct inlet, member))) return true;
+    }
+    for (uint32_t id = 1; id <= NODES_MAX; id++) {
+        if (p->links[id - 1] != NULL && !pacer_is_idle(&p->links[id - 1]->pacer)) return true;
+    }
+    return false;
+}
+
+static void probe_links(struct peers *p)
+{
+    if (is_transferring(p)) return;
+    for (uint32_t id = 1; id <= NODES_MAX; id++) {
+        if (p->links[id - 1] != NULL) link_probe(p->links[id - 1]);
+    }
+}
+
 static void on_sweep(uv_timer_t *timer)
 {
     struct peers *p = timer->data;
@@ -415,6 +462,7 @@ static void on_sweep(uv_timer_t *timer)
         bool silent = i->peer.node == 0 && now_ms - i->opened_ms > GREETING_LIMIT_MS;
         if (silent || ++count > INLETS_MAX) inlet_close(i);
     }
+    probe_links(p);
     if (++p->sweeps % SELDOM_SWEEPS != 0) return;
     if (!p->config.identity->joined) say_waiting(p);
     for (uint32_t id = 1; id <= NODES_MAX; id++) {
@@ -507,6 +555,7 @@ struct peers *peers_new(const struct peers_config *config)
                                         .frame = on_frame,
                                         .up = on_up,
                                         .down = on_down,
+                                        .active = on_active,
                                         .speaks_tls = on_speaks_tls,
                                         .next_place = places_next,
                                         .own_place = on_own_place,

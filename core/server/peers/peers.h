@@ -39,6 +39,8 @@ struct peers_events {
      * cluster, ERR_WRONG_CLUSTER), or not at all (ERR_NO_MEMBER), and is right: it must
      * stop. Or it stores a level that this program does not speak (ERR_OTHER_LEVEL). */
     void (*refused)(void *ctx, uint32_t node, int code);
+    /* Part of a long transfer arrived from `peer`, or was confirmed by it. */
+    void (*active)(void *ctx, struct peer_id peer);
 };
 
 struct peers_config {
@@ -66,6 +68,9 @@ void peers_free(struct peers *p);
 void peers_send(struct peers *p, nodes_set to, uint64_t after, struct bytes frame);
 void peers_durable(struct peers *p, uint64_t seq);
 void peers_flush(struct peers *p); /* once per turn */
+/* For struct replica_io. */
+struct link_delay peers_delay(struct peers *p, uint32_t node);
+nodes_set peers_congested(const struct peers *p);
 
 /* This server stores another level by now (identity.h): leaves those that do not speak it. Not
  * to be called within an event. */

@@ -27,6 +27,23 @@ void wire_frame_put(struct buf *out, struct bytes body)
     buf_put_bytes_raw(out, body);
 }
 
+size_t wire_frame_begin(struct buf *out)
+{
+    const size_t start = out->len;
+
+    buf_put_u64(out, 0);
+    return start;
+}
+
+void wire_frame_end(struct buf *out, size_t start)
+{
+    const size_t at = start + WIRE_FRAME_HEADER;
+    const struct bytes body = bytes_of(out->ptr + at, out->len - at);
+
+    buf_set_u32(out, start, (uint32_t)body.len);
+    buf_set_u32(out, start + 4, checksum(body));
+}
+
 enum wire_verdict wire_frame_next(struct bytes in, size_t body_max, struct bytes *body,
                                   size_t *len)
 {

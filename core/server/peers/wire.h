@@ -20,6 +20,8 @@
  *               connection comes from. Texts as above. Then the sender's wall clock u64, in
  *               milliseconds of UTC; sent again now and then
  *
+ * Between servers that support format version 3 there are also the frames of pieces.h.
+ *
  * `joined` is 0, or 1 + 2 * (newest level - 1): the levels that its sender speaks end there
  * (core/base/level.h). A program of level 1 sends 1, and takes anything but 0 for a yes.
  *
@@ -36,6 +38,9 @@
 enum { WIRE_VERSION = 4, WIRE_FRAME_HEADER = 8, WIRE_HELLO_BYTES_MAX = 512 };
 
 void wire_frame_put(struct buf *out, struct bytes body); /* appends */
+/* The same for a body that the caller appends between the two calls. */
+size_t wire_frame_begin(struct buf *out);
+void wire_frame_end(struct buf *out, size_t start);
 
 enum wire_verdict { WIRE_WHOLE = 1, WIRE_MORE, WIRE_BAD };
 /* Looks at the front of `in`. WHOLE: `body` is borrowed, *len is what to consume. */

@@ -1,0 +1,85 @@
+#include "core/replica/links.h"
+
+#include "core/paxos/members.h"
+#include "core/paxos/nodes.h"
+#include "core/replica/internal.h"
+
+/* The driver's clock and the replica's clock are rounded separately. */
+enum { ROUNDING_MS = 2 };
+
+struct link_delay links_delay(const struct replica *r, uint32_t node)
+{
+    if (r->io.link_delay == NULL) return (struct link_delay){ 0 };
+    return r->io.link_delay(r->io.ctx, node);
+}
+
+bool links_in_flight(const struct replica *r, uint32_t node, uint64_t sent_ms)
+{
+    const struct link_delay delay = links_delay(r, node);
+    const uint64_t age_ms = r->time.now_ms - sent_ms;
+
+    if (age_ms < delay.rtt_ms) return true;
+    return delay.backlog_ms > 0 && age_ms <= (uint64_t) delay.backlog_ms + ROUNDING_MS;
+}
+
+uint32_t links_rtt_ms_max(const struct replica *r)
+{
+    uint32_t rtt_ms = 0;
+
+    for (uint32_t i = 0; i < NODES_MAX; i++) {
+        if (r->links.delays[i].rtt_ms > rtt_ms) rtt_ms = r->links.delays[i].rtt_ms;
+    }
+    return rtt_ms;
+}
+
+nodes_set links_congested(const struct replica *r)
+{
+    return r->io.congested == NULL ? 0 : r->io.congested(r->io.ctx);
+}
+
+void links_before_step(struct replica *r, struct paxos_input *in)
+{
+    if (in->kind == PAXOS_IN_DURABLE) r->links.durable = in->seq;
+    if (in->kind != PAXOS_IN_TICK) return;
+    const nodes_set others = members_all(paxos_members(r->paxos)) & ~node_bit(r->self);
+
+    for (uint32_t id = 1; id <= NODES_MAX; id++) {
+        r->links.delays[id - 1] =
+            nodes_has(others, id) ? links_delay(r, id) : (struct link_delay){ 0 };
+    }
+    in->delays = r->links.delays;
+}
+
+static bool report_in_flight(const struct replica *r, struct ballot ballot)
+{
+    const struct vote_report *report = &r->links.report;
+    const struct link_delay delay = links_delay(r, ballot.node);
+
+    if (ballot_cmp(report->ballot, ballot) != 0) return false;
+    return report->after > r->links.durable || delay.backlog_ms > 0 ||
+           r->time.now_ms - report->sent_ms < delay.rtt_ms;
+}
+
+bool links_is_duplicate(struct replica *r, const struct paxos_send *s)
+{
+    const struct paxos_message *m = &s->message;
+    struct vote_report *report = &r->links.report;
+
+    if (m->kind != PAXOS_PROMISE || m->count == 0) return false;
+    if (m->index > 0) return report->is_dropped;
+    report->is_dropped = report_in_flight(r, m->ballot);
+    if (report->is_dropped) return true;
+    *report = (struct vote_report){ m->ballot, r->time.now_ms, s->after, false };
+    return false;
+}
+
+/* A minority of slow links does not hold back the others. Lifting a session's idle marker
+ * cannot wait, because all read rounds wait for it. */
+bool links_hold_requests(const struct replica *r)
+{
+    const nodes_set congested = links_congested(r);
+
+    if (congested == 0 || resolver_lifts_marks(r->resolver)) return false;
+    return !nodes_quorum(paxos_quorum_heard(r->paxos) & ~congested,
+                         paxos_members(r->paxos)->voters);
+}
