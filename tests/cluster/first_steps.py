@@ -19,6 +19,8 @@ from tidelock import BIN, TIDELOCK, Cluster, begin, make_folder, rule, run, same
 ROOT = os.path.realpath(os.path.join(HERE, "../.."))
 BUILD = os.environ["TIDELOCK_BUILD"]
 CLIENTS = os.path.join(ROOT, "examples/clients")
+MSGPACK = "-lmsgpack-c" if subprocess.call(["pkg-config", "--exists", "msgpack-c"]) == 0 \
+    else "-lmsgpackc"  # the library was renamed in version 6
 TOOLS = {"python": "python3", "js": "node", "go": "go", "java": "javac"}
 
 begin(200)
@@ -70,7 +72,7 @@ def prepare(language: str) -> None:
         for page in pages:
             write(page + ".c", blocks(page, "c")[0])
             execute("cc", "-Wall", "-Wextra", *flags, page + ".c", "-I" + ROOT + "/core/client",
-                    BUILD + "/libtidelock.a", "-lmsgpackc", "-lxxhash", "-lpthread", "-o", page)
+                    BUILD + "/libtidelock.a", MSGPACK, "-lxxhash", "-lpthread", "-o", page)
     elif language in ("python", "js"):
         name = "tidelock.py" if language == "python" else "tidelock.js"
         shutil.copy(os.path.join(CLIENTS, "python" if language == "python" else "javascript", name),

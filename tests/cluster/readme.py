@@ -17,6 +17,8 @@ from tidelock import BIN, Cluster, begin, make_folder, rule, run, same
 
 ROOT = os.path.realpath(os.path.join(HERE, "../.."))
 BUILD = os.environ["TIDELOCK_BUILD"]
+MSGPACK = "-lmsgpack-c" if subprocess.call(["pkg-config", "--exists", "msgpack-c"]) == 0 \
+    else "-lmsgpackc"  # the library was renamed in version 6
 LIMIT = 40
 PRELUDE = 'local c <close> = assert(require "tidelock".connect { session = true })\n'
 
@@ -75,7 +77,7 @@ def run_c(text):
         file.write(text)
     sanitized = ["-fsanitize=address,undefined"] if sanitizer() else []
     execute("cc", "-Wall", "-Wextra", *sanitized, "shown.c", "-I" + ROOT + "/core/client",
-            "build/libtidelock.a", "-lmsgpackc", "-lxxhash", "-lpthread", "-o", "shown")
+            "build/libtidelock.a", MSGPACK, "-lxxhash", "-lpthread", "-o", "shown")
     return execute("./shown")
 
 
