@@ -79,6 +79,13 @@ static uint64_t later(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
+/* Healed links are fast. Progress is required then, and the clients offer more than a slow
+ * link can carry. */
+static uint64_t link_kbit(const struct world *w)
+{
+    return (uint64_t) w->options.link_kbit * (w->healed != 0 ? 100 : 1);
+}
+
 /* Occupies the link, and returns when the bytes arrive. */
 static uint64_t transmit_us(struct world *w, const struct pipe *p, size_t len)
 {
@@ -88,7 +95,7 @@ static uint64_t transmit_us(struct world *w, const struct pipe *p, size_t len)
 
     l->carried += len;
     l->free_us = later(later(l->free_us, w->now_us), w->clogged_until_us[from][to]) +
-                 len * 8000 / w->options.link_kbit;
+                 len * 8000 / link_kbit(w);
     l->arrival_us = later(l->arrival_us, l->free_us + flight_us);
     return l->arrival_us;
 }
