@@ -144,20 +144,23 @@ static void put_holder(struct why *w, const struct layout *l, const struct node_
     buf_printf(out, ", token %llu\n", (unsigned long long) n->token);
 }
 
-/* Each place in the queue is a call that waits, the lowest the next one. */
+/* Each place in the queue is a call that waits, the lowest the next one. Nested locks may
+ * add children to either directory, but each place has an entry in both. */
 static void put_queue(struct why *w, const char *path)
 {
     const struct node_stat queue = stat_of(w, path, "/queue");
+    const uint64_t calls = queue.children == 0 ? 0 : stat_of(w, path, "/calls").children;
+    const uint64_t count = calls < queue.children ? calls : queue.children;
     struct names first = { 0 };
     char at[PATH_BYTES_MAX + 8], below[PATH_BYTES_MAX + 10];
 
-    if (queue.children == 0) return;
-    buf_printf(&w->text, "%llu wait", (unsigned long long) queue.children);
+    if (count == 0) return;
+    buf_printf(&w->text, "%llu wait", (unsigned long long) count);
     snprintf(at, sizeof at, "%s/queue", path);
     if (ask_about(w, METHOD_CHILDREN, at, take_names, &first) && first.count > 0) {
         snprintf(below, sizeof below, "/%s", first.at[0]);
         const struct node_stat next = stat_of(w, at, below);
-        if (next.there) {
+        if (next.there && next.owner != 0) {
             buf_printf(&w->text, ", the next one for ");
             put_age(&w->text, age_of(w, next.since_ms));
             buf_printf(&w->text, ", session %llu", (unsigned long long) next.owner);

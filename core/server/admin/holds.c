@@ -42,18 +42,28 @@ static const char *kind_of(struct bytes path, struct bytes *of)
     return NULL;
 }
 
-static uint64_t count_waiting(struct kv_view *v, struct bytes of)
+static uint64_t count_children(struct kv_view *v, struct bytes of, const char *directory)
 {
     struct buf path = { 0 };
     struct node n;
 
     buf_put_bytes_raw(&path, of);
-    buf_put_bytes_raw(&path, BYTES_LIT("/queue"));
+    buf_put_bytes_raw(&path, bytes_str(directory));
     const uint64_t count = path.len <= PATH_BYTES_MAX && node_read(v, buf_bytes(&path), &n)
                                ? (uint64_t) node_stat(&n).num_children
                                : 0;
     buf_fini(&path);
     return count;
+}
+
+/* Nested locks may add children to either directory, but each waiter has an entry in both.
+ */
+static uint64_t count_waiting(struct kv_view *v, struct bytes of)
+{
+    const uint64_t places = count_children(v, of, "/queue");
+    const uint64_t calls = count_children(v, of, "/calls");
+
+    return calls < places ? calls : places;
 }
 
 bool holds_each(struct kv_view *v, struct buf *after, hold_fn each, void *ctx)

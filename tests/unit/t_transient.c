@@ -1,0 +1,98 @@
+/* t_transient.c -- transient nodes and lock delays in a single transaction. The rules that
+ * need time and recipes are in tests/recipes/cleanup_test.lua and recipes/lock_test.lua. */
+#include "core/base/errors.h"
+#include "core/base/level.h"
+#include "core/tree/lock_delay.h"
+#include "core/tree/transient.h"
+#include "tests/lib/tx_rig.h"
+
+enum { DELAY_MS = 5000 };
+
+static void grant_at_level(uint32_t level)
+{
+    const struct tx_creation how = { .flags = TX_EPHEMERAL | TX_PARENTS | TX_TRANSIENT,
+                                     .linger_ms = DELAY_MS };
+
+    begin();
+    t.level = level;
+    IS(tx_create_as(&t, BYTES_LIT("/a/l/holder"), BYTES_LIT("1"), &how, &created), 0);
+    keep_tx();
+    t.level = level;
+}
+
+static enum node_life life_of(const char *path)
+{
+    struct node n = { 0 };
+
+    OK(tx_read(&t, bytes_str(path), &n));
+    return n.life;
+}
+
+static void earlier_format_levels_get_persistent_directories(void)
+{
+    for (uint32_t level = LEVEL_FIRST; level <= LEVEL_0_3; level++) {
+        grant_at_level(level);
+        IS(life_of("/a"), level < LEVEL_0_3 ? NODE_STAYS : NODE_TRANSIENT);
+        end();
+    }
+}
+
+static void a_touch_and_a_copy_make_nodes_persistent(void)
+{
+    uint64_t nodes;
+
+    grant_at_level(LEVEL_0_3);
+    IS(tx_copy(&t, BYTES_LIT("/a/l"), BYTES_LIT("/a/copy"), &nodes), 0);
+    IS(life_of("/a"), NODE_STAYS);
+    IS(life_of("/a/copy"), NODE_STAYS);
+    IS(life_of("/a/l"), NODE_TRANSIENT);
+    IS(tx_touch(&t, BYTES_LIT("/a/l")), 0);
+    IS(life_of("/a/l"), NODE_STAYS);
+    keep_tx();
+    end();
+}
+
+/* A cell for each release would leave a tombstone that the leader has to pass later. */
+static void a_release_does_not_move_the_expiry_cell(void)
+{
+    struct node before, after;
+
+    grant_at_level(LEVEL_0_3);
+    OK(tx_read(&t, BYTES_LIT("/a/l"), &before));
+    t.clock_ms += 1000;
+    IS(tx_delete(&t, BYTES_LIT("/a/l/holder"), -1), 0);
+    OK(tx_read(&t, BYTES_LIT("/a/l"), &after));
+    IS(after.expires, before.expires);
+    IS(after.used_ms, before.used_ms + 1000);
+    IS(lock_delay_left_ms(&t, BYTES_LIT("/a/l/holder")), 0);
+    end();
+}
+
+static void a_delay_starts_despite_a_full_disk_and_all_limits(void)
+{
+    for (int recursive = 0; recursive <= 1; recursive++) {
+        struct tx_deleted deleted;
+
+        grant_at_level(LEVEL_0_3);
+        t.session = 0;
+        t.full = true;
+        t.limits.nodes = t.ops_max = 1;
+        IS(recursive ? tx_delete_tree(&t, BYTES_LIT("/a"), false, &deleted)
+                     : tx_delete(&t, BYTES_LIT("/a/l/holder"), -1),
+           0);
+        keep_tx();
+        IS(lock_delay_left_ms(&t, BYTES_LIT("/a/l/holder")), DELAY_MS);
+        end();
+    }
+}
+
+int main(void)
+{
+    seed = tap_seed(1);
+    TEST(earlier_format_levels_get_persistent_directories);
+    TEST(a_touch_and_a_copy_make_nodes_persistent);
+    TEST(a_release_does_not_move_the_expiry_cell);
+    TEST(a_delay_starts_despite_a_full_disk_and_all_limits);
+    buf_fini(&created);
+    return tap_done();
+}
