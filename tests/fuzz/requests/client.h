@@ -46,7 +46,7 @@ extern bool trace_messages;
 /* --- msgpack.c --- */
 
 /* Creates the users, their rules and the probe recipes, and raises the format level. */
-void msgpack_prepare(struct client *admin, uint32_t level, bool users, bool triggers);
+void msgpack_prepare(struct client *admin, uint32_t level, bool users);
 void msgpack_print_gaps(void); /* methods and functions that never succeeded */
 
 #endif

@@ -49,7 +49,7 @@ static void start(void)
             .server = i,
         };
     }
-    msgpack_prepare(&clients[0], o.level_newest, o.access != ACCESS_OPEN, one_in(4));
+    msgpack_prepare(&clients[0], o.level_newest, o.access != ACCESS_OPEN);
 }
 
 static void send_request(struct client *c)

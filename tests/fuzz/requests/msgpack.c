@@ -157,6 +157,9 @@ static void pack_value(struct buf *out, const struct client *c, const struct spe
     const uint32_t source = choose(64);
 
     if (source < 48 && pack_session_value(out, c, spec, v->name)) return;
+    if (source < 48 && (is(v->name, "since") || is(v->name, "at_least")) &&
+        value_pack_remembered(out, BYTES_LIT("zxid")))
+        return;
     if (source < 56 && v->type != 'p' && value_pack_remembered(out, v->name)) return;
     switch (source == 63 ? 'v' : v->type) {
     case 'p':
@@ -270,17 +273,55 @@ static void send_generated(struct client *c, enum method method)
     send_request(c, method, operation, &params);
 }
 
+static void send_node(struct client *c, enum method method, struct bytes path,
+                      struct bytes data)
+{
+    struct buf params = { 0 };
+
+    pack_array(&params, method == METHOD_CREATE ? 3 : 2);
+    pack_str(&params, path);
+    pack_bin(&params, data);
+    if (method == METHOD_CREATE) {
+        pack_map(&params, 1);
+        pack_cstr(&params, "parents");
+        pack_bool(&params, true);
+    }
+    send_request(c, method, method, &params);
+}
+
+static void send_recipe(struct client *c, enum method method, struct bytes name,
+                        struct bytes source)
+{
+    struct buf path = { 0 };
+
+    buf_put_text(&path, SCRIPT_DIRECTORY "/");
+    buf_put_bytes_raw(&path, name);
+    send_node(c, method, value_keep(&path), source);
+}
+
+static void send_any_recipe(struct client *c)
+{
+    static const char *const names[] = { "triggers", "triggers", "probe", "lock" };
+    const struct bytes name = one_in(4) ? value_data() : bytes_str(CHOOSE_IN(names));
+    const struct bytes source = recipes_source();
+
+    send_recipe(c, one_in(2) ? METHOD_CREATE : METHOD_SET, name, source);
+}
+
 static void send_any(struct client *c)
 {
-    static const enum method frequent[] = { METHOD_CALL,   METHOD_CALL,   METHOD_CALL,
-                                            METHOD_CALL,   METHOD_CALL,   METHOD_QUERY,
-                                            METHOD_CREATE, METHOD_CREATE, METHOD_SET,
-                                            METHOD_MULTI,  METHOD_WATCH };
+    static const enum method frequent[] = {
+        METHOD_CALL,        METHOD_CALL,       METHOD_CALL, METHOD_CALL,  METHOD_CALL,
+        METHOD_CALL,        METHOD_CALL,       METHOD_CALL, METHOD_QUERY, METHOD_CREATE,
+        METHOD_CREATE,      METHOD_SET,        METHOD_SET,  METHOD_MULTI, METHOD_WATCH,
+        METHOD_DELETE_TREE, METHOD_CALL_CANCEL
+    };
     const enum method method =
         one_in(3) ? (enum method)(1 + choose(METHOD_COUNT - 1)) : CHOOSE_IN(frequent);
 
     values_pick_result();
-    send_generated(c, method);
+    if (method == METHOD_SET && one_in(4)) send_any_recipe(c);
+    else send_generated(c, method);
 }
 
 static void send_and_wait(struct client *c, enum method method, struct buf *params)
@@ -319,9 +360,7 @@ static void use_result(struct client *c, uint32_t operation, const msgpack_objec
 
     succeeded[operation] = true;
     if (operation >= METHOD_COUNT) succeeded[METHOD_CALL] = true;
-    /* These results contain the process id or measured times, which differ between runs. */
-    if (operation != METHOD_STATUS && operation != METHOD_HELLO)
-        values_remember(value != NULL ? value : result);
+    if (operation != METHOD_HELLO) values_remember(value != NULL ? value : result);
     if (operation != METHOD_SESSION_OPEN) return;
     CHECK(secret.len == sizeof c->secret);
     memcpy(c->secret, secret.ptr, secret.len);
@@ -386,17 +425,9 @@ static void send_texts(struct client *c, enum method method, const char *first,
 
 static void put_recipe(struct client *c, const struct recipe_shipped *recipe)
 {
-    struct buf params = { 0 };
-    char path[128];
-
-    snprintf(path, sizeof path, SCRIPT_DIRECTORY "/%s", recipe->name);
-    pack_array(&params, 3);
-    pack_cstr(&params, path);
-    pack_bin(&params, bytes_of(recipe->source, recipe->len));
-    pack_map(&params, 1);
-    pack_cstr(&params, "parents");
-    pack_bool(&params, true);
-    send_and_wait(c, METHOD_CREATE, &params);
+    send_recipe(c, METHOD_CREATE, bytes_str(recipe->name),
+                bytes_of(recipe->source, recipe->len));
+    cluster_run(RESPONSE_US);
 }
 
 static void raise_level(struct client *c, uint32_t level)
@@ -410,12 +441,13 @@ static void raise_level(struct client *c, uint32_t level)
     }
 }
 
-void msgpack_prepare(struct client *admin, uint32_t level, bool users, bool triggers)
+void msgpack_prepare(struct client *admin, uint32_t level, bool users)
 {
     client_connect(admin, true);
     raise_level(admin, level);
-    put_recipe(admin, &PROBE_RECIPES[0]);
-    if (triggers) put_recipe(admin, &PROBE_RECIPES[1]);
+    put_recipe(admin, &PROBE_RECIPES[PROBE_PROBE]);
+    if (one_in(2)) send_node(admin, METHOD_CREATE, BYTES_LIT("/a/b"), BYTES_LIT("1"));
+    if (one_in(4)) put_recipe(admin, &PROBE_RECIPES[PROBE_TRIGGERS]);
     if (!users) return;
     send_texts(admin, METHOD_USER_ADD, "ann", NULL, "cert", CERT_ANN);
     send_texts(admin, METHOD_USER_ADD, "bob", NULL, "cert", CERT_BOB);

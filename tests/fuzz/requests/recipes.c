@@ -169,7 +169,7 @@ struct bytes recipes_word(void)
 
 struct bytes recipes_source(void)
 {
-    const struct recipe_shipped *r = &PROBE_RECIPES[choose(2)];
+    const struct recipe_shipped *r = &PROBE_RECIPES[choose(PROBE_COUNT)];
 
     if (one_in(4)) r = &RECIPES_SHIPPED[choose(recipe_count)];
     return bytes_of(r->source, r->len);
@@ -236,13 +236,13 @@ static void pack_builtin_call(struct buf *out, const struct function *f)
 static const char *signature_of(const char *name)
 {
     static const char *const signatures[][2] = {
-        { "now", "" },          { "clock", "" },      { "children", "pdn" },
-        { "each", "pd" },       { "page", "pdn" },    { "find", "pd" },
-        { "owned", "pp" },      { "granted", "pnd" }, { "enter", "pd" },
-        { "create", "pdc" },    { "set", "pdv" },     { "delete", "pv" },
-        { "check", "ak" },      { "validate", "pd" }, { "fail", "dda" },
-        { "log", "ada" },       { "wait", "ppw" },    { "call", "f" },
-        { "wait_gone", "ppw" },
+        { "now", "" },        { "clock", "" },      { "children", "pdn" },
+        { "each", "pd" },     { "page", "pdn" },    { "find", "pd" },
+        { "owned", "pp" },    { "granted", "pnd" }, { "enter", "pd" },
+        { "create", "pdc" },  { "set", "pdv" },     { "delete", "pv" },
+        { "check", "ak" },    { "validate", "pd" }, { "fail", "dda" },
+        { "log", "ada" },     { "wait", "ppw" },    { "call", "f" },
+        { "reserve", "pdd" }, { "waiters", "pdn" }, { "wait_gone", "ppw" },
     };
 
     for (size_t i = 0; i < COUNT_OF(signatures); i++) {
@@ -254,7 +254,8 @@ static const char *signature_of(const char *name)
 static void pack_create_options(struct buf *out)
 {
     static const char *const names[] = { "parents",   "ephemeral", "sequential",
-                                         "container", "ttl",       "linger" };
+                                         "container", "transient", "attached",
+                                         "ttl",       "linger" };
     const uint32_t count = choose(4);
 
     pack_map(out, count);
@@ -262,13 +263,15 @@ static void pack_create_options(struct buf *out)
         const uint32_t which = i == 0 ? 0 : choose(COUNT_OF(names));
 
         pack_cstr(out, names[which]);
-        if (which < 4) pack_bool(out, true);
+        if (which < COUNT_OF(names) - 2) pack_bool(out, true);
         else pack_uint(out, value_number());
     }
 }
 
 static void pack_tx_argument(struct buf *out, char type)
 {
+    static const char *const set_options[] = { "version", "version", "transient",
+                                               "shared" };
     static const char *const kinds[] = {
         "path", "natural?", "number", "table", "any", "?"
     };
@@ -279,7 +282,7 @@ static void pack_tx_argument(struct buf *out, char type)
     if (type == 'n') pack_int(out, value_integer());
     if (type == 'a') value_pack_any(out);
     if (type == 'c') pack_create_options(out);
-    if (type == 'v') pack_cstr(out, "version"), pack_int(out, value_integer());
+    if (type == 'v') pack_cstr(out, CHOOSE_IN(set_options)), pack_int(out, value_integer());
     if (type == 'w') pack_cstr(out, "within"), pack_uint(out, value_number());
     if (type == 'k') pack_str(out, value_data()), pack_cstr(out, CHOOSE_IN(kinds));
     if (type == 'f') recipes_pack_call(out, recipes_choose());

@@ -11,6 +11,7 @@
 #include "lua/shipped.h"
 
 extern const struct recipe_shipped PROBE_RECIPES[]; /* the Lua files of this directory */
+enum { PROBE_PROBE, PROBE_TRIGGERS, PROBE_VERSIONED, PROBE_COUNT };
 
 void recipes_init(void); /* once */
 

@@ -12,7 +12,7 @@ mkdir -p "$corpus"
 
 # Full allocation stacks and the entropic schedule each cost about a quarter of the time.
 # Replaying an input without this script shows the full stacks.
-export ASAN_OPTIONS=malloc_context_size=3 UBSAN_OPTIONS=print_stacktrace=1
+export ASAN_OPTIONS=malloc_context_size=3:allow_addr2line=1 UBSAN_OPTIONS=print_stacktrace=1
 exec "$build/bin/tidelock-fuzz-requests" -entropic=0 -max_len=2048 -reload=0 -print_funcs=0 \
     -timeout=120 -report_slow_units=60 -print_final_stats=1 -max_total_time="$seconds" \
     -artifact_prefix="$(dirname "$corpus")/" "$@" "$corpus"

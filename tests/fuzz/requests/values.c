@@ -295,7 +295,7 @@ struct bytes value_text(struct bytes name)
         { "name", { "ann", "bob", WHO_ANYBODY_NAME, WHO_ADMIN_NAME } },
         { "user", { "ann", "bob", WHO_ANYBODY_NAME, WHO_ADMIN_NAME } },
         { "cert", { CERT_ANN, CERT_BOB, "urn:eve", "eve.example" } },
-        { "peer", { "node4:1", "node2:1", "[::1]:65535", "node5" } },
+        { "peer", { "node4:1", "node2:1", "[::1]:65535", "10.0.0.5:1" } },
         { "client", { "node4:2", "node2:2", "[::1]:65535", "node5:0" } },
     };
 

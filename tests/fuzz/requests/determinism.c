@@ -1,0 +1,21 @@
+/* determinism.c -- the linker redirects the server's calls for the real time and the
+ * process id here, because both appear in responses. tests/sim/front.c replaces
+ * getrandom(). */
+#include <sys/types.h>
+#include <time.h>
+
+#include "tests/fuzz/requests/cluster.h"
+
+int __wrap_clock_gettime(clockid_t clock, struct timespec *now)
+{
+    const uint64_t us = cluster_now_us();
+
+    now->tv_sec = (time_t) (us / 1000000) + (clock == CLOCK_REALTIME ? 1700000000 : 1);
+    now->tv_nsec = (long) (us % 1000000 * 1000);
+    return 0;
+}
+
+pid_t __wrap_getpid(void)
+{
+    return 4242;
+}
