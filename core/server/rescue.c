@@ -105,6 +105,13 @@ static void on_up(void *ctx, uint32_t node)
     r->snapshots.others_ms = 0;
 }
 
+/* There is no election timer to extend. */
+static void on_active(void *ctx, struct peer_id peer)
+{
+    (void) ctx;
+    (void) peer;
+}
+
 static void on_down(void *ctx, uint32_t node)
 {
     (void) ctx;
@@ -228,7 +235,8 @@ static int fetch(struct rescue *r, const struct config *c, const struct address 
                                          .cluster = config_cluster_hash(c),
                                          .seed = claim->process,
                                          .events = { r, on_frame, on_meets, on_speaks,
-                                                     on_up, on_down, on_refused } };
+                                                     on_up, on_down, on_refused,
+                                                     on_active } };
 
     CHECK(uv_loop_init(&r->loop) == 0);
     CHECK(uv_timer_init(&r->loop, &r->turn) == 0);
