@@ -388,7 +388,7 @@ static const struct command commands[] = {
     { "session list", "", "list the sessions, and whose they are",
       "Those whose client is connected. One that has lost its client ends by itself.", 0, 0, 0,
       false, command_session_list },
-    { "session end", "ID", "end a session: what it held is free",
+    { "session end", "ID", "end a session: its locks are free after their delay",
       "For one whose program hangs with a lock. That program is told that its session is over.",
       0, 1, 1, false, command_session_end },
     { "transfer", "", "let another server lead", TRANSFER_HELP, FLAG_BIT(NEXT_LEADER), 0, 0, false,
