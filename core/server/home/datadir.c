@@ -264,6 +264,7 @@ int datadir_open(struct datadir *d, struct config *c, char why[CONFIG_WHY_MAX])
     code = lock_take(d, why);
     if (code != 0) return code;
     code = place_settle(d, c, why);
+    if (code == 0) identity_reserve_space(&d->identity);
     if (code != 0) datadir_close(d);
     return code;
 }
@@ -309,6 +310,7 @@ int datadir_set_state_aside(const struct datadir *d, char why[CONFIG_WHY_MAX])
 
 void datadir_close(struct datadir *d)
 {
+    identity_release_space(&d->identity);
     if (d->temporary) os_remove_tree(d->path);
     close(d->lock);
 }

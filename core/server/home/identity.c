@@ -560,13 +560,37 @@ int identity_refound(struct identity *i, uint32_t number, char *why)
     return replace(i, &next, why);
 }
 
+void identity_reserve_space(struct identity *i)
+{
+    if (i->spare_fd > 0) return;
+    const int fd = open(i->folder, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+
+    if (fd < 0) return;
+    i->spare_fd = fd;
+    if (posix_fallocate(fd, 0, IDENTITY_BYTES_MAX) != 0) identity_release_space(i);
+}
+
+void identity_release_space(struct identity *i)
+{
+    if (i->spare_fd > 0) close(i->spare_fd);
+    i->spare_fd = 0;
+}
+
 int identity_set_level(struct identity *i, uint32_t level, char *why)
 {
     struct identity next = *i;
 
     CHECK(level >= LEVEL_FIRST && level <= LEVEL_NEWEST);
     next.level = level;
-    return replace(i, &next, why);
+    int code = identity_write(&next, why);
+
+    if (code != 0 && i->spare_fd > 0) {
+        identity_release_space(i);
+        code = identity_write(&next, why);
+    }
+    if (code == 0) i->level = level;
+    identity_reserve_space(i); /* the replaced file has freed its space */
+    return code;
 }
 
 int identity_remove(struct identity *i, char *why)

@@ -53,6 +53,7 @@ struct identity {
     uint64_t known[NODES_MAX];   /* by id - 1; 0 = not met */
     uint64_t founding;           /* 0 until joined */
     uint64_t before[IDENTITY_BEFORE_MAX]; /* the foundings that it was recovered from; 0: no more */
+    int spare_fd; /* see identity_reserve_space(); 0 = none */
     bool joined, removed, recovering;
     bool superseded; /* not joined, and the configuration names other members by now */
     bool is_new; /* joined, and has promised nothing yet: no log is missed */
@@ -103,6 +104,11 @@ int identity_recovering(struct identity *i, char *why);
 int identity_refound(struct identity *i, uint32_t number, char *why);
 /* Before anything of that level is written, and after all above it has gone. */
 int identity_set_level(struct identity *i, uint32_t level, char *why);
+/* Holds disk space in an unnamed file. identity_set_level() frees it when the disk is full,
+ * because a server that cannot record a higher level has to exit. Does nothing if the file
+ * system cannot provide the space. */
+void identity_reserve_space(struct identity *i);
+void identity_release_space(struct identity *i);
 /* The cluster goes on without this directory. */
 int identity_remove(struct identity *i, char *why);
 
