@@ -14,7 +14,10 @@
 #include "core/base/errors.h"
 #include "core/base/level.h"
 
-enum { LOOK_US = 50000 };
+enum {
+    LOOK_US = 50000,
+    ATTEMPT_MS = 2000, /* a leader that has died must not use up the command's timeout */
+};
 
 static struct servers servers;
 static struct probe probes[SERVERS_MAX];
@@ -171,7 +174,8 @@ static int ask_leader(const struct options *o, const struct server *leader, uint
     ask_init(&a, o, METHOD_UPGRADE, false);
     pack_uint(&a.params, level);
     a.args_count = 1;
-    remote_open_one(&remote, leader, o->timeout_ms);
+    if (a.limit_ms > ATTEMPT_MS) a.limit_ms = ATTEMPT_MS;
+    remote_open_one(&remote, leader, (uint32_t) a.limit_ms);
     const int code = ask_send(&a, &remote, NULL, NULL);
     snprintf(message, size, "%.500s", remote.message);
     remote_close(&remote);
@@ -217,6 +221,7 @@ static int request_level(const struct options *o, uint32_t level, uint64_t until
         if (code == 0) return CLI_OK;
         /* A new leader has not yet received a response from every healthy member. */
         const bool retry = code == ERR_UNREACHABLE || code == ERR_STOPPING ||
+                           code == ERR_NO_QUORUM ||
                            (code == ERR_NOT_ALL_READY && all_support(level));
         if (!retry || clock_now_ms() >= until_ms)
             return report_error(o->command, code, message);
