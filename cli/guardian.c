@@ -145,6 +145,12 @@ void guardian_over(struct guardian *g)
     wake(g);
 }
 
+void guardian_revoked(struct guardian *g)
+{
+    if (!g->page->over) g->page->revoked = true;
+    guardian_over(g);
+}
+
 bool guardian_variable(struct guardian *g, const char *name, const char *value)
 {
     struct guardian_page *page = g->page;

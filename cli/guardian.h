@@ -76,6 +76,8 @@ void guardian_session(struct guardian *g, const struct client_session *session);
 void guardian_deadline(struct guardian *g, uint64_t deadline_ms);
 /* The lease is over: the command is stopped at once, or never starts. */
 void guardian_over(struct guardian *g);
+/* The same, because the grant's node was deleted while the session lives. */
+void guardian_revoked(struct guardian *g);
 
 /* Sets a variable of the command's environment; before guardian_run(). False: no room. */
 bool guardian_variable(struct guardian *g, const char *name, const char *value);

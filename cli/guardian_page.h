@@ -18,6 +18,7 @@ struct guardian_page {
     /* Written by the holder, or by the standby in its place. */
     _Atomic uint64_t deadline_ms; /* UINT64_MAX: none */
     _Atomic bool over;            /* the session ended then: stop the command now */
+    _Atomic bool revoked;         /* set before `over`: the grant's node was deleted */
     _Atomic uint64_t session;     /* 0: none; set after the secret */
     size_t secret_len;
     uint8_t secret[SESSION_SECRET_BYTES_MAX];

@@ -29,6 +29,7 @@ struct holding {
     int signals;                    /* a signalfd */
     char path[PATH_BYTES_MAX + 64]; /* of the grant */
     uint64_t token;                 /* 0: not granted */
+    struct client_grant *grant;     /* watches the grant's node while the command runs */
     bool interrupted;               /* the command, by ^C */
     int status; /* of ours: the command's, or what ended the wait for the grant */
 };
@@ -187,7 +188,8 @@ static void give_back(struct holding *h)
 {
     struct client_request request = { .method = METHOD_CALL,
                                       .args_count = 2,
-                                      .write = true };
+                                      .write = true,
+                                      .on_rejected = CLIENT_RETRY_ALWAYS };
     struct buf params = { 0 };
     int code;
 
@@ -268,12 +270,25 @@ static void keep(struct holding *h)
     }
 }
 
+/* A server of an earlier release may not let this user watch the node. The command then runs
+ * for as long as the session lives. */
+static void on_grant_end(void *ctx, int code)
+{
+    struct holding *h = ctx;
+
+    if (code == ERR_NO_NODE) guardian_revoked(&h->guardian);
+}
+
 /* Runs the command under what was granted; returns the exit status. */
 static int run_guarded(struct holding *h)
 {
     tell_guardian(h);
+    h->grant = client_core_grant_watch(h->remote.connection.core, clock_now_ms(),
+                                       bytes_str(h->path), h->token, on_grant_end, h);
+    h->remote.connection.next_ms = 0; /* it is sent at once */
     start_command(h);
     keep(h);
+    client_grant_free(h->grant);
     if (!guardian_stopped(&h->guardian)) {
         if (!session_is_over(h)) give_back(h);
         h->interrupted = guardian_had_terminal(&h->guardian) &&

@@ -123,6 +123,9 @@ static int hopeless(struct remote *r)
                        (code == ERR_UNREACHABLE && client_core_ready(r->connection.core) > 0);
 
     if (code == 0 || waits) return 0;
+    if (client_core_ready(r->connection.core) == ERR_BUSY) {
+        return fail(r, code, client_core_parted(r->connection.core));
+    }
     return fail(r, code, code == ERR_UNREACHABLE || dial->state == DIAL_DOWN ? dial->why : "");
 }
 

@@ -332,6 +332,12 @@ static uint64_t earlier(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
+static const char *why_lease_ends(const struct guardian_page *page)
+{
+    if (page->revoked) return "another client deleted the grant";
+    return page->over ? "the session is over" : "the session could not be renewed";
+}
+
 /* Returns when it wants to be called again. */
 static uint64_t supervise(struct supervisor *s)
 {
@@ -340,7 +346,7 @@ static uint64_t supervise(struct supervisor *s)
     if (s->orphan && !s->stopping) {
         stop(s, "the process that started the command is gone");
     } else if (!s->stopping && now >= stop_at_ms(s)) {
-        stop(s, s->page->over ? "the session is over" : "the session could not be renewed");
+        stop(s, why_lease_ends(s->page));
     }
     pass_signals_on(s);
     tell_orphans(s);

@@ -80,6 +80,10 @@ enum error {
 #undef X
 };
 
+/* The message of ERR_DISK_FULL when every server would return it. */
+#define ERROR_CLUSTER_FULL                                                                 \
+    "no space is left on the disks of a majority of servers: delete nodes or add disk space"
+
 /* The wire name ("no_node") and the text of a code; "unknown" for a code not in the table.
  * Both are static strings. */
 const char *error_name(int code);

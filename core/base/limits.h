@@ -49,6 +49,13 @@
  * acknowledgement of all that is asked behind it, so it is far more than may wait at once. */
 #define SESSION_RESULTS_MAX        16384u
 #define SESSION_CALLS_MAX          4096u /* of one session, that wait at once */
+/* Exceptions in one selective acknowledgement: every waiting call, and as many in flight. */
+#define SESSION_EXCEPT_MAX         (2 * SESSION_CALLS_MAX)
+/* Stored results that a session may keep whatever its user's other sessions hold, so that a
+ * client that acknowledges can always write. */
+#define SESSION_FREE_BYTES         LIMIT(16384u, 256u)
+/* While the disk is full, a user's share of stored results shrinks to this. */
+#define FULL_DISK_RESULT_BYTES_MAX (1u << 20)
 
 /* Requests at one server that are not yet answered: what fits in memory at the
  * largest request would not, so bytes are bounded too. */

@@ -108,10 +108,19 @@ void call_guard(struct client_call *call, const tl_guard *guard)
     pack_uint(b, guard->token);
 }
 
+/* Built-in recipes give a grant back through a function of one of these names. */
+static bool is_release(const char *function)
+{
+    const char *dot = function == NULL ? NULL : strchr(function, '.');
+
+    return dot != NULL && (strcmp(dot, ".release") == 0 || strcmp(dot, ".resign") == 0);
+}
+
 void call_function(struct client_call *call, tl_client *c, enum method method,
                    const char *function)
 {
     call_begin(call, c, method);
+    if (is_release(function)) call->request.on_rejected = CLIENT_RETRY_ALWAYS;
     if (function == NULL) call_fail(call, ERR_NO_FUNCTION, NULL);
     pack_cstr(call_arg(call), function == NULL ? "" : function);
 }
@@ -225,6 +234,9 @@ static uint64_t core_ask(struct client_call *call, struct asking *a)
     r->options = buf_bytes(&call->options);
     r->limit_ms = core_limit(call->limit_ms == 0 ? call->timeout_ms : call->limit_ms);
     r->send_limit_ms = call->persists ? 0 : core_limit(call->timeout_ms);
+    if (call->persists && r->on_rejected == CLIENT_RETRY_BRIEFLY) {
+        r->on_rejected = CLIENT_RETRY_UNLESS_PERSISTENT;
+    }
     r->done = asking_ended;
     r->ctx = a;
     return client_core_request(call->client->core, client_now_ms(), r);

@@ -405,7 +405,9 @@ int tl_open(const tl_options *options, tl_client **client)
 
 static bool is_shut_out(const tl_client *c)
 {
-    return connection_trouble(&c->connection, client_now_ms()) == ERR_BAD_KEY;
+    const int code = connection_trouble(&c->connection, client_now_ms());
+
+    return code == ERR_BAD_KEY || code == ERR_BUSY;
 }
 
 static int wait_ready(tl_client *c)
@@ -419,19 +421,22 @@ static int wait_ready(tl_client *c)
            atomic_load(&c->interrupts) == 0 && !is_shut_out(c)) {
         client_wait(c, &c->turned, until);
     }
-    const bool shut_out = ready == 0 && is_shut_out(c);
+    const int shut_out = ready == 0 && is_shut_out(c) ? c->connection.shut_out_code : 0;
     if (ready == 0) ready = client_core_trouble(c->core);
     const int file_code = c->file_code;
-    snprintf(why, sizeof why, "%s", c->connection.dial.why);
+    const bool over_share = client_core_ready(c->core) == ERR_BUSY;
+
+    snprintf(why, sizeof why, "%s",
+             over_share ? client_core_parted(c->core) : c->connection.dial.why);
     client_unlock(c);
     if (file_code != 0) return client_fail(file_code, c->session_file.why);
     if (ready == 1) return 0;
-    if (shut_out) return client_fail(ERR_BAD_KEY, why);
+    if (shut_out != 0) return client_fail(shut_out, why);
     if (atomic_load(&c->interrupts) > 0) {
         return client_fail(ERR_CANCELLED, "tl_interrupt() ended the call");
     }
     if (ready == 0) return client_fail(ERR_UNREACHABLE, why[0] == '\0' ? NULL : why);
-    return client_fail(ready, NULL);
+    return client_fail(ready, over_share ? why : NULL);
 }
 
 int tl_connect(const tl_options *options, tl_client **client)

@@ -10,7 +10,7 @@
  *     call.c      building a request; asking it, with a callback or waiting
  *     answer.c    a completion's result, as the program gets it
  *     nodes.c many.c recipes.c   the calls, each blocking and not
- *     watch.c election.c observer.c config.c   what lives on a client and tells of changes
+ *     watch.c lock_watch.c election.c observer.c config.c   what lives on a client and tells of changes
  *     prefix.c value.c          paths as the program sees them; MessagePack made easy
  *
  * One lock, recursive, guards all of it: whoever runs a turn holds it except while waiting,
@@ -117,6 +117,10 @@ void turn_wake(tl_client *c);
 
 /* --- call.c --- */
 void call_refused_end(tl_client *c); /* tells the callers of what could not be asked */
+
+/* --- lock_watch.c --- */
+/* Under the lock: client_core_grant_watch() of a lock as the program sees it. */
+struct client_grant *grant_watch(tl_client *c, const tl_lock *lock, client_grant_fn fn, void *ctx);
 
 /* --- session.c --- */
 /* Tells what is new; the time at which there may be something, if nothing comes. */

@@ -75,7 +75,7 @@ int connection_trouble(const struct connection *c, uint64_t now_ms)
 
     if (ready < 0) return ready;
     if (c->shut_out >= 2 || (c->shut_out > 0 && c->dial.servers.count == 1)) {
-        return ERR_BAD_KEY;
+        return c->shut_out_code;
     }
     if (c->dial.failures >= ROUNDS_MAX * c->dial.servers.count) return ERR_UNREACHABLE;
     if (client_core_no_quorum_ms(c->core, now_ms) > NO_QUORUM_MS_MAX) return ERR_NO_QUORUM;
@@ -162,9 +162,10 @@ static void core_input(struct connection *c, uint64_t now_ms, struct bytes said)
         if (client_core_let_in(c->core)) c->shut_out = 0;
         return;
     }
-    const bool is_shut_out = code == ERR_BAD_KEY;
+    const bool is_shut_out = code == ERR_BAD_KEY || code == ERR_BUSY;
 
     c->shut_out += is_shut_out;
+    if (is_shut_out) c->shut_out_code = code;
     connection_lost(c, now_ms,
                     is_shut_out ? client_core_parted(c->core) : error_text(code));
 }

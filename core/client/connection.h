@@ -28,7 +28,8 @@ struct connection {
     const char *access;      /* an access file; NULL: none; borrowed */
     struct secure *secure;   /* NULL: the connection is plain, or there is none */
     uint64_t shake_until_ms; /* the handshake's limit */
-    unsigned shut_out;       /* so many servers, in a row, did not know the key */
+    unsigned shut_out;       /* so many servers, in a row, did not let the user in: */
+    int shut_out_code;       /* ERR_BAD_KEY, or ERR_BUSY at its limit of connections */
     bool alone;              /* asks none but the servers that it was given */
     uint64_t next_ms;        /* it wants its tick then; 0: at once */
     uint64_t awaited_serial; /* of dial.fd, when an epoll was told of it */

@@ -24,17 +24,16 @@ struct tl_election {
     enum election_state state;
     tl_lock term;     /* LEADING, RESIGNING */
     uint64_t asked;   /* STANDING: the campaign; RESIGNING: the resignation */
-    uint64_t watch;   /* LEADING: of the leader's node */
-    uint64_t looked;  /* LEADING: a look at it */
+    struct client_grant *grant; /* LEADING: watches the leader's node */
     bool withdrawn;   /* STANDING: the program wants no more of it */
 };
 
 static void ask_nothing(tl_election *e)
 {
     tl_cancel(e->object.client, e->asked);
-    tl_cancel(e->object.client, e->looked);
-    tl_unwatch(e->object.client, e->watch);
-    e->asked = e->looked = e->watch = 0;
+    client_grant_free(e->grant);
+    e->grant = NULL;
+    e->asked = 0;
 }
 
 static void election_over(tl_election *e, int code, const char *message)
@@ -47,50 +46,18 @@ static void election_over(tl_election *e, int code, const char *message)
 
 /* --- the term --- */
 
-static void on_look(void *ctx, const tl_result *r)
+/* While we resign or close our session the deletion is no news: the response, or the session's
+ * end, will be told. */
+static void on_term_end(void *ctx, int code)
 {
     tl_election *e = ctx;
 
-    e->looked = 0;
-    if (r->code == ERR_NO_NODE || (r->code == 0 && r->stat->czxid != e->term.token)) {
+    if (e->object.client->inherited) return;
+    if (code != 0 && code != ERR_NO_NODE) {
+        election_over(e, code, tl_error_text(code));
+    } else if (e->state == ELECTION_LEADING &&
+               !client_core_session_closing(e->object.client->core)) {
         election_over(e, ERR_NO_NODE, "the term was ended by somebody else");
-    }
-}
-
-/* Whether the node is still ours when the watch stands must be looked at; from then on its
- * first deletion is the end. While we close our session that is no news: the session's end
- * will be told. */
-static void on_leader_node(void *ctx, const tl_event *event)
-{
-    tl_election *e = ctx;
-    struct client_call call;
-
-    switch (event->kind) {
-    case TL_EVENT_ARMED:
-    case TL_EVENT_LAGGED:
-        call_begin(&call, e->object.client, METHOD_STAT);
-        call_path(&call, e->term.path);
-        call.limit_ms = CALL_LIMIT_NONE;
-        call.persists = true;
-        tl_cancel(e->object.client, e->looked);
-        e->looked = call_ask(&call, on_look, e);
-        break;
-    case TL_EVENT_CREATED:
-    case TL_EVENT_DELETED:
-        if (e->state == ELECTION_LEADING &&
-            !client_core_session_closing(e->object.client->core)) {
-            election_over(e, ERR_NO_NODE, "the term was ended by somebody else");
-        }
-        break;
-    case TL_EVENT_ENDED:
-        e->watch = 0;
-        election_over(e, event->code, tl_error_text(event->code));
-        break;
-    case TL_EVENT_CHANGED:
-    case TL_EVENT_CHILDREN:
-    case TL_EVENT_NODE:
-    case TL_EVENT_READY:
-        break;
     }
 }
 
@@ -126,15 +93,7 @@ static void lead(tl_election *e, const tl_lock *term)
         ask_resign(e, on_resigned);
         return;
     }
-    const int code = tl_watch(e->object.client, e->term.path, TL_WATCH_DATA,
-                              on_leader_node, e, &e->watch);
-
-    if (code != 0) { /* it could not know when the term ends */
-        ask_resign(e, NULL);
-        e->asked = 0;
-        election_over(e, code, tl_message());
-        return;
-    }
+    e->grant = grant_watch(e->object.client, &e->term, on_term_end, e);
     e->fn(e->ctx, &(tl_term){ .leads = true, .guard = guard, .message = "" });
 }
 
@@ -197,6 +156,7 @@ static void election_free(struct object *o)
 {
     tl_election *e = CONTAINER_OF(o, tl_election, object);
 
+    client_grant_free(e->grant);
     free(e->path);
     free(e->value);
     free(e);

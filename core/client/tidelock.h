@@ -423,7 +423,8 @@ typedef struct tl_lock {
 
 /* wait_ms: 0 = without limit; TL_TIMEOUT when it passed. Never TL_PENDING: once it was
  * sent it ends when a server has answered or the session is over, so that no grant is lost.
- * The lock is held until it is released, or the session is over (tl_session_fn). */
+ * The lock is held until it is released, its node is deleted, or the session is over:
+ * tl_lock_watch() reports each of these. */
 int tl_lock_acquire(tl_client *c, const char *path, uint32_t wait_ms, tl_lock *lock);
 /* TL_REFUSED at once when somebody holds it. */
 int tl_lock_try(tl_client *c, const char *path, tl_lock *lock);
@@ -686,6 +687,25 @@ uint64_t tl_watch_zxid(tl_client *c, uint64_t handle);
 void tl_unwatch(tl_client *c, uint64_t handle);
 
 /* --- objects: they live on a client until they are closed, or it is --- */
+
+/* Reports the end of one lock, or of any other {path, token} that a recipe granted to this
+ * client's session. It needs no permission. */
+typedef struct tl_lock_watcher tl_lock_watcher;
+
+/* Called once. `code` is 0 if this client released the lock or closed its session, TL_NO_NODE if
+ * another client deleted the lock's node, and TL_SESSION_EXPIRED if the session has ended. With
+ * any other code the lock can no longer be observed: treat it as lost. */
+typedef void (*tl_lock_end_fn)(void *ctx, int code);
+
+/* `fn` may be NULL. A lock that was lost before this call is reported after one round trip.
+ * Fails with TL_SESSION_EXPIRED if the session has already ended. */
+int tl_lock_watch(tl_client *c, const tl_lock *lock, tl_lock_end_fn fn, void *ctx,
+                  tl_lock_watcher **watcher);
+/* False once the lock's end is known. It does not contact a server. A loss takes time to be
+ * reported, so writes should still carry the lock as a guard. */
+bool tl_lock_held(tl_lock_watcher *w);
+/* Frees the watcher without releasing the lock; `fn` is not called any more. Accepts NULL. */
+void tl_lock_unwatch(tl_lock_watcher *w);
 
 /* A candidate in an election (recipe "election"). Needs a session. */
 typedef struct tl_election tl_election;

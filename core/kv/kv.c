@@ -281,11 +281,19 @@ static bool below_get(const struct kv_overlay *o, struct bytes key, uint64_t has
 
 bool kv_take(struct kv_overlay *o, struct bytes key, uint64_t stamp)
 {
+    size_t len;
+
+    return kv_take_sized(o, key, stamp, &len);
+}
+
+bool kv_take_sized(struct kv_overlay *o, struct bytes key, uint64_t stamp, size_t *len)
+{
     struct kv_place at = place_of(o, key);
     struct bytes value;
 
     if (at.old == NULL && !below_get(o, key, at.hash, &value)) return false;
     if (at.old != NULL && at.old->deleted) return false;
+    *len = at.old != NULL ? at.old->value_len : value.len;
     delete_at(o, &at, stamp);
     return true;
 }

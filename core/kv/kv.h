@@ -17,6 +17,8 @@
  *     'q' path                          a quota                       (core/tree/quota.h)
  *     's' id u64be                      a session                     (core/session)
  *     'w' id u64be                      whose a session is            (core/session)
+ *     'x' id u64be                      what a session has not acknowledged (core/session)
+ *     'u' name                          a user's stored result bytes  (core/session)
  *     'r' id u64be seq u64be            a stored result, or that it waits (core/session)
  *
  * Pure. Invariants: K1 a view never changes by being read. K2 what an overlay returns is
@@ -131,6 +133,8 @@ void kv_put(struct kv_overlay *o, struct bytes key, struct bytes value, uint64_t
 void kv_delete(struct kv_overlay *o, struct bytes key, uint64_t stamp);
 /* As kv_delete() when the view has the key; else nothing, and false. */
 bool kv_take(struct kv_overlay *o, struct bytes key, uint64_t stamp);
+/* The same; `len` receives the length of the deleted value. */
+bool kv_take_sized(struct kv_overlay *o, struct bytes key, uint64_t stamp, size_t *len);
 /* As kv_put(), of a key that the view does not have: the caller knows. Only the overlay's
  * own changes are looked at: what is below is not asked. */
 void kv_put_new(struct kv_overlay *o, struct bytes key, struct bytes value, uint64_t stamp);

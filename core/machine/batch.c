@@ -8,6 +8,7 @@
 #include "core/machine/level.h"
 #include "core/machine/result.h"
 #include "core/machine/roster.h"
+#include "core/session/session.h"
 #include "core/tree/op.h"
 
 enum { BATCH_VERSION_FIRST = 1, BATCH_VERSION_LEVEL_1 = 2 };
@@ -80,6 +81,11 @@ static bool level_fits(const struct batch *b, const struct op *op)
     return b->level > LEVEL_FIRST && level_decode(op->data, &level) == 0;
 }
 
+static bool ack_fits(const struct batch *b, const struct op *op)
+{
+    return b->level >= LEVEL_0_3 && session_list_is_valid(op->data);
+}
+
 /* The ops decode, and so nothing can stop half way when they are applied. */
 static bool ops_fit(struct batch *b, struct bytes ops)
 {
@@ -89,6 +95,7 @@ static bool ops_fit(struct batch *b, struct bytes ops)
     while (reader_left(&r) > 0) {
         if (op_decode(&r, &op) != 0) return false;
         if (op.kind == OP_LEVEL && !level_fits(b, &op)) return false;
+        if (op.kind == OP_SESSION_ACK && !ack_fits(b, &op)) return false;
         b->rosters += op.kind == OP_MEMBERS;
     }
     return !r.bad;
@@ -252,6 +259,11 @@ static void text_op(struct text *t, const struct op *op)
     case OP_SESSION_CLOSE:
     case OP_SESSION_END:
         text_number(t, "id=", op->owner);
+        break;
+    case OP_SESSION_ACK:
+        text_number(t, "id=", op->owner);
+        text_number(t, " through=", op->seq);
+        text_number(t, " except=", op->data.len / SESSION_SEQ_BYTES);
         break;
     case OP_MEMBERS:
         text_roster(t, op->data);

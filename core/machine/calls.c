@@ -303,9 +303,8 @@ static int run_once(struct resolver *r, struct parked_call *c, const struct requ
     if (is_put_off(r)) return ERR_PENDING;
     switch (r->out.outcome) {
     case SCRIPT_DONE:
-        *good = true;
         if (r->out.value.len > 0) result.value = buf_bytes(&r->out.value);
-        txn_answer(r, &c->asker, &result);
+        *good = txn_answer(r, &c->asker, &result);
         return 0;
     case SCRIPT_WAIT:
         return call_wait(r, c, q);
@@ -419,6 +418,11 @@ void call_cancel(struct resolver *r, const struct asker *a, uint64_t target_seq)
     call_withdraw(r, c, ERR_CANCELLED);
     txn_begin(r, 0, 0);
     txn_answer(r, &unstored, &done);
+}
+
+void call_abandon(struct resolver *r, const struct asker *a)
+{
+    call_withdraw(r, call_find(r, a->session, a->seq), ERR_CANCELLED);
 }
 
 void calls_time_out(struct resolver *r)

@@ -13,6 +13,7 @@
  *     recipes.c     the source of a recipe: checked, and kept when it is replaced
  *     leases.c      sessions: opened, closed, expired
  *     renewals.c    ... their deadlines, and which of them are silent
+ *     stored_results.c  limits on stored results; selective acknowledgement
  *     lanes.c       what one session has here: calls that wait, requests held at a gap
  *     calls.c       recipe calls: run, wait, end
  *     watches.c     which calls a changed path wakes
@@ -229,8 +230,9 @@ void txn_spend_ending(struct resolver *r);
 /* Ends the transaction at hand: into the batch, into the pending state. It fits (CHECK). */
 void txn_commit(struct resolver *r, const struct asker *a, unsigned flags,
                 struct bytes result);
-/* Commits with this result, whose zxid is set here; refuses if it is too large. */
-void txn_answer(struct resolver *r, const struct asker *a, struct result *result);
+/* Commits with this result, whose zxid is set here. False: the result is too large or cannot be
+ * stored, so the request was rejected instead. */
+bool txn_answer(struct resolver *r, const struct asker *a, struct result *result);
 /* Drops what the transaction wrote and commits the refusal; index -1 = of no one want. */
 void txn_refuse(struct resolver *r, const struct asker *a, int code, struct bytes detail,
                 int64_t index);
@@ -247,6 +249,12 @@ void txn_repeat(struct resolver *r, const struct asker *a);
 uint64_t who_asks(const struct resolver *r, const struct request *q);
 int request_resolve(struct resolver *r, const struct asker *a, const struct request *q,
                     struct bytes request);
+
+/* stored_results.c */
+/* Whether the transaction at hand may store a result of `len` bytes: 0, or ERR_BUSY or
+ * ERR_DISK_FULL with the cause in `why`. */
+int result_admit(struct resolver *r, const struct asker *a, size_t len, char why[SHARE_WHY_MAX]);
+void ack_resolve(struct resolver *r, const struct asker *a, const struct request *q);
 
 /* judged.c */
 /* The transaction at hand is made for this one from now on; `recipe`: by a function of it. */
@@ -400,6 +408,8 @@ bool call_attach(struct resolver *r, const struct asker *a);
 /* All who asked are answered with this, which is stored nowhere. */
 void call_refuse_all(struct resolver *r, const struct parked_call *c, int code);
 void call_cancel(struct resolver *r, const struct asker *a, uint64_t target_seq);
+/* Withdraws the waiting call that has the asker's seq. */
+void call_abandon(struct resolver *r, const struct asker *a);
 void call_run_first(struct resolver *r);
 void calls_time_out(struct resolver *r);
 /* Takes it out of everything and frees it; its lane may be empty then. */

@@ -98,6 +98,7 @@ int machine_init(struct machine *m, struct kv_overlay *applied)
 void machine_fini(struct machine *m)
 {
     buf_fini(&m->scratch);
+    buf_fini(&m->deleted);
     ends_fini(&m->ends);
     silences_fini(&m->silences);
 }
@@ -201,6 +202,7 @@ static void apply_ops(struct machine *m, struct tree_context *c, struct bytes op
             break;
         case OP_SESSION_OPEN:
         case OP_SESSION_CLOSE:
+        case OP_SESSION_ACK:
         case OP_SESSION_END:
             session_apply(m->applied, c, &op);
             break;
@@ -244,6 +246,7 @@ static void apply_txn(struct machine *m, struct tree_context *c, const struct tx
 {
     struct bytes result = t->result;
 
+    buf_clear(&m->deleted);
     apply_ops(m, c, t->ops);
     if (t->session != 0 && t->seq == 0) {
         follow_end(m, t);
@@ -260,6 +263,7 @@ static void apply_batch(struct machine *m, struct batch *b, machine_txn_fn each,
                               .time_ms = b->time_ms,
                               .clock_ms = b->clock_ms,
                               .tally = &m->tally,
+                              .deleted = &m->deleted,
                               .level = m->level.number };
     struct txn t;
 

@@ -47,6 +47,7 @@ struct machine {
     uint64_t differs_slot; /* where the digest in the batch applied last is not ours; 0 */
     struct ends ends;      /* of large sessions */
     struct silences silences;
+    struct buf deleted; /* during machine_txn_fn: the transaction's struct deleted_ephemeral */
     struct buf scratch;
 };
 

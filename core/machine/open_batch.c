@@ -116,17 +116,23 @@ void txn_commit(struct resolver *r, const struct asker *a, unsigned flags,
     if (t.session != 0 && t.seq != 0) held_ripen(r, t.session, t.seq);
 }
 
-void txn_answer(struct resolver *r, const struct asker *a, struct result *result)
+bool txn_answer(struct resolver *r, const struct asker *a, struct result *result)
 {
+    char why[SHARE_WHY_MAX];
+
     tx_finish(&r->tx);
     result->zxid = r->tx.zxid;
     buf_clear(&r->result);
     result_encode(&r->result, result);
-    if (txn_fits(r, r->result.len)) {
-        txn_commit(r, a, TXN_FINAL, buf_bytes(&r->result));
-    } else {
+    if (!txn_fits(r, r->result.len)) {
         txn_refuse(r, a, ERR_TOO_LARGE, BYTES_LIT("what it would write"), -1);
+        return false;
     }
+    const int code = result_admit(r, a, r->result.len, why);
+
+    if (code == 0) txn_commit(r, a, TXN_FINAL, buf_bytes(&r->result));
+    if (code != 0) txn_pass(r, a, code, bytes_str(why));
+    return code == 0;
 }
 
 static void refuse(struct resolver *r, const struct asker *a, struct result *result,

@@ -28,14 +28,32 @@ bool request_is_passed(const struct request *q)
     return want_next(&wants, &w) == 0 && w.kind == WANT_CHECK_ABSENT && w.path.len == 0;
 }
 
-/* Nothing is written for one that was seen before: it is passed, or has a result. */
+bool request_is_abandoned(const struct request *q)
+{
+    struct reader wants = reader_of(q->wants);
+    struct want w;
+
+    if (q->wants_count != 1 || want_next(&wants, &w) != 0) return false;
+    return w.kind == WANT_ALIVE && w.token == ABANDON_SESSION;
+}
+
+/* Nothing is written for a seq that was seen before: it is passed already, or has a result.
+ * The marker takes space, so a session that may store no more keeps its next seq. */
 void txn_pass(struct resolver *r, const struct asker *a, int code, struct bytes detail)
 {
+    char why[SHARE_WHY_MAX];
     struct session s;
 
     if (a->seq != 0 && session_read(&r->pending.view, a->session, &s) && s.last < a->seq) {
         txn_begin(r, a->session, 0);
-        txn_commit(r, a, 0, (struct bytes){ 0 });
+        const int rejected = result_admit(r, a, 0, why);
+
+        if (rejected == 0) {
+            txn_commit(r, a, 0, (struct bytes){ 0 });
+        } else {
+            code = rejected;
+            detail = bytes_str(why);
+        }
     }
     r->passed = code;
     txn_refuse_unstored(r, a, code, detail);

@@ -22,6 +22,13 @@ struct asker;
 void passed_encode(struct buf *out, uint64_t session, uint64_t seq, uint64_t ack);
 bool request_is_passed(const struct request *q);
 
+/* A client abandons a rejected request by resending it with a single guard: that this session,
+ * which never exists, is alive. The request then fails with ERR_CANCELLED and that result is
+ * stored, so no other copy of it can still take effect. If a copy took effect before, the
+ * client gets that result instead. Leaders of earlier releases return ERR_GUARD_FAILED. */
+#define ABANDON_SESSION UINT64_MAX
+bool request_is_abandoned(const struct request *q);
+
 /* Answers with a code that is stored nowhere; the seq, if there is one, is passed. */
 void txn_pass(struct resolver *r, const struct asker *a, int code, struct bytes detail);
 

@@ -2,6 +2,7 @@
 
 #include "core/base/errors.h"
 #include "core/base/limits.h"
+#include "core/session/session.h"
 #include "core/tree/tx.h"
 
 enum { REQUEST_VERSION_FIRST = 1, REQUEST_VERSION = 2, REQUEST_VERSION_NAMED = 3 };
@@ -208,6 +209,10 @@ void request_encode(struct buf *out, const struct request *r)
     case REQUEST_USER:
         put_user(out, &r->user);
         break;
+    case REQUEST_ACK:
+        buf_put_uint(out, r->target_seq);
+        buf_put_bytes(out, r->except);
+        break;
     }
 }
 
@@ -350,6 +355,10 @@ static int read_body(struct reader *reader, struct request *r)
         return read_level(reader, &r->level);
     case REQUEST_USER:
         return read_user(reader, &r->user);
+    case REQUEST_ACK:
+        r->target_seq = read_uint(reader);
+        r->except = read_bytes(reader, ENCODED_BYTES_MAX);
+        return session_list_is_valid(r->except) ? 0 : ERR_BAD_MESSAGE;
     }
     return ERR_BAD_MESSAGE;
 }
@@ -359,7 +368,8 @@ static bool names_fit(const struct request *r)
 {
     if (r->session == 0) {
         if (r->seq != 0 || r->ack != 0) return false;
-        return r->kind != REQUEST_CANCEL && r->kind != REQUEST_SESSION_CLOSE;
+        return r->kind != REQUEST_CANCEL && r->kind != REQUEST_SESSION_CLOSE &&
+               r->kind != REQUEST_ACK;
     }
     switch (r->kind) {
     case REQUEST_WRITE:
@@ -367,6 +377,7 @@ static bool names_fit(const struct request *r)
     case REQUEST_USER:
         return r->seq != 0;
     case REQUEST_CANCEL:
+    case REQUEST_ACK:
         return r->seq == 0;
     case REQUEST_SESSION_OPEN:
     case REQUEST_MEMBER:
@@ -401,7 +412,7 @@ int request_decode(struct bytes bytes, struct request *r)
         return ERR_OTHER_VERSION;
     }
     if (bytes.len > ENCODED_BYTES_MAX) return ERR_TOO_LARGE;
-    if (kind < REQUEST_WRITE || kind > REQUEST_USER) return ERR_BAD_MESSAGE;
+    if (kind < REQUEST_WRITE || kind > REQUEST_ACK) return ERR_BAD_MESSAGE;
     if (version == REQUEST_VERSION_NAMED) {
         r->by = read_uint(&reader);
         if (r->by == 0) return ERR_BAD_MESSAGE; /* one request has one text */

@@ -15,6 +15,7 @@
  *     LEVEL          level | founding u64; in no session
  *     USER           action u8 | name bytes | number | admin u8 | hash bytes | cert bytes
  *                    | note bytes | ttl_ms; from level 2 on
+ *     ACK            through | exceptions bytes (core/session/session.h); seq is 0
  *     want           kind u8 | path bytes | by kind: CHECK version+1 | CHECK_ABSENT | GUARD
  *                    token | CREATE flags data | SET version+1 data | DELETE version+1
  *                    (version -1 = any, so 0 stands for any) | ALIVE id | GET | STAT | TOUCH
@@ -38,6 +39,7 @@ enum request_kind {
     REQUEST_MEMBER, /* only resolver_change() takes it: it is alone in its slot */
     REQUEST_LEVEL,  /* a server of level 1 refuses it as ERR_BAD_MESSAGE */
     REQUEST_USER,
+    REQUEST_ACK, /* earlier releases reject it as ERR_BAD_MESSAGE */
 };
 
 /* The `ack` of a SESSION_CLOSE without a seq that an administrator sends for another client. That
@@ -97,7 +99,8 @@ struct request {
     struct bytes wants;                  /* WRITE, CALL: encoded; see want_next() */
     struct bytes recipe, function, args; /* CALL; args is one MessagePack value */
     uint64_t timeout_ms;                 /* CALL, SESSION_OPEN */
-    uint64_t target_seq;                 /* CANCEL */
+    uint64_t target_seq;                 /* CANCEL; ACK: through this seq */
+    struct bytes except;                 /* ACK */
     struct bytes secret;                 /* SESSION_OPEN */
     struct member_ask member;            /* MEMBER */
     struct level level;                  /* LEVEL: what the cluster is to stand at */

@@ -169,6 +169,9 @@ static int resolve_new(struct resolver *r, const struct asker *a, const struct r
     case REQUEST_USER:
         user_resolve(r, a, q);
         return 0;
+    case REQUEST_ACK:
+        ack_resolve(r, a, q);
+        return 0;
     }
     CHECK(false);
     return 0;
@@ -186,9 +189,17 @@ static int resolve_again(struct resolver *r, const struct asker *a, const struct
 }
 
 static_assert(SESSION_RESULTS_MAX == 16384 && SESSION_CALLS_MAX == 4096, "messages say so");
-static const char full[] = "16384 results of this session are not acknowledged: bring a higher ack; "
-                           "one call that waits for long holds it back, so open another session "
-                           "for such calls";
+static const char full[] = "16384 results of this session are not acknowledged: send a higher ack, "
+                           "or session.ack if a call is waiting. Older client libraries need a "
+                           "separate session for calls that wait";
+
+static int resolve_waiting(struct resolver *r, const struct asker *a, const struct request *q,
+                           struct bytes request)
+{
+    if (!call_attach(r, a)) return resolve_again(r, a, q, request);
+    if (request_is_abandoned(q)) call_abandon(r, a);
+    return 0;
+}
 
 int request_resolve(struct resolver *r, const struct asker *a, const struct request *q,
                     struct bytes request)
@@ -203,7 +214,7 @@ int request_resolve(struct resolver *r, const struct asker *a, const struct requ
         if (!user_repeat(r, a, q)) txn_repeat(r, a);
         return 0;
     case SESSION_WAITING:
-        return call_attach(r, a) ? 0 : resolve_again(r, a, q, request);
+        return resolve_waiting(r, a, q, request);
     case SESSION_GAP:
         return held_add(r, a, request);
     case SESSION_ACKNOWLEDGED:

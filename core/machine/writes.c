@@ -1,6 +1,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/machine/inside.h"
+#include "core/machine/passed.h"
 #include "core/session/session.h"
 #include "core/tree/path.h"
 
@@ -56,7 +57,9 @@ static struct bytes refusal_of(struct resolver *r, const struct want *w, int cod
         buf_put_bytes_raw(text, BYTES_LIT(" to "));
         buf_put_bytes_raw(text, w->to);
     }
-    if (w->kind == WANT_ALIVE) {
+    if (code == ERR_CANCELLED) {
+        buf_put_bytes_raw(text, BYTES_LIT("the client abandoned this request"));
+    } else if (w->kind == WANT_ALIVE) {
         buf_put_bytes_raw(text, BYTES_LIT("the session that was to be alive is over"));
     } else if (r->tx.why.len > 0) {
         buf_put_bytes_raw(text, BYTES_LIT(": "));
@@ -93,6 +96,7 @@ static int alive_check(struct resolver *r, const struct want *w)
 {
     struct session s;
 
+    if (w->token == ABANDON_SESSION) return ERR_CANCELLED;
     return session_read(&r->tx.over.view, w->token, &s) ? 0 : ERR_GUARD_FAILED;
 }
 

@@ -36,15 +36,21 @@ static nodes_set full_nodes(const struct replica *r)
     return full;
 }
 
+bool replica_cluster_full(const struct replica *r)
+{
+    const nodes_set voters = paxos_members(r->paxos)->voters;
+    const int with_room = __builtin_popcount(voters & ~full_nodes(r));
+
+    return voters != 0 && with_room <= __builtin_popcount(voters) / 2;
+}
+
 /* Nothing may make the tree larger. */
 static bool may_not_grow(const struct replica *r)
 {
-    const nodes_set full = full_nodes(r), voters = paxos_members(r->paxos)->voters;
     const uint32_t leader = paxos_leader(r->paxos);
-    const int with_room = __builtin_popcount(voters & ~full);
 
-    if (is_short(r) || (leader != 0 && (full & node_bit(leader)) != 0)) return true;
-    return voters != 0 && with_room <= __builtin_popcount(voters) / 2;
+    if (is_short(r) || (leader != 0 && (full_nodes(r) & node_bit(leader)) != 0)) return true;
+    return replica_cluster_full(r);
 }
 
 /* What a recipe would write is not known yet: the leader's resolver refuses that. */
@@ -126,7 +132,7 @@ static void look_for_progress(struct replica *r)
 {
     struct full *f = &r->full;
     const uint64_t slot = machine_slot(&r->machine);
-    const bool waits = r->writes.count > 0 && may_not_grow(r);
+    const bool waits = writes_unconfirmed(r) && may_not_grow(r);
 
     if (slot != f->slot || !may_not_grow(r)) f->stuck = false;
     if (slot != f->slot || (!waits && !f->stuck)) {
@@ -135,6 +141,15 @@ static void look_for_progress(struct replica *r)
     } else if (r->time.now_ms - f->slot_ms > FULL_KEEP_MS) {
         f->stuck = true;
     }
+}
+
+/* A request without a response may be unable to commit, or may be a call that waits. A probe
+ * tells the two apart, and shows when a stuck cluster commits again. */
+static void probe_progress(struct replica *r)
+{
+    const struct full *f = &r->full;
+
+    if (!f->self && r->time.now_ms - f->slot_ms >= FULL_SAY_MS) writes_probe(r);
 }
 
 /* A strong read that was confirmed, and waits for a slot that this server does not take. */
@@ -156,7 +171,9 @@ static void let_clients_go(struct replica *r)
 {
     if (reads_in_vain(r)) reads_abandon(r);
     if (replica_serving(r) != r->self) writes_refuse(r);
-    if (r->time.now_ms - r->full.since_ms > FULL_KEEP_MS) writes_abandon(r);
+    if (r->time.now_ms - r->full.since_ms > FULL_KEEP_MS && writes_of_clients(r) > 0) {
+        writes_abandon(r);
+    }
 }
 
 static void move_leadership(struct replica *r)
@@ -179,4 +196,5 @@ void full_tick(struct replica *r)
         move_leadership(r);
     }
     if (r->full.self || r->full.stuck) let_clients_go(r);
+    probe_progress(r);
 }

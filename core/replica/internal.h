@@ -88,6 +88,8 @@ struct writes {
     uint32_t *slots_free;
     uint32_t slots_free_count;
     uint64_t generation;
+    struct pending *probe;  /* of writes_probe(), until it is answered */
+    uint64_t probed_tag;    /* the wire tag of the newest probe that was committed */
     uint64_t count, bytes;
     /* The leader's side. */
     struct channel channels[NODES_MAX];
@@ -267,6 +269,11 @@ bool writes_again(const struct replica *r);  /* some are left that might be reso
 bool writes_member_next(const struct replica *r, struct resolver_request *q);
 void writes_member_taken(struct replica *r); /* that one is resolved */
 void writes_refuse(struct replica *r);       /* hopeless: answer those that never left */
+/* Submits a request without effect, unless one is pending. Once it is committed, the older
+ * requests that are still pending are known to wait at the leader. */
+void writes_probe(struct replica *r);
+bool writes_unconfirmed(const struct replica *r); /* a request is newer than that probe */
+uint64_t writes_of_clients(const struct replica *r); /* pending requests, without the probe */
 void writes_abandon(struct replica *r);      /* answer all, whatever became of them */
 void writes_applied(struct replica *r, const struct txn *t, struct bytes result);
 void writes_forward_came(struct replica *r, uint32_t from, const struct frame *f);

@@ -225,6 +225,8 @@ void replica_full(struct replica *r, bool full);
 /* This server's disk is nearly full: what would make the tree larger is refused, as above, and all
  * else goes on. */
 void replica_scarce(struct replica *r, bool scarce);
+/* No majority of voters has free space, so a change of server or leader would not help. */
+bool replica_cluster_full(const struct replica *r);
 
 /* The leader hands over to `node`, 0 = to whoever is ready first, and resolves nothing new
  * meanwhile: what is asked goes to the successor, by the rule above. ERR_NOT_LEADER: this

@@ -4,6 +4,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/machine/passed.h"
 #include "core/machine/request.h"
 #include "core/replica/internal.h"
 
@@ -134,6 +135,18 @@ static void pending_drop(struct writes *w, struct pending *p)
     free(p);
 }
 
+static void pending_answer(struct replica *r, struct pending *p, int code, struct bytes result)
+{
+    struct writes *w = &r->writes;
+    const bool is_probe = p == w->probe;
+    const uint64_t tag = p->tag;
+
+    if (is_probe && code == 0) w->probed_tag = p->wire_tag;
+    if (is_probe) w->probe = NULL;
+    pending_drop(w, p);
+    if (!is_probe) r->io.answer(r->io.ctx, tag, code, result);
+}
+
 static struct pending *pending_find(const struct writes *w, uint64_t wire_tag)
 {
     uint32_t slot = (uint32_t) (wire_tag & ((1u << SLOT_BITS) - 1));
@@ -158,6 +171,30 @@ int replica_submit(struct replica *r, struct replica_time time, uint64_t tag, ui
     return 0;
 }
 
+void writes_probe(struct replica *r)
+{
+    struct writes *w = &r->writes;
+    struct buf request = { 0 };
+
+    if (w->probe != NULL || w->slots_free_count == 0 || r->stopped) return;
+    passed_encode(&request, 0, 0, 0);
+    pending_add(r, 0, 0, buf_bytes(&request));
+    w->probe = pending_of(w->all.prev);
+    buf_fini(&request);
+}
+
+bool writes_unconfirmed(const struct replica *r)
+{
+    const struct writes *w = &r->writes;
+
+    return w->count > 0 && pending_of(w->all.prev)->wire_tag > w->probed_tag;
+}
+
+uint64_t writes_of_clients(const struct replica *r)
+{
+    return r->writes.count - (r->writes.probe != NULL);
+}
+
 static void acknowledge(struct writes *w, uint64_t next)
 {
     w->acked = next;
@@ -173,12 +210,9 @@ void writes_applied(struct replica *r, const struct txn *t, struct bytes result)
     /* What was never sent is in no batch: another server had this id, and used this tag. */
     if (!p->exposed) return;
 
-    uint64_t tag = p->tag;
-
     /* The leader takes numbers in order, so an answer acknowledges all before it. */
     if (p->number >= r->writes.acked) acknowledge(&r->writes, p->number + 1);
-    pending_drop(&r->writes, p);
-    r->io.answer(r->io.ctx, tag, 0, result);
+    pending_answer(r, p, 0, result);
 }
 
 /* The leader waits for the numbers that were given and may be lost: what comes from now on is
@@ -190,10 +224,7 @@ void writes_abandon(struct replica *r)
     acknowledge(&r->writes, 1);
     LIST_EACH_SAFE(at, after, &r->writes.all)
     {
-        uint64_t tag = pending_of(at)->tag;
-
-        pending_drop(&r->writes, pending_of(at));
-        r->io.answer(r->io.ctx, tag, ERR_CLOSED, (struct bytes){ 0 });
+        pending_answer(r, pending_of(at), ERR_CLOSED, (struct bytes){ 0 });
     }
 }
 
@@ -203,11 +234,8 @@ void writes_refuse(struct replica *r)
     LIST_EACH_SAFE(at, after, &r->writes.all)
     {
         struct pending *p = pending_of(at);
-        uint64_t tag = p->tag;
 
-        if (p->exposed) continue;
-        pending_drop(&r->writes, p);
-        r->io.answer(r->io.ctx, tag, ERR_NO_QUORUM, (struct bytes){ 0 });
+        if (!p->exposed) pending_answer(r, p, ERR_NO_QUORUM, (struct bytes){ 0 });
     }
 }
 

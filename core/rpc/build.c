@@ -25,8 +25,26 @@ uint64_t rpc_retry_ms(uint32_t msgid)
     return RETRY_MS_MIN + (msgid * UINT32_C(2654435761) >> 16) % RETRY_MS_SPREAD;
 }
 
-static void put_details(struct buf *b, uint32_t msgid, int code)
+bool rpc_error_persists(int code, struct bytes message)
 {
+    if (code == ERR_DISK_FULL) return bytes_equal(message, BYTES_LIT(ERROR_CLUSTER_FULL));
+    return code == ERR_BUSY && (bytes_begin_with(message, BYTES_LIT("limit ")) ||
+                                bytes_begin_with(message, BYTES_LIT("busy: limit ")));
+}
+
+void rpc_put_retry(struct buf *b, uint32_t msgid, bool persists)
+{
+    pack_cstr(b, "retry_ms");
+    pack_uint(b, rpc_retry_ms(msgid));
+    if (!persists) return;
+    pack_cstr(b, "persistent");
+    pack_bool(b, true);
+}
+
+static void put_details(struct buf *b, uint32_t msgid, int code, struct bytes message)
+{
+    const bool persists = rpc_error_persists(code, message);
+
     if (code == ERR_BAD_PROTOCOL) {
         pack_map(b, 2);
         pack_cstr(b, "min");
@@ -35,13 +53,12 @@ static void put_details(struct buf *b, uint32_t msgid, int code)
         pack_uint(b, RPC_PROTO_MAX);
         return;
     }
-    if (code != ERR_BUSY) {
+    if (code != ERR_BUSY && !persists) {
         pack_nil(b);
         return;
     }
-    pack_map(b, 1);
-    pack_cstr(b, "retry_ms");
-    pack_uint(b, rpc_retry_ms(msgid));
+    pack_map(b, 1u + persists);
+    rpc_put_retry(b, msgid, persists);
 }
 
 void rpc_error(struct buf *b, uint32_t msgid, int code, const char *message)
@@ -57,7 +74,7 @@ void rpc_error(struct buf *b, uint32_t msgid, int code, const char *message)
     pack_cstr(b, "message");
     pack_message(b, bytes_str(message == NULL ? error_text(code) : message));
     pack_cstr(b, "details");
-    put_details(b, msgid, code);
+    put_details(b, msgid, code, bytes_str(message == NULL ? "" : message));
     pack_nil(b); /* the result */
 }
 

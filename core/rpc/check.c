@@ -72,6 +72,15 @@ static bool watches_fit(const msgpack_object *o)
     return true;
 }
 
+static bool numbers_fit(const msgpack_object *o)
+{
+    if (o->type != MSGPACK_OBJECT_ARRAY) return false;
+    for (uint32_t i = 0; i < o->via.array.size; i++) {
+        if (o->via.array.ptr[i].type != MSGPACK_OBJECT_POSITIVE_INTEGER) return false;
+    }
+    return true;
+}
+
 static bool integer_take(const msgpack_object *o, struct rpc_value *v)
 {
     if (o->type != MSGPACK_OBJECT_NEGATIVE_INTEGER &&
@@ -109,6 +118,8 @@ static bool value_take(char type, const msgpack_object *o, struct rpc_value *v)
         return ops_fit(o);
     case 'w':
         return watches_fit(o);
+    case 'n':
+        return numbers_fit(o);
     case 'g':
         return guards_fit(o);
     }

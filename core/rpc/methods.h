@@ -13,7 +13,7 @@
  * Arguments and options are lists of V(name, type). All arguments are required, all options
  * optional. Types: p path (str), d data (str, bin or nil), u unsigned, i signed (version; -1 =
  * any), s str (for both bin will do), b bool, v any value, x bin or str of a secret, o list of
- * ops, g list of [path, token], w list of watches.
+ * ops, g list of [path, token], w list of watches, n list of unsigned numbers.
  *
  * Who expands the table says what V, WRITES and READS are: see spec.c, and struct rpc_values,
  * which has a member for each value of each method. */
@@ -32,7 +32,7 @@
 enum { STAT_FIELDS_COUNT = 13 };
 
 /* The options of every write: WRITES in the table. */
-#define WRITE_OPTIONS V(session, u) V(seq, u) V(ack, u) V(guard, g) V(alive, u)
+#define WRITE_OPTIONS V(session, u) V(seq, u) V(ack, u) V(guard, g) V(alive, u) V(abandon, b)
 
 /* READS: those of every read, which say how new what it tells must be, as get explains. */
 #define READ_OPTIONS V(consistency, s) V(at_least, u) V(max_lag_ms, u)
@@ -42,7 +42,11 @@ enum { STAT_FIELDS_COUNT = 13 };
 #define FEATURES(F)                                                                        \
     F("client_name", "clients may say who they are: client.name")                          \
     F("bin_text", "names, paths and other texts may be sent as bin")                       \
-    F("hello_options", "hello ignores options that the server does not know")
+    F("hello_options", "hello ignores options that the server does not know")              \
+    F("session_ack", "session.ack acknowledges results that follow a waiting call")        \
+    F("abandon", "a write with the option abandon uses up its seq without taking effect")  \
+    F("grant_watch", "grant.watch reports the deletion of a session's ephemeral nodes")    \
+    F("session_ended", "the notification session_ended reports the end of a session")
 
 /* What a method takes where `access = closed`: F(word, meaning). */
 #define METHOD_NEEDS(F)                                                                    \
@@ -79,6 +83,12 @@ enum method_needs {
     M(SESSION_CLOSE, "session.close", NAME, V(id, u), , "{zxid}",                                   \
       "Ends an attached session; its ephemeral nodes are deleted in the same transaction, but of more than 1000 the "\
       "others in further ones; the answer comes when all are gone.")                          \
+    M(SESSION_ACK, "session.ack", NAME, V(id, u) V(through, u) V(except, n), , "{zxid}",      \
+      "Acknowledges every result of an attached session up to the seq through, except those listed in ascending order "\
+      "(8192 at most). Use it when a waiting call keeps ack from advancing, and after a large result.")\
+    M(GRANT_WATCH, "grant.watch", NAME, V(session, u) V(path, p) V(token, u), , "{held}",     \
+      "Returns whether the node exists, has this token as its czxid and belongs to the attached session. From then on the "\
+      "connection receives ephemeral_deleted for every node of that session. It needs no permission on the node.")\
     M(CREATE, "create", NODES, V(path, p) V(data, d),                                                \
       WRITES V(ephemeral, b) V(sequential, b) V(parents, b) V(container, b) V(ttl_ms, u) V(linger_ms, u),\
       "{path, zxid, stat}",                                                                   \
@@ -155,7 +165,7 @@ enum method_needs {
     M(SESSION_LIST, "session.list", ADMIN, , V(after, u), "{node, sessions: [{id, name, address}], next}",  \
       "The sessions that are attached at this server, and whose they are. next: as above.")   \
     M(SESSION_END, "session.end", ADMIN, V(id, u), , "{zxid}",                                       \
-      "Ends any session, as its own client could: its ephemeral nodes go, and what it held is free.")\
+      "Ends any session: its ephemeral nodes are deleted, and its locks are free after their lock delay.")\
     M(TOP, "top", ADMIN, , , "{node, within_ms, paths: [{path, requests}]}",                         \
       "Which parts of the tree clients of this server asked about, by the first three names of a path, in the last whole "\
       "ten seconds; reckoned from one request in sixteen.")                                   \

@@ -130,7 +130,12 @@ void rpc_notification_begin(struct buf *b, const char *name); /* then params */
 /* When whoever is told ERR_BUSY is to ask again: `retry_ms` in its details. It differs from
  * request to request, so that those who are refused together do not come back together. */
 uint64_t rpc_retry_ms(uint32_t msgid);
-/* With nil details, but for ERR_BUSY and ERR_BAD_PROTOCOL. `message` NULL: the text of the
+/* Whether a retry, here or on another server, would fail until something is freed: the user's
+ * share is used up (core/access/user_shares.h), or the whole cluster is out of disk space. */
+bool rpc_error_persists(int code, struct bytes message);
+/* Members of an error's details: `retry_ms`, and `persistent` if it persists. */
+void rpc_put_retry(struct buf *b, uint32_t msgid, bool persists);
+/* With nil details, but for those errors, ERR_BUSY and ERR_BAD_PROTOCOL. `message` NULL: the text of the
  * code. */
 void rpc_error(struct buf *b, uint32_t msgid, int code, const char *message);
 const char *rpc_method_name(enum method method);

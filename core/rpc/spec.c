@@ -62,6 +62,8 @@ const char *spec_type_text(char type)
         return "an array of ops, each an array that begins with its kind (str)";
     case 'w':
         return "a list of watches (arrays)";
+    case 'n':
+        return "an array of unsigned integers";
     case 'g':
         return "an array of guards, each [path, token]";
     }

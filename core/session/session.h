@@ -8,14 +8,22 @@
  *
  * Cell 's' id:  version u8 (1) | timeout_ms | secret | last (highest seq resolved) | ack,
  *               the numbers as u64, so that a session's cell never changes its size. A
- *               timeout of 0: it is over, though not all of its nodes are gone yet
+ *               timeout of 0: it is over, though not all of its nodes are gone yet.
+ *               Version 2, from level 3 on, appends ack_high | result_bytes. A session that
+ *               is older than that level gets version 2 with its first SESSION_ACK
  * Cell 'r' id seq:  the result's bytes (core/machine/result.h); of a call that still waits
  *                   0x00 and, as u64, the zxid of its first commit: no result begins so
  *
  * Cell 'w' id:  the name of the user who opened it; from level 2 on, and if it has one
+ * Cell 'x' id:  the exceptions of a selective acknowledgement, as ascending u64. A call that
+ *               waits keeps `ack` from advancing, so the client acknowledges everything up to
+ *               `ack_high` except these. Entries at or below `ack` mean nothing
+ * Cell 'u' name:  u64, the sum of session_excess() over the user's sessions; absent when 0
  *
- * Pure. Invariants: S1 ack <= last. S2 no 'r' cell at or below ack, none above last. S3 no
- * 'r' and no 'e' cell of a session without an 's' cell. */
+ * Pure. Invariants: S1 ack <= ack_high <= last. S2 no 'r' cell at or below ack, none above last. S3 no
+ * 'r' and no 'e' cell of a session without an 's' cell. S4 the 'x' cell exists exactly while
+ * ack < ack_high, and lists every 'r' cell up to ack_high. S5 result_bytes and the 'u' cells
+ * equal what is stored. */
 #ifndef CORE_SESSION_SESSION_H
 #define CORE_SESSION_SESSION_H
 
@@ -28,7 +36,9 @@
 struct session {
     uint64_t id;
     uint64_t timeout_ms;
-    uint64_t last, ack;
+    uint64_t last, ack, ack_high;
+    bool counted;          /* its cell has version 2 */
+    uint64_t result_bytes; /* session_result_cost() of all stored results; 0 unless counted */
     uint8_t secret[SESSION_SECRET_BYTES];
 };
 
@@ -85,12 +95,28 @@ uint64_t session_began(struct kv_view *v, uint64_t id, uint64_t seq);
 void session_record(struct kv_overlay *o, uint64_t zxid, uint64_t id, uint64_t seq,
                     uint64_t ack, struct bytes result);
 
+/* The leader builds a selective acknowledgement for a live session, at level 3 or above: the
+ * client has every result up to `through`, except those in the list. A list holds ascending
+ * sequence numbers as u64, SESSION_EXCEPT_MAX at most. */
+enum { SESSION_SEQ_BYTES = 8 };
+void session_ack(struct tx *t, uint64_t id, uint64_t through, struct bytes except);
+bool session_list_is_valid(struct bytes list);
+
+/* The bytes that a stored result of this length is counted as. */
+uint64_t session_result_cost(size_t len);
+/* What is left of s->result_bytes once request `seq` has brought its `ack`. */
+uint64_t session_bytes_after(struct kv_view *v, const struct session *s, uint64_t seq,
+                             uint64_t ack);
+/* The part of a session's result bytes that counts against its user's share. */
+uint64_t session_excess(uint64_t result_bytes);
+uint64_t session_user_excess(struct kv_view *v, struct bytes user);
+
 /* It is over, and some of its nodes are left. */
 bool session_is_ending(struct kv_view *v, uint64_t id);
 /* The next session behind `*id`, those included whose end has begun; 0 starts. */
 bool session_next(struct kv_view *v, uint64_t *id);
 
-/* S1..S3 over the whole state. */
+/* S1..S5 over the whole state. */
 void session_check(struct kv_view *v);
 
 #endif

@@ -7,7 +7,7 @@
 
 /* On the wire only: a create that says more, and a touch with `keeps`. */
 enum { CODE_CREATE_WITH_LIFE = 32, CODE_KEEP = 33 };
-static_assert((int) OP_LEVEL < (int) CODE_CREATE_WITH_LIFE, "no op has this code");
+static_assert((int) OP_SESSION_ACK < (int) CODE_CREATE_WITH_LIFE, "no op has this code");
 
 bool op_is_of_tree(enum op_kind kind)
 {
@@ -42,7 +42,7 @@ static uint8_t code_of(const struct op *op)
 void op_encode(struct buf *out, const struct op *op)
 {
     CHECK(op->kind >= OP_CREATE);
-    CHECK(op->kind <= OP_LEVEL);
+    CHECK(op->kind <= OP_SESSION_ACK);
     buf_put_u8(out, code_of(op));
     switch (op->kind) {
     case OP_CREATE:
@@ -67,6 +67,11 @@ void op_encode(struct buf *out, const struct op *op)
         return;
     case OP_MEMBERS:
     case OP_LEVEL:
+        buf_put_bytes(out, op->data);
+        return;
+    case OP_SESSION_ACK:
+        buf_put_uint(out, op->owner);
+        buf_put_uint(out, op->seq);
         buf_put_bytes(out, op->data);
         return;
     case OP_QUOTA:
@@ -109,6 +114,11 @@ static void read_fields(struct reader *r, struct op *op, bool with_life)
     case OP_SESSION_END:
         op->owner = read_uint(r);
         return;
+    case OP_SESSION_ACK:
+        op->owner = read_uint(r);
+        op->seq = read_uint(r);
+        op->data = read_bytes(r, REQUEST_BYTES_MAX);
+        return;
     case OP_QUOTA:
         op->nodes_max = read_uint(r);
         op->bytes_max = read_uint(r);
@@ -129,7 +139,7 @@ int op_decode(struct reader *r, struct op *op)
     *op = (struct op){ .keeps = code == CODE_KEEP };
     if (with_life) code = OP_CREATE;
     if (op->keeps) code = OP_TOUCH;
-    if (code < OP_CREATE || code > OP_LEVEL) return ERR_BAD_MESSAGE;
+    if (code < OP_CREATE || code > OP_SESSION_ACK) return ERR_BAD_MESSAGE;
     op->kind = (enum op_kind) code;
     if (op_is_of_tree(op->kind)) {
         op->path = read_bytes(r, PATH_BYTES_MAX);
@@ -162,6 +172,8 @@ const char *op_name(enum op_kind kind)
         return "session_end";
     case OP_LEVEL:
         return "level";
+    case OP_SESSION_ACK:
+        return "session_ack";
     }
     return "unknown";
 }

@@ -17,6 +17,7 @@
  *     QUOTA          path nodes_max bytes_max nodes bytes   used now; all 0: no quota more
  *     SESSION_END    id                     over, though not all of its nodes are gone yet
  *     LEVEL          level bytes            (core/machine/level.h); from level 2 on
+ *     SESSION_ACK    id seq exceptions      (core/session/session.h); from level 3 on
  *     CREATE (32)    path data owner life u8 life_ms        of a node with a life (node.h)
  *     TOUCH (33)     path                   makes a transient node persistent; from level 3 on
  *
@@ -38,6 +39,7 @@ enum op_kind {
     OP_QUOTA,
     OP_SESSION_END,
     OP_LEVEL,
+    OP_SESSION_ACK,
 };
 
 struct op {
@@ -46,6 +48,7 @@ struct op {
     struct bytes data;  /* CREATE, SET: data; SESSION_OPEN: secret; MEMBERS: roster; LEVEL: level */
     uint64_t owner;     /* CREATE: owner; SESSION_*: id */
     uint64_t timeout_ms; /* SESSION_OPEN */
+    uint64_t seq;        /* SESSION_ACK, whose exceptions are in `data` */
     enum node_life life; /* CREATE */
     uint64_t life_ms;
     bool keeps; /* TOUCH: the node becomes persistent */

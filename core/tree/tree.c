@@ -206,6 +206,11 @@ static void apply_delete(struct change *c, const struct op *op)
     node_key(&c->key, op->path);
     kv_delete(c->o, buf_bytes(&c->key), c->context->zxid);
     if (n.owner == 0) return;
+    if (c->context->deleted != NULL) {
+        const struct deleted_ephemeral node = { n.owner, n.czxid, op->path };
+
+        buf_put(c->context->deleted, &node, sizeof node);
+    }
     node_owner_key(&c->key, n.owner, op->path);
     kv_delete(c->o, buf_bytes(&c->key), c->context->zxid);
 }
@@ -237,6 +242,7 @@ void tree_apply(struct kv_overlay *o, const struct tree_context *c, const struct
         break;
     case OP_SESSION_OPEN:
     case OP_SESSION_CLOSE:
+    case OP_SESSION_ACK:
     case OP_SESSION_END:
     case OP_MEMBERS:
     case OP_LEVEL:

@@ -26,6 +26,11 @@ struct tree_tally {
     uint64_t access_zxid;   /* nothing below TREE_ACCESS changed since */
 };
 
+struct deleted_ephemeral {
+    uint64_t owner, czxid;
+    struct bytes path; /* borrowed from the op */
+};
+
 /* The circumstances of the transaction that an op belongs to. */
 struct tree_context {
     uint64_t zxid;
@@ -33,6 +38,7 @@ struct tree_context {
     uint64_t clock_ms;        /* the service's clock: see machine.h */
     struct tree_tally *tally; /* NULL: not kept, and there are no quotas */
     uint32_t level;           /* that the state stands at; for the ops of sessions */
+    struct buf *deleted;      /* receives a struct deleted_ephemeral for each; may be NULL */
 };
 
 /* An op for which op_is_of_tree() holds. It fits the state (CHECK). Cells are stamped with

@@ -55,6 +55,7 @@ static enum right right_of_op(const struct op *op)
         return RIGHT_ADMIN;
     case OP_SESSION_OPEN:
     case OP_SESSION_CLOSE:
+    case OP_SESSION_ACK:
     case OP_SESSION_END:
         return 0;
     case OP_MEMBERS:

@@ -385,6 +385,7 @@ void client_setup(lua_State *L, int module)
         { "call", client_call },       { "query", client_query },
         { "status", client_status },   { "members", client_members },
         { "quotas", client_quotas },
+        { "watch_lock", watch_new_of_lock },
         { "watch", watch_new },        { "lock_acquire", client_lock_acquire },
         { "session", client_session }, { "close", client_close },
         { "path", client_path },       { "reachable", client_reachable },

@@ -19,8 +19,8 @@ local client <const> = tidelock.methods
 local loop <const> = tidelock.loop
 tidelock.methods, tidelock.loop = nil, nil
 
-local lock_acquire <const> = client.lock_acquire
-client.lock_acquire = nil
+local lock_acquire <const>, watch_lock <const> = client.lock_acquire, client.watch_lock
+client.lock_acquire, client.watch_lock = nil, nil
 
 -- "integer" and "float" for numbers. Before Lua 5.3 a whole one counts as an integer.
 local function kind_of(value)
@@ -300,9 +300,53 @@ local function follow(client, path, options, look)
   end, nil, nil, closer
 end
 
+-- --- the loss of a lock or a leadership ---
+
+local evented_watch <const> = {}
+
+-- A watch of a client that lives in an event loop.
+local function wrap_watch(c, raw)
+  return setmetatable({ raw = raw, client = c }, evented_watch)
+end
+
+-- By object: a watch without events, whose next() fails once the grant has ended.
+local loss_watch <const> = setmetatable({}, { __mode = "k" })
+
+local function watch_for_loss(grant)
+  local c <const> = grant.client
+  loss_watch[grant] = watch_lock(c.raw or c, grant.path, grant.token)
+  return grant
+end
+
+--- Whether a lock or a leadership is still held, as far as this client knows. It does not contact
+-- a server. A loss takes time to be reported, so writes should still carry the guard.
+-- @function lock:held
+-- @return true; or false, err: code "no_node" when another client deleted it, "session_expired",
+--         or "closed" after this client released it
+local function held(self)
+  local _, err = loss_watch[self]:next(0)
+  if err.code ~= "timeout" then return false, err end
+  if self.client:session() == "over" then
+    return false, failure("session_expired", "the session has expired")
+  end
+  return true
+end
+
+--- Wait until a lock or a leadership ends.
+-- @function lock:wait_lost
+-- @param timeout_ms  default: no limit. In an event loop it can only be 0 or left out
+-- @return the err that held() returns; or nil, err with code "timeout" if it is still held
+local function wait_lost(self, timeout_ms)
+  local watch = loss_watch[self]
+  if self.client.raw then watch = wrap_watch(self.client, watch) end
+  local _, err = watch:next(timeout_ms)
+  if err.code == "timeout" or err.code == "cancelled" then return nil, err end
+  return err
+end
+
 -- --- locks ---
 
-local lock <const> = {}
+local lock <const> = { held = held, wait_lost = wait_lost }
 lock.__index = lock
 
 --- Take a lock, waiting for it if need be.
@@ -320,13 +364,14 @@ function client:lock(path, options)
   local acquire <const> = self.raw and self.lock_acquire or lock_acquire
   local granted <const>, token <const> = acquire(self, path, options)
   if not granted then return nil, token end
-  return setmetatable({ client = self, path = granted, token = token }, lock)
+  return watch_for_loss(setmetatable({ client = self, path = granted, token = token }, lock))
 end
 
 --- Give the lock back. Doing it twice is no error.
 -- @return true, or nil, err
 function lock:release()
   if self.released then return true end
+  loss_watch[self]:close()
   local done <const>, err <const> =
     self.client:call("lock.release", grant_of(self))
   if not done then return nil, err end
@@ -341,7 +386,7 @@ end
 
 -- --- elections ---
 
-local leadership <const>, election <const> = {}, {}
+local leadership <const>, election <const> = { held = held, wait_lost = wait_lost }, {}
 leadership.__index, election.__index = leadership, election
 
 --- An election, by its directory.
@@ -368,7 +413,7 @@ function election:campaign(value, options)
   if not won then return nil, failure("refused", "another one leads at " .. self.path) end
   won.client = self.client
   won.path = below_prefix(self.client, won.path)
-  return setmetatable(won, leadership)
+  return watch_for_loss(setmetatable(won, leadership))
 end
 
 --- Who leads: at once, or when there is something new.
@@ -422,6 +467,7 @@ end
 -- @return true, or nil, err
 function leadership:resign()
   if self.resigned then return true end
+  loss_watch[self]:close()
   local done <const>, err <const> =
     self.client:call("election.resign", grant_of(self))
   if not done then return nil, err end
@@ -576,7 +622,7 @@ end
 
 -- A client without a thread: `raw` is the C half's. What would wait suspends the coroutine that
 -- calls it, until process() has its answer.
-local evented <const>, evented_watch <const> = {}, {}
+local evented <const> = {}
 evented.__index, evented_watch.__index = evented, evented_watch
 
 --- Open a client that lives in your event loop, and never waits.
@@ -676,7 +722,7 @@ end
 function evented:watch(path, options)
   local raw <const>, err <const> = client.watch(self.raw, path, options)
   if not raw then return nil, err end
-  return setmetatable({ raw = raw, client = self }, evented_watch)
+  return wrap_watch(self, raw)
 end
 
 function evented_watch:next(timeout_ms)

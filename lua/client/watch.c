@@ -3,6 +3,7 @@
  * then asked for anew when next() has emptied it. */
 #include <errno.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
 #include <unistd.h>
@@ -31,6 +32,7 @@ struct lua_told {
 
 struct lua_watch {
     uint64_t handle; /* 0: there is none (any more) */
+    tl_lock_watcher *grant; /* in place of a handle: it has no events, and ends with the lock */
     bool with_value;
     unsigned flags;
     char *path;
@@ -253,7 +255,9 @@ static int watch_close(lua_State *L)
 
     /* A client that was closed told ENDED, and tells nothing more. */
     if (tl != NULL && w->handle != 0) tl_unwatch(tl, w->handle);
+    if (tl != NULL) tl_lock_unwatch(w->grant);
     w->handle = 0;
+    w->grant = NULL;
     pthread_mutex_lock(&w->lock);
     queue_clear(w);
     w->ended = TL_CLOSED;
@@ -337,6 +341,26 @@ int watch_new(lua_State *L)
                                                  on_event, w, &w->handle);
 
     return code == 0 ? 1 : fail(L, code);
+}
+
+static void on_lock_end(void *ctx, int code)
+{
+    on_event(ctx, &(tl_event){ .kind = TL_EVENT_ENDED, .code = code });
+}
+
+int watch_new_of_lock(lua_State *L)
+{
+    (void) client_open(L, 1); /* it is one */
+    const char *path = argument_text(L, 2, "path");
+    tl_lock lock = { .token = (uint64_t) luaL_checkinteger(L, 3) };
+    struct lua_watch *w = watch_push(L);
+    tl_client *tl = client_open(L, 1);
+
+    snprintf(lock.path, sizeof lock.path, "%s", path);
+    const int code = tl == NULL ? TL_CLOSED : tl_lock_watch(tl, &lock, on_lock_end, w, &w->grant);
+
+    if (code != 0) on_lock_end(w, code);
+    return 1;
 }
 
 void watch_setup(lua_State *L)

@@ -171,6 +171,11 @@ int driver_submit(struct driver *d, uint64_t tag, uint64_t flow, struct bytes re
     return replica_submit(n->replica, node_time(n), tag_ours(tag), flow, request);
 }
 
+bool driver_cluster_full(const struct driver *d)
+{
+    return replica_cluster_full(d->server->replica);
+}
+
 int driver_read(struct driver *d, uint64_t tag, uint64_t session)
 {
     struct server *n = d->server;

@@ -181,6 +181,8 @@ void tenure_op(struct world *w, const struct op *op)
     case OP_SESSION_CLOSE:
         closed(w, op->owner);
         break;
+    case OP_SESSION_ACK:
+        break;
     case OP_SESSION_END:
         ends(w, op->owner);
         break;

@@ -18,8 +18,8 @@ void core_asked(struct client_core *c, uint64_t now_ms)
     if (!is_asked(c)) c->quiet_since_ms = now_ms;
 }
 
-static void control_begin(struct client_core *c, uint64_t now_ms, enum control control,
-                          enum method method)
+void control_begin(struct client_core *c, uint64_t now_ms, enum control control,
+                   enum method method)
 {
     core_asked(c, now_ms);
     c->control_asked[control] = control != CONTROL_CANCEL && control != CONTROL_NAME;
@@ -140,6 +140,7 @@ static void stage_ready(struct client_core *c, uint64_t now_ms)
     c->opened = true;
     c->trouble = 0;
     c->look_ms = now_ms;
+    grants_connection_ready(c);
     requests_flush(c, now_ms);
     watches_flush(c, now_ms);
     if (c->closing && session_lives(c)) {
@@ -172,6 +173,7 @@ static int hello_refused(struct client_core *c, int code)
 
     /* Another one may take plain connections, or know the key. */
     if (code == ERR_TLS_REQUIRED || code == ERR_BAD_KEY) return code;
+    if (code == ERR_BUSY && c->parting[0] != '\0') return code; /* ... or have room for the user */
     if (fits || c->greeted) {
         c->wants_other = true;
         return 0;
@@ -232,6 +234,9 @@ static int hello_done(struct client_core *c, uint64_t now_ms, const msgpack_obje
         c->cluster = mem_zalloc(cluster.len + 1);
         memcpy(c->cluster, cluster.ptr, cluster.len);
     }
+    c->can_ack = has_feature(result, "session_ack");
+    c->can_watch_grants = has_feature(result, "grant_watch");
+    c->can_abandon = has_feature(result, "abandon");
     control_name(c, now_ms, result);
     stage_session(c, now_ms);
     return 0;
@@ -266,7 +271,7 @@ void control_again(struct client_core *c, uint64_t now_ms, int code)
 static int session_refused(struct client_core *c, uint64_t now_ms, enum control control,
                            int code)
 {
-    if (code_is_for_now(code)) {
+    if (code_is_for_now(code) && !(control == CONTROL_OPEN && c->end.persistent)) {
         control_again(c, now_ms, code);
     } else if (control == CONTROL_OPEN) {
         core_end(c, code);
@@ -306,6 +311,7 @@ static int control_done(struct client_core *c, uint64_t now_ms, enum control con
     case CONTROL_PING:
     case CONTROL_LOOK:
     case CONTROL_NAME:
+    case CONTROL_ACK:
     case CONTROL_CANCEL:
     case CONTROL_COUNT:
         break;
@@ -332,7 +338,8 @@ int control_answered(struct client_core *c, uint64_t now_ms, enum control contro
         return 0;
     }
     if (code == 0) return control_done(c, now_ms, control, result);
-    if (control == CONTROL_PING) return 0;
+    if (control == CONTROL_ACK && code_is_for_now(code)) acks_failed(c, core_retry_ms(c, now_ms));
+    if (control == CONTROL_PING || control == CONTROL_ACK) return 0;
     if (control == CONTROL_LOOK) {
         if (code_is_for_now(code)) core_refused(c, now_ms, code);
         return 0;

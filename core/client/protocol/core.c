@@ -36,8 +36,9 @@ struct client_core *client_core_new(const struct client_core_config *config)
     list_init(&c->wanted);
     list_init(&c->watches);
     list_init(&c->chunks);
+    list_init(&c->grants);
     c->seq_next = 1;
-    c->due_ms = c->writes_retry_ms = NEVER;
+    c->due_ms = c->writes_retry_ms = c->acks.due_ms = NEVER;
     c->control_retry_ms = c->cancel_retry_ms = NEVER;
     return c;
 }
@@ -55,6 +56,7 @@ void client_core_free(struct client_core *c)
     core_end(c, ERR_CLOSED);
     CHECK(c->count == 0);
     CHECK(c->watches_count == 0);
+    table_fini(&c->grants_by_token);
     free(c->watch_slots);
     msgpack_zone_free(c->zone);
     buf_fini(&c->in);
@@ -78,6 +80,7 @@ void core_end(struct client_core *c, int code)
         requests_end_all(c, &c->others, c->ended);
     }
     watches_end_all(c, c->ended);
+    grants_end_all(c, c->ended);
 }
 
 bool code_is_for_now(int code)
@@ -145,6 +148,7 @@ void client_core_connected(struct client_core *c, uint64_t now_ms)
 void client_core_disconnected(struct client_core *c, uint64_t now_ms)
 {
     c->stage = CLIENT_DOWN;
+    if (c->control_asked[CONTROL_ACK]) acks_failed(c, now_ms);
     memset(c->control_asked, 0, sizeof c->control_asked);
     buf_clear(&c->in);
     buf_clear(&c->out);
@@ -159,12 +163,15 @@ struct buf *client_core_output(struct client_core *c)
 
 uint64_t client_core_tick(struct client_core *c, uint64_t now_ms)
 {
+    c->now_ms = now_ms;
     control_tick(c, now_ms);
     requests_tick(c, now_ms);
+    acks_tick(c, now_ms);
     watches_flush(c, now_ms);
 
     uint64_t next = control_next_ms(c);
 
+    if (acks_next_ms(c) < next) next = acks_next_ms(c);
     if (watches_next_ms(c) < next) next = watches_next_ms(c);
     return next < c->due_ms ? next : c->due_ms;
 }

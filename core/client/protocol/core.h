@@ -17,6 +17,11 @@
  * it ends with ERR_PENDING and goes on unseen. What was never sent ends with
  * ERR_UNREACHABLE.
  *
+ * A session's write that keeps getting BUSY or DISK_FULL is abandoned: it ends with that error,
+ * and its seq is used up by a request without effect, so that later writes proceed. This
+ * happens at once if the server marks the error as persistent, and otherwise when no time is
+ * left for another retry.
+ *
  * Local deadline: the session lives at least until (time at which the last answered renewal
  * was sent) + timeout. A write of the session that succeeded at its first sending renews it
  * as well. When the deadline passes, the session is over, finally, and every write of it
@@ -86,6 +91,7 @@ typedef void (*client_done_fn)(void *ctx, int code, const char *message,
 /* Within a completion: what else is known of it. */
 struct client_end {
     struct bytes name; /* the code's, in the server's words; null: no server gave it */
+    bool persistent;   /* BUSY or DISK_FULL that a retry would get again */
     bool maybe_done;   /* a write that was sent, and of which no server said what became of it */
 };
 
@@ -117,6 +123,13 @@ uint64_t client_core_no_quorum_ms(const struct client_core *c, uint64_t now_ms);
 /* True: this server cannot serve us now, connect to another. */
 bool client_core_wants_other(const struct client_core *c);
 
+/* What happens to a session's write that gets ERR_BUSY or ERR_DISK_FULL. */
+enum client_rejected {
+    CLIENT_RETRY_BRIEFLY = 0,
+    CLIENT_RETRY_UNLESS_PERSISTENT,
+    CLIENT_RETRY_ALWAYS, /* a release: abandoning it would leave the grant held */
+};
+
 /* A request: `params` are the method's packed arguments, one after the other without the
  * array's header (args_count of them); `options` are packed key-value pairs without the
  * map's header (options_count), session, seq and ack excluded: they are added here when
@@ -128,6 +141,7 @@ struct client_request {
     struct bytes params, options;
     uint32_t args_count, options_count;
     bool write; /* takes a seq of the session */
+    enum client_rejected on_rejected;
     uint64_t limit_ms;
     uint64_t send_limit_ms; /* until it is first sent; 0 = as limit_ms */
     client_done_fn done;
@@ -204,6 +218,22 @@ void *client_core_unwatch(struct client_core *c, uint64_t now_ms, uint64_t handl
 /* Everything up to this zxid was told: what to begin behind in another life. 0: nothing is
  * known yet, or there is no such watch. */
 uint64_t client_core_watch_zxid(const struct client_core *c, uint64_t handle);
+
+/* --- grants --- */
+
+/* Called at most once. 0: this session deleted the node, as a release does. ERR_NO_NODE: the
+ * node was deleted otherwise. Any other code: the node can no longer be watched, so the grant's
+ * state is unknown. The end of the session is not reported here. The callback may free the
+ * watch. */
+typedef void (*client_grant_fn)(void *ctx, int code);
+struct client_grant;
+
+/* Watches this session's ephemeral node at `path`, whose czxid is `token`. */
+struct client_grant *client_core_grant_watch(struct client_core *c, uint64_t now_ms,
+                                             struct bytes path, uint64_t token,
+                                             client_grant_fn fn, void *ctx);
+/* Accepts NULL. It may be called after the core is freed. */
+void client_grant_free(struct client_grant *g);
 
 /* 0 = being opened, ready = 1, or the negative code that ended it for good. */
 int client_core_ready(const struct client_core *c);

@@ -27,11 +27,16 @@ static int response_take(struct client_core *c, uint64_t now_ms,
 {
     const bool failed = m->error->type != MSGPACK_OBJECT_NIL;
     const int64_t code = failed ? rpc_int(rpc_member(m->error, "code"), 0) : 0;
+    const msgpack_object *details = rpc_member(m->error, "details");
     char message[MESSAGE_ROOM];
 
     if (failed && (code >= 0 || code < INT16_MIN)) return ERR_BAD_MESSAGE;
     if (!failed) zxid_see(c, rpc_uint(rpc_member(m->result, "zxid"), 0));
-    if (m->msgid == CONTROL_HELLO && failed) {
+    c->end = (struct client_end){
+        .name = rpc_bytes(rpc_member(m->error, "name")),
+        .persistent = failed && rpc_is_true(rpc_member(details, "persistent")),
+    };
+    if ((m->msgid == CONTROL_HELLO && failed) || (m->msgid == CONTROL_OPEN && c->end.persistent)) {
         (void) message_of(m->error, c->parting, sizeof c->parting);
     }
     if (m->msgid < CONTROL_COUNT) {
@@ -41,11 +46,9 @@ static int response_take(struct client_core *c, uint64_t now_ms,
     struct kept_request *r = request_of_msgid(c, m->msgid);
 
     if (r == NULL) return 0; /* cancelled meanwhile */
-    c->end = (struct client_end){ .name = rpc_bytes(rpc_member(m->error, "name")) };
     if (failed) {
         request_answered(c, now_ms, r, (int) code,
-                         message_of(m->error, message, sizeof message),
-                         rpc_member(m->error, "details"));
+                         message_of(m->error, message, sizeof message), details);
     } else {
         request_answered(c, now_ms, r, 0, NULL, m->result);
     }
@@ -63,6 +66,14 @@ void members_came(struct client_core *c, const msgpack_object *map)
         learnt_add(&members, rpc_uint(&at->key, 0), rpc_bytes(&at->val));
     }
     c->members(c->members_ctx, &members);
+}
+
+/* A client that closes its session waits for the response instead, which comes when all of
+ * the session's nodes are deleted. */
+static void session_ended_came(struct client_core *c, const msgpack_object *params)
+{
+    if (params->via.array.size == 0 || c->closing || !session_lives(c)) return;
+    if (rpc_uint(&params->via.array.ptr[0], 0) == c->session) session_end_known(c);
 }
 
 /* Those that are not known are for a later version. */
@@ -87,6 +98,10 @@ static int notification_take(struct client_core *c, uint64_t now_ms,
         snprintf(c->parting, sizeof c->parting, "%.*s", (int)(text.len < 255 ? text.len : 255),
                  text.len > 0 ? (const char *)text.ptr : "");
     }
+    if (bytes_equal(m->method_name, BYTES_LIT("session_ended"))) session_ended_came(c, m->params);
+    if (bytes_equal(m->method_name, BYTES_LIT("ephemeral_deleted"))) {
+        grants_deleted_came(c, m->params);
+    }
     if (bytes_equal(m->method_name, BYTES_LIT("members"))) {
         if (m->params->via.array.size > 0) members_came(c, &m->params->via.array.ptr[0]);
     }
@@ -97,6 +112,7 @@ static int message_take(struct client_core *c, uint64_t now_ms, struct bytes byt
 {
     struct rpc_message m;
 
+    c->message_bytes = bytes.len;
     msgpack_zone_clear(c->zone);
     int rc = rpc_decode(bytes, c->zone, &m);
     if (rc != 0) return rc;
@@ -110,7 +126,7 @@ int client_core_input(struct client_core *c, uint64_t now_ms, struct bytes bytes
     int rc = 0;
 
     if (now_ms >= session_deadline_ms(c)) session_end(c); /* a late answer saves nothing */
-    c->quiet_since_ms = now_ms;
+    c->quiet_since_ms = c->now_ms = now_ms;
     buf_put_bytes_raw(&c->in, bytes);
     while (rc == 0) {
         const struct bytes left = bytes_of(c->in.ptr + done, c->in.len - done);

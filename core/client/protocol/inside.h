@@ -4,6 +4,8 @@
  *     control.c   hello, the session's life, renewals, ping: the core's own requests
  *     takeover.c  the end of a forerunner's session, before ours is opened
  *     requests.c  the callers' requests: sending, retrying, ending
+ *     acks.c      selective acknowledgement of results
+ *     grant.c     detecting the loss of a grant
  *     watches.c   watches: their life, arming, arming again
  *     events.c    what a server tells of them
  *     input.c     bytes from the server: which request they answer
@@ -20,6 +22,7 @@
 
 #include "core/base/list.h"
 #include "core/base/rng.h"
+#include "core/base/table.h"
 #include "core/client/protocol/core.h"
 
 enum client_stage {
@@ -43,6 +46,7 @@ enum control {
     CONTROL_PING,
     CONTROL_LOOK, /* a strong read, for watches without a session */
     CONTROL_NAME, /* nobody waits for the answer */
+    CONTROL_ACK,
     CONTROL_CANCEL, /* many at a time: each withdraws a call */
     CONTROL_COUNT
 };
@@ -53,6 +57,9 @@ enum {
     QUIET_MS_MIN = 500,     /* a server may be silent for so long, */
     QUIET_MS_DEFAULT = 2000, /* or so long without a session */
     QUIET_MS_OF_KEY = 4000, /* before it has said whether it knows our key */
+    /* A write is abandoned when servers have rejected it for this long. */
+    DISK_FULL_RETRY_MS = 5000,
+    BUSY_RETRY_MS = 10000, /* only without a time limit */
     STAY_MS = 500, /* on a server without a quorum: elections last about as long */
 };
 
@@ -108,12 +115,24 @@ struct kept_request {
     bool write;
     bool sent;          /* on this connection, and not answered there */
     bool withdrawn;     /* a waiting call whose caller has gone */
+    enum client_rejected on_rejected;
+    bool unsure;          /* a copy was lost with a connection, and may still take effect */
+    uint64_t rejected_ms; /* of the first ERR_BUSY or ERR_DISK_FULL; 0: there was none */
+    int abandoned;        /* because of this error; 0: it is not */
+    char *abandoned_why;  /* that error's message, until the caller gets it */
     int verdict;        /* ends with this code at the next tick; 0 = none */
     int answer_last;    /* ERR_BUSY and the like, 0 = none */
     client_done_fn done; /* NULL: nobody waits any more */
     void *ctx;
     uint32_t args_len, options_len;
     uint8_t packed[]; /* arguments, then options */
+};
+
+/* The results that no request has acknowledged yet. */
+struct acks {
+    uint64_t newest; /* the highest seq that was answered */
+    uint64_t count, bytes;
+    uint64_t due_ms; /* of the next session.ack; NEVER: none is needed */
 };
 
 struct client_core {
@@ -131,6 +150,10 @@ struct client_core {
     bool opened;              /* was ready once */
     bool greeted;             /* a server of the cluster has answered */
     uint64_t founding, recoveries; /* of the newest state that was met: see hello_done() */
+    bool can_ack, can_abandon, can_watch_grants; /* features of this connection's server */
+    uint64_t now_ms;           /* of the newest input or tick */
+    size_t message_bytes;      /* of the message that is being handled */
+    struct acks acks;
     int trouble;
     char parting[256];        /* why the server ends the connection, or refuses hello; "" = it did not say */
 
@@ -168,6 +191,9 @@ struct client_core {
     uint32_t *slots_free;
     uint32_t slots_free_count;
 
+    struct list grants;
+    struct table grants_by_token;
+
     struct list wanted, watches; /* those to be asked for; those asked for and armed */
     struct list chunks;
     struct kept_watch **watch_slots;
@@ -180,6 +206,8 @@ struct client_core {
 
 /* --- control.c --- */
 void core_asked(struct client_core *c, uint64_t now_ms); /* before each message sent */
+void control_begin(struct client_core *c, uint64_t now_ms, enum control control,
+                   enum method method);
 void control_attach(struct client_core *c, uint64_t now_ms, enum control control,
                     uint64_t session, struct bytes secret);
 void control_close(struct client_core *c, uint64_t now_ms, enum control control,
@@ -197,6 +225,18 @@ void session_renewed(struct client_core *c, uint64_t sent_ms);
 void session_end(struct client_core *c);
 void session_end_known(struct client_core *c); /* a server said so */
 uint64_t session_deadline_ms(const struct client_core *c); /* NEVER = no session */
+
+/* --- acks.c --- */
+void acks_result_came(struct client_core *c, uint64_t now_ms, uint64_t seq);
+void acks_sent(struct client_core *c, uint64_t ack);
+void acks_failed(struct client_core *c, uint64_t retry_ms);
+void acks_tick(struct client_core *c, uint64_t now_ms);
+uint64_t acks_next_ms(const struct client_core *c);
+
+/* --- grant.c --- */
+void grants_connection_ready(struct client_core *c);
+void grants_deleted_came(struct client_core *c, const msgpack_object *params);
+void grants_end_all(struct client_core *c, int code);
 
 /* --- takeover.c --- */
 bool takeover_is_due(const struct client_core *c);

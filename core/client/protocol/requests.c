@@ -85,6 +85,7 @@ static void request_free(struct client_core *c, struct kept_request *r)
     c->slots_free[c->slots_free_count++] = slot_of(r->handle);
     c->count--;
     c->kept_bytes -= request_size(r);
+    free(r->abandoned_why);
     free(r);
 }
 
@@ -116,7 +117,7 @@ static void put_member(struct buf *b, const char *name, uint64_t v)
 static void request_send(struct client_core *c, uint64_t now_ms, struct kept_request *r)
 {
     const bool of_session = is_of_session(c, r);
-    const uint32_t options = r->options_count + (of_session ? 3 : 0);
+    const uint32_t options = r->options_count + (of_session ? 3 : 0) + (r->abandoned != 0);
 
     core_asked(c, now_ms);
     if (of_session && r->seq == 0) r->seq = c->seq_next++;
@@ -130,6 +131,11 @@ static void request_send(struct client_core *c, uint64_t now_ms, struct kept_req
         put_member(&c->out, "session", c->session);
         put_member(&c->out, "seq", r->seq);
         put_member(&c->out, "ack", ack_now(c));
+        acks_sent(c, ack_now(c));
+    }
+    if (r->abandoned != 0) {
+        pack_cstr(&c->out, "abandon");
+        pack_bool(&c->out, true);
     }
     r->sent = true;
     r->sent_ms = now_ms;
@@ -211,6 +217,7 @@ static struct kept_request *request_new(uint64_t now_ms, const struct client_req
     CHECK(wanted->options.len <= UINT32_MAX);
     *r = (struct kept_request){ .method = wanted->method,
                            .write = wanted->write,
+                           .on_rejected = wanted->on_rejected,
                            .due_ms = limit_at(now_ms, wanted->limit_ms),
                            .due_unsent_ms = limit_at(now_ms, wanted->send_limit_ms),
                            .args_count = wanted->args_count,
@@ -313,8 +320,9 @@ static void due_add(struct buf *due, struct kept_request *r, int code)
     buf_put_u64(due, r->handle);
 }
 
-static const char *verdict_message(const struct kept_request *r)
+static const char *verdict_message(const struct client_core *c, const struct kept_request *r)
 {
+    if (r->verdict == ERR_BUSY && c->ended == ERR_BUSY) return c->parting; /* no session */
     if (r->verdict == ERR_PENDING && r->answer_last != 0) return error_text(r->answer_last);
     if (r->verdict == ERR_UNREACHABLE && r->sends > 0 && r->write) {
         return "it was sent, but no answer came: its outcome is unknown";
@@ -330,10 +338,10 @@ static void verdict_run(struct client_core *c, struct kept_request *r)
 
     c->end = (struct client_end){ .maybe_done = r->write && r->sends > 0 };
     if (r->verdict != ERR_PENDING || r->seq == 0) {
-        request_end(c, r, r->verdict, verdict_message(r), NULL);
+        request_end(c, r, r->verdict, verdict_message(c, r), NULL);
         return;
     }
-    const char *message = verdict_message(r);
+    const char *message = verdict_message(c, r);
     r->verdict = 0;
     r->done = NULL;
     r->due_ms = NEVER;
@@ -364,7 +372,12 @@ void requests_lost(struct client_core *c, uint64_t now_ms)
 
     c->asked = 0;
     c->writes_retry_ms = c->cancel_retry_ms = NEVER;
-    LIST_EACH(at, &c->writes) CONTAINER_OF(at, struct kept_request, link)->sent = false;
+    LIST_EACH(at, &c->writes) {
+        struct kept_request *r = CONTAINER_OF(at, struct kept_request, link);
+
+        r->unsure = r->unsure || r->sent;
+        r->sent = false;
+    }
     LIST_EACH(at, &c->others) {
         struct kept_request *r = CONTAINER_OF(at, struct kept_request, link);
 
@@ -451,6 +464,64 @@ static void request_retry(struct client_core *c, uint64_t now_ms, struct kept_re
     due_set(c, is_of_session(c, r) ? c->writes_retry_ms : r->retry_ms);
 }
 
+/* Whether the write, which was just rejected and is due for a retry, should end instead. */
+static bool should_abandon(const struct client_core *c, uint64_t now_ms,
+                           const struct kept_request *r, int code)
+{
+    const uint64_t rejected_for_ms = now_ms - r->rejected_ms;
+
+    if (!c->can_abandon || r->abandoned != 0 || r->on_rejected == CLIENT_RETRY_ALWAYS) return false;
+    if (r->method == METHOD_USER_ADD || r->method == METHOD_USER_REMOVE) return false;
+    if (c->end.persistent) return true;
+    if (r->on_rejected == CLIENT_RETRY_UNLESS_PERSISTENT) return false;
+    if (c->writes_retry_ms + RETRY_MS_MIN >= r->due_ms) return true;
+    if (code == ERR_DISK_FULL) return rejected_for_ms >= DISK_FULL_RETRY_MS;
+    return r->due_ms == NEVER && rejected_for_ms >= BUSY_RETRY_MS;
+}
+
+/* If a lost copy may still take effect, only the response to the abandoning request shows
+ * what happened. Otherwise the caller gets the error now. */
+static void request_abandon(struct client_core *c, uint64_t now_ms, struct kept_request *r,
+                            int code, const char *message)
+{
+    const client_done_fn done = r->done;
+
+    r->abandoned = code;
+    c->writes_retry_ms = now_ms;
+    due_set(c, now_ms);
+    if (r->unsure) {
+        if (message != NULL) r->abandoned_why = strcpy(mem_alloc(strlen(message) + 1), message);
+        return;
+    }
+    r->done = NULL;
+    r->due_ms = NEVER;
+    if (done != NULL) done(r->ctx, code, message, NULL);
+}
+
+static void write_retry(struct client_core *c, uint64_t now_ms, struct kept_request *r, int code,
+                        const char *message)
+{
+    const bool wanted_other = c->wants_other;
+
+    request_retry(c, now_ms, r, code);
+    if (code == ERR_CLOSED || code == ERR_PENDING) r->unsure = true;
+    if (code != ERR_BUSY && code != ERR_DISK_FULL) return;
+    if (c->end.persistent) c->wants_other = wanted_other; /* no other server would accept it */
+    if (r->rejected_ms == 0) r->rejected_ms = now_ms;
+    if (should_abandon(c, now_ms, r, code)) request_abandon(c, now_ms, r, code, message);
+}
+
+/* The response says that the write had no effect, so it ends with the error that caused this. */
+static void abandoned_end(struct client_core *c, struct kept_request *r)
+{
+    char *why = r->abandoned_why;
+
+    r->abandoned_why = NULL;
+    c->end = (struct client_end){ 0 };
+    request_end(c, r, r->abandoned, why, NULL);
+    free(why);
+}
+
 void request_answered(struct client_core *c, uint64_t now_ms, struct kept_request *r, int code,
                       const char *message, const msgpack_object *result)
 {
@@ -463,12 +534,20 @@ void request_answered(struct client_core *c, uint64_t now_ms, struct kept_reques
         session_end_known(c); /* ends this one too */
         return;
     }
-    if ((of_session && code == ERR_NOT_ATTACHED) ||
-        ((of_session || !r->write) && code_is_for_now(code))) {
+    if (of_session && (code == ERR_NOT_ATTACHED || code_is_for_now(code))) {
+        write_retry(c, now_ms, r, code, message);
+        return;
+    }
+    if (!r->write && code_is_for_now(code) && !c->end.persistent) {
         request_retry(c, now_ms, r, code);
         return;
     }
     core_was_served(c);
+    if (of_session) acks_result_came(c, now_ms, r->seq);
+    if (r->abandoned != 0 && (code == ERR_CANCELLED || code == ERR_GUARD_FAILED)) {
+        abandoned_end(c, r);
+        return;
+    }
     /* The server has lost sight of it. */
     c->end.maybe_done = r->write && (code == ERR_CLOSED || code == ERR_PENDING);
     /* A repeated answer says nothing about now: the first sending only renews. */

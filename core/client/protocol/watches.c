@@ -131,7 +131,7 @@ static void watch_answered(struct client_core *c, struct kept_watch *w, int code
         w->resumes = w->whole = false;
         w->lagged = true;
         watch_want(c, w);
-    } else if (code == ERR_BUSY) {
+    } else if (code == ERR_BUSY && !c->end.persistent) {
         /* By itself, among others that were armed; input came just now. */
         c->watches_retry_ms = core_retry_ms(c, c->quiet_since_ms);
         watch_want(c, w);

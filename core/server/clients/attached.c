@@ -5,6 +5,7 @@
 #include "core/base/check.h"
 #include "core/base/hash.h"
 #include "core/server/clients/conn.h"
+#include "core/session/session.h"
 
 static uint64_t hash_of(uint64_t session)
 {
@@ -84,4 +85,57 @@ void attached_elsewhere(struct service *s, uint64_t session, uint64_t zxid)
     struct attachment *a = find(s, session);
 
     if (a != NULL && a->zxid <= zxid) drop_moved(a);
+}
+
+/* The client that closes its own session learns the outcome from the response. */
+static bool is_closing_it(const struct conn *c, uint64_t session)
+{
+    LIST_EACH(at, &c->started)
+    {
+        const struct job *j = CONTAINER_OF(at, struct job, member);
+
+        if (j->kind == JOB_CLOSES && j->session == session) return true;
+    }
+    return false;
+}
+
+/* The attachment stays, so that later requests fail with ERR_SESSION_EXPIRED. */
+static void report_end(struct service *s, const struct txn *t)
+{
+    struct attachment *a = t->session != 0 && t->seq == 0 ? find(s, t->session) : NULL;
+    struct session live;
+
+    if (a == NULL || a->ended || session_read(driver_view(s->driver), t->session, &live)) return;
+    a->ended = true;
+    if (a->conn->wire->ended == NULL || !conn_hears(a->conn)) return;
+    if (!is_closing_it(a->conn, a->session)) a->conn->wire->ended(a->conn, a->session);
+}
+
+bool attached_report_deletes(struct conn *c, uint64_t session)
+{
+    if (!attached_has(c, session)) return false;
+    find(c->service, session)->reports_deletes = true;
+    return true;
+}
+
+/* The end of a session is reported once, and not for each of its nodes. */
+static void report_deletes(struct service *s, const struct txn *t)
+{
+    const struct buf *deleted = &driver_queries(s->driver)->machine->deleted;
+    struct deleted_ephemeral node;
+
+    for (size_t at = 0; at < deleted->len; at += sizeof node) {
+        memcpy(&node, deleted->ptr + at, sizeof node);
+        const struct attachment *a = find(s, node.owner);
+
+        if (a == NULL || !a->reports_deletes || a->ended || !conn_hears(a->conn)) continue;
+        a->conn->wire->deleted(a->conn, &node, t->session == node.owner);
+    }
+}
+
+void attached_txn(struct service *s, const struct txn *t)
+{
+    if (s->attached.sessions.count == 0) return;
+    report_end(s, t);
+    report_deletes(s, t);
 }

@@ -14,6 +14,7 @@
 
 struct conn;
 struct service;
+struct txn;
 
 struct attached {
     struct table sessions;
@@ -25,6 +26,8 @@ struct attachment {
     struct conn *conn;
     uint64_t session;
     uint64_t zxid; /* of this server when it was attached */
+    bool reports_deletes;
+    bool ended;    /* the session has ended, and the connection was notified */
 };
 
 bool attached_has(const struct conn *c, uint64_t session);
@@ -34,5 +37,11 @@ void attached_drop(struct conn *c, uint64_t session);
 void attached_forget(struct conn *c); /* all of them */
 /* Another server has it since that zxid; nothing, if it was attached here later. */
 void attached_elsewhere(struct service *s, uint64_t session, uint64_t zxid);
+/* From now on the connection is notified when a node of the session is deleted. False: the
+ * session is not attached to it. */
+bool attached_report_deletes(struct conn *c, uint64_t session);
+/* Notifies the connections whose session this applied transaction ends, or whose nodes it
+ * deletes. */
+void attached_txn(struct service *s, const struct txn *t);
 
 #endif

@@ -71,6 +71,12 @@ static void job_end(struct job *j)
     if (!c->reading || !list_empty(&c->queued)) conn_wake(c);
 }
 
+/* A client retries on another server, unless the error says that all would fail alike. */
+static bool is_cluster_full(const struct job *j, int code)
+{
+    return code == ERR_DISK_FULL && driver_cluster_full(j->conn->service->driver);
+}
+
 /* For a job that is not counted as started. */
 static void job_refuse(struct job *j, int code, const char *why)
 {
@@ -80,6 +86,7 @@ static void job_refuse(struct job *j, int code, const char *why)
         code = refusal->code;
         why = refusal->why;
     }
+    if (is_cluster_full(j, code)) why = ERROR_CLUSTER_FULL;
     j->code = code;
     j->conn->wire->refuse(reply_begin(j), j, code, why);
     job_end(j);
@@ -214,7 +221,7 @@ static int start_write(struct job *j)
 {
     struct conn *c = j->conn;
 
-    if (j->class == JOB_CALL && !conn_has_call_room(c)) call_refuse(j);
+    if (j->class == JOB_CALL && !j->abandons && !conn_has_call_room(c)) call_refuse(j);
 
     if (j->kind == JOB_OPENS && c->sessions_count == CONN_SESSIONS_MAX) {
         return ERR_TOO_LARGE;
@@ -359,7 +366,7 @@ void dispatch_about(struct job *j, struct bytes about)
 /* It shows nothing that another request changes, and must not wait for one that hangs. */
 static bool passes_others(const struct job *j)
 {
-    return j->kind == JOB_RENEWS || j->kind == JOB_HANDS_OVER;
+    return j->kind == JOB_RENEWS || j->kind == JOB_HANDS_OVER || j->abandons;
 }
 
 void dispatch_come(struct job *j, int code, const char *why)
@@ -424,6 +431,10 @@ void dispatch_answer(struct service *s, uint64_t tag, int code, struct bytes byt
         return;
     }
     CHECK(result_decode(bytes, &result) == 0);
+    if (is_cluster_full(j, result.code)) {
+        job_refuse(j, result.code, NULL);
+        return;
+    }
     if (bytes.len > LARGE_ANSWER_BYTES) conn_spend(j->conn, bytes.len);
     session_follow(j->conn, j, &result);
     j->code = result.code;

@@ -71,6 +71,7 @@ struct job {
     uint64_t lag_ms_max; /* BOUNDED: the state must be no older */
     uint64_t age_ms;     /* LOCAL: how long the server has been without a leader */
     bool ends;      /* its answer is the last that the connection hears: the wire says so */
+    bool abandons;  /* WRITE, CALL: it only uses up its seq (core/machine/passed.h) */
     bool explains;  /* QUERIES: what a call would do */
     uint64_t renew; /* READ: the session that it renews; 0 = none */
     enum job_ahead ahead; /* job_ahead.h */

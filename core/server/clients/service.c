@@ -32,6 +32,7 @@ static void on_txn(void *ctx, const struct txn *t, uint64_t zxid)
 {
     struct service *s = ctx;
 
+    attached_txn(s, t);
     feed_txn(&s->feed, t, zxid);
     trail_txn(s, t, zxid);
 }

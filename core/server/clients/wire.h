@@ -20,6 +20,7 @@
 #include "core/machine/result.h"
 #include "core/server/clients/job.h"
 #include "core/server/loop/cells.h"
+#include "core/tree/tree.h"
 #include "core/watch/watch.h"
 
 struct conn;
@@ -86,6 +87,9 @@ struct client_wire {
                  uint32_t count, bool more);
     void (*progress)(struct conn *c, uint64_t zxid);   /* (opt) no events up to here */
     void (*moved)(struct conn *c, uint64_t session);   /* it is on another connection now */
+    void (*ended)(struct conn *c, uint64_t session);   /* (opt) an attached session ended */
+    /* (opt) A node of an attached session was deleted: attached_report_deletes(). */
+    void (*deleted)(struct conn *c, const struct deleted_ephemeral *node, bool by_owner);
     void (*farewell)(struct conn *c, const char *why); /* (opt) its last words */
 };
 

@@ -577,6 +577,11 @@ int driver_submit(struct driver *d, uint64_t tag, uint64_t flow, struct bytes re
     return replica_submit(d->replica, clock_now(), tag, flow, request);
 }
 
+bool driver_cluster_full(const struct driver *d)
+{
+    return takes_part(d) && replica_cluster_full(d->replica);
+}
+
 int driver_read(struct driver *d, uint64_t tag, uint64_t session)
 {
     if (!takes_part(d)) return ERR_NO_QUORUM;

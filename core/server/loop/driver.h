@@ -95,6 +95,7 @@ struct driver_age {
     uint64_t leaderless_ms; /* how long no leader that serves was heard of; 0: one is */
 };
 struct driver_age driver_age(const struct driver *d);
+bool driver_cluster_full(const struct driver *d); /* see replica_cluster_full() */
 const struct tree_tally *driver_tally(const struct driver *d); /* of the applied tree */
 /* A chosen slot, as log_read() gives it. */
 int driver_read_log(struct driver *d, uint64_t slot, struct proposal *p);

@@ -41,10 +41,11 @@ static void put_details(struct buf *out, const struct job *j, const struct resul
 {
     bool indexed = j->method == METHOD_MULTI && r->index >= 0;
     bool value = r->value.ptr != NULL, busy = r->code == ERR_BUSY;
+    const bool persists = busy && rpc_error_persists(r->code, r->message);
 
-    pack_map(out, 1u + indexed + value + busy);
+    pack_map(out, 1u + indexed + value + busy + persists);
     put_uint(out, "zxid", r->zxid);
-    if (busy) put_uint(out, "retry_ms", rpc_retry_ms(j->id));
+    if (busy) rpc_put_retry(out, j->id, persists);
     if (indexed) {
         put_int(out, "index", r->index < j->guards ? -1 : r->index - (int64_t) j->guards);
     }

@@ -8,6 +8,7 @@
 #include "core/server/clients/dispatch.h"
 #include "core/server/clients/msgpack/answers.h"
 #include "core/server/clients/msgpack/clients.h"
+#include "core/server/clients/msgpack/grants.h"
 #include "core/server/clients/msgpack/greet.h"
 #include "core/server/clients/msgpack/inspect.h"
 #include "core/server/clients/msgpack/memory.h"
@@ -166,6 +167,8 @@ static bool answered_at_once(struct conn *c, const struct rpc_message *m)
         greet_status(c, m->msgid, out);
     } else if (m->method == METHOD_CLIENT_NAME) {
         clients_name(c, m->msgid, &all->values, out);
+    } else if (m->method == METHOD_GRANT_WATCH) {
+        grants_watch(c, m->msgid, &all->values, out);
     } else if (m->method == METHOD_CLIENT_LIST) {
         clients_list(c, m->msgid, &all->values, out);
     } else if (m->method == METHOD_SESSION_LIST) {
@@ -343,5 +346,7 @@ const struct client_wire MSGPACK_WIRE = {
     .page = notice_page,
     .progress = notice_progress,
     .moved = notice_moved,
+    .ended = notice_session_ended,
+    .deleted = grants_notify,
     .farewell = notice_closing,
 };

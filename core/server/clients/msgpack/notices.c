@@ -88,6 +88,11 @@ void notice_moved(struct conn *c, uint64_t session)
     pack_uint(begin(c, "moved", 1), session);
 }
 
+void notice_session_ended(struct conn *c, uint64_t session)
+{
+    pack_uint(begin(c, "session_ended", 1), session);
+}
+
 void notice_closing(struct conn *c, const char *why)
 {
     pack_cstr(begin(c, "closing", 1), why);

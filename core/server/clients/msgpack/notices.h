@@ -11,6 +11,7 @@ void notice_page(struct conn *c, uint64_t id, uint64_t zxid, struct bytes nodes,
                  uint32_t count, bool more);
 void notice_progress(struct conn *c, uint64_t zxid);
 void notice_moved(struct conn *c, uint64_t session);
+void notice_session_ended(struct conn *c, uint64_t session);
 void notice_closing(struct conn *c, const char *why);
 
 #endif

@@ -5,6 +5,7 @@
 #include "core/server/clients/msgpack/requests_inside.h"
 #include "core/server/clients/msgpack/rules.h"
 #include "core/server/clients/msgpack/users.h"
+#include "core/session/session.h"
 
 void requests_fini(struct requests *q)
 {
@@ -20,7 +21,7 @@ int requests_refuse(struct rpc_values *v, int code, const char *text)
 
 /* --- sessions --- */
 
-static int session_open(struct rpc_values *v, struct job *j)
+static int open_ask(struct rpc_values *v, struct job *j)
 {
     const struct rpc_value *timeout = &v->SESSION_OPEN.timeout_ms;
     const uint64_t ms = timeout->given ? timeout->number : SESSION_TIMEOUT_DEFAULT_MS;
@@ -61,6 +62,26 @@ static int session_ask(struct rpc_values *v, struct job *j)
     return 0;
 }
 
+static int session_ack_ask(struct requests *q, struct rpc_values *v, struct job *j)
+{
+    const msgpack_object_array *except = &v->SESSION_ACK.except.any->via.array;
+    struct request r = { .kind = REQUEST_ACK,
+                         .session = v->SESSION_ACK.id.number,
+                         .target_seq = v->SESSION_ACK.through.number };
+
+    if (r.session == 0) return requests_refuse(v, ERR_BAD_PARAMS, "session ids count from 1");
+    buf_clear(&q->args);
+    for (uint32_t i = 0; i < except->size; i++) buf_put_u64(&q->args, except->ptr[i].via.u64);
+    r.except = buf_bytes(&q->args);
+    static_assert(SESSION_EXCEPT_MAX == 8192, "the message names it");
+    if (!session_list_is_valid(r.except)) {
+        return requests_refuse(v, ERR_BAD_PARAMS,
+                               "except must list at most 8192 seq numbers in ascending order");
+    }
+    ask_write(j, &r);
+    return 0;
+}
+
 /* From any connection. Unlike a close by the session's own client, it starts the lock
  * delays. */
 static int session_end(struct rpc_values *v, struct job *j)
@@ -78,11 +99,13 @@ int request_to_job(struct requests *q, struct rpc_values *v, struct job *j)
 {
     switch ((enum method) j->method) {
     case METHOD_SESSION_OPEN:
-        return session_open(v, j);
+        return open_ask(v, j);
     case METHOD_SESSION_ATTACH:
     case METHOD_SESSION_RENEW:
     case METHOD_SESSION_CLOSE:
         return session_ask(v, j);
+    case METHOD_SESSION_ACK:
+        return session_ack_ask(q, v, j);
     case METHOD_SESSION_END:
         return session_end(v, j);
     case METHOD_CREATE:
@@ -149,6 +172,7 @@ int request_to_job(struct requests *q, struct rpc_values *v, struct job *j)
     case METHOD_PING:
     case METHOD_STATUS:
     case METHOD_CLIENT_NAME:
+    case METHOD_GRANT_WATCH:
     case METHOD_CLIENT_LIST:
     case METHOD_SESSION_LIST:
     case METHOD_TOP:

@@ -1,4 +1,5 @@
 /* requests_writes.c -- what is common to all writes, and the writes with one op. */
+#include "core/machine/passed.h"
 #include "core/server/clients/msgpack/requests_inside.h"
 #include "core/tree/tx.h"
 
@@ -79,12 +80,24 @@ int write_begin(struct requests *q, struct rpc_values *v, const struct rpc_write
                 struct request *r, struct job *j)
 {
     buf_clear(&q->wants);
+    j->abandons = o->abandon.number != 0;
     int code = read_session(v, o, r);
     return code != 0 ? code : read_guards(q, v, o, r, j);
 }
 
+/* A call keeps its function and arguments, which its recipe needs to clean up. */
+static void abandon(struct requests *q, struct request *r, struct job *j)
+{
+    buf_clear(&q->wants);
+    r->wants_count = 0;
+    r->single = false;
+    write_put_want(q, r, &(struct want){ .kind = WANT_ALIVE, .token = ABANDON_SESSION });
+    j->guards = r->wants_count;
+}
+
 int write_end(struct requests *q, struct rpc_values *v, struct request *r, struct job *j)
 {
+    if (j->abandons) abandon(q, r, j);
     if (r->wants_count > MULTI_OPS_MAX)
         return requests_refuse(v, ERR_TOO_LARGE, "too many ops");
     r->wants = buf_bytes(&q->wants);

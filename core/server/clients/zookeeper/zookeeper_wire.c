@@ -180,4 +180,5 @@ const struct client_wire ZOOKEEPER_WIRE = {
     .events = zk_events,
     .lagged = lagged,
     .moved = moved,
+    .ended = moved, /* the client reconnects and learns that its session has expired */
 };

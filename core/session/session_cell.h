@@ -1,0 +1,16 @@
+/* session_cell.h -- what session.c and results.c share. No other file includes it. */
+#ifndef CORE_SESSION_SESSION_CELL_H
+#define CORE_SESSION_SESSION_CELL_H
+
+#include "core/session/session.h"
+
+/* Also finds a session that has ended but still owns nodes. */
+bool session_cell_read(struct kv_view *v, uint64_t id, struct session *s);
+void session_cell_put(struct kv_overlay *o, const struct session *s, uint64_t zxid);
+
+/* Deletes every stored result of the session. The caller stores or deletes `s`. */
+void results_drop_all(struct kv_overlay *o, uint64_t zxid, struct session *s);
+void results_apply_ack(struct kv_overlay *o, uint64_t zxid, const struct op *op);
+void results_check(struct kv_view *v);
+
+#endif
