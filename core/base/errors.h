@@ -47,6 +47,7 @@
     X(NOT_LEADER,       -34, "not_leader",        "this server does not lead: ask the one that does") \
     X(STALE,            -35, "stale",             "this server may lag further behind than was asked for: ask another one") \
     X(NOT_ALL_READY,    -39, "not_all_ready",     "a server cannot speak the next level yet: see `tidelock upgrade status`") \
+    X(QUARANTINED,      -36, "quarantined",       "this request crashed a server and is not executed again") \
     /* Broken requests. */                                                                     \
     X(UNKNOWN_METHOD,   -40, "unknown_method",    "there is no method of this name")           \
     X(BAD_PARAMS,       -41, "bad_params",        "a parameter is missing or of the wrong type") \

@@ -95,6 +95,11 @@
 #define LEAVE_MS_MAX    30000u /* a removed server, when the others do not say that they know */
 #define STALL_MS        200u /* a leader that was not run for so long expires nobody for it */
 
+/* Requests that crashed a server: core/machine/quarantine.h. The time is long enough for an
+ * operator to react, and short enough that a request that was blamed wrongly works again. */
+#define QUARANTINE_MS  600000
+#define QUARANTINE_MAX LIMIT(64u, 4u)
+
 /* Scripts. */
 #define SCRIPT_MEMORY_MAX (8u << 20)   /* bytes one recipe's Lua state may hold */
 #define SCRIPT_FUEL_MAX   1000000u     /* Lua instructions of one run, near 10 ms */

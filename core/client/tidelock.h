@@ -96,6 +96,7 @@ enum tl_error {
     TL_PENDING = -32,
     TL_STOPPING = -33,
     TL_STALE = -35,
+    TL_QUARANTINED = -36,
     TL_UNKNOWN_METHOD = -40,
     TL_BAD_PARAMS = -41,
     TL_BAD_OPTION = -42,

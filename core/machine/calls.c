@@ -276,6 +276,19 @@ static bool call_passes(struct resolver *r, const struct parked_call *c, const s
     return code == 0;
 }
 
+/* Runs the recipe's `cancel` function. False: what it wrote must be dropped. */
+static bool run_cancel(struct resolver *r, const struct parked_call *c, const struct request *q)
+{
+    struct guarded_work work = request_work(&c->asker, q, "cancel");
+
+    if (!quarantine_enter(r->quarantine, &work)) return false;
+    run_script(r, c, q, true);
+    const bool passes = call_passes(r, c, q);
+
+    quarantine_leave(r->quarantine, &work);
+    return passes;
+}
+
 /* What the earlier runs of a call left must not stay when a later one is refused: its module
  * cleans up, in a transaction of its own behind the refusal. */
 static void call_clean_up(struct resolver *r, const struct parked_call *c, const struct request *q)
@@ -283,8 +296,7 @@ static void call_clean_up(struct resolver *r, const struct parked_call *c, const
     const struct asker nobody = { 0 };
 
     txn_begin(r, c->asker.session, CALL_OPS_MAX);
-    run_script(r, c, q, true);
-    if (!call_passes(r, c, q) || r->tx.ops.len == 0 || !txn_fits(r, 0)) return;
+    if (!run_cancel(r, c, q) || r->tx.ops.len == 0 || !txn_fits(r, 0)) return;
     txn_commit(r, &nobody, 0, (struct bytes){ 0 });
 }
 
@@ -323,11 +335,18 @@ static int call_run(struct resolver *r, struct parked_call *c)
 {
     const bool has_waited = call_has_waited(r, c);
     struct request q;
-    bool good;
-    int code;
+    bool good = false;
+    int code = 0;
 
     CHECK(request_decode(c->request, &q) == 0);
-    code = run_once(r, c, &q, &good);
+    struct guarded_work work = request_work(&c->asker, &q, "call");
+
+    if (quarantine_enter(r->quarantine, &work)) {
+        code = run_once(r, c, &q, &good);
+        quarantine_leave(r->quarantine, &work);
+    } else {
+        txn_refuse(r, &c->asker, ERR_QUARANTINED, BYTES_LIT(QUARANTINE_WHY), -1);
+    }
     if (code == 0 && !good && has_waited) call_clean_up(r, c, &q);
     return code;
 }
@@ -399,8 +418,7 @@ static void call_withdraw(struct resolver *r, struct parked_call *c, int code)
     result.message = bytes_str(error_name(code));
     watches_drop(r, c);
     txn_begin(r, c->asker.session, CALL_OPS_MAX);
-    run_script(r, c, &q, true);
-    if (!call_passes(r, c, &q)) txn_begin(r, c->asker.session, 0);
+    if (!run_cancel(r, c, &q)) txn_begin(r, c->asker.session, 0);
     txn_answer(r, &c->asker, &result);
     call_finish(r, c);
 }

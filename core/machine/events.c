@@ -35,8 +35,8 @@ static int fail_many(struct events *e)
     return fail(e->r, ERR_OVER_BUDGET, text);
 }
 
-int event_run(struct events *e, struct tx *t, const struct binding *b,
-              const struct script_event *event)
+static int run_function(struct events *e, struct tx *t, const struct binding *b,
+                        const struct script_event *event)
 {
     struct resolver *r = e->r;
     const bool reserved_allowed = t->reserved_allowed, track_reads = t->track_reads;
@@ -68,6 +68,25 @@ int event_run(struct events *e, struct tx *t, const struct binding *b,
     if (r->out.outcome != SCRIPT_ERROR) return 0;
     if (r->out.code == ERR_OVER_BUDGET && e->runs > MANY_RUNS) return fail_many(e);
     return r->out.code;
+}
+
+/* A crash within a client's request is blamed on that request, so that the function keeps
+ * running for other writes. Timers and expiries have no request. */
+int event_run(struct events *e, struct tx *t, const struct binding *b,
+              const struct script_event *event)
+{
+    struct quarantine *q = e->r->quarantine;
+    struct guarded_work work = { .stage = "trigger",
+                         .recipe = b->recipe,
+                         .operation = b->b.function,
+                         .path = event->path };
+
+    if (q == NULL || q->current != NULL) return run_function(e, t, b, event);
+    if (!quarantine_enter(q, &work)) return fail(e->r, ERR_QUARANTINED, QUARANTINE_WHY);
+    const int code = run_function(e, t, b, event);
+
+    quarantine_leave(q, &work);
+    return code;
 }
 
 bool event_is_told(const struct op *op)

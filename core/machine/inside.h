@@ -137,6 +137,7 @@ struct resolver {
     struct scripts *scripts;
     uint64_t seed;
     struct machine *machine;
+    struct quarantine *quarantine; /* may be NULL */
     bool started;
     uint64_t now_ms; /* of the step at hand */
     int64_t wall_ms;
@@ -246,6 +247,8 @@ struct asker asker_unstored(const struct asker *a);
 void txn_repeat(struct resolver *r, const struct asker *a);
 
 /* resolver.c */
+/* What the request is, for core/machine/quarantine.h. */
+struct guarded_work request_work(const struct asker *a, const struct request *q, const char *stage);
 uint64_t who_asks(const struct resolver *r, const struct request *q);
 int request_resolve(struct resolver *r, const struct asker *a, const struct request *q,
                     struct bytes request);

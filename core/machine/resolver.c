@@ -16,6 +16,7 @@ struct resolver *resolver_new(const struct resolver_config *config, struct machi
     r->seed = config->seed;
     r->limits = config->limits;
     r->machine = m;
+    r->quarantine = config->quarantine;
     r->expiry = expiry_new();
     kv_overlay_init(&r->pending, &m->applied->view, m->applied->view.seed);
     kv_overlay_remember(&r->pending); /* what is forgotten of it was applied */
@@ -133,6 +134,43 @@ uint64_t resolver_fuel(const struct resolver *r)
     return r->fuel + r->work * ENDING_FUEL;
 }
 
+static struct bytes first_path(const struct request *q)
+{
+    struct reader wants = reader_of(q->wants);
+    struct want w;
+
+    while (reader_left(&wants) > 0 && want_next(&wants, &w) == 0) {
+        if (!want_is_guard(w.kind)) return w.path;
+    }
+    return (struct bytes){ 0 };
+}
+
+struct guarded_work request_work(const struct asker *a, const struct request *q, const char *stage)
+{
+    const bool is_call = q->kind == REQUEST_CALL;
+
+    return (struct guarded_work){ .stage = stage,
+                          .recipe = q->recipe,
+                          .operation = q->function,
+                          .content = is_call ? q->args : q->wants,
+                          .path = first_path(q),
+                          .session = a->session,
+                          .seq = a->seq,
+                          .by = a->by };
+}
+
+static void resolve_write(struct resolver *r, const struct asker *a, const struct request *q)
+{
+    struct guarded_work work = request_work(a, q, "write");
+
+    if (!quarantine_enter(r->quarantine, &work)) {
+        txn_refuse(r, a, ERR_QUARANTINED, BYTES_LIT(QUARANTINE_WHY), -1);
+        return;
+    }
+    write_resolve(r, a, q);
+    quarantine_leave(r->quarantine, &work);
+}
+
 /* A request in turn, or without a turn. */
 static int resolve_new(struct resolver *r, const struct asker *a, const struct request *q,
                        struct bytes request)
@@ -144,7 +182,7 @@ static int resolve_new(struct resolver *r, const struct asker *a, const struct r
         if (request_is_passed(q)) {
             txn_pass(r, a, ERR_BAD_PATH, (struct bytes){ 0 });
         } else {
-            write_resolve(r, a, q);
+            resolve_write(r, a, q);
         }
         return 0;
     case REQUEST_CALL:

@@ -19,6 +19,7 @@
 #include "core/access/user_shares.h"
 #include "core/access/who.h"
 #include "core/machine/machine.h"
+#include "core/machine/quarantine.h"
 #include "core/machine/roster.h"
 #include "core/machine/script.h"
 
@@ -31,6 +32,7 @@ struct resolver_config {
     enum access_mode access; /* whether those who ask are judged */
     struct refusals *refusals; /* where it notes who was refused what; may be NULL */
     struct user_shares *shares; /* borrowed: limits per user, and their hits; NULL: no limits */
+    struct quarantine *quarantine; /* borrowed; may be NULL */
 };
 
 struct resolver *resolver_new(const struct resolver_config *config, struct machine *m);

@@ -85,6 +85,10 @@ void frame_encode(struct buf *out, const struct frame *f)
     case FRAME_FULL:
         buf_put_u8(out, f->again);
         return;
+    case FRAME_QUARANTINE:
+        buf_put_u64(out, f->sum);
+        buf_put_uint(out, f->limit);
+        return;
     case FRAME_ATTACHED:
         buf_put_uint(out, f->id);
         buf_put_uint(out, f->index);
@@ -225,6 +229,11 @@ int frame_decode(struct bytes bytes, struct frame *f)
     case FRAME_FULL:
         f->again = read_bool(&r);
         break;
+    case FRAME_QUARANTINE:
+        f->sum = read_u64(&r);
+        f->limit = read_uint(&r);
+        if (f->limit > QUARANTINE_MS) r.bad = true;
+        break;
     case FRAME_ATTACHED:
         f->id = read_uint(&r);
         f->index = read_uint(&r);
@@ -272,6 +281,8 @@ const char *frame_name(const struct frame *f)
         return "digest";
     case FRAME_FULL:
         return "full";
+    case FRAME_QUARANTINE:
+        return "quarantine";
     case FRAME_ATTACHED:
         return "attached";
     }

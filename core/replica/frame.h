@@ -11,6 +11,8 @@
  *     DIGEST        slot again u8 sum u64  (the sender's digest after the slot; 1: and yours?)
  *     FULL          again u8    (1: the sender's disk is full; 0: it is not any more)
  *     ATTACHED      id index    (that session is on the sender's connection, since this zxid)
+ *     QUARANTINE    sum u64 limit  (a fingerprint, and the milliseconds that it has left; sent
+ *                   only to servers that support format version 3)
  *     SNAPSHOT_OFFER  slot
  *     SNAPSHOT_ASK    slot number limit again u8 sum u64 cursor bytes
  *     SNAPSHOT_CHUNK  slot number last u8 sum_before u64 sum u64, then cells to the end
@@ -41,6 +43,7 @@ enum frame_kind {
     FRAME_DIGEST,
     FRAME_FULL,
     FRAME_ATTACHED,
+    FRAME_QUARANTINE,
 };
 
 struct frame {

@@ -200,6 +200,7 @@ struct replica {
     struct snapshots snapshots;
     struct digests digests;
     struct full full;
+    struct quarantine quarantine;
     struct membership membership;
     struct levels levels;
     struct witness_claim claim;
@@ -293,5 +294,9 @@ void reads_ask_came(struct replica *r, uint32_t from, const struct frame *f);
 void reads_ok_came(struct replica *r, const struct frame *f);
 void reads_peer_up(struct replica *r);       /* of the serving leader */
 void reads_leader_lost(struct replica *r);
+
+/* quarantine_sync.c */
+void quarantine_frame_came(struct replica *r, const struct frame *f);
+void quarantine_peer_up(struct replica *r, uint32_t node);
 
 #endif

@@ -239,6 +239,7 @@ void replica_tick(struct replica *r, struct replica_time time)
         writes_refuse(r);
         reads_refuse(r);
     }
+    quarantine_expire(&r->quarantine, time.now_ms);
     digests_tick(r);
     full_tick(r);
 }
@@ -295,6 +296,9 @@ bool replica_receive(struct replica *r, struct replica_time time, struct replica
     case FRAME_FULL:
         full_frame_came(r, from, &f);
         break;
+    case FRAME_QUARANTINE:
+        quarantine_frame_came(r, &f);
+        break;
     case FRAME_ATTACHED:
         r->io.attached(r->io.ctx, f.id, f.index);
         break;
@@ -343,7 +347,9 @@ void replica_peer_active(struct replica *r, struct replica_time time,
 
 void replica_peer_up(struct replica *r, struct replica_time time, uint32_t node)
 {
-    if (!enter(r, time) || node != replica_serving(r)) return;
+    if (!enter(r, time)) return;
+    quarantine_peer_up(r, node);
+    if (node != replica_serving(r)) return;
     writes_peer_up(r);
     reads_peer_up(r);
 }
@@ -458,7 +464,8 @@ int replica_load(struct replica *r)
 {
     const struct resolver_config resolver = { r->config.scripts, r->config.seed,
                                               r->config.limits, r->config.access,
-                                              r->config.refusals, r->config.shares };
+                                              r->config.refusals, r->config.shares,
+                                              &r->quarantine };
     int code = machine_init(&r->machine, r->config.applied);
 
     r->resolver = resolver_new(&resolver, &r->machine); /* on what machine_init() loaded */

@@ -228,6 +228,11 @@ void replica_scarce(struct replica *r, bool scarce);
 /* No majority of voters has free space, so a change of server or leader would not help. */
 bool replica_cluster_full(const struct replica *r);
 
+struct quarantine *replica_quarantine(struct replica *r);
+/* Quarantines the fingerprint here and on the other servers. It may be called while the replica
+ * is stopped in the middle of a request. */
+void replica_quarantine_add(struct replica *r, uint64_t fingerprint, uint64_t left_ms);
+
 /* The leader hands over to `node`, 0 = to whoever is ready first, and resolves nothing new
  * meanwhile: what is asked goes to the successor, by the rule above. ERR_NOT_LEADER: this
  * replica does not serve as leader. ERR_BAD_PARAMS: `node` is no other voter. ERR_BUSY: it

@@ -12,6 +12,7 @@
 #include "core/server/clients/msgpack/msgpack_wire.h"
 #include "core/server/clients/service.h"
 #include "core/server/clients/zookeeper/zookeeper_wire.h"
+#include "core/server/crash_report.h"
 #include "core/server/home/datadir.h"
 #include "core/server/home/version.h"
 #include "core/server/loop/driver.h"
@@ -194,6 +195,7 @@ static int parts_open(struct serving *s, char *why)
     code = driver_open(&config, &s->driver, why, CONFIG_WHY_MAX);
     if (code != 0) return code;
     s->service.keyring = peers_keyring(driver_peers(s->driver));
+    if (s->host->reports_crashes) crash_report_start(s->driver, s->datadir.path);
     service_start(&s->service, s->driver);
     trail_open(&s->service, s->datadir.path);
     admin_start(&s->admin, s->driver, s->datadir.path, s->datadir.state);
@@ -231,6 +233,7 @@ static void say_listening(const struct serving *s)
 static void parts_close(struct serving *s)
 {
     host_limit(s, CLOSE_S);
+    if (s->host->reports_crashes) crash_report_stop();
     service_close(&s->service);
     admin_close(&s->admin);
     archive_close(&s->archive);

@@ -16,6 +16,7 @@ struct serve_host {
         unsigned seconds); /* so long its next step takes at most, 0: any time; or NULL */
     void (*listens)(void *ctx); /* clients may come from now on; or NULL */
     void *ctx;
+    bool reports_crashes; /* the process is the server's own: crash_report.h */
 };
 
 /* Runs until it is stopped: 0. `ended`: it stopped by itself, as it is no member any more.

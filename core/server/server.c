@@ -64,7 +64,9 @@ static void end_process(int status)
 
 int server_run(struct config *config)
 {
-    const struct serve_host host = { .stopper = &stopper, .limit = signals_limit };
+    const struct serve_host host = {
+        .stopper = &stopper, .limit = signals_limit, .reports_crashes = true
+    };
     char why[CONFIG_WHY_MAX] = "";
     bool ended;
 

@@ -176,6 +176,11 @@ bool driver_cluster_full(const struct driver *d)
     return replica_cluster_full(d->server->replica);
 }
 
+struct quarantine *driver_quarantine(struct driver *d)
+{
+    return replica_quarantine(d->server->replica);
+}
+
 int driver_read(struct driver *d, uint64_t tag, uint64_t session)
 {
     struct server *n = d->server;

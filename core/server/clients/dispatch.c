@@ -168,8 +168,19 @@ static int session_look(struct job *j)
     return 0;
 }
 
-/* Answers from the applied state, now. False: a watch that has to catch up first. */
-static bool read_now(struct job *j)
+struct guarded_work dispatch_work(const struct job *j, const char *stage)
+{
+    const struct client_wire *wire = j->conn->wire;
+    const bool named = j->method < wire->methods_count;
+
+    return (struct guarded_work){ .stage = stage,
+                          .operation = bytes_str(named ? wire->method_name(j->method) : wire->name),
+                          .content = buf_bytes(&j->body),
+                          .path = bytes_of(j->about, j->about_len),
+                          .by = j->conn->who.key };
+}
+
+static bool read_unguarded(struct job *j)
 {
     struct conn *c = j->conn;
 
@@ -184,6 +195,25 @@ static bool read_now(struct job *j)
     conn_spend(c, out->len - before);
     if (code == 0 && j->kind == JOB_ATTACHES) attach(c, j->renew);
     return true;
+}
+
+/* Answers from the applied state, now. False: a watch that has to catch up first. All renewals
+ * look alike, so quarantining one would end every session. */
+static bool read_now(struct job *j)
+{
+    struct quarantine *q = driver_quarantine(j->conn->service->driver);
+    struct guarded_work work = dispatch_work(j, "read");
+
+    if (j->renew != 0) return read_unguarded(j);
+    if (!quarantine_enter(q, &work)) {
+        j->code = ERR_QUARANTINED;
+        j->conn->wire->refuse(reply_begin(j), j, j->code, QUARANTINE_WHY);
+        return true;
+    }
+    const bool done = read_unguarded(j);
+
+    quarantine_leave(q, &work);
+    return done;
 }
 
 static int start_read(struct job *j)

@@ -26,5 +26,7 @@ void dispatch_read(struct job *j);                              /* ... it can be
 /* What the driver tells; `tag` may be of a job that is gone. */
 void dispatch_answer(struct service *s, uint64_t tag, int code, struct bytes result);
 void dispatch_ready(struct service *s, uint64_t tag, int code);
+/* A read or a query, as core/machine/quarantine.h sees it. */
+struct guarded_work dispatch_work(const struct job *j, const char *stage);
 
 #endif

@@ -1,6 +1,7 @@
 #include "core/server/clients/query_queue.h"
 
 #include "core/base/check.h"
+#include "core/base/errors.h"
 #include "core/server/clients/asks.h"
 #include "core/server/clients/dispatch.h"
 #include "core/server/clients/replies.h"
@@ -19,13 +20,29 @@ static bool answer(struct job *j, struct buf *out)
     return true;
 }
 
+static bool answer_unless_quarantined(struct job *j, struct buf *out)
+{
+    struct quarantine *q = driver_quarantine(j->conn->service->driver);
+    struct guarded_work work = dispatch_work(j, "query");
+
+    if (!quarantine_enter(q, &work)) {
+        j->code = ERR_QUARANTINED;
+        j->conn->wire->refuse(out, j, j->code, QUARANTINE_WHY);
+        return true;
+    }
+    const bool done = answer(j, out);
+
+    quarantine_leave(q, &work);
+    return done;
+}
+
 /* False: it gave way, and waits behind the others. */
 static bool run(struct job *j)
 {
     struct buf *out = reply_begin(j);
     const size_t before = out->len;
 
-    if (!answer(j, out)) {
+    if (!answer_unless_quarantined(j, out)) {
         j->tries++;
         list_push(&j->conn->service->queries, &j->member);
         return false;

@@ -582,6 +582,18 @@ bool driver_cluster_full(const struct driver *d)
     return takes_part(d) && replica_cluster_full(d->replica);
 }
 
+struct quarantine *driver_quarantine(struct driver *d)
+{
+    return d->replica == NULL ? NULL : replica_quarantine(d->replica);
+}
+
+void driver_quarantine_add(struct driver *d, uint64_t fingerprint, uint64_t left_ms)
+{
+    if (d->replica == NULL) return;
+    replica_quarantine_add(d->replica, fingerprint, left_ms);
+    peers_flush(d->peers);
+}
+
 int driver_read(struct driver *d, uint64_t tag, uint64_t session)
 {
     if (!takes_part(d)) return ERR_NO_QUORUM;

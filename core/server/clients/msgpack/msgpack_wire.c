@@ -293,6 +293,30 @@ static void request_come(struct conn *c, struct rpc_message *m)
     }
 }
 
+/* Everything after the msgid is the same when the client sends the request again. Every client
+ * sends the same hello, so quarantining it would lock all of them out. */
+static void request_guarded(struct conn *c, struct rpc_message *m, struct bytes message)
+{
+    struct quarantine *q = driver_quarantine(c->service->driver);
+    const uint8_t *end = message.ptr + message.len, *from = m->method_name.ptr;
+    struct guarded_work work = { .stage = "message",
+                         .operation = m->method_name,
+                         .content = bytes_of(from, (size_t) (end - from)),
+                         .by = c->who.key };
+
+    if (!c->greeted) {
+        request_come(c, m);
+    } else if (quarantine_enter(q, &work)) {
+        request_come(c, m);
+        quarantine_leave(q, &work);
+    } else {
+        struct rpc_values *values = &((struct msgpack_all *) c->all)->values;
+
+        snprintf(values->why, sizeof values->why, "%s", QUARANTINE_WHY);
+        job_come(c, m, ERR_QUARANTINED);
+    }
+}
+
 static bool take(struct conn *c, struct bytes message)
 {
     msgpack_zone *zone = &((struct msgpack_all *) c->all)->zone;
@@ -300,7 +324,7 @@ static bool take(struct conn *c, struct bytes message)
     const bool sound =
         rpc_decode(message, zone, &m) == 0 && m.type != 1; /* we ask clients nothing */
 
-    if (sound && m.type == 0) request_come(c, &m);
+    if (sound && m.type == 0) request_guarded(c, &m, message);
     msgpack_conn_of(c)->oversized = false;
     msgpack_zone_clear(zone); /* a notification is none of ours, and ignored */
     if (!sound) {

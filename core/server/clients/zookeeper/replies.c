@@ -94,6 +94,7 @@ int zk_error_of(int code)
     case ERR_SCRIPT_FAILED:
     case ERR_OVER_BUDGET:
     case ERR_RESTING:
+    case ERR_QUARANTINED:
         return JUTE_SYSTEM_ERROR;
     }
     return 0;

@@ -86,6 +86,22 @@ static void ask(struct job *j, int32_t type, struct bytes body)
     }
 }
 
+static void ask_guarded(struct job *j, int32_t type, struct bytes body)
+{
+    struct quarantine *q = driver_quarantine(j->conn->service->driver);
+    struct guarded_work work = { .stage = "message",
+                         .operation = bytes_of(&type, sizeof type),
+                         .content = body,
+                         .by = j->conn->who.key };
+
+    if (!quarantine_enter(q, &work)) {
+        zk_refuse_ask(j, JUTE_SYSTEM_ERROR);
+        return;
+    }
+    ask(j, type, body);
+    quarantine_leave(q, &work);
+}
+
 static bool take(struct conn *c, struct bytes message)
 {
     struct zk_conn *own = zk_conn_of(c);
@@ -101,7 +117,7 @@ static bool take(struct conn *c, struct bytes message)
     j->id = (uint32_t) jute_int(&r);
     const int32_t type = jute_int(&r);
     zk_received(j, type);
-    ask(j, type, bytes_of(r.at, reader_left(&r)));
+    ask_guarded(j, type, bytes_of(r.at, reader_left(&r)));
     dispatch_come(j, 0, NULL);
     return true;
 }

@@ -1,0 +1,54 @@
+/* quarantine.h -- keeps a request that crashed one server from crashing the others.
+ *
+ * Clients and servers resend an unanswered request, so a bug that one request triggers would
+ * otherwise stop every server in turn. Code that executes client input brackets it with
+ * quarantine_enter() and quarantine_leave(). If the process crashes in between, the crash
+ * handler (core/server/crash_report.h) sends the fingerprint of that work to the other servers.
+ * For QUARANTINE_MS, work with that fingerprint fails with ERR_QUARANTINED and is not executed.
+ *
+ * The fingerprint covers the content and not the session, so a restarted client that sends the
+ * same request is rejected too. It expires because the request may not have caused the crash.
+ * Nothing is hashed while the quarantine is empty. Pure. */
+#ifndef CORE_MACHINE_QUARANTINE_H
+#define CORE_MACHINE_QUARANTINE_H
+
+#include "core/base/bytes.h"
+#include "core/base/limits.h"
+
+#define QUARANTINE_WHY                                                                     \
+    "a server crashed while executing this request, so it is rejected for 10 minutes; look " \
+    "for 'crashed while executing' in the servers' logs and report the bug"
+static_assert(QUARANTINE_MS == 10 * 60 * 1000, "the message names it");
+
+/* All members are borrowed until quarantine_leave(). */
+struct guarded_work {
+    /* The fingerprint covers these four. */
+    const char *stage;              /* "write", "call", "read", ... */
+    struct bytes recipe, operation; /* a recipe's function, or a method and no recipe */
+    struct bytes content;
+
+    struct bytes path;         /* for the log; may be empty */
+    uint64_t session, seq, by; /* for the log; 0: none */
+    const struct guarded_work *outer;  /* set by quarantine_enter() */
+};
+
+struct quarantine {
+    const struct guarded_work *current; /* the innermost work in progress; NULL: none */
+    uint32_t count;
+    struct quarantined {
+        uint64_t fingerprint, until_ms;
+    } entries[QUARANTINE_MAX];
+};
+
+uint64_t work_fingerprint(const struct guarded_work *w);
+
+/* False: the work is quarantined and must not be executed. Otherwise the caller executes it
+ * and calls quarantine_leave(). Both functions accept NULL for `q`. */
+bool quarantine_enter(struct quarantine *q, struct guarded_work *w);
+void quarantine_leave(struct quarantine *q, const struct guarded_work *w);
+
+/* When the quarantine is full, this replaces the entry that expires first. */
+void quarantine_add(struct quarantine *q, uint64_t fingerprint, uint64_t until_ms);
+void quarantine_expire(struct quarantine *q, uint64_t now_ms);
+
+#endif

@@ -1,0 +1,27 @@
+/* crash_report.h -- when the server crashes during a request, quarantines that request
+ * (core/machine/quarantine.h) before the process dies.
+ *
+ * The signal handler only wakes a thread and waits for it. The crashed thread may hold a lock
+ * of the allocator or have no stack left, whereas the other thread has its own. While the event
+ * loop is parked in the handler, that thread
+ *
+ *   1. appends the fingerprint to the file `quarantine` in the data directory, for the restart;
+ *   2. sends it to the other servers, ahead of the closed connections that start an election;
+ *   3. logs the request.
+ *
+ * The process then dies of the original signal, at the latest after a second. If the memory is
+ * too damaged for step 2, the other servers get the fingerprint after the restart.
+ *
+ * Each line of the file holds a fingerprint in hexadecimal and its expiry in Unix milliseconds.
+ * The handlers are process-wide, so a server embedded in a program does not install them. */
+#ifndef CORE_SERVER_CRASH_REPORT_H
+#define CORE_SERVER_CRASH_REPORT_H
+
+#include "core/server/loop/driver.h"
+
+/* On the event loop's thread. Also loads the entries of earlier crashes. */
+void crash_report_start(struct driver *driver, const char *directory);
+/* Before the driver is closed. */
+void crash_report_stop(void);
+
+#endif
