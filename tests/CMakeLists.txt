@@ -57,3 +57,8 @@ target_link_libraries(t_load_wires bench_load)
 add_executable(doc-tables docs/tables.c)
 target_link_libraries(doc-tables tl_server tl_cli)
 add_subdirectory(fuzz)
+
+# A server that crashes on marked requests, for tests/cluster/quarantine.py.
+add_executable(tidelockd-crashing ${CMAKE_SOURCE_DIR}/cli/tidelockd.c cluster/crash_hook/crash_hook.c)
+set_target_properties(tidelockd-crashing PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+target_link_libraries(tidelockd-crashing tl_server -Wl,--wrap=quarantine_enter)

@@ -15,6 +15,7 @@ static void note_end(void *ctx, int code, const char *message, const msgpack_obj
     (void) message;
     e->times++;
     e->code = code;
+    e->maybe_done = client_core_end(core)->maybe_done;
     e->zxid = rpc_uint(rpc_member(result, "zxid"), 0);
 }
 
@@ -62,7 +63,9 @@ void hear(void)
                                                .seq = option(m.params, "seq"),
                                                .ack = option(m.params, "ack"),
                                                .session = session_of(&m),
-                                               .wants_members = wants_members(&m) };
+                                               .wants_members = wants_members(&m),
+                                               .abandons = m.method == METHOD_SET &&
+                                                           values.SET.write.abandon.given };
         buf_drop(out, len);
     }
     msgpack_zone_free(zone);
@@ -122,12 +125,26 @@ int say_error(const struct heard *h, int code)
     return say(&b);
 }
 
+bool has_features;
+
+static void put_features(struct buf *b)
+{
+    pack_cstr(b, "features");
+#define F(name, meaning) +1
+    pack_array(b, 0 FEATURES(F));
+#undef F
+#define F(name, meaning) pack_cstr(b, name);
+    FEATURES(F)
+#undef F
+}
+
 int say_hello(uint64_t proto)
 {
     struct buf b = { 0 };
 
     rpc_response_begin(&b, newest(METHOD_HELLO)->msgid);
-    pack_map(&b, 2);
+    pack_map(&b, 2u + has_features);
+    if (has_features) put_features(&b);
     pack_cstr(&b, "proto");
     pack_uint(&b, proto);
     pack_cstr(&b, "cluster");

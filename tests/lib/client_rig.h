@@ -11,6 +11,7 @@ enum { SESSION = 77, TIMEOUT_MS = 9000, HEARD_MAX = 4096 };
 
 extern struct client_core *core;
 extern uint64_t now;
+extern bool has_features; /* the server lists those of this release in its hello */
 
 /* One request as the server sees it. */
 struct heard {
@@ -19,6 +20,7 @@ struct heard {
     uint64_t seq, ack;
     uint64_t session;   /* attach, close: of which */
     bool wants_members; /* hello */
+    bool abandons;
 };
 extern struct heard heard[HEARD_MAX];
 extern size_t heard_count;
@@ -26,6 +28,7 @@ extern size_t heard_count;
 /* Completions: of request number i. */
 struct ended {
     int times, code;
+    bool maybe_done;
     uint64_t zxid;
 };
 extern struct ended ended[HEARD_MAX];

@@ -120,11 +120,49 @@ static void nobody_waits_for_what_no_majority_can_store(void)
     trio_free(t);
 }
 
+static void a_waiting_call_does_not_stop_deletes(void)
+{
+    begin();
+    const uint64_t holder = trio_open(t, 1, 60000), waiter = trio_open(t, 2, 60000);
+
+    (void) trio_call(t, 1, holder, 1, "lock.acquire", "/l");
+    trio_settle(t);
+    const uint64_t waiting = trio_call(t, 2, waiter, 1, "lock.acquire", "/l");
+
+    trio_settle(t);
+    all_scarce(true);
+    trio_pass(t, 1000);
+    const uint64_t slot = trio_status(t, 1).applied;
+
+    trio_pass(t, 5000);
+    IS(trio_status(t, 1).applied, slot); /* one probe was enough */
+    IS(t->answers[waiting].count, 0);
+    (void) ask_delete(2, "/a");
+    IS(t->code, 0);
+    trio_pass(t, 100);
+    OK(!trio_exists(t, 1, "/a"));
+    trio_free(t);
+}
+
+static void the_cluster_is_full_only_when_no_majority_has_room(void)
+{
+    begin();
+    replica_scarce(trio_replica(t, 3), true);
+    trio_pass(t, 500);
+    OK(!replica_cluster_full(trio_replica(t, 3)));
+    replica_scarce(trio_replica(t, 2), true);
+    trio_pass(t, 500);
+    OK(replica_cluster_full(trio_replica(t, 1)));
+    trio_free(t);
+}
+
 int main(void)
 {
     TEST(where_disks_are_scarce_nothing_grows_and_all_else_goes_on);
     TEST(a_scarce_follower_keeps_up_with_the_others);
     TEST(a_leader_refuses_what_others_have_let_through);
     TEST(nobody_waits_for_what_no_majority_can_store);
+    TEST(a_waiting_call_does_not_stop_deletes);
+    TEST(the_cluster_is_full_only_when_no_majority_has_room);
     return tap_done();
 }

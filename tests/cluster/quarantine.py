@@ -1,0 +1,151 @@
+"""quarantine.py -- a request that crashes a server crashes it once, and no other server.
+
+Method: servers with the crash hook of crash_hook/crash_hook.c, restarted when they exit as a
+service manager would. The client resends each request until it gets a response.
+"""
+import os
+import resource
+import subprocess
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+from tidelock import (TIDELOCK, Closed, Connection, Refused, Server, Session,  # noqa: E402
+                      begin, free_port, make_folder, refusal, rule, run, same, wait_for)
+
+begin(180)
+resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+PROGRAM = os.path.join(os.environ["TIDELOCK_BUILD"], "tests", "tidelockd-crashing")
+
+
+class Supervised:
+    def __init__(self, count, *flags) -> None:  # type: ignore[no-untyped-def]
+        self.folder, self.flags = make_folder(), flags
+        self.addresses = ["127.0.0.1:%d" % free_port() for _ in range(count)]
+        self.members = ",".join("%d=127.0.0.1:%d" % (i + 1, free_port()) for i in range(count))
+        self.servers = [self.start(i) for i in range(count)]
+
+    def start(self, i: int) -> Server:
+        return Server("--id", str(i + 1), "--members", self.members, "--admin", "off",
+                      "--client", self.addresses[i], "--data", "%s/%d" % (self.folder, i),
+                      *self.flags, log="%s/%d.log" % (self.folder, i), program=PROGRAM)
+
+    def crashed(self) -> list[int]:
+        return [i for i, server in enumerate(self.servers) if server.process.poll() is not None]
+
+    def reports(self) -> list[str]:
+        return [line for server in self.servers for line in server.text().splitlines()
+                if "crashed while executing" in line]
+
+    def wait_serving(self) -> None:
+        def serves(address: str) -> bool:
+            try:
+                with Connection(address) as c:
+                    return refusal(c, "stat", "/") == "ok"
+            except Closed:
+                return False
+        wait_for(lambda: all(serves(address) for address in self.addresses), "all serve")
+
+    def restart_one(self) -> None:
+        crashed = wait_for(self.crashed, "a server has crashed")
+        same(len(crashed), 1, "the number of crashed servers")
+        self.servers[crashed[0]].end()
+        self.servers[crashed[0]] = self.start(crashed[0])
+        self.wait_serving()
+
+    def session(self) -> Session:
+        self.wait_serving()
+        return Session(self.addresses, timeout_ms=60000)
+
+
+def error_of(send, *args, **options) -> str:  # type: ignore[no-untyped-def]
+    try:
+        send(*args, **options)
+    except Refused as e:
+        return str(e.name)
+    return "ok"
+
+
+trio = Supervised(3)
+
+
+def crashes_once(stage: str, logged: str, attempt) -> None:  # type: ignore[no-untyped-def]
+    """The second attempt comes from a new session, after the crashed server is back."""
+    before, session = len(trio.reports()), trio.session()
+    same(attempt(session), "quarantined")
+    same(error_of(session.write, "create", "/ok-", b"", sequential=True), "ok", "the next write")
+    trio.restart_one()
+    same(attempt(trio.session()), "quarantined", "a second attempt")
+    same(trio.crashed(), [], "crashed servers")
+    same(len(trio.reports()), before + 1, "reports")
+    assert any("stage=" + stage in line and logged in line for line in trio.reports()), \
+        trio.reports()
+
+
+@rule
+def a_write_that_fails_a_check_is_not_executed_again() -> None:
+    crashes_once("write", 'path="/crash_in_write_by_check"',
+                 lambda s: error_of(s.write, "create", "/crash_in_write_by_check", b"secret"))
+    assert "secret" not in "".join(trio.reports())
+
+
+@rule
+def a_call_that_damages_the_heap_is_not_executed_again() -> None:
+    crashes_once("call", 'operation="lock.acquire"', lambda s: error_of(
+        s.write, "call", "lock.acquire", {"path": "/crash_in_call_by_heap"}))
+
+
+@rule
+def a_query_that_overflows_the_stack_is_not_executed_again() -> None:
+    crashes_once("query", 'path="lock.state"', lambda s: error_of(
+        s.insist, "query", "lock.state", {"path": "/crash_in_query_by_stack"}))
+
+
+@rule
+def a_read_that_crashes_is_not_executed_again() -> None:
+    crashes_once("read", 'operation="get"',
+                 lambda s: error_of(s.insist, "get", "/crash_in_read_by_signal"))
+
+
+@rule
+def a_message_that_crashes_its_parser_is_not_parsed_again() -> None:
+    crashes_once("message", 'operation="stat"',
+                 lambda s: error_of(s.insist, "stat", "/crash_in_message_by_signal"))
+
+
+@rule
+def a_clean_up_that_crashes_is_skipped() -> None:
+    holder, waiter, path = trio.session(), trio.session(), {"path": "/crash_in_cancel_by_signal"}
+    holder.write("call", "lock.acquire", path)
+    same(error_of(waiter.write, "call", "lock.acquire", path, timeout_ms=50), "timeout")
+    trio.restart_one()
+    same(trio.crashed(), [], "crashed servers")
+
+
+@rule
+def a_trigger_that_crashes_when_a_node_expires_is_skipped() -> None:
+    session = trio.session()
+    session.write("create", "/expires", b"", ttl_ms=600000)
+    session.write("create", "/tidelock/recipes/bad", b"""return { on = {
+      { path = "/expires", deleted = "crash_in_trigger_by_signal" } },
+      crash_in_trigger_by_signal = function() end }""", parents=True)
+    session.write("multi", [["delete", "/expires"], ["create", "/expires", b"", {"ttl_ms": 50}]])
+    trio.restart_one()
+    wait_for(lambda: error_of(session.insist, "stat", "/expires") == "no_node", "it expires")
+    same(trio.crashed(), [], "crashed servers")
+
+
+@rule
+def a_single_server_remembers_the_request_across_its_restart() -> None:
+    one = Supervised(1)
+    one.wait_serving()
+    with subprocess.Popen([TIDELOCK, "lock", "--servers", one.addresses[0], "--session-timeout",
+                           "60s", "/crash_in_call_by_signal", "--", "true"], text=True,
+                          stderr=subprocess.PIPE) as command:
+        one.restart_one()
+        error = command.communicate(timeout=60)[1]
+    assert command.returncode != 0 and "quarantined" in error, error
+    same(one.crashed(), [], "crashed servers")
+    assert "is still quarantined" in one.servers[0].text()
+
+
+run(lambda: [print("# " + line) for s in trio.servers for line in s.text().splitlines()[-8:]])

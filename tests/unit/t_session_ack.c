@@ -1,0 +1,228 @@
+/* t_session_ack.c -- selective acknowledgement, limits on stored results, and abandoned
+ * requests, as the leader resolves them and as a second machine applies them.
+ *
+ * Replay the random test with: SEED=<n> ./t_session_ack */
+#include "core/base/errors.h"
+#include "core/base/rng.h"
+#include "core/machine/inside.h"
+#include "core/machine/passed.h"
+#include "core/session/session.h"
+#include "tests/lib/resolver_one.h"
+
+static int settled(uint64_t tag)
+{
+    rig_settle(&g);
+    return code(tag);
+}
+
+static int acknowledge(uint64_t session, uint64_t through, const uint64_t *except, size_t count)
+{
+    struct request q = { .kind = REQUEST_ACK, .session = session, .target_seq = through };
+    struct buf list = { 0 };
+
+    for (size_t i = 0; i < count; i++) buf_put_u64(&list, except[i]);
+    q.except = buf_bytes(&list);
+    const uint64_t tag = rig_submit(&g, &q);
+
+    buf_fini(&list);
+    return settled(tag);
+}
+
+static enum session_verdict verdict(uint64_t session, uint64_t seq)
+{
+    return session_judge(&g.store.view, session, seq, 0);
+}
+
+static void begin_with_a_waiting_call(uint64_t *waiting)
+{
+    begin();
+    IS(settled(rig_create(&g, id(0, 0), "/n", 0)), 0);
+    IS(settled(rig_call(&g, id(b, 1), "lock.acquire", "/l")), 0);
+    *waiting = rig_call(&g, id(a, 1), "lock.acquire", "/l");
+    IS(settled(*waiting), 1);
+}
+
+static void a_waiting_call_does_not_limit_the_writes_after_it(void)
+{
+    const uint64_t last = SESSION_RESULTS_MAX + 1000;
+    uint64_t waiting, failed = 0;
+
+    begin_with_a_waiting_call(&waiting);
+    for (uint64_t seq = 2; seq <= last; seq++) {
+        failed += settled(rig_set(&g, id(a, seq), "/n", "x")) != 0;
+        if (seq % 4096 == 0) IS(acknowledge(a, seq, (uint64_t[]){ 1 }, 1), 0);
+    }
+    IS(failed, 0);
+    IS(settled(rig_call(&g, id(b, 2), "lock.release", "/l")), 0);
+    IS(code(waiting), 0);
+    IS(verdict(a, 1), SESSION_REPEATED);
+    end();
+}
+
+static void an_acknowledged_write_is_never_executed_again(void)
+{
+    uint64_t waiting;
+
+    begin_with_a_waiting_call(&waiting);
+    IS(settled(rig_create(&g, id(a, 2), "/once", 0)), 0);
+    IS(acknowledge(a, 2, (uint64_t[]){ 1 }, 1), 0);
+    IS(settled(rig_delete(&g, id(0, 0), "/once")), 0);
+    rig_new_reign(&g, 0);
+    IS(settled(rig_create(&g, id(a, 2), "/once", 0)), ERR_SEQ_ACKNOWLEDGED);
+    OK(!rig_exists(&g, "/once"));
+    IS(verdict(a, 1), SESSION_WAITING);
+    end();
+}
+
+static void below_level_3_an_acknowledgement_changes_nothing(void)
+{
+    rig_init_at_level(&g, 7, NULL, LEVEL_0_2);
+    a = rig_open(&g);
+    IS(settled(rig_create(&g, id(a, 1), "/n", 0)), 0);
+    const uint64_t digest = g.store.digest;
+
+    IS(acknowledge(a, 1, NULL, 0), 0);
+    IS(g.store.digest, digest);
+    IS(verdict(a, 1), SESSION_REPEATED);
+    end();
+}
+
+enum { MODEL_SEQS = 400 };
+
+/* Each one lists other exceptions, as acknowledgements that arrive out of order do. */
+static void acknowledge_at_random(struct rng *rng, uint64_t last, bool *kept)
+{
+    const uint64_t through = rng_below(rng, last + 3);
+    uint64_t except[MODEL_SEQS + 3];
+    size_t count = 0;
+
+    for (uint64_t seq = 1; seq <= through; seq++) {
+        if (rng_below(rng, 8) != 0) except[count++] = seq;
+        else if (seq <= last) kept[seq] = false;
+    }
+    IS(acknowledge(a, through, except, count), 0);
+}
+
+static void a_result_stays_until_some_acknowledgement_covers_it(void)
+{
+    bool kept[MODEL_SEQS + 1] = { false };
+    uint64_t wrong = 0;
+    struct rng rng;
+
+    rng_init(&rng, tap_seed(1));
+    begin();
+    for (uint64_t last = 1; last <= MODEL_SEQS; last++) {
+        g.ack = rng_below(&rng, 20) == 0 ? rng_below(&rng, last) : 0;
+        IS(settled(rig_mark(&g, id(a, last))), 0);
+        kept[last] = true;
+        for (uint64_t seq = 1; seq <= g.ack; seq++) kept[seq] = false;
+        if (rng_below(&rng, 5) == 0) acknowledge_at_random(&rng, last, kept);
+        for (uint64_t seq = 1; seq <= last; seq++) {
+            wrong += verdict(a, seq) != (kept[seq] ? SESSION_REPEATED : SESSION_ACKNOWLEDGED);
+        }
+        session_check(&g.store.view);
+    }
+    IS(wrong, 0);
+    IS(settled(rig_close(&g, a)), 0);
+    end();
+}
+
+/* --- stored results on a full disk --- */
+
+static uint64_t read_large(struct rig_id who)
+{
+    return rig_multi(&g, who, &(struct want){ .kind = WANT_GET, .path = BYTES_LIT("/large") }, 1);
+}
+
+static void on_a_full_disk_results_cannot_pile_up_and_deletes_still_work(void)
+{
+    static char data[400000];
+
+    begin();
+    memset(data, 'x', sizeof data - 1);
+    IS(settled(rig_create(&g, id(0, 0), "/large", 0)), 0);
+    IS(settled(rig_create(&g, id(0, 0), "/small", 0)), 0);
+    IS(settled(rig_set(&g, id(0, 0), "/large", data)), 0);
+    for (uint64_t seq = 1; seq <= 4; seq++) IS(settled(read_large(id(a, seq))), 0);
+    resolver_full(g.resolver, true);
+    IS(settled(read_large(id(a, 5))), ERR_DISK_FULL);
+    IS(settled(rig_delete(&g, id(a, 5), "/small")), 0);
+    g.ack = 5;
+    IS(settled(read_large(id(a, 6))), 0);
+    end();
+}
+
+/* --- abandoned requests --- */
+
+static uint64_t abandon(struct rig_id who, bool is_call)
+{
+    struct request q = { .kind = is_call ? REQUEST_CALL : REQUEST_WRITE,
+                         .session = who.session,
+                         .seq = who.seq,
+                         .wants_count = 1,
+                         .recipe = BYTES_LIT("lock"),
+                         .function = BYTES_LIT("acquire"),
+                         .args = BYTES_LIT("/l") };
+    struct buf wants = { 0 };
+
+    want_encode(&wants, &(struct want){ .kind = WANT_ALIVE, .token = ABANDON_SESSION });
+    q.wants = buf_bytes(&wants);
+    const uint64_t tag = rig_submit(&g, &q);
+
+    buf_fini(&wants);
+    return tag;
+}
+
+static void a_late_copy_of_an_abandoned_write_has_no_effect(void)
+{
+    begin();
+    resolver_full(g.resolver, true);
+    IS(settled(rig_create(&g, id(a, 1), "/n", 0)), ERR_DISK_FULL);
+    IS(settled(abandon(id(a, 1), false)), ERR_CANCELLED);
+    resolver_full(g.resolver, false);
+    IS(settled(rig_create(&g, id(a, 1), "/n", 0)), ERR_CANCELLED);
+    OK(!rig_exists(&g, "/n"));
+    end();
+}
+
+static void abandoning_a_write_that_took_effect_returns_its_result(void)
+{
+    begin();
+    const uint64_t first = rig_create(&g, id(a, 1), "/n", 0), second = abandon(id(a, 1), false);
+
+    IS(settled(second), 0);
+    OK(told_same(first, second));
+    end();
+}
+
+static void abandon_waiting_call(bool new_leader)
+{
+    uint64_t waiting;
+
+    begin_with_a_waiting_call(&waiting);
+    if (new_leader) rig_new_reign(&g, 0);
+    IS(settled(abandon(id(a, 1), true)), ERR_CANCELLED);
+    IS(resolver_stats(g.resolver).waiting, 0);
+    IS(settled(rig_call(&g, id(b, 2), "lock.release", "/l")), 0);
+    IS(settled(rig_call(&g, id(b, 3), "lock.acquire", "/l")), 0);
+    end();
+}
+
+static void an_abandoned_call_leaves_its_queue(void)
+{
+    abandon_waiting_call(false);
+    abandon_waiting_call(true);
+}
+
+int main(void)
+{
+    TEST(a_waiting_call_does_not_limit_the_writes_after_it);
+    TEST(an_acknowledged_write_is_never_executed_again);
+    TEST(below_level_3_an_acknowledgement_changes_nothing);
+    TEST(a_result_stays_until_some_acknowledgement_covers_it);
+    TEST(on_a_full_disk_results_cannot_pile_up_and_deletes_still_work);
+    TEST(a_late_copy_of_an_abandoned_write_has_no_effect);
+    TEST(abandoning_a_write_that_took_effect_returns_its_result);
+    TEST(an_abandoned_call_leaves_its_queue);
+    return tap_done();
+}
