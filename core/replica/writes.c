@@ -13,7 +13,9 @@
 enum {
     SLOT_BITS = 16,
     FUEL_OF_A_REQUEST = 500, /* as much work as a request without a script */
+    BYTES_OF_A_REQUEST = 8 << 10, /* each so many bytes count as one more request in a turn */
     CHANNEL_BITS = 24, /* numberings of one start of a server; the start stands above */
+    FORWARD_BYTES_ACKED = 16 << 10, /* a frame of this size is acknowledged on arrival */
     /* What one origin may have in the leader's queue. */
     INBOX_COUNT_MAX = PENDING_COUNT_MAX / NODES_MAX,
     INBOX_BYTES_MAX = PENDING_BYTES_MAX / NODES_MAX,
@@ -304,6 +306,11 @@ static struct pending *number_next(struct writes *w, uint64_t cost)
     return p;
 }
 
+static size_t first_len(const struct writes *w)
+{
+    return CONTAINER_OF(fair_first(&w->queue), struct pending, turn)->len;
+}
+
 /* What is new comes behind what is to be sent again, while the leader keeps up. */
 static void take_turns(struct writes *w)
 {
@@ -311,7 +318,7 @@ static void take_turns(struct writes *w)
 
     while (w->queue.count > 0 && bytes < FORWARD_BYTES_AIM &&
            w->number_next - w->acked < FORWARDS_MAX) {
-        struct pending *p = number_next(w, 1);
+        struct pending *p = number_next(w, 1 + first_len(w) / BYTES_OF_A_REQUEST);
 
         bytes += p->len;
         if (w->unsent == &w->sent) w->unsent = &p->by_sent;
@@ -371,11 +378,16 @@ void writes_peer_up(struct replica *r)
     resend_from(w, w->acked);
 }
 
-static bool is_silent(const struct replica *r)
+/* A frame that is still on its way to the leader is not sent again. */
+static bool is_silent(const struct replica *r, uint32_t leader)
 {
     const struct writes *w = &r->writes;
+    const uint64_t age_ms = r->time.now_ms - w->sent_ms;
 
-    return w->number_next > w->acked && r->time.now_ms - w->sent_ms >= RESEND_MS;
+    if (w->number_next == w->acked || age_ms < RESEND_MS) return false;
+    const struct link_delay delay = links_delay(r, leader);
+
+    return delay.backlog_ms == 0 && age_ms >= RESEND_MS + 2 * (uint64_t) delay.rtt_ms;
 }
 
 /* A leader that is silent may have no room, or has heard nothing: one frame finds out. */
@@ -383,7 +395,7 @@ static void forward(struct replica *r, uint32_t leader)
 {
     struct writes *w = &r->writes;
 
-    if (is_silent(r)) {
+    if (is_silent(r, leader)) {
         resend_from(w, w->acked);
         w->probing = true;
     } else if (w->probing) {
@@ -391,7 +403,8 @@ static void forward(struct replica *r, uint32_t leader)
     }
     do {
         skip_acknowledged(w);
-        if (!w->probing) take_turns(w);
+        /* While the link is congested, requests wait where their flows take turns. */
+        if (!w->probing && (links_congested(r) & node_bit(leader)) == 0) take_turns(w);
         if (w->unsent == &w->sent) return;
         forward_some(r, leader);
     } while (!w->probing);
@@ -498,7 +511,9 @@ void writes_forward_came(struct replica *r, uint32_t from, const struct frame *f
     /* A repeated frame means that the origin does not know how far this side is; a gap, that
      * something was lost. Calls that wait acknowledge nothing, so now and then it is told. */
     bool gap = f->number > c->next && !c->starved;
-    if (doubled || gap || c->next - c->told >= FORWARDS_MAX / 4) tell_next(r, from, gap);
+    /* A large request may wait long for its slot, and would be expensive to send again. */
+    bool large = f->items.len >= FORWARD_BYTES_ACKED && c->next != c->told;
+    if (doubled || gap || large || c->next - c->told >= FORWARDS_MAX / 4) tell_next(r, from, gap);
 }
 
 static void feed_starved(struct replica *r)
@@ -603,7 +618,8 @@ bool writes_resolve(struct replica *r)
 
         w->resolved++;
         if (resolve(r, &q)) {
-            request_taken(r, 1 + (resolver_fuel(r->resolver) - fuel) / FUEL_OF_A_REQUEST);
+            request_taken(r, 1 + (resolver_fuel(r->resolver) - fuel) / FUEL_OF_A_REQUEST +
+                                 q.request.len / BYTES_OF_A_REQUEST);
         } else {
             request_put_off(r);
         }
