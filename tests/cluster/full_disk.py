@@ -15,7 +15,8 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
-from tidelock import (Closed, Connection, Server, begin, free_port,  # noqa: E402
+from lua_process import Lua  # noqa: E402
+from tidelock import (TIDELOCK, Closed, Connection, Server, begin, free_port,  # noqa: E402
                       make_folder, refusal, rule, run, same, wait_for)
 
 ROUNDS = int(os.environ.get("ROUNDS", "3"))
@@ -159,6 +160,36 @@ def on_full_disks_deletes_sessions_and_strong_reads_go_on_everywhere() -> None:
             disks.free(node)
         wait_taken(c)
         same(refusal(c, "get", name_of(60)), "ok", "what was not deleted")
+    disks.end()
+
+
+@rule
+def on_full_disks_a_holder_gets_the_error_and_releases_while_a_call_waits() -> None:
+    if not is_root():
+        return
+    disks = Disks(3)
+    servers = ",".join(disks.clients.values())
+    holder = Lua(servers)
+    holder.do('c = assert(tidelock.connect { session = 60000 }); l = assert(c:lock("/l"))')
+    with Connection(disks.clients[2]) as c:
+        create_many(c, 0, 20)
+        session = c.call("session.open", timeout_ms=60000)["id"]
+        c.send("call", "lock.acquire", {"path": "/l"}, session=session, seq=1)
+        wait_for(lambda: c.call("query", "lock.state", {"path": "/l"})["value"]["waiting"],
+                 "the call waits")
+        for node in disks.ids:
+            disks.fill(node)
+        for node in disks.ids:
+            with Connection(disks.clients[node]) as other:
+                wait_refused(other)
+        same(holder.do('local _, e = c:create("/x", "x"); return e.code .. tostring(e.maybe_done)'),
+             "disk_fullfalse", "the holder's write")
+        done = subprocess.run([TIDELOCK, "lock", "--servers", servers, "/free", "--", "true"],
+                              capture_output=True, text=True, timeout=30, check=False)
+        assert done.returncode != 0 and "disk_full" in done.stderr, done.stderr
+        go_on_without_room(c, 0, 20)
+        same(holder.do("return assert(l:release())"), "true", "the release")
+    holder.kill()
     disks.end()
 
 

@@ -124,11 +124,10 @@ def a_clean_up_that_crashes_is_skipped() -> None:
 @rule
 def a_trigger_that_crashes_when_a_node_expires_is_skipped() -> None:
     session = trio.session()
-    session.write("create", "/expires", b"", ttl_ms=600000)
-    session.write("create", "/tidelock/recipes/bad", b"""return { on = {
-      { path = "/expires", deleted = "crash_in_trigger_by_signal" } },
-      crash_in_trigger_by_signal = function() end }""", parents=True)
-    session.write("multi", [["delete", "/expires"], ["create", "/expires", b"", {"ttl_ms": 50}]])
+    session.write("create", "/tidelock/recipes/bad", b"""return {
+      on = { { path = "/expires", react = "_crash_in_trigger_by_signal" } },
+      _crash_in_trigger_by_signal = function() end }""", parents=True)
+    session.write("create", "/expires", b"", ttl_ms=50)
     trio.restart_one()
     wait_for(lambda: error_of(session.insist, "stat", "/expires") == "no_node", "it expires")
     same(trio.crashed(), [], "crashed servers")

@@ -10,6 +10,12 @@ static void begin(void)
     open_core(TIMEOUT_MS);
 }
 
+static void reattach(void)
+{
+    reconnect();
+    IS(say_zxid(newest(METHOD_SESSION_ATTACH), 1), 0);
+}
+
 static void say_cluster_full(const struct heard *h)
 {
     struct buf b = { 0 };
@@ -41,7 +47,7 @@ static void reject_after_a_lost_connection(void)
 {
     begin();
     (void) set(0);
-    reconnect();
+    reattach();
     say_cluster_full(newest(METHOD_SET));
     IS(ended[0].times, 0);
     (void) tick(0);
@@ -101,7 +107,7 @@ static void results_behind_a_waiting_call_are_acknowledged_separately(void)
     }
     (void) tick(0);
     IS(count_of(METHOD_SESSION_ACK), 1);
-    reconnect(); /* it was not answered */
+    reattach(); /* it was not answered */
     (void) tick(0);
     IS(count_of(METHOD_SESSION_ACK), 1);
     close_core();
@@ -150,7 +156,7 @@ static void a_grant_ends_only_with_its_own_node_and_is_checked_on_each_connectio
     say_notification("ephemeral_deleted", SESSION, 5, false);
     IS(first, ERR_NO_NODE);
     IS(second, 1);
-    reconnect();
+    reattach();
     IS(count_of(METHOD_GRANT_WATCH), 1);
     (void) say_zxid(newest(METHOD_GRANT_WATCH), 9); /* without `held` */
     IS(second, ERR_NO_NODE);

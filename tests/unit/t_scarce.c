@@ -123,11 +123,7 @@ static void nobody_waits_for_what_no_majority_can_store(void)
 static void a_waiting_call_does_not_stop_deletes(void)
 {
     begin();
-    const uint64_t holder = trio_open(t, 1, 60000), waiter = trio_open(t, 2, 60000);
-
-    (void) trio_call(t, 1, holder, 1, "lock.acquire", "/l");
-    trio_settle(t);
-    const uint64_t waiting = trio_call(t, 2, waiter, 1, "lock.acquire", "/l");
+    const uint64_t waiting = trio_call(t, 2, trio_open(t, 2, 60000), 1, "/never");
 
     trio_settle(t);
     all_scarce(true);
