@@ -9,18 +9,25 @@
 #include "core/base/utf8.h"
 #include "lua/host_inside.h"
 
+/* Of one function and one user, so that no user can throttle a function for other users. */
+struct throttle {
+    struct throttle *next;
+    uint32_t strikes;        /* over-budget runs in this stretch of time */
+    /* By the service's clock, which no wall clock moves. */
+    int64_t strike_first_ms, rests_until_ms;
+    int64_t rest_ms; /* of the next rest */
+    uint64_t source; /* the hash of the source that went over: another one may be better */
+    struct bytes user; /* the bytes that follow this struct */
+};
+
 /* Of one function, since this server started; in the order of their first calls. */
 struct host_record {
     struct host_stats stats;
     char name[2 * HOST_NAME_BYTES_MAX + 2];
     size_t name_len, recipe_len;
-    uint32_t strikes;        /* over-budget runs in this stretch of time */
-    /* By the service's clock, which no wall clock moves. */
-    int64_t strike_first_ms, rests_until_ms;
-    int64_t rest_ms; /* of the next rest */
+    struct throttle *throttles; /* one for each user who has exceeded the budget */
     char error[HOST_ERROR_BYTES_MAX];
     uint64_t error_source; /* the hash of the source that failed so; 0: it was not its fault */
-    uint64_t source; /* the hash of the source that went over: another one may be better */
 };
 
 static bool is_of(const struct host_record *r, const struct script_call *call)
@@ -61,7 +68,6 @@ static struct host_record *record_add(struct lua_host *h, const struct script_ca
     r->name_len = (size_t)len;
     r->recipe_len = call->recipe.len;
     r->stats.name = bytes_of(r->name, r->name_len);
-    r->rest_ms = HOST_REST_MIN_MS;
     return r;
 }
 
@@ -81,6 +87,28 @@ static struct host_record *record_make(struct lua_host *h, const struct script_c
 
 /* --- rest --- */
 
+static struct throttle *throttle_find(const struct host_record *r, struct bytes user)
+{
+    struct throttle *t = r->throttles;
+
+    while (t != NULL && !bytes_equal(t->user, user)) t = t->next;
+    return t;
+}
+
+static struct throttle *throttle_make(struct host_record *r, struct bytes user)
+{
+    struct throttle *t = throttle_find(r, user);
+
+    if (t != NULL) return t;
+    t = mem_zalloc(sizeof *t + user.len);
+    if (user.len > 0) memcpy(t + 1, user.ptr, user.len);
+    t->user = bytes_of(t + 1, user.len);
+    t->rest_ms = HOST_REST_MIN_MS;
+    t->next = r->throttles;
+    r->throttles = t;
+    return t;
+}
+
 /* Who waits already has its turn: a rest must not take a place in a queue from it. */
 bool record_rests(const struct host_record *r, const struct script_call *call,
                   const struct run_facts *facts, struct script_result *out)
@@ -89,8 +117,11 @@ bool record_rests(const struct host_record *r, const struct script_call *call,
     char text[200];
 
     if (r == NULL || !facts->may_rest || call->began != 0 || call->cancel) return false;
-    left = r->rests_until_ms - facts->clock_ms;
-    if (left <= 0 || r->source != hash_bytes(facts->source, 0)) return false;
+    const struct throttle *t = throttle_find(r, call->user);
+
+    if (t == NULL) return false;
+    left = t->rests_until_ms - facts->clock_ms;
+    if (left <= 0 || t->source != hash_bytes(facts->source, 0)) return false;
     snprintf(text, sizeof text,
              "%.*s went over its budget %d times and rests: ask again in %" PRId64 " ms",
              (int)r->name_len, r->name, HOST_STRIKES_MAX, left);
@@ -103,28 +134,31 @@ bool record_rests(const struct host_record *r, const struct script_call *call,
 }
 
 /* It did well for long, or it is another one. */
-static bool is_forgiven(const struct host_record *r, uint64_t source, int64_t clock_ms)
+static bool is_forgiven(const struct throttle *t, uint64_t source, int64_t clock_ms)
 {
-    return r->source != source || clock_ms > r->rests_until_ms + r->rest_ms;
+    return t->source != source || clock_ms > t->rests_until_ms + t->rest_ms;
 }
 
-static void strike(struct host_record *r, const struct run_facts *facts)
+static void strike(struct host_record *r, struct bytes user, const struct run_facts *facts)
 {
+    struct throttle *t = throttle_make(r, user);
     const uint64_t source = hash_bytes(facts->source, 0);
     const int64_t clock_ms = facts->clock_ms;
 
-    if (is_forgiven(r, source, clock_ms)) r->rest_ms = HOST_REST_MIN_MS;
-    if (r->source != source || clock_ms - r->strike_first_ms > HOST_STRIKES_MS) {
-        r->strikes = 0;
-        r->strike_first_ms = clock_ms;
-        r->source = source;
+    if (is_forgiven(t, source, clock_ms)) t->rest_ms = HOST_REST_MIN_MS;
+    if (t->source != source || clock_ms - t->strike_first_ms > HOST_STRIKES_MS) {
+        t->strikes = 0;
+        t->strike_first_ms = clock_ms;
+        t->source = source;
     }
-    if (++r->strikes < HOST_STRIKES_MAX) return;
-    r->strikes = 0;
+    if (++t->strikes < HOST_STRIKES_MAX) return;
+    t->strikes = 0;
     r->stats.rests++;
-    r->rests_until_ms = clock_ms + r->rest_ms;
-    r->stats.rests_until_ms = facts->time_ms + r->rest_ms;
-    if (r->rest_ms < HOST_REST_MAX_MS) r->rest_ms *= 2;
+    t->rests_until_ms = clock_ms + t->rest_ms;
+    if (r->stats.rests_until_ms < facts->time_ms + t->rest_ms) {
+        r->stats.rests_until_ms = facts->time_ms + t->rest_ms;
+    }
+    if (t->rest_ms < HOST_REST_MAX_MS) t->rest_ms *= 2;
 }
 
 /* --- counts --- */
@@ -170,7 +204,7 @@ void record_run(struct lua_host *h, const struct script_call *call,
         keep_error(r, buf_bytes(&out->message), hash_bytes(facts->source, 0));
     if (out->outcome != SCRIPT_ERROR || out->code != ERR_OVER_BUDGET) return;
     r->stats.over_budget++;
-    if (facts->may_rest) strike(r, facts);
+    if (facts->may_rest) strike(r, call->user, facts);
 }
 
 void host_undone(struct scripts *scripts, const struct script_call *call,
@@ -199,6 +233,12 @@ bool host_stats(const struct lua_host *h, size_t index, struct host_stats *out)
 
 void records_free(struct lua_host *h)
 {
+    for (size_t i = 0; i < h->records_count; i++) {
+        for (struct throttle *t = h->records[i].throttles, *next; t != NULL; t = next) {
+            next = t->next;
+            free(t);
+        }
+    }
     free(h->records);
     h->records = NULL;
     h->records_count = 0;

@@ -1,5 +1,6 @@
 #include "core/access/rights.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "core/tree/node.h"
@@ -180,6 +181,22 @@ struct asked_for *rights_ask(struct rights *r, uint64_t changed, uint64_t by,
     a->ask.denied = 0;
     a->ask.only_notes = r->mode == ACCESS_WATCH;
     return &a->ask;
+}
+
+bool rights_may_call(const struct rights *r)
+{
+    const struct rights_asker *a = &r->asker;
+
+    if (r->mode != ACCESS_CLOSED) return true;
+    return a->of->rules != NULL && rules_allow_some(a->of->rules, a->recipe);
+}
+
+void rights_note_denied_call(struct rights *r, struct bytes recipe)
+{
+    char word[REFUSAL_WORD_MAX];
+
+    snprintf(word, sizeof word, "%.*s", (int) recipe.len, (const char *) recipe.ptr);
+    refusals_add(r->refusals, r->asker.of->by, word, BYTES_LIT("/"));
 }
 
 bool rights_known(struct rights *r, uint64_t changed, uint64_t by)

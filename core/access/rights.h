@@ -41,6 +41,11 @@ void rights_forget(struct rights *r);
 struct asked_for *rights_ask(struct rights *r, uint64_t changed, uint64_t by,
                              struct bytes recipe);
 
+/* These two are about the latest rights_ask(), which did not return NULL. False: the server
+ * is closed, and no rule of the caller could allow the recipe's functions anything. */
+bool rights_may_call(const struct rights *r);
+void rights_note_denied_call(struct rights *r, struct bytes recipe);
+
 /* It has a name; or it has none, and rules say what such may do. */
 bool rights_known(struct rights *r, uint64_t changed, uint64_t by);
 

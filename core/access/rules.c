@@ -208,6 +208,16 @@ bool rules_are_empty(const struct rules *r)
     return empty;
 }
 
+bool rules_allow_some(const struct rules *r, uint64_t recipe)
+{
+    const uint64_t words = recipe | ((1u << RIGHTS_COUNT) - 1);
+
+    for (uint32_t i = 0; i < r->lines_count; i++) {
+        if (!r->lines[i].denies && (r->lines[i].words & words) != 0) return true;
+    }
+    return false;
+}
+
 uint64_t rules_recipe(const struct rules *r, struct bytes name)
 {
     for (uint32_t i = 0; i < r->recipes_count; i++) {

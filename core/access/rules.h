@@ -39,6 +39,9 @@ bool rules_are_empty(const struct rules *r); /* they allow nothing, anywhere */
 /* What rules say of the calls of one recipe: 0 when none names it. */
 uint64_t rules_recipe(const struct rules *r, struct bytes name);
 
+/* Some rule allows a permission, or this recipe (from rules_recipe()), at some path. */
+bool rules_allow_some(const struct rules *r, uint64_t recipe);
+
 /* `recipe`: as rules_recipe() said, 0 for what the user asks for by itself. */
 bool rules_may(const struct rules *r, uint64_t recipe, enum right right, struct bytes path);
 /* A rule denies to read it. */

@@ -92,6 +92,7 @@ struct user_usage *user_ledger_entry(struct user_ledger *l, struct bytes name)
     if (u != NULL) return u;
     u = mem_zalloc(l->entry_bytes);
     memcpy(u->name, name.ptr, name.len);
+    list_init(&u->backlog);
     list_push(&l->all, &u->member);
     table_add(&l->by_name, &u->link, hash);
     return u;

@@ -53,6 +53,10 @@ struct user_usage {
     struct list member; /* of user_ledger.all */
     char name[ACCESS_NAME_MAX + 1];
     uint64_t used[SHARE_KINDS];
+    /* Of a queue that all users share, a user takes only a few places. Its other work waits
+     * in the backlog and moves up as places become free. */
+    uint32_t queued;
+    struct list backlog;
 };
 
 struct user_ledger {
@@ -62,6 +66,13 @@ struct user_ledger {
 };
 
 const char *share_key(enum share_kind kind); /* "user-sessions-max" */
+
+/* Any bulk load reaches such a limit, which then only paces it. That is no reason to warn.
+ */
+static inline bool share_is_flow_control(enum share_kind kind)
+{
+    return kind == SHARE_REQUESTS || kind == SHARE_REQUEST_BYTES;
+}
 
 /* Whether the user may hold `more` in addition. Always true if `s` or `u` is NULL. */
 bool share_has_room(const struct user_shares *s, const struct user_usage *u,

@@ -3,8 +3,10 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/hash.h"
+#include "core/machine/caller.h"
 #include "core/machine/inside.h"
 #include "core/machine/passed.h"
+#include "core/machine/shares.h"
 #include "core/session/session.h"
 #include "core/tree/path.h"
 
@@ -46,6 +48,7 @@ static void leave_lane(struct resolver *r, struct parked_call *c)
     lane_find(r, c->asker.session)->calls_count--;
     r->calls_count--;
     r->kept_bytes -= c->request.len;
+    waiting_uncount(c->usage, c->request);
 }
 
 void call_due_changed(struct resolver *r, struct parked_call *c)
@@ -65,7 +68,7 @@ void call_drop(struct resolver *r, struct parked_call *c)
 {
     watches_drop(r, c);
     deadlines_remove(&r->deadlines, &c->due);
-    list_remove(&c->by_ready);
+    ready_remove(r, c);
     if (c->waits) leave_lane(r, c);
     LIST_EACH_SAFE(at, after, &c->also) also_drop(also_of(at));
     buf_fini(&c->until_gone);
@@ -128,6 +131,7 @@ static void call_register(struct resolver *r, struct parked_call *c, uint64_t ti
     lane->calls_count++;
     r->calls_count++;
     r->kept_bytes += c->request.len;
+    waiting_count(c->usage, c->request);
     c->deadline_ms = ms_from_now(r, timeout_ms);
 }
 
@@ -186,10 +190,13 @@ static int call_wait(struct resolver *r, struct parked_call *c, const struct req
 {
     const struct asker *a = &c->asker;
     const char *no_session = "a call that waits needs a session";
+    char why[SHARE_WHY_MAX];
 
     tx_finish(&r->tx);
     if (a->session == 0) {
         txn_refuse(r, a, ERR_BAD_MESSAGE, bytes_str(no_session), -1);
+    } else if (!c->waits && !waiting_admit(r, c->usage, c->request, why)) {
+        txn_pass(r, a, ERR_BUSY, bytes_str(why));
     } else if (call_limit(r, c) != NULL) {
         txn_pass(r, a, ERR_BUSY, bytes_str(call_limit(r, c)));
     } else if (!paths_are_few(paths_of_run(r))) {
@@ -219,13 +226,14 @@ static void run_script(struct resolver *r, const struct parked_call *c, const st
                                 .args = q->args,
                                 .session = c->asker.session,
                                 .seq = c->asker.seq,
+                                .user = usage_name(c->usage),
                                 .began = c->asker.began,
                                 .steps = r->steps,
                                 .level = r->level.number,
                                 .cancel = cancel };
 
     script_result_clear(&r->out);
-    r->scripts->run(r->scripts, &call, &r->tx, &r->out);
+    caller_run(r->scripts, &r->rights, &call, &r->tx, &r->out);
     r->own_ops = r->tx.ops.len;
     r->fuel += r->out.fuel;
     r->runs++;
@@ -361,6 +369,7 @@ int call_start(struct resolver *r, const struct asker *a, struct bytes request)
         return 0;
     }
     c = call_new(a, request);
+    c->usage = asker_usage(r, a);
     code = call_run(r, c);
     if (code == ERR_PENDING && !is_put_off(r)) return 0;
     call_finish(r, c);
@@ -371,7 +380,7 @@ void call_run_first(struct resolver *r)
 {
     struct parked_call *c = LIST_FIRST(&r->ready, struct parked_call, by_ready);
 
-    list_remove(&c->by_ready);
+    ready_remove(r, c);
     try_begin(r, c->tries);
     const int code = call_run(r, c);
     const bool put_off = try_end(r);
@@ -388,6 +397,8 @@ bool call_attach(struct resolver *r, const struct asker *a)
 
     if (c == NULL) return false;
     if (c->also_count == CALL_ASKERS_MAX) {
+        /* Its server keeps a slot for it until it has an answer. */
+        txn_refuse_unstored(r, &also_of(c->also.next)->asker, ERR_BUSY, (struct bytes){ 0 });
         also_drop(also_of(c->also.next));
         c->also_count--;
     }

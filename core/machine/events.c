@@ -11,6 +11,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/machine/inside.h"
+#include "core/machine/shares.h"
 #include "core/tree/path.h"
 
 enum { MANY_RUNS = 64 }; /* from here on it is not one function that spent the budget */
@@ -44,6 +45,7 @@ static int run_function(struct events *e, struct tx *t, const struct binding *b,
                                       .function = b->b.function,
                                       .session = e->session,
                                       .seq = e->seq,
+                                      .user = e->user,
                                       .level = r->level.number,
                                       .event = event,
                                       .steps = r->steps,
@@ -212,7 +214,9 @@ int events_run(struct resolver *r, const struct asker *a)
         .r = r, .session = a->session, .seq = a->seq, .fuel = SCRIPT_FUEL_MAX
     };
 
-    return r->bindings_count == 0 ? 0 : events_hear(&e, &r->tx);
+    if (r->bindings_count == 0) return 0;
+    e.user = usage_name(asker_usage(r, a));
+    return events_hear(&e, &r->tx);
 }
 
 void script_undone(struct resolver *r, struct bytes recipe, struct bytes function)

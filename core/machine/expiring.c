@@ -25,7 +25,7 @@ static bool node_expire(struct resolver *r, struct bytes path)
     try_begin(r, r->due_tries);
     txn_begin_try(r, 0, UINT32_MAX);
     tx_expire(&r->tx, path);
-    MAYBE(events_follow(r, SCRIPT_TTL));
+    MAYBE(events_follow(r, SCRIPT_TTL, BYTES_LIT("")));
     txn_spend_ending(r);
     if (!is_put_off(r)) txn_commit(r, &nobody, TXN_FINAL, (struct bytes){ 0 });
     return !try_end_due(r);

@@ -21,9 +21,10 @@ enum {
 
 struct following {
     struct resolver *r;
-    uint64_t fuel;  /* spent */
-    size_t written; /* bytes of ops */
-    size_t heard;   /* nodes that went, whose functions have had their turn */
+    uint64_t fuel;     /* spent */
+    struct bytes user; /* whose session ends */
+    size_t written;    /* bytes of ops */
+    size_t heard;      /* nodes that went, whose functions have had their turn */
     struct before before;
 };
 
@@ -138,8 +139,10 @@ static bool chain_join(struct following *f, struct chain *c, const struct bindin
 static bool follow(struct following *f, const struct binding *b,
                    const struct script_event *event)
 {
-    struct chain c = { .events = {
-                           .r = f->r, .fuel = SCRIPT_FUEL_MAX, .hears = HEARS_FOLLOWERS } };
+    struct chain c = { .events = { .user = f->user,
+                                   .r = f->r,
+                                   .fuel = SCRIPT_FUEL_MAX,
+                                   .hears = HEARS_FOLLOWERS } };
     bool fits;
 
     tx_begin_inside(&c.tx, &f->r->tx);
@@ -209,9 +212,9 @@ static bool follow_ends(struct following *f, size_t from, struct bytes ended,
     return true;
 }
 
-size_t events_follow(struct resolver *r, enum script_cause cause)
+size_t events_follow(struct resolver *r, enum script_cause cause, struct bytes user)
 {
-    struct following f = { .r = r };
+    struct following f = { .r = r, .user = user };
     struct buf ended = { 0 };
     size_t from = 0;
     bool all = true;

@@ -97,6 +97,7 @@ struct parked_call {
     bool waits;           /* it is in its session's lane */
     bool recorded;        /* this reign has put it into a batch */
     bool woken;
+    bool is_queued;       /* it counts in usage->queued */
     uint32_t tries;       /* that were put off since it was woken */
     struct list by_lane, by_ready;
     struct list watches;
@@ -318,6 +319,7 @@ enum event_hearing { HEARS_ALL = 0, HEARS_JUDGES, HEARS_FOLLOWERS };
 struct events {
     struct resolver *r;
     uint64_t session, seq; /* who wrote */
+    struct bytes user;     /* as in struct script_call */
     uint64_t fuel;         /* left for all that one write or one end brings with it */
     unsigned runs;
     enum event_hearing hears; /* which functions are told */
@@ -344,7 +346,7 @@ int events_run(struct resolver *r, const struct asker *a);
 /* The same for the transaction at hand when it is an end that nobody can refuse: functions
  * that follow run, those that judge do not. SIZE_MAX: all of them. Else their budget was
  * spent after so many nodes: do the same anew with fewer, or leave the others unheard. */
-size_t events_follow(struct resolver *r, enum script_cause cause);
+size_t events_follow(struct resolver *r, enum script_cause cause, struct bytes user);
 
 /* times.c */
 /* False: that binding is none of a time. */

@@ -5,7 +5,9 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/machine/caller.h"
 #include "core/machine/inside.h"
+#include "core/machine/shares.h"
 #include "core/session/session.h"
 #include "core/tree/path.h"
 
@@ -87,20 +89,21 @@ static size_t begin(struct resolver *r)
 
 static void run(struct resolver *r, const struct query *query)
 {
-    const struct script_call call = { .recipe = query->recipe,
-                                      .function = query->function,
-                                      .args = query->args,
-                                      .session = r->tx.session,
-                                      .seq = 1,
-                                      .steps = r->steps };
+    struct script_call call = { .recipe = query->recipe,
+                                .function = query->function,
+                                .args = query->args,
+                                .session = r->tx.session,
+                                .seq = 1,
+                                .steps = r->steps };
     const struct asker asker = { .session = call.session,
                                  .seq = call.seq,
                                  .by = query->by };
     struct script_result own;
 
     script_result_clear(&r->out);
+    call.user = usage_name(asker_usage(r, &asker));
     txn_ask(r, &asker, query->recipe);
-    r->scripts->run(r->scripts, &call, &r->tx, &r->out);
+    caller_run(r->scripts, &r->rights, &call, &r->tx, &r->out);
     r->fuel += r->out.fuel;
     if (txn_allowed(r) != 0 || r->out.outcome == SCRIPT_ERROR) return;
     own = r->out;

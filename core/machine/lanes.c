@@ -5,6 +5,7 @@
 #include "core/base/errors.h"
 #include "core/base/hash.h"
 #include "core/machine/inside.h"
+#include "core/machine/shares.h"
 #include "core/session/session.h"
 
 static struct held_request *held_of_lane(struct list *l)
@@ -61,6 +62,7 @@ static void held_drop(struct resolver *r, struct held_request *h)
     list_remove(&h->by_age);
     r->helds_count--;
     r->kept_bytes -= h->request.len;
+    waiting_uncount(h->usage, h->request);
     free(h);
 }
 
@@ -101,6 +103,7 @@ static void refuse_early(struct resolver *r, const struct asker *a, const struct
 
 int held_add(struct resolver *r, const struct asker *a, struct bytes request)
 {
+    struct user_usage *usage = asker_usage(r, a);
     struct session s;
     struct held_request *h;
 
@@ -108,12 +111,14 @@ int held_add(struct resolver *r, const struct asker *a, struct bytes request)
      * bounds what a session that ends must answer. */
     CHECK(session_read(&r->pending.view, a->session, &s));
     if (a->seq - s.last > SESSION_CALLS_MAX || r->helds_count >= PENDING_COUNT_MAX ||
-        !kept_has_room(r, request)) {
+        !kept_has_room(r, request) || !waiting_admit(r, usage, request, NULL)) {
         refuse_early(r, a, &s);
         return 0;
     }
     h = held_new(a, request);
     h->since_ms = r->now_ms;
+    h->usage = usage;
+    waiting_count(usage, request);
     held_insert(lane_make(r, a->session), h);
     list_push(&r->helds, &h->by_age);
     r->helds_count++;
@@ -144,6 +149,8 @@ void held_run_first(struct resolver *r)
     list_remove(&h->by_ripe);
     list_remove(&h->by_lane);
     lane_release(r, lane);
+    waiting_uncount(h->usage, h->request); /* a call that waits is charged again */
+    h->usage = NULL;
     CHECK(request_decode(h->request, &q) == 0);
     code = request_resolve(r, &h->asker, &q, h->request);
     if (code != 0) txn_refuse_unstored(r, &h->asker, code, (struct bytes){ 0 });

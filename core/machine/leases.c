@@ -3,6 +3,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/machine/inside.h"
+#include "core/machine/shares.h"
 #include "core/session/session.h"
 
 enum {
@@ -21,6 +22,19 @@ static uint64_t clamp_timeout(uint64_t timeout_ms)
     return timeout_ms;
 }
 
+/* False: the request was rejected, or is put off until the new leader has counted all sessions. */
+static bool open_is_admitted(struct resolver *r, const struct asker *a)
+{
+    const struct user_usage *u = asker_usage(r, a);
+    char why[SHARE_WHY_MAX];
+
+    if (u == NULL) return true;
+    if (!sessions_await_count(r)) return false;
+    if (share_admit(r->shares, u, SHARE_SESSIONS, 1, why)) return true;
+    txn_refuse(r, a, ERR_BUSY, bytes_str(why), -1);
+    return false;
+}
+
 void lease_open(struct resolver *r, const struct asker *a, const struct request *q)
 {
     uint64_t timeout_ms = clamp_timeout(q->timeout_ms);
@@ -28,6 +42,7 @@ void lease_open(struct resolver *r, const struct asker *a, const struct request 
     struct result_part part = { 0 };
     int code;
 
+    if (!open_is_admitted(r, a)) return;
     txn_begin(r, 0, 1);
     part.id = r->tx.zxid;
     code = session_open(&r->tx, timeout_ms, q->secret);
@@ -40,6 +55,7 @@ void lease_open(struct resolver *r, const struct asker *a, const struct request 
     result.parts = buf_bytes(&r->parts);
     txn_answer(r, a, &result);
     expiry_add(r->expiry, part.id, timeout_ms, r->now_ms);
+    session_count(r, part.id);
 }
 
 /* --- ends --- */
@@ -86,6 +102,7 @@ static struct ending *ending_new(struct resolver *r, const struct asker *a, bool
 static int close_some(struct resolver *r, struct ending *e, uint64_t nodes_max)
 {
     const enum script_cause cause = e->expired ? SCRIPT_EXPIRED : SCRIPT_CLOSED;
+    const struct bytes user = usage_name(session_usage(r, e->asker.session));
     size_t heard = 0;
     int code;
 
@@ -96,7 +113,7 @@ static int close_some(struct resolver *r, struct ending *e, uint64_t nodes_max)
         code = session_close(&r->tx, e->asker.session, ending_delays_locks(e), nodes_max,
                              &e->next);
         CHECK(code == 0 || code == ERR_PENDING);
-        heard = events_follow(r, cause);
+        heard = events_follow(r, cause, user);
         if (heard == SIZE_MAX || nodes_max == 1 || is_put_off(r)) break;
         nodes_max = again || heard == 0 ? 1 : heard;
     }
@@ -140,6 +157,7 @@ static void lease_end(struct resolver *r, const struct asker *a, bool expired)
         r->trying = trying;
     }
     expiry_remove(r->expiry, a->session);
+    session_uncount(r, a->session);
     commit_some(r, e, code);
 }
 

@@ -3,6 +3,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/limits.h"
+#include "core/machine/caller.h"
 
 void queries_init(struct queries *q, struct scripts *scripts, struct machine *machine,
                   uint64_t seed)
@@ -63,7 +64,7 @@ static void run_script(struct queries *q, const struct query *query)
     q->tx.time_ms = m->time_ms > m->clock.wall_ms ? m->time_ms : m->clock.wall_ms;
     q->tx.clock_ms = service_clock_ms(&m->clock, m->clock_ms);
     script_result_clear(&q->out);
-    q->scripts->run(q->scripts, &call, &q->tx, &q->out);
+    caller_run(q->scripts, &q->rights, &call, &q->tx, &q->out);
     q->fuel += q->out.fuel + patience_cost_us(&q->patience) * FUEL_OF_A_US;
     CHECK(q->tx.ops_count == 0 && q->tx.over.count == 0); /* Q1 */
     if (who != NULL && who->denied != 0 && !who->only_notes) script_result_deny(&q->out, who);

@@ -2,6 +2,7 @@
  * by which the log tells the next leader of those that are silent (silences.h). */
 #include "core/base/check.h"
 #include "core/machine/inside.h"
+#include "core/machine/shares.h"
 #include "core/session/session.h"
 
 enum { LEASES_STEP = 1000 }; /* sessions that a new leader looks at in one turn */
@@ -94,7 +95,7 @@ static void inherit(struct resolver *r, const struct session *s)
 
 /* A session that is met later counts from then on: it never gets less than it was promised.
  */
-static void load_some(struct resolver *r)
+void renewals_load_some(struct resolver *r)
 {
     const struct patience patience = patience_of(&r->pending.view, 0);
     struct renewals *n = &r->renewals;
@@ -106,6 +107,7 @@ static void load_some(struct resolver *r)
             silences_fini(&n->before);
         } else if (session_read(&r->pending.view, n->at, &s)) {
             inherit(r, &s);
+            session_count(r, s.id);
         } else {
             lease_ending_found(r, n->at);
         }
@@ -115,12 +117,12 @@ static void load_some(struct resolver *r)
 void renewals_start(struct resolver *r)
 {
     silences_move(&r->machine->silences, &r->renewals.before);
-    load_some(r);
+    renewals_load_some(r);
 }
 
 void renewals_tick(struct resolver *r)
 {
-    load_some(r);
+    renewals_load_some(r);
     mark_due(r);
 }
 

@@ -101,6 +101,7 @@ struct script_call {
     struct bytes recipe, function; /* "lock", "acquire" */
     struct bytes args;             /* one MessagePack value */
     uint64_t session, seq;         /* tx.id is made of them; of a query: 0 */
+    struct bytes user; /* who is throttled if the run exceeds its budget; empty: users without shares */
     uint64_t began; /* zxid of the first commit of a call that waited before; else 0 */
     uint32_t level; /* that the cluster stands at, and so the trees of shipped recipes */
     const struct script_event *event; /* instead of args, for an event function; else NULL */

@@ -3,6 +3,7 @@
 #include "core/base/check.h"
 #include "core/base/hash.h"
 #include "core/machine/inside.h"
+#include "core/machine/shares.h"
 #include "core/tree/node.h"
 #include "core/tree/op.h"
 #include "core/tree/path.h"
@@ -179,7 +180,7 @@ static int compare_order(const void *a, const void *b)
 void call_ready(struct resolver *r, struct parked_call *c)
 {
     watches_drop(r, c);
-    list_push(&r->ready, &c->by_ready);
+    ready_push(r, c);
     if (c->again_ms == 0) return;
     c->again_ms = 0;
     call_due_changed(r, c);

@@ -8,6 +8,8 @@
 #include "core/base/errors.h"
 #include "core/machine/request.h"
 #include "core/machine/result.h"
+#include "core/machine/shares.h"
+#include "core/session/session.h"
 #include "tests/sim/book.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/world.h"
@@ -16,10 +18,11 @@ enum {
     PEOPLE = 7, /* the first is the administrator */
     ASK_AGAIN_MS = 60,
     PEOPLE_MARK = 0xfc, /* where a client's tag has its number */
+    SESSIONS_EACH = 2,  /* a user's share */
     LAND_OPS = 1 << 14,
 };
 
-enum deed { REST = 0, FIRST, RULE, LOOK, MAKE, CHANGE, DROP, FELL, COPY, ADD, DEEDS };
+enum deed { REST = 0, FIRST, RULE, LOOK, MAKE, CHANGE, DROP, FELL, COPY, ADD, OPEN, DEEDS };
 
 struct person {
     enum deed deed;
@@ -39,6 +42,7 @@ struct land_op {
 
 struct people {
     struct book *book;
+    struct user_shares shares;
     struct person at[PEOPLE];
     struct land_op land[LAND_OPS]; /* the newest */
     uint64_t land_count, generation;
@@ -53,6 +57,7 @@ void people_init(struct world *w)
     if (!w->options.people) return;
     w->people = mem_zalloc(sizeof *w->people);
     w->people->book = book_new();
+    w->people->shares.max[SHARE_SESSIONS] = SESSIONS_EACH;
 }
 
 void people_fini(struct world *w)
@@ -71,6 +76,11 @@ bool people_owns(uint64_t tag)
 uint64_t people_by(const struct world *w)
 {
     return w->people == NULL ? 0 : WHO_ADMIN;
+}
+
+struct user_shares *people_shares(const struct world *w)
+{
+    return w->people == NULL ? NULL : &w->people->shares;
 }
 
 /* --- the history --- */
@@ -178,6 +188,10 @@ static void put_deed(struct world *w, const struct person *p, struct request *q,
         put_rule(w, q, wants);
     } else if (p->deed == ADD) {
         put_call(q, args, p->path);
+    } else if (p->deed == OPEN) { /* never renewed */
+        q->kind = REQUEST_SESSION_OPEN;
+        q->timeout_ms = SESSION_TIMEOUT_MIN_MS;
+        q->secret = BYTES_LIT("0123456789abcdef");
     } else {
         put_want(q, wants,
                  (struct want){ .kind = kinds[p->deed],
@@ -209,6 +223,7 @@ static void begin(struct world *w, struct person *p)
     p->deed = w->people->generation == 0 ? FIRST
               : admin && draw(w, 3) > 0  ? RULE
                                          : LOOK + (enum deed) draw(w, DEEDS - LOOK);
+    if (admin && p->deed == OPEN) p->deed = LOOK;
     p->key = admin ? WHO_ADMIN : BOOK_KEY_FIRST + draw(w, BOOK_KEYS);
     p->path = places[draw(w, sizeof places / sizeof *places)];
     p->to = places[draw(w, sizeof places / sizeof *places)];
@@ -309,7 +324,7 @@ void people_answer(struct world *w, uint64_t tag, int code, struct bytes bytes)
 
     if (p->deed == REST || p->zxid != 0 || tag != p->tag || code != 0) return;
     if (result_decode(bytes, &r) != 0) broken(w, "a person's answer is no result");
-    if (r.code == ERR_DISK_FULL || r.code == ERR_BUSY) return;
+    if (r.code == ERR_DISK_FULL || (r.code == ERR_BUSY && p->deed != OPEN)) return;
     trace(w, "key %" PRIu64 " is told of deed %d at %s: %s%.*s", p->key, (int) p->deed,
           p->path, r.code == 0 ? "ok" : "", (int) r.message.len,
           (const char *) r.message.ptr);
@@ -346,6 +361,36 @@ static void look_at_servers(struct world *w)
     }
 }
 
+/* --- R4 --- */
+
+static uint64_t sessions_of(struct kv_view *view, struct bytes user)
+{
+    struct session s;
+    uint64_t count = 0;
+
+    for (uint64_t id = 0; session_next(view, &id);) {
+        count += session_read(view, id, &s) && bytes_equal(session_user(view, id), user);
+    }
+    return count;
+}
+
+static void look_at_shares(struct world *w)
+{
+    char user[16];
+
+    snprintf(user, sizeof user, "p%u", (unsigned) draw(w, BOOK_USERS));
+    for (uint32_t i = 0; i < w->options.nodes; i++) {
+        struct server *n = &w->nodes[i];
+
+        if (!n->up || n->dying || n->frozen) continue;
+        struct resolver *r = replica_resolver(n->replica);
+
+        if (r != NULL) shares_check(r);
+        if (sessions_of(&n->applied.view, bytes_str(user)) > SESSIONS_EACH)
+            broken(w, "user %s has more sessions than its share at node %u", user, n->id);
+    }
+}
+
 /* --- their life --- */
 
 bool people_idle(struct world *w)
@@ -356,7 +401,7 @@ bool people_idle(struct world *w)
         struct person *p = &w->people->at[i];
 
         if (p->zxid != 0) {
-            if (p->key != WHO_ADMIN) judge(w, p);
+            if (p->key != WHO_ADMIN && p->deed != OPEN) judge(w, p);
             p->deed = REST;
             p->zxid = 0;
         }
@@ -377,6 +422,7 @@ static void live(struct world *w, void *ctx)
         if (w->people->at[i].deed == REST) begin(w, &w->people->at[i]);
     }
     look_at_servers(w);
+    look_at_shares(w);
     if (!idle || w->healed == 0) world_at(w, 2000 + draw(w, 12000), live, NULL);
 }
 

@@ -3,9 +3,12 @@
  * beside clients that may do all. Judged by book.h:
  *
  *     R1  what took effect was allowed by the rules of the state on which it was resolved,
- * each op of it; what was refused for want of a right was not (access.md: A1) R2  every
- * server, whatever it has applied, says of each path what the rules of just that state say
- * (A2) R3  what nobody asks for goes on: tenure.h judges ends of sessions here too (A3) */
+ *         each op of it; what was refused for want of a right was not (access.md: A1)
+ *     R2  every server, whatever it has applied, says of each path what the rules of just
+ *         that state say (A2)
+ *     R3  what nobody asks for goes on: tenure.h judges ends of sessions here too (A3)
+ *     R4  no user has more sessions than its share, and the leader's ledger agrees with its
+ *         state (core/machine/shares.h) */
 #ifndef TESTS_SIM_PEOPLE_H
 #define TESTS_SIM_PEOPLE_H
 
@@ -20,6 +23,7 @@ bool people_idle(struct world *w);
 bool people_owns(uint64_t tag);
 void people_answer(struct world *w, uint64_t tag, int code, struct bytes result);
 void people_op(struct world *w, uint64_t zxid, const struct op *op); /* of the history */
+struct user_shares *people_shares(const struct world *w); /* for replica_config */
 /* With what number those ask who may do all. */
 uint64_t people_by(const struct world *w);
 

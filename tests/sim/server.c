@@ -13,6 +13,7 @@
 #include "tests/sim/front.h"
 #include "tests/sim/network.h"
 #include "tests/sim/pauses.h"
+#include "tests/sim/people.h"
 #include "tests/sim/snapshots.h"
 #include "tests/sim/upgrades.h"
 #include "tests/sim/world.h"
@@ -182,6 +183,7 @@ static struct replica_config config_of(struct server *n, uint64_t boot)
         .store = sim_store(n),
         .scripts = work_scripts(n, host_scripts(n->host)),
         .access = w->options.people ? ACCESS_CLOSED : ACCESS_OPEN,
+        .shares = people_shares(w),
         .applied = &n->applied,
         .boot = boot,
         .process = hash_u64(n->life, n->incarnation),

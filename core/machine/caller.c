@@ -1,0 +1,35 @@
+#include "core/machine/caller.h"
+
+#include "core/base/errors.h"
+
+static void deny(struct script_result *out, const char *user, struct bytes recipe)
+{
+    const int len = (int) recipe.len;
+    const char *name = (const char *) recipe.ptr;
+
+    out->outcome = SCRIPT_ERROR;
+    out->code = ERR_NOT_PERMITTED;
+    buf_printf(
+        &out->message,
+        "user %s has no permission for the recipe `%.*s`; an administrator grants it "
+        "with `tidelock user allow %s %.*s PATH`",
+        user, len, name, user, len, name);
+}
+
+/* An unknown name fails without running Lua, and must not reach the audit log. */
+static bool recipe_exists(struct scripts *scripts, const struct script_call *call,
+                          struct tx *tx)
+{
+    return scripts->has == NULL || scripts->has(scripts, tx, call->level, call->recipe);
+}
+
+void caller_run(struct scripts *scripts, struct rights *rights,
+                const struct script_call *call, struct tx *tx, struct script_result *out)
+{
+    if (tx->who == NULL || rights_may_call(rights) || !recipe_exists(scripts, call, tx)) {
+        scripts->run(scripts, call, tx, out);
+        return;
+    }
+    rights_note_denied_call(rights, call->recipe);
+    deny(out, tx->who->name, call->recipe);
+}

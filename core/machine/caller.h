@@ -1,0 +1,14 @@
+/* caller.h -- the permission check that precedes a recipe call, query or explanation. */
+#ifndef CORE_MACHINE_CALLER_H
+#define CORE_MACHINE_CALLER_H
+
+#include "core/access/rights.h"
+#include "core/machine/script.h"
+
+/* Runs the function, unless the caller has no rule that could allow it anything. Such a
+ * caller gets ERR_NOT_PERMITTED before any Lua code sees its arguments. `tx->who` is NULL
+ * or comes from the latest rights_ask() on `rights`. */
+void caller_run(struct scripts *scripts, struct rights *rights,
+                const struct script_call *call, struct tx *tx, struct script_result *out);
+
+#endif
