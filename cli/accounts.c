@@ -49,6 +49,29 @@ static void take_members(struct account *a, const msgpack_object *members, uint6
     }
 }
 
+static void take_text(char *out, size_t size, const msgpack_object *map, const char *name)
+{
+    const struct bytes text = rpc_bytes(rpc_member(map, name));
+
+    snprintf(out, size, "%.*s", (int) text.len,
+             text.len > 0 ? (const char *) text.ptr : "");
+}
+
+static void take_limits(struct account *a, const msgpack_object *limits)
+{
+    if (limits == NULL || limits->type != MSGPACK_OBJECT_ARRAY) return;
+    for (uint32_t i = 0; i < limits->via.array.size && i < ACCOUNT_LIMITS_MAX; i++) {
+        const msgpack_object *from = &limits->via.array.ptr[i];
+        struct account_limit *l = &a->limits[i];
+
+        take_text(l->name, sizeof l->name, from, "limit");
+        take_text(l->user, sizeof l->user, from, "user");
+        l->ago_ms = rpc_uint(rpc_member(from, "ago_ms"), 0);
+        l->paces = rpc_is_true(rpc_member(from, "paces"));
+        a->limits_count = i + 1;
+    }
+}
+
 static void take_status(void *ctx, const msgpack_object *result)
 {
     struct account *a = ctx;
@@ -63,6 +86,7 @@ static void take_status(void *ctx, const msgpack_object *result)
     a->differs = rpc_is_true(rpc_member(result, "state_differs"));
     a->disk_full = rpc_is_true(rpc_member(result, "disk_full"));
     a->disk_us = (uint32_t) rpc_uint(rpc_member(result, "disk_us"), 0);
+    take_limits(a, rpc_member(result, "limits_reached"));
     take_members(a, rpc_member(result, "members"),
                  rpc_uint(rpc_member(result, "chosen"), 0));
 }

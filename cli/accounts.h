@@ -5,6 +5,14 @@
 
 #include "cli/probe.h"
 
+enum { ACCOUNT_LIMITS_MAX = 16 };
+
+struct account_limit {       /* that was reached recently */
+    char name[48], user[72]; /* user: "" if there is none, or the caller may not know */
+    uint64_t ago_ms;
+    bool paces; /* it only paces bulk loads */
+};
+
 struct account {     /* of one server */
     uint32_t node;   /* 0: no answer */
     uint32_t leader; /* that it follows; 0: none */
@@ -18,6 +26,8 @@ struct account {     /* of one server */
     /* Sets of ids, 1 << (id - 1) each. */
     uint32_t members, silent; /* silent: they do not answer it, a leader */
     uint32_t voters, late; /* late: so far behind that they do not help when others fail */
+    struct account_limit limits[ACCOUNT_LIMITS_MAX];
+    size_t limits_count;
 };
 
 struct accounts {

@@ -129,6 +129,26 @@ static bool look_at_clock(struct findings *f, const struct account *a)
     return false;
 }
 
+static bool look_at_limits(struct findings *f, const struct account *a)
+{
+    static const char to_do[] =
+        "find the client with `tidelock top` and `tidelock session list`, "
+        "or raise the limit: docs/reference/limits.md";
+    char what[256];
+    bool good = true;
+
+    for (size_t i = 0; i < a->limits_count; i++) {
+        const struct account_limit *l = &a->limits[i];
+
+        snprintf(what, sizeof what, "server %u: the limit on %s was reached %llu s ago%s%s",
+                 (unsigned) a->node, l->name, (unsigned long long) (l->ago_ms / 1000),
+                 l->user[0] != '\0' ? " by user " : "", l->user);
+        find(f, l->paces ? 0 : 1, what, l->paces ? NULL : to_do);
+        good &= l->paces;
+    }
+    return good;
+}
+
 static bool look_at_connection(struct findings *f, size_t i)
 {
     char name[SERVER_TEXT_MAX], what[SERVER_TEXT_MAX + 300];
@@ -162,6 +182,7 @@ static void look_at_servers(struct findings *f)
         if (probes[i].node == 0) continue;
         good &= look_at_disk(f, &accounts.at[i]);
         good &= look_at_clock(f, &accounts.at[i]);
+        good &= look_at_limits(f, &accounts.at[i]);
     }
     if (good)
         find(f, 0, "all servers answer; their disks, clocks and connections are well",

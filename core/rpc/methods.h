@@ -162,8 +162,9 @@ enum method_needs {
       "{node, clients: [{number, name, address, wire, connected_ms, requests, pending, work, sent_bytes, unread_bytes, watches}], next}",\
       "The connections of this server. requests, work and sent_bytes count from its beginning; work is near microseconds "\
       "of the server. next: there are more; pass it as after.")                               \
-    M(SESSION_LIST, "session.list", ADMIN, , V(after, u), "{node, sessions: [{id, name, address}], next}",  \
-      "The sessions that are attached at this server, and whose they are. next: as above.")   \
+    M(SESSION_LIST, "session.list", ADMIN, , V(after, u) V(all, b), "{node, sessions: [{id, name, address, user}], next}",  \
+      "The sessions that are attached at this server, and whose they are. next: as above. With all, every session of the "\
+      "cluster instead, attached or not, as {id, user}.")   \
     M(SESSION_END, "session.end", ADMIN, V(id, u), , "{zxid}",                                       \
       "Ends any session: its ephemeral nodes are deleted, and its locks are free after their lock delay.")\
     M(TOP, "top", ADMIN, , , "{node, within_ms, paths: [{path, requests}]}",                         \

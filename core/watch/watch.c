@@ -215,7 +215,8 @@ bool watch_add(struct watch_table *t, const struct watch_spec *spec)
                          .once = spec->once,
                          .value = spec->value };
     if (w->run != NULL) w->run->watches++;
-    w->owner->count++;
+    if (w->owner->count++ == 0) w->owner->account = spec->account;
+    if (w->owner->account != NULL) *w->owner->account += watch_weight(w->path->len);
     t->count++;
     list_add(t, &w->path->watches, place, OF_PATH);
     list_add(t, &w->owner->watches, place, OF_OWNER);
@@ -282,6 +283,7 @@ void watch_release(struct watch_table *t, uint32_t place)
     list_take(t, &w.owner->watches, place, OF_OWNER);
     place_give(t, place);
     t->count--;
+    if (w.owner->account != NULL) *w.owner->account -= watch_weight(w.path->len);
     path_release(t, w.path);
     owner_release(t, w.owner);
     if (w.run != NULL && --w.run->watches == 0 && !w.run->held) free(w.run);

@@ -56,7 +56,17 @@ struct watch_spec {
     bool value;     /* the owner wants the data: told with each firing */
     uint64_t since; /* the owner has seen up to this zxid: nothing up to it is fired */
     struct watch_run *run; /* NULL: live */
+    /* A sum of watch_weight() that the table keeps current; NULL: none. The owner's first watch
+     * decides it, and several owners may share one. */
+    uint64_t *account;
 };
+
+/* What a watch counts for in an account: more than 1 only if its path is long. */
+enum { WATCH_WEIGHT_PATH_BYTES = 256 };
+static inline uint64_t watch_weight(size_t path_len)
+{
+    return path_len == 0 ? 1 : 1 + (path_len - 1) / WATCH_WEIGHT_PATH_BYTES;
+}
 
 struct watch_firing {
     uint64_t id;

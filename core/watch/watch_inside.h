@@ -26,6 +26,7 @@ struct watch_owner { /* goes with its last watch */
     uint64_t handle;
     struct watch_place watches; /* in the order of arming */
     size_t count;
+    uint64_t *account; /* as in struct watch_spec */
     uint32_t group; /* its group of the transaction at hand + 1; 0 = not concerned yet */
     uint8_t reading; /* changes whenever the owner has read all */
 };

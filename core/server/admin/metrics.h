@@ -47,6 +47,10 @@
       "1: what is on its disk is not what was written there, and another server's comes")  \
     M(GAUGE, connections, "", "clients' connections")                                      \
     M(COUNTER, connections_refused, "", "clients that found no place")                     \
+    M(COUNTER, connections_evicted, "",                                                    \
+      "Unauthenticated connections closed to make room for others.")                       \
+    M(COUNTER, user_limit_hits, "limit",                                                   \
+      "Times that a user was rejected or paused at a limit, by configuration key.")        \
     M(COUNTER, connections_ended, "",                                                      \
       "by this server: they sent no sense, fell silent within a message, or read nothing") \
     M(COUNTER, client_received_bytes, "", "what clients have sent")                        \

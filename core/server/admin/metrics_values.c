@@ -96,6 +96,13 @@ static void put_quotas(struct metrics_out *o, const struct admin *a)
     buf_fini(&path);
 }
 
+static void put_limit_hits(struct metrics_out *o, const struct user_shares *shares)
+{
+    for (int kind = 0; kind < SHARE_KINDS; kind++)
+        metrics_put_by(o, "limit", bytes_str(share_key(kind)),
+                       (double) shares->hits[kind].count);
+}
+
 static void put_functions(struct metrics_out *o, const struct admin *a)
 {
     struct host_stats f;
@@ -295,6 +302,10 @@ void metrics_value(struct metrics_out *o, const struct admin *a)
         return put(o, a->service->conns_count);
     case METRIC_connections_refused:
         return put(o, meters.conns_refused);
+    case METRIC_connections_evicted:
+        return put(o, a->service->admission.evictions);
+    case METRIC_user_limit_hits:
+        return put_limit_hits(o, &a->service->user_shares);
     case METRIC_connections_ended:
         return put(o, meters.conns_ended);
     case METRIC_client_received_bytes:

@@ -25,6 +25,13 @@ bool conn_administers(const struct conn *c)
     return right_ask(conn_asks(c), RIGHT_ADMIN, BYTES_LIT("/"));
 }
 
+struct bytes conn_limited_user(const struct conn *c)
+{
+    struct queries *q = queries_of(c);
+
+    return rights_limited_user(&q->rights, q->machine->tally.access_zxid, c->who.key);
+}
+
 uint64_t conn_rights_since(const struct conn *c)
 {
     struct queries *q = queries_of(c);

@@ -27,6 +27,8 @@ bool hidden_is(struct hidden *h, struct bytes path, bool name_only);
 /* It has a name, or somebody gave rights to those who have none. */
 bool conn_is_known(const struct conn *c);
 bool conn_administers(const struct conn *c);
+/* As rights_limited_user(). */
+struct bytes conn_limited_user(const struct conn *c);
 
 /* The transaction since which it may what it may; 0: it was never otherwise. */
 uint64_t conn_rights_since(const struct conn *c);

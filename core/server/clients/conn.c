@@ -9,8 +9,6 @@
 #include "core/server/clients/named.h"
 #include "core/server/net/meters.h"
 
-enum { REFUSED_LINE_MS = 10000 }; /* between two lines about refused connections */
-
 /* --- the end --- */
 
 static void on_closed(uv_handle_t *handle)
@@ -20,8 +18,6 @@ static void on_closed(uv_handle_t *handle)
     list_remove(&c->member);
     list_remove(&c->wake);
     c->service->conns_count--;
-    c->service->turned_away -= c->turned_away;
-    named_forget(c);
     meters.sent_bytes += c->out.written;
     c->service->in_bytes -= c->in_counted;
     c->service->out_bytes -= c->out_counted;
@@ -41,6 +37,8 @@ void conn_close(struct conn *c)
     dispatch_abandon(c);
     watches_forget(c);
     attached_forget(c);
+    load_assign(c, NULL);
+    admission_leave(c);
     gate_close(&c->gate);
     uv_close((uv_handle_t *) &c->stream, on_closed);
 }
@@ -97,26 +95,33 @@ bool conn_has_room(const struct conn *c)
            c->job_bytes - c->call_bytes <= share_of(PENDING_BYTES_MAX, all->bytes, 0);
 }
 
-bool conn_has_call_room(const struct conn *c)
+/* Large waiting calls must not keep out a small one, which may be a release. */
+bool conn_has_call_room(const struct conn *c, size_t call_bytes)
 {
     const struct jobs *all = &c->service->jobs;
 
     return c->calls < share_of(PENDING_COUNT_MAX, all->count, SHARE_JOBS_MIN) &&
-           c->call_bytes <= share_of(PENDING_BYTES_MAX, all->bytes, 0);
+           (call_bytes <= LOAD_SMALL_BYTES ||
+            c->call_bytes <= share_of(PENDING_BYTES_MAX, all->bytes, 0));
 }
 
 bool conn_is_tired(struct conn *c, bool last)
 {
     const struct shares *all = &c->service->shares;
 
-    if (!share_is_over(all, &c->share) && !shares_are_over(all, last)) return false;
+    if (!share_is_over(all, &c->share) && !shares_are_over(all, last) && !load_is_tired(c))
+        return false;
     conn_wake(c);
     return true;
 }
 
 void conn_spend(struct conn *c, size_t bytes)
 {
-    c->work += share_spend(&c->service->shares, &c->share, bytes);
+    struct shares *all = &c->service->shares;
+    const uint32_t cost = share_spend(all, &c->share, bytes);
+
+    c->work += cost;
+    if (c->load.user != NULL) share_of_user_spend(all, &c->load.user->turn, cost);
 }
 
 struct buf *conn_out(struct conn *c)
@@ -137,9 +142,11 @@ void conn_wake(struct conn *c)
 static bool may_take(struct conn *c)
 {
     const struct shares *all = &c->service->shares;
+    const bool has_spent =
+        load_is_tired(c) ? c->share.turn == all->turn : share_is_over(all, &c->share);
 
-    if (!conn_has_room(c)) return false;
-    if (list_empty(&c->queued) && !share_is_over(all, &c->share)) return true;
+    if (!conn_has_room(c) || !load_may_take(c, 0)) return false;
+    if (list_empty(&c->queued) && !has_spent) return true;
     return !conn_is_tired(c, false);
 }
 
@@ -152,7 +159,7 @@ static size_t messages_take(struct conn *c, struct bytes in)
         if (c->parting_ms != 0) return in.len;
         const struct bytes rest = bytes_of(in.ptr + used, in.len - used);
         const enum cut cut = c->wire->cut(c, rest, &len);
-        if (cut == CUT_MORE) break;
+        if (cut == CUT_MORE || (cut == CUT_WHOLE && !load_may_take(c, len))) break;
         if (cut == CUT_WHOLE) conn_spend(c, len);
         if (cut == CUT_BAD || !c->wire->take(c, bytes_of(rest.ptr, len))) {
             conn_part(c);
@@ -164,6 +171,21 @@ static size_t messages_take(struct conn *c, struct bytes in)
     return used;
 }
 
+/* What its user holds, if that is more than a share. */
+static uint64_t input_excess(const struct conn *c)
+{
+    const uint64_t bytes = c->load.user == NULL ? 0 : c->load.user->input_bytes;
+
+    return bytes > SERVICE_IN_MAX / SHARE_PART ? bytes : 0;
+}
+
+static bool is_slower(const struct conn *c, const struct conn *other)
+{
+    if (input_excess(c) != input_excess(other))
+        return input_excess(c) > input_excess(other);
+    return c->message_ms < other->message_ms;
+}
+
 /* Room is made by the one that took longest: the others may be whole soon. */
 static void close_slowest(struct service *s)
 {
@@ -173,7 +195,7 @@ static void close_slowest(struct service *s)
     {
         struct conn *c = CONTAINER_OF(at, struct conn, member);
         if (c->closing || c->in.len == 0) continue;
-        if (slowest == NULL || c->message_ms < slowest->message_ms) slowest = c;
+        if (slowest == NULL || is_slower(c, slowest)) slowest = c;
     }
     if (slowest != NULL) refuse(slowest, "too many messages are not whole");
 }
@@ -186,6 +208,7 @@ static void input_left(struct conn *c, size_t used)
     if (used > 0 || c->in_counted == 0) c->message_ms = uv_now(s->loop);
     s->in_bytes += c->in.len - c->in_counted;
     c->in_counted = c->in.len;
+    load_update(c);
     if (c->in.len == 0) buf_fini(&c->in); /* thousands of idle connections keep nothing */
     if (s->in_bytes > SERVICE_IN_MAX) close_slowest(s);
 }
@@ -218,7 +241,9 @@ static void on_buffer(uv_handle_t *handle, size_t size, uv_buf_t *buf)
     struct conn *c = handle->data;
 
     (void) size;
-    *buf = uv_buf_init((char *) c->service->read_buffer, SERVICE_READ_BYTES);
+    *buf =
+        uv_buf_init((char *) c->service->read_buffer,
+                    load_reads_little(c) ? SERVICE_READ_LITTLE_BYTES : SERVICE_READ_BYTES);
 }
 
 static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
@@ -291,8 +316,8 @@ bool conn_is_server(const struct conn *c)
 static void read_on(struct conn *c)
 {
     if (c->closing) return;
-    bool room =
-        !c->shaking && conn_has_room(c) && (c->in.len == 0 || !conn_is_tired(c, false));
+    bool room = !c->shaking && conn_has_room(c) && load_may_take(c, c->in.len) &&
+                (c->in.len == 0 || !conn_is_tired(c, false));
     if (room && !c->reading) {
         c->reading = uv_read_start(&c->stream, on_buffer, on_read) == 0;
         c->heard_ms = c->message_ms = uv_now(c->service->loop);
@@ -336,69 +361,6 @@ static void address_take(struct conn *c)
     }
 }
 
-static uint32_t count_of_address(const struct conn *c)
-{
-    uint32_t count = 0;
-
-    LIST_EACH(at, &c->service->conns)
-    {
-        const struct conn *other = CONTAINER_OF(at, struct conn, member);
-        count += memcmp(other->address, c->address, sizeof c->address) == 0;
-    }
-    return count;
-}
-
-/* It hears why, and has some seconds to read it; of those who wait for nothing better there
- * are not many at a time. */
-static void turn_away(struct conn *c, bool many)
-{
-    struct service *s = c->service;
-    char text[256];
-
-    meters.conns_refused++;
-    if (s->turned_away == CONNS_TURNED_AWAY_MAX) {
-        conn_close(c);
-        return;
-    }
-    s->turned_away++;
-    c->turned_away = true;
-    snprintf(
-        text, sizeof text,
-        "%s %u connections, the most that %s: close some, use another server, or give it "
-        "more descriptors (ulimit -n)",
-        many ? "your address has" : "this server has",
-        many ? s->conns_max * CONNS_ADDRESS_PERCENT / 100 : s->conns_max,
-        many ? "one may have here" : "it can have");
-    conn_say_farewell(c, text);
-    read_on(c);
-}
-
-/* Who opens connections without end finds no more, while others still do. */
-static bool may_stay(struct conn *c)
-{
-    struct service *s = c->service;
-    const uint32_t address_max = s->conns_max * CONNS_ADDRESS_PERCENT / 100;
-
-    /* Root gets in, whoever else is there. */
-    if (c->stream.type != UV_TCP && s->conns_count <= s->conns_max + CONNS_SOCKETS_MORE) {
-        return true;
-    }
-    address_take(c);
-    if (s->nameless > s->conns_max * CONNS_NAMELESS_PERCENT / 100) {
-        conn_close(c);
-        return false;
-    }
-    bool many = s->conns_count > address_max && count_of_address(c) > address_max;
-    if (s->conns_count <= s->conns_max && !many) return true;
-    if (s->refused_ms == 0 || uv_now(s->loop) - s->refused_ms >= REFUSED_LINE_MS) {
-        s->refused_ms = uv_now(s->loop);
-        log_line(LOG_WARN, "clients", "msg=\"a connection was refused: %s\" connections=%u",
-                 many ? "its address has too many" : "there are too many", s->conns_count);
-    }
-    turn_away(c, many);
-    return false;
-}
-
 static void stream_init(struct conn *c, const uv_stream_t *listener)
 {
     uv_loop_t *loop = c->service->loop;
@@ -437,7 +399,9 @@ void conn_accept(struct entrance *e)
         conn_close(c);
         return;
     }
-    if (!may_stay(c)) return;
+    address_take(c);
+    admission_arrive(c);
+    if (c->closing) return;
     if (c->stream.type == UV_TCP) {
         (void) uv_tcp_nodelay(&c->tcp, 1); /* without it all works, only slower */
     }
@@ -456,6 +420,16 @@ static bool is_unread(struct conn *c, uint64_t now_ms)
     return stands;
 }
 
+/* Connections of one user count together. */
+static bool is_fuller(const struct conn *c, const struct conn *other)
+{
+    const struct user_load *a = c->load.user, *b = other->load.user;
+
+    if (a == b) return c->out_counted > other->out_counted;
+    return (a == NULL ? c->out_counted : a->usage.used[SHARE_OUTPUT_BYTES]) >
+           (b == NULL ? other->out_counted : b->usage.used[SHARE_OUTPUT_BYTES]);
+}
+
 static void close_fullest(struct service *s)
 {
     struct conn *fullest = NULL;
@@ -463,8 +437,8 @@ static void close_fullest(struct service *s)
     LIST_EACH(at, &s->conns)
     {
         struct conn *c = CONTAINER_OF(at, struct conn, member);
-        if (c->closing || c->doomed) continue;
-        if (fullest == NULL || c->out_counted > fullest->out_counted) fullest = c;
+        if (c->closing || c->doomed || c->out_counted == 0) continue;
+        if (fullest == NULL || is_fuller(c, fullest)) fullest = c;
     }
     if (fullest != NULL) conn_doom(fullest);
 }
@@ -476,6 +450,7 @@ void conn_flushed(struct conn *c)
 
     s->out_bytes += left - c->out_counted;
     c->out_counted = left;
+    load_update(c);
     if (s->out_bytes > SERVICE_OUT_MAX) close_fullest(s);
 }
 
@@ -488,13 +463,15 @@ void conn_sweep(struct conn *c, uint64_t now_ms)
     } else if (!c->greeted &&
                now_ms - gate_since_ms(&c->gate, c->opened_ms) > CONN_HELLO_MS) {
         conn_say_farewell(c, c->wire->greet_first);
-    } else if (c->is_nameless && now_ms - gate_since_ms(&c->gate, c->opened_ms) > CONN_HELLO_MS) {
+    } else if (!c->admission.admitted &&
+               now_ms - gate_since_ms(&c->gate, c->opened_ms) > CONN_HELLO_MS) {
         conn_say_farewell(c, NAMED_STRANGER);
     } else if (c->reading && c->in.len > 0 && now_ms - c->heard_ms > CONN_SILENT_MS) {
         refuse(c, "it fell silent within a message");
     } else if (c->reading && c->in.len > 0 && now_ms - c->message_ms > CONN_MESSAGE_MS) {
         refuse(c, "it took too long over a message");
-    } else if (now_ms - c->moved_ms > CONN_UNREAD_MS && is_unread(c, now_ms)) {
+    } else if ((now_ms - c->moved_ms > CONN_UNREAD_MS || load_output_is_full(c)) &&
+               is_unread(c, now_ms)) {
         refuse(c, "it reads nothing");
     }
 }

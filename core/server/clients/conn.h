@@ -33,7 +33,7 @@ void conn_resume(struct conn *c);
 bool conn_has_room(const struct conn *c);
 /* False: calls that wait have its share of all places or bytes; what else it asks goes on.
  */
-bool conn_has_call_room(const struct conn *c);
+bool conn_has_call_room(const struct conn *c, size_t call_bytes);
 /* It has had its share of this turn, or all have; `last`: an `any` read is the next. It is
  * looked at again in the next turn then. */
 bool conn_is_tired(struct conn *c, bool last);

@@ -35,6 +35,7 @@ static void job_over(struct job *j)
     c->jobs--;
     c->job_bytes -= j->held;
     job_free(&c->service->jobs, j);
+    load_update(c);
 }
 
 static enum meter_class class_of(const struct job *j)
@@ -247,21 +248,51 @@ static void call_refuse(struct job *j)
     refusal_make(j, ERR_BUSY, why);
 }
 
+/* A request that passes the seq of a waiting call would wait along with that call. */
+static bool call_is_resent(const struct job *j)
+{
+    struct request q;
+    struct session s;
+
+    CHECK(request_decode(buf_bytes(&j->body), &q) == 0);
+    return session_read(driver_view(j->conn->service->driver), q.session, &s) &&
+           q.seq <= s.last;
+}
+
+/* The user's limit is reached only briefly: the leader rejects waiting calls beyond its
+ * share. */
+static int call_admit(struct job *j)
+{
+    const bool fits_conn = conn_has_call_room(j->conn, j->held);
+
+    if (fits_conn && load_has_call_room(j)) return 0;
+    if (call_is_resent(j)) return ERR_BUSY;
+    if (fits_conn) {
+        refusal_make(j, ERR_BUSY,
+                     "this user has too many calls in flight (user-requests-max, "
+                     "user-request-bytes-max): retry");
+    } else {
+        call_refuse(j);
+    }
+    return 0;
+}
+
 static int start_write(struct job *j)
 {
     struct conn *c = j->conn;
 
-    if (j->class == JOB_CALL && !j->abandons && !conn_has_call_room(c)) call_refuse(j);
-
+    if (j->class == JOB_CALL && !j->abandons && call_admit(j) != 0) return ERR_BUSY;
     if (j->kind == JOB_OPENS && c->sessions_count == CONN_SESSIONS_MAX) {
         return ERR_TOO_LARGE;
     }
-    int code = driver_submit(c->service->driver, j->tag, named_flow(c), buf_bytes(&j->body));
+    int code =
+        driver_submit(c->service->driver, j->tag, named_flow(c), buf_bytes(&j->body));
     if (code != 0) return code;
     if (j->class == JOB_WRITE) c->writes++;
     if (j->class == JOB_CALL) {
         c->calls++;
         c->call_bytes += j->held;
+        load_update(c);
     }
     job_drop_body(j); /* the replica has its own copy */
     return 0;
@@ -279,6 +310,7 @@ static void job_start(struct job *j)
     int code = 0;
 
     list_remove(&j->member);
+    load_started(j);
     if (c->service->installing) {
         job_refuse(j, ERR_STOPPING, "the server is getting a copy of the state");
         return;
@@ -349,7 +381,8 @@ static void confirmed_end(struct job *j)
 /* True: not now, but in the next turn. */
 static bool is_put_off(struct job *j)
 {
-    return !j->express && conn_is_tired(j->conn, j->class == JOB_LOCAL);
+    return !j->express &&
+           (conn_is_tired(j->conn, j->class == JOB_LOCAL) || !load_may_answer(j));
 }
 
 void dispatch_resume(struct conn *c)
@@ -357,14 +390,14 @@ void dispatch_resume(struct conn *c)
     while (!list_empty(&c->confirmed) && out_queued(&c->out) < CONN_OUT_AIM) {
         if (conn_is_tired(c, false)) return;
         struct job *j = LIST_FIRST(&c->confirmed, struct job, member);
-        if (job_waits_for_disk(j)) return;
+        if (job_waits_for_disk(j) || !load_may_answer(j)) return;
         list_remove(&j->member);
         confirmed_end(j);
     }
     while (!list_empty(&c->queued) && out_queued(&c->out) < CONN_OUT_AIM) {
         struct job *j = LIST_FIRST(&c->queued, struct job, member);
         if (c->last != 0 && j->number > c->last) return; /* must not be done any more */
-        if (!job_may_start(j) || is_put_off(j)) return;
+        if (!job_may_start(j) || is_put_off(j) || !load_may_start(j)) return;
         job_start(j);
     }
 }
@@ -374,7 +407,8 @@ void dispatch_resume(struct conn *c)
 struct job *dispatch_job(struct conn *c)
 {
     struct jobs *jobs = &c->service->jobs;
-    struct job *j = jobs->bytes < PENDING_BYTES_MAX ? job_new(jobs, c) : NULL;
+    struct job *j =
+        jobs->bytes < PENDING_BYTES_MAX && load_has_slot(c) ? job_new(jobs, c) : NULL;
 
     if (j == NULL) return NULL;
     c->jobs++;
@@ -405,14 +439,15 @@ void dispatch_come(struct job *j, int code, const char *why)
 
     job_keep_body(&c->service->jobs, j);
     c->job_bytes += j->held;
+    load_update(c);
     if (code == 0 && named_is_stranger(c)) {
         code = ERR_NOT_PERMITTED;
         why = NAMED_STRANGER;
     }
     if (code != 0) {
         job_refuse(j, code, why);
-    } else if (passes_others(j) ||
-               (job_may_start(j) && list_empty(&c->queued) && !is_put_off(j))) {
+    } else if (passes_others(j) || (job_may_start(j) && list_empty(&c->queued) &&
+                                    !is_put_off(j) && load_may_start(j))) {
         job_start(j);
     } else {
         list_push(&c->queued, &j->member);
@@ -423,6 +458,12 @@ void dispatch_abandon(struct conn *c)
 {
     struct jobs *jobs = &c->service->jobs;
 
+    LIST_EACH(at, &c->started)
+    {
+        const struct job *j = CONTAINER_OF(at, struct job, member);
+
+        if (job_is_logged(j)) load_orphan_add(j);
+    }
     list_splice(&c->started, &c->queued);
     list_splice(&c->started, &c->confirmed);
     list_splice(&c->started, &c->answered);
@@ -454,7 +495,10 @@ void dispatch_answer(struct service *s, uint64_t tag, int code, struct bytes byt
     struct job *j = job_find(&s->jobs, tag);
     struct result result;
 
-    if (j == NULL) return; /* its client has gone */
+    if (j == NULL) { /* its client has gone */
+        load_orphan_answered(s, tag);
+        return;
+    }
     uncount(j);
     if (code != 0 || j->refusal != NULL) {
         job_refuse(j, code, NULL);

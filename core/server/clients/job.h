@@ -66,6 +66,8 @@ struct job {
     int code;                 /* of its answer */
     bool express; /* waits for no turn: it keeps sessions alive, or administers the service
                    */
+    bool is_heartbeat;   /* its client leaves if it waits: no limit of its user delays it */
+    bool is_queued;      /* QUERIES: it has its user's place in the service's queue */
     uint64_t session;    /* must be attached on the connection; 0 = none */
     uint64_t at_least;   /* SESSION: this zxid must be applied */
     uint64_t lag_ms_max; /* BOUNDED: the state must be no older */

@@ -67,23 +67,8 @@ static uint64_t nameless(const struct conn *c)
     return c->service->config->access == ACCESS_OPEN ? WHO_UNASKED : WHO_ANYBODY;
 }
 
-/* Whoever may do nothing yet finds a part of all places, and leaves the others to the
- * named. */
-static void count(struct conn *c, bool nameless)
-{
-    if (c->is_nameless == nameless) return;
-    c->is_nameless = nameless;
-    c->service->nameless += nameless ? 1 : -1u;
-}
-
-void named_forget(struct conn *c)
-{
-    count(c, false);
-}
-
 void named_init(struct conn *c)
 {
-    count(c, c->service->config->access == ACCESS_CLOSED);
     (void) who_find(driver_view(c->service->driver), nameless(c), &c->who);
 }
 
@@ -93,6 +78,14 @@ static int end(struct conn *c, int code)
 {
     conn_end(c);
     return code;
+}
+
+/* A full server only says farewell: its client should try another one. A user at its limit
+ * gets an error in addition. */
+static int reject(struct conn *c, int code, const char *why)
+{
+    if (c->wire->farewell != NULL) c->wire->farewell(c, why);
+    return end(c, code == ERR_BUSY ? code : ERR_PENDING);
 }
 
 static int doubt(struct conn *c, const char **why)
@@ -133,8 +126,10 @@ int named_greet(struct conn *c, struct bytes key, const char **why)
     }
     if (number == WHO_ANYBODY) number = nameless(c);
     if (!who_find(view, number, &c->who)) (void) who_find(view, nameless(c), &c->who);
+    const int code = named_is_stranger(c) ? 0 : admission_decide(c, why);
+
+    if (code != 0) return reject(c, code, *why);
     c->greeted = true;
-    count(c, named_is_stranger(c));
     trail_login(c, "ok");
     return 0;
 }

@@ -28,8 +28,9 @@ enum { NAMED_AGAIN_MS = 1000 };
     "administrator makes (`tidelock user add`)"
 
 /* 0: it is greeted from now on. ERR_PENDING: the wire says nothing, and gets the same
- * message again. Else the wire refuses it, with `*why`, and the connection ends behind
- * that: ERR_TLS_REQUIRED, ERR_BAD_KEY. `key`: null, if none was given. */
+ * message again unless the connection ends. Else the wire refuses it, with `*why`, and the
+ * connection ends behind that: ERR_TLS_REQUIRED, ERR_BAD_KEY, ERR_BUSY (admission.h).
+ * `key`: null, if none was given. */
 int named_greet(struct conn *c, struct bytes key, const char **why);
 /* Nothing is taken from it until its key is looked at again. */
 bool named_is_doubted(const struct conn *c);
@@ -37,7 +38,6 @@ void named_sweep(struct conn *c, uint64_t now_ms);
 
 /* Until it has said who it is. */
 void named_init(struct conn *c);
-void named_forget(struct conn *c); /* it ends */
 
 /* The number that its requests travel with. */
 uint64_t named_by(const struct conn *c);

@@ -36,6 +36,35 @@ static bool answer_unless_quarantined(struct job *j, struct buf *out)
     return done;
 }
 
+/* A user has one place in the queue, so that users take turns. */
+static void enqueue(struct job *j)
+{
+    struct user_load *user = j->conn->load.user;
+
+    if (user != NULL && user->usage.queued > 0) {
+        list_push(&user->usage.backlog, &j->member);
+        return;
+    }
+    list_push(&j->conn->service->queries, &j->member);
+    j->is_queued = user != NULL;
+    if (j->is_queued) user->usage.queued++;
+}
+
+static void dequeue(struct job *j)
+{
+    list_remove(&j->member);
+    if (!j->is_queued) return;
+    struct user_usage *usage = &j->conn->load.user->usage;
+
+    j->is_queued = false;
+    usage->queued--;
+    if (list_empty(&usage->backlog)) return;
+    struct job *next = LIST_FIRST(&usage->backlog, struct job, member);
+
+    list_remove(&next->member);
+    enqueue(next);
+}
+
 /* False: it gave way, and waits behind the others. */
 static bool run(struct job *j)
 {
@@ -44,7 +73,7 @@ static bool run(struct job *j)
 
     if (!answer_unless_quarantined(j, out)) {
         j->tries++;
-        list_push(&j->conn->service->queries, &j->member);
+        enqueue(j);
         return false;
     }
     conn_spend(j->conn, out->len - before);
@@ -64,7 +93,7 @@ void query_queue_due(struct job *j)
     struct service *s = j->conn->service;
 
     if (is_tired(s) || query_queue_again(s)) {
-        list_push(&s->queries, &j->member);
+        enqueue(j);
     } else {
         (void) run(j);
     }
@@ -75,8 +104,8 @@ static bool go_on(struct job *j)
 {
     struct conn *c = j->conn;
 
-    list_remove(&j->member);
-    if (out_queued(&c->out) < CONN_OUT_AIM) return run(j);
+    dequeue(j);
+    if (out_queued(&c->out) < CONN_OUT_AIM && load_may_answer(j)) return run(j);
     list_push(&c->confirmed, &j->member);
     return true;
 }
@@ -93,14 +122,21 @@ bool query_queue_again(const struct service *s)
     return !list_empty(&s->queries);
 }
 
-void query_queue_forget(struct conn *c)
+static void forget_in(struct list *queue, struct conn *c)
 {
-    struct service *s = c->service;
-
-    LIST_EACH_SAFE(at, after, &s->queries)
+    LIST_EACH_SAFE(at, after, queue)
     {
         struct job *j = CONTAINER_OF(at, struct job, member);
 
-        if (j->conn == c) job_free(&s->jobs, j);
+        if (j->conn != c) continue;
+        dequeue(j);
+        job_free(&c->service->jobs, j);
     }
+}
+
+/* The backlog first, or its jobs would move up into the queue. */
+void query_queue_forget(struct conn *c)
+{
+    if (c->load.user != NULL) forget_in(&c->load.user->usage.backlog, c);
+    forget_in(&c->service->queries, c);
 }

@@ -67,24 +67,35 @@ static void announce(struct service *s)
     buf_clear(&s->announced);
 }
 
+static void wakes_resume(struct service *s)
+{
+    struct list due, passed;
+
+    list_init(&due); /* what is woken meanwhile is looked at in the next round */
+    list_init(&passed);
+    list_splice(&due, &s->wakes);
+    while (!list_empty(&due) && !shares_are_over(&s->shares, false)) {
+        struct conn *c = LIST_FIRST(&due, struct conn, wake);
+        list_remove(&c->wake);
+        if (c->closing) continue;
+        if (load_is_tired(c) && !c->doomed) list_push(&passed, &c->wake);
+        else conn_resume(c);
+    }
+    list_splice(&passed, &due); /* who was not looked at comes first in the next turn */
+    list_splice(&passed, &s->wakes);
+    list_splice(&s->wakes, &passed);
+}
+
 static void on_turn(void *ctx)
 {
     struct service *s = ctx;
-    struct list due;
 
     named_turn(s);
     if (s->announced.len > 0) announce(s);
 
     query_queue_turn(s); /* the oldest first */
-    list_init(&due);     /* what is woken meanwhile is looked at in the next round */
-    list_splice(&due, &s->wakes);
-    while (!list_empty(&due) && !shares_are_over(&s->shares, false)) {
-        struct conn *c = LIST_FIRST(&due, struct conn, wake);
-        list_remove(&c->wake);
-        if (!c->closing) conn_resume(c);
-    }
-    list_splice(&due, &s->wakes); /* who was not looked at comes first in the next turn */
-    list_splice(&s->wakes, &due);
+    user_loads_turn(s);
+    wakes_resume(s);
     feed_turn(&s->feed, driver_view(s->driver), driver_zxid(s->driver));
     trail_turn(s);
     handover_turn(s);
@@ -98,7 +109,8 @@ static bool on_again(void *ctx)
 {
     struct service *s = ctx;
 
-    return !list_empty(&s->wakes) || trail_again(s) || feed_again(&s->feed) || query_queue_again(s);
+    return !list_empty(&s->wakes) || trail_again(s) || feed_again(&s->feed) || query_queue_again(s) ||
+           user_loads_again(s);
 }
 
 static bool on_listens(void *ctx)
@@ -186,6 +198,7 @@ static void on_sweep(uv_timer_t *timer)
         conn_sweep(c, now_ms);
         if (!c->closing) watches_sweep(c, now_ms);
     }
+    user_loads_sweep(s);
 }
 
 static const struct speech *speech_of(struct service *s, const struct client_wire *wire)
@@ -273,7 +286,8 @@ void service_init(struct service *s, uv_loop_t *loop, const struct config *confi
     list_init(&s->wakes);
     list_init(&s->dirties);
     list_init(&s->queries);
-    memcpy(s->user_shares.max, config->user_max, sizeof s->user_shares.max);
+    admission_init(&s->admission);
+    user_loads_init(s);
     jobs_init(&s->jobs);
     watches_init(s);
     s->read_buffer = mem_alloc(SERVICE_READ_BYTES);
@@ -335,6 +349,8 @@ void service_fini(struct service *s)
     CHECK(s->conns_count == 0);
     jobs_fini(&s->jobs);
     feed_fini(&s->feed);
+    user_loads_fini(s);
+    admission_fini(&s->admission);
     for (uint32_t i = 0; i < ENTRANCES_MAX && s->speeches[i].wire != NULL; i++) {
         const struct speech *speech = &s->speeches[i];
         if (speech->wire->close != NULL) speech->wire->close(speech->all);

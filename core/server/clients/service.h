@@ -13,11 +13,13 @@
  * BOUNDS  A connection with many jobs, or with much output that it does not read, is not
  * read from; one that leaves very much unread, or reads nothing for long, or takes too long
  * over one message, is closed. What all together may hold of each is bounded too: then the
- * one goes that holds most. How turns, places and memory are shared: share.h. */
+ * one goes that holds most. How turns, places and memory are shared: share.h.
+ * Limits per user: user_load.h. Limits on connections: admission.h. */
 #ifndef CORE_SERVER_CLIENTS_SERVICE_H
 #define CORE_SERVER_CLIENTS_SERVICE_H
 
 #include "core/access/who.h"
+#include "core/server/clients/admission.h"
 #include "core/server/clients/attached.h"
 #include "core/server/clients/trail.h"
 #include "core/server/clients/busy.h"
@@ -25,6 +27,7 @@
 #include "core/server/clients/job.h"
 #include "core/server/clients/share.h"
 #include "core/server/clients/slowest.h"
+#include "core/server/clients/user_load.h"
 #include "core/server/clients/watches.h"
 #include "core/server/clients/wire.h"
 #include "core/server/loop/driver.h"
@@ -32,13 +35,14 @@
 
 enum {
     SERVICE_READ_BYTES = 256 << 10,
+    SERVICE_READ_LITTLE_BYTES = 16 << 10, /* from a user who is at a limit */
     CONNS_MAX = 10000,
     CONNS_FILES_KEPT =
         1024, /* descriptors for the log, the state and peers; or half of all */
-    CONNS_TURNED_AWAY_MAX = 64,
-    CONNS_SOCKETS_MORE = 64,     /* beyond all others, by Unix sockets */
+    CONNS_ADMIN_MORE = 64,       /* beyond all others, for administrators */
     CONNS_ADDRESS_PERCENT = 75,  /* of all connections, for one address */
-    CONNS_NAMELESS_PERCENT = 25, /* ... for all who have no name yet, where one is wanted */
+    CONNS_PENDING_PERCENT = 25,  /* ... for those that have not authenticated yet, */
+    CONNS_PENDING_MIN = 64,      /* and this many even on a full server */
     SERVICE_IN_MAX = 64 << 20,   /* messages that are not whole yet, of all connections */
     SERVICE_OUT_MAX = 256 << 20, /* unread output of all connections */
     CONN_JOBS_MAX = LIMIT(4096, 64),     /* asked and not answered: then stop reading */
@@ -95,7 +99,7 @@ struct conn {
     struct gate gate; /* what was received, as it was meant */
     struct buf in;
     uint64_t skips; /* bytes still to come that nobody reads */
-    bool turned_away, greeted, reading, shaking, doomed, ending, closing;
+    bool greeted, reading, shaking, doomed, ending, closing;
     bool one_by_one; /* its wire has it: no message is taken while a job is not answered */
     uint64_t opened_ms, heard_ms;
     uint64_t message_ms; /* when the message began that is not whole yet */
@@ -104,16 +108,18 @@ struct conn {
     uint64_t written;    /* and how much was written before */
     size_t in_counted, out_counted; /* in the service's sums */
     struct share share;
-    size_t job_bytes;              /* of its jobs, as jobs.bytes has them */
-    uint64_t number;               /* from 1: its flow (core/replica/fair.h) */
-    struct access_who who;         /* named.h, */
-    uint64_t doubted_ms;           /* since when its key is in doubt; 0: it is not */
-    bool was_doubted, is_nameless; /* counted so by the service */
-    uint64_t reviewed_zxid;        /* of the rights by which its watches were judged last */
-    uint8_t address[16];           /* of the client, without its port; 0: on this machine */
-    char name[64];                 /* as it calls itself; mostly program@host:pid */
-    uint64_t work;                 /* of all time, in units of share.h */
-    uint64_t parting_ms;           /* since when it is only drained; 0 = not parting */
+    struct conn_admission admission;
+    struct conn_load load;
+    size_t job_bytes;      /* of its jobs, as jobs.bytes has them */
+    uint64_t number;       /* from 1: its flow (core/replica/fair.h) */
+    struct access_who who; /* named.h, */
+    uint64_t doubted_ms;   /* since when its key is in doubt; 0: it is not */
+    bool was_doubted;
+    uint64_t reviewed_zxid; /* of the rights by which its watches were judged last */
+    uint8_t address[16];    /* of the client, without its port; 0: on this machine */
+    char name[64];          /* as it calls itself; mostly program@host:pid */
+    uint64_t work;          /* of all time, in units of share.h */
+    uint64_t parting_ms;    /* since when it is only drained; 0 = not parting */
     uv_shutdown_t parting;
     struct list queued, started, confirmed, answered; /* of jobs: J1 */
     uint64_t asked_count, answered_count;             /* of all time */
@@ -142,17 +148,16 @@ struct service {
     uint64_t keys_changed; /* the zxid at which keys were made or deleted last */
     struct refusals refusals;
     struct user_shares user_shares;
+    struct user_loads loads;
     struct trail trail;
     bool stopping;
     bool installing; /* its state is about to be replaced by a peer's */
     struct list conns, wakes, dirties;
     uint32_t conns_count, conns_max;
-    uint32_t nameless;    /* of them: where names are wanted, those that have none */
-    uint32_t turned_away; /* of them: only there to hear why */
+    struct admission admission;
     uint64_t conns_ever;
     uint64_t started_ms;
-    uint64_t now_us;     /* of this turn; 0: nobody has asked for it yet */
-    uint64_t refused_ms; /* when a line about refused connections was written last */
+    uint64_t now_us; /* of this turn; 0: nobody has asked for it yet */
     struct shares shares;
     size_t in_bytes, out_bytes; /* of all connections: not whole yet, unread */
     struct list queries;        /* jobs put off: query_queue.h */

@@ -16,6 +16,21 @@ uint32_t share_spend(struct shares *all, struct share *one, size_t bytes)
     return cost;
 }
 
+void share_of_user_spend(struct shares *all, struct share *user, uint32_t cost)
+{
+    if (user->turn != all->turn) *user = (struct share){ .turn = all->turn };
+    const uint32_t left = SHARE_USER_COST - user->spent;
+    const uint32_t counted = cost < left ? cost : left;
+
+    user->spent += counted;
+    all->spent -= cost - counted;
+}
+
+bool share_of_user_is_over(const struct shares *all, const struct share *user)
+{
+    return user->turn == all->turn && user->spent >= SHARE_USER_COST;
+}
+
 bool share_is_over(const struct shares *all, const struct share *one)
 {
     return one->turn == all->turn && one->spent >= SHARE_SLICE_COST;

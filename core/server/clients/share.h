@@ -7,6 +7,9 @@
  * a turn `any` reads may spend half, so they come last; what keeps sessions alive and what
  * administers the service is done all the same.
  *
+ * On a closed server all connections of one USER together have SHARE_USER_COST of a turn. What
+ * a user spends beyond that, as with one large answer, is not taken from the others' work.
+ *
  * PLACES AND MEMORY  A connection may hold a quarter of what is free, and a little in any
  * case. So those that ask for much get equal parts, and leave enough for one that comes.
  *
@@ -24,6 +27,7 @@
 enum {
     SHARE_TURN_COST = LIMIT(8192, 64), /* less than a heartbeat may be late */
     SHARE_SLICE_COST = LIMIT(2048, 16),
+    SHARE_USER_COST = SHARE_TURN_COST * 3 / 8, /* leaves room for others' `any` reads */
     SHARE_UNIT_BYTES = 32,
     SHARE_PART = 4,     /* of what is free: one such part */
     SHARE_JOBS_MIN = 8, /* in any case */
@@ -42,6 +46,9 @@ struct share {     /* of one */
 void shares_next_turn(struct shares *all);
 /* A request, or its answer, of so many bytes. Returns what it cost. */
 uint32_t share_spend(struct shares *all, struct share *one, size_t bytes);
+/* After share_spend() returned `cost` for a connection of this user. */
+void share_of_user_spend(struct shares *all, struct share *user, uint32_t cost);
+bool share_of_user_is_over(const struct shares *all, const struct share *user);
 /* It waits for the next turn. */
 bool share_is_over(const struct shares *all, const struct share *one);
 /* So does everybody; `last`: whoever comes last. */

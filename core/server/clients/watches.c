@@ -257,7 +257,8 @@ static int arm(struct job *j, const struct watch_args *a)
                                               .what = what_of(a),
                                               .once = a->once,
                                               .value = a->value,
-                                              .since = a->since },
+                                              .since = a->since,
+                                              .account = watches_account(j->conn) },
                                     .resumes = a->resumes,
                                     .snapshot = a->snapshot,
                                     .tag = j->tag };
@@ -299,8 +300,43 @@ static bool arm_many(struct job *j)
     return !later;
 }
 
+uint64_t *watches_account(struct conn *c)
+{
+    return c->load.user == NULL ? NULL : &c->load.user->usage.used[SHARE_WATCHES];
+}
+
+bool watches_admit(struct conn *c, uint64_t weight, char why[SHARE_WHY_MAX])
+{
+    return c->load.user == NULL ||
+           share_admit(&c->service->user_shares, &c->load.user->usage, SHARE_WATCHES,
+                       weight, why);
+}
+
+/* A request is rejected as a whole, because only then does its answer have a message. */
+static bool reject_for_share(struct job *j)
+{
+    struct watch_list list = watch_list_of(j);
+    struct watch_args args;
+    struct buf message = { 0 };
+    char why[SHARE_WHY_MAX];
+    uint64_t weight = 0;
+
+    while (watch_list_next(&list, &args)) weight += watch_weight(args.path.len);
+    if (watches_admit(j->conn, weight, why)) return false;
+    result_put_message(&message, ERR_BUSY, bytes_str(why));
+    j->code = ERR_BUSY;
+    j->conn->wire->result(reply_begin(j), j,
+                          &(struct result){ .code = ERR_BUSY,
+                                            .zxid = driver_zxid(j->conn->service->driver),
+                                            .message = buf_bytes(&message),
+                                            .index = -1 });
+    buf_fini(&message);
+    return true;
+}
+
 bool watches_arm(struct job *j)
 {
+    if (j->conn->load.user != NULL && reject_for_share(j)) return true;
     return j->kind == JOB_WATCHES ? arm_one(j) : arm_many(j);
 }
 

@@ -7,6 +7,7 @@
 #ifndef CORE_SERVER_CLIENTS_WATCHES_H
 #define CORE_SERVER_CLIENTS_WATCHES_H
 
+#include "core/access/user_shares.h"
 #include "core/server/clients/job.h"
 #include "core/watch/feed.h"
 
@@ -29,6 +30,11 @@ struct watch_refusal {
     uint64_t id;
     int code;
 };
+/* For watch_spec.account. */
+uint64_t *watches_account(struct conn *c);
+/* Whether the connection's user may arm watches of this watch_weight(); as share_admit().
+ */
+bool watches_admit(struct conn *c, uint64_t weight, char why[SHARE_WHY_MAX]);
 void watches_unarm(struct conn *c,
                    uint64_t id);     /* a wire does, when it answers an UNWATCHES */
 void watches_forget(struct conn *c); /* it closes */

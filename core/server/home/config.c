@@ -32,7 +32,8 @@ static int refuse(const struct source *s, const char *key, const char *text)
     const struct visible shown = visible_of(bytes_str(key));
 
     if (s->file != NULL) {
-        snprintf(s->why, CONFIG_WHY_MAX, "%s:%u: %s %s", s->file, s->line, shown.text, text);
+        snprintf(s->why, CONFIG_WHY_MAX, "%s:%u: %s %s", s->file, s->line, shown.text,
+                 text);
     } else {
         snprintf(s->why, CONFIG_WHY_MAX, "--%s %s", shown.text, text);
     }
@@ -62,6 +63,7 @@ static int key_set(struct config *c, struct source *s, const char *name, const c
     const uint64_t bit = UINT64_C(1) << config_key_index(k);
     if (s->seen & bit) return refuse(s, name, "is given twice");
     s->seen |= bit;
+    if (strcmp(name, share_key(SHARE_CONNECTIONS)) == 0) c->user_connections_given = true;
     if (config_key_set(k, c, value)) {
         config_tell(c, k, s->file, value);
         return 0;
@@ -180,20 +182,21 @@ static bool is_switch(const char *name)
 }
 
 /* Takes one flag off argv: "--name value", "--name=value", or "--dev". */
-static int flag_next(int argc, char **argv, int *at, struct given_flag *f, const struct source *s)
+static int flag_next(int argc, char **argv, int *at, struct given_flag *f,
+                     const struct source *s)
 {
     const char *arg = argv[(*at)++];
 
     if (strncmp(arg, "--", 2) != 0 || arg[2] == '\0') {
         const bool is_file = access(arg, R_OK) == 0;
 
-        snprintf(s->why, CONFIG_WHY_MAX, "\"%.100s\" is not a flag; see --help%s%.100s", arg,
-                 is_file ? ", or give the file as --config " : "", is_file ? arg : "");
+        snprintf(s->why, CONFIG_WHY_MAX, "\"%.100s\" is not a flag; see --help%s%.100s",
+                 arg, is_file ? ", or give the file as --config " : "", is_file ? arg : "");
         return ERR_CONFIG;
     }
     const char *equals = strchr(arg, '=');
-    size_t len = equals != NULL ? (size_t)(equals - arg) - 2 : strlen(arg) - 2;
-    snprintf(f->name, sizeof f->name, "%.*s", (int)(len < 60 ? len : 60), arg + 2);
+    size_t len = equals != NULL ? (size_t) (equals - arg) - 2 : strlen(arg) - 2;
+    snprintf(f->name, sizeof f->name, "%.*s", (int) (len < 60 ? len : 60), arg + 2);
     if (equals != NULL) {
         f->value = equals + 1;
     } else if (is_switch(f->name)) {
@@ -295,7 +298,7 @@ static int members_complete(struct config *c, char *why)
     }
     if (!address_given(&c->members[c->id - 1])) {
         snprintf(why, CONFIG_WHY_MAX, "members does not name this server's id %u",
-                 (unsigned)c->id);
+                 (unsigned) c->id);
         return ERR_CONFIG;
     }
     return 0;
@@ -324,8 +327,8 @@ static int join_complete(struct config *c, char *why)
     return 0;
 }
 
-/* Of "tidelock-0", "tidelock-1", ...: 1, 2, ..., as in a set of pods that have one configuration. 0:
- * the machine's name ends otherwise. */
+/* Of "tidelock-0", "tidelock-1", ...: 1, 2, ..., as in a set of pods that have one
+ * configuration. 0: the machine's name ends otherwise. */
 static uint32_t id_of_host(void)
 {
     char name[256] = "";
@@ -333,10 +336,12 @@ static uint32_t id_of_host(void)
     if (gethostname(name, sizeof name - 1) != 0) return 0;
     name[strcspn(name, ".")] = '\0';
     const char *dash = strrchr(name, '-');
-    if (dash == NULL || dash[1] == '\0' || strspn(dash + 1, "0123456789") != strlen(dash + 1)) return 0;
+    if (dash == NULL || dash[1] == '\0' ||
+        strspn(dash + 1, "0123456789") != strlen(dash + 1))
+        return 0;
     const unsigned long ordinal = strtoul(dash + 1, NULL, 10);
 
-    return ordinal < NODES_MAX ? (uint32_t)ordinal + 1 : 0;
+    return ordinal < NODES_MAX ? (uint32_t) ordinal + 1 : 0;
 }
 
 static int place_complete(struct config *c, char *why)
@@ -351,8 +356,9 @@ static int place_complete(struct config *c, char *why)
     if (c->learner) return fail(why, "learner goes with join only");
     if (c->rejoin) return fail(why, "rejoin goes with join only");
     if (c->id == 0) {
-        return fail(why, "id is missing: say which member this is (--id 1), or start a single "
-                         "server to try things with --dev");
+        return fail(why,
+                    "id is missing: say which member this is (--id 1), or start a single "
+                    "server to try things with --dev");
     }
     return members_complete(c, why);
 }
@@ -364,26 +370,28 @@ static int literal_check(const struct config *c, char *why)
     const char quote = strchr(literal, '"') == NULL ? '"' : '\'';
     struct stat folder;
 
-    if (literal[0] == '\0' || stat(literal, &folder) != 0 || !S_ISDIR(folder.st_mode)) return 0;
-    int len = snprintf(why, CONFIG_WHY_MAX,
-                       "data is %s now, but release 0.1.0 took all of the line, %s, and that "
-                       "directory is there: rename it to %s",
-                       c->data, literal, c->data);
+    if (literal[0] == '\0' || stat(literal, &folder) != 0 || !S_ISDIR(folder.st_mode))
+        return 0;
+    int len =
+        snprintf(why, CONFIG_WHY_MAX,
+                 "data is %s now, but release 0.1.0 took all of the line, %s, and that "
+                 "directory is there: rename it to %s",
+                 c->data, literal, c->data);
     if (strchr(literal, quote) == NULL && len < CONFIG_WHY_MAX) {
-        snprintf(why + len, CONFIG_WHY_MAX - (size_t)len, ", or write data = %c%s%c to go on with it",
-                 quote, literal, quote);
+        snprintf(why + len, CONFIG_WHY_MAX - (size_t) len,
+                 ", or write data = %c%s%c to go on with it", quote, literal, quote);
     }
     return ERR_CONFIG;
 }
 
-/* Several servers on one machine were given ports of their own, and may have been for years: none
- * of them takes one that nobody spoke of. */
+/* Several servers on one machine were given ports of their own, and may have been for
+ * years: none of them takes one that nobody spoke of. */
 static bool is_one_of_many_here(const struct config *c)
 {
     for (uint32_t i = 0; i < NODES_MAX && c->members_count > 1; i++) {
         const char *host = c->members[i].host;
-        if (i + 1 != c->id && (strncmp(host, "127.", 4) == 0 || strcmp(host, "localhost") == 0 ||
-                               strcmp(host, "::1") == 0))
+        if (i + 1 != c->id && (strncmp(host, "127.", 4) == 0 ||
+                               strcmp(host, "localhost") == 0 || strcmp(host, "::1") == 0))
             return true;
     }
     return false;
@@ -411,14 +419,16 @@ static int complete(struct config *c, char *why)
                     "3 * heartbeat-ms <= election-min-ms <= election-max-ms must hold");
     }
     if (c->tls[0] == '\0' && (c->tls_peers[0] != '\0' || c->is_watching)) {
-        return fail(why, c->is_watching ? "access = watch goes with tls only: it is for moving to it"
-                                        : "tls-peers goes with tls only");
+        return fail(why, c->is_watching
+                             ? "access = watch goes with tls only: it is for moving to it"
+                             : "tls-peers goes with tls only");
     }
     const bool has_port = address_given(&c->client) || c->client_path[0] == '\0';
 
     if (c->access == ACCESS_CLOSED && c->tls[0] == '\0' && has_port) {
-        return fail(why, "access = closed goes with tls: keys would travel in the clear (`tidelock "
-                         "cert new` makes the files)");
+        return fail(
+            why, "access = closed goes with tls: keys would travel in the clear (`tidelock "
+                 "cert new` makes the files)");
     }
     /* Who had tls before there were names is not shut out by a new program. */
     if (c->tls[0] != '\0' && !c->access_given) c->access = ACCESS_WATCH;
@@ -464,7 +474,8 @@ const struct address *config_peer_told(const struct config *c)
 const struct address *config_peer_listen(const struct config *c)
 {
     if (address_given(&c->peer)) return &c->peer;
-    return address_given(&c->places[c->id - 1]) ? &c->places[c->id - 1] : &c->members[c->id - 1];
+    return address_given(&c->places[c->id - 1]) ? &c->places[c->id - 1]
+                                                : &c->members[c->id - 1];
 }
 
 void config_members_text(const struct config *c, struct buf *out)
@@ -476,7 +487,7 @@ void config_members_text(const struct config *c, struct buf *out)
     for (uint32_t id = 1; id <= NODES_MAX; id++) {
         if (!address_given(&c->members[id - 1])) continue;
         address_format(&c->members[id - 1], address);
-        snprintf(entry, sizeof entry, "%s%u=%s", comma, (unsigned)id, address);
+        snprintf(entry, sizeof entry, "%s%u=%s", comma, (unsigned) id, address);
         buf_put_bytes_raw(out, bytes_str(entry));
         comma = ",";
     }

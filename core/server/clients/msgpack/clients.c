@@ -7,6 +7,7 @@
 #include "core/server/clients/msgpack/fields.h"
 #include "core/server/clients/wire.h"
 #include "core/server/net/address.h"
+#include "core/session/session.h"
 
 enum { PAGE_CLIENTS = 1000, PAGE_SESSIONS = 1000 };
 
@@ -103,12 +104,37 @@ void clients_list(struct conn *c, uint32_t msgid, const struct rpc_values *value
     put_page(out, msgid, s->config->id, "clients", &list, at == NULL ? 0 : last);
 }
 
-/* A page ends behind a connection: it has CONN_SESSIONS_MAX at most. */
-void clients_sessions(struct conn *c, uint32_t msgid, const struct rpc_values *values,
-                      struct buf *out)
+static void put_session(struct service *s, uint64_t id, struct buf *out)
 {
-    struct service *s = c->service;
-    struct conn *at = next_of(s, values->SESSION_LIST.after.number);
+    put_uint(out, "id", id);
+    pack_cstr(out, "user");
+    pack_str(out, session_user(driver_view(s->driver), id));
+}
+
+/* From the applied state, so it includes sessions that no connection has. */
+static void put_all_sessions(struct service *s, uint32_t msgid, uint64_t after,
+                             struct buf *out)
+{
+    struct kv_view *view = driver_view(s->driver);
+    struct list_out list = { 0 };
+    struct session session;
+    uint32_t seen = 0;
+
+    for (; seen < PAGE_SESSIONS && session_next(view, &after); seen++) {
+        if (!session_read(view, after, &session)) continue;
+        pack_map(&list.items, 2);
+        put_session(s, after, &list.items);
+        list.count++;
+    }
+    put_page(out, msgid, s->config->id, "sessions", &list,
+             seen < PAGE_SESSIONS ? 0 : after);
+}
+
+/* A page ends behind a connection: it has CONN_SESSIONS_MAX at most. */
+static void put_attached_sessions(struct service *s, uint32_t msgid, uint64_t after,
+                                  struct buf *out)
+{
+    struct conn *at = next_of(s, after);
     struct list_out list = { 0 };
     uint64_t last = 0;
 
@@ -116,12 +142,22 @@ void clients_sessions(struct conn *c, uint32_t msgid, const struct rpc_values *v
         last = at->number;
         LIST_EACH(link, &at->sessions)
         {
-            pack_map(&list.items, 3);
-            put_uint(&list.items, "id",
-                     CONTAINER_OF(link, struct attachment, by_conn)->session);
+            pack_map(&list.items, 4);
+            put_session(s, CONTAINER_OF(link, struct attachment, by_conn)->session,
+                        &list.items);
             put_who(at, &list.items);
             list.count++;
         }
     }
     put_page(out, msgid, s->config->id, "sessions", &list, at == NULL ? 0 : last);
+}
+
+void clients_sessions(struct conn *c, uint32_t msgid, const struct rpc_values *values,
+                      struct buf *out)
+{
+    const uint64_t after = values->SESSION_LIST.after.number;
+
+    if (values->SESSION_LIST.all.number != 0)
+        put_all_sessions(c->service, msgid, after, out);
+    else put_attached_sessions(c->service, msgid, after, out);
 }

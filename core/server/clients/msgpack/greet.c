@@ -7,6 +7,7 @@
 #include "core/machine/heard.h"
 #include "core/server/clients/named.h"
 #include "core/server/clients/msgpack/fields.h"
+#include "core/server/clients/msgpack/limits_reached.h"
 #include "core/server/clients/msgpack/memory.h"
 #include "core/server/clients/msgpack/msgpack_wire.h"
 #include "core/server/home/version.h"
@@ -245,7 +246,7 @@ void greet_status(struct conn *c, uint32_t msgid, struct buf *out)
 
     const int lineage = r.level.number > LEVEL_FIRST ? LINEAGE_FIELDS : 0;
 
-    pack_map(out, (uint32_t) (32 + lineage + ends));
+    pack_map(out, (uint32_t) (33 + lineage + ends));
     put_str(out, "access", access_mode_name(s->config->access));
     put_bool(out, "exposed", config_is_exposed(s->config));
     if (ends) put_uint(out, "tls_days", days < 0 ? 0 : (uint64_t) days);
@@ -266,6 +267,7 @@ void greet_status(struct conn *c, uint32_t msgid, struct buf *out)
     put_str(out, "version", TIDELOCK_VERSION);
     put_uint(out, "pid", (uint64_t) getpid());
     put_loads(s, &r, out);
+    put_limits_reached(c, out);
     put_members(c, out);
     put_recipes(out);
     put_level(&r.level, out);

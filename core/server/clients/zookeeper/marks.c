@@ -45,18 +45,26 @@ static bool arm(struct conn *c, struct bytes path, enum zk_mark kind)
                                               .path = path.len == 0 ? BYTES_LIT("/") : path,
                                               .what = what_of(kind),
                                               .once = kind == ZK_MARK_CHILDREN ||
-                                                      kind == ZK_MARK_DATA } };
+                                                      kind == ZK_MARK_DATA,
+                                              .account = watches_account(c) } };
     const int code = feed_arm(&s->feed, &wish, driver_zxid(s->driver));
 
     /* It is armed already; or no node can ever be there. */
     return code == 0 || code == ERR_BAD_PARAMS || code == ERR_BAD_PATH;
 }
 
-bool zk_mark(struct job *j, struct bytes path, enum zk_mark kind)
+static bool fits_share(struct conn *c, struct bytes path, enum zk_mark kind)
 {
-    if (arm(j->conn, path, kind)) return true;
-    j->ends = true;
-    return false;
+    return c->load.user == NULL ||
+           feed_armed(&c->service->feed, owner_of(c), zk_mark_id(c, path, kind)) ||
+           watches_admit(c, watch_weight(path.len), NULL);
+}
+
+int zk_mark(struct job *j, struct bytes path, enum zk_mark kind)
+{
+    if (!fits_share(j->conn, path, kind)) return JUTE_QUOTA_EXCEEDED;
+    if (!arm(j->conn, path, kind)) j->ends = true;
+    return JUTE_OK;
 }
 
 bool zk_mark_listing(struct conn *c, struct bytes path)
@@ -67,8 +75,7 @@ bool zk_mark_listing(struct conn *c, struct bytes path)
 int zk_add_watch(struct job *j, const struct jute_ask *ask)
 {
     if (ask->number != 0 && ask->number != 1) return JUTE_BAD_BYTES;
-    zk_mark(j, ask->path, ask->number == 0 ? ZK_MARK_LASTING : ZK_MARK_RECURSIVE);
-    return JUTE_OK;
+    return zk_mark(j, ask->path, ask->number == 0 ? ZK_MARK_LASTING : ZK_MARK_RECURSIVE);
 }
 
 /* --- looking for them, and taking them away --- */
@@ -202,7 +209,8 @@ bool zk_set_watches(struct buf *out, struct job *j, const struct jute_ask *ask)
 
             if (type != 0) {
                 put_event(out, (enum event_type) type, path);
-            } else if (!zk_mark(j, path, marks[list])) {
+            } else if (zk_mark(j, path, marks[list]) != JUTE_OK || j->ends) {
+                j->ends = true; /* the client ignores this reply, and would miss events */
                 return false;
             }
         }

@@ -15,8 +15,9 @@ enum zk_mark {
     ZK_MARK_RECURSIVE, /* the node and all below it */
 };
 
-/* False: the client has too many, so its connection ends. */
-bool zk_mark(struct job *j, struct bytes path, enum zk_mark kind);
+/* JUTE_OK, or JUTE_QUOTA_EXCEEDED if its user has too many watches. If the connection or
+ * the server has too many, the connection ends. */
+int zk_mark(struct job *j, struct bytes path, enum zk_mark kind);
 
 /* The same for a listing, of all that happens to the children. */
 bool zk_mark_listing(struct conn *c, struct bytes path);

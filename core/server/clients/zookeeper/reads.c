@@ -168,7 +168,7 @@ static int read_node(struct buf *out, struct job *j, const struct jute_ask *ask)
         error = count_below(out, v, ask->path);
     }
     if (error == JUTE_OK && ask->watch) {
-        zk_mark(j, ask->path, lists ? ZK_MARK_CHILDREN : ZK_MARK_DATA);
+        error = zk_mark(j, ask->path, lists ? ZK_MARK_CHILDREN : ZK_MARK_DATA);
     }
     return error;
 }
@@ -182,7 +182,9 @@ static int exists(struct buf *out, struct job *j, const struct jute_ask *ask)
         return JUTE_BAD_ARGUMENTS;
     }
     if (!may_see(j, ask->path)) return JUTE_NO_AUTH;
-    if (ask->watch) zk_mark(j, ask->path, ZK_MARK_DATA);
+    const int error = ask->watch ? zk_mark(j, ask->path, ZK_MARK_DATA) : JUTE_OK;
+
+    if (error != JUTE_OK) return error;
     if (!zk_node_read(j->conn, ask->path, &n)) {
         return JUTE_NO_NODE;
     }

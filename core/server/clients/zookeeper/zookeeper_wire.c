@@ -117,6 +117,7 @@ static bool take(struct conn *c, struct bytes message)
     j->id = (uint32_t) jute_int(&r);
     const int32_t type = jute_int(&r);
     zk_received(j, type);
+    j->is_heartbeat = type == JUTE_PING;
     ask_guarded(j, type, bytes_of(r.at, reader_left(&r)));
     dispatch_come(j, 0, NULL);
     return true;
@@ -152,6 +153,9 @@ static void result(struct buf *out, struct job *j, const struct result *r)
     if (j->method == ZK_FOUNDING) return;
     if (j->method == ZK_CONNECT) {
         zk_greet_opened(out, j, r);
+    } else if (r->code == ERR_BUSY &&
+               bytes_begin_with(r->message, BYTES_LIT("busy: limit "))) {
+        refuse(out, j, ERR_OVER_QUOTA, NULL); /* reconnecting would not help */
     } else if (has_no_answer(j, r)) {
         j->ends = true;
     } else if (j->method == JUTE_MULTI) {

@@ -1,0 +1,359 @@
+#include "core/server/clients/user_load.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "core/base/check.h"
+#include "core/base/hash.h"
+#include "core/base/log.h"
+#include "core/server/clients/conn.h"
+
+enum {
+    REQUEST_CREDIT = 1000, /* so that each millisecond adds the rate per second */
+    BURST_MS = 1000,       /* unused credit accumulates for this long */
+    ADMIN_PART =
+        16, /* of the request slots and their bytes, users cannot take one such part */
+    LOG_EVERY_MS = 10000,
+};
+
+static const enum share_kind pause_kinds[PAUSES] = {
+    [PAUSE_REQUESTS] = SHARE_REQUESTS,
+    [PAUSE_REQUEST_BYTES] = SHARE_REQUEST_BYTES,
+    [PAUSE_OUTPUT] = SHARE_OUTPUT_BYTES,
+    [PAUSE_RATE] = SHARE_RATE,
+};
+
+struct orphan {
+    struct table_link link;
+    struct list member;
+    uint64_t tag;
+    struct user_load *user;
+    struct load_charge charge;
+};
+
+struct user_load *user_load_of(struct service *s, struct bytes name)
+{
+    struct user_usage *usage = user_ledger_entry(&s->loads.ledger, name);
+
+    if (usage == NULL) return NULL;
+    struct user_load *u = CONTAINER_OF(usage, struct user_load, usage);
+
+    if (u->member.next != NULL) return u;
+    list_init(&u->member);
+    for (int i = 0; i < PAUSES; i++) list_init(&u->paused[i]);
+    u->rate_credit = s->user_shares.max[SHARE_RATE] * BURST_MS;
+    return u;
+}
+
+/* --- charges --- */
+
+static void charge_change(struct user_load *u, const struct load_charge *from,
+                          const struct load_charge *to)
+{
+    uint64_t *used = u->usage.used;
+
+    used[SHARE_CONNECTIONS] += to->connections - from->connections;
+    used[SHARE_REQUESTS] += to->requests - from->requests;
+    used[SHARE_REQUEST_BYTES] += to->request_bytes - from->request_bytes;
+    used[SHARE_WAITING_CALLS] += to->calls - from->calls;
+    used[SHARE_WAITING_BYTES] += to->call_bytes - from->call_bytes;
+    used[SHARE_OUTPUT_BYTES] += to->output_bytes - from->output_bytes;
+    u->input_bytes += to->input_bytes - from->input_bytes;
+}
+
+void load_update(struct conn *c)
+{
+    if (c->load.user == NULL) return;
+    const struct load_charge now = { .connections = 1,
+                                     .requests = c->jobs - c->calls,
+                                     .request_bytes = c->job_bytes - c->call_bytes,
+                                     .calls = c->calls,
+                                     .call_bytes = c->call_bytes,
+                                     .input_bytes = c->in_counted,
+                                     .output_bytes = c->out_counted };
+
+    charge_change(c->load.user, &c->load.charged, &now);
+    c->load.charged = now;
+}
+
+static void unpause(struct load_paused *p)
+{
+    if (p->conn != NULL) list_remove(&p->link);
+    p->conn = NULL;
+}
+
+void load_assign(struct conn *c, struct user_load *user)
+{
+    const struct load_charge nothing = { 0 };
+
+    if (c->load.user != NULL) charge_change(c->load.user, &c->load.charged, &nothing);
+    for (int i = 0; i < PAUSES; i++) unpause(&c->load.paused[i]);
+    c->load = (struct conn_load){ .user = user };
+    load_update(c);
+}
+
+void load_orphan_add(const struct job *j)
+{
+    struct user_loads *all = &j->conn->service->loads;
+
+    if (j->conn->load.user == NULL) return;
+    struct orphan *o = mem_alloc(sizeof *o);
+
+    *o = (struct orphan){ .tag = j->tag, .user = j->conn->load.user };
+    o->charge = j->class == JOB_CALL
+                    ? (struct load_charge){ .calls = 1, .call_bytes = j->held }
+                    : (struct load_charge){ .requests = 1, .request_bytes = j->held };
+    charge_change(o->user, &(struct load_charge){ 0 }, &o->charge);
+    all->orphan_bytes += j->held;
+    list_push(&all->orphans_all, &o->member);
+    table_add(&all->orphans, &o->link, hash_u64(o->tag, 0));
+}
+
+static void orphan_free(struct user_loads *all, struct orphan *o)
+{
+    charge_change(o->user, &o->charge, &(struct load_charge){ 0 });
+    all->orphan_bytes -= o->charge.call_bytes + o->charge.request_bytes;
+    list_remove(&o->member);
+    table_remove(&all->orphans, &o->link);
+    free(o);
+}
+
+void load_orphan_answered(struct service *s, uint64_t tag)
+{
+    if (s->loads.orphans.count == 0) return;
+    struct table_link *at = table_chain(&s->loads.orphans, hash_u64(tag, 0));
+
+    while (at != NULL && CONTAINER_OF(at, struct orphan, link)->tag != tag) at = at->next;
+    if (at != NULL) orphan_free(&s->loads, CONTAINER_OF(at, struct orphan, link));
+}
+
+/* --- limits --- */
+
+static bool has_room(const struct service *s, const struct user_load *u,
+                     enum load_pause why)
+{
+    if (u == NULL) return true;
+    if (why != PAUSE_RATE)
+        return share_has_room(&s->user_shares, &u->usage, pause_kinds[why], 1);
+    return s->user_shares.max[SHARE_RATE] == 0 || u->rate_credit >= REQUEST_CREDIT;
+}
+
+static bool has_room_or_pause(struct conn *c, enum load_pause why)
+{
+    struct service *s = c->service;
+    struct user_load *u = c->load.user;
+    struct load_paused *p = &c->load.paused[why];
+
+    if (has_room(s, u, why)) return true;
+    if (p->conn != NULL) return false;
+    p->conn = c;
+    list_push(&u->paused[why], &p->link);
+    if (list_empty(&u->member)) list_push(&s->loads.pausing, &u->member);
+    share_hit(&s->user_shares, &u->usage, pause_kinds[why], NULL);
+    return false;
+}
+
+/* Orphans use up the minimum too, or each reconnection would add to them. */
+static bool has_minimum_left(const struct conn *c)
+{
+    const uint64_t max = c->service->user_shares.max[SHARE_REQUESTS];
+    const uint64_t *used = c->load.user->usage.used;
+
+    return c->jobs - c->calls < LOAD_REQUESTS_MIN &&
+           (max == 0 ||
+            used[SHARE_REQUESTS] < max + LOAD_REQUESTS_MIN * used[SHARE_CONNECTIONS]);
+}
+
+bool load_may_take(struct conn *c, size_t message_bytes)
+{
+    if (c->load.user == NULL || c->parting_ms != 0) return true;
+    if (message_bytes <= LOAD_SMALL_BYTES && has_minimum_left(c)) return true;
+    return has_room_or_pause(c, PAUSE_REQUESTS) &&
+           has_room_or_pause(c, PAUSE_REQUEST_BYTES);
+}
+
+static bool keeps_or_ends_session(const struct job *j)
+{
+    return j->renew != 0 || j->kind == JOB_CLOSES || j->is_heartbeat;
+}
+
+bool load_may_answer(const struct job *j)
+{
+    if (j->class == JOB_WRITE || j->class == JOB_CALL || keeps_or_ends_session(j))
+        return true;
+    return has_room_or_pause(j->conn, PAUSE_OUTPUT);
+}
+
+static void rate_refill(const struct service *s, struct user_load *u)
+{
+    const uint64_t rate = s->user_shares.max[SHARE_RATE], now_ms = uv_now(s->loop);
+    const uint64_t passed_ms =
+        now_ms - u->rate_ms < BURST_MS ? now_ms - u->rate_ms : BURST_MS;
+
+    u->rate_ms = now_ms;
+    u->rate_credit += rate * passed_ms;
+    if (u->rate_credit > rate * BURST_MS) u->rate_credit = rate * BURST_MS;
+}
+
+/* While connections are paused, new credit is theirs: user_loads_turn() hands it out. */
+bool load_may_start(const struct job *j)
+{
+    struct user_load *u = j->conn->load.user;
+
+    if (u == NULL || keeps_or_ends_session(j)) return true;
+    if (list_empty(&u->paused[PAUSE_RATE])) rate_refill(j->conn->service, u);
+    return has_room_or_pause(j->conn, PAUSE_RATE);
+}
+
+void load_started(const struct job *j)
+{
+    struct user_load *u = j->conn->load.user;
+
+    if (u == NULL || keeps_or_ends_session(j) || u->rate_credit < REQUEST_CREDIT) return;
+    u->rate_credit -= REQUEST_CREDIT;
+}
+
+bool load_has_slot(const struct conn *c)
+{
+    const struct service *s = c->service;
+
+    if (c->load.user == NULL) return true;
+    return s->jobs.count + s->loads.orphans.count <
+               PENDING_COUNT_MAX - PENDING_COUNT_MAX / ADMIN_PART &&
+           s->jobs.bytes + s->loads.orphan_bytes <
+               PENDING_BYTES_MAX - PENDING_BYTES_MAX / ADMIN_PART;
+}
+
+static bool calls_fit(const struct conn *c, enum share_kind waiting,
+                      enum share_kind transit)
+{
+    struct user_shares *shares = &c->service->user_shares;
+    const struct user_usage *usage = &c->load.user->usage;
+
+    if (shares->max[waiting] == 0 || shares->max[transit] == 0) return true;
+    if (usage->used[waiting] < shares->max[waiting] + shares->max[transit]) return true;
+    share_hit(shares, usage, transit, NULL);
+    return false;
+}
+
+bool load_has_call_room(const struct job *j)
+{
+    const struct conn *c = j->conn;
+
+    return c->load.user == NULL || (calls_fit(c, SHARE_WAITING_CALLS, SHARE_REQUESTS) &&
+                                    calls_fit(c, SHARE_WAITING_BYTES, SHARE_REQUEST_BYTES));
+}
+
+bool load_output_is_full(const struct conn *c)
+{
+    return !has_room(c->service, c->load.user, PAUSE_OUTPUT);
+}
+
+bool load_is_tired(const struct conn *c)
+{
+    return c->load.user != NULL &&
+           share_of_user_is_over(&c->service->shares, &c->load.user->turn);
+}
+
+bool load_reads_little(const struct conn *c)
+{
+    return load_is_tired(c) || !has_room(c->service, c->load.user, PAUSE_REQUESTS) ||
+           !has_room(c->service, c->load.user, PAUSE_REQUEST_BYTES);
+}
+
+/* --- the service --- */
+
+static bool may_resume(const struct service *s, const struct user_load *u,
+                       enum load_pause why)
+{
+    return !list_empty(&u->paused[why]) && has_room(s, u, why);
+}
+
+/* False: no connection of the user is paused any more. */
+static bool resume_user(struct service *s, struct user_load *u)
+{
+    bool paused = false;
+
+    rate_refill(s, u);
+    for (int why = 0; why < PAUSES; why++) {
+        while (may_resume(s, u, why) && !share_of_user_is_over(&s->shares, &u->turn)) {
+            struct load_paused *p = LIST_FIRST(&u->paused[why], struct load_paused, link);
+            struct conn *c = p->conn;
+
+            unpause(p);
+            conn_resume(c);
+        }
+    }
+    for (int why = 0; why < PAUSES; why++) paused |= !list_empty(&u->paused[why]);
+    return paused;
+}
+
+void user_loads_turn(struct service *s)
+{
+    s->user_shares.now_ms = uv_now(s->loop);
+    LIST_EACH_SAFE(at, after, &s->loads.pausing)
+    {
+        if (!resume_user(s, CONTAINER_OF(at, struct user_load, member))) list_remove(at);
+    }
+}
+
+bool user_loads_again(const struct service *s)
+{
+    LIST_EACH(at, &s->loads.pausing)
+    {
+        for (int why = 0; why < PAUSES; why++) {
+            if (may_resume(s, CONTAINER_OF(at, struct user_load, member), why)) return true;
+        }
+    }
+    return false;
+}
+
+void user_loads_sweep(struct service *s)
+{
+    struct user_loads *all = &s->loads;
+    const uint64_t now_ms = uv_now(s->loop);
+
+    for (int kind = 0; kind < SHARE_KINDS; kind++) {
+        const struct share_hits *hits = &s->user_shares.hits[kind];
+
+        if (hits->count == all->logged_hits[kind]) continue;
+        if (all->logged_ms[kind] != 0 && now_ms - all->logged_ms[kind] < LOG_EVERY_MS)
+            continue;
+        log_line(share_is_flow_control(kind) ? LOG_INFO : LOG_WARN, "clients",
+                 "msg=\"a user reached a limit\" limit=%s value=%" PRIu64
+                 " user=%s times=%" PRIu64,
+                 share_key(kind), s->user_shares.max[kind], hits->user,
+                 hits->count - all->logged_hits[kind]);
+        all->logged_hits[kind] = hits->count;
+        all->logged_ms[kind] = now_ms;
+    }
+}
+
+/* The default must leave room for other users on a server with few file descriptors, too.
+ */
+static void connections_default_fit(struct service *s)
+{
+    uint64_t *max = &s->user_shares.max[SHARE_CONNECTIONS];
+
+    if (!s->config->user_connections_given && *max > s->conns_max / 2)
+        *max = s->conns_max / 2;
+}
+
+void user_loads_init(struct service *s)
+{
+    memcpy(s->user_shares.max, s->config->user_max, sizeof s->user_shares.max);
+    connections_default_fit(s);
+    user_ledger_init(&s->loads.ledger, sizeof(struct user_load));
+    list_init(&s->loads.pausing);
+    list_init(&s->loads.orphans_all);
+}
+
+void user_loads_fini(struct service *s)
+{
+    struct user_loads *all = &s->loads;
+
+    while (!list_empty(&all->orphans_all))
+        orphan_free(all, LIST_FIRST(&all->orphans_all, struct orphan, member));
+    table_fini(&all->orphans);
+    user_ledger_clear(&all->ledger);
+}

@@ -1,0 +1,104 @@
+/* user_load.h -- what all connections of one user hold at this server, and what happens at
+ * the user's limits (core/access/user_shares.h).
+ *
+ *     requests in flight, their bytes   the user's connections are not read
+ *     unread output                     its reads wait; connections that read nothing are
+ * closed request rate                      its requests wait in their connections' queues
+ *
+ * These limits slow a user down and return no errors. Paused connections resume in the
+ * order in which they were paused. Sessions survive the limits: a connection may always
+ * have LOAD_REQUESTS_MIN small requests in flight, and a renewal never waits in a queue.
+ *
+ * A connection has no user here, and no limits, if the server is not closed or the client
+ * is an administrator. Connections that have not authenticated count as one user.
+ *
+ * Invariant L1: a user's usage is the sum of the charges of its connections and of its
+ * orphans, which are requests that the replica still holds after their connection has
+ * closed. */
+#ifndef CORE_SERVER_CLIENTS_USER_LOAD_H
+#define CORE_SERVER_CLIENTS_USER_LOAD_H
+
+#include "core/access/user_shares.h"
+#include "core/server/clients/share.h"
+
+struct config;
+struct conn;
+struct job;
+struct service;
+
+#define LOAD_UNAUTHENTICATED "(unauthenticated)" /* no user can have this name */
+
+enum {
+    LOAD_REQUESTS_MIN = 2,   /* one slow request and a renewal */
+    LOAD_SMALL_BYTES = 1024, /* a message that is taken even at the limit of bytes */
+};
+
+enum load_pause { PAUSE_REQUESTS, PAUSE_REQUEST_BYTES, PAUSE_OUTPUT, PAUSE_RATE, PAUSES };
+
+struct user_load {
+    /* SHARE_WAITING_CALLS and SHARE_WAITING_BYTES count all calls in flight here, because
+     * only the leader knows which of them wait. */
+    struct user_usage usage;
+    struct share turn;    /* its work in the current turn */
+    uint64_t input_bytes; /* received, and not yet taken as messages */
+    uint64_t rate_credit; /* in thousandths of a request */
+    uint64_t rate_ms;     /* when the credit was last raised */
+    struct list paused[PAUSES];
+    struct list member; /* of user_loads.pausing */
+};
+
+struct user_loads {
+    struct user_ledger ledger; /* of struct user_load */
+    struct list pausing;       /* users that may have paused connections */
+    struct table orphans;      /* by tag */
+    struct list orphans_all;
+    uint64_t orphan_bytes;
+    uint64_t logged_hits[SHARE_KINDS], logged_ms[SHARE_KINDS];
+};
+
+struct conn_load {
+    struct user_load *user; /* NULL: no limits */
+    struct load_charge {
+        uint64_t connections, requests, request_bytes, calls, call_bytes;
+        uint64_t input_bytes, output_bytes;
+    } charged;
+    struct load_paused {
+        struct list link;
+        struct conn *conn; /* NULL: it is not paused */
+    } paused[PAUSES];
+};
+
+void user_loads_init(struct service *s);
+void user_loads_fini(struct service *s);
+/* Resumes paused connections as far as their users have room. */
+void user_loads_turn(struct service *s);
+bool user_loads_again(const struct service *s);
+/* Logs the limits that were reached, each at most once in ten seconds. */
+void user_loads_sweep(struct service *s);
+struct user_load *user_load_of(struct service *s,
+                               struct bytes name); /* NULL if it is empty */
+
+/* Moves all that the connection holds to `user`, which may be NULL. */
+void load_assign(struct conn *c, struct user_load *user);
+/* To be called when the connection's jobs, input or output have changed. */
+void load_update(struct conn *c);
+/* The replica keeps the job's request although its connection closes. */
+void load_orphan_add(const struct job *j);
+void load_orphan_answered(struct service *s, uint64_t tag);
+
+/* When one of these returns false, the connection is paused and will be resumed. */
+bool load_may_take(struct conn *c, size_t message_bytes);
+bool load_may_answer(const struct job *j);
+bool load_may_start(const struct job *j);
+void load_started(const struct job *j);
+
+/* False: the server's remaining request slots are reserved for administrators. */
+bool load_has_slot(const struct conn *c);
+/* False: the user's calls in flight exceed what may wait plus what may be in transit. */
+bool load_has_call_room(const struct job *j);
+bool load_output_is_full(const struct conn *c);
+bool load_is_tired(const struct conn *c); /* its user has had its share of this turn */
+bool load_reads_little(
+    const struct conn *c); /* most of what it receives would have to wait */
+
+#endif

@@ -1,0 +1,89 @@
+"""connection_limits.py -- who gets a connection when a closed server runs short of them.
+
+Method: one server with 240 descriptors, and therefore 120 connections. Clients come from several
+loopback addresses.
+"""
+import os
+import select
+import socket
+import sys
+from typing import List
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+from secured import Client, Secured  # noqa: E402
+from tidelock import Refused, begin, rule, run, same, wait_for  # noqa: E402
+
+CONNECTIONS, PENDING = 120, 64
+
+begin(90)
+cluster = Secured(1, files=2 * CONNECTIONS)
+for name in "a", "b", "c":
+    cluster.add_user(name, "read /")
+cluster.add_user("operator", "admin /")
+
+
+def idle(source: str, count: int) -> List[socket.socket]:
+    host, port = cluster.addresses[0].rsplit(":", 1)
+    return [socket.create_connection((host, int(port)), 5, (source, 0)) for _ in range(count)]
+
+
+def closed(sockets: List[socket.socket]) -> List[int]:
+    ended = select.select(sockets, [], [], 0)[0]
+    return [i for i, s in enumerate(sockets) if s in ended]
+
+
+def fill(user: str, source: str, count: int = CONNECTIONS // 2) -> List[Client]:
+    return [cluster.connect(user, source=source) for _ in range(count)]
+
+
+def close(*groups: list) -> None:  # type: ignore[type-arg]
+    for group in groups:
+        for connection in group:
+            connection.close()
+    wait_for(lambda: cluster.metric("connections") == 0, "all connections are closed")
+
+
+@rule
+def the_oldest_unauthenticated_connection_of_the_largest_address_is_closed() -> None:
+    few, many = idle("127.0.0.2", 4), idle("127.0.0.3", PENDING - 4 + 10)
+    wait_for(lambda: closed(many) == list(range(10)), "the ten oldest are closed")
+    cluster.connect("a", source="127.0.0.3").close()
+    same((closed(few), closed(many)), ([], list(range(11))))
+    same(cluster.metric("connections_evicted_total"), 11)
+    same(cluster.metric("connections_refused_total"), 11)
+    assert 'too many have not authenticated" address=127.0.0.3' in cluster.servers[0].text()
+    close(few, many)
+    assert "the limit on unauthenticated connections" in cluster.cli("doctor")[1]
+
+
+@rule
+def a_user_has_half_of_the_connections_from_all_addresses_together() -> None:
+    held = fill("a", "127.0.0.2", 30) + fill("a", "127.0.0.3", 30)
+    try:
+        cluster.connect("a", source="127.0.0.4")
+        raise AssertionError("the user got more than its share")
+    except Refused as error:
+        assert error.message.startswith("busy: limit user-connections-max reached"), error
+    same(cluster.hits("user-connections-max"), 1)
+    said = cluster.cli("get", "/", user="a")[1]
+    assert "limit user-connections-max reached" in said and "unreachable" not in said, said
+    same(cluster.cli("get", "/", user="b")[0], 0)
+    held.pop().close()
+    wait_for(lambda: cluster.cli("get", "/", user="a")[0] == 0, "the slot is free again")
+    close(held)
+
+
+@rule
+def a_full_server_reports_the_cause_inside_tls_and_admits_administrators() -> None:
+    held = fill("a", "127.0.0.2") + fill("b", "127.0.0.3")
+    session = held[0].call("session.open", timeout_ms=600000)["id"]
+    strangers = idle("127.0.0.4", 2 * PENDING)
+    said = cluster.cli("get", "/", user="c")[1]
+    assert "this server has %d connections" % CONNECTIONS in said, said
+    cluster.cli("session", "end", str(session), user="operator", check=True)
+    cluster.cli("create", "/a", "", check=True)
+    cluster.cli("delete", "/a", user="operator", check=True)
+    close(held, strangers)
+
+
+run(cluster.log_tails)

@@ -1,0 +1,222 @@
+"""user_shares.py -- a user at a limit is rejected or slowed down, and other users are not.
+
+Method: three closed servers with small shares. User `a` reaches each limit, and user `b` must
+still be served. tests/unit/t_user_shares.c tests the leader's ledger in detail.
+"""
+import json
+import os
+import sys
+import time
+from typing import Any, Callable, List
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+from secured import Client, Secured  # noqa: E402
+from tidelock import Closed, Refused, begin, refusal, rule, run, same, wait_for  # noqa: E402
+import zk_client as zk  # noqa: E402
+
+SESSIONS, WATCHES, CALLS, REQUESTS, RATE = 3, 10, 4, 8, 200
+QUOTA_EXCEEDED = -125
+RECIPE = b"""
+local m = { on = { { path = "/checked/*", validate = "_check" } } }
+function m.sum(tx, n) local s = 0 for i = 1, n do s = s + i end return s end
+function m._check(tx, event) m.sum(tx, tonumber(event.data)) end
+function m.block(tx) return tx:wait("/work/never") end
+return m
+"""
+
+begin(120)
+cluster = Secured(3, "--user-sessions-max", str(SESSIONS), "--user-watches-max", str(WATCHES),
+                  "--user-waiting-calls-max", str(CALLS), "--user-requests-max", str(REQUESTS),
+                  "--user-requests-per-second", str(RATE), "--user-output-bytes-max", "2M",
+                  "--election-min-ms", "1000", "--election-max-ms", "1500")
+root = cluster.root()
+root.call("create", "/work/large", bytes(900000), parents=True)
+root.call("create", "/checked/n", b"1", parents=True)
+root.call("create", "/tidelock/recipes/test", RECIPE, parents=True)
+for name in "a", "b":
+    cluster.add_user(name, "read,create,write,delete /work", "write /checked")
+cluster.add_user("guest")
+cluster.add_user("operator", "admin /")
+
+
+def rejected(key: str, request: Callable[[], Any]) -> None:
+    before = cluster.hits(key)
+    try:
+        request()
+        raise AssertionError("%s was not enforced" % key)
+    except Refused as error:
+        assert error.message.startswith("busy: limit %s reached: user a " % key), error
+    same(cluster.hits(key), before + 1, "the metric")
+
+
+def open_session(client: Client) -> int:
+    return int(client.call("session.open", timeout_ms=600000)["id"])
+
+
+def sessions() -> List[Any]:
+    return list(json.loads(cluster.cli("session", "list", "-o", "json", check=True)[1])["sessions"])
+
+
+def end_sessions() -> None:
+    root.call("stat", "/")  # a strong read: this server has applied all sessions then
+    for session in root.call("session.list", all=True)["sessions"]:
+        root.call("session.end", session["id"])
+
+
+@rule
+def sessions_are_limited_across_servers_and_leaders() -> None:
+    clients = [cluster.connect("a", server) for server in range(SESSIONS)]
+    ids = [open_session(client) for client in clients]
+    rejected("user-sessions-max", lambda: open_session(clients[0]))
+    cluster.root(cluster.leader()).call("transfer")
+    rejected("user-sessions-max", lambda: open_session(clients[1]))
+    open_session(cluster.connect("b"))
+    operator = cluster.connect("operator")
+    for _ in range(SESSIONS + 1):
+        open_session(operator)
+    operator.call("session.end", ids[0])
+    open_session(clients[1])
+    end_sessions()
+
+
+@rule
+def doctor_and_the_log_name_the_limit_and_the_user() -> None:
+    status, said = cluster.cli("doctor", user="operator")
+    assert status != 0 and "the limit on user-sessions-max was reached" in said, said
+    assert "by user a" in said and "by user" not in cluster.cli("doctor", user="b")[1], said
+    line = "limit=user-sessions-max value=%d user=a" % SESSIONS
+    wait_for(lambda: any(line in server.text() for server in cluster.servers), "a log line")
+
+
+@rule
+def session_list_includes_detached_sessions() -> None:
+    with cluster.connect("a") as gone, cluster.connect("b") as here:
+        detached, attached = open_session(gone), open_session(here)
+        gone.close()
+        wanted = [(attached, 1, "b"), (detached, 0, "a")]
+        wait_for(lambda: [(s["id"], s["server"], s["user"]) for s in sessions()] == wanted,
+                 "both sessions are listed")
+    end_sessions()
+
+
+@rule
+def watches_are_limited_across_connections_and_long_paths_count_more() -> None:
+    with cluster.connect("a") as one, cluster.connect("a") as other:
+        one.call("watch.many", [[i, "/work/%d" % i] for i in range(WATCHES - 2)])
+        rejected("user-watches-max", lambda: other.call("watch", "/work/" + "x" * 600, 1))
+        rejected("user-watches-max",
+                 lambda: other.call("watch.many", [[i, "/work"] for i in range(3)]))
+        other.call("watch", "/work/" + "x" * 300, 1, once=True)
+        rejected("user-watches-max", lambda: other.call("watch", "/work", 2))
+        cluster.connect("b").call("watch", "/work", 1)
+        root.call("create", "/work/" + "x" * 300, b"")
+        other.call("watch.many", [[2, "/work"], [3, "/work"]])
+
+
+@rule
+def waiting_calls_are_limited_and_the_session_continues() -> None:
+    with cluster.connect("a") as client:
+        session = open_session(client)
+        for seq in range(1, CALLS + 1):
+            client.send("call", "test.block", None, session=session, seq=seq)
+        rejected("user-waiting-calls-max",
+                 lambda: client.call("call", "test.block", None, session=session, seq=CALLS + 1))
+        same(client.call("call", "test.sum", 3, session=session, seq=CALLS + 2)["value"], 6)
+    end_sessions()
+
+
+@rule
+def requests_of_closed_connections_count_until_they_are_answered() -> None:
+    with cluster.connect("a") as first:
+        opened = first.call("session.open", timeout_ms=600000)
+    answers = []
+    for _ in range(CALLS + REQUESTS + 1):  # the same waiting call, resent on new connections
+        with cluster.connect("a") as client:
+            client.call("session.attach", opened["id"], opened["secret"])
+            client.send("call", "test.block", None, session=opened["id"], seq=1)
+            client.call("set", "/checked/n", b"1")
+            answers.append(bool(client.answers))
+    same(answers, [False] * (CALLS + REQUESTS) + [True], "which calls were rejected")
+    end_sessions()
+    wait_for(lambda: refusal(cluster.connect("a"), "call", "test.sum", 1) == "ok", "room again")
+
+
+@rule
+def requests_in_flight_are_paced_without_errors() -> None:
+    before = cluster.hits("user-requests-max")
+    clients = [cluster.connect("a") for _ in range(3)]
+    sent = [(c, c.send("create", "/work/n", b"", sequential=True)) for c in clients * 30]
+    for client, number in sent:
+        client.answer(number)
+    assert cluster.hits("user-requests-max") > before
+    same(max(c["pending"] for c in root.call("client.list")["clients"]), 0)
+
+
+@rule
+def the_rate_slows_a_user_but_not_its_renewals_or_other_users() -> None:
+    with cluster.connect("a", 1) as slow, cluster.connect("a", 1) as holder:
+        session = open_session(holder)
+        began = time.monotonic()
+        sent = [slow.send("stat", "/work") for _ in range(3 * RATE)]
+        wait_for(lambda: cluster.hits("user-requests-per-second") > 0, "the user is slowed")
+        cluster.connect("b", 1).call("stat", "/work")
+        renewals = [holder.send("session.renew", session) for _ in range(50 * RATE)]
+        holder.answer(renewals[-1])  # would take 50 s at the user's rate
+        for number in sent:
+            slow.answer(number)
+        took = time.monotonic() - began
+        assert 1.9 < took < 30, took  # the first second's requests are a burst
+    end_sessions()
+
+
+@rule
+def connections_that_do_not_read_are_closed_at_the_limit_of_unread_output() -> None:
+    deaf = [cluster.connect("a", 2) for _ in range(4)]
+    for client in deaf * 20:
+        client.send("get", "/work/large")
+    wait_for(lambda: cluster.hits("user-output-bytes-max") > 0, "the user is paused")
+    same(len(cluster.connect("b", 2).call("get", "/work/large")["data"]), 900000)
+    wait_for(lambda: cluster.metric("connections_ended_total", 2) > 0, "a connection is closed")
+    for client in deaf:
+        client.close()
+    same(len(cluster.connect("a", 2).call("get", "/work/large")["data"]), 900000)
+
+
+@rule
+def a_function_or_trigger_is_throttled_only_for_the_user_who_exceeded_its_budget() -> None:
+    a, b = cluster.connect("a"), cluster.connect("b")
+    wait_for(lambda: refusal(a, "call", "test.sum", 10**9) == "resting", "a is throttled")
+    same(refusal(b, "call", "test.sum", 1), "ok")
+    wait_for(lambda: refusal(a, "set", "/checked/n", b"1e9") == "resting", "a is throttled")
+    same(refusal(b, "set", "/checked/n", b"1"), "ok")
+
+
+@rule
+def a_user_without_a_permission_is_denied_before_the_function_runs() -> None:
+    guest = cluster.connect("guest")
+    same(refusal(guest, "call", "test.sum", 10**9), "not_permitted")
+    same(refusal(guest, "query", "test.sum", 10**9), "not_permitted")
+    same(refusal(guest, "call", "unknown.sum", 1), "no_recipe")
+    root.call("user.allow", "guest", "lock /locks")
+    same(refusal(guest, "call", "test.sum", 1), "not_permitted")
+    root.call("user.allow", "guest", "test /other")
+    same(refusal(guest, "call", "test.sum", 1), "ok")
+
+
+@rule
+def zookeeper_clients_have_the_same_shares() -> None:
+    root.call("create", "/tidelock/access/users/anybody", b"allow read /work\n")
+    clients = [zk.Client(cluster.zookeeper[:1], tls=cluster.tls) for _ in range(SESSIONS)]
+    codes = [clients[i % 2].do(zk.EXISTS, zk.seen("/work/zk%d" % i, True))[0]
+             for i in range(WATCHES + 1)]
+    same(codes, [zk.NO_NODE] * WATCHES + [QUOTA_EXCEEDED])
+    same(clients[0].do(zk.EXISTS, zk.seen("/work/zk0", True))[0], zk.NO_NODE, "a watch it has")
+    before = cluster.hits("user-sessions-max")
+    try:
+        zk.Client(cluster.zookeeper[:1], tls=cluster.tls, patience=0.3)
+        raise AssertionError("the user got more than its share")
+    except (zk.Lost, Closed):
+        assert cluster.hits("user-sessions-max") > before
+
+
+run(cluster.log_tails)
