@@ -77,6 +77,7 @@ void guest_counter_name(const struct guest *g, char name[NAME_BYTES]);
 void guest_shared_name(uint32_t path, char name[NAME_BYTES]);
 
 /* --- guest_asks.c: one request each --- */
+void guest_waits(struct guest *g);
 void guest_makes(struct guest *g);   /* an ephemeral node */
 void guest_unmakes(struct guest *g); /* ... and deletes one */
 void guest_writes(struct guest *g);  /* a node that all share */

@@ -94,6 +94,12 @@ static void was_done(struct guest *g, const struct wish *q, const msgpack_object
     }
 }
 
+/* A write that ends with one of these had no effect. The counters check that. */
+static bool is_rejection(int code)
+{
+    return code == ERR_DISK_FULL || code == ERR_BUSY;
+}
+
 static bool may_be(const struct wish *q, int code)
 {
     if (code == ERR_SESSION_EXPIRED || code == ERR_CLOSED) return true;
@@ -114,6 +120,8 @@ static void on_done(void *ctx, int code, const char *message, const msgpack_obje
         tell(&g->shown, rpc_uint(rpc_member(result, "zxid"), 0));
         guest_is_shown(g, rpc_uint(rpc_member(result, "zxid"), 0));
         was_done(g, q, result);
+    } else if (is_rejection(code)) {
+        if (client_core_end(g->core)->maybe_done) broken(g->world, "a rejection is not definite");
     } else if (!may_be(q, code)) { /* G1 */
         broken(g->world, "guest %u: %s is refused: %s (%s)", g->id, q->name,
                error_name(code), message == NULL ? "" : message);
@@ -297,4 +305,28 @@ void guest_reads(struct guest *g)
 void guest_writes_all(struct guest *g)
 {
     ask(g, (struct wish){ .kind = WRITE_ALL, .name = "all that is shared" });
+}
+
+/* The call waits until its time limit, so later results need selective acknowledgements. */
+void guest_waits(struct guest *g)
+{
+    struct buf params = { 0 }, options = { 0 };
+
+    pack_cstr(&params, "config.watch");
+    pack_map(&params, 2);
+    pack_cstr(&params, "path");
+    pack_cstr(&params, "/never");
+    pack_cstr(&params, "after");
+    pack_uint(&params, 0);
+    pack_cstr(&options, "timeout_ms");
+    pack_uint(&options, 1 + draw(g->world, 3000));
+    client_core_request(g->core, guest_now_ms(g),
+                        &(struct client_request){ .method = METHOD_CALL,
+                                                  .params = buf_bytes(&params),
+                                                  .args_count = 2,
+                                                  .options = buf_bytes(&options),
+                                                  .options_count = 1,
+                                                  .write = true });
+    buf_fini(&params);
+    buf_fini(&options);
 }

@@ -203,6 +203,8 @@ static void act(struct guest *g)
         leave(g);
     } else if (what < 996) {
         guest_is_doubled(g, world_some_server(g->world));
+    } else {
+        guest_waits(g);
     }
 }
 

@@ -262,12 +262,9 @@ static void a_reign_forgets_rules_that_were_never_chosen(void)
 /* Each user has a session; names travel from level 2 on. */
 static void nobody_ends_anothers_hold(void)
 {
-    const struct level second = { .number = 2, .founding = 9 };
     uint64_t sessions[2];
 
     begin("");
-    rig.resolver->level = second;
-    rig.resolver->level_open = 2;
     rig.by = WHO_ADMIN;
     IS(put("/tidelock/access/users/ann", "allow lock /locks"), 0);
     IS(put("/tidelock/access/users/bob", "allow lock /locks"), 0);

@@ -72,6 +72,10 @@ static void put_fitting(char type)
         pack_uint(&b, 7);
         pack_cstr(&b, "/a");
         return;
+    case 'n':
+        pack_array(&b, 1);
+        pack_uint(&b, 7);
+        return;
     case 'g':
         pack_array(&b, 1);
         pack_array(&b, 2);

@@ -271,7 +271,9 @@ void control_again(struct client_core *c, uint64_t now_ms, int code)
 static int session_refused(struct client_core *c, uint64_t now_ms, enum control control,
                            int code)
 {
-    if (code_is_for_now(code) && !(control == CONTROL_OPEN && c->end.persistent)) {
+    const bool over_share = control == CONTROL_OPEN && code == ERR_BUSY && c->end.persistent;
+
+    if (code_is_for_now(code) && !over_share) {
         control_again(c, now_ms, code);
     } else if (control == CONTROL_OPEN) {
         core_end(c, code);
