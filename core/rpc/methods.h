@@ -1,6 +1,6 @@
 /* methods.h -- every method of the protocol: its parameters, options and result, in one
  * table. The server checks requests against it, the client library builds requests from it,
- * and docs/protocol.md is printed from it (`tidelockd --print-protocol`).
+ * and docs/reference/protocol.md is printed from it (`tidelockd --print-protocol`).
  *
  * A request's params are the method's arguments in order, then, if any option is given, one
  * map of options. Every method takes no other argument and no other option than these.
@@ -40,7 +40,7 @@ enum { STAT_FIELDS_COUNT = 13 };
 /* What the server can do beyond the first release, as the answer to hello names it: F(name,
  * meaning). A client that depends on one of these looks for its name. */
 #define FEATURES(F)                                                                        \
-    F("client_name", "clients may say who they are: client.name")                          \
+    F("client_name", "client.name sets the client's name")                          \
     F("bin_text", "names, paths and other texts may be sent as bin")                       \
     F("hello_options", "hello ignores options that the server does not know")              \
     F("session_ack", "session.ack acknowledges results that follow a waiting call")        \
@@ -51,9 +51,9 @@ enum { STAT_FIELDS_COUNT = 13 };
 /* What a method takes where `access = closed`: F(word, meaning). */
 #define METHOD_NEEDS(F)                                                                    \
     F(NOTHING, "nothing")                                                                  \
-    F(NAME, "a name, whatever its rights")                                                 \
-    F(NODES, "rights on the nodes that it touches")                                        \
-    F(ADMIN, "the right `admin` on `/`")                                                   \
+    F(NAME, "an authenticated user, with any permissions")                                                 \
+    F(NODES, "permissions on the nodes that it accesses")                                        \
+    F(ADMIN, "the permission `admin` on `/`")                                                   \
     F(SERVER, "the certificate of a server of this cluster, or `admin` on `/`")
 enum method_needs {
     NEEDS_NONE_SAID = 0,
@@ -63,182 +63,255 @@ enum method_needs {
 };
 
 /* clang-format off */
-#define METHODS(M)                                                                            \
-    M(HELLO, "hello", NOTHING, V(proto, u), V(cluster, s) V(members, b) V(key, s),                               \
-      "{proto, version, cluster, node, leader, members: [{id, client}], features: [name], level, ...}",\
-      "Opens a connection; must come first. proto: 2, also when it is left out; or 1, see What may grow. "\
-      "cluster, if given, must match. members: tell when they change; see Members. key: one that `tidelock user add` has told, over TLS or "\
-      "a Unix socket only; a wrong one is answered, a second later, with bad_key, and ends the connection. Options that the server does "\
-      "not know are ignored here, and only here. level: of the formats that the servers store and send each other; from 2 "\
-      "on founding and recoveries, too, name this cluster's state: of two with one founding the one with more recoveries "\
-      "counts.")                                                                              \
-    M(PING, "ping", NOTHING, , , "nil", "Answers at once, without any consensus.")                     \
-    M(SESSION_OPEN, "session.open", NAME, , V(timeout_ms, u), "{id, secret, timeout_ms, zxid}",     \
-      "Opens a session and attaches it to this connection.")                                  \
-    M(SESSION_ATTACH, "session.attach", NAME, V(id, u) V(secret, x), ,                              \
-      "{timeout_ms, last, zxid}",                                                             \
-      "Attaches a session to this connection and renews it; last is its highest seq resolved.")\
-    M(SESSION_RENEW, "session.renew", NAME, V(id, u), , "{timeout_ms, zxid}",                       \
-      "Renews an attached session: it lives for timeout_ms from when this was sent.")         \
-    M(SESSION_CLOSE, "session.close", NAME, V(id, u), , "{zxid}",                                   \
-      "Ends an attached session; its ephemeral nodes are deleted in the same transaction, but of more than 1000 the "\
-      "others in further ones; the answer comes when all are gone.")                          \
-    M(SESSION_ACK, "session.ack", NAME, V(id, u) V(through, u) V(except, n), , "{zxid}",      \
-      "Acknowledges every result of an attached session up to the seq through, except those listed in ascending order "\
-      "(8192 at most). Use it when a waiting call keeps ack from advancing, and after a large result.")\
-    M(GRANT_WATCH, "grant.watch", NAME, V(session, u) V(path, p) V(token, u), , "{held}",     \
-      "Returns whether the node exists, has this token as its czxid and belongs to the attached session. From then on the "\
-      "connection receives ephemeral_deleted for every node of that session. It needs no permission on the node.")\
-    M(CREATE, "create", NODES, V(path, p) V(data, d),                                                \
-      WRITES V(ephemeral, b) V(sequential, b) V(parents, b) V(container, b) V(ttl_ms, u) V(linger_ms, u),\
-      "{path, zxid, stat}",                                                                   \
-      "Creates a node; path is the name it got. ephemeral: it goes with the session; if that expires, a node "\
-      "without data or owner takes its place for linger_ms, up to 60000. container: it goes with its last child, "\
-      "in the same transaction. ttl_ms: it goes when it was not changed or touched for so long and has no children.")\
-    M(SET, "set", NODES, V(path, p) V(data, d), WRITES V(version, i), "{zxid, stat}",                \
-      "Replaces a node's data.")                                                              \
-    M(DELETE, "delete", NODES, V(path, p), WRITES V(version, i), "{zxid}",                           \
-      "Deletes a node without children.")                                                     \
-    M(TOUCH, "touch", NODES, V(path, p), WRITES, "{zxid, stat}",                                     \
-      "A node's TTL begins anew; nothing but its mtime changes, and no watch fires.")         \
-    M(DELETE_TREE, "delete_tree", NODES, V(path, p), WRITES V(partly, b), "{zxid, deleted, more}",   \
-      "Deletes a node and all below it, up to 10000 nodes. A larger one is refused, too_large; with partly as many as "\
-      "one transaction takes go, leaves first, and more says that some are left: ask again.") \
-    M(COPY, "copy", NODES, V(path, p) V(to, p), WRITES, "{zxid, copied}",                            \
-      "Copies a node and all below it, up to 10000 nodes, ephemeral ones left out, to a path where there is no node.")\
-    M(QUOTA_SET, "quota.set", NODES, V(path, p), WRITES V(nodes, u) V(bytes, u), "{zxid}",           \
-      "Bounds the number of nodes at and below a path, and the bytes of their data; left out or 0: no such bound; "\
-      "neither: no quota any more.")                                                          \
-    M(QUOTA_LIST, "quota.list", NODES, , READS,                                                      \
-      "{quotas: [{path, nodes, bytes, nodes_used, bytes_used}], nodes, bytes, zxid}",         \
-      "All quotas and what is used of each; nodes and bytes: of the whole tree.")             \
-    M(MULTI, "multi", NODES, V(ops, o), WRITES, "{zxid, results: [{kind, path, stat, data, deleted, copied}]}",\
-      "All of the ops or none. An op is an array: [\"create\", path, data, {options of create}], "\
-      "[\"set\", path, data, version], [\"delete\", path, version], [\"check\", path, version], "\
-      "[\"absent\", path], [\"guard\", path, token], [\"alive\", session], [\"get\", path], [\"stat\", path], "\
-      "[\"touch\", path], [\"delete_tree\", path], [\"copy\", path, to]; trailing parts may be left out. "\
-      "get and stat tell of the node as of their place among the ops, stat nil: there is none.")\
-    M(GET, "get", NODES, V(path, p), READS, "{data, stat, zxid}",                                    \
-      "A node's data and stat. consistency: strong, the default; session: with everything up to the zxid at_least, so a "\
-      "client that gives the newest zxid it was told reads its own writes and never goes back, on any server; bounded: what "\
-      "this server knows, if that is certainly no more than max_lag_ms old, and if that can be made so; else refused, stale; "\
-      "any: what it knows, at once, without a majority too: age_ms tells how long it has been without a leader.")\
-    M(STAT, "stat", NODES, V(path, p), READS, "{stat, zxid}", "A node's stat.")                      \
-    M(CHILDREN, "children", NODES, V(path, p), READS V(after, s) V(limit, u),                        \
-      "{children: [name], more, stat, zxid}",                                                 \
-      "Names of children in byte order, a page at a time: after is the last name of the page before.")\
-    M(TREE, "tree", NODES, V(path, p), READS V(after, p) V(limit, u) V(depth, u) V(data, b),         \
-      "{nodes: [{path, stat, data}], more, zxid}",                                            \
-      "A node and all below it, parents first and children in byte order, a page at a time: after is the last path of the "\
-      "page before. depth: so many levels below it; data: with the nodes' data, too. limit: 1000 at most.")\
-    M(WATCH, "watch", NODES, V(path, p) V(watch, u),                                                 \
-      V(data, b) V(children, b) V(once, b) V(since, u) V(value, b) V(consistency, s) V(recursive, b) V(snapshot, b),\
-      "{zxid, stat}",                                                                         \
-      "Arms a watch under a number of the client's choice; see Watches.")                     \
-    M(WATCH_MANY, "watch.many", NODES, V(watches, w), V(since, u),                                   \
-      "{zxid, refused: [[watch, code]]}",                                                     \
-      "Arms many watches in one request: [[watch, path, {data, children, recursive, once, value}]]; "\
-      "trailing parts may be left out. Those that are refused are named, the others are armed.")\
-    M(UNWATCH, "unwatch", NAME, V(watch, u), , "nil",                                               \
-      "Ends a watch; no event of it comes behind the answer. Also when there is none.")       \
-    M(CALL, "call", NODES, V(function, s) V(args, v), WRITES V(timeout_ms, u), "{value, zxid}",      \
-      "Runs a recipe's function, \"lock.acquire\", as one transaction; may wait, for timeout_ms at most.")\
-    M(QUERY, "query", NODES, V(function, s) V(args, v), READS V(explain, b), "{value, zxid}",        \
-      "Runs a recipe's function to read only, on this server and at the consistency of a get, outside the log "\
-      "and without a session. The first attempt to write or to wait is refused: read_only. explain: tells what a call "\
-      "would do, and does nothing: {explained: {value, or error and message; waits, within_ms, waits_for: [path], steps: "\
-      "[[place, function, path, fuel]], lines: [[place, times, fuel, ns]], writes: [[kind, path, bytes]], "\
-      "wakes: [function], fuel}, zxid}.")                                                     \
-    M(CALL_CANCEL, "call.cancel", NAME, V(session, u) V(seq, u), , "{zxid}",                        \
-      "Withdraws a waiting call of an attached session; the call itself is answered with cancelled, "\
-      "or with its result if that came first.")                                               \
-    M(STATUS, "status", NAME, , ,                                                                   \
-      "{node, cluster, role, leader, round, chosen, applied, zxid, digest, lease_ms, disk_us, boot, version, members, shipped, level, level_newest, ...}",\
-      "What this server knows of itself; shipped names the recipes that are compiled into it; members: "\
-      "[{id, kind, peer, client, chosen}].")                                                  \
-    M(CLIENT_NAME, "client.name", NAME, V(name, s), , "nil",                                        \
-      "How this client is to be called in lists and logs: 63 printable characters, mostly program@host:pid.")\
-    M(CLIENT_LIST, "client.list", ADMIN, , V(after, u),                                              \
-      "{node, clients: [{number, name, address, wire, connected_ms, requests, pending, work, sent_bytes, unread_bytes, watches}], next}",\
-      "The connections of this server. requests, work and sent_bytes count from its beginning; work is near microseconds "\
-      "of the server. next: there are more; pass it as after.")                               \
-    M(SESSION_LIST, "session.list", ADMIN, , V(after, u) V(all, b), "{node, sessions: [{id, name, address, user}], next}",  \
-      "The sessions that are attached at this server, and whose they are. next: as above. With all, every session of the "\
-      "cluster instead, attached or not, as {id, user}.")   \
-    M(SESSION_END, "session.end", ADMIN, V(id, u), , "{zxid}",                                       \
-      "Ends any session: its ephemeral nodes are deleted, and its locks are free after their lock delay.")\
-    M(TOP, "top", ADMIN, , , "{node, within_ms, paths: [{path, requests}]}",                         \
-      "Which parts of the tree clients of this server asked about, by the first three names of a path, in the last whole "\
-      "ten seconds; reckoned from one request in sixteen.")                                   \
-    M(SLOW, "slow", ADMIN, , ,                                                                       \
-      "{node, requests: [{method, about, name, address, ago_ms, took_us, queued_us, disk_us, leader_changes, stalls, call, result}]}",\
-      "What took longest at this server in the last ten minutes. queued_us: of it, before it was begun; leader_changes, "\
-      "stalls: meanwhile; disk_us: what the log needed to reach the disk; call: a recipe's, which may have waited for others.")\
-    M(RECIPE_STATS, "recipe.stats", NAME, , ,                                                       \
-      "{functions: [{name, calls, runs, waits, errors, over_budget, fuel, fuel_max, time_us, rests, rests_until_ms, last_error}]}",\
-      "What each recipe function did at this server since it started. rests_until_ms: UTC; it rests until then, "\
-      "for it went over its budget too often. last_error: of a function that is bound to a path.")\
-    M(RECIPE_WAITING, "recipe.waiting", ADMIN, , ,                                                   \
-      "{calls: [{function, args, session, seq, since_ms, version, replaced, paths: [path]}]}",\
-      "The calls that wait at this server, which is the leader; at others there are none. since_ms: UTC, since when at "\
-      "this leader; version: zxid of the source that the call runs, 0 of a shipped recipe.")  \
-    M(RECIPE_LOG, "recipe.log", ADMIN, , ,                                                           \
-      "{runs: [{function, time_ms, zxid, session, seq, fuel, args, said: [text], error, message, stack}]}",\
-      "The newest runs at this server that called tx:log() or failed. args: nil when long; in their place path, of a "\
-      "function that is bound to one.")                                                       \
-    M(TRANSFER, "transfer", ADMIN, , V(node, u), "{leader}",                                         \
-      "Hands the leadership over to the server node, or to whichever has all that was decided; only the "\
-      "leader can. Answered when another server leads, or with timeout when none took over.") \
-    M(MEMBER_LIST, "member.list", NAME, , V(consistency, s),                                        \
-      "{number, members: [{id, kind, incarnation, peer, client}], zxid}",                     \
-      "The configuration in force. kind: voter; joining: learns, and votes once it has caught up; learner. "\
-      "incarnation 0: a place is kept for a server that has not joined yet.")                 \
+#define METHODS(M) \
+    M(HELLO, "hello", NOTHING, V(proto, u), V(cluster, s) V(members, b) V(key, s), \
+      "{proto, version, cluster, node, leader, members: [{id, client}], features: [name], level, ...}", \
+      "Must be the first request on a connection. `proto` is 2 (the default) or 1; see the " \
+      "section on compatibility. If `cluster` is given, it must match the cluster's name. With " \
+      "`members`, the server notifies the client of membership changes. `key` authenticates a " \
+      "user and is accepted only over TLS or a Unix socket; a wrong key fails with bad_key " \
+      "after one second and closes the connection. This is the only method that ignores unknown" \
+      " options. In the result, `level` is the cluster's format version. From version 2 on, " \
+      "`founding` is the cluster ID and `recoveries` counts disaster recoveries: of two states " \
+      "with the same ID, the one with more recoveries is current.") \
+    M(PING, "ping", NOTHING, , , \
+      "nil", \
+      "Returns immediately, without contacting other servers.") \
+    M(SESSION_OPEN, "session.open", NAME, , V(timeout_ms, u), \
+      "{id, secret, timeout_ms, zxid}", \
+      "Opens a session and attaches it to this connection.") \
+    M(SESSION_ATTACH, "session.attach", NAME, V(id, u) V(secret, x), , \
+      "{timeout_ms, last, zxid}", \
+      "Attaches a session to this connection and renews it. `last` is the highest seq that the " \
+      "leader has processed.") \
+    M(SESSION_RENEW, "session.renew", NAME, V(id, u), , \
+      "{timeout_ms, zxid}", \
+      "Renews an attached session. It then lives for timeout_ms from the time this request was " \
+      "sent.") \
+    M(SESSION_CLOSE, "session.close", NAME, V(id, u), , \
+      "{zxid}", \
+      "Closes an attached session and deletes its ephemeral nodes. Up to 1000 nodes are deleted" \
+      " in the same transaction and the rest in later ones. The response is sent when all of " \
+      "them are deleted.") \
+    M(SESSION_ACK, "session.ack", NAME, V(id, u) V(through, u) V(except, n), , \
+      "{zxid}", \
+      "Acknowledges every result of an attached session up to the seq through, except those " \
+      "listed in ascending order (8192 at most). Use it when a waiting call keeps ack from " \
+      "advancing, and after a large result.") \
+    M(GRANT_WATCH, "grant.watch", NAME, V(session, u) V(path, p) V(token, u), , \
+      "{held}", \
+      "Returns whether the node exists, has this token as its czxid and belongs to the attached" \
+      " session. From then on the connection receives ephemeral_deleted for every node of that " \
+      "session. It needs no permission on the node.") \
+    M(CREATE, "create", NODES, V(path, p) V(data, d), WRITES V(ephemeral, b) V(sequential, b) V(parents, b) V(container, b) V(ttl_ms, u) V(linger_ms, u), \
+      "{path, zxid, stat}", \
+      "Creates a node and returns its final path. An `ephemeral` node is deleted when its " \
+      "session ends. If the session expires, an empty node without an owner replaces it for " \
+      "`linger_ms` (60000 at most). A `container` is deleted in the same transaction as its " \
+      "last child. A node with `ttl_ms` is deleted when it has no children and was not changed " \
+      "or touched for that long.") \
+    M(SET, "set", NODES, V(path, p) V(data, d), WRITES V(version, i), \
+      "{zxid, stat}", \
+      "Replaces a node's data.") \
+    M(DELETE, "delete", NODES, V(path, p), WRITES V(version, i), \
+      "{zxid}", \
+      "Deletes a node that has no children.") \
+    M(TOUCH, "touch", NODES, V(path, p), WRITES, \
+      "{zxid, stat}", \
+      "Restarts a node's TTL. Only its mtime changes, and no watch fires.") \
+    M(DELETE_TREE, "delete_tree", NODES, V(path, p), WRITES V(partly, b), \
+      "{zxid, deleted, more}", \
+      "Deletes a subtree of up to 10000 nodes. A larger subtree fails with too_large. With " \
+      "`partly`, the server deletes as many nodes as fit in one transaction, leaves first, and " \
+      "sets `more` if the request must be repeated.") \
+    M(COPY, "copy", NODES, V(path, p) V(to, p), WRITES, \
+      "{zxid, copied}", \
+      "Copies a subtree of up to 10000 nodes to a path that does not exist. Ephemeral nodes are" \
+      " skipped.") \
+    M(QUOTA_SET, "quota.set", NODES, V(path, p), WRITES V(nodes, u) V(bytes, u), \
+      "{zxid}", \
+      "Limits the number of nodes in a subtree and the total bytes of their data. A limit that " \
+      "is omitted or 0 does not apply. Omitting both removes the quota.") \
+    M(QUOTA_LIST, "quota.list", NODES, , READS, \
+      "{quotas: [{path, nodes, bytes, nodes_used, bytes_used}], nodes, bytes, zxid}", \
+      "Returns all quotas with their usage. The top-level `nodes` and `bytes` describe the " \
+      "whole tree.") \
+    M(MULTI, "multi", NODES, V(ops, o), WRITES, \
+      "{zxid, results: [{kind, path, stat, data, deleted, copied}]}", \
+      "Applies all of the ops or none. An op is one of these arrays: [\"create\", path, data, " \
+      "{options of create}], [\"set\", path, data, version], [\"delete\", path, version], " \
+      "[\"check\", path, version], [\"absent\", path], [\"guard\", path, token], [\"alive\", " \
+      "session], [\"get\", path], [\"stat\", path], [\"touch\", path], [\"delete_tree\", path]," \
+      " [\"copy\", path, to]. Trailing elements may be omitted. `get` and `stat` see the " \
+      "effects of the ops before them. `stat` returns nil for a missing node.") \
+    M(GET, "get", NODES, V(path, p), READS, \
+      "{data, stat, zxid}", \
+      "Returns a node's data and stat. `consistency` selects the consistency level. `strong`, " \
+      "the default, is linearizable. `session` includes every change up to the zxid `at_least`," \
+      " so a client that passes the newest zxid it has seen reads its own writes on any server." \
+      " `bounded` returns data that is at most `max_lag_ms` old, or fails with stale. `any` " \
+      "returns the server's local data immediately, even without a quorum; `age_ms` in the " \
+      "result is how long the server has been without a leader.") \
+    M(STAT, "stat", NODES, V(path, p), READS, \
+      "{stat, zxid}", \
+      "Returns a node's stat.") \
+    M(CHILDREN, "children", NODES, V(path, p), READS V(after, s) V(limit, u), \
+      "{children: [name], more, stat, zxid}", \
+      "Returns one page of child names in byte order. `after` is the last name of the previous " \
+      "page.") \
+    M(TREE, "tree", NODES, V(path, p), READS V(after, p) V(limit, u) V(depth, u) V(data, b), \
+      "{nodes: [{path, stat, data}], more, zxid}", \
+      "Returns one page of a subtree, with parents before their children and children in byte " \
+      "order. `after` is the last path of the previous page. `depth` limits the number of " \
+      "levels, `data` includes the nodes' data, and `limit` is at most 1000.") \
+    M(WATCH, "watch", NODES, V(path, p) V(watch, u), V(data, b) V(children, b) V(once, b) V(since, u) V(value, b) V(consistency, s) V(recursive, b) V(snapshot, b), \
+      "{zxid, stat}", \
+      "Sets a watch under a number that the client chooses. See Watches.") \
+    M(WATCH_MANY, "watch.many", NODES, V(watches, w), V(since, u), \
+      "{zxid, refused: [[watch, code]]}", \
+      "Sets several watches in one request. Each is [watch, path, {data, children, recursive, " \
+      "once, value}], and the options may be omitted. The result lists the watches that were " \
+      "rejected. All others are set.") \
+    M(UNWATCH, "unwatch", NAME, V(watch, u), , \
+      "nil", \
+      "Removes a watch. No event for it follows the response. It also succeeds if the watch " \
+      "does not exist.") \
+    M(CALL, "call", NODES, V(function, s) V(args, v), WRITES V(timeout_ms, u), \
+      "{value, zxid}", \
+      "Runs a recipe function, such as \"lock.acquire\", as one transaction. The call may wait," \
+      " for at most `timeout_ms`.") \
+    M(QUERY, "query", NODES, V(function, s) V(args, v), READS V(explain, b), \
+      "{value, zxid}", \
+      "Runs a recipe function read-only on this server, with the consistency levels of `get`. " \
+      "It needs no session and is not logged. An attempt to write or wait fails with read_only." \
+      " With `explain`, the server reports what a call would do without applying it: " \
+      "{explained: {value, or error and message; waits, within_ms, waits_for: [path], steps: " \
+      "[[place, function, path, fuel]], lines: [[place, times, fuel, ns]], writes: [[kind, " \
+      "path, bytes]], wakes: [function], fuel}, zxid}.") \
+    M(CALL_CANCEL, "call.cancel", NAME, V(session, u) V(seq, u), , \
+      "{zxid}", \
+      "Cancels a waiting call of an attached session. The call fails with cancelled, or returns" \
+      " its result if it finished first.") \
+    M(STATUS, "status", NAME, , , \
+      "{node, cluster, role, leader, round, chosen, applied, zxid, digest, lease_ms, disk_us, boot, version, members, shipped, level, level_newest, ...}", \
+      "Returns this server's status. `shipped` lists the built-in recipes. `members` is [{id, " \
+      "kind, peer, client, chosen}].") \
+    M(CLIENT_NAME, "client.name", NAME, V(name, s), , \
+      "nil", \
+      "Sets the name of this client in lists and logs. The name has at most 63 printable " \
+      "characters and is usually program@host:pid.") \
+    M(CLIENT_LIST, "client.list", ADMIN, , V(after, u), \
+      "{node, clients: [{number, name, address, wire, connected_ms, requests, pending, work, sent_bytes, unread_bytes, watches}], next}", \
+      "Lists this server's connections. `requests`, `work` and `sent_bytes` are totals since " \
+      "the connection opened; `work` is roughly microseconds of server time. If the result has " \
+      "`next`, pass it as `after` to get the next page.") \
+    M(SESSION_LIST, "session.list", ADMIN, , V(after, u) V(all, b), \
+      "{node, sessions: [{id, name, address, user}], next}", \
+      "The sessions that are attached at this server, and whose they are. next: as above. With " \
+      "all, every session of the cluster instead, attached or not, as {id, user}.") \
+    M(SESSION_END, "session.end", ADMIN, V(id, u), , \
+      "{zxid}", \
+      "Ends any session: its ephemeral nodes are deleted, and its locks are free after their " \
+      "lock delay.") \
+    M(TOP, "top", ADMIN, , , \
+      "{node, within_ms, paths: [{path, requests}]}", \
+      "Returns the paths that this server's clients requested most in the last full ten " \
+      "seconds, grouped by their first three components. The counts are estimated from every " \
+      "sixteenth request.") \
+    M(SLOW, "slow", ADMIN, , , \
+      "{node, requests: [{method, about, name, address, ago_ms, took_us, queued_us, disk_us, leader_changes, stalls, call, result}]}", \
+      "Returns this server's slowest requests of the last ten minutes. `queued_us` is the time " \
+      "before the request started, and `disk_us` is the log's sync time. `leader_changes` and " \
+      "`stalls` count events during the request. `call` marks a recipe call, which may have " \
+      "waited for other clients.") \
+    M(RECIPE_STATS, "recipe.stats", NAME, , , \
+      "{functions: [{name, calls, runs, waits, errors, over_budget, fuel, fuel_max, time_us, rests, rests_until_ms, last_error}]}", \
+      "Returns statistics for each recipe function since this server started. `rests_until_ms` " \
+      "is the UTC time until which the function is throttled for exceeding its budget. " \
+      "`last_error` is set for triggers.") \
+    M(RECIPE_WAITING, "recipe.waiting", ADMIN, , , \
+      "{calls: [{function, args, session, seq, since_ms, version, replaced, paths: [path]}]}", \
+      "Lists the waiting calls. Only the leader has any. `since_ms` is the UTC time since which" \
+      " the call has waited on this leader. `version` is the zxid of the recipe source that the" \
+      " call runs, or 0 for a built-in recipe.") \
+    M(RECIPE_LOG, "recipe.log", ADMIN, , , \
+      "{runs: [{function, time_ms, zxid, session, seq, fuel, args, said: [text], error, message, stack}]}", \
+      "Returns this server's most recent recipe runs that called tx:log() or failed. `args` is " \
+      "nil if the arguments are long. A trigger has `path` instead.") \
+    M(TRANSFER, "transfer", ADMIN, , V(node, u), \
+      "{leader}", \
+      "Transfers leadership to the server `node`, or by default to any server that is up to " \
+      "date. It must be sent to the leader. It returns when another server leads, or fails with" \
+      " timeout.") \
+    M(MEMBER_LIST, "member.list", NAME, , V(consistency, s), \
+      "{number, members: [{id, kind, incarnation, peer, client}], zxid}", \
+      "Returns the current membership. `kind` is voter, learner, or joining (a learner that " \
+      "becomes a voter once it has caught up). An `incarnation` of 0 means that the ID is " \
+      "reserved for a server that has not joined yet.") \
     M(MEMBER_ADD, "member.add", ADMIN, V(peer, s), V(client, s) V(id, u) V(learner, b) V(number, u), \
-      "{id, number, members, zxid}",                                                          \
-      "Keeps a place for the server that will join with this peer address. number, of all changes: "\
-      "that of the configuration to be changed; when another is in force by then, nothing is changed, "\
-      "with bad_version. So what is sent twice is not done a second time, late.")             \
-    M(MEMBER_PROMOTE, "member.promote", ADMIN, V(id, u), V(number, u), "{id, number, members, zxid}",\
-      "Lets a learner vote once it has caught up.")                                           \
-    M(MEMBER_DEMOTE, "member.demote", ADMIN, V(id, u), V(number, u) V(incarnation, u), "{id, number, members, zxid}",\
-      "Lets a voter learn only.")                                                             \
-    M(MEMBER_REMOVE, "member.remove", ADMIN, V(id, u), V(number, u) V(incarnation, u), "{id, number, members, zxid}",\
-      "Takes a server out. Asked again it is answered no_member.")                            \
-    M(MEMBER_JOIN, "member.join", SERVER, V(peer, s) V(client, s) V(incarnation, u), V(learner, b) V(number, u) V(level, u),\
-      "{id, number, members, zxid, cluster, founding}",                                       \
-      "Asked by a server without memory (tidelockd --join): its place in the cluster. level: the newest that it speaks.")\
-    M(UPGRADE, "upgrade", ADMIN, V(level, u), , "{zxid}",                                            \
-      "The level of the formats that the servers store and send each other: one above the level in force, when all of "\
-      "them speak it, else not_all_ready; or one below it.")                                  \
-    M(USER_ADD, "user.add", ADMIN, V(name, s),                                                       \
-      V(session, u) V(seq, u) V(ack, u) V(admin, b) V(note, s) V(cert, s) V(ttl_ms, u),       \
-      "{name, number, key, cluster, ca, zxid}",                                                        \
-      "A key for a user, who is there from now on; one who is there gets a further key. key is told once, and stored "\
-      "nowhere: sent again under its seq, this request gives another one for the same number. ca: PEM, of who has issued "\
-      "the servers' certificates, and cluster, their name: what clients need beside the key. cert, in place of a key: "\
-      "a URI or DNS name of the user's certificates. admin: may do everything. ttl_ms: the key ends then.")\
-    M(USER_REMOVE, "user.remove", ADMIN, V(name, s), V(session, u) V(seq, u) V(ack, u) V(key, u), "{zxid}",\
-      "A user with all keys, or one key, by its number: it counts for nothing from that zxid on, and its connections end.")\
-    M(USER_LIST, "user.list", ADMIN, , READS V(user, s),                                             \
-      "{users: [{name, rules: [text], keys: [{number, created_ms, until_ms, note, cert}]}], zxid}",\
-      "All users, or one of them, and their keys; never a secret. until_ms: UTC, when the key ends.")\
-    M(USER_ALLOW, "user.allow", NODES, V(name, s) V(rule, s), WRITES V(remove, b), "{zxid}",   \
-      "Adds a rule: \"read,write /apps/web\", \"lock /locks/web\", \"read /apps only\". remove: takes it away. Refused with "\
-      "bad_version when somebody else changed the user's rules at the same time: ask again.") \
-    M(USER_DENY, "user.deny", NODES, V(name, s) V(rule, s), WRITES V(remove, b), "{zxid}",     \
-      "The same with a rule that denies, whatever others allow.")                             \
-    M(USER_CAN, "user.can", NAME, V(name, s) V(right, s) V(path, p), READS, "{can, rule, needs, zxid}",\
-      "Whether a user has a right at a path, or may call a recipe there. rule: which allows or denies it, or nil; needs: the "\
-      "rule that it takes, or nil. Administrators may ask about all, others about themselves.")\
-    M(USER_REFUSED, "user.refused", ADMIN, , V(user, s),                                             \
-      "{node, refused: [{time_ms, user, do, path, count, needs}]}",                           \
-      "What this server has refused since it started, newest first, or would have if it were closed: ask all servers. "\
-      "needs: the rule that allows it.")                                                      \
-    M(BACKUP_READ, "backup.read", ADMIN, , V(slot, u) V(after, s), "{slot, nodes, head} or {cells, more}",\
-      "The state of this server, for `tidelock backup save`: first without a slot, which holds all that was applied here "\
-      "by then and names the slot; then by that slot a chunk with each answer, after: the last key of the chunk "\
-      "before. busy: another one is being read, or a server that lags gets a copy; stale: begin again. docs/formats.md "\
-      "has what head and cells are.")
+      "{id, number, members, zxid}", \
+      "Reserves an ID for the server that will join with this peer address. In every membership" \
+      " change, `number` is the number of the configuration to change. If another configuration" \
+      " is current, the request fails with bad_version, so a repeated request is not applied " \
+      "twice.") \
+    M(MEMBER_PROMOTE, "member.promote", ADMIN, V(id, u), V(number, u), \
+      "{id, number, members, zxid}", \
+      "Makes a learner a voter once it has caught up.") \
+    M(MEMBER_DEMOTE, "member.demote", ADMIN, V(id, u), V(number, u) V(incarnation, u), \
+      "{id, number, members, zxid}", \
+      "Makes a voter a learner.") \
+    M(MEMBER_REMOVE, "member.remove", ADMIN, V(id, u), V(number, u) V(incarnation, u), \
+      "{id, number, members, zxid}", \
+      "Removes a server from the cluster. A repeated request fails with no_member.") \
+    M(MEMBER_JOIN, "member.join", SERVER, V(peer, s) V(client, s) V(incarnation, u), V(learner, b) V(number, u) V(level, u), \
+      "{id, number, members, zxid, cluster, founding}", \
+      "Sent by a server with an empty data directory (tidelockd --join) to join the cluster. " \
+      "`level` is the newest format version that it supports.") \
+    M(UPGRADE, "upgrade", ADMIN, V(level, u), , \
+      "{zxid}", \
+      "Sets the cluster's format version. Raising it fails with not_all_ready unless every " \
+      "server supports the new version. It can be lowered only from 2 to 1.") \
+    M(USER_ADD, "user.add", ADMIN, V(name, s), V(session, u) V(seq, u) V(ack, u) V(admin, b) V(note, s) V(cert, s) V(ttl_ms, u), \
+      "{name, number, key, cluster, ca, zxid}", \
+      "Creates a key for a user, and creates the user if needed. The key is returned once and " \
+      "never stored; repeating the request with the same seq returns a new key with the same " \
+      "number. The result also has the cluster's name and, in `ca`, its CA certificate in PEM. " \
+      "With `cert`, a URI or DNS name in the user's certificates replaces the key. `admin` " \
+      "grants every permission. The key expires after `ttl_ms`.") \
+    M(USER_REMOVE, "user.remove", ADMIN, V(name, s), V(session, u) V(seq, u) V(ack, u) V(key, u), \
+      "{zxid}", \
+      "Removes a user with all of its keys, or only the key with the number `key`. The keys are" \
+      " invalid from the returned zxid on, and their connections are closed.") \
+    M(USER_LIST, "user.list", ADMIN, , READS V(user, s), \
+      "{users: [{name, rules: [text], keys: [{number, created_ms, until_ms, note, cert}]}], zxid}", \
+      "Lists all users, or one user, with their rules and keys. It never returns a secret. " \
+      "`until_ms` is the UTC time at which a key expires.") \
+    M(USER_ALLOW, "user.allow", NODES, V(name, s) V(rule, s), WRITES V(remove, b), \
+      "{zxid}", \
+      "Adds a rule, such as \"read,write /apps/web\", \"lock /locks/web\" or \"read /apps " \
+      "only\". With `remove`, it removes the rule. If another client changed the user's rules " \
+      "at the same time, it fails with bad_version and can be retried.") \
+    M(USER_DENY, "user.deny", NODES, V(name, s) V(rule, s), WRITES V(remove, b), \
+      "{zxid}", \
+      "Adds or removes a deny rule, with the same arguments as user.allow. A deny rule " \
+      "overrides every allow rule.") \
+    M(USER_CAN, "user.can", NAME, V(name, s) V(right, s) V(path, p), READS, \
+      "{can, rule, needs, zxid}", \
+      "Returns whether a user has a permission on a path, or may call a recipe there. `rule` is" \
+      " the rule that decides it, or nil. `needs` is the missing rule, or nil. Administrators " \
+      "may check any user, and other users only themselves.") \
+    M(USER_REFUSED, "user.refused", ADMIN, , V(user, s), \
+      "{node, refused: [{time_ms, user, do, path, count, needs}]}", \
+      "Lists the requests that this server has denied since it started, newest first, including" \
+      " those that it would deny with access = closed. Each server has its own list. `needs` is" \
+      " the rule that would allow the request.") \
+    M(BACKUP_READ, "backup.read", ADMIN, , V(slot, u) V(after, s), \
+      "{slot, nodes, head} or {cells, more}", \
+      "Reads this server's state for `tidelock backup save`. The first request has no `slot`; " \
+      "it pins a snapshot and returns the snapshot's slot. Each later request passes that slot," \
+      " with the last key of the previous chunk as `after`, and returns one chunk. It fails " \
+      "with busy while another backup or a snapshot transfer runs, and with stale if the backup" \
+      " must start again. docs/internals/formats.md describes `head` and `cells`.")
 /* clang-format on */
 
 enum method {

@@ -62,6 +62,7 @@ static const char introduction[] =
     "| `index` | For `multi`: the zero-based index of the failed op, or -1 if a guard in the options failed. |\n"
     "| `value` | For `call` and `query`: the details that the recipe provided, if any. |\n"
     "| `retry_ms` | For `busy`: how long to wait before retrying. |\n"
+    "| `persistent` | For `busy` and `disk_full`: true if a retry would fail on every server until something is freed. |\n"
     "| `min`, `max` | For `bad_protocol`: the protocol versions that the server supports. |\n"
     "\n"
     "A `stat` is a map with these fields:";
@@ -157,6 +158,31 @@ static const char moved[] =
     "    [2, \"moved\", [session]]\n"
     "\n"
     "Further requests for the session on the previous connection fail with `not_attached`.\n";
+
+static const char losses[] =
+    "\n"
+    "## Lost sessions and grants\n"
+    "\n"
+    "When a session expires or an administrator ends it, its connection receives:\n"
+    "\n"
+    "    [2, \"session_ended\", [session]]\n"
+    "\n"
+    "After a `grant.watch` for a session, the connection also receives this notification\n"
+    "whenever an ephemeral node of that session is deleted while the session lives:\n"
+    "\n"
+    "    [2, \"ephemeral_deleted\", [session, path, czxid, by_owner]]\n"
+    "\n"
+    "`by_owner` is true if the session itself deleted the node, for example by releasing a\n"
+    "lock. Neither notification is repeated after a reconnect. `session.attach` then reports\n"
+    "a session that has ended, and the client repeats `grant.watch` for each grant it holds.\n"
+    "\n"
+    "## Abandoning a rejected write\n"
+    "\n"
+    "Later writes of a session may wait for the `seq` of a write that failed with `busy` or\n"
+    "`disk_full`. To stop retrying such a write, send it again with the option `abandon`, and\n"
+    "repeat that until it gets a final response. `cancelled` (or `guard_failed`, from a\n"
+    "leader older than 0.3.0) means that the write had no effect and never will. Any other\n"
+    "final response is the result of an earlier copy of the write.\n";
 
 static const char members[] =
     "\n"
@@ -288,6 +314,7 @@ void rpc_print_protocol(struct buf *out)
     buf_put_text(out, introduction_end);
     buf_put_text(out, watches);
     buf_put_text(out, moved);
+    buf_put_text(out, losses);
     buf_put_text(out, members);
     buf_put_text(out, growth);
     put_limits(out);

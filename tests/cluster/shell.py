@@ -153,8 +153,8 @@ def lines_from_a_pipe_are_obeyed() -> None:
 @rule
 def what_cannot_be_done_is_told_and_the_next_line_counts() -> None:
     for line, part in (("get 'x", "a ' is not closed"), ("frob", "unknown command 'frob'"),
-                       ("cd /none", "no node at this path"), ("cd a b", "one path"),
-                       ("get /none", "no node at this path"), ("lua x y", "syntax error"),
+                       ("cd /none", "node does not exist"), ("cd a b", "one path"),
+                       ("get /none", "node does not exist"), ("lua x y", "syntax error"),
                        ("lua error('oh')", "oh"), ("shell", "one already"),
                        ("lua for i = 1, 2 do", "middle of a statement"),
                        ("get " + 5000 * "x", "1024 are the most")):

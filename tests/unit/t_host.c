@@ -51,9 +51,9 @@ static void a_recipe_answers_with_a_value(void)
 static void an_unknown_recipe_or_function_is_refused_by_name(void)
 {
     fresh();
-    STR(call("nothing.f", "nil"), "no_recipe: there is no recipe of this name: nothing");
-    STR(call("../x.f", "nil"), "no_recipe: there is no recipe of this name: ");
-    STR(call("a/b.f", "nil"), "no_recipe: there is no recipe of this name: a/b");
+    STR(call("nothing.f", "nil"), "no_recipe: the recipe does not exist: nothing");
+    STR(call("../x.f", "nil"), "no_recipe: the recipe does not exist: ");
+    STR(call("a/b.f", "nil"), "no_recipe: the recipe does not exist: a/b");
     bench_recipe_put(&b, "r", bytes_str("return { _in = pairs, cancel = pairs, n = 5 }"));
     OK(has(call("r.f", "nil"), "no_function: "));
     OK(has(call("r.n", "nil"), "no_function: "));
@@ -248,7 +248,7 @@ static void create_takes_its_options(void)
 static void what_the_tree_refuses_ends_the_call_with_its_code(void)
 {
     fresh();
-    STR(run("tx:set('/none', 'x')"), "no_node: r:1: /none: there is no node at this path");
+    STR(run("tx:set('/none', 'x')"), "no_node: r:1: /none: the node does not exist");
     OK(has(run("tx:create('/none/x')"), "no_node: "));
     OK(has(run("tx:create('/a') tx:create('/a')"), "node_exists: "));
     OK(has(run("tx:create('/a') tx:set('/a', 'x', { version = 9 })"), "bad_version: "));

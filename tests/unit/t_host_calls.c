@@ -265,7 +265,7 @@ static void a_refused_place_leaves_nothing(void)
     bench_session_open(&b, 8);
     put("o", LINE);
     STR(call("o.noted", "'/q'"),
-        "[false, \"/q/calls/s7-1: a node stands at this path already\", false]");
+        "[false, \"/q/calls/s7-1: the node already exists\", false]");
     b.ops_max = 1024;
     for (int left = 0; left < 5; left++) {
         char args[8];
