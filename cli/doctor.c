@@ -63,7 +63,7 @@ static void look_at_margin(struct findings *f)
     } else if (voters < 3) {
         snprintf(what, sizeof what, "a cluster of %d has no server to spare", voters);
         find(f, 1, what,
-             "add servers, to three or five: tidelockd --join (docs/servers.md)");
+             "add servers, to three or five: tidelockd --join (docs/operations/membership.md)");
     } else {
         find(f, BAD, "the next failure is an outage",
              "bring back the servers that are away: tidelock status");
@@ -84,7 +84,7 @@ static void look_at_versions(struct findings *f)
             continue;
         snprintf(what, sizeof what, "server %u runs version %s, and server %u runs %s",
                  (unsigned) first->node, first->version, (unsigned) p->node, p->version);
-        find(f, 1, what, "finish the upgrade: docs/upgrading.md");
+        find(f, 1, what, "finish the upgrade: docs/operations/upgrading.md");
         return;
     }
     if (first == NULL) return;

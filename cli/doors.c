@@ -10,7 +10,7 @@ bool door_is_open(const struct probe *p, struct door *d)
              "server %u is open: whoever can reach it reads and writes everything",
              (unsigned) p->node);
     d->to_do =
-        "close it: docs/access.md; or let it listen on an address of this machine only";
+        "close it: docs/operations/security.md; or let it listen on an address of this machine only";
     return true;
 }
 

@@ -55,7 +55,7 @@
 #define MOVE_HELP                                                                           \
     "Both may be in use meanwhile: run this again for what has changed since. Ephemeral nodes\n" \
     "are left out. Access lists are copied, for which $TIDELOCK_ZOOKEEPER_AUTH can hold\n" \
-    "NAME:PASSWORD, best of ZooKeeper's super user. docs/zookeeper.md has more."
+    "NAME:PASSWORD, best of ZooKeeper's super user. docs/clients/zookeeper.md has more."
 
 #define UPGRADE_STATUS_HELP                                                                 \
     "Until `tidelock upgrade finish`, upgraded servers write only formats that the previous\n" \

@@ -167,7 +167,7 @@ typedef enum tl_reads {
 } tl_reads;
 
 typedef struct tl_options {
-    const char *servers;         /* "host:port,[::1]:7400,unix:/path"; "local:": docs/local.md */
+    const char *servers;         /* "host:port,[::1]:7400,unix:/path"; "local:": docs/clients/embedded-server.md */
     const char *cluster;         /* NULL: any */
     uint32_t timeout_ms;         /* of one call; 0 = 10,000; TL_FOREVER */
     uint32_t session_timeout_ms; /* 0 = no session; else 1,000 .. 600,000 */
@@ -478,7 +478,7 @@ bool tl_value_item(const void *value, size_t value_len, const char *name, size_t
 /* --- the service --- */
 
 /* What it tells of itself, as a map that the functions above read, with the members that
- * docs/protocol.md lists: "status" (of the server at hand: "role", "leader", "zxid"...),
+ * docs/reference/protocol.md lists: "status" (of the server at hand: "role", "leader", "zxid"...),
  * "member.list" ("members", an array of maps) and "quota.list" ("quotas"; their paths are
  * full ones, whatever the client's prefix). */
 int tl_status(tl_client *c, void **value, size_t *value_len);

@@ -65,7 +65,7 @@ void machine_fini(struct machine *m);
 /* What all runs of a turn may cost together, a part of one run's budget: near 3 ms. The run
  * that goes over it is the last of its turn. So the loop sees its heartbeats and everybody
  * else's requests in time, also on a machine that has other things to do
- * (docs/performance.md). */
+ * (docs/internals/benchmarks.md). */
 enum {
     TURN_FUEL_MAX = SCRIPT_FUEL_MAX / 4,
     FUEL_OF_A_US = 100, /* what reads below the cache take of it */

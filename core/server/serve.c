@@ -224,7 +224,7 @@ static void say_listening(const struct serving *s)
     log_line(
         LOG_WARN, "server",
         "msg=\"whoever reaches the client port may read and write everything\" access=%s "
-        "to_do=\"give clients names and set access = closed: docs/access.md\"",
+        "to_do=\"give clients names and set access = closed: docs/operations/security.md\"",
         access_mode_name(s->config->access));
 }
 

@@ -7,7 +7,7 @@
  *     accept 1.1 red to 1 2         phase 2: please accept this value at ballot 1.1
  *
  * A ballot is a round and the proposer's number. Which value to propose is yours to decide:
- * it is the whole art. docs/how-it-works.md plays the classic games. */
+ * it is the whole art. docs/concepts/paxos-tutorial.md plays the classic games. */
 #include <stdio.h>
 #include <stdlib.h>
 

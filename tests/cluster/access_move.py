@@ -1,6 +1,6 @@
 """access_move.py -- a running open cluster becomes a closed one, and no client has an error.
 
-Method: three machines (tests/lib/machines.py) go the steps of docs/access.md, "A cluster that
+Method: three machines (tests/lib/machines.py) go the steps of docs/operations/security.md, "A cluster that
 runs", one server at a time. A program without a name works until it has been given an access
 file, and then one with that file until the end; each ends at its first error.
 """

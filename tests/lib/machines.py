@@ -146,7 +146,7 @@ class Machine:
 
 
 def configuration(number: int, of: int) -> str:
-    """As docs/production.md has it edited."""
+    """As docs/operations/deploy.md has it edited."""
     members = ", ".join("%d=10.0.0.%d:7401" % (i, i) for i in range(1, of + 1))
     return ("id = %d\ndata = /var/lib/tidelock\nclient = 10.0.0.%d:7400\npeer = 10.0.0.%d:7401\n"
             "members = %s\nfound-or-join = yes\n" % (number, number, number, members))

@@ -1,7 +1,7 @@
 """tidelock.py -- what tests of real processes stand on: MessagePack, connections, sessions,
 clusters on this machine, and TAP.
 
-Only the standard library. It knows the wire from docs/protocol.md and shares no code with
+Only the standard library. It knows the wire from docs/reference/protocol.md and shares no code with
 the server or the C client, so that a mistake in theirs is not repeated here. Every process
 and file that it makes is gone when the program ends, however it ends (but for SIGKILL).
 """

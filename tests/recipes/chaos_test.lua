@@ -1,4 +1,4 @@
--- The rules of docs/recipes.md as a plain model, and random programs that must do the same in both.
+-- The rules of docs/recipes/tutorial.md as a plain model, and random programs that must do the same in both.
 local INNER <const> = [[
 local inner = { on = { { path = "/a/*", react = "_also" } } }
 function inner.run(tx, program)

@@ -1,4 +1,4 @@
-/* t_health.c -- what a server says of itself in each state: docs/operations.md has the
+/* t_health.c -- what a server says of itself in each state: docs/operations/monitoring.md has the
  * table. */
 #include "core/server/admin/health.h"
 #include "tests/lib/tap.h"

@@ -1,5 +1,5 @@
 # Alerts for Prometheus: name this file under rule_files. One who is woken reads `summary`, and finds
-# what to do in docs/production.md.
+# what to do in docs/operations/monitoring.md.
 groups:
   - name: tidelock
     rules:

@@ -1,4 +1,4 @@
-/* metrics.h -- everything that /metrics tells, in one table: the text, docs/metrics.md and
+/* metrics.h -- everything that /metrics tells, in one table: the text, docs/reference/metrics.md and
  * `tidelockd --print-metrics` are made of it.
  *
  * A name ends in its unit (seconds, bytes, slots), or counts, or is 0 or 1. No label may
@@ -119,7 +119,7 @@ void metrics_value(struct metrics_out *o, const struct admin *a);
 
 /* All of them, in the text format that Prometheus reads. */
 void metrics_write(struct buf *out, const struct admin *a);
-/* The table as Markdown: docs/metrics.md. */
+/* The table as Markdown: docs/reference/metrics.md. */
 void metrics_print(struct buf *out);
 
 #endif

@@ -1,6 +1,6 @@
 /* zookeeper_wire.h -- ZooKeeper's client protocol: core/jute as bytes, and what its servers
  * do for clients that know no other way out, which is to close the connection.
- * docs/zookeeper.md has what differs from them. */
+ * docs/clients/zookeeper.md has what differs from them. */
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_ZOOKEEPER_WIRE_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_ZOOKEEPER_WIRE_H
 
