@@ -214,10 +214,29 @@ static void write_rest(struct archive *a)
     on_work(&a->work);
 }
 
+/* For a server that stops before it has found the end of the archive. The thread may be
+ * searching for it in `a` right now, so this uses a separate structure. */
+static void find_end_and_write_rest(const struct archive *a)
+{
+    struct archive rest = { .config = a->config, .driver = a->driver };
+
+    rest.timer.loop = a->timer.loop;
+    rest.work.data = &rest;
+    snprintf(rest.folder, sizeof rest.folder, "%s", a->folder);
+    rest.there = archived_last(rest.folder, driver_founding(a->driver));
+    on_looked(&rest);
+    write_rest(&rest);
+    archive_fini(&rest);
+}
+
 void archive_close(struct archive *a)
 {
     if (a->driver == NULL) return;
-    write_rest(a);
+    if (a->next == 0) {
+        find_end_and_write_rest(a);
+    } else {
+        write_rest(a);
+    }
     a->driver = NULL;
     uv_close((uv_handle_t *) &a->timer, NULL);
 }
