@@ -87,10 +87,25 @@ static void those_who_ask_for_much_leave_room_for_one_that_comes(void)
     IS(share_of(MAX, MAX + 100, 0), 0);
 }
 
+static void one_user_cannot_spend_the_turn_of_others(void)
+{
+    struct share user = { 0 };
+
+    fresh();
+    share_of_user_spend(&all, &user, share_spend(&all, &modest, 0));
+    OK(!share_of_user_is_over(&all, &user));
+    for (int i = 0; i < 3; i++) share_of_user_spend(&all, &user, share_spend(&all, &greedy, 1 << 20));
+    OK(share_of_user_is_over(&all, &user));
+    OK(!shares_are_over(&all, true));
+    shares_next_turn(&all);
+    OK(!share_of_user_is_over(&all, &user));
+}
+
 int main(void)
 {
     TEST(a_slice_ends_and_leaves_the_turn_to_others);
     TEST(a_turn_ends_for_all);
+    TEST(one_user_cannot_spend_the_turn_of_others);
     TEST(who_comes_last_has_half_of_the_turn);
     TEST(the_next_turn_gives_everybody_a_slice_again);
     TEST(a_long_answer_costs_more_than_a_short_one);

@@ -1,0 +1,240 @@
+/* t_user_shares.c -- the leader's ledger of what each user holds, one rule a test.
+ *
+ * Method: the resolver's rig, closed by hand, with the users `anybody` and `other`. Every
+ * test ends by counting everything again (shares_check()). */
+#include "core/base/errors.h"
+#include "core/machine/shares.h"
+#include "tests/lib/resolver_rig.h"
+#include "tests/lib/tap.h"
+
+enum { OTHER = 7, SESSIONS = 2, CALLS = 3 };
+
+static struct rig g;
+static struct user_shares shares;
+
+static int code_of(uint64_t tag)
+{
+    rig_settle(&g);
+    return rig_answer(&g, tag)->code;
+}
+
+static void put(const char *path, const char *data)
+{
+    const struct want want = { .kind = WANT_CREATE,
+                               .path = bytes_str(path),
+                               .data = bytes_str(data),
+                               .flags = TX_PARENTS };
+
+    IS(code_of(rig_want(&g, (struct rig_id){ 0 }, &want)), 0);
+}
+
+static void begin(void)
+{
+    rig_init(&g, 1);
+    put(ACCESS_USERS "/anybody", "allow read create write delete /");
+    put(ACCESS_USERS "/other", "allow read create write delete /");
+    put(ACCESS_KEYS "/7", "user other");
+    shares = (struct user_shares){
+        .max = { [SHARE_SESSIONS] = SESSIONS, [SHARE_WAITING_CALLS] = CALLS }
+    };
+    g.resolver->shares = &shares;
+    g.resolver->rights.mode = ACCESS_CLOSED;
+    g.by = WHO_ANYBODY;
+}
+
+static void end(void)
+{
+    rig_settle(&g);
+    shares_check(g.resolver);
+    rig_fini(&g);
+}
+
+static uint64_t open_ask(void)
+{
+    return rig_submit(&g, &(struct request){ .kind = REQUEST_SESSION_OPEN,
+                                             .timeout_ms = 5000,
+                                             .secret = BYTES_LIT("0123456789abcdef") });
+}
+
+static bool is_rejected(uint64_t tag, const char *start)
+{
+    return code_of(tag) == ERR_BUSY &&
+           bytes_begin_with(rig_answer(&g, tag)->message, bytes_str(start));
+}
+
+static bool open_is_rejected(void)
+{
+    return is_rejected(open_ask(), "busy: limit user-sessions-max reached: user anybody ");
+}
+
+static uint64_t wait_for(uint64_t session, uint64_t seq, const char *path)
+{
+    return rig_call(&g, (struct rig_id){ session, seq }, "any.read", path);
+}
+
+static void a_session_counts_until_it_is_closed_or_expires(void)
+{
+    begin();
+    const uint64_t first = rig_open(&g);
+
+    rig_open(&g);
+    OK(open_is_rejected());
+    IS(shares.hits[SHARE_SESSIONS].count, 1);
+    IS(code_of(rig_close(&g, first)), 0);
+    IS(code_of(open_ask()), 0);
+    OK(open_is_rejected());
+    rig_pass(&g, 6000);
+    for (int i = 0; i < SESSIONS; i++) IS(code_of(open_ask()), 0);
+    end();
+}
+
+static void other_users_and_administrators_are_not_affected(void)
+{
+    begin();
+    for (int i = 0; i < SESSIONS; i++) rig_open(&g);
+    g.by = OTHER;
+    IS(code_of(open_ask()), 0);
+    g.by = WHO_ADMIN;
+    for (int i = 0; i <= SESSIONS; i++) IS(code_of(open_ask()), 0);
+    end();
+}
+
+static void no_share_applies_unless_the_cluster_is_closed(void)
+{
+    for (enum access_mode mode = ACCESS_OPEN; mode < ACCESS_CLOSED; mode++) {
+        begin();
+        g.resolver->rights.mode = mode;
+        for (int i = 0; i <= SESSIONS; i++) IS(code_of(open_ask()), 0);
+        end();
+    }
+}
+
+static void a_new_leader_counts_the_chosen_sessions_only(void)
+{
+    begin();
+    rig_open(&g);
+    open_ask(); /* lost with the reign */
+    rig_new_reign(&g, 0);
+    IS(code_of(open_ask()), 0);
+    OK(open_is_rejected());
+    end();
+}
+
+static void an_open_waits_until_a_new_leader_has_counted_all_sessions(void)
+{
+    begin();
+    g.by = WHO_ADMIN;
+    for (int i = 0; i < 2500; i++) open_ask(); /* more than a leader takes over at once */
+    g.by = WHO_ANYBODY;
+    const uint64_t first = rig_open(&g);
+
+    rig_open(&g);
+    rig_new_reign(&g, 0);
+    IS(code_of(rig_close(&g, first)), 0); /* before it was counted */
+    rig_new_reign(&g, 0);
+    g.patient = true;
+    open_ask();
+    IS(g.code, ERR_PENDING);
+    while (!g.resolver->renewals.loaded) rig_pass(&g, 1);
+    IS(code_of(open_ask()), 0);
+    OK(open_is_rejected());
+    end();
+}
+
+static void a_rejected_call_does_not_block_its_session(void)
+{
+    begin();
+    const uint64_t one = rig_open(&g), two = rig_open(&g);
+
+    for (uint64_t seq = 1; seq <= CALLS; seq++) wait_for(one, seq, "/x");
+    OK(is_rejected(wait_for(two, 1, "/x"), "busy: limit user-waiting-calls-max reached"));
+    OK(is_rejected(wait_for(two, 1, "/x"), "busy: limit user-waiting-calls-max reached"));
+    IS(code_of(rig_call(&g, (struct rig_id){ two, 2 }, "any.echo", "1")), 0);
+    IS(code_of(rig_cancel(&g, (struct rig_id){ one, 1 })), 0);
+    const uint64_t admitted = wait_for(two, 3, "/x");
+
+    put("/x", "1");
+    IS(code_of(admitted), 0);
+    end();
+}
+
+static void waiting_calls_are_limited_in_bytes(void)
+{
+    char path[600] = "/";
+
+    begin();
+    shares.max[SHARE_WAITING_BYTES] = 1000;
+    memset(path + 1, 'x', sizeof path - 2);
+    const uint64_t session = rig_open(&g);
+
+    IS(code_of(wait_for(session, 1, path)), 1);
+    OK(is_rejected(wait_for(session, 2, path),
+                   "busy: limit user-waiting-bytes-max reached"));
+    IS(code_of(wait_for(session, 3, "/x")), 1);
+    end();
+}
+
+static void held_requests_count_once(void)
+{
+    uint64_t held[CALLS];
+
+    begin();
+    const uint64_t session = rig_open(&g);
+
+    for (uint64_t i = 0; i < CALLS; i++) held[i] = wait_for(session, 2 + i, "/x");
+    IS(code_of(wait_for(session, 2 + CALLS, "/x")), ERR_BUSY);
+    shares_check(g.resolver);
+    rig_call(&g, (struct rig_id){ session, 1 }, "any.echo", "1");
+    for (int i = 0; i < CALLS; i++) IS(code_of(held[i]), 1); /* they wait now */
+    IS(code_of(rig_close(&g, session)), 0);
+    end();
+}
+
+static void a_call_resent_too_often_answers_its_oldest_copy(void)
+{
+    begin();
+    const uint64_t session = rig_open(&g);
+
+    wait_for(session, 1, "/x");
+    const uint64_t oldest = wait_for(session, 1, "/x");
+
+    for (int i = 0; i < CALL_ASKERS_MAX; i++) IS(code_of(wait_for(session, 1, "/x")), 1);
+    IS(code_of(oldest), ERR_BUSY);
+    end();
+}
+
+static void a_mass_wake_up_does_not_delay_another_users_call(void)
+{
+    enum { MANY = 5 * USER_READY_CALLS_MAX };
+    uint64_t tags[MANY];
+
+    begin();
+    shares.max[SHARE_WAITING_CALLS] = MANY;
+    const uint64_t session = rig_open(&g);
+
+    for (uint64_t i = 0; i < MANY; i++) tags[i] = wait_for(session, 1 + i, "/x");
+    g.by = OTHER;
+    const uint64_t other = wait_for(rig_open(&g), 1, "/x");
+
+    put("/x", "1");
+    OK(g.answers[other].count == 1);
+    OK(g.answers[other].zxid < g.answers[tags[USER_READY_CALLS_MAX]].zxid);
+    for (int i = 1; i < MANY; i++)
+        OK(g.answers[tags[i - 1]].zxid < g.answers[tags[i]].zxid);
+    end();
+}
+
+int main(void)
+{
+    TEST(a_session_counts_until_it_is_closed_or_expires);
+    TEST(other_users_and_administrators_are_not_affected);
+    TEST(no_share_applies_unless_the_cluster_is_closed);
+    TEST(a_new_leader_counts_the_chosen_sessions_only);
+    TEST(an_open_waits_until_a_new_leader_has_counted_all_sessions);
+    TEST(a_rejected_call_does_not_block_its_session);
+    TEST(waiting_calls_are_limited_in_bytes);
+    TEST(held_requests_count_once);
+    TEST(a_call_resent_too_often_answers_its_oldest_copy);
+    TEST(a_mass_wake_up_does_not_delay_another_users_call);
+    return tap_done();
+}
