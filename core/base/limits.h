@@ -76,8 +76,8 @@
 #define USER_WAITING_CALLS_MAX   16384u
 #define USER_WAITING_BYTES_MAX   (16u << 20)
 #define USER_RESULT_BYTES_MAX    (64u << 20)
-#define USER_REQUESTS_MAX        8192u /* these two only pause a user; others wait for */
-#define USER_REQUEST_BYTES_MAX   (4u << 20) /* ... what it has in flight, so they are small */
+#define USER_REQUESTS_MAX        8192u      /* these two only pause a user, and are small */
+#define USER_REQUEST_BYTES_MAX   (1u << 20) /* because others wait behind what is in flight */
 #define USER_OUTPUT_BYTES_MAX    (64u << 20)
 #define USER_REQUESTS_PER_SECOND 200000u
 #define USER_READY_CALLS_MAX     LIMIT(8u, 2u) /* woken calls of one user ahead of another's */

@@ -96,10 +96,13 @@ class Secured:
         assert not check or done.returncode == 0, "%s: %s" % (" ".join(words), done.stdout)
         return done.returncode, done.stdout
 
-    def metric(self, name: str, server: int = 0) -> int:
+    def metrics(self, server: int) -> str:
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         with opener.open("http://%s/metrics" % self.admin_ports[server], timeout=20) as page:
-            text = page.read().decode()
+            return str(page.read().decode())
+
+    def metric(self, name: str, server: int = 0) -> int:
+        text = self.metrics(server)
         return int(re.findall(r"^tidelock_%s (\d+)$" % re.escape(name), text, re.M)[0])
 
     def hits(self, key: str) -> int:

@@ -201,7 +201,8 @@ void named_turn(struct service *s)
 
     const struct replica_status status = driver_status(s->driver);
 
-    /* A request that waits for a new cluster's first transaction runs at its initial level. */
+    /* A request that waits for a new cluster's first transaction runs at its initial level.
+     */
     s->names_travel = status.level.number > LEVEL_FIRST || status.zxid == 0;
     if (!s->names_travel) return;
     const uint64_t changed =

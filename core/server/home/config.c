@@ -133,7 +133,8 @@ static int input_check(struct source *s, const struct os_input *in, const char *
     case OS_INPUT_FAILED:
         return file_fail(s->file, in->error, s->why);
     case OS_INPUT_TOO_LARGE:
-        return refuse(s, "the file", "is larger than 1 MiB: check the path given to --config");
+        return refuse(s, "the file",
+                      "is larger than 1 MiB: check the path given to --config");
     case OS_INPUT_LINE_TOO_LONG:
         return refuse(s, "this line", "is too long");
     case OS_INPUT_NOT_TEXT:
@@ -141,7 +142,8 @@ static int input_check(struct source *s, const struct os_input *in, const char *
     case OS_INPUT_END:
         break;
     }
-    if (s->line == 1 && is_wide(line)) return refuse(s, "the file", "is UTF-16: save it as UTF-8");
+    if (s->line == 1 && is_wide(line))
+        return refuse(s, "the file", "is UTF-16: save it as UTF-8");
     if (in->status != OS_INPUT_NOT_TEXT) return 0;
     return refuse(s, "this line", "contains a NUL byte: save the file as UTF-8 text");
 }
@@ -160,7 +162,8 @@ static int file_read(struct config *c, const char *path, char *why)
 
         s.line++;
         code = input_check(&s, &in, text);
-        if (code == 0 && read) code = line_read(c, &s, s.line == 1 ? mark_skip(text) : text);
+        if (code == 0 && read)
+            code = line_read(c, &s, s.line == 1 ? mark_skip(text) : text);
     }
     buf_fini(&line);
     fclose(in.file);

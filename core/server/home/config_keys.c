@@ -444,7 +444,7 @@ static const struct config_key keys[] = {
       "requests of one user in flight on this server; 0: no limit [8192]",
       AT(user_max[SHARE_REQUESTS]), .max = USER_SHARE_MAX },
     { "user-request-bytes-max", CONFIG_NUMBER,
-      "size of the requests of one user in flight on this server; 0: no limit [4194304]",
+      "size of the requests of one user in flight on this server; 0: no limit [1048576]",
       AT(user_max[SHARE_REQUEST_BYTES]), .max = USER_SHARE_MAX },
     { "user-output-bytes-max", CONFIG_NUMBER,
       "responses that one user has not read from this server; 0: no limit [67108864]",
