@@ -16,6 +16,7 @@ foreach(source ${unit_tests})
   add_test(NAME ${name} COMMAND ${name})
 endforeach()
 add_dependencies(t_local tidelock-local)
+add_dependencies(t_lock_watch tidelock-local)
 # They run in the simulator's world.
 foreach(name t_second_wire t_zookeeper t_zookeeper_any t_zookeeper_rights
              t_zookeeper_details t_zookeeper_many t_zookeeper_storm)

@@ -1,0 +1,82 @@
+/* t_quarantine.c -- how servers share quarantined requests, and when an entry expires.
+ * tests/cluster/quarantine.py has the real crashes.
+ *
+ * Method: the rig of tests/lib/replica_rig.h. Server 1 leads. */
+#include "core/base/errors.h"
+#include "tests/lib/replica_rig.h"
+#include "tests/lib/tap.h"
+
+static struct trio *t;
+
+static uint64_t fingerprint_of_call(const char *path)
+{
+    return work_fingerprint(&(struct guarded_work){ .stage = "call",
+                                                    .recipe = BYTES_LIT("any"),
+                                                    .operation = BYTES_LIT("wait"),
+                                                    .content = bytes_str(path) });
+}
+
+/* The call returns at once if the node exists. */
+static int call(uint32_t id, const char *path)
+{
+    const uint64_t tag = trio_call(t, id, trio_open(t, id, 10000), 1, path);
+
+    trio_settle(t);
+    IS(t->answers[tag].count, 1);
+    return t->answers[tag].result.code;
+}
+
+static void begin(void)
+{
+    t = trio_new(3);
+    trio_lead(t, 1);
+    trio_write(t, 1, "/bad", BYTES_LIT(""));
+    trio_write(t, 1, "/good", BYTES_LIT(""));
+}
+
+static void the_next_leader_rejects_the_request_until_its_entry_expires(void)
+{
+    begin();
+    replica_quarantine_add(trio_replica(t, 1), fingerprint_of_call("/bad"), 20000);
+    trio_settle(t);
+    trio_crash(t, 1);
+    trio_lead(t, 2);
+    IS(call(3, "/bad"), ERR_QUARANTINED);
+    IS(call(3, "/good"), 0);
+    trio_pass(t, 20000);
+    IS(call(3, "/bad"), 0);
+    trio_free(t);
+}
+
+static void a_server_that_missed_the_entry_gets_it_when_it_reconnects(void)
+{
+    begin();
+    replica_quarantine_add(trio_replica(t, 2), fingerprint_of_call("/bad"), 20000);
+    trio_drop_all(t);
+    IS(call(1, "/bad"), 0);
+    trio_peer_up(t, 2, 1);
+    trio_settle(t);
+    IS(call(1, "/bad"), ERR_QUARANTINED);
+    trio_free(t);
+}
+
+static void a_full_quarantine_forgets_the_entry_that_expires_first(void)
+{
+    struct guarded_work work = { .stage = "write" };
+    struct quarantine q = { 0 };
+
+    quarantine_add(&q, work_fingerprint(&work), 100);
+    for (uint64_t i = 1; i < QUARANTINE_MAX; i++) quarantine_add(&q, i, 100 + i);
+    OK(!quarantine_enter(&q, &work));
+    quarantine_add(&q, QUARANTINE_MAX, 1000);
+    IS(q.count, QUARANTINE_MAX);
+    OK(quarantine_enter(&q, &work));
+}
+
+int main(void)
+{
+    TEST(the_next_leader_rejects_the_request_until_its_entry_expires);
+    TEST(a_server_that_missed_the_entry_gets_it_when_it_reconnects);
+    TEST(a_full_quarantine_forgets_the_entry_that_expires_first);
+    return tap_done();
+}
