@@ -189,6 +189,7 @@ def on_full_disks_a_holder_gets_the_error_and_releases_while_a_call_waits() -> N
         assert done.returncode != 0 and "disk_full" in done.stderr, done.stderr
         go_on_without_room(c, 0, 20)
         same(holder.do("return assert(l:release())"), "true", "the release")
+        same(refusal(c, "session.end", session), "ok", "an administrator's session.end")
     holder.kill()
     disks.end()
 

@@ -18,15 +18,17 @@ PROGRAM = os.path.join(os.environ["TIDELOCK_BUILD"], "tests", "tidelockd-crashin
 
 
 class Supervised:
-    def __init__(self, count, *flags) -> None:  # type: ignore[no-untyped-def]
+    def __init__(self, count, *flags, over_sockets=False) -> None:  # type: ignore[no-untyped-def]
         self.folder, self.flags = make_folder(), flags
-        self.addresses = ["127.0.0.1:%d" % free_port() for _ in range(count)]
+        self.ports = ["127.0.0.1:%d" % free_port() for _ in range(count)]
+        sockets = ["unix:%s/%d/admin.sock" % (self.folder, i) for i in range(count)]
+        self.addresses = sockets if over_sockets else self.ports
         self.members = ",".join("%d=127.0.0.1:%d" % (i + 1, free_port()) for i in range(count))
         self.servers = [self.start(i) for i in range(count)]
 
     def start(self, i: int) -> Server:
         return Server("--id", str(i + 1), "--members", self.members, "--admin", "off",
-                      "--client", self.addresses[i], "--data", "%s/%d" % (self.folder, i),
+                      "--client", self.ports[i], "--data", "%s/%d" % (self.folder, i),
                       *self.flags, log="%s/%d.log" % (self.folder, i), program=PROGRAM)
 
     def crashed(self) -> list[int]:
@@ -131,6 +133,18 @@ def a_trigger_that_crashes_when_a_node_expires_is_skipped() -> None:
     trio.restart_one()
     wait_for(lambda: error_of(session.insist, "stat", "/expires") == "no_node", "it expires")
     same(trio.crashed(), [], "crashed servers")
+
+
+@rule
+def servers_that_use_tls_quarantine_a_request_too() -> None:
+    folder = make_folder()
+    subprocess.run([TIDELOCK, "cert", "new", "prod"], cwd=folder, check=True,
+                   stdout=subprocess.DEVNULL)
+    secured = Supervised(3, "--cluster", "prod", "--tls", folder + "/server.pem",
+                         "--access", "closed", over_sockets=True)
+    same(error_of(secured.session().write, "call", "lock.acquire",
+                  {"path": "/crash_in_call_by_heap"}), "quarantined")
+    secured.restart_one()
 
 
 @rule
