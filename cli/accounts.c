@@ -225,8 +225,9 @@ static void tell_differing(const struct accounts *a, const char *command)
         report_note(
             command, "the state on the disk of server %u is not what was written there: %s",
             (unsigned) one->node,
-            alone ? "restore a backup (docs/operations/backup-restore.md), and check the disk"
-                  : "it gets the state of another server by itself; check the disk");
+            alone
+                ? "restore a backup (docs/operations/backup-restore.md), and check the disk"
+                : "it gets the state of another server by itself; check the disk");
     }
 }
 

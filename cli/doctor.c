@@ -63,7 +63,8 @@ static void look_at_margin(struct findings *f)
     } else if (voters < 3) {
         snprintf(what, sizeof what, "a cluster of %d has no server to spare", voters);
         find(f, 1, what,
-             "add servers, to three or five: tidelockd --join (docs/operations/membership.md)");
+             "add servers, to three or five: tidelockd --join "
+             "(docs/operations/membership.md)");
     } else {
         find(f, BAD, "the next failure is an outage",
              "bring back the servers that are away: tidelock status");

@@ -9,8 +9,8 @@ bool door_is_open(const struct probe *p, struct door *d)
     snprintf(d->what, sizeof d->what,
              "server %u is open: whoever can reach it reads and writes everything",
              (unsigned) p->node);
-    d->to_do =
-        "close it: docs/operations/security.md; or let it listen on an address of this machine only";
+    d->to_do = "close it: docs/operations/security.md; or let it listen on an address of "
+               "this machine only";
     return true;
 }
 

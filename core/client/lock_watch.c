@@ -18,7 +18,8 @@ static void on_end(void *ctx, int code)
 
     if (w->ended) return;
     w->ended = true;
-    if (w->fn != NULL && !w->object.closed && !w->object.client->inherited) w->fn(w->ctx, code);
+    if (w->fn != NULL && !w->object.closed && !w->object.client->inherited)
+        w->fn(w->ctx, code);
 }
 
 static void watcher_session_over(struct object *o)
@@ -45,13 +46,14 @@ static const struct object_kind watcher_kind = { .session_over = watcher_session
                                                  .end = watcher_end,
                                                  .free = watcher_free };
 
-struct client_grant *grant_watch(tl_client *c, const tl_lock *lock, client_grant_fn fn, void *ctx)
+struct client_grant *grant_watch(tl_client *c, const tl_lock *lock, client_grant_fn fn,
+                                 void *ctx)
 {
     struct buf path = { 0 };
 
     prefix_put(c, &path, lock->path);
-    struct client_grant *g =
-        client_core_grant_watch(c->core, client_now_ms(), buf_bytes(&path), lock->token, fn, ctx);
+    struct client_grant *g = client_core_grant_watch(
+        c->core, client_now_ms(), buf_bytes(&path), lock->token, fn, ctx);
 
     buf_fini(&path);
     turn_wake(c);
@@ -95,7 +97,8 @@ bool tl_lock_held(tl_lock_watcher *w)
 
     if (c->inherited) return false;
     client_lock(c);
-    const bool held = !w->ended && session_is_live(c) && !client_core_session_closing(c->core);
+    const bool held =
+        !w->ended && session_is_live(c) && !client_core_session_closing(c->core);
 
     client_unlock(c);
     return held;

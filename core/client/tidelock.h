@@ -104,6 +104,7 @@ enum tl_error {
     TL_BAD_PROTOCOL = -45,
     TL_BAD_MESSAGE = -47,
     TL_IO = -60,
+    TL_DISK_FULL = -62,
     TL_IN_USE = -63,
     TL_CONFIG = -64,
     TL_UNREACHABLE = -65,

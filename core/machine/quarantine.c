@@ -57,6 +57,7 @@ void quarantine_add(struct quarantine *q, uint64_t fingerprint, uint64_t until_m
 void quarantine_expire(struct quarantine *q, uint64_t now_ms)
 {
     for (uint32_t i = q->count; i > 0; i--) {
-        if (q->entries[i - 1].until_ms <= now_ms) q->entries[i - 1] = q->entries[--q->count];
+        if (q->entries[i - 1].until_ms <= now_ms)
+            q->entries[i - 1] = q->entries[--q->count];
     }
 }

@@ -16,7 +16,8 @@
 #include "core/base/limits.h"
 
 #define QUARANTINE_WHY                                                                     \
-    "a server crashed while executing this request, so it is rejected for 10 minutes; look " \
+    "a server crashed while executing this request, so it is rejected for 10 minutes; "    \
+    "look "                                                                                \
     "for 'crashed while executing' in the servers' logs and report the bug"
 static_assert(QUARANTINE_MS == 10 * 60 * 1000, "the message names it");
 
@@ -27,9 +28,9 @@ struct guarded_work {
     struct bytes recipe, operation; /* a recipe's function, or a method and no recipe */
     struct bytes content;
 
-    struct bytes path;         /* for the log; may be empty */
-    uint64_t session, seq, by; /* for the log; 0: none */
-    const struct guarded_work *outer;  /* set by quarantine_enter() */
+    struct bytes path;                /* for the log; may be empty */
+    uint64_t session, seq, by;        /* for the log; 0: none */
+    const struct guarded_work *outer; /* set by quarantine_enter() */
 };
 
 struct quarantine {

@@ -11,7 +11,8 @@ enum { SMALL_RESULT_BYTES = 256 };
 static bool frees_something(const struct resolver *r, const struct session *s, uint64_t seq,
                             size_t len)
 {
-    return len <= SMALL_RESULT_BYTES && (seq <= s->last || r->tx.tally.nodes < r->tally.nodes);
+    return len <= SMALL_RESULT_BYTES &&
+           (seq <= s->last || r->tx.tally.nodes < r->tally.nodes);
 }
 
 /* What the user's sessions hold beyond their free bytes. A session without a user counts
@@ -24,8 +25,8 @@ static uint64_t excess_held(struct resolver *r, const struct session *s)
     return session_user_excess(&r->pending.view, user);
 }
 
-static int admit_excess(struct resolver *r, const struct asker *a, uint64_t held, uint64_t more,
-                        char why[SHARE_WHY_MAX])
+static int admit_excess(struct resolver *r, const struct asker *a, uint64_t held,
+                        uint64_t more, char why[SHARE_WHY_MAX])
 {
     struct user_usage *usage = asker_usage(r, a);
 
@@ -36,7 +37,8 @@ static int admit_excess(struct resolver *r, const struct asker *a, uint64_t held
     return ERR_DISK_FULL;
 }
 
-int result_admit(struct resolver *r, const struct asker *a, size_t len, char why[SHARE_WHY_MAX])
+int result_admit(struct resolver *r, const struct asker *a, size_t len,
+                 char why[SHARE_WHY_MAX])
 {
     const uint64_t cost = session_result_cost(len);
     struct session s;
@@ -63,6 +65,7 @@ void ack_resolve(struct resolver *r, const struct asker *a, const struct request
         return;
     }
     txn_begin(r, 0, 1);
-    if (r->level.number >= LEVEL_0_3) session_ack(&r->tx, a->session, q->target_seq, q->except);
+    if (r->level.number >= LEVEL_0_3)
+        session_ack(&r->tx, a->session, q->target_seq, q->except);
     txn_answer(r, &unstored, &(struct result){ .index = -1 });
 }

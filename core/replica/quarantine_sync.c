@@ -15,9 +15,12 @@ static nodes_set peers_that_know(const struct replica *r)
     return peers;
 }
 
-static void send_entry(struct replica *r, nodes_set to, uint64_t fingerprint, uint64_t left_ms)
+static void send_entry(struct replica *r, nodes_set to, uint64_t fingerprint,
+                       uint64_t left_ms)
 {
-    const struct frame f = { .kind = FRAME_QUARANTINE, .sum = fingerprint, .limit = left_ms };
+    const struct frame f = { .kind = FRAME_QUARANTINE,
+                             .sum = fingerprint,
+                             .limit = left_ms };
 
     buf_clear(&r->frame);
     frame_encode(&r->frame, &f);

@@ -20,7 +20,8 @@
 
 enum {
     REPORT_MS_MAX = 1000,
-    HEAD_START_US = 20000, /* the peers read the fingerprint before a client retries there */
+    HEAD_START_US =
+        20000, /* the peers read the fingerprint before a client retries there */
     LINE_BYTES = 16 + 1 + 16 + 1,
     HANDLER_STACK_BYTES = 64 << 10,
 };
@@ -78,7 +79,8 @@ static void file_load(void)
 
     if (file == NULL) return;
     if (fseek(file, -(long) QUARANTINE_MAX * LINE_BYTES, SEEK_END) != 0) rewind(file);
-    for (unsigned i = 0; i < QUARANTINE_MAX && fgets(line, sizeof line, file) != NULL; i++) {
+    for (unsigned i = 0; i < QUARANTINE_MAX && fgets(line, sizeof line, file) != NULL;
+         i++) {
         needed = line_load(line) || needed;
     }
     fclose(file);
@@ -99,13 +101,14 @@ static struct visible quotable(struct bytes text)
 /* Arguments and data may be secret, so only the names appear. */
 static void log_work(const struct guarded_work *w, uint64_t fingerprint)
 {
-    log_line(LOG_ERROR, "server",
-             "msg=\"crashed while executing a request, which is now quarantined; this is a bug "
-             "in Tidelock\" signal=%s stage=%s operation=\"%s%s%s\" path=\"%s\" session=%" PRIu64
-             " seq=%" PRIu64 " key=%" PRIu64 " bytes=%zu fingerprint=%016" PRIx64,
-             sigabbrev_np(reporter.signal), w->stage, quotable(w->recipe).text,
-             w->recipe.len > 0 ? "." : "", quotable(w->operation).text,
-             quotable(w->path).text, w->session, w->seq, w->by, w->content.len, fingerprint);
+    log_line(
+        LOG_ERROR, "server",
+        "msg=\"crashed while executing a request, which is now quarantined; this is a bug "
+        "in Tidelock\" signal=%s stage=%s operation=\"%s%s%s\" path=\"%s\" session=%" PRIu64
+        " seq=%" PRIu64 " key=%" PRIu64 " bytes=%zu fingerprint=%016" PRIx64,
+        sigabbrev_np(reporter.signal), w->stage, quotable(w->recipe).text,
+        w->recipe.len > 0 ? "." : "", quotable(w->operation).text, quotable(w->path).text,
+        w->session, w->seq, w->by, w->content.len, fingerprint);
     log_finish();
 }
 
@@ -143,7 +146,8 @@ static void on_fatal_signal(int number, siginfo_t *info, void *context)
         sem_post(&reporter.crashed);
         (void) sem_clockwait(&reporter.reported, CLOCK_MONOTONIC, &until);
     }
-    for (int i = 0; i < FATAL_COUNT; i++) sigaction(fatal_signals[i], &reporter.before[i], NULL);
+    for (int i = 0; i < FATAL_COUNT; i++)
+        sigaction(fatal_signals[i], &reporter.before[i], NULL);
     if (info->si_code <= 0) raise(number); /* a fault repeats by itself on return */
 }
 
@@ -155,7 +159,8 @@ static void handlers_install(void)
     pthread_t thread;
 
     reporter.loop_thread = pthread_self();
-    CHECK(sem_init(&reporter.crashed, 0, 0) == 0 && sem_init(&reporter.reported, 0, 0) == 0);
+    CHECK(sem_init(&reporter.crashed, 0, 0) == 0 &&
+          sem_init(&reporter.reported, 0, 0) == 0);
     CHECK(pthread_create(&thread, NULL, report_when_crashed, NULL) == 0);
     CHECK(pthread_detach(thread) == 0);
     CHECK(sigaltstack(&(stack_t){ .ss_sp = stack, .ss_size = sizeof stack }, NULL) == 0);

@@ -93,7 +93,8 @@ static void charge_user(struct kv_overlay *o, uint64_t zxid, const struct sessio
     buf_fini(&key);
 }
 
-static uint64_t bytes_in_range(struct kv_view *v, uint64_t id, uint64_t after, uint64_t last)
+static uint64_t bytes_in_range(struct kv_view *v, uint64_t id, uint64_t after,
+                               uint64_t last)
 {
     uint64_t bytes = 0;
     struct bytes cell;
@@ -139,7 +140,8 @@ static bool list_has(struct bytes list, uint64_t seq)
 
 bool session_list_is_valid(struct bytes list)
 {
-    if (list.len % SESSION_SEQ_BYTES != 0 || list_count(list) > SESSION_EXCEPT_MAX) return false;
+    if (list.len % SESSION_SEQ_BYTES != 0 || list_count(list) > SESSION_EXCEPT_MAX)
+        return false;
     for (size_t i = 0; i < list_count(list); i++) {
         if (list_at(list, i) <= (i == 0 ? 0 : list_at(list, i - 1))) return false;
     }
@@ -170,7 +172,8 @@ static void drop_one(struct kv_overlay *o, uint64_t zxid, struct session *s, uin
 }
 
 /* Drops every result up to `ack`. The sequence numbers are known, which avoids a seek. */
-static void drop_through(struct kv_overlay *o, uint64_t zxid, struct session *s, uint64_t ack)
+static void drop_through(struct kv_overlay *o, uint64_t zxid, struct session *s,
+                         uint64_t ack)
 {
     const struct bytes list = exceptions_of(&o->view, s);
     uint8_t room[KV_ID_KEY_BYTES];
@@ -197,15 +200,17 @@ void results_drop_all(struct kv_overlay *o, uint64_t zxid, struct session *s)
 
 void session_ack(struct tx *t, uint64_t id, uint64_t through, struct bytes except)
 {
-    const struct op op = { .kind = OP_SESSION_ACK, .owner = id, .seq = through, .data = except };
+    const struct op op = {
+        .kind = OP_SESSION_ACK, .owner = id, .seq = through, .data = except
+    };
 
     tx_append_session(t, &op);
     results_apply_ack(&t->over, t->zxid, &op);
 }
 
 /* Drops the result if the op acknowledges it. Otherwise appends `seq` to `kept`. */
-static void ack_one(struct kv_overlay *o, uint64_t zxid, struct session *s, const struct op *op,
-                    uint64_t seq, struct buf *kept)
+static void ack_one(struct kv_overlay *o, uint64_t zxid, struct session *s,
+                    const struct op *op, uint64_t seq, struct buf *kept)
 {
     if (seq <= op->seq && !list_has(op->data, seq)) drop_one(o, zxid, s, seq);
     else buf_put_u64(kept, seq);
@@ -255,7 +260,8 @@ static uint64_t ack_after(const struct session *s, uint64_t seq, uint64_t ack)
     return ack > s->ack ? ack : s->ack;
 }
 
-static enum session_verdict judge_seen(struct kv_view *v, const struct session *s, uint64_t seq)
+static enum session_verdict judge_seen(struct kv_view *v, const struct session *s,
+                                       uint64_t seq)
 {
     struct bytes cell;
 
@@ -266,7 +272,8 @@ static enum session_verdict judge_seen(struct kv_view *v, const struct session *
     return seq <= s->ack_high ? SESSION_ACKNOWLEDGED : SESSION_WAITING;
 }
 
-enum session_verdict session_judge(struct kv_view *v, uint64_t id, uint64_t seq, uint64_t ack)
+enum session_verdict session_judge(struct kv_view *v, uint64_t id, uint64_t seq,
+                                   uint64_t ack)
 {
     struct session s;
 

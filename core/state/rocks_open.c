@@ -20,7 +20,7 @@ enum {
     OPEN_FILES_MAX = 512, /* an open file takes some 50 kB of memory */
     BLOOM_BITS = 14, /* of a key; 0.1 % of the questions for absent keys read a block */
     ROCKS_TABLE_FORMAT =
-        5,               /* of its files: docs/internals/formats.md. Debian 12's reads no later one */
+        5, /* of its files: docs/internals/formats.md. Debian 12's reads no later one */
     INFO_LOG_HEADER = 5, /* HEADER_LEVEL, the highest level that RocksDB defines */
     INFO_LOGS_MAX = 1,
     /* Every write leaves some small files there, which few questions have to look into; to

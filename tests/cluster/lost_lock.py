@@ -35,7 +35,7 @@ root.call("create", "/n", b"")
 APP = dict(os.environ, TIDELOCK_ACCESS=os.path.join(folder, "app.access"))
 
 
-def stops_its_command(command: str, node: str, revoke, reason: str) -> None:  # type: ignore
+def stops_its_command(command: str, node: str, revoke, reason: str) -> None:
     with subprocess.Popen([TIDELOCK, command, os.path.dirname(node), "--session-timeout", "600s",
                            "--", "sh", "-c", "echo started; exec sleep 600"], env=APP, text=True,
                           stdout=subprocess.PIPE, stderr=subprocess.PIPE) as holder:

@@ -18,7 +18,7 @@ PROGRAM = os.path.join(os.environ["TIDELOCK_BUILD"], "tests", "tidelockd-crashin
 
 
 class Supervised:
-    def __init__(self, count, *flags, over_sockets=False) -> None:  # type: ignore[no-untyped-def]
+    def __init__(self, count, *flags, over_sockets=False) -> None:
         self.folder, self.flags = make_folder(), flags
         self.ports = ["127.0.0.1:%d" % free_port() for _ in range(count)]
         sockets = ["unix:%s/%d/admin.sock" % (self.folder, i) for i in range(count)]
@@ -59,7 +59,7 @@ class Supervised:
         return Session(self.addresses, timeout_ms=60000)
 
 
-def error_of(send, *args, **options) -> str:  # type: ignore[no-untyped-def]
+def error_of(send, *args, **options) -> str:
     try:
         send(*args, **options)
     except Refused as e:
@@ -70,7 +70,7 @@ def error_of(send, *args, **options) -> str:  # type: ignore[no-untyped-def]
 trio = Supervised(3)
 
 
-def crashes_once(stage: str, logged: str, attempt) -> None:  # type: ignore[no-untyped-def]
+def crashes_once(stage: str, logged: str, attempt) -> None:
     """The second attempt comes from a new session, after the crashed server is back."""
     before, session = len(trio.reports()), trio.session()
     same(attempt(session), "quarantined")

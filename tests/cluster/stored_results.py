@@ -25,7 +25,7 @@ class Reader:
         self.c = cluster.connect(user, FOLLOWER)
         self.id, self.seq = self.c.call("session.open", timeout_ms=600000)["id"], 0
 
-    def write(self, method, *args):  # type: ignore[no-untyped-def]
+    def write(self, method, *args):
         self.seq += 1
         return self.c.call(method, *args, session=self.id, seq=self.seq, ack=0)
 

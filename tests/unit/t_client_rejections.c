@@ -113,7 +113,8 @@ static void results_behind_a_waiting_call_are_acknowledged_separately(void)
     close_core();
 }
 
-static void say_notification(const char *name, uint64_t session, uint64_t token, bool by_owner)
+static void say_notification(const char *name, uint64_t session, uint64_t token,
+                             bool by_owner)
 {
     struct buf b = { 0 };
 
@@ -147,8 +148,10 @@ static void a_grant_ends_only_with_its_own_node_and_is_checked_on_each_connectio
 
     begin();
     struct client_grant *grants[] = {
-        client_core_grant_watch(core, now, BYTES_LIT("/l/holder"), 5, note_grant_end, &first),
-        client_core_grant_watch(core, now, BYTES_LIT("/m/holder"), 5, note_grant_end, &second),
+        client_core_grant_watch(core, now, BYTES_LIT("/l/holder"), 5, note_grant_end,
+                                &first),
+        client_core_grant_watch(core, now, BYTES_LIT("/m/holder"), 5, note_grant_end,
+                                &second),
     };
 
     say_notification("ephemeral_deleted", SESSION, 4, false);

@@ -15,7 +15,8 @@ static int settled(uint64_t tag)
     return code(tag);
 }
 
-static int acknowledge(uint64_t session, uint64_t through, const uint64_t *except, size_t count)
+static int acknowledge(uint64_t session, uint64_t through, const uint64_t *except,
+                       size_t count)
 {
     struct request q = { .kind = REQUEST_ACK, .session = session, .target_seq = through };
     struct buf list = { 0 };
@@ -118,7 +119,8 @@ static void a_result_stays_until_some_acknowledgement_covers_it(void)
         for (uint64_t seq = 1; seq <= g.ack; seq++) kept[seq] = false;
         if (rng_below(&rng, 5) == 0) acknowledge_at_random(&rng, last, kept);
         for (uint64_t seq = 1; seq <= last; seq++) {
-            wrong += verdict(a, seq) != (kept[seq] ? SESSION_REPEATED : SESSION_ACKNOWLEDGED);
+            wrong +=
+                verdict(a, seq) != (kept[seq] ? SESSION_REPEATED : SESSION_ACKNOWLEDGED);
         }
         session_check(&g.store.view);
     }
@@ -131,7 +133,8 @@ static void a_result_stays_until_some_acknowledgement_covers_it(void)
 
 static uint64_t read_large(struct rig_id who)
 {
-    return rig_multi(&g, who, &(struct want){ .kind = WANT_GET, .path = BYTES_LIT("/large") }, 1);
+    return rig_multi(&g, who,
+                     &(struct want){ .kind = WANT_GET, .path = BYTES_LIT("/large") }, 1);
 }
 
 static void on_a_full_disk_results_cannot_pile_up_and_deletes_still_work(void)
@@ -188,7 +191,8 @@ static void a_late_copy_of_an_abandoned_write_has_no_effect(void)
 static void abandoning_a_write_that_took_effect_returns_its_result(void)
 {
     begin();
-    const uint64_t first = rig_create(&g, id(a, 1), "/n", 0), second = abandon(id(a, 1), false);
+    const uint64_t first = rig_create(&g, id(a, 1), "/n", 0),
+                   second = abandon(id(a, 1), false);
 
     IS(settled(second), 0);
     OK(told_same(first, second));

@@ -50,7 +50,8 @@ uint64_t acks_next_ms(const struct client_core *c)
 }
 
 /* Returns how many sequence numbers it packed. It lowers `through` if the list is full. */
-static uint32_t pack_unanswered(const struct client_core *c, struct buf *out, uint64_t *through)
+static uint32_t pack_unanswered(const struct client_core *c, struct buf *out,
+                                uint64_t *through)
 {
     uint32_t count = 0;
 

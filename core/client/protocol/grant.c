@@ -77,7 +77,9 @@ static void on_event(void *ctx, const struct client_event *e)
 
     if (e->kind == CLIENT_EVENT_ARMED || e->kind == CLIENT_EVENT_LAGGED) {
         pack_str(&params, path_of(g));
-        ask(g, &(struct client_request){ .method = METHOD_STAT, .args_count = 1, .done = on_stat },
+        ask(g,
+            &(struct client_request){
+                .method = METHOD_STAT, .args_count = 1, .done = on_stat },
             &params);
     } else if (e->kind == CLIENT_EVENT_CREATED || e->kind == CLIENT_EVENT_DELETED) {
         report(g, ERR_NO_NODE);
@@ -90,7 +92,8 @@ static void on_event(void *ctx, const struct client_event *e)
 /* --- with grant.watch --- */
 
 /* After ERR_NOT_ATTACHED the client attaches the session again, which repeats the check. */
-static void on_checked(void *ctx, int code, const char *message, const msgpack_object *result)
+static void on_checked(void *ctx, int code, const char *message,
+                       const msgpack_object *result)
 {
     struct client_grant *g = ctx;
 
@@ -106,7 +109,9 @@ static void on_checked(void *ctx, int code, const char *message, const msgpack_o
 static void arm(struct client_grant *g)
 {
     struct client_core *c = g->core;
-    const struct client_watch watch = { .path = path_of(g), .data = true, .fn = on_event, .ctx = g };
+    const struct client_watch watch = {
+        .path = path_of(g), .data = true, .fn = on_event, .ctx = g
+    };
     struct buf params = { 0 };
 
     if (!c->can_watch_grants) {
@@ -118,7 +123,8 @@ static void arm(struct client_grant *g)
     pack_str(&params, path_of(g));
     pack_uint(&params, g->token);
     ask(g,
-        &(struct client_request){ .method = METHOD_GRANT_WATCH, .args_count = 3, .done = on_checked },
+        &(struct client_request){
+            .method = METHOD_GRANT_WATCH, .args_count = 3, .done = on_checked },
         &params);
 }
 
@@ -133,7 +139,8 @@ void grants_connection_ready(struct client_core *c)
     }
 }
 
-static struct client_grant *find(const struct client_core *c, struct bytes path, uint64_t token)
+static struct client_grant *find(const struct client_core *c, struct bytes path,
+                                 uint64_t token)
 {
     if (c->grants_by_token.count == 0) return NULL;
     struct table_link *at = table_chain(&c->grants_by_token, hash_u64(token, 0));

@@ -175,10 +175,11 @@ struct guarded_work dispatch_work(const struct job *j, const char *stage)
     const bool named = j->method < wire->methods_count;
 
     return (struct guarded_work){ .stage = stage,
-                          .operation = bytes_str(named ? wire->method_name(j->method) : wire->name),
-                          .content = buf_bytes(&j->body),
-                          .path = bytes_of(j->about, j->about_len),
-                          .by = j->conn->who.key };
+                                  .operation = bytes_str(
+                                      named ? wire->method_name(j->method) : wire->name),
+                                  .content = buf_bytes(&j->body),
+                                  .path = bytes_of(j->about, j->about_len),
+                                  .by = j->conn->who.key };
 }
 
 static bool read_unguarded(struct job *j)

@@ -85,9 +85,9 @@ struct client_wire {
     /* (opt) Nodes of a snapshot that a watch asked for: page_node_next(). */
     void (*page)(struct conn *c, uint64_t id, uint64_t zxid, struct bytes nodes,
                  uint32_t count, bool more);
-    void (*progress)(struct conn *c, uint64_t zxid);   /* (opt) no events up to here */
-    void (*moved)(struct conn *c, uint64_t session);   /* it is on another connection now */
-    void (*ended)(struct conn *c, uint64_t session);   /* (opt) an attached session ended */
+    void (*progress)(struct conn *c, uint64_t zxid); /* (opt) no events up to here */
+    void (*moved)(struct conn *c, uint64_t session); /* it is on another connection now */
+    void (*ended)(struct conn *c, uint64_t session); /* (opt) an attached session ended */
     /* (opt) A node of an attached session was deleted: attached_report_deletes(). */
     void (*deleted)(struct conn *c, const struct deleted_ephemeral *node, bool by_owner);
     void (*farewell)(struct conn *c, const char *why); /* (opt) its last words */

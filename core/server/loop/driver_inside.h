@@ -41,11 +41,11 @@ struct driver {
     struct syncs syncs;   /* of the log */
     uint64_t appended; /* the last record since the last log_submit(); 0: there is none */
     struct leaders leaders;
-    bool role_changed;  /* since the last line about it */
-    bool leaderless;    /* for long, and a line says so */
-    bool founded;       /* the replica knows who the founders are */
+    bool role_changed;      /* since the last line about it */
+    bool leaderless;        /* for long, and a line says so */
+    bool founded;           /* the replica knows who the founders are */
     uint64_t levels_due_ms; /* end of LEVELS_WAIT_MS; 0 = not waiting */
-    uint64_t begins_ms; /* takes no part before: FOUND_ALONE_MS */
+    uint64_t begins_ms;     /* takes no part before: FOUND_ALONE_MS */
     bool begun;
     uint64_t seen_slot;    /* the first of the log, when seen.c looked at it last, */
     int64_t seen_since_ms; /* and its time */

@@ -12,7 +12,7 @@
 enum {
     DELAY_MIN_MS = 20,
     DELAY_MAX_MS = 200,
-    SILENT_MAX = 8, /* so many dials take more than a second */
+    SILENT_MAX = 8,              /* so many dials take more than a second */
     QUEUED_BYTES_MAX = 32 << 20, /* to a peer that does not read */
 };
 
@@ -29,7 +29,7 @@ static void on_timer_closed(uv_handle_t *handle)
 static void end(struct link *l)
 {
     CHECK(l->stopping && l->state == LINK_IDLE);
-    uv_close((uv_handle_t *)&l->timer, on_timer_closed);
+    uv_close((uv_handle_t *) &l->timer, on_timer_closed);
 }
 
 static void on_closed(uv_handle_t *handle)
@@ -57,9 +57,10 @@ void link_close(struct link *l)
     l->state = LINK_CLOSING;
     pacer_fini(&l->pacer);
     uv_timer_stop(&l->timer);
-    uv_close((uv_handle_t *)&l->tcp, on_closed);
+    uv_close((uv_handle_t *) &l->tcp, on_closed);
     if (!was_up) return;
-    if (!l->stopping) log_line(LOG_INFO, "peers", "msg=\"peer lost\" node=%u", l->peer.node);
+    if (!l->stopping)
+        log_line(LOG_INFO, "peers", "msg=\"peer lost\" node=%u", l->peer.node);
     l->context->down(l->context->peers, l->peer);
 }
 
@@ -91,7 +92,8 @@ static bool take_receipt(struct link *l, struct bytes body)
     uint64_t position;
 
     if (!is_paced(l) || !piece_read_receipt(body, &position)) return false;
-    if (!pacer_take_receipt(&l->pacer, uv_now(l->context->loop), position, out_buf(&l->out)))
+    if (!pacer_take_receipt(&l->pacer, uv_now(l->context->loop), position,
+                            out_buf(&l->out)))
         return false;
     if (transfers) l->context->active(l->context->peers, l->peer);
     return true;
@@ -103,7 +105,7 @@ static void set_greeting_limit(struct link *l, uint64_t limit_ms)
 {
     if (limit_ms < LINK_GREETING_MS_MIN) limit_ms = LINK_GREETING_MS_MIN;
     if (limit_ms > LINK_GREETING_MS_MAX) limit_ms = LINK_GREETING_MS_MAX;
-    l->greeting_limit_ms = (uint32_t)limit_ms;
+    l->greeting_limit_ms = (uint32_t) limit_ms;
 }
 
 static void refuse(struct link *l, int code)
@@ -171,7 +173,8 @@ static bool on_refuser(struct link *l, struct bytes body)
 {
     struct wire_hello theirs;
 
-    if (wire_hello_read(body, &theirs) == 0) l->context->refuser(l->context->peers, &theirs);
+    if (wire_hello_read(body, &theirs) == 0)
+        l->context->refuser(l->context->peers, &theirs);
     close_refused(l);
     return false;
 }
@@ -217,7 +220,7 @@ static void on_read_buffer(uv_handle_t *handle, size_t size, uv_buf_t *buf)
 {
     struct link *l = handle->data;
 
-    (void)size;
+    (void) size;
     peer_read_buffer(l->context, buf);
 }
 
@@ -267,7 +270,7 @@ static void take_sealed(struct link *l, struct bytes received)
         return;
     }
     if (!works) {
-        (void)out_flush(&l->out); /* tells the other side why, if it can */
+        (void) out_flush(&l->out); /* tells the other side why, if it can */
         no_tls(l, seal_why(l->seal));
         return;
     }
@@ -282,9 +285,9 @@ static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
     if (got < 0) {
         lost(l);
     } else if (l->seal != NULL) {
-        take_sealed(l, bytes_of(buf->base, (size_t)got));
+        take_sealed(l, bytes_of(buf->base, (size_t) got));
     } else {
-        take_said(l, bytes_of(buf->base, (size_t)got));
+        take_said(l, bytes_of(buf->base, (size_t) got));
     }
 }
 
@@ -318,9 +321,10 @@ static void on_connected(uv_connect_t *request, int status)
     struct link *l = request->data;
 
     if (l->state != LINK_DIALLING) return; /* closed meanwhile */
-    if (status == 0 && l->silent <= SILENT_MAX) l->silent = 0; /* else it may be the last resort */
+    if (status == 0 && l->silent <= SILENT_MAX)
+        l->silent = 0; /* else it may be the last resort */
     if (status != 0 || begins_anew(l) ||
-        uv_read_start((uv_stream_t *)&l->tcp, on_read_buffer, on_read) != 0) {
+        uv_read_start((uv_stream_t *) &l->tcp, on_read_buffer, on_read) != 0) {
         link_close(l);
         return;
     }
@@ -335,7 +339,8 @@ static void on_time_limit(uv_timer_t *timer)
     struct link *l = timer->data;
 
     /* A host that does not accept the connection is down rather than distant. */
-    if (l->state == LINK_GREETING) set_greeting_limit(l, 2 * (uint64_t)l->greeting_limit_ms);
+    if (l->state == LINK_GREETING)
+        set_greeting_limit(l, 2 * (uint64_t) l->greeting_limit_ms);
     close_refused(l);
 }
 
@@ -343,7 +348,7 @@ static void connect_to(struct link *l, const struct sockaddr *name)
 {
     CHECK(uv_tcp_init(l->context->loop, &l->tcp) == 0);
     l->tcp.data = l->connect.data = l;
-    out_init(&l->out, (uv_stream_t *)&l->tcp, &l->context->dirties);
+    out_init(&l->out, (uv_stream_t *) &l->tcp, &l->context->dirties);
     l->state = LINK_DIALLING;
     l->dialled_ms = uv_now(l->context->loop);
     uv_timer_start(&l->timer, on_time_limit, l->greeting_limit_ms, 0);
@@ -379,7 +384,7 @@ static void resolve(struct link *l)
     const struct addrinfo hints = { .ai_socktype = SOCK_STREAM };
     char port[8];
 
-    snprintf(port, sizeof port, "%u", (unsigned)l->address.port);
+    snprintf(port, sizeof port, "%u", (unsigned) l->address.port);
     l->resolve.data = l;
     l->state = LINK_RESOLVING;
     if (uv_getaddrinfo(l->context->loop, &l->resolve, on_resolved, l->address.host, port,
@@ -397,10 +402,11 @@ static void dial(uv_timer_t *timer)
 
     const bool last = l->silent++ >= SILENT_MAX;
 
-    if (!l->context->next_place(l->context->peers, l->peer.node, l->tries++, last, &l->address)) {
+    if (!l->context->next_place(l->context->peers, l->peer.node, l->tries++, last,
+                                &l->address)) {
         dial_later(l);
     } else if (address_number(&l->address, &name)) {
-        connect_to(l, (const struct sockaddr *)&name);
+        connect_to(l, (const struct sockaddr *) &name);
     } else {
         resolve(l);
     }
@@ -460,7 +466,7 @@ void link_stop(struct link *l)
     if (l->state == LINK_IDLE) {
         end(l);
     } else if (l->state == LINK_RESOLVING) {
-        (void)uv_cancel((uv_req_t *)&l->resolve); /* its callback comes in any case */
+        (void) uv_cancel((uv_req_t *) &l->resolve); /* its callback comes in any case */
     } else {
         link_close(l);
     }

@@ -40,11 +40,11 @@ enum link_state {
 
 struct link {
     struct peer_context *context;
-    struct peer_id peer; /* node: whom we dial; the rest is known once UP */
-    uint32_t level_newest; /* that it speaks; once UP */
+    struct peer_id peer;    /* node: whom we dial; the rest is known once UP */
+    uint32_t level_newest;  /* that it speaks; once UP */
     struct address address; /* dialled last */
-    unsigned tries; /* since it was UP last, or from the first guess on */
-    unsigned silent; /* dials in turn at which nobody listened */
+    unsigned tries;         /* since it was UP last, or from the first guess on */
+    unsigned silent;        /* dials in turn at which nobody listened */
     int refusal; /* GREETING, and not joined: it came, and who refuses says yet who it is */
     uint32_t refusal_number;
     bool sure; /* another than the first guess has answered, once */
@@ -53,15 +53,15 @@ struct link {
     uint32_t delay_ms; /* before the next dial */
     uint32_t greeting_limit_ms;
     uint64_t dialled_ms;
-    uv_timer_t timer;  /* IDLE: the delay. DIALLING, GREETING: the time limit */
+    uv_timer_t timer; /* IDLE: the delay. DIALLING, GREETING: the time limit */
     uv_getaddrinfo_t resolve;
     uv_connect_t connect;
     uv_tcp_t tcp;
     struct out out;
     struct pacer pacer;
-    struct seal *seal; /* NULL: this connection is plain */
+    struct seal *seal;  /* NULL: this connection is plain */
     bool is_plain_next; /* the next one is to be */
-    bool speaks_tls; /* that server, when it connected here last */
+    bool speaks_tls;    /* that server, when it connected here last */
     struct buf in;
 };
 

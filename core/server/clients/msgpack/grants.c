@@ -24,7 +24,8 @@ void grants_watch(struct conn *c, uint32_t msgid, const struct rpc_values *value
         rpc_response_begin(out, msgid);
         pack_map(out, 1);
         put_bool(out, "held",
-                 found && n.owner == session && n.czxid == values->GRANT_WATCH.token.number);
+                 found && n.owner == session &&
+                     n.czxid == values->GRANT_WATCH.token.number);
     }
 }
 

@@ -300,9 +300,9 @@ static void request_guarded(struct conn *c, struct rpc_message *m, struct bytes 
     struct quarantine *q = driver_quarantine(c->service->driver);
     const uint8_t *end = message.ptr + message.len, *from = m->method_name.ptr;
     struct guarded_work work = { .stage = "message",
-                         .operation = m->method_name,
-                         .content = bytes_of(from, (size_t) (end - from)),
-                         .by = c->who.key };
+                                 .operation = m->method_name,
+                                 .content = bytes_of(from, (size_t) (end - from)),
+                                 .by = c->who.key };
 
     if (!c->greeted) {
         request_come(c, m);

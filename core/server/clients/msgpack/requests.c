@@ -69,14 +69,17 @@ static int session_ack_ask(struct requests *q, struct rpc_values *v, struct job 
                          .session = v->SESSION_ACK.id.number,
                          .target_seq = v->SESSION_ACK.through.number };
 
-    if (r.session == 0) return requests_refuse(v, ERR_BAD_PARAMS, "session ids count from 1");
+    if (r.session == 0)
+        return requests_refuse(v, ERR_BAD_PARAMS, "session ids count from 1");
     buf_clear(&q->args);
-    for (uint32_t i = 0; i < except->size; i++) buf_put_u64(&q->args, except->ptr[i].via.u64);
+    for (uint32_t i = 0; i < except->size; i++)
+        buf_put_u64(&q->args, except->ptr[i].via.u64);
     r.except = buf_bytes(&q->args);
     static_assert(SESSION_EXCEPT_MAX == 8192, "the message names it");
     if (!session_list_is_valid(r.except)) {
-        return requests_refuse(v, ERR_BAD_PARAMS,
-                               "except must list at most 8192 seq numbers in ascending order");
+        return requests_refuse(
+            v, ERR_BAD_PARAMS,
+            "except must list at most 8192 seq numbers in ascending order");
     }
     ask_write(j, &r);
     return 0;

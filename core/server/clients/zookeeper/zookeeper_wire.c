@@ -90,9 +90,9 @@ static void ask_guarded(struct job *j, int32_t type, struct bytes body)
 {
     struct quarantine *q = driver_quarantine(j->conn->service->driver);
     struct guarded_work work = { .stage = "message",
-                         .operation = bytes_of(&type, sizeof type),
-                         .content = body,
-                         .by = j->conn->who.key };
+                                 .operation = bytes_of(&type, sizeof type),
+                                 .content = body,
+                                 .by = j->conn->who.key };
 
     if (!quarantine_enter(q, &work)) {
         zk_refuse_ask(j, JUTE_SYSTEM_ERROR);
