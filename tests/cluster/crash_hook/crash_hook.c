@@ -38,7 +38,8 @@ static void damage_heap(void)
     size_t *volatile block = malloc(BYTES);
 
     block[-1] = 17; // cppcheck-suppress negativeIndex
-    free(realloc(block, 2 * BYTES));
+    block = realloc(block, 2 * BYTES); // cppcheck-suppress memleakOnRealloc
+    free(block);
 }
 
 bool __wrap_quarantine_enter(struct quarantine *q, struct guarded_work *w)
