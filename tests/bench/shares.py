@@ -52,7 +52,7 @@ Request = Tuple[Any, ...]  # the method, then its parameters
 # --- the greedy user; its process is killed at the end of the phase ---
 
 def packed(requests: List[Request]) -> bytes:
-    ids = [*range(len(requests) - 1), LAST]
+    ids = range(LAST - len(requests) + 1, LAST + 1)
     return b"".join(pack([0, id_, r[0], list(r[1:])]) for id_, r in zip(ids, requests))
 
 
@@ -132,7 +132,9 @@ def waiting(argument: bytes, count: int) -> Callable[[], None]:
             session = client.call("session.open", timeout_ms=600000)["id"]
             calls: List[Request] = [("call", "load.block", argument, {"session": session, "seq": i})
                                     for i in range(1, count + 1)]
-            exchange(client, packed(calls + [("set", "/greedy/bell", b"")]))
+            client.send_raw(packed(calls))
+            client.answers.clear()
+            client.call("set", "/greedy/bell", b"")
             time.sleep(0.2)
     return lambda: on_connections(1, load)
 
