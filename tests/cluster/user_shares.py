@@ -49,6 +49,11 @@ def rejected(key: str, request: Callable[[], Any]) -> None:
     same(cluster.hits(key), before + 1, "the metric")
 
 
+def command_fails(key: str, *words: str) -> None:
+    status, said = cluster.cli(*words, user="a")
+    assert status != 0 and "limit %s reached" % key in said and "unreachable" not in said, said
+
+
 def open_session(client: Client) -> int:
     return int(client.call("session.open", timeout_ms=600000)["id"])
 
@@ -70,6 +75,7 @@ def sessions_are_limited_across_servers_and_leaders() -> None:
     rejected("user-sessions-max", lambda: open_session(clients[0]))
     cluster.root(cluster.leader()).call("transfer")
     rejected("user-sessions-max", lambda: open_session(clients[1]))
+    command_fails("user-sessions-max", "lock", "/work/lock", "--", "true")
     open_session(cluster.connect("b"))
     operator = cluster.connect("operator")
     for _ in range(SESSIONS + 1):
@@ -108,6 +114,8 @@ def watches_are_limited_across_connections_and_long_paths_count_more() -> None:
                  lambda: other.call("watch.many", [[i, "/work"] for i in range(3)]))
         other.call("watch", "/work/" + "x" * 300, 1, once=True)
         rejected("user-watches-max", lambda: other.call("watch", "/work", 2))
+        status, said = cluster.cli("watch", "/work", "--servers", cluster.addresses[0], user="a")
+        assert status != 0 and "watch: busy" in said, said
         cluster.connect("b").call("watch", "/work", 1)
         root.call("create", "/work/" + "x" * 300, b"")
         other.call("watch.many", [[2, "/work"], [3, "/work"]])
