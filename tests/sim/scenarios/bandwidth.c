@@ -203,12 +203,24 @@ static void link_slows_down(struct world *w)
     expect_one_copy_each(w, &b, 3);
 }
 
+/* A link may carry the value in a PROMISE and again in an ACCEPT or a LEARN. */
+static void expect_at_most_two_copies(struct world *w, const struct baseline *b)
+{
+    for (uint32_t from = 1; from <= w->options.nodes; from++) {
+        for (uint32_t to = 1; to <= w->options.nodes; to++) {
+            if (streams_carried(w, from, to) - b->carried[from - 1][to - 1] >=
+                3 * VALUE_BYTES)
+                broken(w, "node %u sent the value to node %u too often", from, to);
+        }
+    }
+}
+
 /* The followers have voted for the value, but none of them has learned that it is chosen.
  */
 static void leader_dies_with_an_open_value(struct world *w)
 {
-    const uint32_t leader = limit_links(w, SLOW_KBIT).leader;
-    const uint32_t follower = scene_follower(w);
+    const struct baseline b = limit_links(w, SLOW_KBIT);
+    const uint32_t leader = b.leader, follower = scene_follower(w);
     const struct disk *disk = &scene_node(w, follower)->disk;
     const uint64_t errand = send_value(w, follower, 0);
     const size_t log_bytes = disk->durable;
@@ -220,6 +232,8 @@ static void leader_dies_with_an_open_value(struct world *w)
     await(w, NULL, errand);
     if (w->now_us > since_us + 1000 * (5 * VALUE_MS + 1000))
         broken(w, "the value was transferred too often before a new leader served");
+    scene_run(w, 3 * VALUE_MS);
+    expect_at_most_two_copies(w, &b);
     scene_start(w, leader);
 }
 
