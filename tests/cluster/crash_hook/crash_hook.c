@@ -37,7 +37,7 @@ static void damage_heap(void)
     enum { BYTES = 20000 };
     size_t *volatile block = malloc(BYTES);
 
-    block[-1] = 17; // cppcheck-suppress negativeIndex
+    block[-1] = 17;                    // cppcheck-suppress negativeIndex
     block = realloc(block, 2 * BYTES); // cppcheck-suppress memleakOnRealloc
     free(block);
 }
