@@ -19,6 +19,7 @@ set -eu
         sub(/^  --[a-z-]+ */, "")
         print ".TP\n\\fB" text(name) "\\fR"
     }
+    flags { sub(/^ +/, "") }
     NF > 0 { sub(/^Usage: /, "       "); print text(flags ? $0 : substr($0, 8)) }
     END {
         print ".SH FILES\n.TP\n/etc/tidelock/tidelockd.conf\nthe configuration that the service reads"

@@ -335,6 +335,11 @@ int32_t seal_keys_days(const struct seal_keys *k)
     return (int32_t) ((k->ends_s - time(NULL)) / DAY_S);
 }
 
+int64_t seal_keys_expiry_s(const struct seal_keys *k)
+{
+    return k->ends_s;
+}
+
 void seal_keys_put_ca(const struct seal_keys *k, struct buf *pem)
 {
     const STACK_OF(X509_OBJECT) *all =

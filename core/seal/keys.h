@@ -50,6 +50,8 @@ void seal_keys_drop(struct seal_keys *k); /* NULL is fine */
 const char *seal_keys_cluster(const struct seal_keys *k);
 /* Until this side's certificate, or its CA's, ends; SEAL_DAYS_NEVER. */
 int32_t seal_keys_days(const struct seal_keys *k);
+/* The same moment as a Unix timestamp, or INT64_MAX if neither expires. */
+int64_t seal_keys_expiry_s(const struct seal_keys *k);
 /* Appends, as PEM, what this side trusts: what its clients need. */
 void seal_keys_put_ca(const struct seal_keys *k, struct buf *pem);
 /* Whether both were read from the same certificates and key. */

@@ -48,8 +48,10 @@ def block(text: str) -> str:
 
 def configuration() -> str:
     rows = []
-    for name, values, text in rows_of("keys"):
+    for name, alias, values, text in rows_of("keys"):
         description, _, default = text.partition(" Default: ")
+        if alias:
+            description += " Older name: `%s`." % alias
         rows.append(["`%s`" % name, description, values, default])
     return table(["Key", "Description", "Values", "Default"], rows)
 

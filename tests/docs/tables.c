@@ -8,13 +8,13 @@
 #include "core/client/protocol/inside.h"
 #include "core/server/home/config_keys.h"
 
-/* Fields: name, accepted values, help text. */
+/* Fields: name, older name, accepted values, help text. */
 static void print_keys(void)
 {
     const struct config_key *k;
 
     for (unsigned i = 0; (k = config_key_at(i)) != NULL; i++) {
-        printf("%s\t", k->name);
+        printf("%s\t%s\t", k->name, k->alias != NULL ? k->alias : "");
         if (k->kind == CONFIG_NUMBER) {
             printf("%llu to %llu", (unsigned long long) k->min,
                    (unsigned long long) k->max);

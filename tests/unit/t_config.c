@@ -8,6 +8,7 @@
 
 #include "core/base/errors.h"
 #include "core/server/home/config.h"
+#include "core/server/home/config_keys.h"
 #include "tests/lib/tap.h"
 
 static struct config c;
@@ -96,7 +97,7 @@ static void a_malformed_value_is_refused_with_what_is_expected(void)
     IS(read_text("id = 17\n"), ERR_CONFIG);
     refused_at(1, "id must be a number from 1 to 16");
     IS(read_text("\nclient = 7400\n"), ERR_CONFIG);
-    refused_at(2, "client must be host:port, [v6]:port, unix:/path, or one of each with a "
+    refused_at(2, "client must be host:port, [v6]:port, unix:/path, or a network address and a socket separated by a "
                   "comma");
     IS(read_text("cache-bytes = many\n"), ERR_CONFIG);
     refused_at(1, "cache-bytes must be a number from 1048576 to 1099511627776");
@@ -167,7 +168,7 @@ static void members_name_each_id_and_each_address_once(void)
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         IS(read_flags("--id", "1", "--data", "/d", "--members", bad[i][0], NULL), ERR_CONFIG);
         snprintf(want, sizeof want,
-                 "--members must be \"1=host:port,2=host:port,...\", each id and address once%s",
+                 "--members must be \"1=host:port,2=host:port,...\", with no repeated ID or address%s",
                  bad[i][1]);
         STR(why, want);
     }
@@ -249,9 +250,9 @@ static void numbers_may_have_their_unit_and_switches_other_words(void)
 static void what_a_shell_would_expand_is_no_directory(void)
 {
     IS(read_flags("--id", "1", "--data=~/state", NULL), ERR_CONFIG);
-    STR(why, "--data is ~/state, and neither ~ nor $ is expanded here: write the whole path");
+    STR(why, "--data is ~/state, but ~ and $ are not expanded: write the full path");
     IS(read_text("id = 1\ndata = $HOME/state\n"), ERR_CONFIG);
-    refused_at(2, "data is $HOME/state, and neither ~ nor $ is expanded here: write the whole "
+    refused_at(2, "data is $HOME/state, but ~ and $ are not expanded: write the full "
                   "path");
 }
 
@@ -349,7 +350,7 @@ static void a_socket_that_cannot_be_is_refused(void)
     strcat(longest, "x");
     IS(read_flags("--dev", "--client", longest, NULL), ERR_CONFIG);
     IS(read_flags("--dev", "--client-mode", "999", NULL), ERR_CONFIG);
-    STR(why, "--client-mode must be permissions as chmod has them, such as 660");
+    STR(why, "--client-mode must be an octal file mode, such as 660");
 }
 
 static void election_times_must_leave_room_for_lost_heartbeats(void)
@@ -474,6 +475,44 @@ static void found_or_join_finds_the_others_by_members(void)
     OK(strstr(why, "leave join out") != NULL);
 }
 
+static void a_renamed_key_works_under_both_names(void)
+{
+    IS(read_text("dev = on\nscrub-interval = 7 d\nadmin-ui = all\n"), 0);
+    OK(c.audit_hours == 7 * 24 && c.admin_inside_all);
+    IS(read_text("dev = on\naudit-hours = 2 d\nadmin-inside = all\n"), 0);
+    OK(c.audit_hours == 2 * 24 && c.admin_inside_all);
+    IS(read_text("dev = on\nscrub-interval = 1\naudit-hours = 2\n"), ERR_CONFIG);
+    IS(read_text("dev = on\ntls = /a/key.pem\naccess = permissive\n"), 0);
+    OK(c.access == ACCESS_WATCH && c.is_watching);
+}
+
+static void the_default_of_each_number_is_the_one_in_its_help(void)
+{
+    const struct config_key *k;
+    static struct config stated;
+    char text[32];
+
+    IS(read_text("dev = on\n"), 0);
+    for (unsigned i = 0; (k = config_key_at(i)) != NULL; i++) {
+        const char *at = strstr(k->help, "Default: ");
+
+        if (k->kind != CONFIG_NUMBER || strcmp(k->name, "id") == 0) continue;
+        const bool same = at != NULL && sscanf(at, "Default: %31[^,]", text) == 1 &&
+                          config_key_set(k, &stated, text) &&
+                          memcmp((char *) &stated + k->at, (char *) &c + k->at, k->size) == 0;
+        STR(same ? "" : k->name, "");
+    }
+}
+
+static void bootstrap_auto_means_found_or_join(void)
+{
+    IS(read_flags("--bootstrap", "auto", "--id", "1", "--data", "/d", NULL), 0);
+    OK(c.found_or_join);
+    IS(read_flags("--bootstrap", "new", "--id", "1", "--data", "/d", NULL), 0);
+    OK(!c.found_or_join);
+    IS(read_flags("--bootstrap", "no", "--id", "1", "--data", "/d", NULL), ERR_CONFIG);
+}
+
 static void what_goes_with_tls_is_refused_without_it(void)
 {
     IS(read_text("dev = true\ntls = /a/key.pem, /a/ca.pem\naccess = watch\n"), 0);
@@ -484,7 +523,7 @@ static void what_goes_with_tls_is_refused_without_it(void)
     IS(read_text("dev = true\ntls-peers = *.a.b\n"), ERR_CONFIG);
     OK(strstr(why, "tls-peers goes with tls only") != NULL);
     IS(read_text("access = shut\n"), ERR_CONFIG);
-    refused_at(1, "access must be open, watch or closed");
+    refused_at(1, "access must be open, permissive or closed");
     IS(read_text("dev = true\naccess = closed\n"), ERR_CONFIG);
     OK(strstr(why, "access = closed goes with tls") != NULL);
     IS(read_text("dev = true\naccess = closed\nclient = unix:/tmp/t.sock\n"), 0);
@@ -502,7 +541,7 @@ static void what_goes_with_tls_is_refused_without_it(void)
     IS(read_text("dev = true\nclient = 0.0.0.0:7400\ntls = /a/all.pem\naccess = closed\n"), 0);
     OK(!config_is_exposed(&c));
     IS(read_text("tls = ~/server.pem\n"), ERR_CONFIG);
-    refused_at(1, "tls is ~/server.pem, and neither ~ nor $ is expanded here: write the whole path");
+    refused_at(1, "tls is ~/server.pem, but ~ and $ are not expanded: write the full path");
 }
 
 int main(void)
@@ -540,6 +579,9 @@ int main(void)
     TEST(a_line_that_ends_as_elsewhere_is_told);
     TEST(a_server_of_a_set_has_the_number_of_its_machine);
     TEST(found_or_join_finds_the_others_by_members);
+    TEST(a_renamed_key_works_under_both_names);
+    TEST(the_default_of_each_number_is_the_one_in_its_help);
+    TEST(bootstrap_auto_means_found_or_join);
     TEST(what_goes_with_tls_is_refused_without_it);
     unlink(file);
     return tap_done();

@@ -160,6 +160,7 @@ static void dates_count_already_when_the_files_are_read(void)
 
     OK(k != NULL);
     if (k != NULL) IS(seal_keys_days(k), 30);
+    if (k != NULL) IS((seal_keys_expiry_s(k) - time(NULL)) / 86400, 30);
     seal_keys_drop(k);
 }
 

@@ -145,7 +145,7 @@ void metrics_write(struct buf *out, const struct admin *a)
 
 void metrics_print(struct buf *out)
 {
-    buf_put_text(out, "| name | type | labels | what it tells |\n|---|---|---|---|\n");
+    buf_put_text(out, "| Name | Type | Labels | Description |\n|---|---|---|---|\n");
     for (int i = 0; i < METRICS_COUNT; i++) {
         buf_put_text(out, "| `");
         put_name(out, &rows[i]);

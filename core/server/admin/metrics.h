@@ -1,5 +1,5 @@
-/* metrics.h -- everything that /metrics tells, in one table: the text, docs/reference/metrics.md and
- * `tidelockd --print-metrics` are made of it.
+/* metrics.h -- the table of all metrics. /metrics, `tidelockd --print-metrics` and
+ * docs/reference/metrics.md are generated from it.
  *
  * A name ends in its unit (seconds, bytes, slots), or counts, or is 0 or 1. No label may
  * have more values than a scraper bears: methods, members, functions, quotas; never a
@@ -12,82 +12,109 @@
 
 /*  type       name                       labels          what it tells */
 #define METRICS(M)                                                                         \
-    M(INFO, build, "version, level", "the program, and the formats that it can store")     \
-    M(GAUGE, process_start_time_seconds, "", "when it was started, since 1970")            \
-    M(COUNTER, process_cpu_seconds, "", "CPU time of all its threads")                     \
-    M(GAUGE, process_resident_memory_bytes, "", "memory that it has")                      \
-    M(GAUGE, process_open_fds, "", "descriptors in use")                                   \
-    M(GAUGE, process_max_fds, "", "descriptors that it may use")                           \
-    M(GAUGE, has_leader, "", "1: a leader that serves is heard")                           \
-    M(GAUGE, is_leader, "", "1: this server is it")                                        \
-    M(COUNTER, leader_changes, "",                                                         \
-      "how often this server followed another leader, or led")                             \
-    M(COUNTER, leaderless_seconds, "", "how long this server heard of no leader")          \
-    M(GAUGE, voters, "", "members that vote")                                              \
+    M(INFO, build, "version, level",                                                       \
+      "Always 1. The labels give the server's version and the newest format version "      \
+      "that it supports.")                                                                 \
+    M(GAUGE, process_start_time_seconds, "",                                               \
+      "Start time of the process as a Unix timestamp.")                                    \
+    M(COUNTER, process_cpu_seconds, "", "CPU time used by all threads.")                   \
+    M(GAUGE, process_resident_memory_bytes, "", "Resident memory size.")                   \
+    M(GAUGE, process_open_fds, "", "Number of open file descriptors.")                     \
+    M(GAUGE, process_max_fds, "", "Maximum number of open file descriptors.")              \
+    M(GAUGE, has_leader, "", "1 if this server is in contact with a serving leader.")      \
+    M(GAUGE, is_leader, "", "1 if this server is the leader.")                             \
+    M(COUNTER, leader_changes, "", "Leader changes that this server has seen.")            \
+    M(COUNTER, leaderless_seconds, "",                                                     \
+      "Time that this server has spent without a leader.")                                 \
+    M(GAUGE, voters, "", "Number of voting members.")                                      \
     M(GAUGE, failures_tolerated, "",                                                       \
-      "of the leader: how many more voters may fail; below 1 the next failure is an "      \
-      "outage")                                                                            \
-    M(COUNTER, chosen_slots, "", "the log's length, as far as this server knows it")       \
-    M(COUNTER, applied_slots, "", "of it, what this server has applied")                   \
-    M(GAUGE, peer_connected, "peer, direction", "1: connected to that member, or from it") \
+      "Leader only. Number of additional voters that can fail. Below 1, the next "         \
+      "failure causes an outage.")                                                         \
+    M(COUNTER, chosen_slots, "", "Log slots that this server has learned are chosen.")     \
+    M(COUNTER, applied_slots, "", "Log slots that this server has applied.")               \
+    M(GAUGE, peer_connected, "peer, direction",                                            \
+      "1 if the connection to or from this peer is established.")                          \
     M(GAUGE, peer_lag_slots, "peer",                                                       \
-      "of the leader: what that member has not applied yet")                               \
-    M(HISTOGRAM, loop_turn_seconds, "", "turns of the event loop")                         \
-    M(COUNTER, loop_stalls, "", "turns that took longer than heartbeat-ms")                \
+      "Leader only. Log slots that this peer has not applied yet.")                        \
+    M(HISTOGRAM, loop_turn_seconds, "", "Duration of event-loop iterations.")              \
+    M(COUNTER, loop_stalls, "",                                                            \
+      "Event-loop iterations that took longer than heartbeat-ms.")                         \
     M(HISTOGRAM, log_sync_seconds, "",                                                     \
-      "writes of the log, until the disk has them; one at a time is looked at")            \
-    M(GAUGE, log_sync_recent_seconds, "", "the same as a smooth mean of the newest")       \
-    M(GAUGE, log_bytes, "", "size of the log")                                             \
+      "Time to write and sync the Paxos log, sampled one write at a time.")                \
+    M(GAUGE, log_sync_recent_seconds, "",                                                  \
+      "Moving average of the time to write and sync the Paxos log.")                       \
+    M(GAUGE, log_bytes, "", "Size of the Paxos log.")                                      \
     M(GAUGE, log_history_seconds, "",                                                      \
-      "age of the oldest change in the log: so long a watch may be away")                  \
-    M(GAUGE, state_bytes, "", "size of the state on the disk")                             \
-    M(GAUGE, disk_free_bytes, "", "room left where the data directory is")                 \
-    M(GAUGE, disk_full, "", "1: this server refuses what makes the tree larger")           \
-    M(GAUGE, state_differs, "",                                                            \
-      "1: what is on its disk is not what was written there, and another server's comes")  \
-    M(GAUGE, connections, "", "clients' connections")                                      \
-    M(COUNTER, connections_refused, "", "clients that found no place")                     \
+      "Age of the oldest change in the log. A watch that is disconnected for longer "      \
+      "cannot resume.")                                                                    \
+    M(GAUGE, state_bytes, "", "Size of the on-disk state.")                                \
+    M(GAUGE, disk_free_bytes, "", "Free space on the file system of the data directory.")  \
+    M(GAUGE, disk_full, "",                                                                \
+      "1 if this server rejects writes that grow the tree because its disk is full.")      \
+    M(GAUGE, state_corrupt, "",                                                            \
+      "1 if the on-disk state failed its checksum and has not yet been replaced from a "   \
+      "peer.")                                                                             \
+    M(GAUGE, connections, "", "Open client connections.")                                  \
+    M(COUNTER, connections_refused, "",                                                    \
+      "Client connections rejected because of a connection limit.")                        \
     M(COUNTER, connections_evicted, "",                                                    \
-      "Unauthenticated connections closed to make room for others.")                       \
+      "Unauthenticated connections closed to free capacity for other clients.")            \
     M(COUNTER, user_limit_hits, "limit",                                                   \
       "Times that a user was rejected or paused at a limit, by configuration key.")        \
     M(COUNTER, connections_ended, "",                                                      \
-      "by this server: they sent no sense, fell silent within a message, or read nothing") \
-    M(COUNTER, client_received_bytes, "", "what clients have sent")                        \
-    M(COUNTER, client_sent_bytes, "", "what clients were sent")                            \
-    M(GAUGE, client_unread_bytes, "", "what clients were told and have not read yet")      \
+      "Client connections that the server closed because of invalid input, an "            \
+      "incomplete message or unread output.")                                              \
+    M(COUNTER, client_received_bytes, "", "Bytes received from clients.")                  \
+    M(COUNTER, client_sent_bytes, "", "Bytes sent to clients.")                            \
+    M(GAUGE, client_unread_bytes, "", "Buffered output that clients have not read yet.")   \
     M(COUNTER, requests, "wire, method, result",                                           \
-      "requests answered, by what they came to; but for those that touch no state")        \
+      "Completed requests by protocol, method and result. Requests that access no "        \
+      "state are not counted.")                                                            \
     M(HISTOGRAM, request_seconds, "class",                                                 \
-      "from a request's arrival to its answer; class: read, write, call, session")         \
-    M(GAUGE, requests_pending, "", "asked here and not answered yet")                      \
-    M(GAUGE, sessions, "", "of the leader: sessions that are alive")                       \
-    M(GAUGE, watches, "", "watches on this server's connections")                          \
-    M(GAUGE, nodes, "", "nodes of the tree")                                               \
-    M(GAUGE, data_bytes, "", "bytes of their data")                                        \
-    M(COUNTER, transactions, "", "changes of the tree, since it was founded: the zxid")    \
-    M(GAUGE, quota_nodes, "path", "nodes under that quota")                                \
-    M(GAUGE, quota_nodes_limit, "path", "how many there may be; not told: any number")     \
-    M(GAUGE, quota_bytes, "path", "bytes of data under that quota")                        \
-    M(GAUGE, quota_bytes_limit, "path", "how many there may be; not told: any number")     \
+      "Time from the arrival of a request to its response. The class is read, write, "     \
+      "call or session.")                                                                  \
+    M(GAUGE, requests_pending, "", "Requests on this server that have no response yet.")   \
+    M(GAUGE, sessions, "", "Leader only. Number of live sessions.")                        \
+    M(GAUGE, watches, "", "Watches on this server's connections.")                         \
+    M(GAUGE, nodes, "", "Number of nodes in the tree.")                                    \
+    M(GAUGE, data_bytes, "", "Total size of all node data.")                               \
+    M(COUNTER, transactions, "",                                                           \
+      "Transactions since the cluster was created. This is the current zxid.")             \
+    M(GAUGE, quota_nodes, "path", "Number of nodes under this quota.")                     \
+    M(GAUGE, quota_nodes_limit, "path",                                                    \
+      "Node limit of this quota. Absent if there is no limit.")                            \
+    M(GAUGE, quota_bytes, "path", "Size of the data under this quota.")                    \
+    M(GAUGE, quota_bytes_limit, "path",                                                    \
+      "Size limit of this quota. Absent if there is no limit.")                            \
     M(COUNTER, recipe_calls, "function",                                                   \
-      "calls of recipes that this server ran as leader")                                   \
-    M(COUNTER, recipe_errors, "function", "runs of them that failed")                      \
-    M(COUNTER, recipe_run_seconds, "function", "time that they took")                      \
-    M(GAUGE, recipe_resting, "function",                                                   \
-      "1: it went over its budget too often, and rests")                                   \
-    M(GAUGE, waiting_calls, "", "of the leader: calls that wait for a change")             \
-    M(GAUGE, clock_off_seconds, "",                                                        \
-      "this machine's clock, ahead of the others' or behind")                              \
+      "Recipe calls that this server has run as the leader.")                              \
+    M(COUNTER, recipe_errors, "function", "Failed runs of this recipe function.")          \
+    M(COUNTER, recipe_run_seconds, "function", "Time spent running this recipe function.") \
+    M(GAUGE, recipe_throttled, "function",                                                 \
+      "1 if this function is throttled because it exceeded its budget too often.")         \
+    M(GAUGE, waiting_calls, "", "Leader only. Number of waiting recipe calls.")            \
+    M(GAUGE, clock_offset_seconds, "",                                                     \
+      "Offset of this machine's clock from the other servers' clocks. Positive means "     \
+      "ahead.")                                                                            \
     M(GAUGE, backup_time_seconds, "",                                                      \
-      "when the newest scheduled backup was taken, since 1970")                            \
-    M(GAUGE, backup_bytes, "", "size of that backup")                                      \
+      "Time of the latest scheduled backup as a Unix timestamp.")                          \
+    M(GAUGE, backup_bytes, "", "Size of the latest scheduled backup.")                     \
     M(GAUGE, archive_delay_seconds, "",                                                    \
-      "age of the oldest change that has not reached the archive yet; not told: there is " \
-      "none")                                                                              \
-    M(GAUGE, tls_days, "", "how long the certificate is valid; not told: it has no end")   \
-    M(GAUGE, level_possible, "", "the newest format that this program can store")          \
-    M(GAUGE, level, "", "the format that the cluster stores")
+      "Age of the oldest change that is not archived yet. Absent if no archive is "        \
+      "configured.")                                                                       \
+    M(GAUGE, tls_cert_expiry_timestamp_seconds, "",                                        \
+      "Unix timestamp at which the server's certificate or its CA expires. Absent if "     \
+      "neither expires.")                                                                  \
+    M(GAUGE, tls_days, "",                                                                 \
+      "Days until the server's certificate or its CA expires. Absent if neither "          \
+      "expires.")                                                                          \
+    M(GAUGE, format_version_max, "", "Newest format version that this server supports.")   \
+    M(GAUGE, format_version, "", "Format version that the cluster currently uses.")        \
+    M(GAUGE, state_differs, "", "Older name of tidelock_state_corrupt.")                   \
+    M(GAUGE, recipe_resting, "function", "Older name of tidelock_recipe_throttled.")       \
+    M(GAUGE, clock_off_seconds, "", "Older name of tidelock_clock_offset_seconds.")        \
+    M(GAUGE, level_possible, "", "Older name of tidelock_format_version_max.")             \
+    M(GAUGE, level, "", "Older name of tidelock_format_version.")
 
 enum metric {
 #define ID(type, name, labels, help) METRIC_##name,

@@ -231,6 +231,14 @@ static void put_leaderless(struct metrics_out *o, const struct admin *a)
         NULL);
 }
 
+static void put_tls_expiry(struct metrics_out *o, const struct admin *a)
+{
+    const struct keyring *k = a->service->keyring;
+
+    if (keyring_days(k) == SEAL_DAYS_NEVER) return;
+    metrics_put(o, (double) seal_keys_expiry_s(k->keys), NULL);
+}
+
 static void put_tls_days(struct metrics_out *o, const struct admin *a)
 {
     const int32_t days = keyring_days(a->service->keyring);
@@ -296,6 +304,7 @@ void metrics_value(struct metrics_out *o, const struct admin *a)
         return put_history(o, a);
     case METRIC_disk_full:
         return put(o, driver_seen(a->driver).disk_full);
+    case METRIC_state_corrupt:
     case METRIC_state_differs:
         return put(o, driver_differs(a->driver));
     case METRIC_connections:
@@ -340,11 +349,13 @@ void metrics_value(struct metrics_out *o, const struct admin *a)
     case METRIC_recipe_errors:
     case METRIC_recipe_run_seconds:
         return put_functions(o, a);
+    case METRIC_recipe_throttled:
     case METRIC_recipe_resting:
         return put_resting(o, a);
     case METRIC_waiting_calls:
         if (r.serving) put(o, r.waiting_calls);
         return;
+    case METRIC_clock_offset_seconds:
     case METRIC_clock_off_seconds:
         return metrics_put(o, (double) clock_faults().off_ms / 1000, NULL);
     case METRIC_backup_time_seconds:
@@ -358,10 +369,14 @@ void metrics_value(struct metrics_out *o, const struct admin *a)
                             : (double) (uv_now(a->loop) - meters.archive_since_ms) / 1000,
                         NULL);
         return;
+    case METRIC_tls_cert_expiry_timestamp_seconds:
+        return put_tls_expiry(o, a);
     case METRIC_tls_days:
         return put_tls_days(o, a);
+    case METRIC_format_version_max:
     case METRIC_level_possible:
         return put(o, LEVEL_NEWEST);
+    case METRIC_format_version:
     case METRIC_level:
         return put(o, r.level.number);
     case METRICS_COUNT:

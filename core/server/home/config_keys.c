@@ -87,8 +87,7 @@ static void explain_path(const char *value, char text[CONFIG_EXPECTED_MAX])
 {
     if (!is_unexpanded(value)) return;
     snprintf(text, CONFIG_EXPECTED_MAX,
-             "is %.100s, and neither ~ nor $ is expanded here: write the whole path",
-             value);
+             "is %.100s, but ~ and $ are not expanded: write the full path", value);
 }
 
 static void explain_data(const char *value, char text[CONFIG_EXPECTED_MAX])
@@ -316,6 +315,12 @@ static bool set_join(struct config *c, const char *value)
     return false;
 }
 
+static bool set_bootstrap(struct config *c, const char *value)
+{
+    c->found_or_join = strcasecmp(value, "auto") == 0;
+    return c->found_or_join || strcasecmp(value, "new") == 0;
+}
+
 static bool set_tls(struct config *c, const char *value)
 {
     return !is_unexpanded(value) && set_text(value, c->tls, sizeof c->tls);
@@ -330,6 +335,7 @@ static bool set_access(struct config *c, const char *value)
 {
     static const char *const names[] = { "open", "watch", "closed" };
 
+    if (strcasecmp(value, "permissive") == 0) value = names[ACCESS_WATCH];
     for (unsigned i = 0; i < sizeof names / sizeof names[0]; i++) {
         if (strcasecmp(value, names[i]) != 0) continue;
         c->access = (enum access_mode) i;
@@ -368,133 +374,186 @@ enum { AUDIT_HOURS_MAX = 8760 }; /* a year */
     .at = offsetof(struct config, field), .size = sizeof((struct config *) 0)->field
 
 static const struct config_key keys[] = {
-    { "dev", CONFIG_SWITCH, "one server, nothing to configure; as a flag it takes no value",
+    { "dev", CONFIG_SWITCH,
+      "Run a single server for development, with defaults for all required keys. "
+      "Default: no",
       AT(dev) },
-    { "id", CONFIG_NUMBER, "which member this server is", AT(id), .min = 1,
-      .max = NODES_MAX },
-    { "data", CONFIG_PARSED, "where log and state are kept", .set = set_data,
+    { "id", CONFIG_NUMBER, "This server's member ID. It must appear in members.", AT(id),
+      .min = 1, .max = NODES_MAX },
+    { "data", CONFIG_PARSED,
+      "Directory for the log and the state. Required, except with dev.", .set = set_data,
       .expected = "a directory", .explain = explain_data },
-    { "cluster", CONFIG_PARSED, "the cluster's name [tidelock]", .set = set_cluster,
-      .expected = "a name of at most 64 printable characters" },
-    { "members", CONFIG_PARSED, "every server's peer address; without it: one server",
+    { "cluster", CONFIG_PARSED,
+      "Name of the cluster. It must be the same on all servers. Default: tidelock",
+      .set = set_cluster, .expected = "a name of at most 64 printable characters" },
+    { "members", CONFIG_PARSED,
+      "ID and peer address of every initial member. Default: this server only",
       .set = config_members_parse,
-      .expected = "\"1=host:port,2=host:port,...\", each id and address once",
+      .expected = "\"1=host:port,2=host:port,...\", with no repeated ID or address",
       .explain = explain_members },
-    { "client", CONFIG_PARSED, "listen for clients [127.0.0.1:7400]", .set = set_client,
-      .expected = "host:port, [v6]:port, unix:/path, or one of each with a comma" },
+    { "client", CONFIG_PARSED,
+      "Address on which to listen for clients. Default: 127.0.0.1:7400", .set = set_client,
+      .expected = "host:port, [v6]:port, unix:/path, or a network address and a socket "
+                  "separated by a comma" },
     { "client-mode", CONFIG_PARSED,
-      "who may connect to the Unix socket of client: whoever may write to it [660]",
-      .set = set_client_mode, .expected = "permissions as chmod has them, such as 660" },
+      "File permissions of the Unix socket for clients. Connecting requires write "
+      "permission. Default: 660",
+      .set = set_client_mode, .expected = "an octal file mode, such as 660" },
     { "admin", CONFIG_PARSED,
-      "listen for probes and metrics, over HTTP; off: nowhere "
-      "[127.0.0.1:7402, if free and no other member is on this machine]",
+      "Address on which to serve health probes, metrics and the admin page over HTTP. "
+      "Default: 127.0.0.1:7402, if the port is free and no other member runs on this "
+      "machine",
       .set = set_admin,
-      .expected = "host:port, [v6]:port, unix:/path, one of each with a comma, or off" },
-    { "admin-inside", CONFIG_PARSED,
-      "who may see the admin page: loopback, or all who reach the port [loopback]",
-      .set = set_admin_inside, .expected = "loopback or all" },
-    { "admin-data", CONFIG_SWITCH, "the admin page shows what nodes hold [no]",
+      .expected =
+          "host:port, [v6]:port, unix:/path, both kinds separated by a comma, or off" },
+    { "admin-ui", CONFIG_PARSED,
+      "Which clients may open the admin page: only those on this machine (loopback), or "
+      "every client that can reach the admin port (all). Default: loopback",
+      .set = set_admin_inside, .expected = "loopback or all", .alias = "admin-inside" },
+    { "admin-data", CONFIG_SWITCH, "Show the data of nodes on the admin page. Default: no",
       AT(admin_data) },
-    { "zookeeper", CONFIG_PARSED, "listen for ZooKeeper's clients, usually at port 2181",
+    { "zookeeper", CONFIG_PARSED,
+      "Address on which to listen for ZooKeeper clients, usually with port 2181. "
+      "Default: disabled",
       .set = set_zookeeper, .expected = "host:port or [v6]:port" },
-    { "advertise", CONFIG_PARSED, "the address that clients are told [client's]",
+    { "advertise", CONFIG_PARSED,
+      "Address that the cluster announces to clients for this server. Default: the "
+      "value of client",
       .set = set_advertise, .expected = "host:port or [v6]:port" },
     { "peer", CONFIG_PARSED,
-      "listen for servers [as in members]; others find this one there", .set = set_peer,
-      .expected = "host:port or [v6]:port" },
+      "Address on which to listen for other servers. Default: this server's address in "
+      "members",
+      .set = set_peer, .expected = "host:port or [v6]:port" },
     { "advertise-peer", CONFIG_PARSED,
-      "where other servers find this one [as peer, or in members]",
+      "Address that other servers use to reach this server. Default: the value of peer, "
+      "or this server's address in members",
       .set = set_advertise_peer, .expected = "host:port or [v6]:port" },
     { "join", CONFIG_PARSED,
-      "first start: become a member of that cluster; later it counts no more",
+      "Client addresses of an existing cluster that this server joins on its first "
+      "start. Ignored once the server is a member.",
       .set = set_join,
-      .expected = "\"host:port,...\", where servers of a cluster serve clients" },
-    { "found-or-join", CONFIG_SWITCH,
-      "with id and members: an empty directory founds the cluster, or joins it if it is "
-      "there",
+      .expected = "\"host:port,...\", the client addresses of running servers" },
+    { "bootstrap", CONFIG_PARSED,
+      "What a server with an empty data directory does. new: start a new cluster with "
+      "the servers in members. auto: join the cluster if it already exists, otherwise "
+      "start it; id then defaults to N + 1 on a host named NAME-N. Default: new",
+      .set = set_bootstrap, .expected = "new or auto" },
+    { "found-or-join", CONFIG_SWITCH, "Older name for bootstrap = auto. Default: no",
       AT(found_or_join) },
-    { "learner", CONFIG_SWITCH, "with join: never to vote; takes no value", AT(learner) },
+    { "learner", CONFIG_SWITCH,
+      "With join, remain a non-voting learner instead of becoming a voter. Default: no",
+      AT(learner) },
     { "rejoin", CONFIG_SWITCH,
-      "with join: set aside what is in the data directory; takes no value", AT(rejoin) },
+      "With join, move the existing contents of the data directory aside and join as a "
+      "new member. Default: no",
+      AT(rejoin) },
     { "tree-nodes-max", CONFIG_NUMBER,
-      "nodes of the whole tree, while this server leads; 0: any number [50000000]",
+      "Maximum number of nodes in the tree; 0 means no limit. The leader's value "
+      "applies. Default: 50000000",
       AT(tree_nodes_max), .max = UINT64_C(1) << 40 },
     { "tree-bytes-max", CONFIG_NUMBER,
-      "bytes of all nodes' data, while this server leads; 0: any number [17179869184]",
+      "Maximum total size of all node data; 0 means no limit. The leader's value "
+      "applies. Default: 16 GiB",
       AT(tree_bytes_max), .max = UINT64_C(1) << 50 },
     { "user-connections-max", CONFIG_NUMBER,
-      "connections of one user to this server; 0: no limit [5000, at most half of all]",
+      "Maximum number of connections per user on this server. Applies to "
+      "non-administrators with access = closed; 0 means no limit. Default: 5000, or "
+      "half of the server's connection limit if that is lower",
       AT(user_max[SHARE_CONNECTIONS]), .max = USER_SHARE_MAX },
     { "user-sessions-max", CONFIG_NUMBER,
-      "sessions of one user, while this server leads; 0: no limit [30000]",
+      "Maximum number of sessions per user. The leader's value is used. Applies to "
+      "non-administrators with access = closed; 0 means no limit. Default: 30000",
       AT(user_max[SHARE_SESSIONS]), .max = USER_SHARE_MAX },
     { "user-watches-max", CONFIG_NUMBER,
-      "watches of one user on this server; 0: no limit [250000]",
+      "Maximum number of watches per user on this server. Applies to non-administrators "
+      "with access = closed; 0 means no limit. Default: 250000",
       AT(user_max[SHARE_WATCHES]), .max = USER_SHARE_MAX },
     { "user-waiting-calls-max", CONFIG_NUMBER,
-      "waiting calls of one user; 0: no limit [16384]", AT(user_max[SHARE_WAITING_CALLS]),
-      .max = USER_SHARE_MAX },
+      "Maximum number of waiting recipe calls per user. Applies to non-administrators "
+      "with access = closed; 0 means no limit. Default: 16384",
+      AT(user_max[SHARE_WAITING_CALLS]), .max = USER_SHARE_MAX },
     { "user-waiting-bytes-max", CONFIG_NUMBER,
-      "size of the waiting calls of one user; 0: no limit [16777216]",
+      "Maximum total size of a user's waiting recipe calls. Applies to "
+      "non-administrators with access = closed; 0 means no limit. Default: 16 MiB",
       AT(user_max[SHARE_WAITING_BYTES]), .max = USER_SHARE_MAX },
     { "user-result-bytes-max", CONFIG_NUMBER,
-      "unacknowledged results of one user, while this server leads; 0: no limit [67108864]",
+      "Maximum total size of a user's unacknowledged results. The leader's value is "
+      "used. Applies to non-administrators with access = closed; 0 means no limit. "
+      "Default: 64 MiB",
       AT(user_max[SHARE_RESULT_BYTES]), .max = USER_SHARE_MAX },
     { "user-requests-max", CONFIG_NUMBER,
-      "requests of one user in flight on this server; 0: no limit [8192]",
+      "Maximum number of requests in flight per user on this server. Applies to "
+      "non-administrators with access = closed; 0 means no limit. Default: 8192",
       AT(user_max[SHARE_REQUESTS]), .max = USER_SHARE_MAX },
     { "user-request-bytes-max", CONFIG_NUMBER,
-      "size of the requests of one user in flight on this server; 0: no limit [1048576]",
+      "Maximum total size of a user's requests in flight on this server. Applies to "
+      "non-administrators with access = closed; 0 means no limit. Default: 1 MiB",
       AT(user_max[SHARE_REQUEST_BYTES]), .max = USER_SHARE_MAX },
     { "user-output-bytes-max", CONFIG_NUMBER,
-      "responses that one user has not read from this server; 0: no limit [67108864]",
+      "Maximum total size of a user's unread responses on this server. Applies to "
+      "non-administrators with access = closed; 0 means no limit. Default: 64 MiB",
       AT(user_max[SHARE_OUTPUT_BYTES]), .max = USER_SHARE_MAX },
     { "user-requests-per-second", CONFIG_NUMBER,
-      "request rate of one user on this server; 0: no limit [200000]",
+      "Maximum request rate per user on this server. Applies to non-administrators with "
+      "access = closed; 0 means no limit. Default: 200000",
       AT(user_max[SHARE_RATE]), .max = USER_SHARE_MAX },
-    { "log-segment-bytes", CONFIG_NUMBER, "size of one log file [67108864]",
-      AT(log_segment_bytes), .min = 64u << 10, .max = 1u << 30 },
+    { "log-segment-bytes", CONFIG_NUMBER,
+      "Size of each file of the Paxos log. Default: 64 MiB", AT(log_segment_bytes),
+      .min = 64u << 10, .max = 1u << 30 },
     { "log-keep-bytes", CONFIG_NUMBER,
-      "log kept for peers and watches that come back [134217728]", AT(log_keep_bytes),
-      .min = 64u << 10, .max = UINT64_C(1) << 40 },
-    { "cache-bytes", CONFIG_NUMBER, "memory for nodes at hand [67108864]", AT(cache_bytes),
-      .min = 1u << 20, .max = UINT64_C(1) << 40 },
+      "Amount of the Paxos log to retain for lagging servers and reconnecting watches. "
+      "Default: 128 MiB",
+      AT(log_keep_bytes), .min = 64u << 10, .max = UINT64_C(1) << 40 },
+    { "cache-bytes", CONFIG_NUMBER, "Size of the in-memory node cache. Default: 64 MiB",
+      AT(cache_bytes), .min = 1u << 20, .max = UINT64_C(1) << 40 },
     { "archive", CONFIG_PARSED,
-      "folder for all that is chosen, each minute; with a backup any moment can be "
-      "restored",
-      .set = set_archive, .expected = "must be a directory", .explain = explain_path },
-    { "audit-hours", CONFIG_NUMBER,
-      "in which the state on the disk is read and checked once; 0: never [24]",
-      AT(audit_hours), .max = AUDIT_HOURS_MAX },
-    { "heartbeat-ms", CONFIG_NUMBER, "how often a leader is heard [50]", AT(heartbeat_ms),
-      .min = 10, .max = 10000 },
+      "Directory to which the server copies all committed changes every minute. "
+      "Together with a backup, the archive allows point-in-time recovery. Default: "
+      "disabled",
+      .set = set_archive, .expected = "a directory", .explain = explain_path },
+    { "scrub-interval", CONFIG_NUMBER,
+      "Hours in which the server reads its entire on-disk state once and verifies the "
+      "checksum; 0 disables scrubbing. Default: 24",
+      AT(audit_hours), .max = AUDIT_HOURS_MAX, .alias = "audit-hours" },
+    { "heartbeat-ms", CONFIG_NUMBER,
+      "Interval between the leader's heartbeats. Default: 50", AT(heartbeat_ms), .min = 10,
+      .max = 10000 },
     { "election-min-ms", CONFIG_NUMBER,
-      "silence after which a server asks to lead: at least [150]", AT(election_min_ms),
-      .min = 30, .max = 60000 },
-    { "election-max-ms", CONFIG_NUMBER, "... and at most; drawn anew each time [300]",
+      "Minimum time without a heartbeat before a server starts an election. Must be at "
+      "least three times heartbeat-ms. Default: 150",
+      AT(election_min_ms), .min = 30, .max = 60000 },
+    { "election-max-ms", CONFIG_NUMBER,
+      "Maximum time without a heartbeat before a server starts an election. Each "
+      "timeout is chosen at random between the minimum and this value. Default: 300",
       AT(election_max_ms), .min = 30, .max = 60000 },
     { "lease-ms", CONFIG_NUMBER,
-      "a leader may answer reads alone for so long, trusting clocks; 0: never [0]",
+      "Time for which the leader may serve strong reads without contacting a quorum; 0 "
+      "disables leases. Leases are safe only if no server's clock stops or drifts. Must "
+      "be less than election-min-ms. Default: 0",
       AT(lease_ms), .max = LEASE_MS_MAX },
     { "tls", CONFIG_PARSED,
-      "encrypt, with key, certificate and CA in these files: `tidelock cert new` makes "
-      "them",
-      .set = set_tls, .expected = "the whole path of a PEM file, or several with commas",
+      "PEM files with this server's key, its certificate and the CA certificate. "
+      "Enables TLS. `tidelock cert new` creates such a file. Default: disabled",
+      .set = set_tls,
+      .expected = "one or more full paths of PEM files, separated by commas",
       .explain = explain_path },
     { "tls-peers", CONFIG_PARSED,
-      "the names of the servers in certificates of another issuer: *.tidelock.svc, ...",
-      .set = set_tls_peers, .expected = "names with commas between them" },
+      "Names that identify this cluster's servers in certificates from your own CA, "
+      "such as *.tidelock.svc. Requires tls.",
+      .set = set_tls_peers, .expected = "names separated by commas" },
     { "access", CONFIG_PARSED,
-      "closed: with tls, only who has a name, and what that may do; watch: take everybody, "
-      "without "
-      "tls too, and note what closed would refuse; open: all may do everything [open]",
-      .set = set_access, .expected = "open, watch or closed" },
+      "Access control. open: no checks. permissive (or watch): allow all requests, with "
+      "or without TLS, and record the requests that closed would deny. closed: require "
+      "TLS and enforce user permissions. Default: permissive if tls is set, otherwise "
+      "open",
+      .set = set_access, .expected = "open, permissive or closed" },
     { "audit", CONFIG_PARSED,
-      "lines in DATA/audit: admin, of logins, refusals and what administrators do; writes, "
-      "of "
-      "every write [admin, where clients have names]",
+      "Contents of the audit log in DATA/audit. admin: logins, denied requests and "
+      "administrative actions; nothing is recorded with access = open. writes: also "
+      "every write, with any access setting. Default: admin",
       .set = set_audit, .expected = "admin or writes" },
-    { "log-level", CONFIG_PARSED, "how much is logged: error, warn, info or debug [info]",
+    { "log-level", CONFIG_PARSED,
+      "Lowest severity of the messages that the server logs. Default: info",
       .set = set_log_level, .expected = "error, warn, info or debug" },
 };
 
@@ -515,6 +574,7 @@ const struct config_key *config_key_find(const char *name)
 {
     for (size_t i = 0; i < KEYS_COUNT; i++) {
         if (strcmp(name, keys[i].name) == 0) return &keys[i];
+        if (keys[i].alias != NULL && strcmp(name, keys[i].alias) == 0) return &keys[i];
     }
     return NULL;
 }
@@ -525,6 +585,12 @@ const char *config_key_nearest(const char *name)
 
     for (size_t i = 0; i < KEYS_COUNT; i++) nearest_try(&n, keys[i].name);
     return n.word;
+}
+
+static bool is_named_with(const struct config_key *k, const char *word)
+{
+    return strstr(k->name, word) != NULL ||
+           (k->alias != NULL && strstr(k->alias, word) != NULL);
 }
 
 /* "50 ms", "7 d", "64M" and "64 MiB", where the key's name says what is counted. MB is
@@ -548,9 +614,8 @@ static bool number_with_unit(const struct config_key *k, const char *value,
         return number_parse(value, k->min, k->max, number);
     snprintf(text, sizeof text, "%.*s", (int) digits, value);
     for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
-        if (strstr(k->name, units[i].counted) == NULL || strcmp(unit, units[i].name) != 0) {
+        if (!is_named_with(k, units[i].counted) || strcmp(unit, units[i].name) != 0)
             continue;
-        }
         if (!number_parse(text, 0, k->max / units[i].factor, number)) return false;
         *number *= units[i].factor;
         return *number >= k->min;
@@ -622,12 +687,34 @@ void config_key_mistake(const struct config_key *k, const char *value,
     }
 }
 
+enum { HELP_INDENT = 29, HELP_WIDTH = 70 };
+
+/* Appends `text` in lines of up to HELP_WIDTH characters. The first follows `label`. */
+static void put_wrapped(struct buf *out, const char *label, const char *text)
+{
+    char line[HELP_INDENT + HELP_WIDTH + 64];
+
+    for (; *text != '\0'; label = "") {
+        size_t len = strlen(text);
+
+        if (len > HELP_WIDTH) {
+            for (len = HELP_WIDTH; len > 1 && text[len] != ' ';) len--;
+        }
+        snprintf(line, sizeof line, "%-*s %.*s\n", HELP_INDENT - 1, label, (int) len, text);
+        buf_put_bytes_raw(out, bytes_str(line));
+        text += len + (text[len] == ' ');
+    }
+}
+
 void config_print_keys(struct buf *out)
 {
-    char line[200];
+    char text[64];
 
     for (size_t i = 0; i < KEYS_COUNT; i++) {
-        snprintf(line, sizeof line, "  --%-24s %s\n", keys[i].name, keys[i].help);
-        buf_put_bytes_raw(out, bytes_str(line));
+        snprintf(text, sizeof text, "  --%s", keys[i].name);
+        put_wrapped(out, text, keys[i].help);
+        if (keys[i].alias == NULL) continue;
+        snprintf(text, sizeof text, "Older name: --%s", keys[i].alias);
+        put_wrapped(out, "", text);
     }
 }

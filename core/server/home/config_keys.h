@@ -18,13 +18,14 @@ struct config_key {
         CONFIG_PARSED
     } kind; /* as a flag, the name of a
                switch is enough */
-    const char *help;
+    const char *help;  /* a final "Default: ..." gets its own column in the manual */
     size_t at, size;   /* of the field of struct config: NUMBER, SWITCH */
     uint64_t min, max; /* NUMBER */
     bool (*set)(struct config *c, const char *value); /* PARSED */
     const char *expected;                             /* PARSED: what the value must be */
     /* PARSED: says more in `text`, which has what it must be; or NULL. */
     void (*explain)(const char *value, char text[CONFIG_EXPECTED_MAX]);
+    const char *alias; /* an older name that still works, or NULL */
 };
 
 const struct config_key *config_key_find(const char *name); /* NULL: there is none */
