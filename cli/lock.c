@@ -13,16 +13,27 @@ static void pack_number(struct buf *params, const char *name, const struct optio
     pack_uint(params, o->number[flag]);
 }
 
+enum { DELAY_MS_DEFAULT = 5000 };
+
+static bool is_plain_lock(const struct options *o)
+{
+    return !options_given(o, FLAG_HOLDERS) && !options_given(o, FLAG_SHARED) &&
+           !options_given(o, FLAG_EXCLUSIVE);
+}
+
 /* --wait 0 does not wait at all; a lock that is not free is then answered with nil. */
 static void pack_acquire(struct buf *params, const struct options *o)
 {
-    pack_map(params, 2u + options_given(o, FLAG_HOLDERS) + options_given(o, FLAG_DELAY));
+    pack_map(params, 2u + options_given(o, FLAG_HOLDERS) + is_plain_lock(o));
     pack_cstr(params, "path");
     pack_cstr(params, o->words[0]);
     pack_cstr(params, "try");
     pack_bool(params, options_number(o, FLAG_WAIT, 1) == 0);
     pack_number(params, "limit", o, FLAG_HOLDERS);
-    pack_number(params, "delay", o, FLAG_DELAY);
+    if (!is_plain_lock(o)) return;
+    /* An explicit delay also follows a release by another client, while the command runs. */
+    pack_cstr(params, "delay");
+    pack_uint(params, options_number(o, FLAG_DELAY, DELAY_MS_DEFAULT));
 }
 
 int command_lock(const struct options *o)

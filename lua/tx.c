@@ -523,13 +523,14 @@ static int tx_object_set(lua_State *L)
 
 static int tx_object_delete(lua_State *L)
 {
-    static const char *const names[] = { "version", NULL };
+    static const char *const names[] = { "version", "no_delay", NULL };
     struct tx_run *run = tx_run_of(L);
     struct bytes path = tx_path_at(L, 2);
     int64_t version = version_at(L, 3, names);
+    const bool no_delay = !lua_isnoneornil(L, 3) && flag_at(L, 3, "no_delay", 1) != 0;
 
     tx_charge_writes(L, run, 1);
-    tx_raise_if(L, tx_delete(run->tx, path, version), 2);
+    tx_raise_if(L, (no_delay ? tx_delete_without_delay : tx_delete)(run->tx, path, version), 2);
     return 0;
 }
 

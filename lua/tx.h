@@ -50,7 +50,7 @@
  *     tx:set(path, data [, {version, transient, shared}])  transient: a transient or attached
  *                          node stays so; shared: the node may be another user's ephemeral one
  *     tx:touch(path)       its ttl begins anew; nothing else changes
- *     tx:delete(path [, {version}])
+ *     tx:delete(path [, {version, no_delay}])
  *     tx:delete_tree(path) it and all below, ephemeral nodes too; returns how many
  *     tx:validate(path, data)  the call is refused if a write of this data there would be, by
  *                          the functions that are bound to the path; nothing is written

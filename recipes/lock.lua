@@ -4,13 +4,14 @@
 -- so that threads which share a session exclude each other. With reentrant = true the
 -- session that holds the lock gets the same token again, and must release it as often.
 --
--- The lock delay follows every end of a grant except a release or close by the holder's own
--- session. That includes a release with the holder's token from another session: tokens are
--- public, so it does not show that the holder has stopped.
+-- The lock delay follows every end of a grant except a release or close by the holder. Another
+-- session that releases with the holder's token counts as the holder, unless acquire was given
+-- a delay explicitly.
 -- @module lock
 
 -- Tree      <path>/holder            ephemeral; its czxid is the token of the one who holds
---                                    the lock, its data how often (see reentrant). When its
+--                                    the lock, its data how often (see reentrant), after
+--                                    a "+" if the delay was given explicitly. When its
 --                                    session expires it lingers for a while as nobody's, so
 --                                    that what the dead one had sent may come to rest
 --           <path>/queue/0000000042  ephemeral; a waiting call's place, the lowest is next
@@ -30,6 +31,7 @@
 local lock <const> = {}
 
 local DELAY_MS <const>, DELAY_MS_MAX <const> = 5000, 60000
+local NO_DELAY <const> = { no_delay = true }
 
 -- Two who lock a path in two ways would not exclude each other.
 local function check_kind(tx, path)
@@ -49,14 +51,20 @@ end
 
 local function grant(tx, args, holder)
   local delay <const> = args.delay or DELAY_MS
-  tx:create(holder, "1", { ephemeral = true, parents = true, transient = true,
-                           linger = delay > 0 and delay or nil })
+  tx:create(holder, args.delay and delay > 0 and "+1" or "1",
+            { ephemeral = true, parents = true, transient = true,
+              linger = delay > 0 and delay or nil })
   return { path = holder, token = tx.zxid }
+end
+
+-- Keeps the "+" of an explicit delay.
+local function add_holds(tx, holder, data, more)
+  tx:set(holder, data:match("^%+?") .. (tonumber(data) + more))
 end
 
 -- One more hold of the session that holds already.
 local function hold_again(tx, holder)
-  tx:set(holder, tostring(tonumber(tx:get(holder)) + 1))
+  add_holds(tx, holder, tx:get(holder), 1)
   return { path = holder, token = tx:stat(holder).czxid }
 end
 
@@ -78,7 +86,8 @@ end
 -- @param args.delay      milliseconds for which nobody gets the lock after this holder's
 --                        session has expired: 0 to 60000; 5000 if left out. A release, and
 --                        a close by the holder's session free it at once. If anyone else
---                        ends the grant or the session, the delay applies
+--                        ends the grant or the session, the delay applies; to a release from
+--                        another session it applies only if it is given here
 -- @return {path = string, token = integer}  what to put into a guard, and into release
 function lock.acquire(tx, args)
   tx:check(args, { path = "path", try = "boolean?", reentrant = "boolean?",
@@ -127,8 +136,12 @@ function lock.release(tx, args)
   local grant <const> = find_grant(tx, args)
   if not grant then return { released = false } end
 
-  local holds <const> = tonumber(tx:get(grant))
-  if holds > 1 then tx:set(grant, tostring(holds - 1)) else tx:delete(grant) end
+  local data <const> = tx:get(grant)
+  if tonumber(data) > 1 then
+    add_holds(tx, grant, data, -1)
+  else
+    tx:delete(grant, data == "1" and NO_DELAY or nil)
+  end
   return { released = true }
 end
 

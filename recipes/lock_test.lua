@@ -116,6 +116,19 @@ test("the delay outlasts the lock's directory, and holds for try", function(t)
   t:ok(acquire(client, { try = true }):value())
 end)
 
+test("with the default delay, a token that was passed on releases the lock at once", function(t)
+  t:call("lock.release", acquire(t:session()):value())
+  t:ok(not acquire(t:session()):waits())
+end)
+
+test("a re-entrant hold keeps its explicit delay", function(t)
+  local client <const> = t:session()
+  local grant <const> = acquire(client, { delay = 3000 }):value()
+  acquire(client, { reentrant = true }):value()
+  for _ = 1, 2 do t:call("lock.release", grant) end
+  t:ok(acquire(t:session()):waits())
+end)
+
 test("a lock without a delay is free at once when another session releases it", function(t)
   t:call("lock.release", acquire(t:session(), { delay = 0 }):value())
   t:ok(not acquire(t:session()):waits())

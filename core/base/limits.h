@@ -75,7 +75,7 @@
 #define USER_WATCHES_MAX         250000u
 #define USER_WAITING_CALLS_MAX   16384u
 #define USER_WAITING_BYTES_MAX   (16u << 20)
-#define USER_RESULT_BYTES_MAX    (64u << 20)
+#define USER_RESULT_BYTES_MAX    (32u << 20) /* on disk it counts about three times */
 #define USER_REQUESTS_MAX        8192u      /* these two only pause a user, and are small */
 #define USER_REQUEST_BYTES_MAX   (1u << 20) /* because others wait behind what is in flight */
 #define USER_OUTPUT_BYTES_MAX    (64u << 20)

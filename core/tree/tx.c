@@ -514,7 +514,7 @@ int tx_touch(struct tx *t, struct bytes path)
     return 0;
 }
 
-int tx_delete(struct tx *t, struct bytes path, int64_t version)
+static int delete_node(struct tx *t, struct bytes path, int64_t version, bool delays)
 {
     struct node n;
     int err = tx_check_writable(t, RIGHT_DELETE, path);
@@ -525,8 +525,19 @@ int tx_delete(struct tx *t, struct bytes path, int64_t version)
     if (err == 0 && n.children > 0) err = ERR_NOT_EMPTY;
     if (err == 0) err = tx_check_room(t, 1, path.len);
     if (err != 0) return err;
-    tx_remove(t, path, &n);
+    if (delays) tx_remove(t, path, &n);
+    else tx_append_delete(t, path);
     return 0;
+}
+
+int tx_delete(struct tx *t, struct bytes path, int64_t version)
+{
+    return delete_node(t, path, version, true);
+}
+
+int tx_delete_without_delay(struct tx *t, struct bytes path, int64_t version)
+{
+    return delete_node(t, path, version, false);
 }
 
 void tx_remove(struct tx *t, struct bytes path, const struct node *n)

@@ -144,6 +144,8 @@ int tx_set_as(struct tx *t, struct bytes path, struct bytes data, int64_t versio
 
 /* ... and ERR_NOT_EMPTY. The root cannot be deleted (ERR_BAD_PATH). */
 int tx_delete(struct tx *t, struct bytes path, int64_t version);
+/* The same, but deleting another session's grant starts no lock delay (lock_delay.h). */
+int tx_delete_without_delay(struct tx *t, struct bytes path, int64_t version);
 
 /* A TTL begins anew, as by a set, but the data, its version and mzxid stay: nobody who
  * watches the data hears of it. ERR_NO_NODE, ... */

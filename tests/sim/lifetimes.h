@@ -2,9 +2,9 @@
  * history.
  *
  *     K1  after a grant with a lock delay ended other than by its own session's request,
- * its path is not granted again before the delay is over K2  a transient directory expires
- * no earlier than 30 s after a client last used it K3  a transient directory in which a
- * persistent node was created never expires */
+ *         its path is not granted again before the delay is over
+ *     K2  a transient directory expires no earlier than 30 s after a client last used it
+ *     K3  a transient directory in which a persistent node was created never expires */
 #ifndef TESTS_SIM_LIFETIMES_H
 #define TESTS_SIM_LIFETIMES_H
 

@@ -479,7 +479,7 @@ static const struct config_key keys[] = {
     { "user-result-bytes-max", CONFIG_NUMBER,
       "Maximum total size of a user's unacknowledged results. The leader's value is "
       "used. Applies to non-administrators with access = closed; 0 means no limit. "
-      "Default: 64 MiB",
+      "Default: 32 MiB",
       AT(user_max[SHARE_RESULT_BYTES]), .max = USER_SHARE_MAX },
     { "user-requests-max", CONFIG_NUMBER,
       "Maximum number of requests in flight per user on this server. Applies to "
