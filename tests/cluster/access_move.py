@@ -122,7 +122,7 @@ def strangers_are_shut_out_from_then_on() -> None:
                               text=True, timeout=40, check=False,
                               env={"TIDELOCK_SERVERS": SERVERS, "TIDELOCK_TLS": tls})
         assert done.returncode != 0 and done.stdout == "", done
-        assert error in done.stderr or "encrypted connections only" in done.stderr, done
+        assert error in done.stderr or "only TLS connections" in done.stderr, done
 
 
 def show() -> None:

@@ -117,7 +117,7 @@ def a_health_check_changes_the_state_of_a_member_and_nothing_else() -> None:
 @rule
 def a_user_with_only_the_recipe_creates_parents_and_starts_a_delay() -> None:
     rules = "allow lock /deep/down/here"
-    grant = User("dora", rules).call("lock.acquire", path="/deep/down/here")
+    grant = User("dora", rules).call("lock.acquire", path="/deep/down/here", delay=5000)
     same(User("dora", rules).call("lock.release", **grant), {"released": True})
     assert state("/deep/down/here")["resting"]
 
