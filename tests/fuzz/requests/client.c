@@ -49,7 +49,7 @@ void client_close(struct client *c)
 {
     if (c->wire != NULL) wire_close(c->wire);
     c->wire = NULL;
-    c->greeted = false;
+    c->greeted = c->needs_reset = false;
     buf_fini(&c->in);
 }
 

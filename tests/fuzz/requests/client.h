@@ -26,6 +26,7 @@ struct client {
     struct buf in;
     bool paused; /* it does not read */
     bool greeted;
+    bool needs_reset;      /* its handshake failed, or its session is not attached */
     uint32_t sent;         /* requests */
     uint64_t session, seq; /* 0: none */
     uint64_t written_us;   /* when it last used a seq */

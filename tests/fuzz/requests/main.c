@@ -55,8 +55,10 @@ static void start(void)
 static void send_request(struct client *c)
 {
     struct session s;
+    const bool has_expired =
+        c->session != 0 && !session_read(cluster_view(), c->session, &s);
 
-    if (c->session != 0 && !session_read(cluster_view(), c->session, &s) && !one_in(4)) {
+    if (c->needs_reset || (has_expired && !one_in(4))) {
         c->session = 0;
         client_close(c);
     }
@@ -202,6 +204,11 @@ size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t size_max, unsi
     uint8_t *step = data + at * STEP_BYTES;
 
     for (size_t i = 0; i < sizeof fresh; i++) fresh[i] = (uint8_t) (rng_next(&rng) >> 32);
+    if (kind == 7) { /* an unrelated input, so that the corpus does not narrow too early */
+        size = size_max - size_max % STEP_BYTES;
+        for (size_t i = 0; i < size; i++) data[i] = (uint8_t) (rng_next(&rng) >> 32);
+        return size;
+    }
     if (kind < 2) {
         return insert_steps(data, size, size_max, steps == 0 ? 0 : at + 1, fresh,
                             1 + rng_below(&rng, NEW_STEPS_MAX));

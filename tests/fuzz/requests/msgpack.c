@@ -216,16 +216,29 @@ static uint32_t pack_session_options(struct buf *out, struct client *c)
     pack_cstr(out, "session");
     pack_uint(out, one_in(64) ? value_number() : c->session);
     pack_cstr(out, "seq");
-    pack_uint(out, one_in(16) ? seq + (uint64_t) value_integer() : seq);
+    pack_uint(out, one_in(64) ? seq + (uint64_t) value_integer() : seq);
     if (!acknowledges) return 2;
     pack_cstr(out, "ack");
     pack_uint(out, one_in(16) ? value_number() : seq - 1 - (seq > 2 ? choose(3) : 0));
     return 3;
 }
 
+static uint32_t pack_consistency(struct buf *out)
+{
+    const bool is_bounded = one_in(2);
+
+    pack_cstr(out, "consistency");
+    pack_cstr(out, is_bounded ? "bounded" : "session");
+    pack_cstr(out, is_bounded ? "max_lag_ms" : "at_least");
+    pack_uint(out, value_number());
+    return 2;
+}
+
 static bool is_wanted(const struct spec *spec, const struct spec_value *v)
 {
     if (is(v->name, "parents")) return !one_in(3);
+    /* Each of these is valid with one consistency level only. */
+    if (is(v->name, "at_least") || is(v->name, "max_lag_ms")) return one_in(16);
     if (is(v->name, "guard") || is(v->name, "alive")) return one_in(16);
     return one_in(spec->count - spec->arguments_count > 3 ? 6 : 3);
 }
@@ -241,6 +254,10 @@ static void pack_options(struct buf *out, struct client *c, const struct spec *s
         if (is(v->name, "seq")) count += pack_session_options(&members, c);
         if (is(v->name, "session") || is(v->name, "seq") || is(v->name, "ack")) continue;
         if (!is_wanted(spec, v)) continue;
+        if (is(v->name, "consistency") && one_in(2)) {
+            count += pack_consistency(&members);
+            continue;
+        }
         pack_str(&members, v->name);
         pack_value(&members, c, spec, v);
         count++;
@@ -368,6 +385,14 @@ static void use_result(struct client *c, uint32_t operation, const msgpack_objec
     c->seq = 0;
 }
 
+/* After these errors, nearly every further request would fail in the same way. */
+static void use_error(struct client *c, const msgpack_object *error)
+{
+    const int64_t code = rpc_int(rpc_member(error, "code"), 0);
+
+    if (code == ERR_NO_HELLO || code == ERR_NOT_ATTACHED) c->needs_reset = true;
+}
+
 /* Whatever the request was, the server must send valid messages. */
 static size_t receive(struct client *c, struct bytes in)
 {
@@ -386,6 +411,7 @@ static size_t receive(struct client *c, struct bytes in)
     CHECK(rpc_decode(bytes_of(in.ptr, len), &zone, &m) == 0);
     if (m.type == 1 && m.error->type == MSGPACK_OBJECT_NIL)
         use_result(c, m.msgid % OPERATIONS_MAX, m.result);
+    else if (m.type == 1) use_error(c, m.error);
     msgpack_zone_destroy(&zone);
     return len;
 }

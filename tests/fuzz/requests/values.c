@@ -290,7 +290,7 @@ struct bytes value_text(struct bytes name)
     static const struct {
         const char *name, *values[4];
     } known[] = {
-        { "consistency", { "strong", "session", "bounded", "any" } },
+        { "consistency", { "strong", "any", "any", "bounded" } },
         { "cluster", { "sim", "sim", "sim", "other" } },
         { "name", { "ann", "bob", WHO_ANYBODY_NAME, WHO_ADMIN_NAME } },
         { "user", { "ann", "bob", WHO_ANYBODY_NAME, WHO_ADMIN_NAME } },
