@@ -48,8 +48,9 @@ static void keep_memory(void)
 {
     enum { KEPT_BYTES = 16 << 20, MAPPED_BYTES_MIN = 4 << 20 };
 
-    CHECK(mallopt(M_TRIM_THRESHOLD, KEPT_BYTES) == 1);
-    CHECK(mallopt(M_MMAP_THRESHOLD, MAPPED_BYTES_MIN) == 1);
+    /* Only a tuning: other allocators, such as AddressSanitizer's, reject these calls. */
+    (void) mallopt(M_TRIM_THRESHOLD, KEPT_BYTES);
+    (void) mallopt(M_MMAP_THRESHOLD, MAPPED_BYTES_MIN);
 }
 
 static struct stopper stopper; /* the signals' thread has it to the end */
