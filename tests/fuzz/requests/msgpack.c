@@ -104,7 +104,9 @@ static void pack_element(struct buf *out, const struct client *c, char type)
     static const char *const options[] = { "data", "children", "recursive", "once",
                                            "value" };
 
-    if (type == 'o') {
+    if (type == 'n') {
+        pack_uint(out, one_in(4) ? value_number() : c->seq - choose(4));
+    } else if (type == 'o') {
         pack_multi_op(out, c);
     } else if (type == 'g') {
         pack_array(out, 2);
@@ -145,7 +147,7 @@ static bool pack_session_value(struct buf *out, const struct client *c,
 
     if (is(name, "session") || is(name, "alive") || (is(name, "id") && is_about_session))
         pack_uint(out, c->session);
-    else if (is(name, "seq")) pack_uint(out, c->seq - choose(2));
+    else if (is(name, "seq") || is(name, "through")) pack_uint(out, c->seq - choose(2));
     else if (is(name, "secret")) pack_bin(out, bytes_of(c->secret, sizeof c->secret));
     else return false;
     return true;
@@ -182,6 +184,7 @@ static void pack_value(struct buf *out, const struct client *c, const struct spe
     case 'b':
         pack_bool(out, !one_in(4));
         break;
+    case 'n':
     case 'o':
     case 'g':
     case 'w':
@@ -328,10 +331,11 @@ static void send_any_recipe(struct client *c)
 static void send_any(struct client *c)
 {
     static const enum method frequent[] = {
-        METHOD_CALL,        METHOD_CALL,       METHOD_CALL, METHOD_CALL,  METHOD_CALL,
-        METHOD_CALL,        METHOD_CALL,       METHOD_CALL, METHOD_QUERY, METHOD_CREATE,
-        METHOD_CREATE,      METHOD_SET,        METHOD_SET,  METHOD_MULTI, METHOD_WATCH,
-        METHOD_DELETE_TREE, METHOD_CALL_CANCEL
+        METHOD_CALL,        METHOD_CALL,        METHOD_CALL,       METHOD_CALL,
+        METHOD_CALL,        METHOD_CALL,        METHOD_CALL,       METHOD_CALL,
+        METHOD_QUERY,       METHOD_CREATE,      METHOD_CREATE,     METHOD_SET,
+        METHOD_SET,         METHOD_MULTI,       METHOD_WATCH,      METHOD_DELETE_TREE,
+        METHOD_CALL_CANCEL, METHOD_GRANT_WATCH, METHOD_SESSION_ACK
     };
     const enum method method =
         one_in(3) ? (enum method)(1 + choose(METHOD_COUNT - 1)) : CHOOSE_IN(frequent);
