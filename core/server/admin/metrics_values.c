@@ -98,7 +98,7 @@ static void put_quotas(struct metrics_out *o, const struct admin *a)
 
 static void put_limit_hits(struct metrics_out *o, const struct user_shares *shares)
 {
-    for (int kind = 0; kind < SHARE_KINDS; kind++)
+    for (enum share_kind kind = 0; kind < SHARE_KINDS; kind++)
         metrics_put_by(o, "limit", bytes_str(share_key(kind)),
                        (double) shares->hits[kind].count);
 }

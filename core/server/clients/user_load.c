@@ -275,7 +275,7 @@ static bool resume_user(struct service *s, struct user_load *u)
     bool paused = false;
 
     rate_refill(s, u);
-    for (int why = 0; why < PAUSES; why++) {
+    for (enum load_pause why = 0; why < PAUSES; why++) {
         while (may_resume(s, u, why) && !share_of_user_is_over(&s->shares, &u->turn)) {
             struct load_paused *p = LIST_FIRST(&u->paused[why], struct load_paused, link);
             struct conn *c = p->conn;
@@ -284,7 +284,8 @@ static bool resume_user(struct service *s, struct user_load *u)
             conn_resume(c);
         }
     }
-    for (int why = 0; why < PAUSES; why++) paused |= !list_empty(&u->paused[why]);
+    for (enum load_pause why = 0; why < PAUSES; why++)
+        paused |= !list_empty(&u->paused[why]);
     return paused;
 }
 
@@ -301,7 +302,7 @@ bool user_loads_again(const struct service *s)
 {
     LIST_EACH(at, &s->loads.pausing)
     {
-        for (int why = 0; why < PAUSES; why++) {
+        for (enum load_pause why = 0; why < PAUSES; why++) {
             if (may_resume(s, CONTAINER_OF(at, struct user_load, member), why)) return true;
         }
     }
@@ -313,7 +314,7 @@ void user_loads_sweep(struct service *s)
     struct user_loads *all = &s->loads;
     const uint64_t now_ms = uv_now(s->loop);
 
-    for (int kind = 0; kind < SHARE_KINDS; kind++) {
+    for (enum share_kind kind = 0; kind < SHARE_KINDS; kind++) {
         const struct share_hits *hits = &s->user_shares.hits[kind];
 
         if (hits->count == all->logged_hits[kind]) continue;

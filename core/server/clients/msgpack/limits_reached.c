@@ -27,7 +27,7 @@ void put_limits_reached(const struct conn *c, struct buf *out)
     put_limit(&list, c, "connections", s->admission.rejected_ms, false, NULL);
     put_limit(&list, c, "unauthenticated connections", s->admission.evicted_ms, false,
               NULL);
-    for (int kind = 0; kind < SHARE_KINDS; kind++) {
+    for (enum share_kind kind = 0; kind < SHARE_KINDS; kind++) {
         const struct share_hits *hits = &s->user_shares.hits[kind];
 
         put_limit(&list, c, share_key(kind), hits->at_ms, share_is_flow_control(kind),
