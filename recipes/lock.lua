@@ -137,7 +137,8 @@ function lock.release(tx, args)
   if not grant then return { released = false } end
 
   local data <const> = tx:get(grant)
-  if tonumber(data) > 1 then
+  -- With an explicit delay, another session takes the whole grant away, not one of its holds.
+  if tonumber(data) > 1 and (data:sub(1, 1) ~= "+" or held_by(tx, grant) == tx.session) then
     add_holds(tx, grant, data, -1)
   else
     tx:delete(grant, data == "1" and NO_DELAY or nil)

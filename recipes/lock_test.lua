@@ -121,11 +121,12 @@ test("with the default delay, a token that was passed on releases the lock at on
   t:ok(not acquire(t:session()):waits())
 end)
 
-test("a re-entrant hold keeps its explicit delay", function(t)
+test("with an explicit delay, another session's release ends all re-entrant holds", function(t)
   local client <const> = t:session()
   local grant <const> = acquire(client, { delay = 3000 }):value()
   acquire(client, { reentrant = true }):value()
-  for _ = 1, 2 do t:call("lock.release", grant) end
+  t:call("lock.release", grant)
+  t:ok(t:call("lock.state", { path = "/l" }).resting)
   t:ok(acquire(t:session()):waits())
 end)
 

@@ -312,6 +312,17 @@ end
 -- By object: a watch without events, whose next() fails once the grant has ended.
 local loss_watch <const> = setmetatable({}, { __mode = "k" })
 
+local releasing <const> = setmetatable({}, { __mode = "k" })
+
+-- Releases or resigns. A grant whose release was certainly rejected is still held.
+local function give_back(grant, name)
+  releasing[grant] = true
+  local done <const>, err <const> = grant.client:call(name, grant_of(grant))
+  releasing[grant] = nil
+  if done or err.maybe_done then loss_watch[grant]:close() end
+  return done, err
+end
+
 local function watch_for_loss(grant)
   local c <const> = grant.client
   loss_watch[grant] = watch_lock(c.raw or c, grant.path, grant.token)
@@ -324,6 +335,7 @@ end
 -- @return true; or false, err: code "no_node" when another client deleted it, "session_expired",
 --         or "closed" after this client released it
 local function held(self)
+  if releasing[self] then return false, failure("closed", "it is being released") end
   local _, err = loss_watch[self]:next(0)
   if err.code ~= "timeout" then return false, err end
   if self.client:session() == "over" then
@@ -371,9 +383,7 @@ end
 -- @return true, or nil, err
 function lock:release()
   if self.released then return true end
-  loss_watch[self]:close()
-  local done <const>, err <const> =
-    self.client:call("lock.release", grant_of(self))
+  local done <const>, err <const> = give_back(self, "lock.release")
   if not done then return nil, err end
   self.released = true
   return true
@@ -467,9 +477,7 @@ end
 -- @return true, or nil, err
 function leadership:resign()
   if self.resigned then return true end
-  loss_watch[self]:close()
-  local done <const>, err <const> =
-    self.client:call("election.resign", grant_of(self))
+  local done <const>, err <const> = give_back(self, "election.resign")
   if not done then return nil, err end
   self.resigned = true
   return true

@@ -187,6 +187,9 @@ def on_full_disks_a_holder_gets_the_error_and_releases_while_a_call_waits() -> N
         done = subprocess.run([TIDELOCK, "lock", "--servers", servers, "/free", "--", "true"],
                               capture_output=True, text=True, timeout=30, check=False)
         assert done.returncode != 0 and "disk_full" in done.stderr, done.stderr
+        done = subprocess.run([TIDELOCK, "doctor", "--servers", servers], capture_output=True,
+                              text=True, timeout=30, check=False)
+        assert done.returncode != 0 and "is full" in done.stdout, done.stdout
         go_on_without_room(c, 0, 20)
         same(holder.do("return assert(l:release())"), "true", "the release")
         same(refusal(c, "session.end", session), "ok", "an administrator's session.end")

@@ -171,6 +171,11 @@ int driver_submit(struct driver *d, uint64_t tag, uint64_t flow, struct bytes re
     return replica_submit(n->replica, node_time(n), tag_ours(tag), flow, request);
 }
 
+bool driver_disk_full(struct driver *d)
+{
+    return disk_is_full(d->server);
+}
+
 bool driver_cluster_full(const struct driver *d)
 {
     return replica_cluster_full(d->server->replica);

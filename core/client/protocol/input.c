@@ -22,6 +22,16 @@ void zxid_see(struct client_core *c, uint64_t zxid)
     if (zxid > c->zxid_seen) c->zxid_seen = zxid;
 }
 
+/* Callers print the code's name before this text. */
+static void note_parting(struct client_core *c, const msgpack_object *error)
+{
+    static const char name[] = "busy: ";
+
+    (void) message_of(error, c->parting, sizeof c->parting);
+    if (strncmp(c->parting, name, strlen(name)) != 0) return;
+    memmove(c->parting, c->parting + strlen(name), strlen(c->parting) - strlen(name) + 1);
+}
+
 static int response_take(struct client_core *c, uint64_t now_ms,
                          const struct rpc_message *m)
 {
@@ -37,7 +47,7 @@ static int response_take(struct client_core *c, uint64_t now_ms,
         .persistent = failed && rpc_is_true(rpc_member(details, "persistent")),
     };
     if ((m->msgid == CONTROL_HELLO && failed) || (m->msgid == CONTROL_OPEN && c->end.persistent)) {
-        (void) message_of(m->error, c->parting, sizeof c->parting);
+        note_parting(c, m->error);
     }
     if (m->msgid < CONTROL_COUNT) {
         return control_answered(c, now_ms, (enum control) m->msgid, (int) code, m->result);

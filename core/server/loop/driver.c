@@ -577,6 +577,11 @@ int driver_submit(struct driver *d, uint64_t tag, uint64_t flow, struct bytes re
     return replica_submit(d->replica, clock_now(), tag, flow, request);
 }
 
+bool driver_disk_full(struct driver *d)
+{
+    return log_full(d->log) || state_full(d->state);
+}
+
 bool driver_cluster_full(const struct driver *d)
 {
     return takes_part(d) && replica_cluster_full(d->replica);

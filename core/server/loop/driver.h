@@ -95,6 +95,7 @@ struct driver_age {
     uint64_t leaderless_ms; /* how long no leader that serves was heard of; 0: one is */
 };
 struct driver_age driver_age(const struct driver *d);
+bool driver_disk_full(struct driver *d); /* this server rejects what would take more space */
 bool driver_cluster_full(const struct driver *d); /* see replica_cluster_full() */
 struct quarantine *driver_quarantine(struct driver *d); /* NULL until it has joined */
 /* As replica_quarantine_add(), and writes to the peers' sockets at once. */

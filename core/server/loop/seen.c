@@ -23,7 +23,7 @@ struct driver_seen driver_seen(struct driver *d)
 {
     return (struct driver_seen){ .log_bytes = log_bytes(d->log),
                                  .log_since_ms = log_since_ms(d),
-                                 .disk_full = log_full(d->log) || state_full(d->state) };
+                                 .disk_full = driver_disk_full(d) };
 }
 
 const struct leaders *driver_leaders(const struct driver *d)
