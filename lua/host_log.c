@@ -121,7 +121,8 @@ static void pack_args(msgpack_packer *pk, const struct script_call *call, struct
     else if (call->event != NULL && call->event->cause == SCRIPT_MIGRATES)
         pack_text(pk, BYTES_LIT("its new version"));
     else if (call->event != NULL) pack_text(pk, call->event->path);
-    else if (call->args.len == 0 || call->args.len > HOST_ARGS_BYTES_MAX)
+    else if (call->args.len == 0 || call->args.len > HOST_ARGS_BYTES_MAX ||
+             !value_fits_depth(call->args))
         msgpack_pack_nil(pk);
     else buf_put_bytes_raw(out, call->args);
 }

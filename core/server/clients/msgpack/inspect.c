@@ -12,6 +12,7 @@
 #include "core/server/loop/driver.h"
 #include "core/tree/op.h"
 #include "lua/host.h"
+#include "lua/value.h"
 
 enum { WAITING_TOLD_MAX = 1000, PATHS_TOLD_MAX = 8, WRITES_TOLD_MAX = 1000 };
 
@@ -129,7 +130,9 @@ static void put_waiting(void *ctx, const struct waiting_call *w)
     pack_cstr(out, "function");
     pack_str(out, buf_bytes(&name));
     pack_cstr(out, "args");
-    buf_put_bytes_raw(out, w->args);
+    /* A call that waits for a migration has not decoded its arguments yet. */
+    if (value_fits_depth(w->args)) buf_put_bytes_raw(out, w->args);
+    else pack_nil(out);
     put_uint(out, "session", w->session);
     put_uint(out, "seq", w->seq);
     put_uint(out, "since_ms", (uint64_t) w->since_ms);
