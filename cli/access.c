@@ -34,7 +34,8 @@ static void take_file(struct options *o, const char *path, bool wants_servers)
 
     if (access_file_read(&f, path, why)) {
         if (f.is_open_to_all) {
-            report_note(o->command, "every user of this machine can read %s: chmod 600 %s",
+            report_note(o->command,
+                        "%s is readable by every user of this machine; run: chmod 600 %s",
                         path, path);
         }
         if (wants_servers && f.access.servers.count > 0) {

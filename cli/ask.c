@@ -96,8 +96,8 @@ static int fail_long_path(const struct options *o, size_t len)
     char detail[200];
 
     snprintf(detail, sizeof detail,
-             "the path: it is too long: it has %zu bytes, and %u are the most; shorten its names, and "
-             "keep long text in the data",
+             "the path is too long: it has %zu bytes, and the limit is %u; use "
+             "shorter names, and store long text in the node's data",
              len, PATH_BYTES_MAX);
     return report_error(o->command, ERR_TOO_LARGE, detail);
 }
@@ -111,8 +111,8 @@ int ask_fail(const struct options *o, int code, const char *message)
     }
     if (code == ERR_PENDING) {
         report_note(o->command,
-                    "%s: unknown outcome: it was sent but not answered in time; "
-                    "it may still take effect",
+                    "%s: unknown outcome: the request was sent, but no response "
+                    "arrived in time; it may still take effect",
                     error_name(code));
         return CLI_UNREACHABLE;
     }

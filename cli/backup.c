@@ -81,9 +81,10 @@ static int tell_saved(const struct options *o, const struct buf *bytes)
 {
     struct backup_head *head = mem_zalloc(sizeof *head);
     const int code = backup_head_decode(buf_bytes(bytes), head);
-    const int status = code != 0
-                           ? report_error(o->command, code, "what the server says of it")
-                           : tell(o, head);
+    const int status =
+        code != 0 ? report_error(o->command, code,
+                                 "cannot parse the server's description of the backup")
+                  : tell(o, head);
 
     free(head);
     return status;
@@ -108,13 +109,15 @@ int command_backup_save(const struct options *o)
     const bool folder = options_given(o, FLAG_BACKUP_DIR);
 
     if (folder != (o->words_count == 0)) {
-        return report_usage(o->command, "name a file, - for standard output, or --dir D");
+        return report_usage(
+            o->command,
+            "specify exactly one destination: a file, - for standard output, or --dir D");
     }
     if (!folder && options_given(o, FLAG_BACKUP_KEEP)) {
-        return report_usage(o->command, "--keep goes with --dir");
+        return report_usage(o->command, "--keep requires --dir");
     }
     if (options_given(o, FLAG_BACKUP_ARCHIVE) && !options_given(o, FLAG_BACKUP_KEEP)) {
-        return report_usage(o->command, "--archive goes with --dir and --keep");
+        return report_usage(o->command, "--archive requires --dir and --keep");
     }
     return folder ? backup_save_in_folder(o) : save_to(o, o->words[0]);
 }
@@ -145,7 +148,8 @@ static int read_all(struct backup_file *f, struct census *c)
         while (backup_cell_next(&r, &key, &value)) {
             const int code = census_add(c, key, value);
             if (code == 0) continue;
-            (void) records_refuse(&f->in.records, "there is a node that cannot be read");
+            (void) records_refuse(&f->in.records,
+                                  "the backup contains a node that cannot be read");
             return backup_file_fail(f, code);
         }
     }
@@ -162,9 +166,8 @@ static int judge_tally(struct backup_file *f, const struct census *c)
         return 0;
     }
     snprintf(why, sizeof why,
-             "the state says that it has %" PRIu64 " nodes with %" PRIu64
-             " bytes, and there are "
-             "%" PRIu64 " with %" PRIu64,
+             "the backup's totals are %" PRIu64 " nodes with %" PRIu64
+             " bytes, but its contents are %" PRIu64 " with %" PRIu64,
              said->nodes, said->bytes, found->nodes, found->bytes);
     return backup_file_fail(f, records_refuse(&f->in.records, why));
 }
@@ -181,8 +184,9 @@ static int judge_quotas(const struct options *o, struct census *c)
     if (status != 0) return status;
     status = read_all(&f, c);
     if (status == 0 && !census_quotas_are_right(c, &path)) {
-        snprintf(why, sizeof why, "the quota of %.*s has wrong counts", (int) path.len,
-                 (const char *) path.ptr);
+        snprintf(why, sizeof why,
+                 "the usage counts of the quota on %.*s do not match the nodes",
+                 (int) path.len, (const char *) path.ptr);
         status = backup_file_fail(&f, records_refuse(&f.in.records, why));
     }
     buf_fini(&path);

@@ -128,7 +128,7 @@ static int save_named(const struct options *o, char path[PATH_ROOM], char *clust
 
     if (snprintf(part, sizeof part, "%s/saving", folder) >=
         PATH_ROOM - BACKUP_FILE_NAME_MAX) {
-        return report_usage(o->command, "the name of the folder is too long");
+        return report_usage(o->command, "the path given to --dir is too long");
     }
     int status = backup_target_open(&target, o, part);
     if (status == 0) status = backup_save(o, &target, &head);
@@ -155,8 +155,7 @@ static int save_in_turn(const struct options *o, const struct keep_rules *rules)
     int status = backup_turn_take(turn, o, &taken);
 
     if (status == 0 && taken) {
-        report_note(o->command,
-                    "another machine takes a backup just now: nothing is left to do");
+        report_note(o->command, "skipped: another machine is saving a backup right now");
     } else if (status == 0) {
         status = save_named(o, path, cluster, note);
         backup_turn_end(turn, status == 0 ? note : NULL);
@@ -173,11 +172,10 @@ int backup_save_in_folder(const struct options *o)
     struct keep_rules rules = { 0 };
 
     if (keep != NULL && !keep_parse(keep, &rules)) {
-        return report_usage(
-            o->command,
-            "--keep is like 24h,14d,8w: the newest backup of each of so many "
-            "hours, days and weeks; not '%s'",
-            keep);
+        return report_usage(o->command,
+                            "--keep must list how many hourly, daily and weekly backups to "
+                            "keep, such as 24h,14d,8w, not '%s'",
+                            keep);
     }
     if (mkdir(folder, 0700) != 0 && errno != EEXIST)
         return backup_told(o, folder, "create it");

@@ -212,10 +212,9 @@ static bool may_pass(int code)
 static int told(const struct saving *s, int code)
 {
     if (code == ERR_UNKNOWN_METHOD) {
-        return report_error(
-            s->o->command, code,
-            "this server is of a version that gives no backups: upgrade it, or "
-            "copy its data directory while it is stopped");
+        return report_error(s->o->command, code,
+                            "this server's version does not support backups; upgrade the "
+                            "server, or stop it and copy its data directory");
     }
     return report_error(s->o->command, code, s->remote.message);
 }
@@ -237,7 +236,7 @@ int backup_save(const struct options *o, struct backup_target *target, struct bu
         const bool again = status == 0 && may_pass(code) && tries + 1 < TRIES_MAX &&
                            backup_target_again(target);
         if (!again && code != 0) status = told(s, code);
-        if (again) report_note(o->command, "%s: it begins anew", s->remote.message);
+        if (again) report_note(o->command, "%s; restarting the backup", s->remote.message);
         remote_close(&s->remote);
         if (!again) break;
     }

@@ -51,9 +51,10 @@ int backup_target_open(struct backup_target *t, const struct options *o, const c
     if (strcmp(name, "-") == 0) {
         t->name = "standard output";
         if (isatty(STDOUT_FILENO) == 1) {
-            return report_usage(o->command,
-                                "a backup is no text for a terminal: name a file, or "
-                                "send the output somewhere");
+            return report_usage(
+                o->command,
+                "cannot write a binary backup to a terminal; specify a file, or "
+                "redirect standard output");
         }
         t->fd = STDOUT_FILENO;
         return 0;
@@ -95,9 +96,9 @@ int backup_target_keep(struct backup_target *t)
     if (t->part[0] == '\0') return 0;
     if (fsync(t->fd) != 0) return backup_told(t->o, t->part, "sync it");
     if (rename(t->part, t->name) != 0)
-        return backup_told(t->o, t->name, "give it its name");
+        return backup_told(t->o, t->name, "rename the temporary file to it");
     const int status =
-        os_sync_folder_of(t->part) ? 0 : backup_told(t->o, t->name, "sync its folder");
+        os_sync_folder_of(t->part) ? 0 : backup_told(t->o, t->name, "sync its directory");
     t->part[0] = '\0';
     return status;
 }

@@ -69,7 +69,7 @@ void backup_turn_end(struct backup_turn *t, const char *text)
         if (code == ERR_NO_NODE) code = create(t, BACKUP_LAST, text, false);
     }
     if (code != 0) {
-        report_note(t->o->command, "it is saved, but %s could not be written: %s",
+        report_note(t->o->command, "the backup was saved, but %s could not be written: %s",
                     BACKUP_LAST, error_name(code));
     }
     remote_close(&t->remote);

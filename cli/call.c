@@ -47,8 +47,11 @@ void explain_pack_arguments(struct ask *a)
     }
     if (!given) buf_put_bytes_raw(&text, BYTES_LIT("null"));
     if (a->mistake == 0 && !json_to_msgpack(buf_bytes(&text), &a->params, &why)) {
-        a->mistake = report_usage(o->command, "the arguments are not JSON: %s; it is written as "
-                                              "'{\"path\": \"/x\"}'", why);
+        a->mistake =
+            report_usage(o->command,
+                         "the arguments are not JSON: %s; pass one JSON value, such as "
+                         "'{\"path\": \"/x\"}'",
+                         why);
     }
     buf_fini(&text);
 }
@@ -73,9 +76,9 @@ static void pack_options(struct ask *a)
 
     if (query && (options_given(o, FLAG_GUARD) || options_given(o, FLAG_WAIT))) {
         a->mistake =
-            report_usage(o->command, "--read goes with neither --guard nor --wait");
+            report_usage(o->command, "--read cannot be combined with --guard or --wait");
     } else if (!query && options_given(o, FLAG_ANY)) {
-        a->mistake = report_usage(o->command, "--any goes with --read only");
+        a->mistake = report_usage(o->command, "--any requires --read");
     } else if (query) {
         ask_level(a);
     } else {

@@ -52,8 +52,8 @@ static int write_files(const struct options *o, const char *folder,
         for (int made = 0; made < i; made++) (void) unlink(path[made]);
         if (error == EEXIST) {
             report_note(o->command,
-                        "%s is there already and is never written over: use another "
-                        "directory, or move it away",
+                        "%s already exists and will not be overwritten; move it, or run "
+                        "this command in another directory",
                         path[i]);
             return CLI_CONFLICT;
         }
@@ -83,8 +83,8 @@ int cert_make(const struct options *o, const char *folder, const char *cluster)
 
     if (!is_name(cluster)) {
         return report_usage(o->command,
-                            "a cluster's name has 1 to %d printable characters, without "
-                            "blanks; not '%s'",
+                            "a cluster name must be 1 to %d printable characters without "
+                            "spaces, not '%s'",
                             SEAL_CLUSTER_MAX, cluster);
     }
     seal_make_ca(cluster, key, ca);
@@ -102,9 +102,10 @@ int cert_make(const struct options *o, const char *folder, const char *cluster)
 int command_cert_new(const struct options *o)
 {
     static const char told[] = CERT_CA_KEY
-        "      keep it off the servers: it makes servers of this cluster\n" CERT_SERVER
-        "  the same file for every server, readable by its user only\n" CERT_CA
-        "      for clients; it is no secret\n";
+        "      CA private key: signs server certificates; keep it off the "
+        "servers\n" CERT_SERVER
+        "  server certificate and key: copy to every server, readable only "
+        "by its user\n" CERT_CA "      CA certificate for clients; not secret\n";
     static const char json[] = "{\"ca_key\":\"" CERT_CA_KEY "\",\"server\":\"" CERT_SERVER
                                "\",\"ca\":\"" CERT_CA "\"}\n";
     const int status = cert_make(o, "", o->words[0]);

@@ -57,7 +57,7 @@ static void add_commands(struct complete *c, const struct line_state *l, struct 
         } else if (one->name[len] == '\0') {
             complete_add(c, given, bytes_str(one->name), one->summary);
         } else if (is_new_group(c, i, len)) {
-            complete_add(c, given, bytes_of(one->name, len), "more than one command");
+            complete_add(c, given, bytes_of(one->name, len), "command group");
         }
     }
 }

@@ -65,6 +65,6 @@ int command_completion(const struct options *o)
         if (*o->rest != NULL) return answer(o);
         return report_write(o->command, bytes_of(s->source, s->len));
     }
-    return report_usage(o->command, "the shell is bash, zsh or fish, not '%s'",
+    return report_usage(o->command, "the shell must be bash, zsh or fish, not '%s'",
                         o->words[0]);
 }

@@ -82,8 +82,9 @@ static int pack_value(struct ask *a)
         status = input_take(o, 1, &data, &given);
     }
     if (!given) {
-        status = report_usage(o->command, "the value is missing: give it, or - for standard "
-                                          "input, or --file FILE");
+        status = report_usage(o->command,
+                              "the value is missing; pass it as an argument, or use - for "
+                              "standard input, or --file FILE");
     }
     pack_cstr(&a->params, "data");
     pack_bin(&a->params, buf_bytes(&data));
@@ -109,7 +110,7 @@ int command_config_rollback(const struct options *o)
     struct ask a;
 
     if (!options_read_number(o->words[1], 1, UINT32_MAX, &version)) {
-        return report_usage(o->command, "N must be the number of a version, not '%s'",
+        return report_usage(o->command, "N must be a version number, not '%s'",
                             o->words[1]);
     }
     begin(&a, o, "config.rollback", 2);
@@ -304,7 +305,7 @@ int command_config_diff(const struct options *o)
 
     for (size_t i = 1; i < o->words_count; i++) {
         if (options_read_number(o->words[i], 1, UINT32_MAX, &versions[i])) continue;
-        return report_usage(o->command, "FROM and TO must be numbers of versions, not '%s'",
+        return report_usage(o->command, "FROM and TO must be version numbers, not '%s'",
                             o->words[i]);
     }
     begin_read(&a, o, "config.diff", 1 + (uint32_t) o->words_count);

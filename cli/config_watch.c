@@ -32,12 +32,15 @@ static void say_what_is_missing(struct watching *w, const tl_version *v)
     const struct options *o = w->follow.o;
 
     if (v->anew) {
-        report_note(o->command, "%s was deleted and made again, or restored: versions begin anew",
+        report_note(o->command,
+                    "%s was recreated or restored; its version numbers have restarted",
                     o->words[0]);
         w->number = 0;
     }
     if (v->skipped) {
-        report_note(o->command, "versions after %llu and before %llu are not kept any more",
+        report_note(o->command,
+                    "versions after %llu and before %llu were skipped because they are "
+                    "no longer stored",
                     (unsigned long long) w->number, (unsigned long long) v->number);
     }
 }
@@ -130,8 +133,7 @@ int command_config_watch(const struct options *o)
     int status;
 
     if (options_given(o, FLAG_MEMBER) && options_given(o, FLAG_KEPT)) {
-        return report_usage(o->command, "a member is told what it is to use, not versions: "
-                                        "either --member or --version");
+        return report_usage(o->command, "--member cannot be combined with --version");
     }
     status = follow_open(&w.follow, o);
     if (status != 0) return status;

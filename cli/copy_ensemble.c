@@ -37,26 +37,27 @@ static bool failed(struct copy_ensemble *s, const char *path, int error)
 
     switch (error) {
     case JUTE_NO_AUTH:
-        return refused(
-            s, path, CLI_NOT_PERMITTED,
-            "an access list of the ensemble forbids this; put NAME:PASSWORD of its "
-            "super user into TIDELOCK_ZOOKEEPER_AUTH");
+        return refused(s, path, CLI_NOT_PERMITTED,
+                       "a ZooKeeper ACL denies this operation; set "
+                       "TIDELOCK_ZOOKEEPER_AUTH to the NAME:PASSWORD of the ensemble's "
+                       "super user");
     case JUTE_INVALID_ACL:
-        return refused(
-            s, path, CLI_FAILED,
-            "the ensemble does not take the node's access list: it lacks one of the "
-            "schemes in it");
+        return refused(s, path, CLI_FAILED,
+                       "ZooKeeper rejected the node's ACL, which uses a scheme that the "
+                       "ensemble does not support");
     case JUTE_QUOTA_EXCEEDED:
-        return refused(s, path, CLI_FAILED, "a quota of the ensemble is full");
+        return refused(s, path, CLI_FAILED,
+                       "a quota in the ZooKeeper ensemble is exceeded");
     case JUTE_BAD_ARGUMENTS:
         return refused(s, path, CLI_FAILED,
-                       "ZooKeeper takes no such path; rename the node");
+                       "this path is not valid in ZooKeeper; rename the node");
     case JUTE_NO_NODE:
     case JUTE_NODE_EXISTS:
-        return refused(s, path, CLI_CONFLICT,
-                       "somebody else changes this node of the ensemble; run this again");
+        return refused(
+            s, path, CLI_CONFLICT,
+            "another client is modifying this node in ZooKeeper; run the command again");
     }
-    snprintf(text, sizeof text, "the ensemble answers with error %d", error);
+    snprintf(text, sizeof text, "ZooKeeper returned error %d", error);
     return refused(s, path, CLI_FAILED, text);
 }
 
@@ -194,7 +195,8 @@ static bool ask(struct copy_ensemble *s, int32_t op, const struct copy_node *n)
     buf_fini(&body);
     return fits ||
            refused(s, n->path, CLI_FAILED,
-                   "the node is too large for ZooKeeper, which takes 1 MiB with its path");
+                   "the node is too large for ZooKeeper, which limits path and data "
+                   "together to 1 MiB");
 }
 
 static bool ask_change(struct copy_ensemble *s, const struct copy_change *change)

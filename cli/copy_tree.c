@@ -277,7 +277,8 @@ static bool is_there(struct copy *c, const char *top)
     nodes_clear(&n, 1);
     if (!c->failed && !there) {
         c->failed = true;
-        c->from->status = report_error(c->o->command, TL_NO_NODE, "at the source");
+        c->from->status = report_error(c->o->command, TL_NO_NODE,
+                                       "the path does not exist at the source");
     }
     return !c->failed;
 }
@@ -301,17 +302,16 @@ static int summary(const struct copy *c)
     buf_fini(&text);
     if (c->too_long > 0) {
         report_note(c->o->command,
-                    "%llu paths are longer than %zu bytes, and were left out",
+                    "%llu paths were skipped because they are longer than %zu bytes",
                     (unsigned long long) c->too_long, c->to->path_max);
     }
     if (c->closed > 0) {
-        report_note(
-            c->o->command,
-            "%llu nodes and what is below them were left out: their access lists "
-            "cannot be read in full. Put NAME:PASSWORD of ZooKeeper's super user, or "
-            "of who has the right ADMIN there, into TIDELOCK_ZOOKEEPER_AUTH, and run "
-            "this again",
-            (unsigned long long) c->closed);
+        report_note(c->o->command,
+                    "%llu nodes and their descendants were skipped because their ACLs "
+                    "cannot be read in full. Set TIDELOCK_ZOOKEEPER_AUTH to the "
+                    "NAME:PASSWORD of ZooKeeper's super user, or of a user with the "
+                    "ADMIN permission on these nodes, and run the command again",
+                    (unsigned long long) c->closed);
         return CLI_NOT_PERMITTED;
     }
     return c->too_long > 0 ? CLI_FAILED : status;

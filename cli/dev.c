@@ -149,7 +149,7 @@ static void print_log_tail(const struct options *o, const struct dev_node *n)
     FILE *file;
 
     dev_node_log_path(&state, n, path);
-    report_note(o->command, "the end of %s:", path);
+    report_note(o->command, "last lines of %s:", path);
     file = fopen(path, "re");
     if (file == NULL) return;
     if (fseek(file, -TAIL_BYTES, SEEK_END) != 0) rewind(file);
@@ -187,7 +187,7 @@ static int wait_until_serving(const struct options *o, const struct dev_node *n)
             struct probe p;
 
             if (!dev_node_is_alive(&state, &state.nodes[i])) {
-                report_note(o->command, "server %u ended", i + 1);
+                report_note(o->command, "server %u exited", i + 1);
                 print_log_tail(o, &state.nodes[i]);
                 return CLI_FAILED;
             }
@@ -196,7 +196,8 @@ static int wait_until_serving(const struct options *o, const struct dev_node *n)
         }
         usleep(LOOK_US);
     }
-    report_note(o->command, "%s within %d s", n == NULL ? "no server leads" : "no answer",
+    report_note(o->command, "%s within %d s",
+                n == NULL ? "no leader was elected" : "the server did not respond",
                 SERVE_MS_MAX / 1000);
     for (unsigned i = first; i < end; i++) print_log_tail(o, &state.nodes[i]);
     return n == NULL ? CLI_NO_QUORUM : CLI_UNREACHABLE;
@@ -236,7 +237,8 @@ static int take_flags(const struct options *o)
     for (char **at = o->rest; *at != NULL; at++) {
         if (state.flags_count == DEV_FLAGS_MAX || strlen(*at) >= DEV_FLAG_BYTES_MAX ||
             strchr(*at, '\n') != NULL) {
-            return report_usage(o->command, "too many or too long flags behind --");
+            return report_usage(o->command,
+                                "the server flags after -- are too many or too long");
         }
         strcpy(state.flags[state.flags_count++], *at);
     }
@@ -263,7 +265,8 @@ static int secure(const struct options *o)
     if (!options_given(o, FLAG_SECURE)) return 0;
     snprintf(flag, sizeof flag, "--tls=%s/" CERT_SERVER, state.dir);
     if (state.flags_count + 2 > DEV_FLAGS_MAX || strlen(flag) >= DEV_FLAG_BYTES_MAX) {
-        return report_usage(o->command, "too many flags behind --, or too long a --dir");
+        return report_usage(
+            o->command, "there are too many flags after --, or the --dir path is too long");
     }
     if (!has_flag("--access")) strcpy(state.flags[state.flags_count++], "--access=closed");
     strcpy(state.flags[state.flags_count++], flag);
@@ -290,14 +293,17 @@ static int let_in(const struct options *o)
         dev_node_server(&state, &state.nodes[0], &server);
         snprintf(servers, sizeof servers, "%s", server.host);
         if (!server_is_path(&server)) {
-            report_note(o->command, "the path of --dir is too long for a socket: make a user there");
+            report_note(o->command,
+                        "cannot create a user: the --dir path is too long for a Unix "
+                        "socket; use a shorter path");
             return 0;
         }
         const int status = command_user_add(&add);
 
         if (status != CLI_OK) return status;
     }
-    report_note(o->command, "clients need its access file: export TIDELOCK_ACCESS=%s", path);
+    report_note(o->command,
+                "clients need the cluster's access file: export TIDELOCK_ACCESS=%s", path);
     return 0;
 }
 
@@ -308,7 +314,8 @@ static int make_cluster(const struct options *o)
         dev_state_new(&state, dir_of(o), (unsigned) options_number(o, FLAG_NODES, 3));
 
     if (code == ERR_IN_USE) {
-        report_note(o->command, "%s is not empty and holds no cluster; name another --dir",
+        report_note(o->command,
+                    "%s is not empty and contains no cluster; choose another --dir",
                     dir_of(o));
         return CLI_CONFLICT;
     }
@@ -340,13 +347,17 @@ static int revive_cluster(const struct options *o)
 {
     for (unsigned i = 0; i < state.nodes_count; i++) {
         if (!dev_node_is_alive(&state, &state.nodes[i])) continue;
-        report_note(o->command, "the cluster in %s runs already; its servers are printed",
+        report_note(o->command,
+                    "the cluster in %s is already running; printing its servers",
                     dir_of(o));
         return print_servers(o) == 0 ? CLI_CONFLICT : CLI_FAILED;
     }
     if (options_number(o, FLAG_NODES, state.nodes_count) != state.nodes_count) {
-        return report_usage(o->command, "the cluster in %s has %u servers", dir_of(o),
-                            state.nodes_count);
+        return report_usage(
+            o->command,
+            "the cluster in %s already has %u servers; omit --nodes, or choose "
+            "another --dir",
+            dir_of(o), state.nodes_count);
     }
     if (o->rest[0] != NULL) state.flags_count = 0;
     return take_flags(o);
@@ -437,7 +448,8 @@ static int find_node(const struct options *o, struct dev_node **node)
     uint64_t id;
 
     if (text == NULL)
-        return report_usage(o->command, "--node N or --node leader is missing");
+        return report_usage(o->command,
+                            "no server specified; pass --node N or --node leader");
     if (options_read_number(text, 1, state.nodes_count, &id)) {
         *node = &state.nodes[id - 1];
         return 0;
@@ -447,7 +459,8 @@ static int find_node(const struct options *o, struct dev_node **node)
                             state.nodes_count, text);
     }
     *node = find_leader();
-    return *node != NULL ? 0 : report_error(o->command, ERR_NO_QUORUM, "no server leads");
+    return *node != NULL ? 0
+                         : report_error(o->command, ERR_NO_QUORUM, "no leader was elected");
 }
 
 /* Sends a signal to the server that --node names, which must run. */
@@ -458,7 +471,7 @@ static int signal_node(const struct options *o, int signo, struct dev_node **nod
     if (status == 0) status = find_node(o, node);
     if (status != 0) return status;
     if (!dev_node_is_alive(&state, *node)) {
-        report_note(o->command, "server %u does not run", (*node)->id);
+        report_note(o->command, "server %u is not running", (*node)->id);
         return CLI_NOT_FOUND;
     }
     dev_node_signal(&state, *node, signo);
@@ -472,7 +485,7 @@ int command_dev_kill(const struct options *o)
 
     if (status != 0) return status;
     if (dev_node_wait_gone(&state, node, STOP_MS_MAX)) return CLI_OK;
-    report_note(o->command, "server %u is still there", node->id);
+    report_note(o->command, "server %u did not exit in time", node->id);
     return CLI_FAILED;
 }
 
@@ -521,11 +534,12 @@ static int choose_node(const struct options *o, struct dev_node **node)
     if (options_given(o, FLAG_NODE)) {
         code = find_node(o, node);
         if (code != 0 || dev_node_wait_gone(&state, *node, PROBE_GONE_MS)) return code;
-        report_note(o->command, "server %u runs", (*node)->id);
+        report_note(o->command, "server %u is already running", (*node)->id);
         return CLI_CONFLICT;
     }
     if (state.nodes_count == DEV_NODES_MAX) {
-        report_note(o->command, "%d servers are as many as this can start", DEV_NODES_MAX);
+        report_note(o->command, "a development cluster cannot have more than %d servers",
+                    DEV_NODES_MAX);
         return CLI_CONFLICT;
     }
     *node = &state.nodes[state.nodes_count++];

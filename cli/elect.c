@@ -33,7 +33,7 @@ static const struct hold_kind leadership = {
     .pack_take = pack_campaign,
     .give_back = "election.resign",
     .name = "the leadership",
-    .meanwhile = "nobody else leads",
+    .meanwhile = "no other candidate can become leader",
     .variable_path = "TIDELOCK_ELECTION_PATH",
     .variable_token = "TIDELOCK_ELECTION_TOKEN",
 };
@@ -165,7 +165,9 @@ static int observe(const struct options *o)
     int status;
 
     if (o->rest[0] != NULL) {
-        return report_usage(o->command, "--observe runs no command: give one of the two");
+        return report_usage(
+            o->command,
+            "--observe cannot be combined with a command; pass only one of them");
     }
     status = follow_open(&w.follow, o);
     if (status != 0) return status;

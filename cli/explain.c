@@ -34,7 +34,7 @@ static void put_outcome(struct buf *out, const msgpack_object *e)
         buf_put_bytes_raw(out, BYTES_LIT("would fail: "));
         put_text(out, rpc_bytes(rpc_member(e, "message")));
     } else if (!rpc_is_true(rpc_member(e, "waits"))) {
-        buf_put_bytes_raw(out, BYTES_LIT("would answer "));
+        buf_put_bytes_raw(out, BYTES_LIT("would return "));
         json_from_msgpack(out, value);
     } else {
         buf_put_bytes_raw(out, BYTES_LIT("would wait for"));
@@ -43,7 +43,7 @@ static void put_outcome(struct buf *out, const msgpack_object *e)
             put_text(out, text_at(paths, i));
         }
         if (within_ms > 0) {
-            buf_printf(out, ", %llu ms at most", (unsigned long long) within_ms);
+            buf_printf(out, ", for up to %llu ms", (unsigned long long) within_ms);
         }
     }
     buf_put_u8(out, '\n');

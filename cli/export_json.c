@@ -80,16 +80,15 @@ int command_export_json(const struct options *o)
     while (status == 0 && e.walk.more) status = put_page(&e, &remote, false);
     if (status == 0 && e.ephemeral > 0) {
         report_note(o->command,
-                    "%" PRIu64 " ephemeral nodes were left out: they live as long as their "
-                    "sessions",
+                    "%" PRIu64
+                    " ephemeral nodes were skipped because they belong to sessions",
                     e.ephemeral);
     }
     if (status == 0 && e.newest > e.walk.zxid) {
-        report_note(
-            o->command,
-            "somebody wrote meanwhile: the nodes are of different moments, from zxid "
-            "%" PRIu64 " to %" PRIu64,
-            e.walk.zxid, e.newest);
+        report_note(o->command,
+                    "the export is not a consistent snapshot: the tree changed while "
+                    "it was read, from zxid %" PRIu64 " to %" PRIu64,
+                    e.walk.zxid, e.newest);
     }
     remote_close(&remote);
     nodes_walk_fini(&e.walk);

@@ -57,19 +57,21 @@ static int read_one(struct folder *f, const char *file)
     const size_t room = strlen(f->path) + strlen(file) + 2;
 
     if (f->count == FOLDER_RECIPES_MAX) {
-        return report_usage(f->o->command,
-                            "%s has more than %d recipes: use several folders", f->path,
-                            FOLDER_RECIPES_MAX);
+        return report_usage(
+            f->o->command,
+            "%s has more than %d recipes; split them into several directories", f->path,
+            FOLDER_RECIPES_MAX);
     }
     f->count++;
     r->file = malloc(room);
     if (r->file == NULL) return CLI_FAILED;
     snprintf(r->file, room, "%s/%s", f->path, file);
     if (!recipe_name_is_legal(name)) {
-        return report_usage(f->o->command,
-                            "%s: the name of a recipe is a letter or _, then "
-                            "letters, digits, _ and -",
-                            r->file);
+        return report_usage(
+            f->o->command,
+            "%s: a recipe name must start with a letter or _ and contain only "
+            "letters, digits, _ and -",
+            r->file);
     }
     snprintf(r->name, sizeof r->name, "%.*s", (int) name.len, (const char *) name.ptr);
     const int status = input_read(f->o, r->file, &r->source);
@@ -133,7 +135,7 @@ int folder_open(const struct options *o, const char *path, struct folder *f)
     }
     free(entries);
     if (status == 0 && f->count == 0) {
-        return report_usage(o->command, "there is no recipe, NAME.lua, in %s", path);
+        return report_usage(o->command, "there is no recipe file (NAME.lua) in %s", path);
     }
     if (status == 0) place_all(f);
     return status;

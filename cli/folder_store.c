@@ -203,8 +203,8 @@ static int fail(const struct folder_store *s, int code)
 {
     if (code == ERR_BAD_VERSION || code == ERR_NODE_EXISTS || code == ERR_NO_NODE) {
         report_note(s->o->command,
-                    "somebody else changed a recipe meanwhile, and nothing was "
-                    "stored: try again");
+                    "nothing was stored because another client changed a recipe at the "
+                    "same time; try again");
         return CLI_CONFLICT;
     }
     return ask_fail(s->o, code, s->remote.message);
@@ -275,8 +275,8 @@ int folder_put(const struct options *o, const struct folder *f)
 
         if (!at->there && is_shipped(f->at[i].name) && !options_given(o, FLAG_SHIPPED)) {
             report_note(o->command,
-                        "%.*s is a recipe that the servers bring, and others may rely on "
-                        "it: give it another name, or --shipped to put yours in its place",
+                        "%.*s is a built-in recipe that other clients may rely on; rename "
+                        "your recipe, or pass --shipped to override the built-in one",
                         (int) f->at[i].name.len, (const char *) f->at[i].name.ptr);
             drop(s);
             return CLI_CONFLICT;

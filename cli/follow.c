@@ -55,7 +55,7 @@ static int give_up(const struct follow *f)
     if (code == 0 || code == TL_PENDING) return 0;
     if (code != TL_NO_QUORUM) return report_error(f->o->command, code, tl_message());
     if (options_given(f->o, FLAG_TIMEOUT)) return 0;
-    return report_error(f->o->command, code, "--timeout MS waits for one");
+    return report_error(f->o->command, code, "pass --timeout MS to wait for a quorum");
 }
 
 int follow_on(struct follow *f, follow_run_fn run)

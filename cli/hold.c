@@ -203,7 +203,7 @@ static void give_back(struct holding *h)
     code = remote_ask(&h->remote, &request, GIVE_BACK_MS_MAX, NULL, NULL);
     if (code != 0) {
         notes_put(h->o->command,
-                  "%s: %s was not given back; it is free when the session has expired",
+                  "%s: %s could not be released; it becomes free when the session expires",
                   error_name(code), h->kind->name);
     }
     buf_fini(&params);
@@ -296,7 +296,8 @@ static int run_guarded(struct holding *h)
         return guardian_status(&h->guardian);
     }
     if (guardian_error(&h->guardian) == 0) {
-        notes_put(h->o->command, "the command was stopped: %s could not be held",
+        notes_put(h->o->command,
+                  "the command was stopped because %s could no longer be held",
                   h->kind->name);
     }
     return CLI_FAILED; /* the end of the session gives it back, if there is anything left to
@@ -321,17 +322,17 @@ static void say_why_not(const struct holding *h, int code)
 
     if (error == 0 && (code != ERR_CANCELLED || h->status != CLI_FAILED)) return;
     if (error != 0) {
-        report_note(h->o->command, "no process can be started for the command: %s",
+        report_note(h->o->command, "cannot start a process for the command: %s",
                     strerror(error));
     } else {
-        report_note(h->o->command, "a process that looks after the command was killed");
+        report_note(h->o->command, "a process that supervises the command was killed");
     }
 }
 
 static int say_taken(const struct holding *h)
 {
     if (!options_given(h->o, FLAG_QUIET)) {
-        report_note(h->o->command, "%s: another one holds %s", error_name(ERR_REFUSED),
+        report_note(h->o->command, "%s: another client holds %s", error_name(ERR_REFUSED),
                     h->kind->name);
     }
     return (int) options_number(h->o, FLAG_CONFLICT_STATUS, CLI_CONFLICT);
@@ -377,7 +378,8 @@ int hold_run(const struct options *o, const struct hold_kind *kind)
     int code, status;
 
     if (o->rest[0] == NULL) {
-        return report_usage(o->command, "name the command to run behind --");
+        return report_usage(o->command,
+                            "no command specified; put the command to run after --");
     }
     code = guardian_start(&h.guardian, &config);
     if (code != 0) return report_error(o->command, code, strerror(errno));

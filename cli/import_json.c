@@ -269,8 +269,7 @@ static int report_input(const struct options *o, const struct os_input *in, cons
     if (in->status == OS_INPUT_TOO_LARGE) {
         report_note(o->command,
                     "%s: the input exceeds %" PRIu64
-                    " bytes, a third of the memory: import "
-                    "its subtrees one by one",
+                    " bytes, a third of the memory; import its subtrees one by one",
                     o->words[0], in->bytes_max);
         return CLI_FAILED;
     }
@@ -315,8 +314,8 @@ static int tell_result(struct importing *im)
     }
     if (im->kept > 0) {
         report_note(im->o->command,
-                    "%" PRIu64 " nodes that the file does not have were left: ephemeral "
-                    "ones, which live as long as their sessions, and those above them",
+                    "%" PRIu64 " nodes that are not in the file were kept because they are "
+                    "ephemeral nodes or their ancestors",
                     im->kept);
     }
     return report_write(im->o->command, buf_bytes(&im->text));
@@ -330,12 +329,13 @@ int command_import_json(const struct options *o)
 
     if (status != 0) return status;
     if (im.tree.count == 0) {
-        status = report_usage(o->command, "%s: there is no node in it", o->words[0]);
+        status = report_usage(o->command, "%s: the file contains no nodes", o->words[0]);
     } else if (options_given(o, FLAG_MIRROR) && im.tree.top.len == 0) {
-        status = report_usage(o->command,
-                              "%s: --mirror deletes what the file does not have, and needs "
-                              "to know below what: it lacks \"path\"",
-                              o->words[0]);
+        status =
+            report_usage(o->command,
+                         "%s: --mirror requires a top-level \"path\" in the file, which "
+                         "specifies the subtree to mirror",
+                         o->words[0]);
     } else if ((code = remote_open(&remote, o, SESSION_MS)) != 0) {
         status = ask_fail(o, code, remote.message);
     } else {

@@ -29,8 +29,11 @@ static int fail_large(const struct options *o, const char *name, int fd)
     if (fstat(fd, &file) != 0 || !S_ISREG(file.st_mode)) {
         return fail(o, name, ERR_TOO_LARGE, REQUEST_BYTES_TOLD);
     }
-    snprintf(why, sizeof why, "it has %lld bytes, and " REQUEST_BYTES_TOLD ": split it, or store "
-             "where it can be fetched", (long long) file.st_size);
+    snprintf(why, sizeof why,
+             "it has %lld bytes, and " REQUEST_BYTES_TOLD
+             "; split the data, or store it elsewhere and keep only a reference "
+             "in the node",
+             (long long) file.st_size);
     return fail(o, name, ERR_TOO_LARGE, why);
 }
 
@@ -60,14 +63,19 @@ int input_take(const struct options *o, size_t at, struct buf *data, bool *given
     *given = word != NULL || options_given(o, FLAG_FILE);
     if (options_given(o, FLAG_FILE)) {
         if (word == NULL) return input_read(o, o->text[FLAG_FILE], data);
-        return report_usage(o->command, "the data comes from '%.40s' or from --file, not from both",
-                            word);
+        return report_usage(
+            o->command,
+            "the data was given twice, as '%.40s' and with --file; pass only "
+            "one of them",
+            word);
     }
     if (word == NULL) return 0;
     if (strcmp(word, "-") == 0) return input_read(o, word, data);
     if (word[0] == '@' && access(word + 1, R_OK) == 0) {
-        report_note(o->command, "%s is taken as it is; --file %s takes what is in the file", word,
-                    word + 1);
+        report_note(o->command,
+                    "%s is used as literal data; to use the contents of the file, pass "
+                    "--file %s",
+                    word, word + 1);
     }
     buf_reserve(data, 1); /* empty is not null */
     buf_put_bytes_raw(data, bytes_str(word));
@@ -82,5 +90,5 @@ void input_unread(const struct options *o)
     if (fstat(in.fd, &file) != 0 || !(S_ISFIFO(file.st_mode) || S_ISREG(file.st_mode))) return;
     if (S_ISREG(file.st_mode) && lseek(in.fd, 0, SEEK_CUR) >= file.st_size) return;
     if (poll(&in, 1, 0) != 1 || (in.revents & POLLIN) == 0) return;
-    report_note(o->command, "standard input was not read; give - as the data to store it");
+    report_note(o->command, "standard input was not read; to store it, pass - as the data");
 }

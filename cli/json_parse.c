@@ -50,7 +50,8 @@ static bool read_more(struct parse *p)
     p->start = p->token = p->window.ptr;
     p->at = p->start + at;
     p->end = p->start + p->window.len;
-    return more || (p->stream->status != OS_INPUT_END && wrong(p, "it cannot be read"));
+    return more ||
+           (p->stream->status != OS_INPUT_END && wrong(p, "the input cannot be read"));
 }
 
 /* Whether `count` bytes follow. It may move the text: only pointers in `p` stay valid. */
@@ -111,13 +112,15 @@ static bool parse_unicode(struct parse *p, struct buf *text)
     uint32_t unit, low;
 
     if (!parse_hex4(p, &unit)) return false;
-    if (unit >= 0xdc00 && unit <= 0xdfff) return wrong(p, "half of a surrogate pair");
+    if (unit >= 0xdc00 && unit <= 0xdfff)
+        return wrong(p, "a string contains an unpaired surrogate");
     if (unit >= 0xd800 && unit <= 0xdbff) {
         if (!skip_char(p, '\\') || !skip_char(p, 'u')) {
-            return wrong(p, "half of a surrogate pair");
+            return wrong(p, "a string contains an unpaired surrogate");
         }
         if (!parse_hex4(p, &low)) return false;
-        if (low < 0xdc00 || low > 0xdfff) return wrong(p, "half of a surrogate pair");
+        if (low < 0xdc00 || low > 0xdfff)
+            return wrong(p, "a string contains an unpaired surrogate");
         unit = 0x10000 + ((unit - 0xd800) << 10) + (low - 0xdc00);
     }
     utf8_put(text, unit);
@@ -143,7 +146,7 @@ static bool parse_text(struct parse *p, struct buf *text)
     buf_clear(text);
     if (!skip_char(p, '"')) return wrong(p, "a string was expected");
     while (!skip_char(p, '"')) {
-        if (!has(p, 1)) return wrong(p, "a string does not end");
+        if (!has(p, 1)) return wrong(p, "a string has no closing quote");
         if (*p->at < 0x20)
             return wrong(p, "a control character in a string must be escaped");
         if (skip_char(p, '\\')) {
@@ -153,7 +156,7 @@ static bool parse_text(struct parse *p, struct buf *text)
         }
     }
     return p->stream == NULL || utf8_is_text(buf_bytes(text)) ||
-           wrong(p, "it is not UTF-8");
+           wrong(p, "the input is not UTF-8");
 }
 
 static bool parse_string(struct parse *p, struct buf *out)
@@ -185,7 +188,7 @@ static bool scan_number(struct parse *p, bool *whole)
     if (!skip_char(p, '0') && !skip_digits(p)) return wrong(p, "a value was expected");
     if (skip_char(p, '.')) {
         *whole = false;
-        if (!skip_digits(p)) return wrong(p, "digits must follow the point");
+        if (!skip_digits(p)) return wrong(p, "a decimal point must be followed by digits");
     }
     if (skip_char(p, 'e') || skip_char(p, 'E')) {
         *whole = false;
@@ -245,7 +248,8 @@ static bool parse_elements(struct parse *p, struct buf *content, uint32_t *count
         *count += 1;
         skip_space(p);
         if (skip_char(p, ']')) return true;
-        if (!skip_char(p, ',')) return wrong(p, "an array's elements need a comma between");
+        if (!skip_char(p, ','))
+            return wrong(p, "array elements must be separated by commas");
     }
 }
 
@@ -270,12 +274,13 @@ static bool parse_member(struct parse *p, struct buf *content, struct buf *keys)
     if (good) {
         const struct bytes name =
             bytes_of(key.len == 0 ? (const void *) "" : key.ptr, key.len);
-        good = key_is_new(buf_bytes(keys), name) || wrong(p, "a key comes twice");
+        good =
+            key_is_new(buf_bytes(keys), name) || wrong(p, "an object has a duplicate key");
         buf_put_bytes(keys, name);
         pack_str(content, name);
     }
     skip_space(p);
-    good = good && (skip_char(p, ':') || wrong(p, "a key needs a colon behind it"));
+    good = good && (skip_char(p, ':') || wrong(p, "a key must be followed by a colon"));
     buf_fini(&key);
     return good && parse_value(p, content);
 }
@@ -294,7 +299,8 @@ static bool parse_members(struct parse *p, struct buf *content, struct buf *keys
         *count += 1;
         skip_space(p);
         if (skip_char(p, '}')) return true;
-        if (!skip_char(p, ',')) return wrong(p, "an object's members need a comma between");
+        if (!skip_char(p, ','))
+            return wrong(p, "object members must be separated by commas");
     }
 }
 
@@ -305,7 +311,7 @@ static bool parse_container(struct parse *p, struct buf *out)
     uint32_t count = 0;
     bool good;
 
-    if (p->depth == JSON_DEPTH_MAX) return wrong(p, "it is nested too deeply");
+    if (p->depth == JSON_DEPTH_MAX) return wrong(p, "the value is nested too deeply");
     p->depth++;
     good = object ? parse_members(p, &content, &keys, &count)
                   : parse_elements(p, &content, &count);
@@ -358,16 +364,16 @@ static bool parse_document(struct parse *p, struct buf *out, const char **why)
 
     p->token = p->at;
     if (has(p, 2) && is_utf16(bytes_of(p->at, 2)))
-        wrong(p, "it is UTF-16: save it as UTF-8");
+        wrong(p, "the input is UTF-16; save it as UTF-8");
     if (p->stream == NULL && !utf8_is_text(bytes_of(p->at, (size_t) (p->end - p->at)))) {
-        wrong(p, "it is not UTF-8");
+        wrong(p, "the input is not UTF-8");
     }
     if (at_char(p, mark[0]) && has(p, 3) && memcmp(p->at, mark, 3) == 0) p->at += 3;
     skip_space(p);
-    if (!has(p, 1)) wrong(p, "there is nothing in it");
+    if (!has(p, 1)) wrong(p, "the input is empty");
     if (p->why == NULL) (void) parse_value(p, out);
     skip_space(p);
-    if (has(p, 1)) wrong(p, "something follows the value");
+    if (has(p, 1)) wrong(p, "unexpected text follows the value");
     if (p->why == NULL) return true;
     out->len = before;
     snprintf(room, sizeof room, "%s, at byte %" PRIu64, p->why,

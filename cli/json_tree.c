@@ -71,16 +71,15 @@ static bool decode(struct json_tree *t, struct bytes text, struct bytes *data)
 static const char *read_data(struct json_tree *t, struct json_node *n,
                              const msgpack_object *value, bool base64)
 {
-    if (n->data.ptr != NULL) return "it has both data and data_base64";
+    if (n->data.ptr != NULL) return "data and data_base64 cannot both be present";
     if (value->type == MSGPACK_OBJECT_NIL && !base64) return NULL;
     if (value->type != MSGPACK_OBJECT_STR) {
-        return base64 ? "its data_base64 is no string"
-                      : "its data is neither a string nor null; what has parts is written "
-                        "as a "
-                        "string that holds JSON";
+        return base64 ? "data_base64 must be a string"
+                      : "data must be a string or null; encode structured data as a string "
+                        "that contains JSON";
     }
     n->data = rpc_bytes(value);
-    if (base64 && !decode(t, n->data, &n->data)) return "its data_base64 is no base64";
+    if (base64 && !decode(t, n->data, &n->data)) return "data_base64 is not valid base64";
     return NULL;
 }
 
@@ -95,17 +94,16 @@ static const char *read_member(struct json_tree *t, struct json_node *n, struct 
     if (bytes_equal(key, BYTES_LIT("data_base64"))) return read_data(t, n, value, true);
     if (bytes_equal(key, BYTES_LIT("ttl_ms"))) {
         n->ttl_ms = rpc_uint(value, 0);
-        return n->ttl_ms == 0 ? "its ttl_ms is no number of milliseconds" : NULL;
+        return n->ttl_ms == 0 ? "ttl_ms must be a positive number of milliseconds" : NULL;
     }
     if (bytes_equal(key, BYTES_LIT("container"))) {
         n->container = value->type == MSGPACK_OBJECT_BOOLEAN && value->via.boolean;
-        return value->type == MSGPACK_OBJECT_BOOLEAN
-                   ? NULL
-                   : "its container is neither true nor false";
+        return value->type == MSGPACK_OBJECT_BOOLEAN ? NULL
+                                                     : "container must be true or false";
     }
-    return wrong(
-        "it has a member '%.*s'; there are path, data, data_base64, container and ttl_ms",
-        (int) (key.len < 60 ? key.len : 60), (const char *) key.ptr);
+    return wrong("unknown member '%.*s'; valid members are path, data, data_base64, "
+                 "container and ttl_ms",
+                 (int) (key.len < 60 ? key.len : 60), (const char *) key.ptr);
 }
 
 static const char *read_node(struct json_tree *t, struct json_node *n,
@@ -113,7 +111,7 @@ static const char *read_node(struct json_tree *t, struct json_node *n,
 {
     const char *why = NULL;
 
-    if (value->type != MSGPACK_OBJECT_MAP) return "it is no object";
+    if (value->type != MSGPACK_OBJECT_MAP) return "a node must be a JSON object";
     for (uint32_t i = 0; i < value->via.map.size && why == NULL; i++) {
         const msgpack_object_kv *kv = &value->via.map.ptr[i];
 
@@ -121,7 +119,7 @@ static const char *read_node(struct json_tree *t, struct json_node *n,
     }
     if (why != NULL) return why;
     if (n->path.len == 0 || n->path.ptr[0] != '/')
-        return "it has no path that begins with /";
+        return "a node must have a path that begins with /";
     return NULL;
 }
 
@@ -135,8 +133,8 @@ static const char *move(struct json_tree *t, struct json_node *n, struct bytes f
     const size_t rest = n->path.len == 1 ? 0 : n->path.len - skip;
 
     if (!nodes_walk_is_below(n->path, from)) {
-        return wrong("it is not below %.*s, which the file says it is of", (int) from.len,
-                     (const char *) from.ptr);
+        return wrong("the node is not below %.*s, the top-level path of the file",
+                     (int) from.len, (const char *) from.ptr);
     }
     uint8_t *path = room_for(t, front + rest);
 
@@ -160,7 +158,7 @@ static const char *sort(struct json_tree *t)
     if (t->count > 0) qsort(t->at, t->count, sizeof *t->at, compare);
     for (size_t i = 1; i < t->count; i++) {
         if (compare(&t->at[i - 1], &t->at[i]) != 0) continue;
-        return wrong("the node %.*s comes twice", (int) t->at[i].path.len,
+        return wrong("the node %.*s appears twice", (int) t->at[i].path.len,
                      (const char *) t->at[i].path.ptr);
     }
     return NULL;
@@ -200,14 +198,15 @@ static const char *read_packed(struct json_tree *t, const char *to)
 {
     if (msgpack_unpack_next(&t->value, (const char *) t->packed.ptr, t->packed.len, NULL) !=
         MSGPACK_UNPACK_SUCCESS) {
-        return "it cannot be read";
+        return "the file cannot be parsed";
     }
     const msgpack_object *nodes = rpc_member(&t->value.data, "nodes");
     const struct bytes from = rpc_bytes(rpc_member(&t->value.data, "path"));
 
     if (nodes == NULL || nodes->type != MSGPACK_OBJECT_ARRAY) {
-        return "it has no \"nodes\"; `tidelock export json` writes "
-               "{\"path\": \"/a\", \"nodes\": [{\"path\": \"/a\", \"data\": \"x\"}]}";
+        return "the file has no \"nodes\" array; `tidelock export json` writes "
+               "{\"path\": \"/a\", \"nodes\": [{\"path\": \"/a\", \"data\": "
+               "\"x\"}]}";
     }
     if (from.len > 0) t->top = to == NULL ? from : bytes_str(to);
     return read_nodes(t, nodes, from.len == 0 ? BYTES_LIT("/") : from, to);

@@ -46,7 +46,8 @@ static bool receive(struct jute_client *c, struct bytes *message)
         struct reader r = reader_of(buf_bytes(&c->in));
         const int32_t len = jute_int(&r);
         if (!r.bad && (len < 0 || len > MESSAGE_BYTES_MAX)) {
-            snprintf(c->why, sizeof c->why, "this is no ZooKeeper server");
+            snprintf(c->why, sizeof c->why,
+                     "the server does not use the ZooKeeper protocol");
             return false;
         }
         if (!r.bad && reader_left(&r) >= (size_t) len) {
@@ -96,7 +97,8 @@ static bool identify(struct jute_client *c)
     buf_fini(&body);
     if (!jute_client_answer(c, &error, &answer)) return false;
     if (error == JUTE_OK) return true;
-    snprintf(c->why, sizeof c->why, "it does not take TIDELOCK_ZOOKEEPER_AUTH");
+    snprintf(c->why, sizeof c->why,
+             "the server rejected the credentials in TIDELOCK_ZOOKEEPER_AUTH");
     return false;
 }
 
@@ -195,6 +197,6 @@ bool jute_client_answer(struct jute_client *c, int *error, struct reader *body)
     (void) jute_long(body);
     *error = jute_int(body);
     if (!body->bad) return true;
-    snprintf(c->why, sizeof c->why, "this is no answer of a ZooKeeper server");
+    snprintf(c->why, sizeof c->why, "the response is not a valid ZooKeeper message");
     return false;
 }

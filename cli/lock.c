@@ -43,7 +43,7 @@ int command_lock(const struct options *o)
         .pack_take = pack_acquire,
         .give_back = "lock.release",
         .name = "the lock",
-        .meanwhile = "the lock stays taken",
+        .meanwhile = "the lock remains held",
         .variable_path = "TIDELOCK_LOCK_PATH",
         .variable_token = "TIDELOCK_LOCK_TOKEN",
     };
@@ -53,7 +53,7 @@ int command_lock(const struct options *o)
 
     if (limit + shared + exclusive + options_given(o, FLAG_DELAY) > 1) {
         return report_usage(o->command,
-                            "give one of --limit, --shared, --exclusive and --delay");
+                            "pass only one of --limit, --shared, --exclusive and --delay");
     }
     if (limit) {
         lock.take = "semaphore.acquire";

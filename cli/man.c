@@ -119,7 +119,7 @@ static void put_command(struct buf *out, const struct command *c)
         put_details(out, c->details);
     }
     put_flags(out, "FLAGS", c->flags);
-    put_flags(out, "FLAGS OF EVERY COMMAND", GLOBAL_FLAGS);
+    put_flags(out, "GLOBAL FLAGS", GLOBAL_FLAGS);
     buf_put_bytes_raw(out, BYTES_LIT(".SH SEE ALSO\n.BR tidelock (1)\n"));
 }
 
@@ -127,11 +127,12 @@ static void put_overview(struct buf *out, const struct command_table *table)
 {
     put_head(out, "", "locks, elections, configuration and recipes on a Tidelock cluster");
     buf_put_bytes_raw(
-        out, BYTES_LIT(".SH SYNOPSIS\n\\fBtidelock\\fR COMMAND [flags] [arguments]\n"
+        out, BYTES_LIT(".SH SYNOPSIS\n"
+                       "\\fBtidelock\\fR COMMAND [flags] [arguments]\n"
                        ".SH DESCRIPTION\n"
-                       "Each command has a page of its own, such as\n"
-                       ".BR tidelock\\-config\\-put (1),\n"
-                       "which \\fBtidelock COMMAND \\-\\-help\\fR prints, too.\n"
+                       "Each command has its own manual page, such as\n"
+                       ".BR tidelock\\-config\\-put (1).\n"
+                       "\\fBtidelock COMMAND \\-\\-help\\fR prints the same text.\n"
                        ".SH COMMANDS\n"));
     for (size_t i = 0; i < table->count; i++) {
         buf_put_bytes_raw(out, BYTES_LIT(".TP\n\\fB"));
@@ -139,16 +140,19 @@ static void put_overview(struct buf *out, const struct command_table *table)
         buf_put_bytes_raw(out, BYTES_LIT("\\fR\n"));
         put_line(out, table->commands[i].summary);
     }
-    put_flags(out, "FLAGS OF EVERY COMMAND", GLOBAL_FLAGS);
+    put_flags(out, "GLOBAL FLAGS", GLOBAL_FLAGS);
     buf_put_bytes_raw(
-        out,
-        BYTES_LIT(".SH EXIT STATUS\n0 done, 1 failed, 2 wrong usage, 3 no server could be "
-                  "reached "
-                  "or the outcome of a write is unknown, 4 not found, 5 conflict, "
-                  "6 not permitted, 7 no majority of servers.\n"
-                  ".SH ENVIRONMENT\n.TP\n.B TIDELOCK_SERVERS\n"
-                  "Servers to try, host:port,host:port, without \\fB\\-\\-servers\\fR.\n"
-                  ".SH SEE ALSO\n.BR tidelockd (8)\n"));
+        out, BYTES_LIT(".SH EXIT STATUS\n"
+                       "0 success, 1 failure, 2 usage error, 3 no server is reachable or "
+                       "the outcome of a write is unknown, 4 not found, 5 conflict, 6 "
+                       "permission denied, 7 no quorum.\n"
+                       ".SH ENVIRONMENT\n"
+                       ".TP\n"
+                       ".B TIDELOCK_SERVERS\n"
+                       "The server list (host:port,host:port) to use if "
+                       "\\fB\\-\\-servers\\fR is not given.\n"
+                       ".SH SEE ALSO\n"
+                       ".BR tidelockd (8)\n"));
 }
 
 /* --- where they go --- */

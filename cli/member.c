@@ -89,7 +89,8 @@ static uint64_t id_of(const struct options *o, size_t at)
     uint64_t id;
 
     if (options_read_number(o->words[at], 1, NODES_MAX, &id)) return id;
-    report_usage(o->command, "a member's id is 1 to %u, not '%s'", NODES_MAX, o->words[at]);
+    report_usage(o->command, "a member ID must be 1 to %u, not '%s'", NODES_MAX,
+                 o->words[at]);
     return 0;
 }
 
@@ -294,13 +295,15 @@ static void look(void *ctx, const msgpack_object *result)
 static int not_there(const struct replacing *r)
 {
     if (r->o->words_count > 1) {
-        report_note(r->o->command, "server %llu is no member: start it with --join",
+        report_note(r->o->command, "server %llu is not a member; start it with --join",
                     (unsigned long long) r->fresh);
     } else {
-        report_note(r->o->command, "%s",
-                    r->joining > 1 ? "several servers are joining: name the new one"
-                                   : "no server is joining: start the new one with --join, "
-                                     "or name it if it votes already");
+        report_note(
+            r->o->command, "%s",
+            r->joining > 1
+                ? "several servers are joining; pass the ID of the new server as NEW"
+                : "no server is joining; start the new server with --join, or pass "
+                  "its ID as NEW if it is already a voter");
     }
     return CLI_NOT_FOUND;
 }
@@ -345,8 +348,8 @@ static int await_vote(struct replacing *r)
     if (status == CLI_NOT_FOUND) return not_there(r);
     if (status != CLI_OK || r->votes) return status;
     report_note(r->o->command,
-                "server %llu has not caught up yet, and nothing was removed: ask again, with "
-                "a longer --timeout",
+                "server %llu has not caught up yet, so nothing was removed; retry "
+                "with a longer --timeout",
                 (unsigned long long) r->fresh);
     return CLI_UNREACHABLE;
 }
@@ -359,7 +362,7 @@ int command_member_replace(const struct options *o)
     if (o->words_count > 1) r.fresh = id_of(o, 1);
     if (o->words_count > 1 && r.fresh == 0) return CLI_USAGE;
     if (r.fresh == r.old) {
-        return report_usage(o->command, "the old and the new server are the same");
+        return report_usage(o->command, "OLD and NEW must be different servers");
     }
     const int status = await_vote(&r);
     return status != CLI_OK ? status : change_known(o, METHOD_MEMBER_REMOVE);

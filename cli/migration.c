@@ -37,9 +37,8 @@ static int look(const struct options *o, struct remote *remote, struct bytes nam
 static int tell_failure(const struct options *o, struct bytes name, const struct buf *why)
 {
     report_note(o->command,
-                "%.*s: its tree could not be brought to the new version, so the source "
-                "from before is in "
-                "force again: %.*s",
+                "%.*s: the recipe's data could not be migrated to the new version, "
+                "so the previous version was restored: %.*s",
                 (int) name.len, (const char *) name.ptr, (int) why->len,
                 (const char *) why->ptr);
     return CLI_FAILED;

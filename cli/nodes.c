@@ -143,10 +143,9 @@ int command_create(const struct options *o)
     struct ask a;
 
     if (options_given(o, FLAG_EPHEMERAL)) {
-        return report_usage(o->command,
-                            "an ephemeral node lives as long as its session, and "
-                            "this command's session ends with it; use `tidelock "
-                            "lock`, or the library");
+        return report_usage(
+            o->command, "an ephemeral node would be deleted as soon as this command exits "
+                        "and closes its session; use `tidelock lock` or a client library");
     }
     ask_begin(&a, o, METHOD_CREATE, true);
     const bool given = pack_data(&a);
@@ -168,8 +167,9 @@ int command_set(const struct options *o)
     ask_begin(&a, o, METHOD_SET, true);
     if (!pack_data(&a)) {
         ask_fini(&a);
-        return report_usage(o->command, "the data is missing: give it, or - for standard input, "
-                                        "or --file FILE");
+        return report_usage(o->command,
+                            "the data is missing; pass it as an argument, or use - for "
+                            "standard input, or --file FILE");
     }
     ask_guard(&a);
     ask_number(&a, FLAG_VERSION, "version");

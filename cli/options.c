@@ -99,7 +99,7 @@ static void print_command_help(const struct command *c)
         printf("\nflags:\n");
         print_flags(c->flags);
     }
-    printf("\nflags of every command:\n");
+    printf("\nglobal flags:\n");
     print_flags(GLOBAL_FLAGS);
 }
 
@@ -109,20 +109,46 @@ static bool is_in_group(const struct command *c, const char *group)
     return group == NULL || (strncmp(c->name, group, len) == 0 && c->name[len] == ' ');
 }
 
+static const char *const topic_titles[TOPIC_COUNT] = {
+    [TOPIC_NODES] = "nodes",
+    [TOPIC_COORDINATION] = "locks, elections and configuration",
+    [TOPIC_RECIPES] = "recipes",
+    [TOPIC_DIAGNOSTICS] = "monitoring and troubleshooting",
+    [TOPIC_CLUSTER] = "membership and upgrades",
+    [TOPIC_SECURITY] = "TLS, users and permissions",
+    [TOPIC_BACKUP] = "backup, import and export",
+    [TOPIC_DEV] = "local development cluster",
+    [TOPIC_SHELL] = "shell and manual",
+};
+
+/* Prints nothing if the topic has no command in `group`. */
+static void print_topic(const struct command_table *table, const char *group,
+                        enum command_topic topic)
+{
+    bool titled = false;
+
+    for (size_t i = 0; i < table->count; i++) {
+        const struct command *c = &table->commands[i];
+
+        if (c->topic != topic || !is_in_group(c, group)) continue;
+        if (!titled) printf("\n%s:\n", topic_titles[topic]);
+        titled = true;
+        printf("  %-16s %s\n", c->name, c->summary);
+    }
+}
+
 static void print_overview(const struct command_table *table, const char *group)
 {
-    printf("usage: tidelock %s%sCOMMAND [arguments]\n\ncommands:\n",
-           group == NULL ? "" : group, group == NULL ? "" : " ");
-    for (size_t i = 0; i < table->count; i++) {
-        if (!is_in_group(&table->commands[i], group)) continue;
-        printf("  %-16s %s\n", table->commands[i].name, table->commands[i].summary);
+    printf("usage: tidelock %s%sCOMMAND [arguments]\n", group == NULL ? "" : group,
+           group == NULL ? "" : " ");
+    for (enum command_topic topic = 0; topic < TOPIC_COUNT; topic++) {
+        print_topic(table, group, topic);
     }
-    printf("\nflags of every command:\n");
+    printf("\nglobal flags:\n");
     print_flags(GLOBAL_FLAGS);
-    printf(
-        "  --version                  print the program's version (before any command)\n"
-        "\nexit status: 0 ok, 1 failed, 2 usage, 3 unreachable, 4 not found, 5 conflict,\n"
-        "6 not permitted, 7 no quorum. `tidelock COMMAND --help` tells more.\n");
+    printf("  --version                  print the version (must precede any command)\n\n"
+           "exit status: 0 ok, 1 failed, 2 usage, 3 unreachable, 4 not found, 5 conflict,\n"
+           "6 not permitted, 7 no quorum. Run `tidelock COMMAND --help` for details.\n");
 }
 
 /* --- parsing --- */
@@ -173,10 +199,10 @@ static int flag_set(struct parser *p, unsigned flag, const char *value)
     const char *command = p->o->command;
 
     if (row->kind == NUMBER && !number_read(row, value, &p->o->number[flag])) {
-        return report_usage(command, "--%s must be a number from %llu to %llu%s, not '%s'",
-                            row->name, (unsigned long long) row->min,
-                            (unsigned long long) row->max,
-                            is_time(row) ? ", of milliseconds, or such as 10s" : "", value);
+        return report_usage(
+            command, "--%s must be a number from %llu to %llu%s, not '%s'", row->name,
+            (unsigned long long) row->min, (unsigned long long) row->max,
+            is_time(row) ? " (milliseconds, or a duration such as 10s)" : "", value);
     }
     if (flag == FLAG_OUTPUT && strcmp(value, "json") != 0 && strcmp(value, "plain") != 0) {
         return report_usage(command, "--output must be json or plain, not '%s'", value);
@@ -237,11 +263,10 @@ static int unknown_flag(const struct parser *p, const char *word)
         return report_usage(
             NULL, "unknown flag '%s' before the command's name; see tidelock --help", word);
     }
-    return report_usage(
-        p->o->command,
-        "unknown flag '%s'; see tidelock %s --help (what starts with - and is "
-        "no flag goes after --)",
-        word, p->o->command);
+    return report_usage(p->o->command,
+                        "unknown flag '%s'; see tidelock %s --help (put arguments that "
+                        "start with - after --)",
+                        word, p->o->command);
 }
 
 /* Reads the flag at *at and moves *at to its last word. */
@@ -423,7 +448,7 @@ int options_parse(const struct command_table *table, char **argv, struct options
         return CLI_OK;
     }
     if (p.command == NULL) {
-        return report_usage(p.group, "name a command; see tidelock%s%s --help",
+        return report_usage(p.group, "no command specified; see tidelock%s%s --help",
                             p.group == NULL ? "" : " ", p.group == NULL ? "" : p.group);
     }
     return fill_defaults(p.command, o);

@@ -18,114 +18,144 @@
 
 /* X(id, "name", "value's name" or NULL for a switch, kind, min, max, "help") */
 /* clang-format off */
-#define FLAGS(X)                                                                          \
-    X(SERVERS, "servers", "HOST:PORT,...", TEXT, 0, 0,                                    \
-      "servers to try (else $TIDELOCK_SERVERS, else 127.0.0.1:7400)")                     \
-    X(ACCESS, "access", "FILE", TEXT, 0, 0,                                               \
-      "an access file: servers, their CA and a key (else $TIDELOCK_ACCESS)")              \
-    X(TIMEOUT, "timeout", "MS", NUMBER, 1, 86400000, "give up after so long (default 10000)") \
-    X(OUTPUT, "output", "json|plain", TEXT, 0, 0, "form of the output; -o for short")     \
-    X(HELP, "help", NULL, SWITCH, 0, 0, "print this help")                                \
-    X(EPHEMERAL, "ephemeral", NULL, SWITCH, 0, 0,                                         \
-      "refused: the node would go when this command ends; see `tidelock lock`")           \
-    X(SEQUENTIAL, "sequential", NULL, SWITCH, 0, 0, "append the parent's next number to the name") \
-    X(PARENTS, "parents", NULL, SWITCH, 0, 0, "create missing parents")                   \
-    X(VERSION, "version", "N", NUMBER, 0, INT32_MAX, "only if the node is at this version") \
-    X(GUARD, "guard", "PATH:TOKEN", TEXT, 0, 0, "only while this lock's grant is held")   \
-    X(AFTER, "after", "NAME", TEXT, 0, 0, "only names behind this one")                   \
-    X(LIMIT, "limit", "N", NUMBER, 1, UINT32_MAX, "at most so many names (default: all)") \
-    X(WAIT, "wait", "MS", NUMBER, 0, UINT32_MAX, "how long it may wait (default: without limit)") \
-    X(HOLDERS, "limit", "N", NUMBER, 1, INT64_MAX, "so many may hold it at a time")       \
-    X(SHARED, "shared", NULL, SWITCH, 0, 0, "together with others that say so")           \
-    X(EXCLUSIVE, "exclusive", NULL, SWITCH, 0, 0, "alone, where others take it --shared") \
-    X(DELAY, "delay", "MS", NUMBER, 0, 60000,                                             \
-      "nobody gets it for so long after our session has expired (default 5000)")          \
-    X(SESSION_TIMEOUT, "session-timeout", "MS", NUMBER, 1000, 600000,                     \
-      "the session's lease (default 10000)")                                              \
-    X(STOP_TIMEOUT, "stop-timeout", "MS", NUMBER, 0, UINT32_MAX,                          \
-      "after INT, TERM or QUIT, what still runs is killed after so long (default 20000)")       \
-    X(CONFLICT_STATUS, "conflict-status", "N", NUMBER, 0, 255,                            \
-      "exit status when another one has it (default 5)")                                  \
-    X(QUIET, "quiet", NULL, SWITCH, 0, 0, "say nothing when another one has it")          \
-    X(CHECK, "check", NULL, SWITCH, 0, 0,                                                 \
-      "exit with 1 also when no more server may fail")                                    \
-    X(NODES, "nodes", "N", NUMBER, 1, NODES_MAX, "servers of the cluster (default 3)")    \
-    X(DIR, "dir", "D", TEXT, 0, 0, "the cluster's directory (default ./tidelock-dev)")    \
-    X(SECURE, "secure", NULL, SWITCH, 0, 0, "closed to strangers: keys and an access file are made in --dir") \
-    X(BACKUP_DIR, "dir", "D", TEXT, 0, 0, "save it in this folder, under a name with the time") \
-    X(BACKUP_KEEP, "keep", "24h,14d,8w", TEXT, 0, 0,                                      \
-      "of that folder keep the newest backups of so many hours, days and weeks")          \
-    X(BACKUP_ARCHIVE, "archive", "D", TEXT, 0, 0,                                         \
-      "delete from this archive what is older than the oldest backup that is kept")       \
-    X(NODE, "node", "N|leader", TEXT, 0, 0, "which server")                               \
-    X(NEXT_LEADER, "node", "N", NUMBER, 1, NODES_MAX, "the server that is to lead")       \
-    X(OP, "op", "OP", TEXT, 0, 0, "what to measure")                                      \
-    X(CLIENTS, "clients", "N", NUMBER, 1, 10000, "connections, each with a session (default 1)") \
-    X(DEPTH, "depth", "D", NUMBER, 1, 4096, "outstanding requests of each client (default 1)") \
-    X(SIZE, "size", "B", NUMBER, 0, 1048576, "bytes of a value (default 100)")            \
-    X(SECONDS, "seconds", "S", NUMBER, 1, 86400, "how long to measure (default 10)")      \
-    X(WARMUP, "warmup", "S", NUMBER, 0, 3600, "unmeasured seconds before (default 3)")    \
-    X(KEYS, "keys", "N", NUMBER, 1, 10000000, "nodes to work on (default 1024; of delete 100000)") \
-    X(LOCKS, "locks", "N", NUMBER, 1, 1000000, "locks to choose from (default 1)")        \
-    X(BATCH, "batch", "N", NUMBER, 1, 1000, "sets in each multi (default 10)")            \
-    X(READ_SHARE, "read-share", "P", NUMBER, 0, 100, "percent of gets in a mix (default 90)") \
-    X(RATE, "rate", "R", NUMBER, 1, 10000000,                                             \
-      "open loop: so many operations begin a second, come what may")                      \
-    X(PREPARED, "prepared", NULL, SWITCH, 0, 0, "the nodes were made by an earlier run")  \
-    X(PROGRESS, "progress", NULL, SWITCH, 0, 0,                                           \
-      "a line a second on standard error, also when that is no terminal")                 \
-    X(CHILDREN, "children", NULL, SWITCH, 0, 0, "children created or deleted, too")        \
-    X(RECURSIVE, "recursive", NULL, SWITCH, 0, 0, "the node and all below it")            \
-    X(SNAPSHOT, "snapshot", NULL, SWITCH, 0, 0, "tell what stands there first")           \
-    X(SINCE, "since", "ZXID", NUMBER, 1, INT64_MAX, "begin behind this one, and tell what was missed") \
-    X(ONCE, "once", NULL, SWITCH, 0, 0, "end after the first event")                      \
-    X(VALUE, "value", NULL, SWITCH, 0, 0, "print the new data, too")                      \
-    X(EXEC, "exec", "CMD", TEXT, 0, 0, "run `sh -c CMD` for every event, one after the other") \
-    X(SPREAD, "spread", NULL, SWITCH, 0, 0, "clients on all servers, not on the leader")  \
-    X(OBSERVE, "observe", NULL, SWITCH, 0, 0, "print each leader as it changes")          \
-    X(CANDIDATE, "value", "V", TEXT, 0, 0, "what others shall see of you")                \
-    X(KEPT, "version", "N", NUMBER, 0, UINT32_MAX, "the version's number")                \
-    X(NEWEST, "version", "N", NUMBER, 0, UINT32_MAX,                                      \
-      "only if N is the newest version; 0: if there is none")                             \
-    X(MEMBER, "member", "NAME", TEXT, 0, 0,                                               \
-      "the value that this member is to use, also while another is rolled out")           \
-    X(CONTEXT, "context", "N", NUMBER, 0, 100, "so many common lines around each change (default 3)") \
-    X(LEVELS, "depth", "N", NUMBER, 0, 1024, "so many levels below it (default: all)")    \
-    X(DATA, "data", NULL, SWITCH, 0, 0, "print the data, too, as JSON")                   \
-    X(CLIENT, "client", "HOST:PORT", TEXT, 0, 0, "where it will serve clients")           \
-    X(ID, "id", "N", NUMBER, 1, 16, "its id (default: the lowest free one)")              \
-    X(LEARNER, "learner", NULL, SWITCH, 0, 0, "it is to learn only, and never to vote") \
-    X(READ, "read", NULL, SWITCH, 0, 0, "run it to read only, on any server and outside the log") \
-    X(EXPLAIN, "explain", NULL, SWITCH, 0, 0,                                             \
-      "tell what it would read, write, wake and cost, and do nothing")                    \
-    X(LOG, "log", NULL, SWITCH, 0, 0, "what it gives to tx:log(), on standard error")     \
-    X(ANY, "any", NULL, SWITCH, 0, 0,                                                     \
-      "what the server at hand knows, at once and without a majority: it may be old")     \
-    X(SEED, "seed", "N", NUMBER, 0, UINT32_MAX, "of what the tests draw (default 1)")       \
-    X(ONLY, "only", "NAME", TEXT, 0, 0, "the test of this name only")                     \
-    X(CONTAINER, "container", NULL, SWITCH, 0, 0, "it goes with its last child")          \
-    X(TTL, "ttl", "MS", NUMBER, 1, TTL_MS_MAX, "it goes when not changed or touched for so long") \
-    X(SUBTREE, "recursive", NULL, SWITCH, 0, 0, "all below it, too")                      \
-    X(QUOTA_NODES, "nodes", "N", NUMBER, 0, INT64_MAX, "at most so many nodes; 0: any number") \
-    X(QUOTA_BYTES, "bytes", "B", NUMBER, 0, INT64_MAX, "at most so many bytes of data; 0: any") \
-    X(UNTESTED, "untested", NULL, SWITCH, 0, 0, "store it though its check or its tests fail")\
-    X(SHIPPED, "shipped", NULL, SWITCH, 0, 0, "put it in the place of a shipped recipe")    \
-    X(KEEP, "keep", "N", NUMBER, 1, 400, "how many versions to keep from now on (at first 20)") \
-    X(MIRROR, "mirror", NULL, SWITCH, 0, 0, "delete here what the source does not have")     \
-    X(BY, "by", "WHAT", TEXT, 0, 0,                                                       \
-      "clients, watches, paths or recipes (default clients)")                             \
-    X(MAN_DIR, "dir", "D", TEXT, 0, 0, "write all pages into this folder")                 \
-    X(DRY_RUN, "dry-run", NULL, SWITCH, 0, 0, "print what would be done, and do nothing") \
-    X(ADMIN, "admin", NULL, SWITCH, 0, 0, "who may do everything")                          \
-    X(NOTE, "note", "TEXT", TEXT, 0, 0, "what the key is for")                              \
+#define FLAGS(X)                                                                            \
+    X(SERVERS, "servers", "HOST:PORT,...", TEXT, 0, 0,                                      \
+      "server list (default $TIDELOCK_SERVERS, or 127.0.0.1:7400)")                         \
+    X(ACCESS, "access", "FILE", TEXT, 0, 0,                                                 \
+      "file with servers, CA and user key (default $TIDELOCK_ACCESS)")                      \
+    X(TIMEOUT, "timeout", "MS", NUMBER, 1, 86400000, "request timeout (default 10000)")     \
+    X(OUTPUT, "output", "json|plain", TEXT, 0, 0, "output format; short form: -o")          \
+    X(HELP, "help", NULL, SWITCH, 0, 0, "print this help")                                  \
+    X(EPHEMERAL, "ephemeral", NULL, SWITCH, 0, 0,                                           \
+      "not supported, because the session closes on exit; see `tidelock lock`")             \
+    X(SEQUENTIAL, "sequential", NULL, SWITCH, 0, 0,                                         \
+      "append the parent's next sequence number to the name")                               \
+    X(PARENTS, "parents", NULL, SWITCH, 0, 0, "create missing parents")                     \
+    X(VERSION, "version", "N", NUMBER, 0, INT32_MAX,                                        \
+      "fail unless the node has this version")                                              \
+    X(GUARD, "guard", "PATH:TOKEN", TEXT, 0, 0,                                             \
+      "fail unless the lock is still held with this fencing token")                         \
+    X(AFTER, "after", "NAME", TEXT, 0, 0, "list only names that sort after NAME")           \
+    X(LIMIT, "limit", "N", NUMBER, 1, UINT32_MAX, "list at most N names (default: all)")    \
+    X(WAIT, "wait", "MS", NUMBER, 0, UINT32_MAX, "maximum time to wait (default: no limit)") \
+    X(HOLDERS, "limit", "N", NUMBER, 1, INT64_MAX,                                          \
+      "allow N holders at a time (a semaphore)")                                            \
+    X(SHARED, "shared", NULL, SWITCH, 0, 0,                                                 \
+      "share the lock with other --shared holders (a read lock)")                           \
+    X(EXCLUSIVE, "exclusive", NULL, SWITCH, 0, 0,                                           \
+      "exclude all other holders, including --shared ones (a write lock)")                  \
+    X(DELAY, "delay", "MS", NUMBER, 0, 60000,                                               \
+      "keep the lock unavailable this long if the session expires (default 5000)")          \
+    X(SESSION_TIMEOUT, "session-timeout", "MS", NUMBER, 1000, 600000,                       \
+      "session timeout (default 10000)")                                                    \
+    X(STOP_TIMEOUT, "stop-timeout", "MS", NUMBER, 0, UINT32_MAX,                            \
+      "kill the command this long after INT, TERM or QUIT (default 20000)")                 \
+    X(CONFLICT_STATUS, "conflict-status", "N", NUMBER, 0, 255,                              \
+      "exit status if another client is the holder (default 5)")                            \
+    X(QUIET, "quiet", NULL, SWITCH, 0, 0, "print nothing if another client is the holder")  \
+    X(CHECK, "check", NULL, SWITCH, 0, 0,                                                   \
+      "also exit with 1 if one more server failure would cause an outage")                  \
+    X(NODES, "nodes", "N", NUMBER, 1, NODES_MAX, "number of servers (default 3)")           \
+    X(DIR, "dir", "D", TEXT, 0, 0, "the cluster's directory (default ./tidelock-dev)")      \
+    X(SECURE, "secure", NULL, SWITCH, 0, 0,                                                 \
+      "require TLS and authentication; creates keys and an access file in --dir")           \
+    X(BACKUP_DIR, "dir", "D", TEXT, 0, 0, "save to a timestamped file in this directory")   \
+    X(BACKUP_KEEP, "keep", "24h,14d,8w", TEXT, 0, 0,                                        \
+      "number of hourly, daily and weekly backups to keep in --dir")                        \
+    X(BACKUP_ARCHIVE, "archive", "D", TEXT, 0, 0,                                           \
+      "delete files in this archive that predate the oldest kept backup")                   \
+    X(NODE, "node", "N|leader", TEXT, 0, 0, "the server to act on")                         \
+    X(NEXT_LEADER, "node", "N", NUMBER, 1, NODES_MAX,                                       \
+      "the server that should become leader")                                               \
+    X(OP, "op", "OP", TEXT, 0, 0, "the operation to measure")                               \
+    X(CLIENTS, "clients", "N", NUMBER, 1, 10000,                                            \
+      "number of connections, each with a session (default 1)")                             \
+    X(DEPTH, "depth", "D", NUMBER, 1, 4096, "requests in flight per client (default 1)")    \
+    X(SIZE, "size", "B", NUMBER, 0, 1048576, "value size in bytes (default 100)")           \
+    X(SECONDS, "seconds", "S", NUMBER, 1, 86400, "duration of the measurement (default 10)") \
+    X(WARMUP, "warmup", "S", NUMBER, 0, 3600,                                               \
+      "warm-up seconds before the measurement (default 3)")                                 \
+    X(KEYS, "keys", "N", NUMBER, 1, 10000000,                                               \
+      "number of nodes (default 1024; 100000 for delete)")                                  \
+    X(LOCKS, "locks", "N", NUMBER, 1, 1000000, "number of locks (default 1)")               \
+    X(BATCH, "batch", "N", NUMBER, 1, 1000, "sets in each multi (default 10)")              \
+    X(READ_SHARE, "read-share", "P", NUMBER, 0, 100,                                        \
+      "percentage of gets for --op mix (default 90)")                                       \
+    X(RATE, "rate", "R", NUMBER, 1, 10000000,                                               \
+      "open loop: start R operations per second, regardless of latency")                    \
+    X(PREPARED, "prepared", NULL, SWITCH, 0, 0, "reuse the nodes created by an earlier run") \
+    X(PROGRESS, "progress", NULL, SWITCH, 0, 0,                                             \
+      "print progress every second, even if standard error is not a terminal")              \
+    X(CHILDREN, "children", NULL, SWITCH, 0, 0,                                             \
+      "also report when children are created or deleted")                                   \
+    X(RECURSIVE, "recursive", NULL, SWITCH, 0, 0, "watch the node and all its descendants") \
+    X(SNAPSHOT, "snapshot", NULL, SWITCH, 0, 0, "print the existing nodes first")           \
+    X(SINCE, "since", "ZXID", NUMBER, 1, INT64_MAX,                                         \
+      "resume after this zxid, including missed events")                                    \
+    X(ONCE, "once", NULL, SWITCH, 0, 0, "exit after the first event")                       \
+    X(VALUE, "value", NULL, SWITCH, 0, 0, "also print the new data")                        \
+    X(EXEC, "exec", "CMD", TEXT, 0, 0, "run `sh -c CMD` for every event, one at a time")    \
+    X(SPREAD, "spread", NULL, SWITCH, 0, 0,                                                 \
+      "spread clients over all servers instead of using only the leader")                   \
+    X(OBSERVE, "observe", NULL, SWITCH, 0, 0,                                               \
+      "print each change of leader instead of running a command")                           \
+    X(CANDIDATE, "value", "V", TEXT, 0, 0,                                                  \
+      "the value that observers see while this client is the leader")                       \
+    X(KEPT, "version", "N", NUMBER, 0, UINT32_MAX, "version number")                        \
+    X(NEWEST, "version", "N", NUMBER, 0, UINT32_MAX,                                        \
+      "fail unless N is the newest version (0: no version exists yet)")                     \
+    X(MEMBER, "member", "NAME", TEXT, 0, 0,                                                 \
+      "print the value that this member should use, following rollouts")                    \
+    X(CONTEXT, "context", "N", NUMBER, 0, 100,                                              \
+      "lines of context around each change (default 3)")                                    \
+    X(LEVELS, "depth", "N", NUMBER, 0, 1024, "descend at most N levels (default: all)")     \
+    X(DATA, "data", NULL, SWITCH, 0, 0, "also print the data, as JSON")                     \
+    X(CLIENT, "client", "HOST:PORT", TEXT, 0, 0, "the new server's client address")         \
+    X(ID, "id", "N", NUMBER, 1, 16, "the new server's ID (default: the lowest free ID)")    \
+    X(LEARNER, "learner", NULL, SWITCH, 0, 0,                                               \
+      "add the server as a learner, which does not vote")                                   \
+    X(READ, "read", NULL, SWITCH, 0, 0,                                                     \
+      "run as a read-only query on any server, bypassing the log")                          \
+    X(EXPLAIN, "explain", NULL, SWITCH, 0, 0,                                               \
+      "dry run: print the call's reads, writes, wake-ups and cost")                         \
+    X(LOG, "log", NULL, SWITCH, 0, 0, "print the call's tx:log() output on standard error") \
+    X(ANY, "any", NULL, SWITCH, 0, 0,                                                       \
+      "read from the connected server without a quorum; the data may be stale")             \
+    X(SEED, "seed", "N", NUMBER, 0, UINT32_MAX, "random seed for the tests (default 1)")    \
+    X(ONLY, "only", "NAME", TEXT, 0, 0, "run only the test with this name")                 \
+    X(CONTAINER, "container", NULL, SWITCH, 0, 0,                                           \
+      "delete the node when its last child is deleted")                                     \
+    X(TTL, "ttl", "MS", NUMBER, 1, TTL_MS_MAX,                                              \
+      "delete the node if it is not changed or touched for this long")                      \
+    X(SUBTREE, "recursive", NULL, SWITCH, 0, 0, "also delete all descendants")              \
+    X(QUOTA_NODES, "nodes", "N", NUMBER, 0, INT64_MAX,                                      \
+      "maximum number of nodes (0: no limit)")                                              \
+    X(QUOTA_BYTES, "bytes", "B", NUMBER, 0, INT64_MAX,                                      \
+      "maximum total data size in bytes (0: no limit)")                                     \
+    X(UNTESTED, "untested", NULL, SWITCH, 0, 0,                                             \
+      "store the recipe even if its check or its tests fail")\
+    X(SHIPPED, "shipped", NULL, SWITCH, 0, 0, "allow overriding a built-in recipe")         \
+    X(KEEP, "keep", "N", NUMBER, 1, 400,                                                    \
+      "number of versions to keep from now on (initially 20)")                              \
+    X(MIRROR, "mirror", NULL, SWITCH, 0, 0,                                                 \
+      "delete destination nodes that are not in the source")                                \
+    X(BY, "by", "WHAT", TEXT, 0, 0,                                                         \
+      "group by clients, watches, paths or recipes (default clients)")                      \
+    X(MAN_DIR, "dir", "D", TEXT, 0, 0, "write all pages to this directory")                 \
+    X(DRY_RUN, "dry-run", NULL, SWITCH, 0, 0, "print the changes without applying them")    \
+    X(ADMIN, "admin", NULL, SWITCH, 0, 0, "grant the user all permissions")                 \
+    X(NOTE, "note", "TEXT", TEXT, 0, 0, "a description of the key")                         \
     X(CERT, "cert", "NAME", TEXT, 0, 0,                                                     \
-      "no key: a URI or DNS name of the certificate that this user shows")                  \
-    X(KEY_TTL, "ttl", "MS", NUMBER, 1, TTL_MS_MAX, "the key ends after so long")            \
-    X(ACCESS_TO, "to", "FILE|-", TEXT, 0, 0, "where to write it (default NAME.access)")     \
-    X(NODE_ONLY, "only", NULL, SWITCH, 0, 0, "that node, and nothing below it")            \
-    X(REMOVE, "remove", NULL, SWITCH, 0, 0, "take the rule back")                           \
-    X(KEY, "key", "N", NUMBER, 2, INT64_MAX, "only this key, by its number in `user list`") \
-    X(FILE, "file", "F", TEXT, 0, 0, "take the data from this file")
+      "authenticate by this URI or DNS name in a client certificate, not by key")           \
+    X(KEY_TTL, "ttl", "MS", NUMBER, 1, TTL_MS_MAX, "the key expires after this time")       \
+    X(ACCESS_TO, "to", "FILE|-", TEXT, 0, 0,                                                \
+      "where to write the access file (default NAME.access)")                               \
+    X(NODE_ONLY, "only", NULL, SWITCH, 0, 0,                                                \
+      "apply the rule to the node only, not to its descendants")                            \
+    X(REMOVE, "remove", NULL, SWITCH, 0, 0, "remove the rule")                              \
+    X(KEY, "key", "N", NUMBER, 2, INT64_MAX,                                                \
+      "remove only this key, numbered as in `tidelock user list`")                          \
+    X(FILE, "file", "F", TEXT, 0, 0, "read the data from this file")
 /* clang-format on */
 
 enum flag {
@@ -138,7 +168,7 @@ enum flag {
 typedef unsigned __int128 flag_bits;
 #define FLAG_BIT(id) ((flag_bits) 1 << FLAG_##id)
 static_assert(FLAG_COUNT <= 128, "each has its bit");
-#define GLOBAL_FLAGS                                                                       \
+#define GLOBAL_FLAGS                                                                        \
     (FLAG_BIT(SERVERS) | FLAG_BIT(ACCESS) | FLAG_BIT(TIMEOUT) | FLAG_BIT(OUTPUT) | FLAG_BIT(HELP))
 
 enum { OPTIONS_WORDS_MAX = 64 };
@@ -159,7 +189,22 @@ struct options {
     char **rest; /* what follows "--", ended by NULL, for a command that takes it */
 };
 
+/* The sections of `tidelock --help`, in the order in which they are printed. */
+enum command_topic {
+    TOPIC_NODES,
+    TOPIC_COORDINATION,
+    TOPIC_RECIPES,
+    TOPIC_DIAGNOSTICS,
+    TOPIC_CLUSTER,
+    TOPIC_SECURITY,
+    TOPIC_BACKUP,
+    TOPIC_DEV,
+    TOPIC_SHELL,
+    TOPIC_COUNT
+};
+
 struct command {
+    enum command_topic topic;
     const char *name;      /* one word, or two: "dev start" */
     const char *arguments; /* "PATH [DATA|-]" */
     const char *summary;

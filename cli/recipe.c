@@ -51,10 +51,11 @@ struct recipe_path {
 static int make_path(const struct options *o, struct bytes name, struct recipe_path *path)
 {
     if (!recipe_name_is_legal(name)) {
-        return report_usage(o->command,
-                            "a recipe's name is a letter or _, then letters, digits, _ and "
-                            "-, %d at most; not '%.*s'",
-                            RECIPE_NAME_BYTES_MAX, (int) name.len, (const char *) name.ptr);
+        return report_usage(
+            o->command,
+            "a recipe name must start with a letter or _ and contain at most "
+            "%d letters, digits, _ and -, not '%.*s'",
+            RECIPE_NAME_BYTES_MAX, (int) name.len, (const char *) name.ptr);
     }
     snprintf(path->text, sizeof path->text, RECIPES_DIRECTORY "/%.*s", (int) name.len,
              (const char *) name.ptr);
@@ -198,8 +199,8 @@ static int check_shipped(const struct options *o, struct bytes name, const char 
 
     if (status != 0 || own) return status;
     report_note(o->command,
-                "%.*s is a recipe that the servers bring, and others may rely on it: give "
-                "another name, or --shipped to put yours in its place",
+                "%.*s is a built-in recipe that other clients may rely on; choose "
+                "another name, or pass --shipped to override the built-in one",
                 (int) name.len, (const char *) name.ptr);
     return CLI_CONFLICT;
 }
@@ -218,7 +219,9 @@ static int put_folder(const struct options *o)
     if (status == 0 && !options_given(o, FLAG_UNTESTED)) status = folder_test(f, &report);
     if (status == 0 && report.failed > 0) {
         recipe_tell_failures(o, buf_bytes(&report.text));
-        report_note(o->command, "%u of %u tests fail, so nothing is stored; --untested stores all the same",
+        report_note(o->command,
+                    "%u of %u tests failed, so nothing was stored; pass --untested to "
+                    "store the recipe anyway",
                     report.failed, report.run);
         status = CLI_FAILED;
     }
@@ -240,7 +243,8 @@ int command_recipe_put(const struct options *o)
     int status;
 
     if (strcmp(file, "-") == 0 && o->words_count < 2) {
-        return report_usage(o->command, "standard input has no name: give NAME");
+        return report_usage(o->command,
+                            "NAME is required when the recipe is read from standard input");
     }
     status = make_path(o, name, &path);
     if (status == 0) status = check_shipped(o, name, path.text);
@@ -267,7 +271,9 @@ int recipe_fail_missing(const struct options *o, struct remote *remote)
     if (code != 0) {
         status = ask_fail(o, code, remote->message);
     } else if (shipped_has(buf_bytes(&names), bytes_str(o->words[0]))) {
-        report_note(o->command, "%s is compiled into the servers, and not in the tree",
+        report_note(o->command,
+                    "%s is a built-in recipe and cannot be removed: it is compiled "
+                    "into the servers",
                     o->words[0]);
         status = CLI_NOT_FOUND;
     } else {

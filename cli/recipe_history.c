@@ -83,12 +83,15 @@ static int read_zxid(const struct options *o, uint64_t *zxid)
 {
     *zxid = 0;
     if (o->words_count < 2 || options_read_number(o->words[1], 1, UINT64_MAX, zxid)) return 0;
-    return report_usage(o->command, "a version is named by its zxid, not '%s'", o->words[1]);
+    return report_usage(
+        o->command,
+        "a version must be given as a zxid from `tidelock recipe history`, not '%s'",
+        o->words[1]);
 }
 
 static int fail_no_version(const struct options *o)
 {
-    report_note(o->command, "%s: no such version is kept; see `tidelock recipe history`",
+    report_note(o->command, "%s: no such version is stored; see `tidelock recipe history`",
                 o->words[0]);
     return CLI_NOT_FOUND;
 }

@@ -89,8 +89,8 @@ int command_recipe_new(const struct options *o)
 
     if (!recipe_name_is_legal(bytes_str(o->words[0])) || strchr(o->words[0], '-') != NULL) {
         return report_usage(o->command,
-                            "a new recipe's name is a letter or _, then letters, digits "
-                            "and _; not '%s'",
+                            "the name of a new recipe must start with a letter or _ and "
+                            "contain only letters, digits and _, not '%s'",
                             o->words[0]);
     }
     status = write_new(o, ".lua", RECIPE);
@@ -111,8 +111,8 @@ int recipe_own_check(const struct options *o, const char *file, struct bytes nam
     if (lint_loads(name, source, beside, &findings) &&
         lint_run(name, source, beside, &findings) > 0) {
         report_note(o->command,
-                    "%.*snot stored: see `tidelock recipe check`; --untested stores it all "
-                    "the same",
+                    "%.*snot stored: fix the problems that `tidelock recipe check` "
+                    "reports, or pass --untested to store the recipe anyway",
                     (int) findings.len, (const char *) findings.ptr);
         status = CLI_FAILED;
     }

@@ -184,14 +184,15 @@ static void put_plain(const struct profile_of *p, struct buf *out)
         buf_put_u8(out, '\n');
     }
     if (p->lines_count > SHOWN_MAX) {
-        buf_printf(out, "%zu more lines took less: -o json\n", p->lines_count - SHOWN_MAX);
+        buf_printf(out, "%zu cheaper lines are not shown; use -o json to see them\n",
+                   p->lines_count - SHOWN_MAX);
     }
     for (size_t i = 0; i < p->lines_count; i++) ran += p->lines[i].times;
     if (ran >= SCRIPT_LINES_MAX) {
-        buf_printf(out, "only the first %d lines that ran are told\n", SCRIPT_LINES_MAX);
+        buf_printf(out, "only the first %d lines that ran were profiled\n",
+                   SCRIPT_LINES_MAX);
     }
-    buf_printf(out,
-               "%8llu of %u fuel in all, with loading, and what the call costs beside\n",
+    buf_printf(out, "%8llu of %u fuel in total, including loading and call overhead\n",
                (unsigned long long) p->fuel, SCRIPT_FUEL_MAX);
 }
 
@@ -226,7 +227,8 @@ static int profile(struct profile_of *p, struct ask *a)
     if (status != 0) return status;
     if (!p->told) {
         report_note(p->o->command,
-                    "the server that leads is of an older version and cannot tell");
+                    "the leader runs an older version that does not support profiling; "
+                    "upgrade the servers");
         return CLI_FAILED;
     }
     qsort(p->lines, p->lines_count, sizeof *p->lines, compare);

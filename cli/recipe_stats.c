@@ -93,7 +93,7 @@ static void put_plain(struct buf *text, const struct function *f, uint64_t now_m
                ull(n[CALLS]), ull(n[RUNS]), ull(n[WAITS]), ull(n[ERRORS]), ull(n[OVER]),
                ull(n[FUEL] / runs), ull(n[TIME] * 1000 / runs));
     if (n[RESTS_UNTIL] > now_ms) {
-        buf_printf(text, " rests for %llu ms", ull(n[RESTS_UNTIL] - now_ms));
+        buf_printf(text, " throttled for %llu ms", ull(n[RESTS_UNTIL] - now_ms));
     }
     if (f->last_error[0] != '\0') buf_printf(text, " last error: %s", f->last_error);
     buf_put_u8(text, '\n');

@@ -35,7 +35,7 @@ static int name_tests(const struct options *o, char *out, size_t size)
     } else if (name_beside(o->words[0], out, size)) {
         return 0;
     }
-    return report_usage(o->command, "the name of the file is too long");
+    return report_usage(o->command, "the file name is too long");
 }
 
 static int run(const struct options *o, struct bytes recipe, struct bytes tests_name,
@@ -104,8 +104,10 @@ int recipe_own_tests(const struct options *o, const char *file, struct bytes nam
     libraries_fini(&libraries);
     if (report.failed > 0) {
         recipe_tell_failures(o, buf_bytes(&report.text));
-        report_note(o->command, "%s: %u of %u tests fail, so it is not stored; --untested "
-                    "stores it all the same", tests_name, report.failed, report.run);
+        report_note(o->command,
+                    "%s: %u of %u tests failed, so the recipe was not stored; pass "
+                    "--untested to store it anyway",
+                    tests_name, report.failed, report.run);
         status = CLI_FAILED;
     }
     buf_fini(&report.text);

@@ -219,7 +219,7 @@ static int explain(struct remote *r, bool write)
         return fail(r, ERR_UNREACHABLE, r->connection.dial.why);
     }
     if (write && client_core_ready(r->connection.core) > 0) return fail(r, ERR_PENDING, "");
-    return fail(r, ERR_UNREACHABLE, "no answer in time");
+    return fail(r, ERR_UNREACHABLE, "no response within the timeout");
 }
 
 /* A write that may be on its way has an outcome to wait for. */
@@ -241,7 +241,7 @@ bool remote_done(struct remote_question *q)
     }
     q->code = hopeless(r);
     if (q->code == 0 && lacks_quorum(q, now, ready)) {
-        q->code = fail(r, ERR_NO_QUORUM, "--timeout MS waits for one");
+        q->code = fail(r, ERR_NO_QUORUM, "pass --timeout MS to wait for a quorum");
     }
     if (q->code == 0 && (now >= q->until_ms || (now >= q->ready_by_ms && !ready))) {
         q->code = explain(r, q->write);

@@ -93,10 +93,10 @@ static int find(struct restart *r)
         count++;
     }
     if (count == 1) return 0;
-    return report_usage(r->o->command, "%s: name its address: tidelock restart HOST:PORT",
-                        count == 0
-                            ? "no server of the cluster has an address of this machine"
-                            : "several servers run on this machine");
+    return report_usage(
+        r->o->command, "%s; specify the server's address: tidelock restart HOST:PORT",
+        count == 0 ? "no server of the cluster has an address of this machine"
+                   : "several servers run on this machine");
 }
 
 /* --- whose turn it is --- */
@@ -139,7 +139,7 @@ static int await_turn(struct restart *r)
     int code = take_turn(r);
 
     if (code == ERR_NODE_EXISTS) {
-        report_note(r->o->command, "another server is being restarted: this one waits");
+        report_note(r->o->command, "waiting for another server to finish restarting");
     }
     while (code == ERR_NODE_EXISTS && clock_now_ms() < r->until_ms &&
            interrupt_came() == 0) {
@@ -196,12 +196,13 @@ static int await_back(struct restart *r, uint64_t began_ms)
 
         if (answers && p.uptime_ms <= clock_now_ms() - began_ms && p.leader != 0 &&
             p.applied >= r->applied) {
-            printf("server %u is back, as version %s\n", p.node, p.version);
+            printf("server %u is back and runs version %s\n", p.node, p.version);
             return CLI_OK;
         }
         usleep(LOOK_MS * 1000);
     }
-    report_note(r->o->command, "%s has not come back: journalctl -u tidelockd says why",
+    report_note(r->o->command,
+                "%s has not come back; check its log with `journalctl -u tidelockd`",
                 server_text(&r->here, name));
     return CLI_FAILED;
 }
@@ -209,10 +210,10 @@ static int await_back(struct restart *r, uint64_t began_ms)
 static int restart_in_turn(struct restart *r)
 {
     if (!await_others(r)) {
-        report_note(
-            r->o->command,
-            "refused: without this server no majority would be left (tidelock status); "
-            "to restart it all the same: systemctl restart tidelockd");
+        report_note(r->o->command,
+                    "refused: restarting this server would leave the cluster without a "
+                    "quorum; check `tidelock status`, or force the restart with "
+                    "`systemctl restart tidelockd`");
         return CLI_NO_QUORUM;
     }
     r->applied = probes[accounts.leader].applied;

@@ -34,11 +34,11 @@ struct shell {
 static const struct {
     const char *name, *help;
 } builtins[] = {
-    { "cd", "stand at a node: paths that do not begin with / are below it" },
-    { "pwd", "print where you stand" },
-    { "lua", "run a line of Lua on the cluster; alone: all lines from now on" },
-    { "help", "list the commands; with one: describe it" },
-    { "exit", "leave; so does ^D" },
+    { "cd", "change the current node, from which relative paths start" },
+    { "pwd", "print the current node" },
+    { "lua", "run a line of Lua; without an argument, switch to Lua mode" },
+    { "help", "list the commands, or describe one command" },
+    { "exit", "exit the shell (or press Ctrl-D)" },
 };
 enum { BUILTINS = sizeof builtins / sizeof builtins[0] };
 
@@ -84,7 +84,9 @@ static int help(struct shell *s, char **words, size_t count)
 static bool run_builtin(struct shell *s, char **words, size_t count)
 {
     if (strcmp(words[0], "cd") == 0) {
-        s->status = count > 2 ? report_usage("cd", "one path, not %zu; with a blank: 'a b'",
+        s->status = count > 2 ? report_usage("cd",
+                                             "expected one path but got %zu; quote a path "
+                                             "that contains spaces: 'a b'",
                                              count - 1)
                               : change_folder(s, count == 2 ? words[1] : "/");
     } else if (strcmp(words[0], "pwd") == 0) {
@@ -96,7 +98,7 @@ static bool run_builtin(struct shell *s, char **words, size_t count)
     } else if (strcmp(words[0], "help") == 0) {
         s->status = help(s, words, count);
     } else if (strcmp(words[0], "shell") == 0) {
-        s->status = report_usage("shell", "this is one already");
+        s->status = report_usage("shell", "you are already in the tidelock shell");
     } else {
         return false;
     }
@@ -143,7 +145,7 @@ static void run_line(struct shell *s, const char *line)
     const char *why = shell_words_split(&w, line);
 
     if (why != NULL) {
-        s->status = report_usage("shell", "the line cannot be read: %s", why);
+        s->status = report_usage("shell", "cannot parse the line: %s", why);
     } else if (w.count > 0 && w.at[0][0] != '#' && !run_builtin(s, w.at, w.count)) {
         s->status = shell_run(s->o, s->folder, w.at, w.count);
     }
@@ -226,7 +228,9 @@ static int talk(struct shell *s)
     e = shell_edit_open(file, complete, s);
     if (e == NULL) {
         free(file);
-        return report_note("shell", "this terminal cannot be used; TERM says what it is"),
+        return report_note(
+                   "shell",
+                   "this terminal is not supported; check the TERM environment variable"),
                CLI_FAILED;
     }
     while (!s->ends) {
@@ -274,7 +278,7 @@ static int obey(struct shell *s)
     buf_fini(&line);
     if (in.status != OS_INPUT_OK && in.status != OS_INPUT_END) return report_input(&in);
     if (s->text.len > 0) {
-        s->status = report_usage("lua", "the text ends in the middle of a statement");
+        s->status = report_usage("lua", "the input ends in the middle of a statement");
     }
     return s->status;
 }

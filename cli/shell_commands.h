@@ -6,57 +6,72 @@
 #include "cli/commands.h"
 
 /* clang-format off */
-#define TXN_WRITE_HELP                                                                          \
-    "The write is done once, whatever fails on the way. When it was sent and is not\n"      \
-    "answered within --timeout, its outcome is unknown: that is said, and the exit status\n" \
-    "is 3."
+#define TXN_WRITE_HELP                                                                      \
+    "The write is applied at most once, even if it is retried after a failure. If it was\n" \
+    "sent but no response arrives within --timeout, the command reports an unknown\n"       \
+    "outcome and exits with status 3."
 
-#define TXN_HELP                                                                                    \
-    "Each OP is one word, written as the command of its name: create, set, delete, touch, copy, get\n"\
-    "and stat with their flags; and two that only ask, \"check PATH [--version N]\" and \"absent PATH\".\n"\
-    "When one is refused none is done: the exit status is 5 when it was a condition. Without OP they\n"\
-    "are read from standard input, a line each. Prints the paths that were made and the data that\n"\
-    "was read.\n" TXN_WRITE_HELP
+#define TXN_HELP                                                                            \
+    "Each OP is one quoted argument: create, set, delete, touch, copy, get or stat, with\n" \
+    "the same arguments and flags as the command of that name. An OP can also be a\n"       \
+    "condition: \"check PATH [--version N]\" or \"absent PATH\". If any operation fails,\n" \
+    "none is applied; a failed condition gives exit status 5. Without OP, operations are\n" \
+    "read from standard input, one per line. Prints the created paths and the data that\n"  \
+    "was read.\n"                                                                           \
+    "\n"                                                                                    \
+    "Example:\n"                                                                            \
+    "  tidelock txn 'absent /blue' 'create /green on'\n"                                    \
+    "\n" TXN_WRITE_HELP
 
-#define EXPORT_JSON_HELP                                                                            \
-    "Prints {\"path\", \"zxid\", \"nodes\": [{\"path\", \"data\" (or \"data_base64\")}]}, a node a line, for\n"\
-    "`tidelock import json`. Ephemeral nodes are left out, and of / what is below /tidelock. 1,000\n"\
-    "nodes at a time are read at one moment; when somebody wrote meanwhile, that is said."
+#define EXPORT_JSON_HELP                                                                    \
+    "Prints {\"path\", \"zxid\", \"nodes\": [{\"path\", \"data\" (or \"data_base64\")}]}\n" \
+    "with one node per line, for `tidelock import json`. Ephemeral nodes are skipped, and\n" \
+    "an export of / skips /tidelock. Nodes are read in consistent pages of 1,000; the\n"    \
+    "command warns if the tree changed between pages."
 
-#define IMPORT_JSON_HELP                                                                            \
-    "Merges: creates what is missing, replaces data that differs, and deletes nothing. --mirror makes\n"\
-    "the subtree what the file says, and deletes what it does not have. PATH takes the place of the\n"\
-    "path that was exported. Up to 500 changes go in one transaction, more in steps; run it again\n"\
-    "when it was stopped in between. A node that changes meanwhile is not written over: exit status 5."
+#define IMPORT_JSON_HELP                                                                    \
+    "By default, creates missing nodes and replaces data that differs, but deletes\n"       \
+    "nothing. --mirror also deletes nodes that are not in the file. PATH replaces the\n"    \
+    "path that was exported. Up to 500 changes are applied in one transaction, and larger\n" \
+    "imports in steps; if the command is interrupted, run it again. A node that another\n"  \
+    "client changes during the import is not overwritten, and the exit status is 5."
 
-#define SHELL_HELP                                                                                  \
-    "Takes a command a line, without \"tidelock\" in front. Tab completes commands, flags, paths\n" \
-    "and recipes; cd PATH lets paths be relative; lua LINE runs Lua, with a connection as c.\n"     \
-    "help lists what there is. Lines may come from a pipe, too: the exit status is then the last\n" \
-    "command's. The history is in ~/.tidelock_history, or where $TIDELOCK_HISTORY says; a line\n"   \
-    "with a blank in front is not kept."
+#define SHELL_HELP                                                                          \
+    "Reads one command per line, without the \"tidelock\" prefix. Tab completes commands,\n" \
+    "flags, paths and recipes. `cd PATH` sets the base for relative paths, `lua LINE`\n"    \
+    "runs Lua with a connection in the variable c, and `help` lists all commands. If the\n" \
+    "input is a pipe, the shell exits with the status of the last command. The history is\n" \
+    "saved in $TIDELOCK_HISTORY (default ~/.tidelock_history), except for lines that\n"     \
+    "start with a space."
 
-#define COMPLETION_HELP                                                                             \
-    "For bash: source <(tidelock completion bash), for zsh: source <(tidelock completion zsh), for\n"\
-    "fish: tidelock completion fish | source. The packages install it. Paths and recipes come from\n"\
-    "the cluster. With the words of a line behind -- it prints what the last one can become."
+#define COMPLETION_HELP                                                                     \
+    "The packages install completion. To load it manually, run the line for your shell:\n"  \
+    "  source <(tidelock completion bash)\n"                                                \
+    "  source <(tidelock completion zsh)\n"                                                 \
+    "  tidelock completion fish | source\n"                                                 \
+    "\n"                                                                                    \
+    "Paths and recipe names are fetched from the cluster. With the words of a command\n"    \
+    "line after --, prints the completions for the last word."
 
-#define MAN_HELP                                                                                    \
-    "Prints it for man: tidelock man lock | man -l -. Without COMMAND: the page that lists them."
+#define MAN_HELP                                                                            \
+    "Prints the page in roff format. Without COMMAND, prints the overview page. Example:\n" \
+    "  tidelock man lock | man -l -"
 
-#define SHELL_COMMANDS \
-    { "shell", "", "take commands one after the other, with completion and Lua", SHELL_HELP, 0, 0, 0, \
-      false, command_shell }, \
-    { "completion", "bash|zsh|fish [-- WORDS ...]", "print the completion for a shell", \
-      COMPLETION_HELP, 0, 1, 1, true, command_completion }, \
-    { "man", "[COMMAND]", "print the manual page of a command", MAN_HELP, FLAG_BIT(MAN_DIR), 0, 2, \
-      false, command_man }, \
-    { "txn", "[OP ...]", "several operations as one transaction: all or none", TXN_HELP, \
-      FLAG_BIT(GUARD), 0, OPTIONS_WORDS_MAX, false, command_txn }, \
-    { "export json", "PATH", "print a node and all below it as JSON", EXPORT_JSON_HELP, FLAG_BIT(ANY), \
-      1, 1, false, command_export_json }, \
-    { "import json", "FILE|- [PATH]", "write what `export json` printed", IMPORT_JSON_HELP, \
-      FLAG_BIT(MIRROR) | FLAG_BIT(DRY_RUN), 1, 2, false, command_import_json },
+#define SHELL_COMMANDS                                                                      \
+    { TOPIC_SHELL, "shell", "", "start an interactive shell with completion and Lua",       \
+      SHELL_HELP, 0, 0, 0, false, command_shell },                                          \
+    { TOPIC_SHELL, "completion", "bash|zsh|fish [-- WORDS ...]",                            \
+      "print a shell completion script", COMPLETION_HELP, 0,                                \
+      1, 1, true, command_completion },                                                     \
+    { TOPIC_SHELL, "man", "[COMMAND]", "print the manual page of a command", MAN_HELP,      \
+      FLAG_BIT(MAN_DIR), 0, 2, false, command_man },                                        \
+    { TOPIC_NODES, "txn", "[OP ...]", "run several operations as one atomic transaction",   \
+      TXN_HELP, FLAG_BIT(GUARD), 0, OPTIONS_WORDS_MAX, false, command_txn },                \
+    { TOPIC_BACKUP, "export json", "PATH", "export a subtree as JSON", EXPORT_JSON_HELP,    \
+      FLAG_BIT(ANY), 1, 1, false, command_export_json },                                    \
+    { TOPIC_BACKUP, "import json", "FILE|- [PATH]",                                         \
+      "import a subtree from the output of `export json`", IMPORT_JSON_HELP,                \
+      FLAG_BIT(MIRROR) | FLAG_BIT(DRY_RUN), 1, 2, false, command_import_json },            
 /* clang-format on */
 
 #endif

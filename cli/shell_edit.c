@@ -222,7 +222,7 @@ struct shell_edit *shell_edit_open(const char *file, shell_complete_fn fn, void 
     el_set(e->edit, EL_EDITOR, "emacs");
     el_set(e->edit, EL_SIGNAL, 1);
     el_set(e->edit, EL_HIST, history, e->history);
-    el_set(e->edit, EL_ADDFN, "tidelock-complete", "what the word can become", on_tab);
+    el_set(e->edit, EL_ADDFN, "tidelock-complete", "complete the current word", on_tab);
     el_set(e->edit, EL_ADDFN, "tidelock-cancel", "begin a new line", on_cancel);
     el_set(e->edit, EL_BIND, "^I", "tidelock-complete", NULL);
     el_set(e->edit, EL_BIND, "^R", "em-inc-search-prev", NULL);

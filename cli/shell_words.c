@@ -50,8 +50,10 @@ const char *shell_words_split(struct shell_words *w, const char *line)
         w->goes_on = *at == '\0' || open != 0;
     }
     w->at[w->count] = NULL;
-    if (open == '\\') return "nothing follows the backslash at its end";
-    if (open != 0) return open == '"' ? "a \" is not closed" : "a ' is not closed";
+    if (open == '\\') return "it ends with a backslash";
+    if (open != 0)
+        return open == '"' ? "a double quote is not closed"
+                           : "a single quote is not closed";
     return NULL;
 }
 

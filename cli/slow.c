@@ -78,11 +78,11 @@ static void put_why(struct buf *out, const struct slow *s)
         before = ", ";
     }
     if (s->stalls > 0) {
-        buf_printf(out, "%s%" PRIu64 " long turns of the server", before, s->stalls);
+        buf_printf(out, "%s%" PRIu64 " event-loop stalls", before, s->stalls);
         before = ", ";
     }
     if (s->disk_us > 20000) {
-        buf_printf(out, "%sthe disk takes %" PRIu64 " ms for a write", before,
+        buf_printf(out, "%sthe disk takes %" PRIu64 " ms per write", before,
                    s->disk_us / 1000);
         before = ", ";
     }
@@ -99,7 +99,9 @@ static void put_plain(struct buf *out, const struct slow *all, size_t count)
     for (size_t i = 0; i < count; i++) {
         const struct slow *s = &all[i];
         if (s->is_call && !calls) {
-            buf_printf(out, "calls of recipes, which may have waited for others:\n");
+            buf_printf(
+                out,
+                "recipe calls, which may include time spent waiting for other clients:\n");
             calls = true;
             told = 0;
         }

@@ -129,9 +129,8 @@ static void put_plain(struct buf *text)
 static bool bears_a_failure(const char *command)
 {
     if (accounts_tolerates(&accounts) > 0) return true;
-    report_note(command,
-                "the next failure is an outage: bring back the servers that are away, or "
-                "add some");
+    report_note(command, "one more server failure will cause an outage; start the servers "
+                         "that are down, or add servers");
     return false;
 }
 
@@ -175,7 +174,7 @@ int command_status(const struct options *o)
     buf_fini(&text);
     if (status != CLI_OK) return status;
     if (accounts.leader < 0)
-        return report_error(o->command, ERR_NO_QUORUM, "no server leads");
+        return report_error(o->command, ERR_NO_QUORUM, "the cluster has no leader");
     accounts_tell(&accounts, o->command);
     tell_of_doors(o->command);
     const bool bears = !options_given(o, FLAG_CHECK) || bears_a_failure(o->command);

@@ -53,8 +53,9 @@ int subtree_delete(const struct options *o)
     int code, status;
 
     if (options_given(o, FLAG_VERSION)) {
-        return report_usage(o->command, "--version is of one node: it goes not with "
-                                        "--recursive");
+        return report_usage(
+            o->command,
+            "--version applies to a single node and cannot be combined with --recursive");
     }
     if (!options_guard(o, &guard)) {
         return report_usage(o->command, "--guard must be PATH:TOKEN, not '%s'",
@@ -137,8 +138,9 @@ int command_quota(const struct options *o)
     struct ask a;
 
     if (sets != (options_given(o, FLAG_QUOTA_NODES) || options_given(o, FLAG_QUOTA_BYTES))) {
-        return report_usage(o->command, "a path goes with --nodes, --bytes or both; without "
-                                        "any of them all quotas are listed");
+        return report_usage(o->command,
+                            "to set a quota, pass a PATH with --nodes, --bytes or both; to "
+                            "list all quotas, pass no arguments");
     }
     ask_init(&a, o, sets ? METHOD_QUOTA_SET : METHOD_QUOTA_LIST, sets);
     if (sets) {

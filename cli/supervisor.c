@@ -53,29 +53,26 @@ static void say_refused(struct supervisor *s, const struct descendant *d)
     if (d->pid == 0 || d->pid == s->refused) return;
     s->refused = d->pid;
     if (clock_now_ms() < s->page->deadline_ms) {
-        notes_put(
-            c->command,
-            "process %d (%s) belongs to another user and cannot be stopped from here: "
-            "end it as that user (sudo kill %d); until then %s",
-            (int) d->pid, d->name, (int) d->pid, c->meanwhile);
+        notes_put(c->command,
+                  "process %d (%s) belongs to another user and cannot be stopped by "
+                  "tidelock; stop it with `sudo kill %d`. Until then, %s",
+                  (int) d->pid, d->name, (int) d->pid, c->meanwhile);
     } else {
-        notes_put(
-            c->command,
-            "process %d (%s) belongs to another user and cannot be stopped from here, and "
-            "the session is over: another one may get %s while it runs; end it as that "
-            "user (sudo kill %d)",
-            (int) d->pid, d->name, c->what, (int) d->pid);
+        notes_put(c->command,
+                  "process %d (%s) belongs to another user and cannot be stopped by "
+                  "tidelock. The session has expired, so another client may acquire "
+                  "%s while the process runs; stop it with `sudo kill %d`",
+                  (int) d->pid, d->name, c->what, (int) d->pid);
     }
 }
 
 /* Without /proc, or where it hides other users' processes. */
 static void say_unseen(const struct supervisor *s)
 {
-    notes_put(
-        s->config->command,
-        "something that the command started still runs, and /proc does not show it: until "
-        "it ends, %s",
-        s->config->meanwhile);
+    notes_put(s->config->command,
+              "a process started by the command is still running but is not "
+              "visible in /proc; until it exits, %s",
+              s->config->meanwhile);
 }
 
 static void say_who_is_left(struct supervisor *s)
@@ -89,16 +86,15 @@ static void say_who_is_left(struct supervisor *s)
         return;
     }
     notes_put(s->config->command,
-              "the command has ended, but process %d (%s), which it started, still runs: "
-              "until it "
-              "ends, %s",
+              "the command has exited, but its process %d (%s) is still running; "
+              "until that process exits, %s",
               (int) d->pid, d->name, s->config->meanwhile);
 }
 
 static void say_stopped(const struct supervisor *s, int signo)
 {
     notes_put(s->config->command,
-              "the command is suspended by SIG%s: until it is continued and ends, %s",
+              "the command is suspended by SIG%s; until it resumes and exits, %s",
               sigabbrev_np(signo), s->config->meanwhile);
 }
 
@@ -175,7 +171,7 @@ static void first_stands_still(const struct supervisor *s, int signo)
 {
     if (!s->config->job) return;
     if (signo == SIGTSTP) {
-        notes_put(s->config->command, "a command that holds %s is not suspended",
+        notes_put(s->config->command, "a command cannot be suspended while it holds %s",
                   s->config->what);
         kill(-s->page->first, SIGCONT);
     } else {
@@ -276,7 +272,7 @@ static void stop(struct supervisor *s, const char *why)
 static void kill_all(struct supervisor *s)
 {
     if (!s->page->killing && !s->stopping) {
-        notes_put(s->config->command, "the command did not end in time: killing it");
+        notes_put(s->config->command, "the command did not exit in time: killing it");
     }
     s->page->killing = true;
     for (int i = 0; i < QUICK_ROUNDS && children_kill() > 0; i++) reap(s);
@@ -335,7 +331,7 @@ static uint64_t earlier(uint64_t a, uint64_t b)
 static const char *why_lease_ends(const struct guardian_page *page)
 {
     if (page->revoked) return "another client deleted the grant";
-    return page->over ? "the session is over" : "the session could not be renewed";
+    return page->over ? "the session has expired" : "the session could not be renewed";
 }
 
 /* Returns when it wants to be called again. */
@@ -344,7 +340,7 @@ static uint64_t supervise(struct supervisor *s)
     const uint64_t now = clock_now_ms();
 
     if (s->orphan && !s->stopping) {
-        stop(s, "the process that started the command is gone");
+        stop(s, "the process that started the command has exited");
     } else if (!s->stopping && now >= stop_at_ms(s)) {
         stop(s, why_lease_ends(s->page));
     }

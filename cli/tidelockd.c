@@ -26,19 +26,25 @@ static int help(void)
 {
     struct buf keys = { 0 };
 
-    printf("Usage: tidelockd --dev                 one server, nothing to configure\n"
-           "       tidelockd --id N --data DIR --members 1=host:port,... [flags]\n"
-           "       tidelockd --config FILE [flags]\n"
-           "       tidelockd --join HOST:PORT,... --data DIR --peer HOST:PORT [flags]\n"
-           "                                       become a member of a cluster that is there\n"
-           "       tidelockd recover --data DIR|--config FILE [--from COPY] --i-lost-the-majority\n"
-           "                                       go on from one survivor, or from a backup\n"
-           "       tidelockd restore --from FILE --data DIR [flags]\n"
-           "                                       make a cluster of a backup (tidelock backup save)\n"
-           "       tidelockd log dump DIR          print the log in a data directory\n"
-           "       tidelockd log verify DIR        judge it only\n"
-           "       tidelockd --print-protocol | --print-metrics | --version | --help\n\n"
-           "Flags, which are also the keys of FILE (key = value); flags win:\n");
+    printf(
+        "Usage: tidelockd --dev                 run a single server without configuration\n"
+        "       tidelockd --id N --data DIR --members 1=host:port,... [flags]\n"
+        "       tidelockd --config FILE [flags]\n"
+        "       tidelockd --join HOST:PORT,... --data DIR --peer HOST:PORT [flags]\n"
+        "                                       join an existing cluster\n"
+        "       tidelockd recover --data DIR|--config FILE [--from COPY] "
+        "--i-lost-the-majority\n"
+        "                                       recover from one surviving server or a "
+        "copy\n"
+        "       tidelockd restore --from FILE --data DIR [flags]\n"
+        "                                       create a cluster from a backup (tidelock "
+        "backup save)\n"
+        "       tidelockd log dump DIR          print the log in a data directory\n"
+        "       tidelockd log verify DIR        check the log without printing it\n"
+        "       tidelockd --print-protocol | --print-metrics | --version | --help\n"
+        "\n"
+        "Flags can also be set in FILE as key = value. The command line overrides the "
+        "file:\n");
     config_print_keys(&keys);
     print(&keys);
     return EXIT_SUCCESS;
@@ -81,8 +87,8 @@ static const struct log_printer judge_only = { .line = drop_line };
 
 static int log_usage(void)
 {
-    fprintf(stderr, "tidelockd: usage: tidelockd log dump|verify DIR, the data directory of "
-                    "a server\n");
+    fprintf(stderr, "tidelockd: usage: tidelockd log dump|verify DIR, where DIR is a "
+                    "server's data directory\n");
     return EXIT_USAGE;
 }
 
@@ -103,7 +109,7 @@ static int log_command(int argc, char **argv)
         fprintf(stderr, "tidelockd: %s: %s\n", error_name(code), why);
         return EXIT_FAILURE;
     }
-    if (!dump) puts("the log is sound");
+    if (!dump) puts("the log is intact");
     return EXIT_SUCCESS;
 }
 
@@ -114,11 +120,18 @@ static int recover_usage(void)
     fprintf(stderr,
             "tidelockd: usage: tidelockd recover --data DIR|--config FILE [--from COPY]\n"
             "                                    --i-lost-the-majority\n"
-            "From a backup: DIR is filled from COPY, and what it holds is set aside. Else only when\n"
-            "most voters of the cluster are lost for good, on ONE survivor, the one that has applied\n"
-            "most (tidelock status; tidelockd log dump). Writes that only the lost servers knew are\n"
-            "gone, acknowledged ones too. All other servers of the old cluster must stay off, and join\n"
-            "with empty directories. With FILE, the server is the one that it describes.\n");
+            "With --from, DIR is filled from COPY, and its old contents are moved aside. "
+            "Without\n"
+            "--from, use this command only if a majority of the voters is permanently "
+            "lost. Run it\n"
+            "on ONE surviving server: the one that has applied the most (see tidelock "
+            "status or\n"
+            "tidelockd log dump). Writes stored only on the lost servers are lost, even if "
+            "they were\n"
+            "acknowledged. All other servers of the old cluster must stay stopped until "
+            "they rejoin\n"
+            "with empty data directories. With --config, the server's settings are read "
+            "from FILE.\n");
     return EXIT_USAGE;
 }
 

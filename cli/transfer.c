@@ -67,7 +67,7 @@ static int find_leader(struct transferring *t, size_t *at)
         return 0;
     }
     snprintf(t->message, sizeof t->message, "%s",
-             answered == 0 ? probes[0].why : "no server leads");
+             answered == 0 ? probes[0].why : "the cluster has no leader");
     return answered == 0 ? ERR_UNREACHABLE : ERR_NO_QUORUM;
 }
 

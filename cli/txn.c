@@ -14,8 +14,8 @@
 #include "core/base/nearest.h"
 
 static const struct command conditions[] = {
-    { "check", "PATH", "", "", FLAG_BIT(VERSION), 1, 1, false, NULL },
-    { "absent", "PATH", "", "", 0, 1, 1, false, NULL },
+    { TOPIC_NODES, "check", "PATH", "", "", FLAG_BIT(VERSION), 1, 1, false, NULL },
+    { TOPIC_NODES, "absent", "PATH", "", "", 0, 1, 1, false, NULL },
 };
 enum { CONDITIONS = sizeof conditions / sizeof conditions[0] };
 
@@ -73,13 +73,14 @@ static int pack_data(struct txn_ops *t, const struct options *o, bool needed)
     int status;
 
     if (t->from_input && strcmp(from, "-") == 0) {
-        return report_usage(o->command,
-                            "standard input holds the operations: take the data from a "
-                            "file, by --file FILE");
+        return report_usage(
+            o->command, "standard input is already used for the operations; pass the data "
+                        "with --file FILE");
     }
     status = input_take(o, 1, &data, &given);
     if (status == 0 && needed && !given) {
-        status = report_usage(o->command, "the data is missing: give it, or --file FILE");
+        status = report_usage(
+            o->command, "the data is missing; pass it as an argument or with --file FILE");
     }
     if (status == 0) pack_bin(&t->ops, buf_bytes(&data));
     buf_fini(&data);
@@ -94,8 +95,9 @@ static int pack_op(struct txn_ops *t, const char *name, const struct options *o)
     int status = 0;
 
     if (subtree && options_given(o, FLAG_VERSION)) {
-        return report_usage(o->command,
-                            "--version is of one node: it goes not with --recursive");
+        return report_usage(
+            o->command,
+            "--version applies to a single node and cannot be combined with --recursive");
     }
     pack_array(&t->ops, create || set                                    ? 4
                         : (versioned && !subtree) || o->words_count == 2 ? 3
@@ -135,12 +137,11 @@ static int unknown(const struct txn_ops *t, const char *name)
     struct nearest near = nearest_of(name);
 
     for (const char *const *n = names; *n != NULL; n++) nearest_try(&near, *n);
-    return report_usage(
-        t->o->command,
-        "operation %u: there is no '%s'%s%s%s; there are check, absent, create, set, "
-        "delete, touch, copy, get and stat",
-        t->count + 1, name, near.word == NULL ? "" : " (did you mean ",
-        near.word == NULL ? "" : near.word, near.word == NULL ? "" : "?)");
+    return report_usage(t->o->command,
+                        "operation %u: unknown operation '%s'%s%s%s; valid operations are "
+                        "check, absent, create, set, delete, touch, copy, get and stat",
+                        t->count + 1, name, near.word == NULL ? "" : " (did you mean ",
+                        near.word == NULL ? "" : near.word, near.word == NULL ? "" : "?)");
 }
 
 /* Of the whole transaction, not of one operation. */
@@ -151,7 +152,8 @@ static int refuse_flags(const struct options *o)
     for (int i = 0; i < FLAG_COUNT; i++) {
         if ((o->given & whole & ((flag_bits) 1 << i)) == 0) continue;
         return report_usage(
-            o->command, "--%s is of the whole transaction: tidelock txn --%s ...",
+            o->command,
+            "--%s applies to the whole transaction; pass it as tidelock txn --%s ...",
             options_flag((enum flag) i).name, options_flag((enum flag) i).name);
     }
     return 0;
@@ -189,7 +191,7 @@ static int read_line(struct txn_ops *t, const char *line)
     int status = 0;
 
     if (why != NULL) {
-        status = report_usage(t->o->command, "operation %u cannot be read: %s",
+        status = report_usage(t->o->command, "operation %u cannot be parsed: %s",
                               t->count + 1, why);
     } else if (w.count > 0 && w.at[0][0] != '#') {
         status = read_op(t, &w);
@@ -257,8 +259,9 @@ int command_txn(const struct options *o)
             strcmp(o->words[i], "-") == 0 ? read_input(&t) : read_line(&t, o->words[i]);
     }
     if (status == 0 && t.count == 0) {
-        status =
-            report_usage(o->command, "there is no operation; it is written as 'set /a x'");
+        status = report_usage(o->command,
+                              "no operation specified; pass each operation as one quoted "
+                              "argument, such as 'set /a x'");
     }
     if (status == 0) {
         struct ask a;

@@ -107,7 +107,8 @@ static void put_summary(struct buf *text, const struct upgrade_standing *s)
     buf_printf(text, "; an upgrade to level %u is open for ", s->next);
     put_duration(text, s->open_ms);
     if (s->missing == 0) {
-        buf_put_bytes_raw(text, BYTES_LIT(": end it with `tidelock upgrade finish`\n"));
+        buf_put_bytes_raw(text,
+                          BYTES_LIT(": complete it with `tidelock upgrade finish`\n"));
     } else {
         buf_printf(text, ": %zu of %zu servers are missing\n", s->missing, servers.count);
     }
@@ -214,7 +215,7 @@ static int request_level(const struct options *o, uint32_t level, uint64_t until
         const int status = find_leader(o, until_ms, &at);
 
         if (status != CLI_OK) return status;
-        snprintf(message, sizeof message, "server %u runs an older program",
+        snprintf(message, sizeof message, "server %u runs an older version",
                  probes[at].node);
         if (probes[at].level_newest >= level && probes[at].level_newest > LEVEL_FIRST)
             code = ask_leader(o, &servers.at[at], level, message, sizeof message);

@@ -141,14 +141,14 @@ static int write_file(const struct options *o, struct remote *remote, struct use
         return status;
     }
     if (added->ca.len == 0) {
-        report_note(
-            o->command,
-            "the servers do not encrypt, and a key is never sent in the clear: %s is of "
-            "use over Unix sockets only. Set `tls`, and make another one",
-            f->path);
+        report_note(o->command,
+                    "the servers do not use TLS, and a key is never sent unencrypted, "
+                    "so %s works only over Unix sockets. Set `tls` on the servers, "
+                    "then create a new access file",
+                    f->path);
     } else if (servers.count == 0) {
         report_note(o->command,
-                    "no server tells its address: write `servers = HOST:PORT` into %s",
+                    "no server reported its address; add `servers = HOST:PORT` to %s",
                     f->path);
     }
     return tell_added(o, f->path, added->number);
@@ -232,9 +232,9 @@ int command_user_add(const struct options *o)
     struct user_file f;
 
     if (!access_name_fits(bytes_str(o->words[0]))) {
-        return report_usage(o->command,
-                            "a user's name has 1 to %d letters, digits, _ and -; not '%s'",
-                            ACCESS_NAME_MAX, o->words[0]);
+        return report_usage(
+            o->command, "a user name must be 1 to %d letters, digits, _ and -, not '%s'",
+            ACCESS_NAME_MAX, o->words[0]);
     }
     if (options_given(o, FLAG_CERT)) return add(o, NULL); /* there is no key */
     int status = user_file_make(o, o->words[0], &f);

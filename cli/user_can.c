@@ -39,7 +39,7 @@ static void put_yes_no(struct buf *text, const struct verdict *v)
     if (v->rule.len > 0) {
         buf_printf(text, ", by: %.*s", (int) v->rule.len, (const char *) v->rule.ptr);
     } else if (v->needs.len > 0) {
-        buf_printf(text, ", it takes: %.*s", (int) v->needs.len,
+        buf_printf(text, ", requires: %.*s", (int) v->needs.len,
                    (const char *) v->needs.ptr);
     }
     buf_put_u8(text, '\n');
@@ -98,7 +98,8 @@ int command_user_can(const struct options *o)
     struct remote remote;
 
     if (o->words[2][0] != '/') {
-        return report_usage(o->command, "a path begins with /, not '%s'", o->words[2]);
+        return report_usage(o->command, "the path must begin with /, not '%s'",
+                            o->words[2]);
     }
     int code = remote_open(&remote, o, 0);
 

@@ -41,11 +41,10 @@ int user_file_make(const struct options *o, const char *name, struct user_file *
         report_note(o->command, "%s: %s", f->path, strerror(errno));
         return CLI_FAILED;
     }
-    report_note(
-        o->command,
-        "%s is there already and is never written over: move it away, or name another "
-        "file with --to",
-        f->path);
+    report_note(o->command,
+                "%s already exists and will not be overwritten; move it, or choose "
+                "another file with --to",
+                f->path);
     return CLI_CONFLICT;
 }
 
@@ -80,7 +79,8 @@ static void put_servers(struct buf *text, const struct servers *s)
 static void put_access(struct buf *text, const struct user_access *a)
 {
     buf_printf(text,
-               "# Access to Tidelock for %.*s. Keep it secret: its key says who you are.\n",
+               "# Tidelock access file for %.*s. Keep it secret: it contains the "
+               "user's credentials.\n",
                (int) a->name.len, (const char *) a->name.ptr);
     if (a->note.len > 0) put_comment(text, a->note);
     if (a->cluster.len > 0) {

@@ -68,7 +68,7 @@ static void put_key(struct buf *text, const msgpack_object *key)
 {
     const uint64_t until = rpc_uint(rpc_member(key, "until_ms"), 0);
 
-    buf_printf(text, "    key %llu of %s",
+    buf_printf(text, "    key %llu created %s",
                (unsigned long long) rpc_uint(rpc_member(key, "number"), 0),
                report_time(rpc_uint(rpc_member(key, "created_ms"), 0)).text);
     if (until != 0) buf_printf(text, ", until %s", report_time(until).text);

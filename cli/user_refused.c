@@ -96,7 +96,7 @@ static void put_plain(struct buf *text, const struct refused_row *r,
                (int) part[1].len, (const char *) part[1].ptr, (int) part[2].len,
                (const char *) part[2].ptr);
     if (part[3].len > 0) {
-        buf_printf(text, "  it takes: %.*s", (int) part[3].len, (const char *) part[3].ptr);
+        buf_printf(text, "  requires: %.*s", (int) part[3].len, (const char *) part[3].ptr);
     }
     buf_put_u8(text, '\n');
 }

@@ -193,8 +193,8 @@ int user_fail(const struct options *o, int code, const char *name, const char *m
 {
     if (code == ERR_BAD_PARAMS) return report_usage(o->command, "%s", mistake_in(message));
     if (code != ERR_NO_NODE) return report_error(o->command, code, message);
-    report_note(o->command, "there is no user %s; `tidelock user add %s` makes one", name,
-                name);
+    report_note(o->command, "there is no user %s; create it with `tidelock user add %s`",
+                name, name);
     return CLI_NOT_FOUND;
 }
 
@@ -205,7 +205,7 @@ static int change(const struct options *o, const char *kind)
     bool found = false;
 
     if (!access_name_fits(bytes_str(o->words[0]))) {
-        return report_usage(o->command, "'%s' is no user's name", o->words[0]);
+        return report_usage(o->command, "'%s' is not a valid user name", o->words[0]);
     }
     int code = remote_open(&remote, o, SESSION_TIMEOUT_DEFAULT_MS);
 

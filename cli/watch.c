@@ -133,12 +133,13 @@ static int fail(const struct options *o, int code)
 static const char *flags_refusal(const struct options *o)
 {
     if (options_given(o, FLAG_RECURSIVE) && options_given(o, FLAG_CHILDREN)) {
-        return "--recursive tells of children as nodes: leave --children out";
+        return "--children cannot be combined with --recursive, which already "
+               "reports every child";
     }
     if (options_given(o, FLAG_SNAPSHOT) &&
         (options_given(o, FLAG_CHILDREN) || options_given(o, FLAG_ONCE) ||
          options_given(o, FLAG_SINCE))) {
-        return "--snapshot goes not with --children, --once or --since";
+        return "--snapshot cannot be combined with --children, --once or --since";
     }
     return NULL;
 }

@@ -134,9 +134,8 @@ static void put_holder(struct why *w, const struct layout *l, const struct node_
     buf_printf(out, "%s for ", l->verb);
     put_age(out, age_of(w, n->since_ms));
     if (n->owner == 0) {
-        buf_printf(out,
-                   " by nobody: the session of its holder has ended, and what that had "
-                   "sent may still settle\n");
+        buf_printf(out, " by no session: the holder's session has expired, and the lock "
+                        "delay is still running\n");
         return;
     }
     buf_printf(out, " by session %llu", (unsigned long long) n->owner);
@@ -155,13 +154,13 @@ static void put_queue(struct why *w, const char *path)
     char at[PATH_BYTES_MAX + 8], below[PATH_BYTES_MAX + 10];
 
     if (count == 0) return;
-    buf_printf(&w->text, "%llu wait", (unsigned long long) count);
+    buf_printf(&w->text, "%llu waiting", (unsigned long long) count);
     snprintf(at, sizeof at, "%s/queue", path);
     if (ask_about(w, METHOD_CHILDREN, at, take_names, &first) && first.count > 0) {
         snprintf(below, sizeof below, "/%s", first.at[0]);
         const struct node_stat next = stat_of(w, at, below);
         if (next.there && next.owner != 0) {
-            buf_printf(&w->text, ", the next one for ");
+            buf_printf(&w->text, ", the first in line for ");
             put_age(&w->text, age_of(w, next.since_ms));
             buf_printf(&w->text, ", session %llu", (unsigned long long) next.owner);
             who_put(&w->who, next.owner, &w->text);
@@ -196,7 +195,7 @@ static void put_node(struct why *w, const struct node_stat *n)
     put_age(&w->text, age_of(w, n->changed_ms));
     buf_printf(&w->text, " ago by transaction %llu\n", (unsigned long long) n->changed_by);
     if (n->owner == 0) return;
-    buf_printf(&w->text, "it goes with session %llu", (unsigned long long) n->owner);
+    buf_printf(&w->text, "ephemeral, owned by session %llu", (unsigned long long) n->owner);
     who_put(&w->who, n->owner, &w->text);
     buf_put_u8(&w->text, '\n');
 }

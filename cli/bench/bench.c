@@ -57,11 +57,11 @@ static const char *stray_flag(const struct options *o, const char *op, const cha
 static const char *idle_flag(const struct options *o, const char *op)
 {
     if (strcmp(op, "delete") == 0 && options_number(o, FLAG_WARMUP, 0) > 0) {
-        return "--warmup does not fit: a node is deleted once";
+        return "--warmup cannot be used, because each node can be deleted only once";
     }
     if (strcmp(op, "get") == 0 && options_given(o, FLAG_PREPARED) &&
         options_given(o, FLAG_SIZE)) {
-        return "--size does not fit --prepared: the nodes are read as they are";
+        return "--size cannot be used with --prepared, which reads the existing nodes";
     }
     return NULL;
 }
@@ -72,15 +72,15 @@ static int read_op(const struct options *o, struct bench_config *config)
     char names[200];
 
     bench_kind_names(names, sizeof names);
-    if (text == NULL) return report_usage(o->command, "--op is missing: %s", names);
+    if (text == NULL)
+        return report_usage(o->command, "--op is missing; choose one of %s", names);
     config->kind = bench_kind_find(text);
     if (config->kind == NULL) {
         return report_usage(o->command, "--op must be %s, not '%s'", names, text);
     }
     stray = stray_flag(o, text, &of);
     if (stray != NULL) {
-        return report_usage(o->command, "--op %s: %s does not fit: it is of %s alone", text,
-                            stray, of);
+        return report_usage(o->command, "--op %s: %s applies only to %s", text, stray, of);
     }
     misfit = idle_flag(o, text);
     if (misfit == NULL) misfit = bench_kind_misfit(config);
@@ -105,7 +105,8 @@ static int read_config(const struct options *o, struct bench_config *config)
     config->progress = options_given(o, FLAG_PROGRESS) || isatty(STDERR_FILENO);
     config->seed = os_seed();
     if ((uint64_t)config->clients * config->depth > OUTSTANDING_MAX) {
-        return report_usage(o->command, "--clients times --depth must be %d at most",
+        return report_usage(o->command,
+                            "--clients multiplied by --depth must not exceed %d",
                             OUTSTANDING_MAX);
     }
     return read_op(o, config);
@@ -120,9 +121,9 @@ static int raise_descriptors(const struct options *o, uint32_t clients)
     if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= wanted) return 0;
     if (limit.rlim_max < wanted) {
         return report_usage(o->command,
-                            "--clients %u is more than the %llu descriptors that "
-                            "a process may have here",
-                            clients, (unsigned long long)limit.rlim_max);
+                            "--clients %u exceeds the limit of %llu open files; lower "
+                            "--clients, or raise the limit with `ulimit -n`",
+                            clients, (unsigned long long) limit.rlim_max);
     }
     limit.rlim_cur = wanted;
     return setrlimit(RLIMIT_NOFILE, &limit) == 0 ? 0 : CLI_FAILED;
@@ -146,7 +147,8 @@ static int find_servers(const struct options *o, struct bench_config *config)
                  probes[0].why);
         return report_error(o->command, ERR_UNREACHABLE, why);
     }
-    if (leader < 0) return report_error(o->command, ERR_NO_QUORUM, "no server leads");
+    if (leader < 0)
+        return report_error(o->command, ERR_NO_QUORUM, "the cluster has no leader");
     config->servers = &servers;
     config->first = (size_t)leader;
     config->step = options_given(o, FLAG_SPREAD) ? 1 : 0;
@@ -170,7 +172,8 @@ int command_bench(const struct options *o)
     if (code != 0) return report_error(o->command, code, result.why);
     status = bench_report(o, &config, &hosts, &result);
     if (result.latency_us.count == 0 && result.errors == 0) {
-        report_note(o->command, "no operation was done while measuring");
+        report_note(o->command,
+                    "no operation completed during the measurement; increase --seconds");
         return CLI_FAILED;
     }
     if (result.errors == 0) return status;

@@ -308,16 +308,17 @@ void bench_kind_names(char *text, size_t size)
 const char *bench_kind_misfit(const struct bench_config *config)
 {
     if (config->kind->shallow && config->depth > 1) {
-        return "--depth must be 1: a client has one of these under way at a time";
+        return "--depth must be 1, because a client runs only one such operation at a time";
     }
     if (config->kind->gathers && config->rate > 0) {
-        return "--rate does not fit: all clients must take part in each of these";
+        return "--rate cannot be used, because every operation involves all clients";
     }
     if (config->kind->gathers && config->clients > GATHER_MAX) {
-        return "--clients must be 1000 at most: a barrier takes no more";
+        return "--clients must not exceed 1000, the maximum size of a barrier";
     }
     if (config->prepared && config->kind->units != units_keys) {
-        return "--prepared does not fit: it uses no nodes of an earlier run";
+        return "--prepared cannot be used, because this operation does not reuse "
+               "nodes from an earlier run";
     }
     return NULL;
 }

@@ -122,7 +122,8 @@ static enum bench_verdict queue_told(struct bench *b, struct bench_slot *s,
 
     if (s->step == 0) return BENCH_NEXT;
     if (value != NULL && value->type != MSGPACK_OBJECT_NIL) return BENCH_DONE;
-    snprintf(b->broken, sizeof b->broken, "the queue was empty, though more was added");
+    snprintf(b->broken, sizeof b->broken,
+             "the queue was empty although items had been added");
     return BENCH_FAILED;
 }
 
@@ -173,7 +174,7 @@ static enum bench_verdict barrier_told(struct bench *b, struct bench_slot *s,
 
     if (s->step > 0) return BENCH_DONE;
     if (value == NULL) {
-        snprintf(b->broken, sizeof b->broken, "barrier.enter answered nothing");
+        snprintf(b->broken, sizeof b->broken, "barrier.enter returned no result");
         return BENCH_FAILED;
     }
     buf_clear(answer);

@@ -167,7 +167,7 @@ static void fan_tick(struct bench *b)
 
     if (f->slot == NULL) return;
     if (b->now_us - f->slot->asked_us < b->config->timeout_ms * UINT64_C(1000)) return;
-    give_up(b, f, ERR_TIMEOUT, "some watchers did not hear of a change");
+    give_up(b, f, ERR_TIMEOUT, "some watchers were not notified of a change");
 }
 
 const struct bench_kind BENCH_WATCH = {

@@ -8,8 +8,8 @@ set -eu
         print ".SH NAME\ntidelockd \\- server of a Tidelock cluster\n.SH SYNOPSIS\n.nf"
     }
     /^Flags/ {
-        print ".fi\n.SH DESCRIPTION\nOne process for each machine of the cluster. It is configured by"
-        print "flags, or by a file with the same names."
+        print ".fi\n.SH DESCRIPTION\nRun one tidelockd process on each machine of the cluster. Configure it with"
+        print "flags, or with a file that uses the flag names as keys."
         print ".SH FLAGS AND KEYS"
         flags = 1
         next

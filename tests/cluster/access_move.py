@@ -91,7 +91,7 @@ def an_open_server_that_others_can_reach_says_so_everywhere() -> None:
         done = servers[0].run("tidelock %s 2>&1" % command)
         same(done.returncode, status, command)
         for number in (1, 2, 3):
-            assert "server %d is open: whoever can reach it" % number in done.stdout, done.stdout
+            assert "server %d is open: any client that can connect" % number in done.stdout, done.stdout
     assert "whoever reaches the client port may read and write everything" in servers[1].log()
 
 

@@ -273,7 +273,7 @@ def damaged(folder, flags, what):
 def a_damaged_log_is_refused_and_never_cut():
     origin = make_folder() + "/d"
     flags, _ = make_log(origin)
-    same(verify(origin), (0, "the log is sound\n"), "log verify of a sound log")
+    same(verify(origin), (0, "the log is intact\n"), "log verify of a sound log")
     name, at = find_value(origin, b"value-050")
     first = segments(origin)[0]
     newest = segments(origin)[-1]

@@ -117,7 +117,7 @@ def a_failure_has_its_status_and_says_why_in_one_line():
     fails(USAGE, "bad_path", "create", "/e/../f")
     fails(USAGE, "/e/: it ends with /", "get", "/e/")
     fails(USAGE, "x/: it ends with /", "get", "/" + "x" * 1000 + "/")
-    fails(FAILED, "the path: it is too long", "get", "/" + "x" * 2000)
+    fails(FAILED, "the path is too long", "get", "/" + "x" * 2000)
     fails(USAGE, "/e//f: it has an empty part", "watch", "/e//f")
     fails(USAGE, "usage:", "get", "/e", "--frob")
     fails(UNREACHABLE, "unreachable", "get", "/e", "--servers", "127.0.0.1:1")
@@ -409,7 +409,7 @@ def a_shared_lock_excludes_only_who_wants_it_alone():
     fails(CONFLICT, "another one holds the lock", *alone)
     ends(*readers)
     prints("", *alone)
-    fails(USAGE, "give one of --limit", "lock", "/rw", "--shared", "--limit", "2", "--", "true")
+    fails(USAGE, "only one of --limit", "lock", "/rw", "--shared", "--limit", "2", "--", "true")
 
 
 @rule
@@ -505,9 +505,9 @@ def dev_refuses_what_makes_no_sense():
     dev_fails(USAGE, "'-1'", "pause", "--node", "-1")
     dev_fails(USAGE, "missing", "kill")
     cluster.kill(2)
-    dev_fails(NOT_FOUND, "does not run", "kill", "--node", "2")
-    dev_fails(NOT_FOUND, "does not run", "pause", "--node", "2")
-    dev_fails(NOT_FOUND, "does not run", "resume", "--node", "2")
+    dev_fails(NOT_FOUND, "is not running", "kill", "--node", "2")
+    dev_fails(NOT_FOUND, "is not running", "pause", "--node", "2")
+    dev_fails(NOT_FOUND, "is not running", "resume", "--node", "2")
     same([n["pid"] is None for n in cluster.status()], [False, True, False], "down")
     cluster.restart(2)
 

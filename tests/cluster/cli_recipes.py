@@ -99,7 +99,7 @@ def old_versions_are_listed_and_come_back():
     prints("v 4\n", "recipe", "rollback", "v", str(versions[0]["zxid"]))
     prints("1\n", "call", "v.f")
     fails(NOT_FOUND, "no such version", "recipe", "rollback", "v", "5")
-    fails(USAGE, "named by its zxid", "recipe", "rollback", "v", "x")
+    fails(USAGE, "given as a zxid", "recipe", "rollback", "v", "x")
     prints("", "recipe", "rm", "v")
     assert cli("recipe", "history", "v")[1].endswith(" removed\n")
     prints("v 0\n", "recipe", "rollback", "v")
@@ -148,7 +148,7 @@ def a_folder_is_stored_and_put_back_as_one():
     write("called.lua", "return { f = function() return 3 end }")
     status, out, err = cli("recipe", "put", folder)
     same((status, out), (FAILED, ""), "put")
-    assert "1 of 1 tests fail, so nothing is stored" in err, err
+    assert "1 of 1 tests failed, so nothing was stored" in err, err
     write("called.lua", "return 5")
     fails(FAILED, "called: a recipe must return a table", "recipe", "put", folder, "--untested")
     prints("22\n", "call", "uses.f")
@@ -189,7 +189,7 @@ return r
     same([step[:3] for step in told["steps"]][1:], [
         ["inside:6", "create", "/in/1"], ["inside:2", "log", "heard /in/1"]], "steps")
     text = cli("call", "--explain", "inside.add", '{"n": 1}')[1]
-    assert text.startswith("would answer 1\n") and "writes create /in/1 (1 bytes)" in text, text
+    assert text.startswith("would return 1\n") and "writes create /in/1 (1 bytes)" in text, text
     lines = answers("recipe", "profile", "inside.add", '{"n": 1}')["lines"]
     same([(l["line"], l["times"], l["text"][:9]) for l in lines if l["line"] in (2, 6)],
          [(6, 1, "tx:create"), (2, 1, "function ")], "profile")
@@ -269,7 +269,7 @@ def what_functions_did_is_told_and_who_goes_over_its_budget_rests():
     stats = answers("recipe", "stats", "slow")["functions"]
     same([f["name"] for f in stats], ["slow.f"], "functions of one recipe")
     same((stats[0]["over_budget"], stats[0]["rests"]), (5, 1), "over budget")
-    assert " rests for " in cli("recipe", "stats", "slow")[1]
+    assert " throttled for " in cli("recipe", "stats", "slow")[1]
     wait_for(lambda: cli("call", "slow.f")[1] == "1\n", "it has rested")
     prints("", "recipe", "rm", "slow")
 
@@ -279,7 +279,7 @@ def a_recipe_in_the_tree_stands_in_for_a_shipped_one_until_it_is_removed():
     with open(os.path.join(RECIPES, "lock.lua")) as file:
         prints(file.read(), "recipe", "show", "lock")
     fails(NOT_FOUND, "compiled into the servers", "recipe", "rm", "lock")
-    fails(CONFLICT, "others may rely on it", "recipe", "put", source("lock.lua", ECHO))
+    fails(CONFLICT, "other clients may rely on", "recipe", "put", source("lock.lua", ECHO))
     prints("lock 0\n", "recipe", "put", "--shipped", source("lock.lua", ECHO))
     assert "lock 0 in place of the shipped one\n" in cli("recipe", "list")[1]
     fails(NOT_FOUND, "no_function", "call", "lock.holder", '{"path":"/l"}')
@@ -387,8 +387,8 @@ def a_function_that_only_reads_is_run_without_a_session():
     prints("null\n", "call", "--read", "--any", "lock.holder", '{"path":"/none"}')
     same(answers("call", "--read", "lock.holder", '{"path":"/none"}')["value"], None, "value")
     fails(FAILED, "read_only", "call", "--read", "lock.acquire", '{"path":"/none"}')
-    fails(USAGE, "neither --guard nor --wait", "call", "--read", "a.b", "--wait", "1")
-    fails(USAGE, "with --read only", "call", "--any", "a.b")
+    fails(USAGE, "combined with --guard or --wait", "call", "--read", "a.b", "--wait", "1")
+    fails(USAGE, "--any requires --read", "call", "--any", "a.b")
     for command in (("get", "/c"), ("ls", "/c"), ("stat", "/c")):
         same(cli(*command, "--any")[::2], (OK, ""), " ".join(command))
 
@@ -432,7 +432,7 @@ def a_watch_far_behind_tells_what_is_kept_and_says_what_is_missing():
          ['%d "%d"\n' % (i, i) for i in range(6, 26)], "the versions that are kept")
     watch.send_signal(signal.SIGINT)
     _, _, err = finish(watch)
-    assert "after 2 and before 6 are not kept" in err, err
+    assert "after 2 and before 6 were skipped" in err, err
 
 
 @rule
@@ -449,7 +449,7 @@ def a_watch_tells_every_version_of_a_configuration_that_was_made_again():
     same([watch.stdout.readline() for _ in range(4)],
          ['%d "new%d"\n' % (i, i) for i in range(1, 5)], "the versions of the next one")
     watch.send_signal(signal.SIGINT)
-    assert "/c/again was deleted and made again" in finish(watch)[2]
+    assert "/c/again was recreated" in finish(watch)[2]
 
 
 @rule
@@ -471,7 +471,7 @@ def a_member_watches_the_value_that_it_is_to_use():
     while lines[-1] != '2 "better"\n':
         lines.append(watch.stdout.readline())
     interrupt(watch)
-    fails(USAGE, "either --member or --version", "config", "watch", "/c/ro", "--member", "ann",
+    fails(USAGE, "--member cannot be combined with --version", "config", "watch", "/c/ro", "--member", "ann",
           "--version", "1")
 
 
@@ -599,7 +599,7 @@ def candidates_lead_one_at_a_time_and_leave_the_queue_when_told():
     third.send_signal(signal.SIGTERM)
     same(finish(third)[0], 143, "status of a candidate that is told to end")
     for wait in ("0", "200"):
-        fails(CONFLICT, "another one holds the leadership", "elect", "/e/q", "--wait", wait,
+        fails(CONFLICT, "another client holds the leadership", "elect", "/e/q", "--wait", wait,
               "--", "true")
     first.send_signal(signal.SIGTERM)
     same(finish(first)[0], 143, "status")

@@ -98,7 +98,7 @@ def a_command_that_cannot_renew_is_gone_in_time_and_its_program_soon_after() -> 
     ended = time.time()
     cluster.dev("resume", "--node", "1")
     same(holder.returncode, 1, "status")
-    assert "could not be held" in err, err
+    assert "could no longer be held" in err, err
     assert last_moment("b") < begun + 1.5, "it ran for longer than its lease"
     late = ended - last_moment("b")
     assert late < 4, "the program ends %.1f s later" % late
@@ -111,7 +111,7 @@ def what_a_command_leaves_in_the_background_keeps_the_lock() -> None:
     err = finish(holder)
     same(holder.returncode, 7, "status")
     assert read("c"), "it waited for the daemon"
-    assert "still runs" in err and "the lock stays taken" in err, err
+    assert "still running" in err and "the lock remains held" in err, err
 
 
 @rule
@@ -266,7 +266,7 @@ def what_may_not_be_stopped_keeps_the_lock_and_is_named() -> None:
     holder.stdout.readline()  # type: ignore[union-attr]
     holder.terminate()
     said = holder.stderr.readline()  # type: ignore[union-attr]
-    assert "belongs to another user" in said and "the lock stays taken" in said, said
+    assert "belongs to another user" in said and "the lock remains held" in said, said
     holder.kill()
     granted = float(cli("lock", "/root", "--", "date", "+%s.%N")[1])
     assert float(read("f")) < granted, "the next one ran beside it"

@@ -342,7 +342,7 @@ def damage_that_cost_nothing_is_skipped_and_other_damage_refused():
             c.call("create", name_of(number), b"value-%03d" % number)
     nodes.end_all()  # and so the state holds all of it
     folder = nodes.data(1)
-    same(verify(folder), (0, "the log is sound\n"), "log verify")
+    same(verify(folder), (0, "the log is intact\n"), "log verify")
     dumped = subprocess.run([TIDELOCKD, "log", "dump", folder], timeout=20, check=True,
                             capture_output=True, text=True).stdout
     assert "create %s bytes=9" % name_of(77) in dumped, dumped[:2000]

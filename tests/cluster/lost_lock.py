@@ -63,7 +63,7 @@ def lock_and_elect_stop_their_command_when_the_grant_is_deleted() -> None:
 
 @rule
 def lock_stops_its_command_when_its_session_is_ended() -> None:
-    stops_its_command("lock", "/locks/c/holder", end_session, "the session is over")
+    stops_its_command("lock", "/locks/c/holder", end_session, "the session has expired")
 
 
 def lua_client(node: int) -> Lua:

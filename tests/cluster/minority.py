@@ -116,7 +116,7 @@ def the_commands_end_with_status_7_within_their_time():
         assert status == 0 and took < 1.3, "%s --any: %d, %.1f s" % (args[0], status, took)
     status, text, took = cli("status")
     assert took < 1.3, "status took %.1f s of its 0.8" % took
-    assert status == 7 and text.count(" down ") == 2 and "no server leads" in text, text
+    assert status == 7 and text.count(" down ") == 2 and "the cluster has no leader" in text, text
 
 
 @rule

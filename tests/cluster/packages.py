@@ -112,7 +112,7 @@ def debian_has_what_they_depend_on() -> None:
 
 @rule
 def what_is_installed_starts_nothing_without_a_configuration() -> None:
-    assert "goes on" not in installed, installed
+    assert "still running" not in installed, installed
     with open(inside("etc/passwd"), encoding="utf-8") as users:
         assert "tidelock:" in users.read(), "the server's user"
     same(os.path.exists(inside("etc/tidelock")), False, "a configuration")
@@ -231,7 +231,7 @@ def a_server_that_the_others_need_is_not_restarted() -> None:
                            "--servers", cluster.servers, "--", "touch", folder + "/restarted"],
                           capture_output=True, text=True, timeout=30, check=False)
     same(done.returncode, 7, "the exit status")
-    assert "no majority" in done.stderr, done.stderr
+    assert "without a quorum" in done.stderr, done.stderr
     same(os.path.exists(folder + "/restarted"), False, "it was restarted")
 
 

@@ -46,8 +46,30 @@ def completed(*words: str) -> list[str]:
 
 for path in ("/app/limits/upload", "/app/limits/down load", "/apple", "/bär"):
     cli("create", path, "10MB", "--parents")
-commands = [line[2:18].strip() for line in
-            cli("--help").split("commands:\n")[1].split("\n\n")[0].split("\n")]
+topics = {title: [line[2:18].strip() for line in lines.splitlines()] for title, lines in
+          re.findall(r"^(\S.*):\n((?:  [a-z].*\n)+)", cli("--help"), re.M)}
+commands = [command for listed in topics.values() for command in listed]
+
+
+@rule
+def help_lists_each_command_once_under_its_topic() -> None:
+    same(len(set(commands)), len(commands), "distinct commands")
+    assert "txn" in topics["nodes"] and "call" in topics["recipes"], topics
+    same(re.findall(r"^(\S.*):$", cli("recipe", "--help"), re.M), ["recipes", "global flags"],
+         "the sections in the help of one group")
+
+
+@rule
+def the_examples_in_help_can_be_pasted_into_a_shell() -> None:
+    for command, path, data in (("lock", "/report", "done"), ("elect", "/mail", "sent"),
+                                ("txn", "/green", "on")):
+        example = re.findall(r"^Example.*:\n((?:  .*\n)+)", cli(command, "--help"), re.M)[0]
+        subprocess.run(["sh", "-c", example], env=variables, check=True, timeout=30,
+                       stdout=subprocess.DEVNULL)
+        same(cli("get", path), data, command)
+        cli("delete", path)
+    for parent in ("/locks", "/leaders"):
+        cli("delete", parent, "--recursive")
 
 
 @rule
@@ -152,12 +174,12 @@ def lines_from_a_pipe_are_obeyed() -> None:
 
 @rule
 def what_cannot_be_done_is_told_and_the_next_line_counts() -> None:
-    for line, part in (("get 'x", "a ' is not closed"), ("frob", "unknown command 'frob'"),
+    for line, part in (("get 'x", "a single quote is not closed"), ("frob", "unknown command 'frob'"),
                        ("cd /none", "node does not exist"), ("cd a b", "one path"),
                        ("get /none", "node does not exist"), ("lua x y", "syntax error"),
-                       ("lua error('oh')", "oh"), ("shell", "one already"),
+                       ("lua error('oh')", "oh"), ("shell", "already in the tidelock shell"),
                        ("lua for i = 1, 2 do", "middle of a statement"),
-                       ("get " + 5000 * "x", "1024 are the most")):
+                       ("get " + 5000 * "x", "the limit is 1024")):
         status, out, err = execute(TIDELOCK, "shell", data=line)
         assert status != 0 and part in err and out == "", "%s: %r" % (line[:40], (status, out, err))
         if "for" not in line:
@@ -196,7 +218,7 @@ def in_a_terminal_lines_are_edited_completed_and_kept() -> None:
     terminal = Terminal("exec %s shell" % TIDELOCK)
     try:
         terminal.type("", shows="/>")
-        terminal.type("sta", "Tab", "Tab", shows="stat       print a node's stat\n"
+        terminal.type("sta", "Tab", "Tab", shows="stat       print a node's metadata\n"
                       .replace("stat       ", "stat                     ") +
                       "status                   print the servers and their roles\n/> stat")
         terminal.type("C-c", shows="^C\n/>")
@@ -211,7 +233,7 @@ def in_a_terminal_lines_are_edited_completed_and_kept() -> None:
         terminal.type("lua while true do", "Enter", shows="  >>")
         terminal.type("end ", "Enter", shows="end")  # "end" is a key
         terminal.type("C-c", shows="interrupted\n/app>")
-        terminal.type("get 'x", "Enter", shows="a ' is not closed\n/app>")
+        terminal.type("get 'x", "Enter", shows="a single quote is not closed\n/app>")
         terminal.type("Up", "Up", "Up", "Up", shows="/app> watch limits")
         terminal.type("C-c", shows="^C\n/app>")
         terminal.type("lua", "Enter", shows="lua>")

@@ -64,7 +64,7 @@ def a_mistake_names_its_operation_and_nothing_is_done() -> None:
                        ["did you mean delete?", "delet /t"], ["there is no 'put'", "put /t x"],
                        ["data is missing", "set /t"], ["not closed", "set /t 'x"],
                        ["whole transaction", "set /t x --guard /l:1"], ["no operation", "# no"],
-                       ["'/b'", "get /a /b"], ["standard input holds", "-"]):
+                       ["'/b'", "get /a /b"], ["standard input is already used", "-"]):
         fails(USAGE, part, "txn", *ops, data=b"set /t -")
     prints("1", "get", "/t")
     many = "\n".join("create /m/%d --parents" % i for i in range(1024)).encode()
@@ -86,7 +86,7 @@ def what_is_exported_comes_back_as_it_was() -> None:
     for name, data, options in nodes:
         session.write("create", "/a/" + name, data, **options)
     status, out, err = cli("export", "json", "/a")
-    same((status, "1 ephemeral nodes were left out" in err), (0, True), err)
+    same((status, "1 ephemeral nodes were skipped" in err), (0, True), err)
     before = json.loads(out)
     same([node["path"] for node in before["nodes"]],
          ["/a"] + ["/a/" + name for name in ("box", "box/in", "box-", "bytes", "empty", "large",
@@ -132,15 +132,15 @@ def a_tree_of_many_pages_is_brought_up_to_date() -> None:
 
 @rule
 def a_file_that_cannot_be_meant_is_refused_with_the_place() -> None:
-    for value, part in (("{", "at byte"), ({}, 'no "nodes"'), ({"nodes": []}, "no node in it"),
-                        ({"nodes": [{"path": "x"}]}, "node 1 (x)"), ({"nodes": [7]}, "no object"),
+    for value, part in (("{", "at byte"), ({}, 'no "nodes"'), ({"nodes": []}, "contains no nodes"),
+                        ({"nodes": [{"path": "x"}]}, "node 1 (x)"), ({"nodes": [7]}, "a JSON object"),
                         ({"nodes": [{"path": "/x", "dta": "1"}]}, "'dta'"),
-                        ({"nodes": [{"path": "/x", "data": {"a": 1}}]}, "neither a string"),
-                        ({"nodes": [{"path": "/x", "data_base64": "a"}]}, "no base64"),
-                        ({"nodes": [{"path": "/x"}, {"path": "/x"}]}, "/x comes twice"),
+                        ({"nodes": [{"path": "/x", "data": {"a": 1}}]}, "a string or null"),
+                        ({"nodes": [{"path": "/x", "data_base64": "a"}]}, "not valid base64"),
+                        ({"nodes": [{"path": "/x"}, {"path": "/x"}]}, "/x appears twice"),
                         ({"path": "/y", "nodes": [{"path": "/x"}]}, "not below /y")):
         fails(USAGE, part, "import", "json", file(value))
-    fails(USAGE, 'lacks "path"', "import", "json", file({"nodes": [{"path": "/x"}]}), "--mirror")
+    fails(USAGE, 'a top-level "path"', "import", "json", file({"nodes": [{"path": "/x"}]}), "--mirror")
     fails(1, "No such file", "import", "json", "/none")
     fails(NOT_FOUND, "no_node", "export", "json", "/none")
     same(cli("stat", "/x")[0], NOT_FOUND, "none of them was written")

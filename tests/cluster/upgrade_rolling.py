@@ -47,7 +47,7 @@ class LoadedCluster(Mixed):
     def expect_blocked_finish(self, node: int) -> None:
         done = self.command(NEW, "upgrade", "finish")
         same(done.returncode, 5, "exit status of a finish with an older member")
-        assert "server %d runs an older program" % node in done.stderr, done.stderr
+        assert "server %d runs an older version" % node in done.stderr, done.stderr
 
     def expect_no_start(self, programs: str, message: str) -> None:
         self.stop(3)

@@ -42,7 +42,7 @@ def why_names_who_holds_a_lock_and_who_waits() -> None:
 
     def told() -> str:
         text = command("why", "/locks/report").stdout
-        return text if "1 wait" in text else ""
+        return text if "1 waiting" in text else ""
     text = wait_for(told, "somebody waits")
     assert "/locks/report is a lock\n" in text and "token %d" % token in text, text
     assert "session %d (billing@w17:3321 at 127.0.0.1:" % holder.id in text, text

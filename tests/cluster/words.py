@@ -65,7 +65,7 @@ def data_comes_from_a_word_standard_input_or_a_file_in_every_command() -> None:
             status, _, err = cli(*words, path, *data, stdin=b"piped")
             same((status, err), (0, ""), "%s %r" % (name, data))
             gives(want, *read)
-        fails(USAGE, "not from both", *words, path, "a word", "--file", some)
+        fails(USAGE, "given twice", *words, path, "a word", "--file", some)
         fails(FAILED, "No such file", *words, path + "x", "--file", "/none")
     fails(USAGE, "--file FILE", "set", "/data/set")
     fails(USAGE, "--file FILE", "config", "put", "/data/config-put")
@@ -89,7 +89,7 @@ def arguments_of_a_call_come_from_there_too() -> None:
 def who_pipes_data_that_is_not_read_is_told() -> None:
     status, out, err = cli("create", "/piped", stdin=b"hi\n")
     same((status, out), (0, "/piped\n"), "it is created as it always was")
-    assert "standard input was not read; give -" in err, err
+    assert "standard input was not read; to store it, pass -" in err, err
     gives("", "get", "/piped")
     gives("/unpiped\n", "create", "/unpiped")
     gives("/empty\n", "create", "/empty", stdin=b"")
@@ -152,7 +152,7 @@ def times_may_have_a_unit() -> None:
     for time_limit in ("500", "500ms", "10s", "5m", "24h"):
         same(cli("stat", "/", "--timeout", time_limit)[0], 0, time_limit)
     for time_limit in ("0s", "25h", "10 s", "s", "1d", "-1s", "99999999999999999999s"):
-        fails(USAGE, "or such as 10s, not '%s'" % time_limit, "stat", "/", "--timeout", time_limit)
+        fails(USAGE, "such as 10s), not '%s'" % time_limit, "stat", "/", "--timeout", time_limit)
 
 
 @rule
@@ -178,11 +178,11 @@ def a_reworded_comment_makes_no_other_data_directory() -> None:
 
 @rule
 def a_limit_is_told_with_what_to_do() -> None:
-    fails(FAILED, "it has 2001 bytes, and 1024 are the most", "create", "/" + "x" * 2000)
+    fails(FAILED, "it has 2001 bytes, and the limit is 1024", "create", "/" + "x" * 2000)
     large = file("large", b"x" * 1100000)
     fails(FAILED, "it has 1100000 bytes, and a request has 1 MiB at most", "set", "/", "--file",
           large)
-    fails(FAILED, "split it", "recipe", "put", large, "large")
+    fails(FAILED, "split the data", "recipe", "put", large, "large")
     fails(USAGE, "from 1 to 16, not '17'", "dev", "start", "--nodes", "17")
 
 
@@ -190,7 +190,7 @@ def a_limit_is_told_with_what_to_do() -> None:
 def a_cluster_that_runs_is_named_when_it_is_started_again() -> None:
     status, out, err = cli("dev", "start", "--dir", cluster.dir)
     same((status, out), (CONFLICT, cluster.servers + "\n"), "a second start")
-    assert "runs already" in err, err
+    assert "is already running" in err, err
 
 
 @rule

@@ -43,7 +43,7 @@ rule help_has_a_short_flag 0 "usage: tidelock get" get -h
 rule help_is_a_command_too 0 "usage: tidelock COMMAND" help
 rule help_takes_a_command 0 "usage: tidelock config get" help config get
 
-rule no_command_is_a_mistake 2 "name a command"
+rule no_command_is_a_mistake 2 "no command specified"
 rule an_unknown_command_is_named 2 "'frobnicate'" frobnicate
 rule an_unknown_command_of_a_group_is_named 2 "'frobnicate'" dev frobnicate
 rule an_unknown_flag_is_named 2 "'--frob'" get /a --frob
@@ -58,54 +58,54 @@ rule output_has_two_forms 2 "json or plain" get /a -o yaml
 rule an_argument_may_not_be_missing 2 "usage: tidelock get PATH" get
 rule an_argument_too_many_is_named 2 "'/b'" get /a /b
 rule a_guard_must_be_path_and_token 2 "PATH:TOKEN" set /a x --guard /lock --servers $nowhere
-rule an_ephemeral_node_is_refused_with_the_reason 2 "session ends" create /a --ephemeral
+rule an_ephemeral_node_is_refused_with_the_reason 2 "closes its session" create /a --ephemeral
 rule arguments_of_a_call_must_be_json 2 "not JSON" call a.b "{a:1}"
 rule a_malformed_server_is_named 2 "'no:where'" get /a --servers no:where
 rule a_server_needs_a_port 2 "host:port" get /a --servers 127.0.0.1:
-rule a_version_is_of_one_node 2 "goes not with" delete /a --recursive --version 3 --servers $nowhere
+rule a_version_is_of_one_node 2 "cannot be combined with" delete /a --recursive --version 3 --servers $nowhere
 rule a_ttl_has_an_end 2 "from 1 to 3153600000000" create /a --ttl 3153600000001
-rule lock_needs_a_command 2 "behind --" lock /a
+rule lock_needs_a_command 2 "after --" lock /a
 rule bench_needs_an_operation 2 "--op" bench
 rule bench_knows_its_operations 2 "'frob'" bench --op frob
 rule bench_lists_its_operations 2 "set, get, create" bench --op frob
 rule watchers_of_bench_have_no_depth 2 "depth must be 1" bench --op watch --depth 2
-rule a_barrier_of_bench_has_no_rate 2 "rate does not fit" bench --op barrier --rate 5
-rule a_barrier_of_bench_has_an_end 2 "1000 at most" bench --op barrier --clients 1001
-rule a_delete_of_bench_needs_new_nodes 2 "prepared does not fit" bench --op delete --prepared
-rule locks_of_bench_are_of_lock 2 "it is of lock alone" bench --op set --locks 3
-rule a_batch_of_bench_is_of_multi 2 "it is of multi alone" bench --op get --batch 3
-rule a_share_of_reads_is_of_mix 2 "it is of mix alone" bench --op set --read-share 3
+rule a_barrier_of_bench_has_no_rate 2 "rate cannot be used" bench --op barrier --rate 5
+rule a_barrier_of_bench_has_an_end 2 "not exceed 1000," bench --op barrier --clients 1001
+rule a_delete_of_bench_needs_new_nodes 2 "prepared cannot be used" bench --op delete --prepared
+rule locks_of_bench_are_of_lock 2 "applies only to lock" bench --op set --locks 3
+rule a_batch_of_bench_is_of_multi 2 "applies only to multi" bench --op get --batch 3
+rule a_share_of_reads_is_of_mix 2 "applies only to mix" bench --op set --read-share 3
 for op in create call counter lock queue barrier session watch; do
-    rule keys_are_not_of_$op 2 "it is of set, get, delete, multi, mix alone" \
+    rule keys_are_not_of_$op 2 "applies only to set, get, delete, multi, mix" \
         bench --op $op --keys 5
 done
 for op in call counter lock barrier session; do
-    rule a_size_is_not_of_$op 2 "--size does not fit" bench --op $op --size 5
+    rule a_size_is_not_of_$op 2 "--size applies only to" bench --op $op --size 5
 done
 for op in set get create delete multi mix queue watch; do
     rule a_size_is_of_$op 3 "unreachable" bench --op $op --size 5 --servers $nowhere
 done
-rule nodes_of_an_earlier_run_have_their_size 2 "read as they are" \
+rule nodes_of_an_earlier_run_have_their_size 2 "reads the existing nodes" \
     bench --op get --prepared --size 5
-rule a_delete_of_bench_has_no_warm_up 2 "a node is deleted once" bench --op delete --warmup 1
+rule a_delete_of_bench_has_no_warm_up 2 "deleted only once" bench --op delete --warmup 1
 rule a_rate_of_bench_is_not_zero 2 "from 1 to" bench --op set --rate 0
 rule clients_of_bench_are_not_zero 2 "from 1 to" bench --op set --clients 0
 rule bench_has_an_end_of_clients 2 "not '10001'" bench --op set --clients 10001
-rule bench_has_an_end_of_requests 2 "1000000 at most" bench --op set --clients 10000 --depth 101
+rule bench_has_an_end_of_requests 2 "not exceed 1000000" bench --op set --clients 10000 --depth 101
 rule a_share_of_reads_is_percent 2 "not '101'" bench --op mix --read-share 101
-rule a_flag_of_two_meanings_has_the_commands_own 0 "others shall see" elect --help
-rule elect_needs_a_command 2 "behind --" elect /e
-rule observing_runs_no_command 2 "one of the two" elect /e --observe -- true
+rule a_flag_of_two_meanings_has_the_commands_own 0 "observers see" elect --help
+rule elect_needs_a_command 2 "after --" elect /e
+rule observing_runs_no_command 2 "only one of them" elect /e --observe -- true
 rule a_version_to_roll_back_to_is_a_number 2 "not 'x'" config rollback /c x
 rule a_version_has_no_sign 2 "not '-1'" config put /c v --version -1
-rule config_needs_a_verb 2 "name a command" config
+rule config_needs_a_verb 2 "no command specified" config
 rule a_value_from_no_file_is_no_value 1 "No such file" config put /c "@$work/none"
 rule a_recipes_file_must_be_there 1 "No such file" recipe put "$work/none.lua"
 rule a_recipes_file_is_no_directory 1 "directory" recipe put "$work" name
 rule a_recipes_name_has_no_slash 2 "not 'a/b'" recipe put /dev/null a/b
 rule a_recipes_name_begins_with_a_letter 2 "not '1st'" recipe show 1st
 rule a_recipes_name_comes_from_its_file 2 "not 'my recipe'" recipe put "$work/my recipe.lua"
-rule standard_input_has_no_name 2 "give NAME" recipe put -
+rule standard_input_has_no_name 2 "NAME is required" recipe put -
 head -c 2000000 /dev/zero >"$work/large.lua"
 rule a_recipe_is_no_larger_than_a_request 1 "too_large" recipe put "$work/large.lua"
 rule a_depth_is_a_number 2 "not 'deep'" tree / --depth deep

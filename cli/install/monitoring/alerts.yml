@@ -1,5 +1,5 @@
-# Alerts for Prometheus: name this file under rule_files. One who is woken reads `summary`, and finds
-# what to do in docs/operations/monitoring.md.
+# Prometheus alerting rules. Add this file to rule_files. docs/operations/monitoring.md describes
+# how to respond to each alert.
 groups:
   - name: tidelock
     rules:
@@ -8,59 +8,59 @@ groups:
         for: 10s
         labels: { severity: page }
         annotations:
-          summary: No server of {{ $labels.job }} leads; writes and strong reads wait or fail.
+          summary: Cluster {{ $labels.job }} has no leader; writes and linearizable reads block or fail.
       - alert: TidelockNextFailureIsAnOutage
         expr: max by (job) (tidelock_failures_tolerated) < 1 and max by (job) (tidelock_voters) > 2
         for: 5m
         labels: { severity: page }
         annotations:
-          summary: When one more server of {{ $labels.job }} fails nothing can be written.
+          summary: One more server failure in {{ $labels.job }} will block all writes.
       - alert: TidelockServerIsAway
         expr: up{job=~".*tidelock.*"} == 0
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} has not answered for five minutes."
+          summary: "{{ $labels.instance }} has been unreachable for five minutes."
       - alert: TidelockDiskIsFull
         expr: tidelock_disk_full == 1
         for: 1m
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }} refuses what makes the tree larger: its disk is full."
+          summary: "{{ $labels.instance }} has a full disk and rejects writes that add data."
       - alert: TidelockDiskFillsUp
         expr: predict_linear(tidelock_disk_free_bytes[6h], 4 * 86400) < 0
         for: 1h
         labels: { severity: ticket }
         annotations:
-          summary: The disk of {{ $labels.instance }} is full within four days, if it goes on so.
+          summary: The disk of {{ $labels.instance }} will be full within four days at the current rate.
       - alert: TidelockDiskIsSlow
         expr: min_over_time(tidelock_log_sync_recent_seconds[10m]) > 0.05
         labels: { severity: ticket }
         annotations:
-          summary: The disk of {{ $labels.instance }} takes more than 50 ms for each write.
+          summary: The disk of {{ $labels.instance }} takes more than 50 ms per write.
       - alert: TidelockLeadersChange
         expr: max by (job) (increase(tidelock_leader_changes_total[15m])) > 3
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.job }} had more than three leaders in 15 minutes: look at network and disks."
+          summary: "{{ $labels.job }} had more than three leader changes in 15 minutes; check the network and the disks."
       - alert: TidelockStalls
         expr: increase(tidelock_loop_stalls_total[5m]) > 0
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} stands still now and then: it is overloaded, or its machine is."
+          summary: "{{ $labels.instance }} has repeated event-loop stalls; the server or its machine is overloaded."
       - alert: TidelockStateDiffers
         expr: tidelock_state_differs == 1
         for: 15m
         labels: { severity: page }
         annotations:
-          summary: What is on the disk of {{ $labels.instance }} is not what was written there.
+          summary: The on-disk state of {{ $labels.instance }} is corrupt; check its disk.
       - alert: TidelockClockIsOff
         expr: abs(tidelock_clock_off_seconds) > 5
         for: 15m
         labels: { severity: ticket }
         annotations:
-          summary: The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} away from the others'.
+          summary: The clock of {{ $labels.instance }} differs from the other servers' clocks by {{ $value | humanizeDuration }}.
       - alert: TidelockQuotaIsNearlyUsedUp
         expr: >
           tidelock_quota_nodes / tidelock_quota_nodes_limit > 0.85

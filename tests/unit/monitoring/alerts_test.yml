@@ -15,7 +15,7 @@ tests:
         alertname: TidelockHasNoLeader
         exp_alerts:
           - exp_labels: { severity: page, job: tidelock }
-            exp_annotations: { summary: "No server of tidelock leads; writes and strong reads wait or fail." }
+            exp_annotations: { summary: "Cluster tidelock has no leader; writes and linearizable reads block or fail." }
 
   - name: two of three are left, and one server alone is as it should be
     interval: 15s
@@ -31,7 +31,7 @@ tests:
         alertname: TidelockNextFailureIsAnOutage
         exp_alerts:
           - exp_labels: { severity: page, job: tidelock }
-            exp_annotations: { summary: "When one more server of tidelock fails nothing can be written." }
+            exp_annotations: { summary: "One more server failure in tidelock will block all writes." }
 
   - name: a disk that was filled, and is slow
     interval: 15s
@@ -44,12 +44,12 @@ tests:
         alertname: TidelockDiskIsFull
         exp_alerts:
           - exp_labels: { severity: page, instance: a }
-            exp_annotations: { summary: "a refuses what makes the tree larger: its disk is full." }
+            exp_annotations: { summary: "a has a full disk and rejects writes that add data." }
       - eval_time: 12m
         alertname: TidelockDiskIsSlow
         exp_alerts:
           - exp_labels: { severity: ticket, instance: a }
-            exp_annotations: { summary: "The disk of a takes more than 50 ms for each write." }
+            exp_annotations: { summary: "The disk of a takes more than 50 ms per write." }
 
   - name: a disk that will be full in two days
     interval: 10m
@@ -60,7 +60,7 @@ tests:
         alertname: TidelockDiskFillsUp
         exp_alerts:
           - exp_labels: { severity: ticket, instance: a }
-            exp_annotations: { summary: "The disk of a is full within four days, if it goes on so." }
+            exp_annotations: { summary: "The disk of a will be full within four days at the current rate." }
 
   - name: leaders change, and a loop stalls
     interval: 1m
@@ -72,12 +72,12 @@ tests:
         alertname: TidelockLeadersChange
         exp_alerts:
           - exp_labels: { severity: ticket, job: tidelock }
-            exp_annotations: { summary: "tidelock had more than three leaders in 15 minutes: look at network and disks." }
+            exp_annotations: { summary: "tidelock had more than three leader changes in 15 minutes; check the network and the disks." }
       - eval_time: 20m
         alertname: TidelockStalls
         exp_alerts:
           - exp_labels: { severity: ticket, instance: a }
-            exp_annotations: { summary: "a stands still now and then: it is overloaded, or its machine is." }
+            exp_annotations: { summary: "a has repeated event-loop stalls; the server or its machine is overloaded." }
 
   - name: a server that is away, one with another state, and one with another time
     interval: 1m
@@ -91,17 +91,17 @@ tests:
         alertname: TidelockServerIsAway
         exp_alerts:
           - exp_labels: { severity: ticket, job: tidelock, instance: a }
-            exp_annotations: { summary: "a has not answered for five minutes." }
+            exp_annotations: { summary: "a has been unreachable for five minutes." }
       - eval_time: 20m
         alertname: TidelockStateDiffers
         exp_alerts:
           - exp_labels: { severity: page, instance: b }
-            exp_annotations: { summary: "What is on the disk of b is not what was written there." }
+            exp_annotations: { summary: "The on-disk state of b is corrupt; check its disk." }
       - eval_time: 20m
         alertname: TidelockClockIsOff
         exp_alerts:
           - exp_labels: { severity: ticket, instance: c }
-            exp_annotations: { summary: "The clock of c is 30s away from the others'." }
+            exp_annotations: { summary: "The clock of c differs from the other servers' clocks by 30s." }
 
   - name: a quota
     interval: 1m
