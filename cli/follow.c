@@ -5,12 +5,13 @@
 #include "cli/interrupt.h"
 #include "cli/report.h"
 
-/* A strong read: servers are there, and have a majority. */
+/* A strong read: servers are there, and have a majority. The read is of /, which a user who
+ * may watch a subtree need not be allowed to read. */
 static void on_answer(void *ctx, const tl_result *r)
 {
     struct follow *f = ctx;
 
-    f->reached = r->code == 0;
+    f->reached = r->code == 0 || r->code == TL_NOT_PERMITTED;
     if (!f->reached && !f->over)
         f->status = report_error(f->o->command, r->code, r->message);
 }
@@ -83,5 +84,11 @@ int follow_fail(struct ask *a, int code)
     const int status = asks ? ask_run(a, NULL, NULL, &nothing) : 0;
 
     ask_fini(a);
-    return status != 0 ? status : ask_fail(o, code, o->words[0]);
+    if (status != 0) return status;
+    if (code == ERR_BUSY) { /* the event that ends a watch carries no message */
+        return report_error(o->command, code,
+                            "limit user-watches-max reached; close some of this user's "
+                            "watches, or raise the limit");
+    }
+    return ask_fail(o, code, o->words[0]);
 }
