@@ -201,15 +201,16 @@ static void tell_clocks(const struct accounts *a, const char *command)
 
         if (a->at[i].time_ahead_s > ahead_s) ahead_s = a->at[i].time_ahead_s;
         if (off_s == 0) continue;
-        report_note(command, "the clock of server %u is %lld s %s the others': set it",
+        report_note(command,
+                    "the clock of server %u is %lld s %s the other servers' clocks; "
+                    "synchronize it with NTP",
                     (unsigned) a->at[i].node, (long long) llabs(off_s),
                     off_s > 0 ? "ahead of" : "behind");
     }
     if (ahead_s != 0) {
         report_note(command,
-                    "the service's time is %llu s ahead of the clocks, and goes on at half "
-                    "speed until "
-                    "they have caught up",
+                    "cluster time is %llu s ahead of the system clocks; it advances at "
+                    "half speed until the clocks catch up",
                     (unsigned long long) ahead_s);
     }
 }
@@ -223,11 +224,11 @@ static void tell_differing(const struct accounts *a, const char *command)
 
         if (!a->differs[i]) continue;
         report_note(
-            command, "the state on the disk of server %u is not what was written there: %s",
-            (unsigned) one->node,
+            command, "the on-disk state of server %u is corrupt: %s", (unsigned) one->node,
             alone
                 ? "restore a backup (docs/operations/backup-restore.md), and check the disk"
-                : "it gets the state of another server by itself; check the disk");
+                : "the server repairs itself with a snapshot from another server; "
+                  "check the disk");
     }
 }
 
@@ -238,17 +239,17 @@ void accounts_tell(const struct accounts *a, const char *command)
     tell_clocks(a, command);
     tell_differing(a, command);
     if (name(a, a->foreign, names, sizeof names)) {
-        report_note(
-            command,
-            "two clusters: %s belong%s to another one than the leader, server %u, as after "
-            "`tidelockd recover`: stop what should not be, and let its servers join anew",
-            names, is_one(names) ? "s" : "", (unsigned) a->at[a->leader].node);
+        report_note(command,
+                    "two clusters: %s belong%s to a different cluster than the leader, "
+                    "server %u. This can happen after `tidelockd recover`. Stop the "
+                    "servers of the obsolete cluster and rejoin them with empty data "
+                    "directories",
+                    names, is_one(names) ? "s" : "", (unsigned) a->at[a->leader].node);
     }
     if (name(a, a->cut_off, names, sizeof names)) {
         report_note(command,
-                    "%s %s cut off from the leader, server %u: see their `peer` addresses, "
-                    "the network "
-                    "and at the logs",
+                    "%s %s cut off from the leader, server %u; check the `peer` "
+                    "addresses, the network and the server logs",
                     names, is_one(names) ? "is" : "are", (unsigned) a->at[a->leader].node);
     }
 }

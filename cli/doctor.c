@@ -51,23 +51,25 @@ static void look_at_margin(struct findings *f)
     char what[128];
 
     if (accounts.leader < 0) {
-        find(f, BAD, "no server leads: nothing can be written, and strong reads wait",
-             "bring back servers until more than half of those that vote are there");
+        find(f, BAD, "the cluster has no leader: writes and linearizable reads are blocked",
+             "start the servers that are down, until a majority of the voters is running");
         return;
     }
     const int tolerates = accounts_tolerates(&accounts);
     const int voters = __builtin_popcount(accounts.at[accounts.leader].voters);
     if (tolerates > 0) {
-        snprintf(what, sizeof what, "%d of %d voting servers may fail", tolerates, voters);
+        snprintf(what, sizeof what, "%d of %d voting servers can fail without an outage",
+                 tolerates, voters);
         find(f, 0, what, NULL);
     } else if (voters < 3) {
-        snprintf(what, sizeof what, "a cluster of %d has no server to spare", voters);
+        snprintf(what, sizeof what, "a cluster of %d cannot tolerate a server failure",
+                 voters);
         find(f, 1, what,
-             "add servers, to three or five: tidelockd --join "
+             "grow the cluster to three or five servers with tidelockd --join "
              "(docs/operations/membership.md)");
     } else {
-        find(f, BAD, "the next failure is an outage",
-             "bring back the servers that are away: tidelock status");
+        find(f, BAD, "one more server failure will cause an outage",
+             "start the servers that are down; `tidelock status` lists them");
     }
 }
 
@@ -89,7 +91,7 @@ static void look_at_versions(struct findings *f)
         return;
     }
     if (first == NULL) return;
-    snprintf(what, sizeof what, "all that answer run version %s", first->version);
+    snprintf(what, sizeof what, "all reachable servers run version %s", first->version);
     find(f, 0, what, NULL);
 }
 
@@ -101,20 +103,23 @@ static bool look_at_disk(struct findings *f, const struct account *a)
     char what[160];
 
     if (a->differs) {
-        snprintf(what, sizeof what,
-                 "the state on the disk of server %u is not what was written there",
+        snprintf(what, sizeof what, "the on-disk state of server %u is corrupt",
                  (unsigned) a->node);
-        find(f, BAD, what, "check that disk; the server takes the state of another one");
+        find(f, BAD, what,
+             "check that disk; the server repairs itself with a snapshot from "
+             "another server");
     }
     if (a->disk_full) {
         snprintf(what, sizeof what, "the disk of server %u is full", (unsigned) a->node);
-        find(f, BAD, what, "make room there, or delete nodes: deletes go on");
+        find(f, BAD, what,
+             "free disk space on that server, or delete nodes (deletes still work)");
     }
     if (a->disk_us > SLOW_DISK_US) {
-        snprintf(what, sizeof what, "the disk of server %u takes %u ms for a write",
+        snprintf(what, sizeof what, "the disk of server %u takes %u ms per write",
                  (unsigned) a->node, (unsigned) (a->disk_us / 1000));
         find(f, 1, what,
-             "each write waits for a majority of disks: find who else uses this one");
+             "every write waits for a majority of the disks; check whether "
+             "other processes use this disk");
     }
     return !a->differs && !a->disk_full && a->disk_us <= SLOW_DISK_US;
 }
@@ -124,9 +129,10 @@ static bool look_at_clock(struct findings *f, const struct account *a)
     char what[128];
 
     if (a->clock_off_s < CLOCK_S && a->clock_off_s > -CLOCK_S) return true;
-    snprintf(what, sizeof what, "the clock of server %u is %lld s away from the others'",
+    snprintf(what, sizeof what,
+             "the clock of server %u differs from the other servers' clocks by %lld s",
              (unsigned) a->node, (long long) a->clock_off_s);
-    find(f, 1, what, "set it, and let NTP keep it");
+    find(f, 1, what, "set the clock and enable NTP");
     return false;
 }
 
@@ -156,18 +162,19 @@ static bool look_at_connection(struct findings *f, size_t i)
 
     server_text(&servers.at[i], name);
     if (probes[i].node == 0) {
-        snprintf(what, sizeof what, "%s does not answer: %s", name, probes[i].why);
-        find(f, 1, what, "start it again, or remove it: tidelock member remove");
+        snprintf(what, sizeof what, "%s does not respond: %s", name, probes[i].why);
+        find(f, 1, what, "start the server, or remove it with `tidelock member remove`");
     } else if (accounts.foreign[i]) {
         snprintf(what, sizeof what, "server %u at %s belongs to another cluster",
                  (unsigned) probes[i].node, name);
-        find(f, BAD, what, "stop what should not be, and let its servers join anew");
+        find(f, BAD, what,
+             "stop the servers of the obsolete cluster and rejoin them with "
+             "empty data directories");
     } else if (accounts.cut_off[i]) {
-        snprintf(what, sizeof what,
-                 "server %u does not hear the leader, or is not heard by it",
+        snprintf(what, sizeof what, "server %u cannot exchange messages with the leader",
                  (unsigned) probes[i].node);
         find(f, BAD, what,
-             "see the network, and the addresses in its `peer` and `members`");
+             "check the network, and the server's `peer` and `members` settings");
     } else {
         return true;
     }
@@ -186,7 +193,7 @@ static void look_at_servers(struct findings *f)
         good &= look_at_limits(f, &accounts.at[i]);
     }
     if (good)
-        find(f, 0, "all servers answer; their disks, clocks and connections are well",
+        find(f, 0, "all servers respond; their disks, clocks and connections are healthy",
              NULL);
 }
 

@@ -165,10 +165,10 @@ int command_session_end(const struct options *o)
     const uint64_t id = strtoull(o->words[0], &end, 10);
 
     if (*end != '\0' || id == 0)
-        return report_usage(o->command,
-                            "a session is a number, as in `tidelock session list`, "
-                            "not '%s'",
-                            o->words[0]);
+        return report_usage(
+            o->command,
+            "a session ID must be a number from `tidelock session list`, not '%s'",
+            o->words[0]);
     ask_init(&a, o, METHOD_SESSION_END, false);
     pack_uint(&a.params, id);
     a.args_count = 1;

@@ -59,7 +59,7 @@ def root_lets_the_first_user_in_and_nobody_was_in_before() -> None:
 def a_file_is_never_written_over_and_a_user_may_have_several() -> None:
     done = tell("user", "add", "ann", "--admin", access="ann.access")
     same(done.returncode, 5, "the status")
-    assert "ann.access is there already" in done.stderr, done.stderr
+    assert "ann.access already exists" in done.stderr, done.stderr
     same(key_in("ann.access"), keys["ann.access"], "the key")
     good(tell("user", "add", "ann", "--note", "laptop", "--to", "laptop.access",
               access="ann.access"))

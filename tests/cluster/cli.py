@@ -365,9 +365,9 @@ def a_signal_reaches_the_command_and_the_lock_is_released():
 def a_lock_that_is_held_is_refused_or_waited_for_as_long_as_asked():
     holder = start("lock", "/h", "--", "sh", "-c", "echo up; sleep 30")
     same(holder.stdout.readline(), "up\n", "the command")
-    fails(CONFLICT, "another one holds the lock", "lock", "/h", "--wait", "0", "--", "true")
+    fails(CONFLICT, "another client holds the lock", "lock", "/h", "--wait", "0", "--", "true")
     begun = time.monotonic()
-    fails(CONFLICT, "another one holds the lock", "lock", "/h", "--wait", "300", "--", "true")
+    fails(CONFLICT, "another client holds the lock", "lock", "/h", "--wait", "300", "--", "true")
     assert 0.3 <= time.monotonic() - begun < 2, "it waits as long as asked"
     waiter = start("lock", "/h", "--", "true")
     wait_for(lambda: queue("/h"), "it waits")
@@ -395,7 +395,7 @@ def ends(*processes):
 def so_many_hold_a_lock_with_a_limit():
     slots = ("/limited", "--limit", "2")
     both = [holds(*slots), holds(*slots)]
-    fails(CONFLICT, "another one holds the lock", "lock", *slots, "--wait", "0", "--", "true")
+    fails(CONFLICT, "another client holds the lock", "lock", *slots, "--wait", "0", "--", "true")
     fails(CONFLICT, "the limit is 2, not 3", "lock", "/limited", "--limit", "3", "--", "true")
     ends(both.pop())
     prints("", "lock", *slots, "--wait", "0", "--", "true")
@@ -406,7 +406,7 @@ def so_many_hold_a_lock_with_a_limit():
 def a_shared_lock_excludes_only_who_wants_it_alone():
     alone = ("lock", "/rw", "--exclusive", "--wait", "0", "--", "true")
     readers = [holds("/rw", "--shared"), holds("/rw", "--shared")]
-    fails(CONFLICT, "another one holds the lock", *alone)
+    fails(CONFLICT, "another client holds the lock", *alone)
     ends(*readers)
     prints("", *alone)
     fails(USAGE, "only one of --limit", "lock", "/rw", "--shared", "--limit", "2", "--", "true")
@@ -465,7 +465,7 @@ def one_server_is_enough_to_know_even_when_it_dies():
     cluster.kill(one)
     try:
         time.sleep(2)
-        fails(CONFLICT, "another one holds the lock", "lock", "/one", "--wait", "0", "--",
+        fails(CONFLICT, "another client holds the lock", "lock", "/one", "--wait", "0", "--",
               "true")
         _, err = holder.communicate("go\n", timeout=20)
         same((holder.returncode, err), (OK, ""), "lock")
@@ -503,7 +503,7 @@ def dev_refuses_what_makes_no_sense():
     dev_fails(USAGE, "1 to 3", "kill", "--node", "9")
     dev_fails(USAGE, "1 to 3", "kill", "--node", "0")
     dev_fails(USAGE, "'-1'", "pause", "--node", "-1")
-    dev_fails(USAGE, "missing", "kill")
+    dev_fails(USAGE, "no server specified", "kill")
     cluster.kill(2)
     dev_fails(NOT_FOUND, "is not running", "kill", "--node", "2")
     dev_fails(NOT_FOUND, "is not running", "pause", "--node", "2")

@@ -61,7 +61,7 @@ def all_operations_are_done_or_none() -> None:
 @rule
 def a_mistake_names_its_operation_and_nothing_is_done() -> None:
     for part, *ops in (["operation 2: set", "set /t lost", "set /t x --versoin 3"],
-                       ["did you mean delete?", "delet /t"], ["there is no 'put'", "put /t x"],
+                       ["did you mean delete?", "delet /t"], ["unknown operation 'put'", "put /t x"],
                        ["data is missing", "set /t"], ["not closed", "set /t 'x"],
                        ["whole transaction", "set /t x --guard /l:1"], ["no operation", "# no"],
                        ["'/b'", "get /a /b"], ["standard input is already used", "-"]):

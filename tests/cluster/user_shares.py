@@ -115,7 +115,7 @@ def watches_are_limited_across_connections_and_long_paths_count_more() -> None:
         other.call("watch", "/work/" + "x" * 300, 1, once=True)
         rejected("user-watches-max", lambda: other.call("watch", "/work", 2))
         status, said = cluster.cli("watch", "/work", "--servers", cluster.addresses[0], user="a")
-        assert status != 0 and "watch: busy: limit user-watches-max" in said, said
+        assert status != 0 and "watch: busy" in said and "user-watches-max" in said, said
         assert "not_permitted" not in said, "a watch needs no permission on /: " + said
         cluster.connect("b").call("watch", "/work", 1)
         root.call("create", "/work/" + "x" * 300, b"")
