@@ -109,7 +109,7 @@ def the_leader_says_when_the_next_failure_is_an_outage() -> None:
     same(status_of(leader(), "/readyz"), 200, "whether it is ready")
     same(command("status", "--check")[0], 1, "tidelock status --check")
     status, text = command("doctor")
-    assert status == 2 and "the next failure is an outage" in text, text
+    assert status == 2 and "one more server failure will cause an outage" in text, text
 
 
 @rule

@@ -90,7 +90,7 @@ def a_server_that_is_alone_says_so_in_status_until_it_is_restored() -> None:
         server = start()
         wait_for(lambda: connect(client), "it listens").close()
         wait_for(lambda: status()[0] == 1, "status fails")
-        same("server 1 is not what was written there: restore a backup" in status()[2], True, "why")
+        same("server 1 is corrupt: restore a backup" in status()[2], True, "why")
         same('"state_differs":true' in status("-o", "json")[1], True, "for programs")
         same(server.end(), 0, "the status of the server")
 
