@@ -71,7 +71,7 @@
       FLAG_BIT(ANY), 1, 1, false, command_export_json },                                    \
     { TOPIC_BACKUP, "import json", "FILE|- [PATH]",                                         \
       "import a subtree from the output of `export json`", IMPORT_JSON_HELP,                \
-      FLAG_BIT(MIRROR) | FLAG_BIT(DRY_RUN), 1, 2, false, command_import_json },            
+      FLAG_BIT(MIRROR) | FLAG_BIT(DRY_RUN), 1, 2, false, command_import_json },
 /* clang-format on */
 
 #endif

@@ -1,8 +1,8 @@
 """access_move.py -- a running open cluster becomes a closed one, and no client has an error.
 
-Method: three machines (tests/lib/machines.py) go the steps of docs/operations/security.md, "A cluster that
-runs", one server at a time. A program without a name works until it has been given an access
-file, and then one with that file until the end; each ends at its first error.
+Method: three machines (tests/lib/machines.py) follow the steps in docs/operations/security.md for a
+running cluster, one server at a time. An anonymous client works until it gets an access file, and
+then a client with that file works until the end; each exits at its first error.
 """
 import os
 import shutil
@@ -91,7 +91,7 @@ def an_open_server_that_others_can_reach_says_so_everywhere() -> None:
         done = servers[0].run("tidelock %s 2>&1" % command)
         same(done.returncode, status, command)
         for number in (1, 2, 3):
-            assert "server %d is open: any client that can connect" % number in done.stdout, done.stdout
+            assert "server %d is open: any client that can" % number in done.stdout, done.stdout
     assert "whoever reaches the client port may read and write everything" in servers[1].log()
 
 

@@ -174,7 +174,8 @@ def lines_from_a_pipe_are_obeyed() -> None:
 
 @rule
 def what_cannot_be_done_is_told_and_the_next_line_counts() -> None:
-    for line, part in (("get 'x", "a single quote is not closed"), ("frob", "unknown command 'frob'"),
+    for line, part in (("get 'x", "a single quote is not closed"),
+                       ("frob", "unknown command 'frob'"),
                        ("cd /none", "node does not exist"), ("cd a b", "one path"),
                        ("get /none", "node does not exist"), ("lua x y", "syntax error"),
                        ("lua error('oh')", "oh"), ("shell", "already in the tidelock shell"),

@@ -61,7 +61,8 @@ def all_operations_are_done_or_none() -> None:
 @rule
 def a_mistake_names_its_operation_and_nothing_is_done() -> None:
     for part, *ops in (["operation 2: set", "set /t lost", "set /t x --versoin 3"],
-                       ["did you mean delete?", "delet /t"], ["unknown operation 'put'", "put /t x"],
+                       ["did you mean delete?", "delet /t"],
+                       ["unknown operation 'put'", "put /t x"],
                        ["data is missing", "set /t"], ["not closed", "set /t 'x"],
                        ["whole transaction", "set /t x --guard /l:1"], ["no operation", "# no"],
                        ["'/b'", "get /a /b"], ["standard input is already used", "-"]):
@@ -133,14 +134,16 @@ def a_tree_of_many_pages_is_brought_up_to_date() -> None:
 @rule
 def a_file_that_cannot_be_meant_is_refused_with_the_place() -> None:
     for value, part in (("{", "at byte"), ({}, 'no "nodes"'), ({"nodes": []}, "contains no nodes"),
-                        ({"nodes": [{"path": "x"}]}, "node 1 (x)"), ({"nodes": [7]}, "a JSON object"),
+                        ({"nodes": [{"path": "x"}]}, "node 1 (x)"),
+                        ({"nodes": [7]}, "a JSON object"),
                         ({"nodes": [{"path": "/x", "dta": "1"}]}, "'dta'"),
                         ({"nodes": [{"path": "/x", "data": {"a": 1}}]}, "a string or null"),
                         ({"nodes": [{"path": "/x", "data_base64": "a"}]}, "not valid base64"),
                         ({"nodes": [{"path": "/x"}, {"path": "/x"}]}, "/x appears twice"),
                         ({"path": "/y", "nodes": [{"path": "/x"}]}, "not below /y")):
         fails(USAGE, part, "import", "json", file(value))
-    fails(USAGE, 'a top-level "path"', "import", "json", file({"nodes": [{"path": "/x"}]}), "--mirror")
+    fails(USAGE, 'a top-level "path"', "import", "json", file({"nodes": [{"path": "/x"}]}),
+          "--mirror")
     fails(1, "No such file", "import", "json", "/none")
     fails(NOT_FOUND, "no_node", "export", "json", "/none")
     same(cli("stat", "/x")[0], NOT_FOUND, "none of them was written")
