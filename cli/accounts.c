@@ -85,6 +85,7 @@ static void take_status(void *ctx, const msgpack_object *result)
     a->time_ahead_s = rpc_uint(rpc_member(result, "time_ahead_ms"), 0) / 1000;
     a->differs = rpc_is_true(rpc_member(result, "state_differs"));
     a->disk_full = rpc_is_true(rpc_member(result, "disk_full"));
+    a->quarantines = rpc_uint(rpc_member(result, "quarantined"), 0) > 0;
     a->disk_us = (uint32_t) rpc_uint(rpc_member(result, "disk_us"), 0);
     take_limits(a, rpc_member(result, "limits_reached"));
     take_members(a, rpc_member(result, "members"),

@@ -19,6 +19,7 @@ struct account {     /* of one server */
     bool joined;     /* its cluster has begun */
     bool differs;    /* its state on the disk, from what was written there */
     bool disk_full;
+    bool quarantines; /* it rejects a request that crashed a server */
     uint32_t disk_us; /* for a write */
     uint64_t cluster, recoveries;
     int64_t clock_off_s;   /* its machine's clock, from the others'; 0: no matter */

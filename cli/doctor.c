@@ -124,6 +124,19 @@ static bool look_at_disk(struct findings *f, const struct account *a)
     return !a->differs && !a->disk_full && a->disk_us <= SLOW_DISK_US;
 }
 
+static bool look_at_quarantine(struct findings *f, const struct account *a)
+{
+    char what[160];
+
+    if (!a->quarantines) return true;
+    snprintf(what, sizeof what,
+             "server %u rejects a request that crashed a server in the last 10 minutes",
+             (unsigned) a->node);
+    find(f, 1, what,
+         "search the logs for 'quarantined', stop the sender and report the bug");
+    return false;
+}
+
 static bool look_at_clock(struct findings *f, const struct account *a)
 {
     char what[128];
@@ -189,6 +202,7 @@ static void look_at_servers(struct findings *f)
         good &= look_at_connection(f, i);
         if (probes[i].node == 0) continue;
         good &= look_at_disk(f, &accounts.at[i]);
+        good &= look_at_quarantine(f, &accounts.at[i]);
         good &= look_at_clock(f, &accounts.at[i]);
         good &= look_at_limits(f, &accounts.at[i]);
     }

@@ -25,6 +25,8 @@ void txn_begin(struct resolver *r, uint64_t session, uint32_t ops_max)
     r->tx.tally = r->tally;
     r->tx.limits = r->limits;
     r->tx.full = r->full;
+    r->tx.nodes_before = r->tally.nodes;
+    r->tx.bytes_before = r->tally.bytes;
     r->tx.work = &r->work;
     r->tx.session = session;
     r->tx.ops_max = ops_max;

@@ -34,6 +34,11 @@ void quarantine_leave(struct quarantine *q, const struct guarded_work *w)
     if (q != NULL) q->current = w->outer;
 }
 
+uint32_t quarantine_count(const struct quarantine *q)
+{
+    return q == NULL ? 0 : q->count;
+}
+
 static struct quarantined *first_to_expire(struct quarantine *q)
 {
     struct quarantined *first = &q->entries[0];

@@ -48,6 +48,7 @@ uint64_t work_fingerprint(const struct guarded_work *w);
 bool quarantine_enter(struct quarantine *q, struct guarded_work *w);
 void quarantine_leave(struct quarantine *q, const struct guarded_work *w);
 
+uint32_t quarantine_count(const struct quarantine *q); /* 0 for NULL */
 /* When the quarantine is full, this replaces the entry that expires first. */
 void quarantine_add(struct quarantine *q, uint64_t fingerprint, uint64_t until_ms);
 void quarantine_expire(struct quarantine *q, uint64_t now_ms);

@@ -243,6 +243,16 @@ static bool over(uint64_t max, uint64_t used, uint64_t more)
     return max != 0 && more > 0 && (used > max || more > max - used);
 }
 
+/* A waiter that gets its grant trades the two nodes of its place in the queue for one. That must
+ * work on a full disk, or a standby would fail just when it has to take over. */
+static bool shrinks_overall(const struct tx *t, uint64_t nodes, uint64_t bytes)
+{
+    enum { GRANT_BYTES_MAX = 1024 };
+
+    return t->tally.nodes + nodes < t->nodes_before &&
+           t->tally.bytes + bytes <= t->bytes_before + GRANT_BYTES_MAX;
+}
+
 int tx_check_quotas(struct tx *t, struct bytes path, uint64_t nodes, uint64_t bytes)
 {
     const struct quota whole = { t->limits.nodes, t->limits.bytes, t->tally.nodes,
@@ -250,7 +260,7 @@ int tx_check_quotas(struct tx *t, struct bytes path, uint64_t nodes, uint64_t by
     struct bytes at = BYTES_LIT("the whole tree");
     struct quota q = whole;
 
-    if (t->full && nodes + bytes > 0) {
+    if (t->full && nodes + bytes > 0 && !shrinks_overall(t, nodes, bytes)) {
         tx_why(t, "deletes, sessions and what makes no node larger go on");
         return ERR_DISK_FULL;
     }

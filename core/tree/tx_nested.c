@@ -23,6 +23,8 @@ void tx_begin_inside(struct tx *t, struct tx *around)
     t->tally = around->tally;
     t->limits = around->limits;
     t->full = around->full;
+    t->nodes_before = around->nodes_before;
+    t->bytes_before = around->bytes_before;
     t->work = around->work;
     t->surveys = around->surveys;
     t->session = around->session;

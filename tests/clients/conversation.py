@@ -70,6 +70,8 @@ class Talk:
         self.lines += textwrap.wrap(octets, 96, initial_indent="    ", subsequent_indent="    ")
         while answered:
             got = self.connection.receive()
+            if got[:2] == [2, "progress"]:
+                continue  # a timer sends it, at any point of the conversation
             self.lines.append("< " + words(got, False))
             if got[0] == 1:
                 return got[3]

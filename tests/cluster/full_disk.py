@@ -174,7 +174,7 @@ def on_full_disks_a_holder_gets_the_error_and_releases_while_a_call_waits() -> N
     with Connection(disks.clients[2]) as c:
         create_many(c, 0, 20)
         session = c.call("session.open", timeout_ms=60000)["id"]
-        c.send("call", "lock.acquire", {"path": "/l"}, session=session, seq=1)
+        waiter = c.send("call", "lock.acquire", {"path": "/l"}, session=session, seq=1)
         wait_for(lambda: c.call("query", "lock.state", {"path": "/l"})["value"]["waiting"],
                  "the call waits")
         for node in disks.ids:
@@ -192,6 +192,7 @@ def on_full_disks_a_holder_gets_the_error_and_releases_while_a_call_waits() -> N
         assert done.returncode != 0 and "is full" in done.stdout, done.stdout
         go_on_without_room(c, 0, 20)
         same(holder.do("return assert(l:release())"), "true", "the release")
+        same(c.answer(waiter)["value"]["path"], "/l/holder", "the waiter's grant")
         same(refusal(c, "session.end", session), "ok", "an administrator's session.end")
     holder.kill()
     disks.end()

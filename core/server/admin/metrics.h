@@ -51,6 +51,8 @@
     M(GAUGE, disk_free_bytes, "", "Free space on the file system of the data directory.")  \
     M(GAUGE, disk_full, "",                                                                \
       "1 if this server rejects writes that grow the tree because its disk is full.")      \
+    M(GAUGE, quarantined_requests, "",                                                     \
+      "Requests that are rejected because they crashed a server in the last 10 minutes.")  \
     M(GAUGE, state_corrupt, "",                                                            \
       "1 if the on-disk state failed its checksum and has not yet been replaced from a "   \
       "peer.")                                                                             \

@@ -304,6 +304,8 @@ void metrics_value(struct metrics_out *o, const struct admin *a)
         return put_history(o, a);
     case METRIC_disk_full:
         return put(o, driver_seen(a->driver).disk_full);
+    case METRIC_quarantined_requests:
+        return put(o, quarantine_count(driver_quarantine(a->driver)));
     case METRIC_state_corrupt:
     case METRIC_state_differs:
         return put(o, driver_differs(a->driver));

@@ -5,12 +5,14 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/base/log.h"
 #include "core/base/utf8.h"
 #include "core/server/clients/job_ahead.h"
 #include "core/server/clients/named.h"
 #include "core/server/clients/query_queue.h"
 #include "core/server/clients/refusal.h"
 #include "core/server/clients/replies.h"
+#include "core/server/net/address.h"
 #include "core/server/net/meters.h"
 #include "core/session/session.h"
 
@@ -56,12 +58,28 @@ static void count_answer(const struct job *j)
     slowest_note(&c->service->slowest, j);
 }
 
+/* The server that crashed may not know who sent the request. */
+static void log_quarantined(struct conn *c)
+{
+    enum { LOG_EVERY_MS = 1000 };
+    struct service *s = c->service;
+    char address[ADDRESS_TEXT_MAX];
+
+    if (uv_now(s->loop) < s->quarantine_log_ms) return;
+    s->quarantine_log_ms = uv_now(s->loop) + LOG_EVERY_MS;
+    address_of_caller(&c->stream, address);
+    log_line(LOG_WARN, "clients",
+             "msg=\"a quarantined request was rejected\" address=%s user=%s client=%s",
+             address, c->who.name, c->name);
+}
+
 /* It was answered. */
 static void job_end(struct job *j)
 {
     struct conn *c = j->conn;
 
     count_answer(j);
+    if (j->code == ERR_QUARANTINED) log_quarantined(c);
     if (j->ends && (c->last == 0 || j->number < c->last)) c->last = j->number;
     if (!c->wire->in_order) {
         job_over(j);

@@ -246,7 +246,8 @@ void greet_status(struct conn *c, uint32_t msgid, struct buf *out)
 
     const int lineage = r.level.number > LEVEL_FIRST ? LINEAGE_FIELDS : 0;
 
-    pack_map(out, (uint32_t) (34 + lineage + ends));
+    pack_map(out, (uint32_t) (35 + lineage + ends));
+    put_uint(out, "quarantined", quarantine_count(driver_quarantine(s->driver)));
     put_bool(out, "disk_full", driver_disk_full(s->driver));
     put_str(out, "access", access_mode_name(s->config->access));
     put_bool(out, "exposed", config_is_exposed(s->config));
