@@ -212,7 +212,7 @@ static void a_receipt_for_unsent_or_confirmed_bytes_is_rejected(void)
     OK(!pacer_take_receipt(&pacer, now_ms, receiver.position + 1, &wire));
 }
 
-static enum reassembly_result take(enum piece_kind kind, uint64_t position, size_t len)
+static enum reassembly_result take(enum peer_piece_kind kind, uint64_t position, size_t len)
 {
     uint8_t *part = mem_zalloc(len + 1);
     struct bytes frame;

@@ -160,7 +160,7 @@ struct link_delay pacer_delay(struct pacer *p, uint64_t now_ms)
 
 /* --- writing --- */
 
-static void write_piece(struct pacer *p, enum piece_kind kind, struct bytes part,
+static void write_piece(struct pacer *p, enum peer_piece_kind kind, struct bytes part,
                         struct buf *out)
 {
     p->sent += WIRE_FRAME_HEADER + part.len;

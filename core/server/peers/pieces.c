@@ -3,7 +3,8 @@
 #include "core/base/limits.h"
 #include "core/server/peers/wire.h"
 
-void piece_put(struct buf *out, enum piece_kind kind, uint64_t position, struct bytes part)
+void piece_put(struct buf *out, enum peer_piece_kind kind, uint64_t position,
+               struct bytes part)
 {
     const size_t start = wire_frame_begin(out);
 

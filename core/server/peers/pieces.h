@@ -17,10 +17,11 @@
 
 #include "core/base/bytes.h"
 
-enum piece_kind { PIECE_MORE = 0xf1, PIECE_LAST, PIECE_MARK, PIECE_RECEIPT };
+enum peer_piece_kind { PIECE_MORE = 0xf1, PIECE_LAST, PIECE_MARK, PIECE_RECEIPT };
 
 /* Appends one wire frame. */
-void piece_put(struct buf *out, enum piece_kind kind, uint64_t position, struct bytes part);
+void piece_put(struct buf *out, enum peer_piece_kind kind, uint64_t position,
+               struct bytes part);
 /* Returns false if `body` is not a receipt. */
 bool piece_read_receipt(struct bytes body, uint64_t *position);
 
