@@ -34,6 +34,13 @@ const orders = {
     return [grants[path].path, grants[path].token]
   },
   release: path => grants[path].release(),
+  held: path => grants[path].held,
+  lost: (path, wait) => new Promise(resolve => {
+    const { signal } = grants[path]
+    if (signal.aborted) resolve(signal.reason.code)
+    signal.addEventListener('abort', () => resolve(signal.reason.code))
+    setTimeout(resolve, wait, null)
+  }),
   watch (path, recursive) { watches[path] = client.watch(path, { recursive }) },
   async next (path, wait) {
     const event = await watches[path].next(wait)

@@ -56,6 +56,10 @@ def do(name: str, args: List[Any]) -> Any:
         return [grants[args[0]].path, grants[args[0]].token]
     if name == "release":
         return grants[args[0]].close()
+    if name == "held":
+        return grants[args[0]].held
+    if name == "lost":  # path, ms to wait
+        return grants[args[0]].error.name if grants[args[0]].lost.wait(args[1] / 1000) else None
     if name == "watch":  # path, recursive
         watches[args[0]] = client.watch(args[0], args[1])
         return None

@@ -16,6 +16,8 @@ Orders do not wait for each other, so the driver needs a thread, or a promise, f
 | lock | path, ms to wait or nil | [path, token] |
 | lead | path, value, ms to wait or nil | [path, token] |
 | release | path of the lock or election | nil |
+| held | path of the lock or election | whether the grant is held |
+| lost | path of the lock or election, ms to wait for its loss signal | the error's name, or nil |
 | watch | path, recursive | nil |
 | next | path of the watch, ms to wait | [kind, path, data], or nil when none came |
 | close | | nil |

@@ -23,11 +23,9 @@ class Fault(NamedTuple):
 
 FAULTS = [
     Fault("a write gets another number when it is sent again",
-          'lambda: {\n            **options, "session": self.id, "seq": seq,',
-          'lambda tries=[]: {\n            **options, "session": self.id,'
-          '"seq": seq + (tries.append(1) or len(tries)) - 1,',
-          "lost"),
-    Fault("ack passes a call that waits", '"ack": next(iter(self.open)) - 1', '"ack": seq - 1',
+          '"seq": write.seq,', '"seq": write.seq + write.unsure,',
+          "answer_was_lost"),
+    Fault("ack passes a call that waits", "ack = next(iter(self.open)) - 1", "ack = write.seq - 1",
           "acknowledged"),
     Fault("the session is not renewed", "asyncio.sleep(self.timeout / 3)", "asyncio.sleep(99)",
           "idle"),
@@ -42,6 +40,16 @@ FAULTS = [
           "pass", "speaks_tls"),
     Fault("the session is left to expire", 'self.ask("session.close", (self.id,), dict)',
           "asyncio.sleep(0)", "closes_frees"),
+    Fault("session.ack covers a waiting call", "(self.id, through, waiting)",
+          "(self.id, through, [])", "behind_a_waiting"),
+    Fault("an abandoned write is applied", 'options["abandon"] = True', "pass",
+          "persistent_rejection"),
+    Fault("a release is abandoned", '(".release", ".resign")', '(".resign",)', "never_abandoned"),
+    Fault("a write fails although a lost copy was applied", "if not write.unsure:", "if True:",
+          "lost_copy"),
+    Fault("grants are not checked after a reconnect", "for grant in self.grants:",
+          "for grant in ():", "grants_are_checked"),
+    Fault("session_ended is ignored", 'what == "session_ended"', "False", "ended_session"),
 ]
 
 

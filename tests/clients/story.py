@@ -1,10 +1,10 @@
 """story.py -- what a client has to do, part by part; conformance.py takes clients through it."""
 import threading
 import time
-from typing import Any, Callable, Dict, List
+from typing import Any, Callable, Dict, List, Sequence
 
 from orders import ANSWER_S, Driver, Failed
-from wire import Asked, Wire
+from wire import CAUSE, Asked, Wire
 from sealed import Pipe, Sealed
 from tidelock import Cluster, Refused, Session, same, wait_for
 
@@ -41,10 +41,12 @@ class Story:
         self.other.write("create", path, None)
         self.connected = False
 
-    def connect(self, session_ms: int = SESSION_MS, **more: Any) -> None:
+    def connect(self, session_ms: int = SESSION_MS, hidden: Sequence[str] = (),
+                **more: Any) -> None:
         if self.connected:
             self.driver.do("close")
         self.wire = Wire(self.cluster.addresses)
+        self.wire.hidden += hidden
         self.connected = False
         self.driver.do("connect", {"servers": self.wire.servers, "session_ms": session_ms,
                                    "timeout_ms": 15000, **more})
@@ -86,6 +88,12 @@ class Story:
     def asked(self, method: str) -> List[Asked]:
         return [a for a in self.wire.asked if a.method == method]
 
+    def holder(self, name: str) -> Any:
+        return self.other.insist("query", "lock.holder", {"path": self.at(name)})["value"]
+
+    def watched_grants(self) -> int:
+        return sum(a.answered for a in self.asked("grant.watch"))
+
 
 PARTS: List[Callable[[Story], None]] = []
 
@@ -100,7 +108,7 @@ def part(function: Callable[[Story], None]) -> Callable[[Story], None]:
 def it_says_hello_and_opens_a_session(s: Story) -> None:
     """The first request of a connection is `hello` with protocol 2, the second `session.open`.
     Servers tell the other servers' addresses in the answer to `hello`."""
-    s.connect()
+    s.connect(60000)
     same([(a.method, a.args) for a in s.wire.asked[:1]], [("hello", [2])], "the first request")
     same(len(s.asked("session.open")), 1, "the number of sessions that it opened")
 
@@ -151,9 +159,9 @@ def a_write_whose_answer_was_lost_is_done_once(s: Story) -> None:
 
 @part
 def what_a_server_refuses_for_now_is_asked_again(s: Story) -> None:
-    """`busy` is asked again on the same connection after `retry_ms`; `no_quorum` and `stopping`
-    on another server. A write keeps its `seq`. The program hears nothing of it."""
-    for name in ("busy", "no_quorum", "stopping"):
+    """`busy` is asked again on the same connection after `retry_ms`; `no_quorum`, `stopping`
+    and `disk_full` on another server. A write keeps its `seq`. The program hears nothing of it."""
+    for name in ("busy", "no_quorum", "stopping", "disk_full"):
         s.wire.refusals += [("create", name), ("get", name)]
         s.driver.do("create", s.at(name), name.encode(), {})
         same(s.driver.do("get", s.at(name))[0], name.encode(), "a node after " + name)
@@ -219,6 +227,195 @@ def it_leads_after_an_election(s: Story) -> None:
     assert not seen or not seen["led"], "it still leads after it has resigned"
 
 
+@part
+def results_behind_a_waiting_call_are_released(s: Story) -> None:
+    """Send `session.ack` about 100 ms after 8 KiB of results that no write has acknowledged. It
+    covers the newest result, and lists the calls that still wait as exceptions."""
+    def acked(through: int, waiting: List[int]) -> bool:
+        return any(a.args[1:] == [through, waiting] and a.result for a in s.asked("session.ack"))
+
+    s.connect(60000)
+    s.driver.do("call", "echo.back", "x" * 20000)
+    wait_for(lambda: acked(1, []), "an idle client acknowledges a large result")
+    held = s.other.write("call", "lock.acquire", {"path": s.at("standby")})["value"]
+    waits = s.driver.begin("lock", s.at("standby"), None)
+    wait_for(lambda: len(s.asked("call")) == 2, "the client sends the call lock.acquire")
+    s.driver.do("call", "echo.back", "x" * 20000)
+    wait_for(lambda: acked(3, [2]), "the client acknowledges all results but the waiting call's")
+    for number in [s.driver.begin("set", s.at("node"), b"ack", None, None) for _ in range(64)]:
+        s.driver.answer(number)
+    wait_for(lambda: any(a.args[1] > 3 for a in s.asked("session.ack")),
+             "the client acknowledges many small results")
+    s.other.write("call", "lock.release", held)
+    s.driver.answer(waits)
+
+
+@part
+def a_persistent_rejection_reaches_the_application(s: Story) -> None:
+    """Return `busy` and `disk_full` at once if details.persistent is true. Send the write again
+    with the option `abandon`, before any later write, because later writes wait for its `seq`."""
+    s.connect(60000)
+    for name in ("busy", "disk_full"):
+        s.driver.do("lock", s.at("full"), None)
+        s.wire.refusals += [("create", "persistent " + name), ("get", "persistent " + name)]
+        text = s.driver.fails(name, "create", s.at("rejected"), b"", {})
+        assert CAUSE in text, "the error does not include the server's message: " + text
+        s.driver.do("release", s.at("full"))
+        same(s.holder("full"), None, "the holder after a release that followed " + name)
+        sent = [a.options for a in s.wire.asked if "seq" in a.options][-3:]
+        same([(o["seq"] - sent[0]["seq"], o.get("abandon")) for o in sent],
+             [(0, None), (0, True), (1, None)], "`seq` and `abandon` of the last three writes")
+        same(s.exists("rejected"), False, "whether the rejected write was applied")
+        s.driver.fails(name, "get", s.at("node"))
+    s.wire.refusals.append(("watch", "persistent busy"))
+    s.driver.do("watch", s.at("node"), False)
+    s.driver.fails("busy", "next", s.at("node"), ANSWER_S * 1000)
+
+
+@part
+def a_write_that_stays_rejected_is_abandoned(s: Story) -> None:
+    """Without details.persistent, retry `disk_full` for 5 seconds and `busy` for 10, but no longer
+    than the call's time limit. Then abandon the write and return the error."""
+    s.connect(60000)
+    s.wire.refusals += [("call", "busy")] * 1000
+    try:
+        s.driver.do("lock", s.at("late"), 500)
+        raise AssertionError("a lock was granted although every request was rejected")
+    except Failed as e:  # a local timer may fire first
+        assert e.name in ("busy", "timeout"), str(e)
+    wait_for(lambda: s.asked("call")[-1].options.get("abandon"), "the call is abandoned", 5)
+    s.wire.refusals = [("create", "disk_full")] * 1000
+    s.driver.fails("disk_full", "create", s.at("rejected"), b"", {})
+    s.driver.do("set", s.at("node"), b"after", None, None)
+    same([s.holder("late"), s.exists("rejected")], [None, False], "the abandoned writes' effects")
+
+
+@part
+def a_release_is_never_abandoned(s: Story) -> None:
+    """Retry calls of functions named `release` or `resign`, and the requests that maintain the
+    session, even after a persistent rejection."""
+    s.connect(60000)
+    s.wire.refusals += [("grant.watch", "persistent busy"), ("session.close", "persistent busy")]
+    for order, *args in (["lock", s.at("insist")], ["lead", s.at("insist-lead"), ""]):
+        before = s.watched_grants()
+        path, _ = s.driver.do(order, *args, None)
+        wait_for(lambda: s.watched_grants() > before, "the client sends grant.watch")
+        s.wire.refusals += [("call", "persistent disk_full"), ("call", "persistent busy")]
+        s.driver.do("release", args[0])
+        same(s.exists(path[len(s.path) + 1:]), False, "whether the released grant exists")
+    s.driver.do("lock", s.at("insist"), None)
+    s.connect()
+    same(s.holder("insist"), None, "the holder after the client was closed")
+
+
+@part
+def a_rejection_after_a_lost_copy_is_confirmed_first(s: Story) -> None:
+    """If an earlier copy of a rejected write got no response, wait for the response to `abandon`.
+    Only `cancelled` and `guard_failed` mean that the write failed; any other is its result."""
+    s.connect(60000)
+    s.driver.do("create", s.at("unsure"), b"", {})
+    s.wire.after_loss, s.wire.losing = [("set", "persistent disk_full")], "set"
+    same(s.driver.do("set", s.at("unsure"), b"x", 0, None), 1, "the result of the lost copy")
+    s.wire.refusals += [("set", "no_quorum"), ("set", "persistent disk_full")]
+    s.driver.fails("disk_full", "set", s.at("unsure"), b"y", 1, None)
+    s.driver.do("set", s.at("unsure"), b"z", 1, None)
+
+
+@part
+def an_abandoned_write_is_not_applied_by_an_older_server(s: Story) -> None:
+    """If the next server lacks the feature `abandon`, send the write with a guard that fails."""
+    s.connect(60000)
+    s.wire.hidden.append("abandon")  # from the next connection on
+    s.wire.refusals.append(("create", "persistent busy"))
+    s.wire.losing = "create"
+    s.driver.fails("busy", "create", s.at("rejected"), b"", {})
+    s.driver.do("set", s.at("node"), b"after", None, None)
+    last = s.asked("create")[-1].options
+    same(["abandon" in last, "guard" in last], [False, True], "`abandon` and `guard` in its copy")
+
+
+@part
+def a_request_that_cannot_be_sent_fails_alone(s: Story) -> None:
+    """Check the size and nesting depth of a request before it gets a `seq`. A server closes the
+    connection on such a request, so every retry would fail."""
+    s.connect(60000)
+    value: Any = 1
+    for _ in range(14):
+        value = [value]
+    s.driver.fails("no_function", "call", "echo.missing", value)
+    s.driver.fails("bad_params", "call", "echo.back", [value])
+    s.driver.fails("too_large", "set", s.at("node"), bytes(1100000), None, None)
+    s.driver.do("set", s.at("node"), b"after", None, None)
+    same(len(s.wire.connections), 1, "the number of connections")
+
+
+def is_lost(s: Story, name: str, cause: str) -> None:
+    same(s.driver.do("lost", s.at(name), 5000), cause, "the cause in the grant's loss signal")
+    same(s.driver.do("held", s.at(name)), False, "`held` of a lost grant")
+
+
+@part
+def a_deleted_grant_is_reported_at_once(s: Story) -> None:
+    """Send `grant.watch` for each grant. On `ephemeral_deleted` with its path and token, make
+    `held` false and signal the loss. `held` is also false after a release."""
+    s.connect(60000)
+    lock, _ = s.driver.do("lock", s.at("deleted"), None)
+    term, token = s.driver.do("lead", s.at("deposed"), "", None)
+    s.driver.do("lock", s.at("released"), None)
+    wait_for(lambda: s.watched_grants() == 3, "the client sends grant.watch for each grant")
+    s.other.write("delete", lock)
+    is_lost(s, "deleted", "no_node")
+    same(s.driver.do("lost", s.at("deposed"), 20), None, "the loss signal of another grant")
+    s.other.write("call", "election.resign", {"path": term, "token": token})
+    is_lost(s, "deposed", "no_node")
+    s.driver.do("release", s.at("deposed"))
+    same(s.driver.do("held", s.at("released")), True, "`held` of a grant that exists")
+    s.wire.hidden.append("ephemeral_deleted")
+    s.driver.do("release", s.at("released"))
+    same(s.driver.do("held", s.at("released")), False, "`held` after the release")
+
+
+@part
+def grants_are_checked_on_each_connection(s: Story) -> None:
+    """Notifications are not repeated, so send `grant.watch` again after each `session.attach`."""
+    s.connect(60000, ["ephemeral_deleted"])
+    missed, _ = s.driver.do("lock", s.at("missed"), None)
+    later, _ = s.driver.do("lock", s.at("later"), None)
+    wait_for(lambda: s.watched_grants() == 2, "the client sends grant.watch for each grant")
+    s.other.write("delete", missed)
+    s.wire.cut()
+    is_lost(s, "missed", "no_node")
+    same(s.driver.do("held", s.at("later")), True, "`held` of a grant that exists")
+    s.wire.hidden.clear()
+    s.other.write("delete", later)
+    is_lost(s, "later", "no_node")
+
+
+@part
+def an_ended_session_is_reported_at_once(s: Story) -> None:
+    """On the notification `session_ended`, end the session and signal the loss of its grants."""
+    s.connect(60000)
+    s.driver.do("lock", s.at("ended"), None)
+    wait_for(s.watched_grants, "the client sends grant.watch")
+    s.wire.hidden.append("ephemeral_deleted")
+    s.other.insist("session.end", s.asked("session.open")[-1].result["id"])
+    is_lost(s, "ended", "session_expired")
+    s.driver.do("release", s.at("ended"))
+
+
+@part
+def features_that_a_server_lacks_are_not_used(s: Story) -> None:
+    """Send `session.ack`, `grant.watch` and `abandon` only if the response to `hello` lists the
+    feature. Without `abandon`, a rejected write must be retried."""
+    s.connect(60000, ["session_ack", "grant_watch", "abandon"])
+    s.driver.do("lock", s.at("older"), None)
+    s.driver.do("call", "echo.back", "x" * 20000)
+    same(s.driver.do("lost", s.at("older"), 300), None, "the loss signal of a grant that exists")
+    s.wire.refusals.append(("set", "persistent busy"))
+    s.driver.do("set", s.at("node"), b"older", None, s.at("older"))
+    same(s.asked("session.ack") + s.asked("grant.watch"), [], "requests that need a feature")
+
+
 def changes(s: Story, name: str, want: List[bytes]) -> None:
     """The next events of the watch over this node are these changes, each once."""
     for data in want:
@@ -260,12 +457,33 @@ def a_watch_that_fell_behind_begins_anew(s: Story) -> None:
     s.write("behind", b"0")
     s.driver.do("watch", s.at("behind"), False)
     next_is(s, "behind", "node", "ready")
-    s.wire.drop_watches(s.read("behind")["zxid"])
+    s.wire.drop_watches(s.read("behind")["zxid"], s.wire.unwatch(s.at("behind")))
     s.write("behind", b"1")
     changes(s, "behind", [b"1"])
     s.wire.refusals.append(("watch", "lagged"))
     s.wire.cut()
     next_is(s, "behind", "lagged", "node", "ready")
+
+
+@part
+def another_watch_does_not_hide_missed_events(s: Story) -> None:
+    """After the notification `lagged`, events of other watches must not advance `since` for the
+    dropped watches, even if those events are already in the read buffer."""
+    s.connect(60000)
+    for name in ("dropped", "other"):
+        s.write(name, b"0")
+        s.driver.do("watch", s.at(name), False)
+        next_is(s, name, "node", "ready")
+    zxid = s.read("other")["zxid"]
+    s.wire.hold()
+    numbers = s.wire.unwatch(s.at("dropped"))
+    s.write("dropped", b"1")
+    s.write("other", b"1")
+    line = s.wire.lines[s.wire.newest()]
+    wait_for(lambda: s.at("other").encode() in (line.held or b""), "the server sends the event")
+    s.wire.drop_watches(zxid, numbers)
+    changes(s, "dropped", [b"1"])
+    changes(s, "other", [b"1"])
 
 
 @part
@@ -348,6 +566,17 @@ def a_server_that_refuses_is_quoted(s: Story) -> None:
     text = s.driver.fails("wrong_cluster", "connect", dict(where, cluster="nobody's"))
     assert "cluster" in text, "the text does not say what is wrong: " + text
     s.driver.fails("tls_required", "connect", dict(where, servers=s.stage.sealed.cluster.servers))
+
+
+@part
+def a_used_up_share_fails_the_connect(s: Story) -> None:
+    """Before a session exists, return a persistent `busy` from `hello` or `session.open`. The error
+    for `hello` follows the notification `closing`, so read until the connection ends."""
+    where = {"servers": s.wire.servers, "session_ms": SESSION_MS, "timeout_ms": 15000}
+    for method in ("hello", "session.open"):
+        s.wire.refusals.append((method, "persistent busy"))
+        text = s.driver.fails("busy", "connect", where)
+        assert CAUSE in text, "the error does not include the server's message: " + text
 
 
 @part

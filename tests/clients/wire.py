@@ -11,9 +11,19 @@ from typing import Any, Callable, Dict, List, Optional, Tuple
 
 from tidelock import Incomplete, pack, unpack
 
-CODES = {"lagged": -21, "no_quorum": -30, "busy": -31, "stopping": -33}
+CODES = {"lagged": -21, "no_quorum": -30, "busy": -31, "stopping": -33, "disk_full": -62}
+CAUSE = "the relay rejects this request"
 LOST = 0xffffffff  # msgid of our own requests
 LATER = {"since": 2, "why": ["later", None]}  # what no client of today knows
+
+
+def rejection(name: str) -> Dict[str, Any]:
+    """The error of this name. The prefix "persistent " sets that detail."""
+    persistent, _, name = name.rpartition(" ")
+    details = {"retry_ms": 20} if name == "busy" else None
+    if persistent:
+        details = {"retry_ms": 20, "persistent": True}
+    return {"code": CODES[name], "name": name, "message": CAUSE, "details": details}
 
 
 class Asked:
@@ -33,7 +43,9 @@ class Wire:
 
     def __init__(self, servers: List[str]) -> None:
         self.asked: List[Asked] = []
-        self.refusals: List[Tuple[str, str]] = []  # method, error
+        self.refusals: List[Tuple[str, str]] = []  # method, error; see rejection()
+        self.after_loss: List[Tuple[str, str]] = []  # become refusals once an answer is lost
+        self.hidden: List[str] = []  # features and notifications that the client does not get
         self.losing = ""  # the method whose next answer is lost
         self.grown = False
         self.silent: Optional[int] = None  # no byte passes this connection, nor its relay
@@ -54,14 +66,24 @@ class Wire:
         for near, _ in list(self.connections.values()):
             close(near)
 
-    def drop_watches(self, zxid: int) -> None:
-        """What a server says to a client that reads too slowly. It is true: they are gone."""
-        numbers = [a.args[1] for a in self.asked if a.method == "watch" and a.answered]
+    def hold(self) -> None:
+        """Keeps the server's messages back until drop_watches()."""
+        self.lines[self.newest()].held = bytearray()
+
+    def unwatch(self, path: str) -> List[int]:
+        """Removes the watches on a path without the client's knowledge."""
+        numbers = {a.args[1] for a in self.asked
+                   if a.method == "watch" and a.answered and a.args[0] == path}
+        for number in numbers:
+            self.lines[self.newest()].far.sendall(pack([0, LOST, "unwatch", [number]]))
+        return sorted(numbers)
+
+    def drop_watches(self, zxid: int, numbers: List[int]) -> None:
+        """Sends `lagged`, as to a client that reads too slowly, and then the held messages."""
         line = self.lines[self.newest()]
-        for number in set(numbers):
-            line.far.sendall(pack([0, LOST, "unwatch", [number]]))
         with line.lock:
-            line.near.sendall(pack([2, "lagged", [zxid, sorted(set(numbers))]]))
+            line.near.sendall(pack([2, "lagged", [zxid, numbers]]) + (line.held or b""))
+            line.held = None
 
     def silence(self) -> None:
         """The server of the newest connection stands still, as if it were suspended."""
@@ -75,22 +97,26 @@ class Wire:
         asked = Asked(connection, message[2], message[3])
         self.asked.append(asked)
         for i, (method, name) in enumerate(self.refusals):
-            if method == asked.method:
+            if method == asked.method and not asked.options.get("abandon"):
                 del self.refusals[i]
-                return asked, {"code": CODES[name], "name": name, "message": "not now",
-                               "details": {"retry_ms": 20} if name == "busy" else None}
+                return asked, rejection(name)
         return asked, None
 
     def loses(self, asked: Asked) -> bool:
         if asked.method != self.losing:
             return False
         self.losing = ""
+        self.refusals += self.after_loss
+        self.after_loss = []
         return True
 
     def told(self, message: List[Any]) -> bytes:
         """What the client gets in place of it: other addresses, and more than it knows."""
         if message[0] == 1 and isinstance(message[3], dict) and "features" in message[3]:
             message[3]["members"] = self.members(message[3]["members"])
+            message[3]["features"] = [f for f in message[3]["features"] if f not in self.hidden]
+        if message[0] == 2 and message[1] in self.hidden:
+            return b""
         if message[0] == 2 and message[1] == "members":
             message[2][0] = self.members(message[2][0])
         if not self.grown:
@@ -142,6 +168,7 @@ class Line:
         self.wire, self.relay, self.number, self.near, self.far = wire, relay, number, near, far
         self.open: Dict[int, Asked] = {}
         self.lost: Optional[Asked] = None
+        self.held: Optional[bytearray] = None
         self.lock = threading.Lock()
         start(self.pump, near, self.from_client)
         start(self.pump, far, self.from_server)
@@ -172,7 +199,11 @@ class Line:
         asked, error = self.wire.request(self.number, message)
         if error:
             with self.lock:
+                if asked.method == "hello":  # as a server does at a user's connection limit
+                    self.near.sendall(pack([2, "closing", [CAUSE]]))
                 self.near.sendall(pack([1, message[1], error, None]))
+            if asked.method == "hello":
+                raise OSError("the connection is rejected")
             return
         self.open[message[1]] = asked
         if self.wire.loses(asked):
@@ -188,7 +219,10 @@ class Line:
                 raise OSError("the answer is lost, and the connection with it")
             asked.error, asked.result, asked.answered = message[2], message[3], True
         with self.lock:
-            self.near.sendall(self.wire.told(message))
+            if self.held is None:
+                self.near.sendall(self.wire.told(message))
+            else:
+                self.held += self.wire.told(message)
 
 
 def start(function: Callable[..., None], *args: Any) -> None:

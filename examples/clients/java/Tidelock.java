@@ -23,6 +23,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
@@ -31,7 +32,8 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.function.Supplier;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
 import java.util.regex.Pattern;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
@@ -53,7 +55,7 @@ import javax.net.ssl.TrustManagerFactory;
  * everything that was written before. When no server was reached for the session's whole time, the client is
  * over: what it held is free, everything fails with session_expired, and the program makes another one.
  * Threads may share a client. One that is interrupted gives up waiting: a lock or a lead that is granted later
- * is given back, any other write may still be done.
+ * is given back, any other write may still be done. A write that fails with busy or disk_full had no effect.
  */
 public final class Tidelock implements AutoCloseable {
     /** A refusal. The name is for programs, such as no_node; details hold the "value" of a recipe. */
@@ -66,6 +68,15 @@ public final class Tidelock implements AutoCloseable {
             super(message.startsWith(name) ? message : name + ": " + message);
             this.name = name;
             this.details = details == null ? Map.of() : map(details);
+        }
+
+        private boolean isRetryable() {
+            return AGAIN.contains(name) || ELSEWHERE.contains(name);
+        }
+
+        /** Whether a retry can succeed, on this server or on another. */
+        private boolean isTemporary() {
+            return isRetryable() && !Boolean.TRUE.equals(details.get("persistent"));
         }
     }
 
@@ -83,6 +94,7 @@ public final class Tidelock implements AutoCloseable {
         public final String path;
         public final long token;
         private final String back;
+        private final CompletableFuture<Refusal> ended = new CompletableFuture<>(); // null: released
 
         private Grant(Object grant, String back) {
             this.path = (String) map(grant).get("path");
@@ -95,22 +107,60 @@ public final class Tidelock implements AutoCloseable {
             return Map.of("guard", List.of(List.of(path, token)));
         }
 
-        /** False once the session may be over, by this machine's clock. */
+        /** False once it is released or lost, or the session may be over by this machine's clock. */
         public boolean held() {
-            return over == null && System.nanoTime() - until < 0;
+            return !ended.isDone() && System.nanoTime() - until < 0;
         }
 
-        /** Gives it back. When the session is over it is free by itself. */
+        /**
+         * Runs the callback once on another thread when the grant is lost, or at once if it is already lost. The
+         * callback does not run after this client has released the grant or was closed.
+         */
+        public void onLost(Runnable callback) {
+            ended.thenAccept(error -> {
+                if (error != null) threads.execute(callback);
+            });
+        }
+
+        /** Why the grant was lost: no_node if its node was deleted, or session_expired. Otherwise null. */
+        public Refusal error() {
+            return ended.getNow(null);
+        }
+
+        /** Gives it back, also on an interrupted thread. When the session is over it is free by itself. */
         @Override
         public void close() {
-            if (held()) call(back, Map.of("path", path, "token", token));
+            drop(null); // before another client can acquire it
+            try {
+                start("call", List.of(back, Map.of("path", path, "token", token)), Map.of()).outcome.join();
+            } catch (CompletionException e) {
+                if (over == null) throw forCaller(e.getCause());
+            }
+        }
+
+        private void drop(Refusal error) {
+            ended.complete(error);
+            grants.remove(this);
+        }
+
+        private Refusal deleted() {
+            return new Refusal("no_node", "the grant " + path + " was deleted", null);
+        }
+
+        /** Checks that the node exists, and subscribes the connection to its deletion. */
+        private void check() {
+            try {
+                if (Boolean.FALSE.equals(read("grant.watch", id, path, token).get("held"))) drop(deleted());
+            } catch (Refusal e) {
+                drop(e);
+            }
         }
     }
 
     /** A queue of events, none left out. */
     public final class Watch implements AutoCloseable {
         private final String path;
-        private final long number = numbers++;
+        private final long number = numbers.incrementAndGet();
         private volatile long since; // everything up to this zxid was told; 0: not even all that stands there
         private volatile boolean told;
         private volatile Link armed; // there it is
@@ -125,8 +175,9 @@ public final class Tidelock implements AutoCloseable {
         public Event next(Duration wait) throws InterruptedException {
             for (long late = System.nanoTime() + wait.toNanos(); ;) {
                 var event = events.poll(Math.min(late - System.nanoTime(), 50_000_000), TimeUnit.NANOSECONDS);
-                if (event != null || System.nanoTime() - late >= 0) return event;
-                if (end != null) throw end;
+                if (event != null) return event;
+                if (end != null && events.isEmpty()) throw end;
+                if (System.nanoTime() - late >= 0) return null;
             }
         }
 
@@ -140,6 +191,19 @@ public final class Tidelock implements AutoCloseable {
     private static final Set<String> AGAIN = Set.of("busy", "pending"); // the same server will do it later
     private static final Set<String> ELSEWHERE =
             Set.of("no_quorum", "stopping", "disk_full", "closed", "not_attached");
+    // How long a write is retried after these rejections.
+    private static final Map<String, Long> RETRY_MS = Map.of("busy", 10_000L, "disk_full", 5_000L);
+    // The client's own requests, which are retried even after a persistent rejection.
+    private static final Set<String> UPKEEP =
+            Set.of("session.renew", "session.close", "session.ack", "call.cancel", "grant.watch", "unwatch");
+    // These methods are skipped if the server lacks the feature.
+    private static final Map<String, String> NEEDS =
+            Map.of("session.ack", "session_ack", "grant.watch", "grant_watch");
+    // Limits for the results that no write has acknowledged. The overhead also limits their number.
+    private static final int ACK_SOON_BYTES = 8 << 10, ACK_NOW_BYTES = 1 << 20, RESULT_OVERHEAD_BYTES = 128;
+    private static final int ACK_EXCEPT_MAX = 8192;
+    private static final int REQUEST_BYTES_MAX = (1 << 20) + 3072; // leaves room for the session's options
+    private static final int DEPTH_MAX = 16;
     private static final Pattern ADDRESS = Pattern.compile("(\\[[^\\]]+\\]|[^:\\[\\]]+)(?::(\\d{1,5}))?");
     private static final String ROLE = "tidelock:server:"; // in certificates, before the cluster's name
 
@@ -160,7 +224,12 @@ public final class Tidelock implements AutoCloseable {
     private volatile String trouble = "no server was tried";
     private Object secret;
     private Link link; // once the session is attached there
-    private long seq, numbers = 1;
+    private long seq;
+    private long newest, unacked; // the highest seq with a result; unacknowledged bytes of results
+    private boolean ackDue;
+    private volatile boolean closing;
+    private final AtomicLong numbers = new AtomicLong();
+    private final Set<Grant> grants = ConcurrentHashMap.newKeySet(); // those still held
     private final TreeSet<Long> open = new TreeSet<>(); // the numbers of writes without an answer
     private final Map<Long, Watch> watches = new ConcurrentHashMap<>();
 
@@ -191,6 +260,7 @@ public final class Tidelock implements AutoCloseable {
         client.threads.execute(client::live);
         client.linked();
         client.threads.execute(client::keep);
+        client.threads.execute(client::awaitDeadline);
         return client;
     }
 
@@ -255,7 +325,14 @@ public final class Tidelock implements AutoCloseable {
 
     private Grant grant(String function, Map<String, Object> args, String back, Duration wait) {
         Map<String, Object> limit = wait == null ? Map.of() : Map.of("timeout_ms", Math.max(1, wait.toMillis()));
-        return new Grant(write("call", List.of(function, args), limit, back).get("value"), back);
+        var grant = new Grant(write("call", List.of(function, args), limit, back).get("value"), back);
+        synchronized (this) {
+            if (System.nanoTime() - until >= 0) expire(); // the process was paused after the response arrived
+            if (over != null) throw forCaller(over);
+            grants.add(grant);
+        }
+        threads.execute(grant::check);
+        return grant;
     }
 
     /** What stands there, then each change; with recursive of all nodes below it, too. */
@@ -268,7 +345,8 @@ public final class Tidelock implements AutoCloseable {
 
     /** Asks any method that changes nothing: stat, tree, query, ... Options are a map behind the arguments. */
     public Map<String, Object> read(String method, Object... params) {
-        return ask(method, 0, () -> listOf(params)).result;
+        checkRequest(method, listOf(params));
+        return ask(method, null, link -> listOf(params)).result;
     }
 
     /** Asks any method that takes a session: multi, touch, delete_tree, copy, ... */
@@ -282,14 +360,11 @@ public final class Tidelock implements AutoCloseable {
     /** Ends the session: what it held is free at once. */
     @Override
     public void close() {
-        var closed = CompletableFuture.runAsync(() -> read("session.close", id), threads);
-        try {
-            closed.get(3, TimeUnit.SECONDS);
-        } catch (ExecutionException | TimeoutException e) {
-            // It expires by itself.
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
+        closing = true;
+        for (var grant : grants) grant.drop(null);
+        // This wait ignores interrupts. Without a response the session expires by itself.
+        CompletableFuture.runAsync(() -> read("session.close", id), threads)
+                .orTimeout(3, TimeUnit.SECONDS).exceptionally(e -> null).join();
         end(new Refusal("closed", "this client was closed", null));
     }
 
@@ -299,18 +374,26 @@ public final class Tidelock implements AutoCloseable {
      * Asks until there is an answer. A write is done once all the same: its number, seq, stays. On each
      * connection writes go in the order of seq, for a read between them waits for all that came before it.
      */
-    private Answer ask(String method, long number, Supplier<List<?>> params) {
+    private Answer ask(String method, Write write, Function<Link, List<?>> params) {
+        var number = write == null ? 0 : write.number;
         while (true) {
             var link = linked(number);
+            if (NEEDS.containsKey(method) && !link.features.contains(NEEDS.get(method))) {
+                return new Answer(Map.of(), link);
+            }
             try {
-                var answer = link.send(method, params.get());
+                var answer = link.send(method, params.apply(link));
                 passed(link, number);
+                if (write != null && write.withdrawn) write.cancel();
                 return new Answer(link.await(answer, Long.MAX_VALUE), link);
             } catch (Refusal e) {
-                if (ELSEWHERE.contains(e.name)) lose(link, e);
-                else if (!AGAIN.contains(e.name)) throw e;
-                else pause(20 + ThreadLocalRandom.current().nextInt(180));
+                var insists = e.isRetryable() && (write != null || UPKEEP.contains(method));
+                if (!insists && !e.isTemporary()) throw e;
+                if (write != null && rejected(write, link, e)) continue;
+                if (AGAIN.contains(e.name) || !e.isTemporary()) pause(20 + ThreadLocalRandom.current().nextInt(180));
+                else lose(link, new IOException(e.getMessage())); // the other requests were not rejected
             } catch (IOException e) {
+                if (write != null) write.unsure = true;
                 lose(link, e);
             }
         }
@@ -323,55 +406,169 @@ public final class Tidelock implements AutoCloseable {
         if (link != null && link.unsent.remove(number)) notifyAll();
     }
 
+    /** A write from its first copy to its final response, which the caller may not wait for. */
+    private final class Write {
+        private final long number;
+        private final String method, function;
+        private final List<?> args;
+        private final Map<String, Object> options;
+        private final long began = System.nanoTime();
+        private final CompletableFuture<Map<String, Object>> outcome = new CompletableFuture<>();
+        private Long rejectedAt;
+        private boolean unsure; // a copy without a response may still take effect
+        private volatile boolean withdrawn;
+        private Refusal abandoned; // the rejection that ended the retries
+
+        Write(long number, String method, List<?> args, Map<String, Object> options) {
+            this.number = number;
+            this.method = method;
+            this.function = method.equals("call") && !args.isEmpty() ? String.valueOf(args.get(0)) : "";
+            this.args = args;
+            this.options = options;
+        }
+
+        boolean shouldAbandon(Refusal error) {
+            var now = System.nanoTime();
+            if (rejectedAt == null) rejectedAt = now;
+            if (abandoned != null || function.endsWith(".release") || function.endsWith(".resign")) return false;
+            if (method.startsWith("user.")) return false; // these methods lack the option
+            var late = options.get("timeout_ms") instanceof Number limit && limit.longValue() > 0
+                    && TimeUnit.NANOSECONDS.toMillis(now - began) + 200 >= limit.longValue();
+            if (!error.isTemporary() || withdrawn || late) return true;
+            return !function.equals("election.campaign")
+                    && TimeUnit.NANOSECONDS.toMillis(now - rejectedAt) >= RETRY_MS.get(error.name);
+        }
+
+        /** Follows each copy of a withdrawn call: a server ignores a cancellation that is early. */
+        void cancel() {
+            if (method.equals("call")) CompletableFuture.runAsync(() -> read("call.cancel", id, number), threads);
+        }
+    }
+
     /** back is the function that returns what was granted when nobody waits any more. */
     private Map<String, Object> write(String method, List<?> args, Map<String, Object> options, String back) {
-        final long number;
-        synchronized (this) {
-            number = ++seq;
-            open.add(number);
-            if (link != null) link.unsent.add(number);
-        }
-        // In a thread of its own, for its number must get an answer whether or not somebody waits.
-        var work = CompletableFuture.supplyAsync(() -> {
-            try {
-                return ask(method, number, () -> numbered(args, options, number)).result;
-            } catch (Refusal e) {
-                if (e.name.equals("session_expired")) end(e);
-                throw e;
-            } finally {
-                synchronized (this) {
-                    open.remove(number);
-                    passed(link, number); // the answer came on the connection before
-                }
-            }
-        }, threads);
+        var write = start(method, args, options);
         try {
-            return work.get();
+            return write.outcome.get();
         } catch (ExecutionException e) {
-            if (e.getCause() instanceof Refusal r) throw new Refusal(r.name, r.getMessage(), r.details);
-            throw new IllegalStateException(e.getCause());
+            throw forCaller(e.getCause());
         } catch (InterruptedException e) {
-            if (method.equals("call")) threads.execute(() -> withdraw(number, work, back));
+            write.withdrawn = true;
+            write.cancel();
+            if (back != null) write.outcome.thenAcceptAsync(late -> call(back, late.get("value")), threads);
             Thread.currentThread().interrupt();
             throw new Refusal("interrupted", "this thread was interrupted", null);
         }
     }
 
-    private synchronized List<?> numbered(List<?> args, Map<String, Object> options, long number) {
-        var all = new HashMap<>(options);
-        all.putAll(Map.of("session", id, "seq", number, "ack", open.first() - 1)); // all below it have answers
+    /** Copies another thread's exception, so that it has the caller's stack trace. */
+    private static RuntimeException forCaller(Throwable cause) {
+        if (cause instanceof Refusal r) return new Refusal(r.name, r.getMessage(), r.details);
+        return new IllegalStateException(cause);
+    }
+
+    private Write start(String method, List<?> args, Map<String, Object> options) {
+        checkRequest(method, paramsOf(args, options));
+        final Write write;
+        synchronized (this) {
+            write = new Write(++seq, method, args, options);
+            open.add(write.number);
+            if (link != null) link.unsent.add(write.number);
+        }
+        // In a thread of its own, for its number must get an answer whether or not somebody waits.
+        threads.execute(() -> complete(write));
+        return write;
+    }
+
+    private void complete(Write write) {
+        try {
+            var result = ask(write.method, write, link -> numbered(write, link)).result;
+            done(write.number, pack(result).length);
+            write.outcome.complete(result);
+        } catch (Refusal e) {
+            done(write.number, pack(e.details).length);
+            if (e.name.equals("session_expired")) end(e);
+            var confirmed = write.abandoned != null && Set.of("cancelled", "guard_failed").contains(e.name);
+            write.outcome.completeExceptionally(confirmed ? write.abandoned : e);
+        } catch (RuntimeException e) {
+            done(write.number, 0);
+            write.outcome.completeExceptionally(e);
+        }
+    }
+
+    /** Returns the parameters of the write's next copy. */
+    private synchronized List<?> numbered(Write write, Link to) {
+        if (open.first() > newest) unacked = 0;
+        var all = new HashMap<>(write.options);
+        all.putAll(Map.of("session", id, "seq", write.number, "ack", open.first() - 1)); // all below it have answers
+        if (write.abandoned != null && to.features.contains("abandon")) {
+            all.put("abandon", true);
+        } else if (write.abandoned != null) { // on an older server, a guard that cannot hold has the same effect
+            all.put("guard", List.of(List.of("/", Long.MAX_VALUE)));
+        }
+        return paramsOf(write.args, all);
+    }
+
+    private static List<?> paramsOf(List<?> args, Map<String, Object> options) {
         var params = new ArrayList<Object>(args);
-        params.add(all);
+        params.add(options);
         return params;
     }
 
-    private void withdraw(long number, CompletableFuture<Map<String, Object>> work, String back) {
-        try {
-            read("call.cancel", id, number);
-        } catch (Refusal e) {
-            // It has ended.
+    /** Prepares the write's next copy. Returns true if the write is abandoned from now on. */
+    private synchronized boolean rejected(Write write, Link from, Refusal error) {
+        from.unsent.add(write.number);
+        if (!RETRY_MS.containsKey(error.name)) {
+            write.unsure = true;
+        } else if (from.features.contains("abandon") && write.shouldAbandon(error)) {
+            write.abandoned = error;
+            // After a lost copy, only the final response shows what happened.
+            if (!write.unsure) write.outcome.completeExceptionally(error);
+            return true;
         }
-        if (back != null) work.thenAccept(late -> call(back, late.get("value")));
+        return false;
+    }
+
+    private synchronized void done(long number, int resultBytes) {
+        open.remove(number);
+        passed(link, number); // the answer came on the connection before
+        newest = Math.max(newest, number);
+        unacked += RESULT_OVERHEAD_BYTES + resultBytes;
+        if (unacked >= ACK_NOW_BYTES) {
+            acknowledge();
+        } else if (unacked >= ACK_SOON_BYTES && !ackDue) {
+            ackDue = true;
+            threads.execute(() -> {
+                pause(100); // the next write usually makes a separate request unnecessary
+                acknowledge();
+            });
+        }
+    }
+
+    /** Lets the servers drop the results that follow a waiting call or the last write. */
+    private synchronized void acknowledge() {
+        ackDue = false;
+        if (unacked < ACK_SOON_BYTES) return;
+        unacked = 0;
+        var waiting = new ArrayList<>(open.headSet(newest));
+        var through = waiting.size() > ACK_EXCEPT_MAX ? waiting.get(ACK_EXCEPT_MAX) - 1 : newest;
+        var except = waiting.subList(0, Math.min(waiting.size(), ACK_EXCEPT_MAX));
+        CompletableFuture.runAsync(() -> read("session.ack", id, through, except), threads);
+    }
+
+    /** Rejects a request that cannot be sent, which would otherwise be retried forever. */
+    private static void checkRequest(String method, List<?> params) {
+        var message = List.of(0, 0, method, params);
+        if (isTooDeep(message, DEPTH_MAX)) {
+            throw new Refusal("bad_params", "the request is nested more than " + DEPTH_MAX + " levels deep", null);
+        }
+        if (pack(message).length > REQUEST_BYTES_MAX) throw new Refusal("too_large", "the request exceeds 1 MiB", null);
+    }
+
+    private static boolean isTooDeep(Object value, int levels) {
+        if (value instanceof Map<?, ?> members) return isTooDeep(members.values(), levels);
+        return value instanceof Collection<?> values
+                && values.stream().anyMatch(inner -> levels == 0 || isTooDeep(inner, levels - 1));
     }
 
     /** Arms the watch on each connection: behind what was told, or from the beginning. */
@@ -379,7 +576,7 @@ public final class Tidelock implements AutoCloseable {
         while (watch.end == null) {
             if (watch.told && watch.since == 0) watch.events.add(new Event("lagged", watch.path, null, 0));
             try {
-                var armed = ask("watch", 0, () -> List.of(watch.path, watch.number, watch.since == 0
+                var armed = ask("watch", null, link -> List.of(watch.path, watch.number, watch.since == 0
                         ? Map.of("value", true, "recursive", recursive, "snapshot", true)
                         : Map.of("value", true, "recursive", recursive, "since", watch.since)));
                 watch.armed = armed.from;
@@ -394,7 +591,16 @@ public final class Tidelock implements AutoCloseable {
     /** What a server says unasked; what a later one may add is passed over. */
     private void told(Link from, String what, List<?> params) {
         if (what.equals("members")) learn(params.get(0));
-        if (what.equals("closing")) lose(from, new IOException((String) params.get(0))); // it says why
+        if (what.equals("closing")) from.farewell = (String) params.get(0); // the error for hello may still follow
+        if (what.equals("session_ended") && params.get(0).equals(id) && !closing) {
+            end(new Refusal("session_expired", "the server ended the session", null));
+        }
+        if (what.equals("ephemeral_deleted") && params.get(0).equals(id)) { // [session, path, token, by_owner]
+            for (var grant : grants) {
+                if (!params.get(1).equals(grant.path) || !params.get(2).equals(grant.token)) continue;
+                grant.drop(params.get(3).equals(true) ? null : grant.deleted());
+            }
+        }
         if (what.equals("lagged")) lose(from, new IOException("this client was too slow")); // watches go on then
         var watch = what.equals("nodes") ? watches.get(params.get(1)) : null;
         if (watch != null) {
@@ -516,8 +722,22 @@ public final class Tidelock implements AutoCloseable {
     private synchronized void end(Refusal why) {
         if (over == null) over = why;
         for (var watch : watches.values()) watch.end = over;
+        for (var grant : grants) grant.drop(over);
         if (link != null) link.close(over);
         notifyAll();
+    }
+
+    private void expire() {
+        end(new Refusal("session_expired", "no server was reached: " + trouble, null));
+    }
+
+    /** Ends the session at its local deadline, even if a connection is open. */
+    private void awaitDeadline() {
+        while (over == null) {
+            var left = until - System.nanoTime();
+            if (left <= 0) expire();
+            else pause(TimeUnit.NANOSECONDS.toMillis(left) + 1);
+        }
     }
 
     /** Makes one connection after the other until the client is over. */
@@ -531,6 +751,7 @@ public final class Tidelock implements AutoCloseable {
                 synchronized (this) {
                     made.unsent.addAll(open);
                     link = made;
+                    for (var grant : grants) threads.execute(grant::check);
                     notifyAll();
                 }
                 var why = made.lost.join();
@@ -539,7 +760,7 @@ public final class Tidelock implements AutoCloseable {
             } catch (Refusal e) {
                 trouble = address + ": " + e.getMessage();
                 // What is refused before there is a session would be refused for ever.
-                if (id == 0 && !AGAIN.contains(e.name) && !ELSEWHERE.contains(e.name)) end(e);
+                if (id == 0 && !e.isTemporary()) end(e);
             } catch (IOException | RuntimeException e) {
                 trouble = address + ": " + e.getMessage();
                 if (id == 0 && e instanceof SSLException) end(new Refusal("unreachable", trouble, null));
@@ -579,6 +800,7 @@ public final class Tidelock implements AutoCloseable {
             if (key != null) options.put("key", key); // never in the clear: there is a CA, too
             var hello = made.ask("hello", List.of(2, options), limit);
             cluster = (String) hello.get("cluster"); // from now on this one and no other
+            made.features = list(hello.getOrDefault("features", List.of()));
             learn(hello.get("members"));
             var sent = System.nanoTime();
             if (id == 0) {
@@ -651,6 +873,8 @@ public final class Tidelock implements AutoCloseable {
         private final CompletableFuture<Exception> lost = new CompletableFuture<>();
         private final TreeSet<Long> unsent = new TreeSet<>(); // writes that have to be sent here
         private long msgid;
+        private List<?> features;
+        private String farewell; // the reason in a closing notification
 
         Link(Socket socket, Socket plain) {
             this.socket = socket;
@@ -692,6 +916,7 @@ public final class Tidelock implements AutoCloseable {
                 var in = new DataInputStream(new BufferedInputStream(socket.getInputStream(), 1 << 16));
                 while (true) {
                     var message = list(unpack(in));
+                    if (lost.isDone()) return; // buffered events after lagged would hide the gap
                     if (message.get(0).equals(2L)) {
                         told(this, (String) message.get(1), list(message.get(2)));
                         continue;
@@ -707,7 +932,7 @@ public final class Tidelock implements AutoCloseable {
                     }
                 }
             } catch (IOException | RuntimeException e) {
-                close(e);
+                close(farewell == null ? e : new IOException(farewell));
             }
         }
 

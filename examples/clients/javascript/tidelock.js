@@ -16,6 +16,7 @@
  * and the program makes another one.
  *
  * Every failure is a `TidelockError`; its `code` is the name that the server gave it, such as `no_node`.
+ * A write that fails with `busy` or `disk_full` had no effect.
  */
 'use strict'
 
@@ -25,6 +26,15 @@ const tls = require('tls')
 
 const AGAIN = ['busy', 'pending'] // the same server will do it later
 const ELSEWHERE = ['no_quorum', 'stopping', 'disk_full', 'closed', 'not_attached']
+const RETRY_MS = { busy: 10000, disk_full: 5000 } // how long a write is retried after these rejections
+// The client's own requests, which are retried even after a persistent rejection.
+const UPKEEP = ['session.renew', 'session.close', 'session.ack', 'call.cancel', 'grant.watch', 'unwatch']
+const NEEDS = { 'session.ack': 'session_ack', 'grant.watch': 'grant_watch' } // skipped without the feature
+// Limits for the results that no write has acknowledged. The overhead also limits their number.
+const [ACK_SOON_BYTES, ACK_NOW_BYTES, RESULT_OVERHEAD_BYTES] = [8 << 10, 1 << 20, 128]
+const ACK_EXCEPT_MAX = 8192
+const REQUEST_BYTES_MAX = (1 << 20) + 3072 // leaves room for the session's options
+const DEPTH_MAX = 16
 const ADDRESS = /^(?:unix:.+|(\[[^\]]+\]|[^:[\]]+)(?::(\d+))?)$/
 const ROLE = 'URI:tidelock:server:' // in certificates of `tidelock cert new`, before the cluster
 
@@ -43,6 +53,12 @@ class TidelockError extends Error {
     this.details = details || {}
   }
 }
+
+const isRetryable = e => AGAIN.includes(e.code) || ELSEWHERE.includes(e.code)
+/** Whether a retry can succeed, on this server or on another. */
+const isTemporary = e => isRetryable(e) && !e.details.persistent
+const deleted = path => new TidelockError('no_node', `the grant ${path} was deleted`)
+const released = path => new TidelockError('released', `this client released the grant ${path}`)
 
 // --- MessagePack. Integers beyond 2^53 are BigInts, binary data are Buffers. ---
 
@@ -123,6 +139,26 @@ function unpack (data, at = 0) {
   return [Object.fromEntries(values.flatMap((v, i) => i % 2 ? [] : [[v, values[i + 1]]])), at]
 }
 
+function isTooDeep (value, levels) {
+  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return false
+  return Object.values(value).some(inner => levels === 0 || isTooDeep(inner, levels - 1))
+}
+
+/** Rejects a request that cannot be sent, which would otherwise be retried forever. */
+function checkRequest (method, args, options) {
+  const message = [0, 0, method, [...args, options]]
+  if (isTooDeep(message, DEPTH_MAX)) {
+    throw new TidelockError('bad_params', `the request is nested more than ${DEPTH_MAX} levels deep`)
+  }
+  let size
+  try {
+    size = pack(message).length
+  } catch (e) {
+    throw new TidelockError('bad_params', `the request cannot be encoded: ${e.message}`)
+  }
+  if (size > REQUEST_BYTES_MAX) throw new TidelockError('too_large', 'the request exceeds 1 MiB')
+}
+
 /** { cluster, servers, key, ca }: lines `name = value`, then the CA. */
 function readAccess (file) {
   const text = file ? fs.readFileSync(file, 'utf8') : ''
@@ -136,11 +172,11 @@ function readAccess (file) {
 class Link {
   /** `told` gets what the server says without being asked. */
   constructor (socket, told) {
-    Object.assign(this, { socket, waiting: new Map(), msgid: 0, why: null })
+    Object.assign(this, { socket, waiting: new Map(), msgid: 0, why: null, features: [] })
     this.lost = new Promise(resolve => { this.gone = resolve })
     let rest = Buffer.alloc(0)
-    socket.on('error', e => this.close(e))
-    socket.on('close', () => this.close(new Error('the server closed the connection')))
+    socket.on('error', e => this.close(this.farewell ?? e))
+    socket.on('close', () => this.close(this.farewell ?? new Error('the server closed the connection')))
     socket.on('data', data => {
       rest = rest.length ? Buffer.concat([rest, data]) : data
       try {
@@ -178,6 +214,40 @@ class Link {
     this.socket.destroy()
     for (const { reject } of this.waiting.values()) reject(why)
     this.gone()
+  }
+}
+
+/** A write from its first copy to its final response, which the caller may not wait for. */
+class Write {
+  constructor (seq, method, args, options) {
+    Object.assign(this, { seq, method, options, rejectedAt: Infinity, withdrawn: false })
+    this.name = method === 'call' ? String(args[0]) : ''
+    this.deadline = now() + (Number(options.timeout_ms) || Infinity)
+    this.unsure = false // a copy without a response may still take effect
+    this.abandoned = null // the rejection that ended the retries
+    this.outcome = new Promise((resolve, reject) => Object.assign(this, { resolve, reject }))
+  }
+
+  shouldAbandon (error) {
+    this.rejectedAt = Math.min(this.rejectedAt, now())
+    if (this.abandoned || /\.(release|resign)$/.test(this.name)) return false
+    if (this.method.startsWith('user.')) return false // these methods lack the option
+    if (error.details.persistent || this.withdrawn || now() + 200 >= this.deadline) return true
+    return this.name !== 'election.campaign' && now() - this.rejectedAt >= RETRY_MS[error.code]
+  }
+
+  /** Records a copy that failed. Returns true if the write is abandoned from now on. */
+  failed (link, error) {
+    if (!RETRY_MS[error.code]) {
+      this.unsure = true
+    } else if (link.features.includes('abandon') && this.shouldAbandon(error)) {
+      this.abandoned = error
+      // After a lost copy, only the final response shows what happened. The delay lets the
+      // abandoning copy precede the caller's next write.
+      if (!this.unsure) setImmediate(this.reject, error)
+      return true
+    }
+    return false
   }
 }
 
@@ -228,18 +298,28 @@ class Watch {
 /**
  * What this client holds: a lock, or the lead. As the `guard` of a write it makes sure that nobody
  * else has got it since. Its `token` is higher than that of any holder before.
+ *
+ * `signal` is aborted when the grant ends. The code of its reason is `no_node` if the grant's node was
+ * deleted, `session_expired`, or `released` if this client released it or was closed.
  */
 class Grant {
   constructor (client, { path, token }, back) {
-    Object.assign(this, { client, path, token, back })
+    const controller = new AbortController()
+    Object.assign(this, { client, path, token, back, signal: controller.signal })
+    client._hold(this, controller)
   }
 
-  /** False once the session may be over, by this machine's clock. */
-  get held () { return !this.client.over && now() < this.client.until }
+  /** False once it is released or lost, or the session may be over by this machine's clock. */
+  get held () { return !this.signal.aborted && now() < this.client.until }
 
   /** Gives it back. When the session is over it is free by itself. */
   async release () {
-    if (this.held) await this.client.call(this.back, { path: this.path, token: this.token })
+    this.client._drop(this, released(this.path)) // before another client can acquire it
+    try {
+      await this.client.call(this.back, { path: this.path, token: this.token })
+    } catch (e) {
+      if (!this.client.over) throw e
+    }
   }
 }
 
@@ -285,6 +365,9 @@ class Client {
     this.until = 0 // the session lives at least so long
     this.seq = 0
     this.open = new Set() // the numbers of writes without an answer, lowest first
+    this.answered = 0 // the highest seq with a result
+    this.unacked = 0 // bytes of results
+    this.grants = new Map() // those still held, with their AbortControllers
     this.watches = new Map() // by their numbers
     this.numbers = 0
     this.link = null // once the session is attached there
@@ -327,13 +410,14 @@ class Client {
   async call (name, args, { wait, signal, ...options } = {}, back = null) {
     signal?.throwIfAborted()
     if (wait !== undefined) options.timeout_ms = Math.max(1, Math.ceil(wait))
-    const answer = this.write('call', [name, args], options)
-    const seq = this.seq
+    const write = this._write('call', [name, args], options)
+    const answer = write.outcome
     if (!signal) return (await answer).value
     return new Promise((resolve, reject) => {
       const withdraw = () => {
         reject(signal.reason)
-        this.read('call.cancel', [this.id, seq]).catch(() => {})
+        write.withdrawn = true
+        this._cancel(write)
         answer.then(late => back && this.call(back, late.value)).catch(() => {})
       }
       signal.addEventListener('abort', withdraw, { once: true })
@@ -385,28 +469,18 @@ class Client {
   }
 
   /** Asks any method that changes nothing: stat, tree, query, ... */
-  read (method, args, options) { return this._ask(method, args, () => options) }
+  async read (method, args, options) {
+    checkRequest(method, args, options)
+    return this._ask(method, args, () => options)
+  }
 
   /** Asks any method that takes a session: multi, touch, delete_tree, copy, ... */
-  async write (method, args, { guard, ...options } = {}) {
-    const seq = ++this.seq
-    this.open.add(seq)
-    if (guard) options.guard = [[guard.path, guard.token]]
-    try {
-      return await this._ask(method, args, () => {
-        const [lowest] = this.open // all answers below it have come
-        return { ...options, session: this.id, seq, ack: lowest - 1 }
-      })
-    } catch (e) {
-      if (e.code === 'session_expired') this._end(e)
-      throw e
-    } finally {
-      this.open.delete(seq)
-    }
-  }
+  async write (method, args, options) { return this._write(method, args, options).outcome }
 
   /** Ends the session: what it held is free at once. */
   async close () {
+    this.closing = true
+    for (const grant of this.grants.keys()) this._drop(grant, released(grant.path))
     const closed = this.read('session.close', [this.id]).catch(() => {})
     await Promise.race([closed, sleep(3000, true)]) // else it expires by itself
     this._end(new TidelockError('closed', 'this client was closed'))
@@ -415,17 +489,93 @@ class Client {
   // --- requests and watches go from connection to connection ---
 
   /** Asks until there is an answer. A write is done once all the same: its `seq` stays. */
-  async _ask (method, args, options) {
+  async _ask (method, args, options, write) {
     while (true) {
       const link = await this._linked()
+      if (NEEDS[method] && !link.features.includes(NEEDS[method])) return null
       try {
-        return await link.ask(method, args, options())
+        const answer = link.ask(method, args, options(link))
+        if (write?.withdrawn) this._cancel(write)
+        return await answer
       } catch (e) {
-        if (AGAIN.includes(e.code)) await sleep(e.details.retry_ms || 20 + Math.random() * 180)
-        else if (ELSEWHERE.includes(e.code)) link.close(e)
-        else if (e instanceof TidelockError) throw e // any other error: the connection was lost
+        const lost = !(e instanceof TidelockError)
+        const insists = isRetryable(e) && (write || UPKEEP.includes(method))
+        if (!lost && !insists && !isTemporary(e)) throw e
+        if (write?.failed(link, e) || lost) continue
+        if (AGAIN.includes(e.code) || !isTemporary(e)) await sleep(e.details.retry_ms || 20 + Math.random() * 180)
+        else link.close(new Error(e.message)) // the other requests were not rejected
       }
     }
+  }
+
+  _write (method, args, { guard, ...options } = {}) {
+    if (guard) options.guard = [[guard.path, guard.token]]
+    checkRequest(method, args, options)
+    const write = new Write(++this.seq, method, args, options)
+    this.open.add(write.seq)
+    this._ask(method, args, link => this._numbered(write, link), write).then(result => {
+      this._done(write.seq, result)
+      write.resolve(result)
+    }, e => {
+      this._done(write.seq, e.details)
+      if (e.code === 'session_expired') this._end(e)
+      write.reject((['cancelled', 'guard_failed'].includes(e.code) && write.abandoned) || e)
+    })
+    return write
+  }
+
+  /** The options of the write's next copy. */
+  _numbered (write, link) {
+    const [lowest] = this.open // all answers below it have come
+    if (lowest > this.answered) this.unacked = 0
+    const options = { ...write.options, session: this.id, seq: write.seq, ack: lowest - 1 }
+    if (!write.abandoned) return options
+    if (link.features.includes('abandon')) return { ...options, abandon: true }
+    // On an older server, a guard that cannot hold has the same effect.
+    return { ...options, guard: [['/', 2n ** 63n - 1n]] }
+  }
+
+  /** Follows each copy of a withdrawn call: a server ignores a cancellation that is early. */
+  _cancel (write) { this.read('call.cancel', [this.id, write.seq]).catch(() => {}) }
+
+  _done (seq, result) {
+    this.open.delete(seq)
+    this.answered = Math.max(this.answered, seq)
+    this.unacked += RESULT_OVERHEAD_BYTES + pack(result).length
+    if (this.unacked >= ACK_NOW_BYTES) this._acknowledge()
+    // The next write usually makes a separate request unnecessary.
+    if (this.unacked >= ACK_SOON_BYTES) this.ackTimer ||= setTimeout(() => this._acknowledge(), 100).unref()
+  }
+
+  /** Lets the servers drop the results that follow a waiting call or the last write. */
+  _acknowledge () {
+    clearTimeout(this.ackTimer)
+    this.ackTimer = null
+    if (this.unacked < ACK_SOON_BYTES) return
+    this.unacked = 0
+    const waiting = [...this.open].filter(seq => seq < this.answered)
+    const through = waiting.length > ACK_EXCEPT_MAX ? waiting[ACK_EXCEPT_MAX] - 1 : this.answered
+    this.read('session.ack', [this.id, through, waiting.slice(0, ACK_EXCEPT_MAX)]).catch(() => {})
+  }
+
+  _hold (grant, controller) {
+    if (now() >= this.until) this._expire() // the process was paused after the response arrived
+    if (this.over) throw this.over
+    this.grants.set(grant, controller)
+    this._check(grant)
+  }
+
+  /** Checks that the node exists, and subscribes this connection to its deletion. */
+  _check (grant) {
+    this.read('grant.watch', [this.id, grant.path, grant.token]).then(state => {
+      if (state && !state.held) this._drop(grant, deleted(grant.path))
+    }, e => this._drop(grant, e))
+  }
+
+  _drop (grant, reason) {
+    const controller = this.grants.get(grant)
+    this.grants.delete(grant)
+    controller?.abort(reason)
   }
 
   async _follow (number, watch, recursive) {
@@ -445,9 +595,19 @@ class Client {
   }
 
   /** What a server says without being asked; what a later one may add is passed over. */
-  _told (link, what, [zxid, told, nodes, more]) {
+  _told (link, what, params) {
+    if (what === 'session_ended' && params[0] === this.id && !this.closing) {
+      this._end(new TidelockError('session_expired', 'the server ended the session'))
+    }
+    if (what === 'ephemeral_deleted' && params[0] === this.id) {
+      const [, path, token, byOwner] = params
+      for (const grant of this.grants.keys()) {
+        if (grant.token === token && grant.path === path) this._drop(grant, byOwner ? released(path) : deleted(path))
+      }
+    }
+    const [zxid, told, nodes, more] = params
     if (what === 'members') this._learn(zxid)
-    if (what === 'closing') link.close(new Error(zxid)) // it says why
+    if (what === 'closing') link.farewell = new Error(params[0]) // the error for `hello` may still follow
     if (what === 'lagged') link.close(new Error('this client was too slow')) // watches go on elsewhere
     if (what === 'nodes' && this.watches.has(told)) {
       const watch = this.watches.get(told)
@@ -501,12 +661,13 @@ class Client {
         clearTimeout(limit)
         this.link = link
         this._changed()
+        for (const grant of this.grants.keys()) this._check(grant)
         await link.lost
       } catch (e) {
         clearTimeout(limit)
         link.close(e)
         // What is refused before there is a session would be refused for ever, as a bad certificate is.
-        const refused = e instanceof TidelockError && ![...AGAIN, ...ELSEWHERE].includes(e.code)
+        const refused = e instanceof TidelockError && !isTemporary(e)
         if (!this.id && refused) this._end(e)
         if (!this.id && /^[A-Z]+_/.test(e.code)) this._end(new TidelockError('unreachable', e.message))
       }
@@ -536,6 +697,7 @@ class Client {
     const key = link.socket.encrypted ? readAccess(this.access).key : undefined
     const hello = await link.ask('hello', [2], { members: true, cluster: this.cluster, key })
     this.cluster = hello.cluster // from now on this one and no other
+    link.features = hello.features ?? []
     this._learn(hello.members)
     const sent = now()
     if (this.id) {
@@ -567,11 +729,12 @@ class Client {
 
   /** The session lives for its time from when that was sent, and by our own clock no longer. */
   _renewed (sent) {
-    const expired = () => this._end(new TidelockError('session_expired', `no server was reached: ${this.trouble}`))
     clearTimeout(this.deadline)
     this.until = Math.max(this.until, sent + this.timeout)
-    this.deadline = setTimeout(expired, this.until - now())
+    this.deadline = setTimeout(() => this._expire(), this.until - now())
   }
+
+  _expire () { this._end(new TidelockError('session_expired', `no server was reached: ${this.trouble}`)) }
 
   /** Nothing comes after this. */
   _end (error) {
@@ -580,6 +743,7 @@ class Client {
     clearTimeout(this.deadline)
     this.newest?.close(error)
     for (const watch of this.watches.values()) watch.end(error)
+    for (const grant of this.grants.keys()) this._drop(grant, error)
     this._changed()
   }
 }

@@ -13,9 +13,11 @@ no server was reached for the session's whole time, the client is over: what it 
 everything fails with `session_expired`, and the program makes another one. Threads may share a
 client, processes may not. In a program with asyncio call it by `asyncio.to_thread`.
 
-Every failure is an `Error` with the `name` that the server gave it, such as `no_node`.
+Every failure is an `Error` with the `name` that the server gave it, such as `no_node`. A write
+that fails with `busy` or `disk_full` had no effect.
 """
 import asyncio
+import bisect
 import contextlib
 import math
 import os
@@ -28,7 +30,7 @@ import struct
 import threading
 import time
 from typing import Any, Callable, Coroutine, Dict, Iterator, List, NamedTuple, Optional, Sequence, \
-    Tuple, TypeVar, Union
+    Set, Tuple, TypeVar, Union
 
 __all__ = ["Client", "Error", "Event", "Grant", "Node", "Watch"]
 
@@ -36,6 +38,15 @@ Data = Union[str, bytes, None]
 Self = TypeVar("Self")
 AGAIN = ("busy", "pending")  # the same server will do it later
 ELSEWHERE = ("no_quorum", "stopping", "disk_full", "closed", "not_attached")
+REJECTED = ("busy", "disk_full")  # this copy of the request had no effect
+# The client's own requests, which are retried even after a persistent rejection.
+UPKEEP = ("session.renew", "session.close", "session.ack", "call.cancel", "grant.watch", "unwatch")
+NEEDS = {"session.ack": "session_ack", "grant.watch": "grant_watch"}  # skipped without the feature
+RETRY_S = {"busy": 10, "disk_full": 5}  # how long a rejected write is retried
+# Limits for the results that no write has acknowledged. The overhead also limits their number.
+ACK_SOON_BYTES, ACK_NOW_BYTES, RESULT_OVERHEAD_BYTES = 8 << 10, 1 << 20, 128
+ACK_EXCEPT_MAX = 8192
+REQUEST_BYTES_MAX, DEPTH_MAX = (1 << 20) + 3072, 16  # leaves room for the session's options
 ADDRESS = r"unix:.+|(\[[^\]]+\]|[^:\[\]]+)(?::(\d+))?"
 ROLE = "tidelock:server:"  # in certificates of `tidelock cert new`, before the cluster's name
 
@@ -47,6 +58,11 @@ class Error(Exception):
     def __init__(self, name: str, message: str, details: Optional[Dict[str, Any]] = None) -> None:
         super().__init__(message if message.startswith(name) else "%s: %s" % (name, message))
         self.name, self.message, self.details = name, message, details or {}
+
+
+def is_temporary(error: Error) -> bool:
+    """Whether a retry can succeed, on this server or on another."""
+    return error.name in AGAIN + ELSEWHERE and not error.details.get("persistent")
 
 
 class Node(NamedTuple):
@@ -93,7 +109,7 @@ def pack(value: Any) -> bytes:
     if isinstance(value, float):
         return struct.pack(">Bd", 0xcb, value)
     if isinstance(value, str):
-        text = value.encode()
+        text = value.encode("utf-8", "surrogateescape")
         return struct.pack(">BI", 0xdb, len(text)) + text
     if isinstance(value, (bytes, bytearray)):
         return struct.pack(">BI", 0xc6, len(value)) + value
@@ -139,6 +155,26 @@ def unpack(data: bytes, at: int = 0) -> Tuple[Any, int]:
     return (dict(zip(values[::2], values[1::2])) if kind == "m" else values), at
 
 
+def is_too_deep(value: Any, levels: int) -> bool:
+    if not isinstance(value, (dict, list, tuple)) or not value:
+        return False
+    inner = [*value, *value.values()] if isinstance(value, dict) else value
+    return levels == 0 or any(is_too_deep(one, levels - 1) for one in inner)
+
+
+def check_request(method: str, args: Sequence[Any], options: Dict[str, Any]) -> None:
+    """Rejects a request that cannot be sent, which would otherwise be retried forever."""
+    message = [0, 0, method, [*args, options]]
+    if is_too_deep(message, DEPTH_MAX):
+        raise Error("bad_params", "the request is nested more than %d levels deep" % DEPTH_MAX)
+    try:
+        size = len(pack(message))
+    except (TypeError, ValueError, struct.error) as e:
+        raise Error("bad_params", "the request cannot be encoded: %s" % e) from e
+    if size > REQUEST_BYTES_MAX:
+        raise Error("too_large", "the request exceeds 1 MiB")
+
+
 # --- one connection; this and the session are used by the client's own thread alone ---
 
 
@@ -148,6 +184,8 @@ class Link:
     def __init__(self, told: Callable[["Link", str, List[Any]], None]) -> None:
         self.told, self.msgid = told, 0
         self.writer: Any = None
+        self.features: List[str] = []
+        self.farewell = ""  # the reason in a `closing` notification
         self.unsent: List[int] = []  # the numbers of writes that have to be sent here, lowest first
         self.waiting: "Dict[int, asyncio.Future[Any]]" = {}
         self.lost: "asyncio.Future[Exception]" = asyncio.get_running_loop().create_future()
@@ -173,7 +211,7 @@ class Link:
                 if not got:
                     raise EOFError("the server closed the connection")
                 data += got
-                while True:
+                while not self.lost.done():  # events after `lagged` would hide the gap
                     try:
                         message, at = unpack(data, at)
                     except (IndexError, struct.error):
@@ -184,7 +222,7 @@ class Link:
                     else:
                         self.answered(*message[1:4])
         except Exception as e:  # pylint: disable=broad-except
-            self.close(e)
+            self.close(EOFError(self.farewell) if self.farewell else e)
 
     def answered(self, msgid: int, error: Any, result: Any) -> None:
         waiting = self.waiting.pop(msgid)
@@ -242,6 +280,37 @@ def read_access(file: str) -> Tuple[Dict[str, str], str]:
     return dict(lines), dashes + ca
 
 
+class Write:
+    """A write from its first copy to its final response, which the caller may not wait for."""
+
+    def __init__(self, seq: int, method: str, args: Sequence[Any], options: Dict[str, Any]) -> None:
+        self.seq, self.method, self.options = seq, method, options
+        self.function = str(args[0]) if method == "call" and args else ""
+        limit_ms = options.get("timeout_ms", 0)
+        limited = isinstance(limit_ms, int) and limit_ms > 0
+        self.deadline = time.monotonic() + limit_ms / 1000 if limited else math.inf
+        self.rejected_at = math.inf
+        self.unsure = False  # a copy without a response may still take effect
+        self.withdrawn = False
+        self.abandoned: Optional[Error] = None  # the rejection that ended the retries
+        self.outcome: "asyncio.Future[Any]" = asyncio.get_running_loop().create_future()
+
+    def should_abandon(self, error: Error) -> bool:
+        now = time.monotonic()
+        self.rejected_at = min(self.rejected_at, now)
+        if self.abandoned or self.function.endswith((".release", ".resign")) \
+                or self.method.startswith("user."):  # these methods lack the option
+            return False
+        if error.details.get("persistent") or self.withdrawn or now + 0.2 >= self.deadline:
+            return True
+        rejected_for = now - self.rejected_at
+        return self.function != "election.campaign" and rejected_for >= RETRY_S[error.name]
+
+    def fail(self, error: Error) -> None:
+        if not self.outcome.done():
+            self.outcome.set_exception(error)
+
+
 class Session:
     def __init__(self, servers: str, access: str, cluster: str, timeout: float) -> None:
         self.access = access
@@ -261,9 +330,15 @@ class Session:
         if self.seal:
             self.seal.check_hostname = False  # check_role() looks whose it is
         self.id, self.secret, self.timeout = 0, b"", timeout
-        self.until = math.inf  # it lives at least so long
+        self.until = 0.0  # it lives at least so long
+        self.expiry: Optional[asyncio.TimerHandle] = None
         self.seq = 0
         self.open: Dict[int, bool] = {}  # the numbers of writes without an answer, lowest first
+        self.newest, self.unacked = 0, 0  # the highest seq with a result; unacknowledged bytes
+        self.ack_timer: Optional[asyncio.TimerHandle] = None
+        self.grants: Set[Grant] = set()  # those still held
+        self.background: "Set[asyncio.Future[Any]]" = set()
+        self.closing = False
         self.watches: Dict[int, Watch] = {}  # by their numbers
         self.numbers = 0
         self.link: Optional[Link] = None
@@ -281,64 +356,145 @@ class Session:
         self.tasks.append(asyncio.ensure_future(self.keep()))
 
     async def close(self) -> None:
+        self.closing = True
+        for grant in list(self.grants):
+            self.drop(grant, None)
         with contextlib.suppress(Error, asyncio.TimeoutError):  # else it expires by itself
             await asyncio.wait_for(self.ask("session.close", (self.id,), dict), 3)
         self.end(Error("closed", "this client was closed"))
 
+    def spawn(self, work: "Coroutine[Any, Any, Any]") -> "asyncio.Future[Any]":
+        """Starts a task whose `Error` needs no handling."""
+        def finished(task: "asyncio.Future[Any]") -> None:
+            self.background.remove(task)
+            if not task.cancelled() and not isinstance(task.exception(), Error):
+                task.result()  # the event loop logs any other exception
+        task = asyncio.ensure_future(work)
+        self.background.add(task)
+        task.add_done_callback(finished)
+        return task
+
     async def ask(self, method: str, args: Sequence[Any], options: Callable[[], Dict[str, Any]],
-                  seq: int = 0) -> Any:
+                  write: Optional[Write] = None) -> Any:
         """Asks until there is an answer. A write is done once all the same: its `seq` stays. On
         each connection writes go in that order, for a read between them waits for those before."""
         while True:
-            link = await self.linked(seq)
+            link = await self.linked(write.seq if write else 0)
+            if method in NEEDS and NEEDS[method] not in link.features:
+                return None
             try:
-                given = options()
+                given = self.numbered(write, link) if write else options()
                 answer = link.ask(method, *args, *([given] if given else []))
-                self.sent(link, seq)
+                if write:
+                    self.sent(link, write.seq)
+                    if write.withdrawn:
+                        self.cancel(write)
                 return await answer
             except Error as e:
-                if e.name in AGAIN:
-                    await asyncio.sleep(e.details.get("retry_ms", random.uniform(20, 200)) / 1000)
-                elif e.name in ELSEWHERE:
-                    link.close(e)
-                else:
+                insists = e.name in AGAIN + ELSEWHERE and (write or method in UPKEEP)
+                if not insists and not is_temporary(e):
                     raise
+                if write and self.rejected(write, link, e):
+                    continue
+                if e.name in AGAIN or not is_temporary(e):
+                    await asyncio.sleep(e.details.get("retry_ms", random.uniform(20, 200)) / 1000)
+                else:
+                    link.close(EOFError(str(e)))  # the other requests were not rejected
             except Exception:  # pylint: disable=broad-except
-                await link.lost  # again on the next one
+                if write:
+                    write.unsure = True
+                await asyncio.shield(link.lost)  # again on the next one
+
+    def numbered(self, write: Write, link: Link) -> Dict[str, Any]:
+        """The options of the write's next copy."""
+        ack = next(iter(self.open)) - 1
+        if ack >= self.newest:
+            self.unacked = 0
+        options: Dict[str, Any] = {**write.options, "session": self.id, "seq": write.seq,
+                                   "ack": ack}
+        if write.abandoned and "abandon" in link.features:
+            options["abandon"] = True
+        elif write.abandoned:  # on an older server, a guard that cannot hold has the same effect
+            options["guard"] = [["/", (1 << 63) - 1]]
+        return options
+
+    def rejected(self, write: Write, link: Link, error: Error) -> bool:
+        """Prepares the write's next copy. Returns true if the write is abandoned from now on."""
+        bisect.insort(link.unsent, write.seq)
+        if error.name not in REJECTED:
+            write.unsure = True
+        elif "abandon" in link.features and write.should_abandon(error):
+            write.abandoned = error
+            if not write.unsure:  # otherwise only the final response shows what happened
+                write.fail(error)
+            return True
+        return False
 
     async def write(self, method: str, args: Sequence[Any], options: Dict[str, Any],
                     back: str = "") -> Any:
         """`back` is the function that returns what was granted when nobody waits any more."""
-        self.seq += 1
-        seq = self.seq
-        self.open[seq] = True
+        check_request(method, args, options)
+        write = Write(self.seq + 1, method, args, options)
+        self.seq = write.seq
+        self.open[write.seq] = True
         if self.link:
-            self.link.unsent.append(seq)
-        work = asyncio.ensure_future(self.ask(method, args, lambda: {
-            **options, "session": self.id, "seq": seq, "ack": next(iter(self.open)) - 1}, seq))
-        work.add_done_callback(lambda _: self.done(seq))
+            self.link.unsent.append(write.seq)
+        work = self.spawn(self.complete(write, args))  # for its number must get an answer
         try:
-            return await asyncio.shield(work)  # for its number must get an answer
+            return await write.outcome
         except asyncio.CancelledError:
-            if method == "call":
-                asyncio.ensure_future(self.withdraw(seq, work, back))
+            write.withdrawn = True
+            self.cancel(write)
+            if back:
+                self.spawn(self.release_late(work, back))
             raise
+
+    async def complete(self, write: Write, args: Sequence[Any]) -> Any:
+        try:
+            result = await self.ask(write.method, args, dict, write)
         except Error as e:
+            self.done(write.seq, e.details)
             if e.name == "session_expired":
                 self.end(e)
+            confirmed = e.name in ("cancelled", "guard_failed")
+            write.fail(write.abandoned if write.abandoned and confirmed else e)
             raise
+        self.done(write.seq, result)
+        if not write.outcome.done():
+            write.outcome.set_result(result)
+        return result
 
-    async def withdraw(self, seq: int, work: "asyncio.Future[Any]", back: str) -> None:
-        with contextlib.suppress(Error):
-            await self.ask("call.cancel", (self.id, seq), dict)
-        with contextlib.suppress(Error):
-            late = await work
-            if back:
-                await self.write("call", (back, late["value"]), {})
+    def cancel(self, write: Write) -> None:
+        """Follows each copy of a withdrawn call: a server ignores a cancellation that is early."""
+        if write.method == "call":
+            self.spawn(self.ask("call.cancel", (self.id, write.seq), dict))
 
-    def done(self, seq: int) -> None:
+    async def release_late(self, work: "asyncio.Future[Any]", back: str) -> None:
+        await self.write("call", (back, (await work)["value"]), {})
+
+    def done(self, seq: int, result: Any) -> None:
         del self.open[seq]
         self.sent(self.link, seq)  # the answer may have come on the connection before
+        self.newest = max(self.newest, seq)
+        self.unacked += RESULT_OVERHEAD_BYTES + len(pack(result))
+        if self.unacked >= ACK_NOW_BYTES:
+            self.acknowledge()
+        elif self.unacked >= ACK_SOON_BYTES and not self.ack_timer:
+            # The next write usually makes a separate request unnecessary.
+            self.ack_timer = asyncio.get_running_loop().call_later(0.1, self.acknowledge)
+
+    def acknowledge(self) -> None:
+        """Lets the servers drop the results that follow a waiting call or the last write."""
+        if self.ack_timer:
+            self.ack_timer.cancel()
+        self.ack_timer = None
+        if self.unacked < ACK_SOON_BYTES or self.over:
+            return
+        self.unacked = 0
+        through, waiting = self.newest, [seq for seq in self.open if seq < self.newest]
+        if len(waiting) > ACK_EXCEPT_MAX:
+            through, waiting = waiting[ACK_EXCEPT_MAX] - 1, waiting[:ACK_EXCEPT_MAX]
+        self.spawn(self.ask("session.ack", (self.id, through, waiting), dict))
 
     def sent(self, link: Optional[Link], seq: int) -> None:
         """Lets the writes behind this one go."""
@@ -370,12 +526,14 @@ class Session:
                 await asyncio.wait_for(self.greet(link, address), limit)
                 self.link, link.unsent = link, list(self.open)
                 self.changed.set()
-                self.trouble = "%s: %s" % (address, await link.lost)
+                for grant in self.grants:
+                    self.spawn(self.check(grant))
+                self.trouble = "%s: %s" % (address, await asyncio.shield(link.lost))
             except Exception as e:  # pylint: disable=broad-except
                 self.trouble = "%s: %s" % (address, e if str(e) else "no answer came in time")
                 link.close(e)
                 # What is refused before there is a session would be refused for ever.
-                if not self.id and isinstance(e, Error) and e.name not in AGAIN + ELSEWHERE:
+                if not self.id and isinstance(e, Error) and not is_temporary(e):
                     self.end(e)
                 if not self.id and isinstance(e, ssl.SSLError):
                     self.end(Error("unreachable", self.trouble))
@@ -392,6 +550,7 @@ class Session:
             options["key"] = key
         hello = await link.ask("hello", 2, options)
         self.cluster = hello["cluster"]  # from now on this one and no other
+        link.features = hello.get("features", [])
         self.learn(hello["members"])
         sent = time.monotonic()
         if not self.id:
@@ -405,7 +564,18 @@ class Session:
                 if e.name in ("session_expired", "bad_secret"):
                     self.end(e)
                 raise
-        self.until = sent + self.timeout
+        self.renewed(sent)
+
+    def renewed(self, sent: float) -> None:
+        """Moves the local deadline to one timeout after the renewal was sent."""
+        self.until = max(self.until, sent + self.timeout)
+        if self.expiry:
+            self.expiry.cancel()
+        left = self.until - time.monotonic()
+        self.expiry = asyncio.get_running_loop().call_later(left, self.expire)
+
+    def expire(self) -> None:
+        self.end(Error("session_expired", "no server was reached: " + self.trouble))
 
     def learn(self, members: List[Dict[str, Any]]) -> None:
         named = [m["client"] for m in members]
@@ -417,16 +587,14 @@ class Session:
         while not self.over:
             await asyncio.sleep(self.timeout / 3)
             sent = time.monotonic()
-            renewal = asyncio.ensure_future(self.ask("session.renew", (self.id,), dict))
+            renewal = self.spawn(self.ask("session.renew", (self.id,), dict))
             while not renewal.done() and not self.over:
                 await asyncio.wait([renewal], timeout=self.timeout / 6)
-                if time.monotonic() >= self.until:
-                    self.end(Error("session_expired", "no server was reached: " + self.trouble))
-                elif not renewal.done() and self.link:
+                if not renewal.done() and self.link:
                     self.link.close(EOFError("the server fell silent"))
             if renewal.exception():
                 self.end(renewal.exception())  # type: ignore
-            self.until = max(self.until, sent + self.timeout)
+            self.renewed(sent)
 
     def end(self, error: Error) -> None:
         """Nothing comes after this."""
@@ -435,15 +603,44 @@ class Session:
             self.link.close(error)
         for watch in self.watches.values():
             watch.queue.put(error)
+        for grant in list(self.grants):
+            self.drop(grant, self.over)
         for task in self.tasks:
             task.cancel()
         self.changed.set()
+
+    async def hold(self, grant: "Grant") -> None:
+        if time.monotonic() >= self.until:  # the process was paused after the response arrived
+            self.expire()
+        if self.over:
+            raise self.over
+        self.grants.add(grant)
+        self.spawn(self.check(grant))
+
+    async def check(self, grant: "Grant") -> None:
+        """Checks that the node exists, and subscribes this connection to its deletion."""
+        try:
+            state = await self.ask("grant.watch", (self.id, grant.path, grant.token), dict)
+            if state and not state["held"]:
+                self.drop(grant, Error("no_node", "the grant %s was deleted" % grant.path))
+        except Error as e:
+            self.drop(grant, e)
+
+    def drop(self, grant: "Grant", error: Optional[Error]) -> None:
+        if grant in self.grants:
+            self.grants.remove(grant)
+            grant.error = error
+            grant.lost.set()
+
+    async def release(self, grant: "Grant") -> None:
+        self.drop(grant, None)  # before another client can acquire it
+        await self.write("call", (grant.back, {"path": grant.path, "token": grant.token}), {})
 
     async def enter(self, watch: "Watch") -> None:
         self.numbers += 1
         watch.number = self.numbers
         self.watches[watch.number] = watch
-        asyncio.ensure_future(self.follow(watch))
+        self.spawn(self.follow(watch))
 
     async def leave(self, watch: "Watch") -> None:
         if self.watches.pop(watch.number, None):
@@ -476,9 +673,16 @@ class Session:
         if what == "members":
             self.learn(zxid)
         elif what == "closing":
-            link.close(EOFError(zxid))  # it says why
+            link.farewell = params[0]  # the error for a rejected `hello` may still follow
         elif what == "lagged":
             link.close(EOFError("this client was too slow"))  # watches go on with the next one
+        elif what == "session_ended" and params[0] == self.id and not self.closing:
+            self.end(Error("session_expired", "the server ended the session"))
+        elif what == "ephemeral_deleted" and params[0] == self.id:
+            path, token, by_owner = params[1:4]
+            error = None if by_owner else Error("no_node", "the grant %s was deleted" % path)
+            for grant in [g for g in self.grants if g.token == token and g.path == path]:
+                self.drop(grant, error)
         elif what == "nodes" and params[1] in self.watches:
             watch = self.watches[params[1]]
             for path, changed, data, *_ in params[2]:
@@ -530,21 +734,29 @@ class Watch(Closing):
 
 class Grant(Closing):
     """What this client holds: a lock, or the lead. As a `guard` of a write it makes sure that
-    nobody else has got it since. Its `token` is higher than that of any holder before."""
+    nobody else has got it since. Its `token` is higher than that of any holder before.
+
+    The event `lost` is set when the grant ends. `error` is then the cause: `no_node` if its node
+    was deleted, `session_expired`, or None if this client released it or was closed."""
 
     def __init__(self, client: "Client", grant: Dict[str, Any], back: str) -> None:
         self.client, self.path, self.token, self.back = client, grant["path"], grant["token"], back
+        self.lost = threading.Event()
+        self.error: Optional[Error] = None
+        client._run(client._session.hold(self))
 
     @property
     def held(self) -> bool:
-        """False once the session may be over, by this machine's clock."""
-        session = self.client._session
-        return not session.over and time.monotonic() < session.until
+        """False once it is released or lost, or the session may be over by this machine's clock."""
+        return not self.lost.is_set() and time.monotonic() < self.client._session.until
 
     def close(self) -> None:
         """Gives it back. When the session is over it is free by itself."""
-        if self.held:
-            self.client.call(self.back, {"path": self.path, "token": self.token})
+        try:
+            self.client._run(self.client._session.release(self))
+        except Error:
+            if not self.client._session.over:
+                raise
 
 
 class Client(Closing):
@@ -634,6 +846,7 @@ class Client(Closing):
 
     def read(self, method: str, *args: Any, **options: Any) -> Any:
         """Asks any method that changes nothing: stat, tree, query, ..."""
+        check_request(method, args, options)
         return self._run(self._session.ask(method, args, lambda: options))
 
     def write(self, method: str, *args: Any, guard: Optional[Grant] = None, **options: Any) -> Any:

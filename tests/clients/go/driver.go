@@ -92,6 +92,19 @@ func do(name string, args []any) (any, error) {
 	case "release":
 		grant, _ := grants.Load(path)
 		return nil, grant.(*tidelock.Grant).Release()
+	case "held":
+		grant, _ := grants.Load(path)
+		return grant.(*tidelock.Grant).Held(), nil
+	case "lost":
+		ctx, cancel := limited(args[1])
+		defer cancel()
+		grant, _ := grants.Load(path)
+		select {
+		case <-grant.(*tidelock.Grant).Context().Done():
+			return tidelock.Name(grant.(*tidelock.Grant).Err()), nil
+		case <-ctx.Done():
+			return nil, nil
+		}
 	case "watch":
 		watches.Store(path, client.Watch(path, args[1].(bool)))
 		return nil, nil

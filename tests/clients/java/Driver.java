@@ -10,6 +10,8 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 
 /** Lets conformance.py drive the Java client. orders.py says what comes and goes. */
 public final class Driver {
@@ -65,6 +67,12 @@ public final class Driver {
             case "release":
                 grants.get(path).close();
                 return null;
+            case "held":
+                return grants.get(path).held();
+            case "lost":
+                var lost = new CountDownLatch(1);
+                grants.get(path).onLost(lost::countDown);
+                return lost.await((Long) args.get(1), TimeUnit.MILLISECONDS) ? grants.get(path).error().name : null;
             case "watch":
                 watches.put(path, client.watch(path, (Boolean) args.get(1)));
                 return null;

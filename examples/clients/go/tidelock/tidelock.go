@@ -15,7 +15,7 @@
 // another one. Goroutines may share a client.
 //
 // A context that ends gives up waiting. A lock or a lead that is granted later is given back; any other
-// write may still be done.
+// write may still be done. A write that fails with busy or disk_full had no effect.
 package tidelock
 
 import (
@@ -32,6 +32,7 @@ import (
 	"net"
 	"os"
 	"reflect"
+	"sort"
 	"strings"
 	"sync"
 	"time"
@@ -63,6 +64,37 @@ func Name(err error) string {
 var again = map[string]bool{"busy": true, "pending": true}
 var elsewhere = map[string]bool{"no_quorum": true, "stopping": true, "disk_full": true, "closed": true,
 	"not_attached": true}
+
+// retryFor is how long a write is retried after these rejections.
+var retryFor = map[string]time.Duration{"busy": 10 * time.Second, "disk_full": 5 * time.Second}
+
+// upkeep lists the client's own requests, which are retried even after a persistent rejection.
+var upkeep = map[string]bool{"session.renew": true, "session.close": true, "session.ack": true,
+	"call.cancel": true, "grant.watch": true, "unwatch": true}
+
+// needs lists the methods that are skipped if the server lacks the feature.
+var needs = map[string]string{"session.ack": "session_ack", "grant.watch": "grant_watch"}
+
+const (
+	// Limits for the results that no write has acknowledged. The overhead also limits their number.
+	ackSoonBytes, ackNowBytes, resultOverheadBytes = 8 << 10, 1 << 20, 128
+
+	ackExceptMax    = 8192
+	requestBytesMax = 1<<20 + 3072 // leaves room for the session's options
+	depthMax        = 16
+)
+
+func details(err error) Map {
+	if refusal, is := err.(*Error); is {
+		return refusal.Details
+	}
+	return nil
+}
+
+func isRetryable(err error) bool { return again[Name(err)] || elsewhere[Name(err)] }
+
+// isTemporary reports whether a retry can succeed, on this server or on another.
+func isTemporary(err error) bool { return isRetryable(err) && details(err)["persistent"] != true }
 
 // --- MessagePack: nil, bool, int64, float64, string, []byte, []any, map[string]any ---
 
@@ -173,6 +205,42 @@ func Unpack(in *bufio.Reader) (any, error) {
 	return members, err
 }
 
+func isTooDeep(value any, levels int) bool {
+	v := reflect.ValueOf(value)
+	tooDeep := func(inner reflect.Value) bool { return levels == 0 || isTooDeep(inner.Interface(), levels-1) }
+	if v.Kind() == reflect.Map {
+		for _, key := range v.MapKeys() {
+			if tooDeep(v.MapIndex(key)) {
+				return true
+			}
+		}
+	} else if v.Kind() == reflect.Slice && v.Type().Elem().Kind() != reflect.Uint8 {
+		for i := 0; i < v.Len(); i++ {
+			if tooDeep(v.Index(i)) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// checkRequest rejects a request that cannot be sent, which would otherwise be retried forever.
+func checkRequest(method string, params []any) (err error) {
+	defer func() {
+		if why := recover(); why != nil {
+			err = &Error{Name: "bad_params", Message: fmt.Sprint("the request cannot be encoded: ", why)}
+		}
+	}()
+	message := []any{0, 0, method, params}
+	if isTooDeep(message, depthMax) {
+		return &Error{Name: "bad_params", Message: fmt.Sprintf("the request is nested more than %d levels deep", depthMax)}
+	}
+	if len(Pack(nil, message)) > requestBytesMax {
+		return &Error{Name: "too_large", Message: "the request exceeds 1 MiB"}
+	}
+	return nil
+}
+
 // --- what programs use ---
 
 // Options say where the cluster is.
@@ -205,25 +273,70 @@ type Grant struct {
 	Token  int64
 	client *Client
 	back   string
+	ctx    context.Context
+	cancel context.CancelFunc
+	err    error // protected by the client's mutex
 }
 
 // Guard goes with a write that only the holder may do: it is refused if somebody else has got it since.
 func (g *Grant) Guard() Option { return With("guard", []any{[]any{g.Path, g.Token}}) }
 
-// Held is false once the session may be over, by this machine's clock.
+// Held is false once the grant is released or lost, or the session may be over by this machine's clock.
 func (g *Grant) Held() bool {
 	g.client.mu.Lock()
 	defer g.client.mu.Unlock()
-	return g.client.over == nil && time.Now().Before(g.client.until)
+	return g.client.grants[g] && time.Now().Before(g.client.until)
+}
+
+// Context is cancelled when the grant is released or lost.
+func (g *Grant) Context() context.Context { return g.ctx }
+
+// Err returns why the grant was lost: no_node if its node was deleted, or session_expired. It is nil
+// while the grant is held, and after this client has released it or was closed.
+func (g *Grant) Err() error {
+	g.client.mu.Lock()
+	defer g.client.mu.Unlock()
+	return g.err
 }
 
 // Release gives it back. When the session is over it is free by itself.
 func (g *Grant) Release() error {
-	if !g.Held() {
+	c := g.client
+	c.mu.Lock()
+	g.drop(nil) // before another client can acquire it
+	c.mu.Unlock()
+	_, err := c.Call(context.Background(), g.back, Map{"path": g.Path, "token": g.Token})
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.over != nil {
 		return nil
 	}
-	_, err := g.client.Call(context.Background(), g.back, Map{"path": g.Path, "token": g.Token})
 	return err
+}
+
+// drop ends the grant. The caller holds the client's mutex.
+func (g *Grant) drop(err error) {
+	if g.client.grants[g] {
+		delete(g.client.grants, g)
+		g.err = err
+		g.cancel()
+	}
+}
+
+func (g *Grant) deleted() error {
+	return &Error{Name: "no_node", Message: "the grant " + g.Path + " was deleted"}
+}
+
+// check checks that the node exists, and subscribes the connection to its deletion.
+func (g *Grant) check() {
+	got := g.client.ask("grant.watch", []any{g.client.id, g.Path, g.Token}, nil, nil)
+	g.client.mu.Lock()
+	defer g.client.mu.Unlock()
+	if got.err != nil {
+		g.drop(got.err)
+	} else if got.result["held"] == false {
+		g.drop(g.deleted())
+	}
 }
 
 // Get returns a node, with all that was written before; no_node when there is none.
@@ -297,13 +410,28 @@ func (c *Client) grant(ctx context.Context, function, back string, args Map) (*G
 		return nil, err
 	}
 	got := done["value"].(Map)
-	return &Grant{got["path"].(string), got["token"].(int64), c, back}, nil
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !time.Now().Before(c.until) { // the process was paused after the response arrived
+		c.expire()
+	}
+	if c.over != nil {
+		return nil, c.over
+	}
+	g := &Grant{Path: got["path"].(string), Token: got["token"].(int64), client: c, back: back}
+	g.ctx, g.cancel = context.WithCancel(context.Background())
+	c.grants[g] = true
+	go g.check()
+	return g, nil
 }
 
 // Read asks any method of the protocol that changes nothing: stat, tree, query, ...
 func (c *Client) Read(ctx context.Context, method string, args ...any) (Map, error) {
+	if err := checkRequest(method, args); err != nil {
+		return nil, err
+	}
 	done := make(chan answer, 1)
-	go func() { done <- c.ask(method, args, 0, nil) }()
+	go func() { done <- c.ask(method, args, nil, nil) }()
 	select {
 	case got := <-done:
 		return got.result, got.err
@@ -323,48 +451,161 @@ func (c *Client) write(ctx context.Context, method string, args []any, back stri
 	for _, option := range with {
 		option(options)
 	}
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	if err := checkRequest(method, append(args[:len(args):len(args)], options)); err != nil {
+		return nil, err
+	}
+	w := &write{method: method, options: options, outcome: make(chan answer, 2)}
+	w.deadline, _ = ctx.Deadline()
+	if method == "call" && len(args) > 0 {
+		w.function, _ = args[0].(string)
+	}
 	c.mu.Lock()
 	c.seq++
-	seq := c.seq
-	c.open = append(c.open, seq)
+	w.seq = c.seq
+	c.open = append(c.open, w.seq)
 	if c.link != nil {
-		c.link.unsent = append(c.link.unsent, seq)
+		c.link.unsent = append(c.link.unsent, w.seq)
 	}
 	c.mu.Unlock()
-	done := make(chan answer, 1)
-	go func() { // also when nobody waits any more, for its number must get an answer
-		got := c.ask(method, args, seq, func() Map {
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			options["session"], options["seq"], options["ack"] = c.id, seq, c.open[0]-1
-			return options
-		})
-		c.mu.Lock()
-		c.open = without(c.open, seq)
-		if c.link != nil { // the answer may have come on the connection before
-			c.link.unsent = without(c.link.unsent, seq)
-		}
-		c.changed.Broadcast()
-		c.mu.Unlock()
-		if Name(got.err) == "session_expired" {
-			c.end(got.err)
-		}
-		done <- got
-	}()
+	go c.complete(w, args) // also when nobody waits any more, for its number must get an answer
 	select {
-	case got := <-done:
+	case got := <-w.outcome:
 		return got.result, got.err
 	case <-ctx.Done():
 	}
-	if method == "call" {
-		go func() {
-			c.ask("call.cancel", []any{c.id, seq}, 0, nil)
-			if late := <-done; late.err == nil && back != "" {
-				c.Call(context.Background(), back, late.result["value"])
-			}
-		}()
-	}
+	c.mu.Lock()
+	w.withdrawn = true
+	c.mu.Unlock()
+	go func() {
+		c.cancel(w)
+		if late := <-w.outcome; late.err == nil && back != "" {
+			c.Call(context.Background(), back, late.result["value"])
+		}
+	}()
 	return nil, ctx.Err()
+}
+
+// write is a write from its first copy to its final response, which the caller may not wait for. The
+// client's mutex protects the fields that change.
+type write struct {
+	seq                  int64
+	method, function     string
+	options              Map
+	deadline, rejectedAt time.Time
+	unsure               bool // a copy without a response may still take effect
+	withdrawn            bool
+	abandoned            error       // the rejection that ended the retries
+	outcome              chan answer // holds an early rejection and the final response; the first applies
+}
+
+func (w *write) shouldAbandon(err error) bool {
+	if w.rejectedAt.IsZero() {
+		w.rejectedAt = time.Now()
+	}
+	switch {
+	case w.abandoned != nil, strings.HasSuffix(w.function, ".release"), strings.HasSuffix(w.function, ".resign"):
+		return false
+	case strings.HasPrefix(w.method, "user."): // these methods lack the option
+		return false
+	case !isTemporary(err), w.withdrawn, !w.deadline.IsZero() && time.Until(w.deadline) < 250*time.Millisecond:
+		return true
+	}
+	return w.function != "election.campaign" && time.Since(w.rejectedAt) >= retryFor[Name(err)]
+}
+
+// failed prepares the write's next copy. It returns true if the write is abandoned from now on.
+func (c *Client) failed(w *write, l *link, err error) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	l.unsent = append(l.unsent, w.seq)
+	sort.Slice(l.unsent, func(i, j int) bool { return l.unsent[i] < l.unsent[j] })
+	if retryFor[Name(err)] == 0 {
+		w.unsure = true
+	} else if l.features["abandon"] && w.shouldAbandon(err) {
+		w.abandoned = err
+		if !w.unsure { // otherwise only the final response shows what happened
+			w.outcome <- answer{err: err}
+		}
+		return true
+	}
+	return false
+}
+
+// numbered returns the options of the write's next copy.
+func (c *Client) numbered(w *write, l *link) Map {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.open[0] > c.newest {
+		c.unacked = 0
+	}
+	options := Map{}
+	for name, value := range w.options {
+		options[name] = value
+	}
+	options["session"], options["seq"], options["ack"] = c.id, w.seq, c.open[0]-1
+	if w.abandoned != nil && l.features["abandon"] {
+		options["abandon"] = true
+	} else if w.abandoned != nil { // on an older server, a guard that cannot hold has the same effect
+		options["guard"] = []any{[]any{"/", int64(math.MaxInt64)}}
+	}
+	return options
+}
+
+func (c *Client) complete(w *write, args []any) {
+	got := c.ask(w.method, args, w, func(l *link) Map { return c.numbered(w, l) })
+	size := resultOverheadBytes + len(Pack(Pack(nil, got.result), details(got.err)))
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.open = without(c.open, w.seq)
+	if c.link != nil { // the answer may have come on the connection before
+		c.link.unsent = without(c.link.unsent, w.seq)
+	}
+	c.changed.Broadcast()
+	if w.seq > c.newest {
+		c.newest = w.seq
+	}
+	if c.unacked += size; c.unacked >= ackNowBytes {
+		c.acknowledge()
+	} else if c.unacked >= ackSoonBytes && !c.ackDue {
+		c.ackDue = true // the next write usually makes a separate request unnecessary
+		time.AfterFunc(100*time.Millisecond, func() {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.ackDue = false
+			c.acknowledge()
+		})
+	}
+	if name := Name(got.err); name == "session_expired" {
+		c.endLocked(got.err)
+	} else if w.abandoned != nil && (name == "cancelled" || name == "guard_failed") {
+		got.err = w.abandoned
+	}
+	w.outcome <- got
+}
+
+// acknowledge lets the servers drop the results that follow a waiting call or the last write. The caller
+// holds the mutex.
+func (c *Client) acknowledge() {
+	if c.unacked < ackSoonBytes {
+		return
+	}
+	c.unacked = 0
+	through := c.newest
+	count := sort.Search(len(c.open), func(i int) bool { return c.open[i] > through })
+	if count > ackExceptMax {
+		through, count = c.open[ackExceptMax]-1, ackExceptMax
+	}
+	go c.ask("session.ack", []any{c.id, through, append([]int64{}, c.open[:count]...)}, nil, nil)
+}
+
+// cancel follows each copy of a withdrawn call: a server ignores a cancellation that is early.
+func (c *Client) cancel(w *write) {
+	if w.method == "call" {
+		c.ask("call.cancel", []any{c.id, w.seq}, nil, nil)
+	}
 }
 
 // Event is what a watch tells. Kinds are node (stands there already), ready (those were all), created,
@@ -427,7 +668,7 @@ func (w *Watch) Close() {
 	delete(w.client.watches, w.number)
 	w.put(&Error{Name: "closed", Message: "this watch was closed"})
 	w.client.mu.Unlock()
-	go w.client.ask("unwatch", []any{w.number}, 0, nil)
+	go w.client.ask("unwatch", []any{w.number}, nil, nil)
 }
 
 func (w *Watch) put(err error, events ...Event) {
@@ -457,6 +698,9 @@ type link struct {
 	why     error
 	lost    chan struct{}
 	unsent  []int64 // the numbers of writes that have to be sent here; the client's mutex is for it
+
+	features map[string]bool // set before the link is shared
+	farewell error           // the reason in a closing notification; only the reader uses it
 }
 
 func (l *link) ask(method string, params ...any) answer { return l.wait(l.send(method, params)) }
@@ -482,6 +726,9 @@ func (l *link) wait(got chan answer) answer {
 	case a := <-got:
 		return a
 	case <-l.lost:
+		if len(got) > 0 { // the connection's last message
+			return <-got
+		}
 		return answer{err: l.why}
 	}
 }
@@ -502,9 +749,16 @@ func (l *link) read(silence time.Duration, told func(*link, string, []any)) {
 	for {
 		l.conn.SetReadDeadline(time.Now().Add(silence))
 		message, err := Unpack(in)
+		if err != nil && l.farewell != nil {
+			err = l.farewell
+		}
 		if err != nil {
 			l.close(err)
+		}
+		select {
+		case <-l.lost: // buffered events after lagged would hide the gap
 			return
+		default:
 		}
 		m := message.([]any)
 		if m[0] == int64(2) {
@@ -544,6 +798,11 @@ type Client struct {
 	watches map[int64]*Watch
 	numbers int64
 	trouble string
+	grants  map[*Grant]bool // those still held
+	newest  int64           // the highest seq with a result
+	unacked int             // bytes of results
+	ackDue  bool
+	closing bool
 }
 
 // Connect opens a session, on the first server that can be reached before the context ends; without an end
@@ -554,7 +813,7 @@ func Connect(ctx context.Context, o Options) (*Client, error) {
 		defer cancel()
 		ctx = limit
 	}
-	c := &Client{Options: o, watches: map[int64]*Watch{}}
+	c := &Client{Options: o, watches: map[int64]*Watch{}, grants: map[*Grant]bool{}}
 	c.changed = sync.NewCond(&c.mu)
 	if err := c.locate(); err != nil {
 		return nil, err
@@ -573,6 +832,12 @@ func Connect(ctx context.Context, o Options) (*Client, error) {
 
 // Close ends the session: what it held is free at once.
 func (c *Client) Close() {
+	c.mu.Lock()
+	c.closing = true
+	for g := range c.grants {
+		g.drop(nil)
+	}
+	c.mu.Unlock()
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 	defer cancel()
 	c.Read(ctx, "session.close", c.id) // else it expires by itself
@@ -583,6 +848,15 @@ func (c *Client) Close() {
 func (c *Client) end(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.endLocked(err)
+}
+
+// expire ends the session at its local deadline. The caller holds the mutex.
+func (c *Client) expire() {
+	c.endLocked(&Error{Name: "session_expired", Message: "no server was reached in time: " + c.trouble})
+}
+
+func (c *Client) endLocked(err error) {
 	if c.over == nil {
 		c.over = err
 	}
@@ -591,6 +865,9 @@ func (c *Client) end(err error) {
 	}
 	for _, w := range c.watches {
 		w.put(c.over)
+	}
+	for g := range c.grants {
+		g.drop(c.over)
 	}
 	c.changed.Broadcast()
 }
@@ -705,7 +982,11 @@ func (c *Client) certified(state tls.ConnectionState) error {
 
 // ask asks until there is an answer. A write is done once all the same: its seq stays. On each connection
 // writes go in the order of seq, for a read between them waits for all that came before it.
-func (c *Client) ask(method string, args []any, seq int64, options func() Map) answer {
+func (c *Client) ask(method string, args []any, w *write, options func(*link) Map) answer {
+	var seq int64
+	if w != nil {
+		seq = w.seq
+	}
 	for {
 		c.mu.Lock()
 		for c.over == nil && (c.link == nil || seq != 0 && len(c.link.unsent) > 0 && c.link.unsent[0] < seq) {
@@ -716,25 +997,35 @@ func (c *Client) ask(method string, args []any, seq int64, options func() Map) a
 		if over != nil {
 			return answer{err: over}
 		}
+		if feature := needs[method]; feature != "" && !l.features[feature] {
+			return answer{}
+		}
 		params := append([]any{}, args...)
 		if options != nil {
-			params = append(params, options())
+			params = append(params, options(l))
 		}
 		sent := l.send(method, params)
 		c.mu.Lock()
 		l.unsent = without(l.unsent, seq)
 		c.changed.Broadcast()
+		if w != nil && w.withdrawn {
+			go c.cancel(w)
+		}
 		c.mu.Unlock()
 		got := l.wait(sent)
-		refusal, is := got.err.(*Error)
-		if got.err == nil || is && !again[refusal.Name] && !elsewhere[refusal.Name] {
+		name := Name(got.err)
+		insists := isRetryable(got.err) && (w != nil || upkeep[method])
+		if got.err == nil || name != "" && !insists && !isTemporary(got.err) {
 			return got
 		}
-		if is && again[refusal.Name] {
+		if w != nil && c.failed(w, l, got.err) {
+			continue
+		}
+		if again[name] || name != "" && !isTemporary(got.err) {
 			time.Sleep(time.Duration(20+rand.Intn(180)) * time.Millisecond)
 			continue
 		}
-		l.close(got.err) // and again on the next one
+		l.close(errors.New(got.err.Error())) // no *Error: the other requests were not rejected
 		c.mu.Lock()
 		if c.link == l {
 			c.link = nil
@@ -755,7 +1046,7 @@ func (c *Client) live() {
 			err = l.why
 		}
 		// What is refused before there is a session would be refused for ever.
-		if name := Name(err); c.id == 0 && name != "" && !again[name] && !elsewhere[name] {
+		if c.id == 0 && Name(err) != "" && !isTemporary(err) {
 			c.end(err)
 		}
 		c.mu.Lock()
@@ -820,6 +1111,14 @@ func (c *Client) greet(address string) (*link, error) {
 	}
 	c.Cluster = hello.result["cluster"].(string) // from now on this one and no other
 	c.learn(hello.result["members"].([]any))
+	features, _ := hello.result["features"].([]any)
+	l.features = map[string]bool{}
+	for _, feature := range features {
+		l.features[fmt.Sprint(feature)] = true
+	}
+	for g := range c.grants {
+		go g.check()
+	}
 	l.unsent = append(l.unsent, c.open...)
 	c.link, c.until = l, sent.Add(c.Session)
 	c.changed.Broadcast()
@@ -833,16 +1132,15 @@ func (c *Client) keep() {
 	third := c.Session / 3
 	expiry := time.AfterFunc(time.Until(c.until), func() {
 		c.mu.Lock()
-		why := "no server was reached in time: " + c.trouble
-		c.mu.Unlock()
-		c.end(&Error{Name: "session_expired", Message: why})
+		defer c.mu.Unlock()
+		c.expire()
 	})
 	c.mu.Unlock()
 	defer expiry.Stop()
 	for {
 		time.Sleep(third)
 		sent := time.Now()
-		if got := c.ask("session.renew", []any{c.id}, 0, nil); got.err != nil {
+		if got := c.ask("session.renew", []any{c.id}, nil, nil); got.err != nil {
 			c.end(got.err)
 			return
 		}
@@ -858,7 +1156,7 @@ func (c *Client) keep() {
 // follow arms the watch on each connection: behind what was told, or from the beginning.
 func (c *Client) follow(w *Watch, recursive bool) {
 	for {
-		got := c.ask("watch", []any{w.path, w.number}, 0, func() Map {
+		got := c.ask("watch", []any{w.path, w.number}, nil, func(*link) Map {
 			c.mu.Lock()
 			defer c.mu.Unlock()
 			if w.since != 0 {
@@ -895,9 +1193,24 @@ func (c *Client) told(l *link, what string, params []any) {
 	case "members":
 		c.learn(params[0].([]any))
 	case "closing":
-		go l.close(fmt.Errorf("the server ends the connection: %v", params[0]))
+		// The error for a rejected hello may still follow.
+		l.farewell = fmt.Errorf("the server ends the connection: %v", params[0])
 	case "lagged":
-		go l.close(errors.New("this client was too slow")) // watches go on with the next one
+		l.close(errors.New("this client was too slow")) // watches go on with the next one
+	case "session_ended":
+		if params[0] == c.id && !c.closing {
+			c.endLocked(&Error{Name: "session_expired", Message: "the server ended the session"})
+		}
+	case "ephemeral_deleted": // [session, path, token, by_owner]
+		for g := range c.grants {
+			if params[0] != c.id || params[1] != g.Path || params[2] != g.Token {
+				continue
+			} else if params[3] == true {
+				g.drop(nil)
+			} else {
+				g.drop(g.deleted())
+			}
+		}
 	case "nodes":
 		w := c.watches[params[1].(int64)]
 		if w == nil {
