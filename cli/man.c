@@ -48,6 +48,8 @@ static void put_details(struct buf *out, const char *text)
         if ((*text == ' ') != table) {
             table = !table;
             buf_put_bytes_raw(out, bytes_str(table ? ".PP\n.nf\n" : ".fi\n.PP\n"));
+        } else if (len == 0 && text[1] != ' ') { /* a table starts its own paragraph */
+            buf_put_bytes_raw(out, BYTES_LIT(".PP\n"));
         }
         if (len > 0) {
             put_text(out, text, len);

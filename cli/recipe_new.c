@@ -18,10 +18,10 @@
 
 /* Every NAME is replaced by the recipe's name. */
 static const char RECIPE[] =
-    "--- What it is for, in one line.\n"
+    "--- A one-line description of the recipe.\n"
     "-- @module NAME\n"
     "\n"
-    "-- Tree      <path>   what stands there\n"
+    "-- Tree      <path>   a description of this node\n"
     "\n"
     "local NAME <const> = {}\n"
     "\n"
@@ -44,7 +44,7 @@ static const char RECIPE[] =
     "return NAME\n";
 
 static const char TESTS[] =
-    "-- NAME_test.lua -- the rules of NAME.lua; `tidelock recipe test NAME.lua` runs them.\n"
+    "-- NAME_test.lua -- tests of NAME.lua. Run: tidelock recipe test NAME.lua\n"
     "\n"
     "test(\"it counts its calls\", function(t)\n"
     "  t:equal(t:call(\"NAME.hello\", { path = \"/n\" }), { count = 1 })\n"
