@@ -529,6 +529,9 @@ class Session:
                 for grant in self.grants:
                     self.spawn(self.check(grant))
                 self.trouble = "%s: %s" % (address, await asyncio.shield(link.lost))
+            except asyncio.CancelledError:  # the session ended, possibly during the handshake
+                link.close(EOFError("the session has ended"))
+                raise
             except Exception as e:  # pylint: disable=broad-except
                 self.trouble = "%s: %s" % (address, e if str(e) else "no answer came in time")
                 link.close(e)
