@@ -116,11 +116,11 @@ static void check_one(lua_State *L, const char *name)
     bool optional;
 
     if (lua_getfield(L, 3, name) != LUA_TSTRING) {
-        luaL_error(L, "check: the kind of %s is no string", name);
+        luaL_error(L, "check: the type of %s must be a string", name);
     }
     kind = kind_at(L, -1, &optional);
     if (kind == NULL) {
-        luaL_error(L, "check: there is no kind of argument \"%s\"", lua_tostring(L, -1));
+        luaL_error(L, "check: unknown argument type \"%s\"", lua_tostring(L, -1));
         return; /* not reached: luaL_error() does not return */
     }
     lua_getfield(L, 2, name);
@@ -147,12 +147,16 @@ static void check_all(lua_State *L)
 
     keys_gather(L, 3, &names);
     if (names.sequence) {
-        if (names.count > 0) luaL_error(L, "check: kinds are given by name");
+        if (names.count > 0) {
+            luaL_error(L, "check: expected a table that maps argument names to types");
+        }
         lua_pop(L, 1);
         return;
     }
     for (size_t i = 0; i < names.count; i++) {
-        if (names.at[i].str == NULL) luaL_error(L, "check: kinds are given by name");
+        if (names.at[i].str == NULL) {
+            luaL_error(L, "check: expected a table that maps argument names to types");
+        }
         if (strcmp(names.at[i].str, OTHERS) == 0) continue;
         sandbox_charge(L, CHECK_FUEL);
         check_one(L, names.at[i].str);
@@ -162,7 +166,7 @@ static void check_all(lua_State *L)
 
 _Noreturn static void refuse_all(lua_State *L)
 {
-    lua_pushliteral(L, "the arguments must be a map by name");
+    lua_pushliteral(L, "the arguments must be a map of names to values");
     refuse(L, NULL);
 }
 
@@ -193,7 +197,7 @@ static void check_no_other(lua_State *L)
             key_push(L, &given.at[i]);
             const char *name = lua_tostring(L, -1);
 
-            lua_pushfstring(L, "there is no argument %s", name);
+            lua_pushfstring(L, "unknown argument %s", name);
             refuse(L, name);
         }
         lua_pop(L, 1);

@@ -71,11 +71,10 @@ static bool find_any(lua_State *L, struct tx_run *run, struct bytes directory,
         path_join(&run->note, directory, buf_bytes(&run->name));
         if (is_grant(L, run, buf_bytes(&run->note), token)) return true;
     }
-    fault_raise(
-        L, ERR_TOO_LARGE,
-        "%s has too many children to find the one of a token: give the path that was "
-        "answered with the token",
-        directory.ptr);
+    fault_raise(L, ERR_TOO_LARGE,
+                "%s has too many children to search for a token: pass the path that was "
+                "returned with the token",
+                directory.ptr);
 }
 
 int tx_object_granted(lua_State *L)

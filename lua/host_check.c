@@ -19,7 +19,8 @@ enum { MODULE = 2, LIST }; /* places on the stack */
 static _Noreturn void raise_no_list(lua_State *L)
 {
     fault_raise(L, ERR_SCRIPT_FAILED,
-                "on is a list of tables: { { path = \"/ports/*\", validate = \"_port\" } }");
+                "on must be a list of tables, such as { { path = \"/ports/*\", validate = "
+                "\"_port\" } }");
 }
 
 /* A path whose parts may each be a star; at the end there may be two. */
@@ -28,7 +29,7 @@ static void check_pattern(lua_State *L, struct bytes pattern)
     const char *text = (const char *)pattern.ptr; /* Lua's: ended by a zero */
 
     if (path_check(pattern) != 0 || path_is_root(pattern) || path_is_reserved(pattern)) {
-        fault_raise(L, ERR_SCRIPT_FAILED, "on: %s is no path that can be bound", text);
+        fault_raise(L, ERR_SCRIPT_FAILED, "on: %s is not a valid trigger path", text);
     }
     for (size_t i = 0; i < pattern.len; i++) {
         bool starts = i > 0 && text[i - 1] == '/';
@@ -37,7 +38,7 @@ static void check_pattern(lua_State *L, struct bytes pattern)
         if (starts && (text[i + 1] == '/' || text[i + 1] == '\0')) continue;
         if (starts && strcmp(text + i, "**") == 0) return;
         fault_raise(L, ERR_SCRIPT_FAILED,
-                    "on: %s: a part is a name or *, the last one may be **", text);
+                    "on: %s: each component must be a name or *; the last may be **", text);
     }
 }
 
@@ -81,8 +82,8 @@ static void check_members(lua_State *L)
             strcmp(name, "at") == 0 || strcmp(name, "run") == 0 ||
             strcmp(name, "version") == 0 || strcmp(name, "migrate") == 0) continue;
         fault_raise(L, ERR_SCRIPT_FAILED,
-                    "on: an entry has path, and validate or react; or every, at and run; or version "
-                    "and migrate; not %s",
+                    "on: an entry takes path with validate or react, every with at and "
+                    "run, or version with migrate; unexpected key %s",
                     name);
     }
 }
@@ -93,7 +94,7 @@ static int64_t ms_member(lua_State *L, const char *name, int64_t otherwise)
 
     if (lua_getfield(L, -1, name) != LUA_TNIL) {
         if (!lua_isinteger(L, -1)) {
-            fault_raise(L, ERR_SCRIPT_FAILED, "on: %s is an integer%s", name,
+            fault_raise(L, ERR_SCRIPT_FAILED, "on: %s must be an integer%s", name,
                         strcmp(name, "version") == 0 ? "" : ", of milliseconds");
         }
         ms = lua_tointeger(L, -1);
@@ -112,10 +113,13 @@ static bool put_time(lua_State *L, struct buf *out)
     if (every_ms == 0 && at_ms == 0 && b.function.ptr == NULL) return false;
     if (every_ms < SCRIPT_EVERY_MS_MIN || at_ms < 0 || at_ms >= every_ms) {
         fault_raise(L, ERR_SCRIPT_FAILED,
-                    "on: every is %d ms or more, and at is less than every", SCRIPT_EVERY_MS_MIN);
+                    "on: every must be at least %d ms, and at must be less than every",
+                    SCRIPT_EVERY_MS_MIN);
     }
     if (b.function.ptr == NULL || lua_getfield(L, -1, "path") != LUA_TNIL) {
-        fault_raise(L, ERR_SCRIPT_FAILED, "on: run names the function, and there is no path");
+        fault_raise(
+            L, ERR_SCRIPT_FAILED,
+            "on: a scheduled entry requires run (a function name) and takes no path");
     }
     lua_pop(L, 1);
     snprintf(pattern, sizeof pattern, "/../%" PRId64 "/%" PRId64, every_ms, at_ms);
@@ -144,17 +148,18 @@ static bool put_version(lua_State *L, struct buf *out)
 
     if (version == 0 && b.function.ptr == NULL) return false;
     if (version < 2 || b.function.ptr == NULL) {
-        fault_raise(L, ERR_SCRIPT_FAILED, "on: version is 2 or more, and migrate names the function "
-                                          "that brings the tree there from the version before");
+        fault_raise(L, ERR_SCRIPT_FAILED,
+                    "on: version must be 2 or higher, and migrate must name the function "
+                    "that migrates the data from the previous version");
     }
     if (lua_getfield(L, -1, "path") != LUA_TNIL) {
-        fault_raise(L, ERR_SCRIPT_FAILED, "on: a version has no path");
+        fault_raise(L, ERR_SCRIPT_FAILED, "on: a version entry takes no path");
     }
     lua_pop(L, 1);
     snprintf(pattern, sizeof pattern, SCRIPT_VERSION_PATTERN, (unsigned long long) version);
     b.pattern = bytes_str(pattern);
     if (has_pattern(buf_bytes(out), b.pattern)) {
-        fault_raise(L, ERR_SCRIPT_FAILED, "on: version %d stands there twice", (int) version);
+        fault_raise(L, ERR_SCRIPT_FAILED, "on: version %d is listed twice", (int) version);
     }
     script_binding_put(out, &b);
     return true;
@@ -174,7 +179,8 @@ static void put_binding(lua_State *L, struct buf *out)
     react = function_named(L, "react");
     b.validates = b.function.ptr != NULL;
     if (b.validates == (react.ptr != NULL)) {
-        fault_raise(L, ERR_SCRIPT_FAILED, "on: either validate or react names a function");
+        fault_raise(L, ERR_SCRIPT_FAILED,
+                    "on: exactly one of validate and react must name a function");
     }
     if (!b.validates) b.function = react;
     if (lua_getfield(L, -1, "path") != LUA_TSTRING) {
@@ -215,9 +221,10 @@ static void check_about(lua_State *L)
     lua_pushliteral(L, "about");
     if (lua_rawget(L, MODULE) == LUA_TNIL) return;
     if (!lua_istable(L, -1)) {
-        fault_raise(L, ERR_SCRIPT_FAILED,
-                    "about is reserved for a table that tells of the recipe, not a %s",
-                    lua_typename(L, lua_type(L, -1)));
+        fault_raise(
+            L, ERR_SCRIPT_FAILED,
+            "about is reserved for a table that describes the recipe; it must not be a %s",
+            lua_typename(L, lua_type(L, -1)));
     }
     buf_clear(room);
     value_encode(L, -1, room); /* refuses what is no plain value */
@@ -254,8 +261,8 @@ void host_check(struct scripts *scripts, struct tx *tx, struct bytes name,
 
     if (!host_name_is_legal(name)) {
         end_with(out, ERR_BAD_PATH,
-                 BYTES_LIT("a recipe's name is a letter or _, then letters, digits, _ and "
-                           "-, 64 at most"));
+                 BYTES_LIT("a recipe name must start with a letter or _ and contain at "
+                           "most 64 letters, digits, _ and -"));
         return;
     }
     h->from.tx = tx;

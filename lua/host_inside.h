@@ -99,7 +99,7 @@ bool host_name_is_legal(struct bytes name);
 bool host_split(struct bytes name, struct bytes *recipe, struct bytes *function);
 
 /* host_migrations.c: a recipe's calls wait while its tree is brought to a new version. */
-#define HOST_MIGRATES "its tree is being brought to a new version: ask again"
+#define HOST_MIGRATES "the recipe's data is being migrated to a new version: retry"
 /* `on` of the module on top says how to come to one. */
 bool host_has_migrations(lua_State *L);
 bool host_migrates(const struct lua_host *h, const struct recipe_state *s, struct tx *t);

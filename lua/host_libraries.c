@@ -69,7 +69,8 @@ static void load(lua_State *L, struct recipe_state *s, struct bytes source)
     lua_setupvalue(L, -2, 1);
     lua_call(L, 0, 1);
     if (lua_istable(L, -1)) return;
-    fault_raise(L, ERR_SCRIPT_FAILED, "require: %s returns no table", lua_tostring(L, 1));
+    fault_raise(L, ERR_SCRIPT_FAILED, "require: %s does not return a table",
+                lua_tostring(L, 1));
 }
 
 static int require(lua_State *L)
@@ -80,8 +81,9 @@ static int require(lua_State *L)
     luaL_checktype(L, 1, LUA_TSTRING);
     lua_settop(L, 1);
     if (!s->loading) {
-        fault_raise(L, ERR_SCRIPT_FAILED,
-                    "require stands at the top of a recipe, not in a function");
+        fault_raise(
+            L, ERR_SCRIPT_FAILED,
+            "require must be called at the top level of a recipe, not in a function");
     }
     push_loaded(L);
     lua_pushvalue(L, 1);
@@ -92,8 +94,10 @@ static int require(lua_State *L)
     }
     source = find(s->host, bytes_str(lua_tostring(L, 1)));
     if (source.ptr == NULL) {
-        fault_raise(L, ERR_NO_RECIPE, "require: there is no recipe %s; put it first",
-                    lua_tostring(L, 1));
+        fault_raise(
+            L, ERR_NO_RECIPE,
+            "require: there is no recipe %s; upload it first with `tidelock recipe put`",
+            lua_tostring(L, 1));
     }
     if (lua_rawlen(L, 2) == LIBRARIES_MAX) {
         fault_raise(L, ERR_SCRIPT_FAILED, "require: more than %d libraries", LIBRARIES_MAX);

@@ -123,7 +123,7 @@ bool record_rests(const struct host_record *r, const struct script_call *call,
     left = t->rests_until_ms - facts->clock_ms;
     if (left <= 0 || t->source != hash_bytes(facts->source, 0)) return false;
     snprintf(text, sizeof text,
-             "%.*s went over its budget %d times and rests: ask again in %" PRId64 " ms",
+             "%.*s exceeded its budget %d times and is throttled: retry in %" PRId64 " ms",
              (int)r->name_len, r->name, HOST_STRIKES_MAX, left);
     end_with(out, ERR_RESTING, bytes_str(text));
     buf_put(&out->value, "\x81\xaeretry_after_ms\xcf", 17); /* {retry_after_ms = u64} */

@@ -61,7 +61,8 @@ static void tell_error_value(struct sandbox *b, struct script_result *out)
     b->fuel += HOST_ERROR_FUEL;
     if (sandbox_call(b, read_error, out) != LUA_OK) {
         if (out->code != ERR_SCRIPT_FAILED || out->message.len == 0) {
-            end_with(out, ERR_SCRIPT_FAILED, BYTES_LIT("its details cannot be sent"));
+            end_with(out, ERR_SCRIPT_FAILED,
+                     BYTES_LIT("the error's details cannot be encoded"));
         }
         buf_clear(&out->value);
     }
@@ -99,8 +100,9 @@ static void take_result(lua_State *L, const struct host_call *c)
     }
     /* Else the call would be answered as if it had what it was to wait for. */
     if (c->run->waits) {
-        fault_raise(L, ERR_SCRIPT_FAILED, "what tx:wait() gave was not returned: write "
-                                          "`return tx:wait(...)`");
+        fault_raise(
+            L, ERR_SCRIPT_FAILED,
+            "the result of tx:wait() was not returned: write `return tx:wait(...)`");
     }
     buf_clear(&c->out->paths);
     value_encode(L, -1, &c->out->value);
@@ -322,7 +324,7 @@ static void read_name(lua_State *L, struct lua_host *h, struct host_frame *f)
         fault_raise(L, ERR_NO_FUNCTION, "%s: %s", text, error_text(ERR_NO_FUNCTION));
     }
     if (is_under_way(h, recipe)) {
-        fault_raise(L, ERR_SCRIPT_FAILED, "%s: recipes call each other in a circle", text);
+        fault_raise(L, ERR_SCRIPT_FAILED, "%s: recipes call each other in a cycle", text);
     }
     f->call = *frame_around(h)->run.call;
     f->call.recipe = recipe;
@@ -380,7 +382,8 @@ static void end_inside(lua_State *L, struct host_frame *f, struct tx_run *run)
         fault_raise_again(L, out->code, buf_bytes(&out->message));
     }
     if (tx_join(run->tx, &f->tx) != 0) {
-        fault_raise(L, ERR_TOO_LARGE, "%s: what it wrote is too much", lua_tostring(L, 2));
+        fault_raise(L, ERR_TOO_LARGE, "%s: its writes exceed the transaction size limit",
+                    lua_tostring(L, 2));
     }
     if (out->outcome == SCRIPT_WAIT) {
         buf_clear(&run->out->paths);
@@ -400,11 +403,12 @@ void run_other(lua_State *L, struct tx_run *run)
     enum sandbox_over over;
 
     if (h->depth == HOST_DEPTH_MAX) {
-        fault_raise(L, ERR_SCRIPT_FAILED, "%s: recipes call each other deeper than %d",
+        fault_raise(L, ERR_SCRIPT_FAILED, "%s: recipe calls are nested deeper than %d",
                     lua_tostring(L, 2), HOST_DEPTH_MAX);
     }
     if (tx_ops_left(run->tx) == 0) {
-        fault_raise(L, ERR_TOO_LARGE, "call: no operation is left");
+        fault_raise(L, ERR_TOO_LARGE,
+                    "call: the transaction has reached its operation limit");
     }
     read_name(L, h, f);
     buf_clear(&h->stack); /* of one that was caught */

@@ -93,7 +93,7 @@ static void push_array(struct json_reader *r)
         if (skip_blank(r) != ',') break;
     }
     settle_list(r, table, count, &length);
-    take(r, ']', "an array goes on with , or ends with ]");
+    take(r, ']', "expected , or ] in an array");
 }
 
 static bool are_different(const char *const names[], int count)
@@ -144,9 +144,9 @@ static void push_object(struct json_reader *r)
     lua_pushnil(r->L);
     table = lua_gettop(r->L);
     for (;; r->at++) {
-        if (skip_blank(r) != '"') json_refuse(r, "the name of a member stands in \"\"");
+        if (skip_blank(r) != '"') json_refuse(r, "expected a key in double quotes");
         names[count] = json_push_string(r);
-        take(r, ':', "a member is \"name\": value");
+        take(r, ':', "expected : after a key");
         push_value(r);
         if (++count == PARTS_MAX / 2) {
             settle_members(r, table, count, names);
@@ -155,7 +155,7 @@ static void push_object(struct json_reader *r)
         if (skip_blank(r) != ',') break;
     }
     settle_members(r, table, count, names);
-    take(r, '}', "an object goes on with , or ends with }");
+    take(r, '}', "expected , or } in an object");
 }
 
 static void take_word(struct json_reader *r, const char *word)
@@ -163,7 +163,7 @@ static void take_word(struct json_reader *r, const char *word)
     const size_t len = strlen(word);
 
     if ((size_t) (r->end - r->at) < len || memcmp(r->at, word, len) != 0) {
-        json_refuse(r, "a value was to come");
+        json_refuse(r, "expected a value");
     }
     r->at += len;
 }
@@ -208,7 +208,7 @@ static void push_value(struct json_reader *r)
         lua_pushnil(r->L);
         break;
     default:
-        if (c != '-' && (c < '0' || c > '9')) json_refuse(r, "a value was to come");
+        if (c != '-' && (c < '0' || c > '9')) json_refuse(r, "expected a value");
         json_push_number(r);
     }
 }
@@ -224,6 +224,6 @@ void json_value_push(lua_State *L, struct bytes text, struct buf *room)
     sandbox_charge(L, text.len / BYTES_OF_FUEL);
     push_value(&r);
     sandbox_charge(L, r.items * ITEM_FUEL);
-    if (skip_blank(&r) != -1) json_refuse(&r, "something follows the value");
+    if (skip_blank(&r) != -1) json_refuse(&r, "unexpected text after the value");
     known_fini(&r.known, L);
 }

@@ -39,7 +39,7 @@ static unsigned read_unicode(struct json_reader *r)
         r->at += 2;
         low = read_hex(r);
     }
-    if (low < 0xdc00 || low > 0xdfff) json_refuse(r, "half of a surrogate pair");
+    if (low < 0xdc00 || low > 0xdfff) json_refuse(r, "incomplete surrogate pair");
     return 0x10000 + ((high - 0xd800) << 10) + (low - 0xdc00);
 }
 
@@ -56,7 +56,7 @@ static void read_escape(struct json_reader *r)
     }
     found = json_peek(r) > 0 ? strchr(from, json_peek(r)) : NULL;
     if (found != NULL) buf_put_u8(r->room, (uint8_t) to[found - from]);
-    else json_refuse(r, "no such escape in a string");
+    else json_refuse(r, "invalid escape in a string");
     r->at++;
 }
 
@@ -92,7 +92,7 @@ static const char *push_escaped(struct json_reader *r, const char *start)
     buf_put(r->room, start, (size_t) (r->at - start));
     while (json_peek(r) != '"') {
         if (json_peek(r) != '\\') {
-            json_refuse(r, "a string that does not end, or holds a raw control");
+            json_refuse(r, "unterminated string, or unescaped control character");
         }
         read_escape(r);
         start = r->at;
@@ -124,7 +124,7 @@ static bool is_digit(int c)
 
 static void skip_digits(struct json_reader *r)
 {
-    if (!is_digit(json_peek(r))) json_refuse(r, "that is no number");
+    if (!is_digit(json_peek(r))) json_refuse(r, "invalid number");
     while (is_digit(json_peek(r))) r->at++;
 }
 
@@ -134,9 +134,9 @@ static void push_float(struct json_reader *r, const char *start)
     char text[NUMBER_BYTES_MAX + 1] = { 0 };
 
     if (len <= NUMBER_BYTES_MAX) memcpy(text, start, len);
-    else json_refuse(r, "a number of too many digits");
+    else json_refuse(r, "number has too many digits");
     if (lua_stringtonumber(r->L, text) == 0 || !isfinite(lua_tonumber(r->L, -1))) {
-        json_refuse(r, "a number that is too large");
+        json_refuse(r, "number is too large");
     }
 }
 
@@ -149,7 +149,7 @@ static void push_integer(struct json_reader *r, const char *start)
     for (const char *c = start + negative; c < r->at; c++) {
         const uint64_t digit = (uint64_t) (*c - '0');
 
-        if (v > (max - digit) / 10) json_refuse(r, "an integer of more than 64 bits");
+        if (v > (max - digit) / 10) json_refuse(r, "integer does not fit in 64 bits");
         v = 10 * v + digit;
     }
     lua_pushinteger(r->L, (lua_Integer) (negative ? 0 - v : v));

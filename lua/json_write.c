@@ -89,7 +89,7 @@ static void put_string(struct json_writer *p, const char *s, size_t len)
     if (len >= BYTES_OF_FUEL) sandbox_charge(p->L, len / BYTES_OF_FUEL);
     if (put_plain(p->out, s, len)) return;
     if (!utf8_is_text(bytes_of(s, len))) {
-        fault_raise(p->L, ERR_SCRIPT_FAILED, "json: a string that is not UTF-8");
+        fault_raise(p->L, ERR_SCRIPT_FAILED, "json: a string is not valid UTF-8");
     }
     buf_put_u8(p->out, '"');
     while (at < end) {
@@ -197,7 +197,7 @@ static void put_keys(struct json_writer *p, int index, enum value_mark mark)
     if (count > 0 && !p->doubts && put_list(p, index, count)) return;
     keys_gather_pairs(p->L, index, count > 0, &k);
     if (mark == MARK_ARRAY && !k.sequence) {
-        fault_raise(p->L, ERR_SCRIPT_FAILED, "an array has the keys 1 to n and no other");
+        fault_raise(p->L, ERR_SCRIPT_FAILED, "an array must have exactly the keys 1 to n");
     }
     if (k.sequence && mark != MARK_MAP && (mark == MARK_ARRAY || k.count > 0)) {
         put_array(p, index, k.count);
@@ -212,11 +212,11 @@ static void put_table(struct json_writer *p, int index)
     const int top = lua_gettop(p->L);
 
     if (++p->depth > JSON_NESTING_MAX) {
-        fault_raise(p->L, ERR_SCRIPT_FAILED, "json: nested deeper than %d, or in itself",
+        fault_raise(p->L, ERR_SCRIPT_FAILED, "json: nested deeper than %d, or cyclic",
                     JSON_NESTING_MAX);
     }
     if (mark == MARK_BINARY) {
-        fault_raise(p->L, ERR_SCRIPT_FAILED, "json: there is no binary data in it");
+        fault_raise(p->L, ERR_SCRIPT_FAILED, "json: binary data cannot be encoded");
     }
     luaL_checkstack(p->L, 8, NULL);
     put_keys(p, index, mark);
@@ -251,7 +251,7 @@ static void put_value(struct json_writer *p, int index)
     } else if (type == LUA_TNIL || value_is_null(p->L, index)) {
         buf_put_bytes_raw(p->out, BYTES_LIT("null"));
     } else {
-        fault_raise(p->L, ERR_SCRIPT_FAILED, "json: a value must not be or hold a %s",
+        fault_raise(p->L, ERR_SCRIPT_FAILED, "json: a value must not be or contain a %s",
                     lua_typename(p->L, type));
     }
 }

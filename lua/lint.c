@@ -238,13 +238,14 @@ static void check_member(struct lint *l)
 
     if (l->after.kind != TOKEN_NAME) return;
     if (is(&l->before, "tx") && is(&l->now, ":")) {
-        if (!has(l->L, 3, name)) tell(l, l->after.line, "is no function of tx", name);
+        if (!has(l->L, 3, name)) tell(l, l->after.line, "is not a method of tx", name);
         return;
     }
     if (!is(&l->now, ".") || l->before.kind != TOKEN_NAME || has(l->L, 2, owner)) return;
     lua_pushlstring(l->L, (const char *) owner.ptr, owner.len);
     if (lua_gettable(l->L, 1) == LUA_TTABLE && !has(l->L, lua_gettop(l->L), name)) {
-        tell(l, l->after.line, "is not in that library of the sandbox", name);
+        tell(l, l->after.line, "is not available in the sandbox's version of that library",
+             name);
     }
     lua_pop(l->L, 1);
 }
@@ -263,9 +264,9 @@ static void check_name(struct lint *l)
     }
     if (key && l->braces > 0) return;
     if (assigned) {
-        tell(l, l->now.line, "is assigned as a global: say local", l->now.text);
+        tell(l, l->now.line, "is assigned as a global: declare it local", l->now.text);
     } else if (!has(l->L, 1, l->now.text) && !is(&l->now, "_ENV")) {
-        tell(l, l->now.line, "means nothing in the sandbox", l->now.text);
+        tell(l, l->now.line, "is not defined in the sandbox", l->now.text);
     }
 }
 

@@ -212,7 +212,7 @@ void sandbox_describe_over(const struct sandbox *s, struct buf *out)
 
     switch (s->over) {
     case SANDBOX_FUEL:
-        len = snprintf(text, sizeof(text), "fuel: more than %llu, near 10 ms of work",
+        len = snprintf(text, sizeof(text), "fuel: more than %llu (about 10 ms of work)",
                        (unsigned long long) s->budget.fuel_max);
         break;
     case SANDBOX_MEMORY:
@@ -220,7 +220,7 @@ void sandbox_describe_over(const struct sandbox *s, struct buf *out)
                        s->budget.memory_max);
         break;
     case SANDBOX_TIME:
-        len = snprintf(text, sizeof(text), "time: more than %llu ms of the processor",
+        len = snprintf(text, sizeof(text), "time: more than %llu ms of CPU time",
                        (unsigned long long) s->budget.cpu_ms_max);
         break;
     case SANDBOX_PUT_OFF:
@@ -234,8 +234,8 @@ void sandbox_describe_over(const struct sandbox *s, struct buf *out)
         buf_put(out, text, (size_t) len);
     }
     buf_put_bytes_raw(out, s->over == SANDBOX_MEMORY
-                               ? BYTES_LIT("; hold less at a time")
-                               : BYTES_LIT("; do less in one call, and let the next go on from there"));
+                               ? BYTES_LIT("; keep less data in memory at a time")
+                               : BYTES_LIT("; split the work across several calls"));
 }
 
 /* --- calls --- */

@@ -265,7 +265,7 @@ static int string_format(lua_State *L)
         sandbox_charge(L, strchr("aAeEfFgG", format[i]) == NULL
                               ? CONVERSION_FUEL
                               : float_fuel(L, argument, format[i]));
-        if (format[i] == 'p') luaL_error(L, "string.format: there is no %%p");
+        if (format[i] == 'p') luaL_error(L, "string.format: %%p is not supported");
         if (format[i] != 's') continue;
         fault_push_text(L, argument);
         lua_replace(L, argument);

@@ -82,7 +82,9 @@ static int64_t version_at(lua_State *L, int index, const char *const names[])
     check_options(L, index, names);
     if (lua_isnoneornil(L, index)) return version;
     if (lua_getfield(L, index, "version") != LUA_TNIL) {
-        if (!lua_isinteger(L, -1)) fault_raise(L, ERR_BAD_OPTION, "version is no integer");
+        if (!lua_isinteger(L, -1)) {
+            fault_raise(L, ERR_BAD_OPTION, "version must be an integer");
+        }
         version = lua_tointeger(L, -1);
     }
     lua_pop(L, 1);
@@ -96,12 +98,16 @@ static void raise_if_too_large(lua_State *L, int path_index)
     const size_t data = lua_type(L, path_index + 1) == LUA_TSTRING ? lua_rawlen(L, path_index + 1) : 0;
 
     if (path > PATH_BYTES_MAX) {
-        fault_raise(L, ERR_TOO_LARGE, "a path has %d bytes at most, and this one %d: shorten its names, "
-                    "and keep long text in the data", (int) PATH_BYTES_MAX, (int) path);
+        fault_raise(L, ERR_TOO_LARGE,
+                    "a path is limited to %d bytes, but this one has %d: use shorter "
+                    "names, and store long text in the data",
+                    (int) PATH_BYTES_MAX, (int) path);
     }
     if (data > REQUEST_BYTES_MAX) {
-        fault_raise(L, ERR_TOO_LARGE, "%s: a node holds %d bytes at most, and this is %d: spread it over "
-                    "several nodes", lua_tostring(L, path_index), (int) REQUEST_BYTES_MAX, (int) data);
+        fault_raise(L, ERR_TOO_LARGE,
+                    "%s: a node is limited to %d bytes, but the data has %d: split it "
+                    "across several nodes",
+                    lua_tostring(L, path_index), (int) REQUEST_BYTES_MAX, (int) data);
     }
 }
 
@@ -285,7 +291,9 @@ static int tx_object_children(lua_State *L)
     lua_Integer limit = luaL_optinteger(L, 4, LIST_COUNT_MAX), count = 0;
 
     if (limit < 0 || limit > (lua_Integer) LIST_COUNT_MAX) {
-        fault_raise(L, ERR_BAD_PARAMS, "children: the limit is 0 to %d: go on behind the last name",
+        fault_raise(L, ERR_BAD_PARAMS,
+                    "children: the limit must be 0 to %d: to read more, continue after the "
+                    "last name",
                     (int) LIST_COUNT_MAX);
     }
     lua_newtable(L);
@@ -440,7 +448,9 @@ static uint64_t ms_at(lua_State *L, int index, const char *name)
     if (lua_isnoneornil(L, index)) return 0;
     if (lua_getfield(L, index, name) != LUA_TNIL) {
         ms = lua_isinteger(L, -1) ? lua_tointeger(L, -1) : 0;
-        if (ms <= 0) fault_raise(L, ERR_BAD_OPTION, "%s is no number of milliseconds", name);
+        if (ms <= 0) {
+            fault_raise(L, ERR_BAD_OPTION, "%s must be a number of milliseconds", name);
+        }
     }
     lua_pop(L, 1);
     return (uint64_t) ms;
@@ -476,8 +486,10 @@ static int tx_object_create(lua_State *L)
     err = tx_create_as(run->tx, path, data, &how, &run->name);
     if (err == ERR_SESSION_EXPIRED) tx_raise_no_session(L, 2);
     if (err == ERR_NO_NODE) {
-        fault_raise(L, err, "%s: the node above it is not there; { parents = true } makes it",
-                    path.ptr);
+        fault_raise(
+            L, err,
+            "%s: the parent node does not exist; pass { parents = true } to create it",
+            path.ptr);
     }
     tx_raise_if(L, err, 2);
     text_push(L, buf_bytes(&run->name));
@@ -565,7 +577,8 @@ static int tx_object_fail(lua_State *L)
     luaL_checktype(L, 2, LUA_TSTRING);
     lua_settop(L, 4);
     if (!is_word(text_strictly_at(L, 2)) && all) {
-        fault_raise(L, ERR_BAD_PARAMS, "fail: a code is a word of a-z, 0-9 and _, not %s",
+        fault_raise(L, ERR_BAD_PARAMS,
+                    "fail: a code must consist of a-z, 0-9 and _, not %s",
                     lua_tostring(L, 2));
     }
     if (lua_type(L, 3) != LUA_TSTRING || !is_word(text_strictly_at(L, 2)))
@@ -602,8 +615,10 @@ static struct script_result *begin_wait(lua_State *L, const char *what)
     run->out->within_ms = take_within(L);
     if (run->tx->read_only) raise_read_only(L, what);
     if (lua_gettop(L) - 1 > TX_WAIT_PATHS_MAX) {
-        fault_raise(L, ERR_TOO_LARGE, "%s: more than %d paths: wait for a node that changes with all of "
-                    "them", what, TX_WAIT_PATHS_MAX);
+        fault_raise(
+            L, ERR_TOO_LARGE,
+            "%s: more than %d paths: wait for one node that changes whenever they do", what,
+            TX_WAIT_PATHS_MAX);
     }
     buf_clear(&run->out->paths);
     run->waits = true;

@@ -34,7 +34,7 @@ static uint64_t read_be(struct value_decoder *d, unsigned size)
 /* Nothing is made of bytes that are not there. */
 static void check_bytes(lua_State *L, const struct value_decoder *d)
 {
-    if (d->in.bad) fault_raise(L, ERR_BAD_PARAMS, "the value's bytes end too early");
+    if (d->in.bad) fault_raise(L, ERR_BAD_PARAMS, "the value is truncated");
 }
 
 static void decode_unsigned(lua_State *L, uint64_t v)
@@ -235,6 +235,8 @@ void value_push(lua_State *L, struct bytes msgpack)
     }
     decode_value(L, &d);
     sandbox_charge(L, d.items * ITEM_FUEL);
-    if (!reader_done(&d.in)) fault_raise(L, ERR_BAD_PARAMS, "bytes follow the value");
+    if (!reader_done(&d.in)) {
+        fault_raise(L, ERR_BAD_PARAMS, "unexpected bytes after the value");
+    }
     if (d.known != NULL) known_fini(&known, L);
 }

@@ -53,7 +53,7 @@ static void pay_item(lua_State *L, struct encoder *e)
 static void check_size(lua_State *L, const struct encoder *e, size_t more)
 {
     if (more <= REQUEST_BYTES_MAX && e->out->len + more + 9 <= REQUEST_BYTES_MAX) return;
-    fault_raise(L, ERR_TOO_LARGE, "the value is larger than %d bytes: give it in pages",
+    fault_raise(L, ERR_TOO_LARGE, "the value is larger than %d bytes: split it into pages",
                 (int) REQUEST_BYTES_MAX);
 }
 
@@ -146,7 +146,7 @@ static void encode_binary(lua_State *L, int index, struct encoder *e)
     size_t len;
 
     if (lua_rawgeti(L, index, 1) != LUA_TSTRING) {
-        fault_raise(L, ERR_SCRIPT_FAILED, "what binary() made must not be changed");
+        fault_raise(L, ERR_SCRIPT_FAILED, "the result of binary() must not be modified");
     }
     s = lua_tolstring(L, -1, &len);
     check_size(L, e, len);
@@ -164,7 +164,7 @@ static void encode_keys(lua_State *L, int index, struct encoder *e, enum value_m
     if (count > 0 && !e->doubts && encode_list(L, index, e, count)) return;
     keys_gather_pairs(L, index, count > 0, &k);
     if (mark == MARK_ARRAY && !k.sequence) {
-        fault_raise(L, ERR_SCRIPT_FAILED, "an array has the keys 1 to n and no other");
+        fault_raise(L, ERR_SCRIPT_FAILED, "an array must have exactly the keys 1 to n");
     }
     if (k.sequence && mark != MARK_MAP && (mark == MARK_ARRAY || k.count > 0)) {
         encode_array(L, index, e, k.count);
@@ -179,7 +179,7 @@ static void encode_table(lua_State *L, int index, struct encoder *e)
     const int top = lua_gettop(L);
 
     if (++e->depth > VALUE_DEPTH_MAX) {
-        fault_raise(L, ERR_SCRIPT_FAILED, "a table nested deeper than %d, or in itself",
+        fault_raise(L, ERR_SCRIPT_FAILED, "a table is cyclic or nested deeper than %d",
                     VALUE_DEPTH_MAX);
     }
     luaL_checkstack(L, 8, NULL);
@@ -213,7 +213,7 @@ static void encode_value(lua_State *L, int index, struct encoder *e)
     } else if (type == LUA_TNIL || value_is_null(L, index)) {
         put_nil(&e->pk);
     } else {
-        fault_raise(L, ERR_SCRIPT_FAILED, "a value must not be or hold a %s",
+        fault_raise(L, ERR_SCRIPT_FAILED, "a value must not be or contain a %s",
                     lua_typename(L, type));
     }
 }

@@ -26,7 +26,7 @@ local function read(tx, path)
   if not text then return nil end
   local count <const>, round <const> = text:match("^(%d+) (%d+)$")
   if not count then
-    tx:fail(path .. " is no barrier: it holds " .. text, { code = "wrong_kind" })
+    tx:fail(path .. " is not a barrier: it holds " .. text, { code = "wrong_kind" })
   end
   return math.tointeger(tonumber(count)), math.tointeger(tonumber(round))
 end
@@ -40,7 +40,7 @@ local function open(tx, args)
   local count <const>, round <const> = read(tx, args.path)
   if count == args.count then return round end
   if count then
-    tx:fail("the barrier takes " .. count .. ", not " .. args.count,
+    tx:fail("the barrier's count is " .. count .. ", not " .. args.count,
             { code = "conflict", count = count })
   end
   tx:reserve(args.path, "members/", "leavers/", "full")

@@ -57,7 +57,7 @@ end
 
 local function number_of(tx, path, node)
   local number <const> = math.tointeger(tonumber(node:sub(#path + #"/.versions/" + 1)))
-  return number or tx:fail(node .. " is no version: it must be deleted",
+  return number or tx:fail(node .. " is not a valid version: delete it",
                            { code = "wrong_kind" })
 end
 
@@ -151,7 +151,7 @@ local function read(tx, path, version, newest)
   local oldest <const> = oldest_of(tx, path, newest)
   local found <const> = version >= oldest and describe(tx, path, version)
   if not found then
-    tx:fail("version " .. version .. " is not kept, only " .. oldest .. " to " .. newest,
+    tx:fail("version " .. version .. " is not kept; the kept versions are " .. oldest .. " to " .. newest,
             { code = "not_kept", oldest = oldest, newest = newest })
   end
   found.data = tx:get(node_of(path, version))
@@ -363,12 +363,12 @@ local function check_group(tx, args, name, check)
   end
   for i, item in ipairs(args[name]) do
     if type(item) ~= "table" then
-      tx:fail("item " .. i .. " must be a map, as {path = ...}",
+      tx:fail("item " .. i .. " must be a map, such as {path = ...}",
               { code = "bad_argument", argument = name, item = i })
     end
     check(tx, item)
     if seen[item.path] then
-      tx:fail(item.path .. " is there twice",
+      tx:fail(item.path .. " is listed twice",
               { code = "bad_argument", argument = name, item = i })
     end
     seen[item.path] = true
@@ -428,7 +428,7 @@ local function lines_of(tx, text)
   local lines <const>, at = {}, 1
   while at <= #text do
     if #lines == LINES_MAX then
-      tx:fail("more than " .. LINES_MAX .. " lines are too many to be compared here",
+      tx:fail("more than " .. LINES_MAX .. " lines: too many to compare on the server",
               { code = "too_large", lines = LINES_MAX })
     end
     local ending <const> = text:find("\n", at, true) or #text + 1
@@ -492,7 +492,7 @@ local function diff_lines(tx, a, b)
   local gone <const>, new <const> = changes(table.move(a, first + 1, #a - last, 1, {}),
                                             table.move(b, first + 1, #b - last, 1, {}))
   if not gone then
-    tx:fail("more than " .. DIFF_MAX .. " lines differ: too many to be compared here",
+    tx:fail("more than " .. DIFF_MAX .. " lines differ: too many to compare on the server",
             { code = "too_large", differences = DIFF_MAX })
   end
   local out <const>, i, j = array {}, 1, 1
@@ -534,8 +534,8 @@ local function check_size(tx, lines)
   local bytes = 0
   for _, line in ipairs(lines) do bytes = bytes + #line + 5 end
   if bytes > ANSWER_BYTES then
-    tx:fail("what is to be told has " .. bytes .. " bytes, and an answer " .. ANSWER_BYTES ..
-            ": ask for less context, or get both versions and compare them yourself",
+    tx:fail("the diff has " .. bytes .. " bytes, but a response is limited to " .. ANSWER_BYTES ..
+            ": request less context, or get both versions and compare them locally",
             { code = "too_large", bytes = bytes })
   end
 end

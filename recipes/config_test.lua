@@ -23,7 +23,7 @@ test("several values are read as of one moment", function(t)
   put(t, "/a", "2")
   local found <const> = t:query("config.get_all", { items = {
     { path = "/a" }, { path = "/none" }, { path = "/a", version = 1 } } })
-  t:refused({ error = function() return found.error end, name = "" }, "/a is there twice")
+  t:refused({ error = function() return found.error end, name = "" }, "/a is listed twice")
   local two <const> = t:query("config.get_all", { items = { { path = "/a" },
                                                            { path = "/none" } } }).value
   t:equal({ two[1].data, two[2] }, { "2", null })
@@ -164,7 +164,7 @@ test("of a large history fewer are kept at once, and the rest goes by and by", f
   t:call("config.put", { path = "/a", data = "small", keep = 2 })
   t:equal(#t:query("config.versions", { path = "/a" }).value, 2)
   t:equal(#t:query("config.list", { path = "/a" }).value.versions, 2)
-  t:refused(t:start("config.get", { path = "/a", version = 59 }), "only 60 to 61")
+  t:refused(t:start("config.get", { path = "/a", version = 59 }), "the kept versions are 60 to 61")
   t:equal(t:query("config.history", { path = "/a", after = 0 }).value.skipped, true)
   t:equal(t:session():call("config.watch", { path = "/a", after = 3 }).version, 61)
   for i = 1, 15 do put(t, "/a", "more " .. i) end
@@ -189,7 +189,7 @@ test("long lines are compared, and what does not fit an answer is refused", func
   put(t, "/a", ("x"):rep(999999))
   put(t, "/a", ("x"):rep(1000000))
   local call <const> = t:start("config.diff", { path = "/a" })
-  t:refused(call, "compare them yourself")
+  t:refused(call, "compare them locally")
   t:equal(call:error().details.code, "too_large")
   local line <const> = ("y"):rep(160) .. "\n"
   put(t, "/a", line:rep(6000))

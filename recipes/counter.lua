@@ -11,7 +11,7 @@ local function read(tx, path)
   local text <const> = tx:get(path)
   if text == nil then return 0 end
   return math.tointeger(tonumber(text)) or
-         tx:fail(path .. " is no counter: it holds " .. text, { code = "wrong_kind" })
+         tx:fail(path .. " is not a counter: it holds " .. text, { code = "wrong_kind" })
 end
 
 local function write(tx, path, value)
@@ -26,7 +26,7 @@ end
 local function add(tx, value, by)
   local sum <const> = value + by
   if (by > 0) ~= (sum > value) and by ~= 0 then
-    tx:fail("the sum does not fit 64 bits", { code = "overflow", value = value })
+    tx:fail("the sum does not fit in 64 bits", { code = "overflow", value = value })
   end
   return sum
 end

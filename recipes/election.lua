@@ -87,7 +87,7 @@ local function check_term(tx, args)
   local current <const> = describe(tx, path) or {}
   if current.token ~= args.token then
     current.code = "not_leader"
-    tx:fail("token " .. args.token .. " does not lead (any more)", current)
+    tx:fail("token " .. args.token .. " is not the current leader's token", current)
   end
   return path
 end
@@ -186,7 +186,7 @@ function election.transfer(tx, args)
   local place <const> = path .. "/queue/" .. args.to
   local stat <const> = args.to:find("^%d+%+*$") and tx:stat(place)
   if not stat or stat.ephemeralOwner == 0 then
-    tx:fail("no candidate has the place " .. args.to, { code = "not_found" })
+    tx:fail("no candidate is at position " .. args.to, { code = "not_found" })
   end
   tx:delete(path .. "/leader")
   tx:reserve(path, "heir")

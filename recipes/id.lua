@@ -21,7 +21,7 @@ local function highest(tx, path)
   local text <const> = tx:get(path)
   if not text then return 0 end
   return math.tointeger(tonumber(text:match("^last (%d+)$"))) or
-         tx:fail(path .. " is no sequence of numbers: it holds " .. text,
+         tx:fail(path .. " is not an ID sequence: it holds " .. text,
                  { code = "wrong_kind" })
 end
 
@@ -39,7 +39,7 @@ function id.next(tx, args)
     tx:fail("count must be 1 to " .. COUNT_MAX, { code = "bad_argument", argument = "count" })
   end
   if before > math.maxinteger - count then
-    tx:fail("there is no number left", { code = "overflow", last = before })
+    tx:fail("the sequence is exhausted", { code = "overflow", last = before })
   end
   if not tx:exists(args.path) then tx:create(args.path, nil, { parents = true }) end
   tx:set(args.path, "last " .. before + count)

@@ -8,17 +8,17 @@ end)
 
 test("numbers do not begin anew when there is none left", function(t)
   t:create("/n", "last " .. math.maxinteger - 1)
-  t:refused(t:start("id.next", { path = "/n", count = 2 }), "no number left")
+  t:refused(t:start("id.next", { path = "/n", count = 2 }), "the sequence is exhausted")
   t:equal(t:call("id.next", { path = "/n" }).last, math.maxinteger)
-  t:refused(t:start("id.next", { path = "/n" }), "no number left")
+  t:refused(t:start("id.next", { path = "/n" }), "the sequence is exhausted")
   t:refused(t:start("id.next", { path = "/n", count = 0 }), "count must be 1 to")
 end)
 
 test("a sequence takes over no counter", function(t)
   t:call("counter.add", { path = "/visits", by = 2 })
-  t:refused(t:start("id.next", { path = "/visits" }), "/visits is no sequence of numbers")
+  t:refused(t:start("id.next", { path = "/visits" }), "/visits is not an ID sequence")
   t:call("id.next", { path = "/n" })
-  t:refused(t:start("counter.add", { path = "/n" }), "/n is no counter: it holds last 1")
+  t:refused(t:start("counter.add", { path = "/n" }), "/n is not a counter: it holds last 1")
 end)
 
 local POOL <const> = { path = "/p", size = 2 }

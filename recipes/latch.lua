@@ -17,7 +17,7 @@ local function find(tx, path)
   if not text then return nil end
   local left <const>, count <const> = text:match("^(%d+) of (%d+)$")
   if not left then
-    tx:fail(path .. " is no latch: it holds " .. text, { code = "wrong_kind" })
+    tx:fail(path .. " is not a latch: it holds " .. text, { code = "wrong_kind" })
   end
   return math.tointeger(tonumber(left)), math.tointeger(tonumber(count))
 end
@@ -48,7 +48,7 @@ function latch.create(tx, args)
   end
   local found <const>, count <const> = find(tx, args.path)
   if found and count ~= args.count then
-    tx:fail("the latch counts " .. count .. ", not " .. args.count,
+    tx:fail("the latch's count is " .. count .. ", not " .. args.count,
             { code = "conflict", count = count })
   end
   local left <const> = found or open(tx, args.path, args.count)

@@ -34,7 +34,7 @@ local function check(tx, args)
   end
   local burst <const> = args.burst or args.rate
   if (args.cost or 1) > burst then
-    tx:fail("cost " .. args.cost .. " is more than the bucket holds: " .. burst,
+    tx:fail("cost " .. args.cost .. " exceeds the bucket's capacity of " .. burst,
             { code = "too_heavy", burst = burst })
   end
   return args.per or 1000, burst, args.cost or 1
@@ -45,7 +45,7 @@ local function read(tx, path, burst)
   if not text then return burst * TOKEN, tx:clock() end
   local parts <const>, since <const> = text:match("^(%d+) at (%d+)$")
   if not parts then
-    tx:fail(path .. " is no bucket: it holds " .. text, { code = "wrong_kind" })
+    tx:fail(path .. " is not a bucket: it holds " .. text, { code = "wrong_kind" })
   end
   return math.tointeger(tonumber(parts)), math.tointeger(tonumber(since))
 end

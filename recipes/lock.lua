@@ -38,8 +38,8 @@ local function check_kind(tx, path)
   local data <const> = tx:get(path)
   if not data then return end
   local kind <const> =
-    data == "rwlock" and "read-write lock: rwlock.write takes it alone" or
-    data:find("^limit %d+$") and "semaphore: semaphore.acquire takes a part of it"
+    data == "rwlock" and "read-write lock: use rwlock.write for exclusive access" or
+    data:find("^limit %d+$") and "semaphore: use semaphore.acquire"
   if kind then tx:fail(path .. " is a " .. kind, { code = "wrong_kind" }) end
 end
 

@@ -209,7 +209,7 @@ function registry.join(tx, args)
 
   if stat and stat.ephemeralOwner ~= tx.session then
     if not args.take_over then
-      tx:fail(args.id .. " is a member of another session",
+      tx:fail(args.id .. " is registered by another session",
               { code = "taken", session = stat.ephemeralOwner })
     end
     remove(tx, args.path, args.id)

@@ -46,7 +46,7 @@ end
 local function read_open(tx, path)
   local percent <const>, data <const> = read(tx, path)
   if not percent then
-    tx:fail("nothing is rolled out at " .. path, { code = "not_found" })
+    tx:fail("no rollout is in progress at " .. path, { code = "not_found" })
   end
   return percent, data
 end
@@ -71,7 +71,7 @@ function rollout.start(tx, args)
   end
   local percent <const> = read(tx, args.path)
   if percent then
-    tx:fail("a value is rolled out already: finish or stop it",
+    tx:fail("a rollout is already in progress: finish or stop it",
             { code = "in_progress", percent = percent })
   end
   tx:validate(args.path, args.data)

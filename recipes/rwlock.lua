@@ -34,8 +34,8 @@ local function open(tx, path)
   if kind == "rwlock" then return end
   local holder <const> = tx:stat(path .. "/holder")
   if kind or holder and holder.ephemeralOwner + holder.ttl ~= 0 then
-    tx:fail(path .. " is no read-write lock: " .. (kind and "it holds " .. kind
-                                                         or "lock.acquire has taken it"),
+    tx:fail(path .. " is not a read-write lock: " .. (kind and "it holds " .. kind
+                                                         or "it was acquired with lock.acquire"),
             { code = "wrong_kind" })
   end
   tx:reserve(path, "writer", "upgrade", "readers/")
@@ -60,7 +60,7 @@ end
 -- One more hold of the session that has it already.
 local function hold_again(tx, path, node, writes)
   if writes and node ~= path .. "/writer" then
-    tx:fail("this session reads: rwlock.upgrade makes it the writer", { code = "deadlock" })
+    tx:fail("this session holds a read lock: use rwlock.upgrade to get the write lock", { code = "deadlock" })
   end
   tx:leave(path)
   tx:set(node, tostring(tonumber(tx:get(node)) + 1))
@@ -134,7 +134,7 @@ local function check_hold(tx, args)
   end
   local times <const> = tx:get(node)
   if times ~= "1" then
-    tx:fail(node .. " is held " .. times .. " times: release it until one is left",
+    tx:fail(node .. " is held " .. times .. " times: release all but one hold first",
             { code = "held_again", holds = tonumber(times) })
   end
   return node
@@ -143,7 +143,7 @@ end
 -- The lock's directory, of a reader's node; refuses the call for any other.
 local function directory_of_reader(tx, node)
   return node:match("^(.+)/readers/[^/]+$") or
-         tx:fail(node .. " is no reader's hold", { code = "not_held" })
+         tx:fail(node .. " is not a read lock", { code = "not_held" })
 end
 
 --- A reader becomes the writer, before all who wait; it reads on until the other readers
@@ -162,7 +162,7 @@ function rwlock.upgrade(tx, args)
   local mark <const> = lock .. "/upgrade"
 
   if tx:exists(mark) and tx:get(mark) ~= tx.id then
-    tx:fail("another reader is to become the writer: release this one first",
+    tx:fail("another reader is already upgrading: release this read lock first",
             { code = "deadlock" })
   end
   local first <const> = tx:first(lock .. "/readers")
@@ -187,7 +187,7 @@ function rwlock.downgrade(tx, args)
   tx:check(args, { path = "path", token = "integer", ["..."] = "any" })
   local mine <const> = check_hold(tx, args)
   local lock <const> = mine:match("^(.+)/writer$")
-  if not lock then tx:fail(mine .. " is no writer's hold", { code = "not_held" }) end
+  if not lock then tx:fail(mine .. " is not a write lock", { code = "not_held" }) end
   tx:delete(mine)
   return grant(tx, lock .. "/readers/" .. tx.id)
 end

@@ -27,7 +27,7 @@ local function limit_of(tx, path)
   local text <const> = tx:get(path)
   if not text then return nil end
   return math.tointeger(tonumber(text:match("^limit (%d+)$"))) or
-         tx:fail(path .. " is no semaphore: it holds " .. text, { code = "wrong_kind" })
+         tx:fail(path .. " is not a semaphore: it holds " .. text, { code = "wrong_kind" })
 end
 
 local function set_limit(tx, path, limit)
@@ -65,12 +65,12 @@ end
 local function open(tx, args)
   local limit <const> = limit_of(tx, args.path)
   if not limit and not args.limit then
-    tx:fail("limit is missing: nobody has set it yet",
+    tx:fail("limit is missing: the first call must set it",
             { code = "bad_argument", argument = "limit" })
   end
   local holder <const> = not limit and tx:stat(args.path .. "/holder")
   if holder and holder.ephemeralOwner + holder.ttl ~= 0 then
-    tx:fail(args.path .. " is no semaphore: lock.acquire has taken it",
+    tx:fail(args.path .. " is not a semaphore: it was acquired with lock.acquire",
             { code = "wrong_kind" })
   end
   if not limit then
@@ -79,7 +79,7 @@ local function open(tx, args)
   end
   if limit and args.limit and args.limit ~= limit then
     tx:fail("the limit is " .. limit .. ", not " .. args.limit ..
-            ": semaphore.resize changes it", { code = "conflict", limit = limit })
+            ": use semaphore.resize to change it", { code = "conflict", limit = limit })
   end
 end
 

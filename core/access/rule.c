@@ -111,7 +111,7 @@ static bool read_quoted(struct rule_reader *r, struct bytes *rest)
         if (rest->ptr[0] == '\\' && rest->len > 1) skip(rest, 1);
         buf_put_u8(path, rest->ptr[0]);
     }
-    if (rest->len == 0) return mistake(r, "a quoted path has no end: add a \"");
+    if (rest->len == 0) return mistake(r, "a quoted path is not closed: add a \"");
     skip(rest, 1);
     return true;
 }
@@ -141,9 +141,8 @@ static bool mark_stars(struct rule_reader *r)
     for (size_t i = 0; i < path->len; i++) {
         if (path->ptr[i] != '*') continue;
         if (path->ptr[i - 1] != '/' || (i + 1 < path->len && path->ptr[i + 1] != '/')) {
-            return mistake(
-                r, "* stands for one whole part of a path, as in /apps/*/secrets; put "
-                   "the path in quotes if its name has a star");
+            return mistake(r, "* must be a whole path component, as in /apps/*/secrets; "
+                              "quote the path if its name contains a star");
         }
         path->ptr[i] = RULE_ANY;
     }
@@ -178,21 +177,20 @@ static bool read_path(struct rule_reader *r, struct bytes rest)
     /* Before stars are marked, for this byte is no part of any path. */
     if (r->rule.path.len == 0 ||
         memchr(r->rule.path.ptr, RULE_ANY, r->rule.path.len) != NULL) {
-        return mistake(r,
-                       "that is no path: one begins with / and has no control characters");
+        return mistake(
+            r, "invalid path: it must begin with / and contain no control characters");
     }
     if (!quoted && !mark_stars(r)) return false;
     if (!check_path(r)) return false;
     r->rule.only = rule_word(&rest, &word);
     if (r->rule.only && !bytes_equal(word, BYTES_LIT("only"))) {
-        return mistake(
-            r,
-            "`%s` stands behind the path: only the word `only` may; a path with a "
-            "space stands in \"quotes\"",
-            shown(word, text));
+        return mistake(r,
+                       "unexpected `%s` after the path: only the word `only` may follow; "
+                       "put a path that contains spaces in \"quotes\"",
+                       shown(word, text));
     }
     if (!rule_word(&rest, &word)) return true;
-    return mistake(r, "`%s` stands behind `only`: one line has one path",
+    return mistake(r, "unexpected `%s` after `only`: write one path per line",
                    shown(word, text));
 }
 
@@ -246,11 +244,11 @@ static bool read_like(struct rule_reader *r, struct bytes rest)
     char text[SHOWN_MAX + 4];
 
     if (!rule_word(&rest, &r->rule.like)) {
-        return mistake(r, "`like` wants the name of a user");
+        return mistake(r, "`like` requires a user name");
     }
     if (!access_name_fits(r->rule.like)) {
         return mistake(
-            r, "`%s` is no name of a user: those have letters, digits, _ and -, 64 at most",
+            r, "`%s` is not a valid user name: use at most 64 letters, digits, _ and -",
             shown(r->rule.like, text));
     }
     if (!rule_word(&rest, &more)) return true;
@@ -277,9 +275,12 @@ static bool read_rule(struct rule_reader *r, struct bytes rest)
 
     r->rule.words = bytes_of(rest.ptr, at);
     word = r->rule.words;
-    if (at == rest.len) return mistake(r, "there is no path: write `allow read /apps`");
+    if (at == rest.len) {
+        return mistake(r, "the path is missing: write a rule such as `allow read /apps`");
+    }
     if (!rule_word(&(struct bytes){ word.ptr, word.len }, &word)) {
-        return mistake(r, "no right is named before the path: write `allow read /apps`");
+        return mistake(r, "the permission is missing before the path: write a rule such as "
+                          "`allow read /apps`");
     }
     return read_path(r, bytes_of(rest.ptr + at, rest.len - at));
 }

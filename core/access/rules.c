@@ -297,15 +297,15 @@ static bool words_read(struct rules *r, const struct rule_reader *reader,
 
         if (!known) {
             tell(reader, why,
-                 "is neither a right nor a recipe: rights are read, create, write, "
-                 "delete and admin; `tidelock recipe list` has the recipes",
+                 "is not a permission or a recipe: use read, create, write, delete, admin, "
+                 "or a name from `tidelock recipe list`",
                  word);
             return false;
         }
         const uint64_t bit = right != 0 ? (uint64_t) right : recipe_word(r, word);
         if (bit == 0) {
-            tell(reader, why, "is one recipe too many: a user's rules name 59 at most",
-                 word);
+            tell(reader, why,
+                 "exceeds the limit: a user's rules can name at most 59 recipes", word);
             return false;
         }
         l->words |= bit;
@@ -318,7 +318,8 @@ static bool fits_reserved(const struct rule_reader *reader, const struct line *l
                           struct buf *why)
 {
     if (!path_is_reserved(l->path) || l->words == RIGHT_ADMIN) return true;
-    tell(reader, why, "belongs to the servers: the one right there is admin", l->path);
+    tell(reader, why,
+         "is reserved for the servers: only the admin permission applies there", l->path);
     return false;
 }
 
@@ -335,7 +336,8 @@ static bool line_add(struct rules *r, struct rule_reader *reader,
         return false;
     if (r->lines_count == RULES_MAX) {
         tell(reader, why,
-             "is one rule too many: a user has 1000 at most, with those that it is like",
+             "exceeds the limit: a user can have at most 1000 rules, including those "
+             "inherited with `like`",
              l.text);
         return false;
     }
@@ -393,10 +395,12 @@ static bool texts_gather(struct rules *r, struct bytes likes, struct bytes user,
         const char *wrong = NULL;
         struct bytes theirs = { 0 };
 
-        if (bytes_equal(name, user)) wrong = "is the user whose rules these are";
+        if (bytes_equal(name, user))
+            wrong = "is the user being edited: a user cannot inherit its own rules";
         else if (!source->text_of(source->ctx, name, &theirs))
-            wrong = "is no user: add it first";
-        else if (theirs.len > RULES_BYTES_MAX) wrong = "has rules that are too long";
+            wrong = "is not a user: add it first with `tidelock user add`";
+        else if (theirs.len > RULES_BYTES_MAX)
+            wrong = "has rules that exceed the size limit";
         buf_put_bytes(&r->texts, theirs);
         if (wrong == NULL || why == NULL) continue;
         snprintf(text, sizeof text, "line %u: `%.*s` %s", line, (int) name.len,
@@ -483,7 +487,7 @@ bool rules_check(struct bytes text, struct bytes user, const struct rules_source
 
     buf_clear(why);
     if (good) good = rules_read(&r, text, user, source, why);
-    else buf_put_bytes_raw(why, BYTES_LIT("the rules of one user have 64 KiB at most"));
+    else buf_put_bytes_raw(why, BYTES_LIT("the rules of one user must not exceed 64 KiB"));
     buf_fini(&r.texts);
     buf_fini(&r.paths);
     free(r.lines);

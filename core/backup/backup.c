@@ -116,7 +116,7 @@ int backup_open(struct backup_in *r, records_read_fn read, void *ctx)
     if (code == 0) code = records_next(&r->records, &kind, &body);
     if (code != 0) return code;
     if (kind != BACKUP_HEAD || backup_head_decode(body, &r->head) != 0) {
-        return records_refuse(&r->records, "what it is a backup of does not stand here");
+        return records_refuse(&r->records, "the backup header is missing or invalid");
     }
     return 0;
 }
@@ -136,13 +136,15 @@ static const char *judge_cells(struct backup_in *in, struct bytes cells)
 
     for (; backup_cell_next(&r, &key, &value); before = key, in->cells++) {
         if (before.len > 0 && bytes_cmp(key, before) <= 0)
-            return "its cells are not in order";
+            return "the entries are not in key order";
         in->bytes += key.len + value.len;
         if (!machine_place_peek(key, value, &slot)) continue;
-        if (slot != in->head.slot) return "its state is of another slot than it says";
+        if (slot != in->head.slot) {
+            return "the slot of the state does not match the backup header";
+        }
         in->place_seen = true;
     }
-    if (r.bad || cells.len == 0) return "these are no cells";
+    if (r.bad || cells.len == 0) return "the entries are malformed";
     buf_clear(&in->last);
     buf_put_bytes_raw(&in->last, before);
     return NULL;
@@ -155,11 +157,11 @@ static int judge_counts(struct backup_in *r, struct bytes body)
     uint8_t kind;
 
     if (!reader_done(&counts) || cells != r->cells || bytes != r->bytes || !r->place_seen) {
-        return records_refuse(&r->records, "it has not the cells that it should have");
+        return records_refuse(&r->records, "the entries do not match the recorded totals");
     }
     const int code = records_next(&r->records, &kind, &body);
     if (code != 0 || kind == RECORD_END) return code;
-    return records_refuse(&r->records, "there is something behind its counts");
+    return records_refuse(&r->records, "unexpected data after the totals");
 }
 
 int backup_next(struct backup_in *r, struct bytes *cells)
@@ -171,8 +173,7 @@ int backup_next(struct backup_in *r, struct bytes *cells)
     *cells = (struct bytes){ 0 };
     if (code != 0) return code;
     if (kind == BACKUP_COUNTS) return judge_counts(r, body);
-    if (kind != BACKUP_CELLS)
-        return records_refuse(&r->records, "no such part of a backup");
+    if (kind != BACKUP_CELLS) return records_refuse(&r->records, "unknown record type");
     const char *why = judge_cells(r, body);
     if (why != NULL) return records_refuse(&r->records, why);
     *cells = body;

@@ -82,14 +82,14 @@ static int read_whole(struct records_in *r, size_t len)
 
     if (code != 0 || got == len) return code;
     snprintf(why, sizeof why,
-             "it was cut: the %s ends within what begins here, at byte %llu", r->what,
-             (unsigned long long) (r->at + r->body.len));
+             "the %s is truncated: the record that begins here is cut off at byte %llu",
+             r->what, (unsigned long long) (r->at + r->body.len));
     return records_refuse(r, why);
 }
 
 static int no_such_file(struct records_in *r)
 {
-    snprintf(r->why, sizeof r->why, "it is no %s of Tidelock", r->what);
+    snprintf(r->why, sizeof r->why, "not a Tidelock %s", r->what);
     return ERR_DAMAGED;
 }
 
@@ -115,9 +115,8 @@ static int read_line(struct records_in *r, unsigned version_max)
     if (end == number || *end != '\0' || version == 0) return no_such_file(r);
     if (version > version_max) {
         snprintf(r->why, sizeof r->why,
-                 "its format is version %lu, and this program reads up to %u: use the "
-                 "version of "
-                 "Tidelock that wrote it, or a later one",
+                 "the file has format version %lu, but this binary reads only up to "
+                 "version %u: use the Tidelock version that wrote it, or a later one",
                  version, version_max);
         return ERR_OTHER_VERSION;
     }
@@ -146,7 +145,7 @@ static int expect_end(struct records_in *r)
     buf_clear(&r->body);
     const int code = read_some(r, 1, &got);
     if (code != 0 || got == 0) return code;
-    return records_refuse(r, "there are bytes behind its end");
+    return records_refuse(r, "unexpected data after the end record");
 }
 
 int records_next(struct records_in *r, uint8_t *kind, struct bytes *body)
@@ -157,7 +156,7 @@ int records_next(struct records_in *r, uint8_t *kind, struct bytes *body)
     int code = read_whole(r, HEAD_BYTES);
     if (code != 0) return code;
     const size_t len = get_u32(r->body.ptr + 1);
-    if (len > RECORD_BYTES_MAX) return records_refuse(r, "it was altered here");
+    if (len > RECORD_BYTES_MAX) return records_refuse(r, "the record is corrupt");
     code = read_whole(r, len + HASH_BYTES);
     if (code != 0) return code;
 
@@ -165,7 +164,7 @@ int records_next(struct records_in *r, uint8_t *kind, struct bytes *body)
     *body = bytes_of(r->body.ptr + HEAD_BYTES, len);
     r->chain = chain_next(r->chain, *kind, *body);
     if (get_u64(body->ptr + len) != r->chain)
-        return records_refuse(r, "it was altered here");
+        return records_refuse(r, "the record is corrupt");
     r->at += HEAD_BYTES + len + HASH_BYTES;
     return *kind == RECORD_END ? expect_end(r) : 0;
 }

@@ -55,7 +55,7 @@ int slots_open(struct slots_in *r, records_read_fn read, void *ctx)
     if (code == 0) code = records_next(&r->records, &kind, &body);
     if (code != 0) return code;
     if (kind != SLOTS_HEAD || !head_read(&r->head, body)) {
-        return records_refuse(&r->records, "which slots these are does not stand here");
+        return records_refuse(&r->records, "the archive header is missing or invalid");
     }
     r->slot = r->head.first - 1;
     return 0;
@@ -85,7 +85,7 @@ int slots_next(struct slots_in *in, uint64_t *slot, struct proposal *p)
     const struct bytes batch = read_bytes(&r, SIZE_MAX);
     if (!reader_done(&r) || kind != SLOTS_SLOT ||
         (batch.ptr != NULL) != (p->reign.round > 0)) {
-        return records_refuse(&in->records, "no slot stands here");
+        return records_refuse(&in->records, "the slot record is malformed");
     }
     if (batch.ptr != NULL) p->batch = blob_new(batch);
     *slot = ++in->slot;

@@ -11,7 +11,7 @@
 static void *had(void *ptr)
 {
     if (ptr != NULL) return ptr;
-    log_line(LOG_ERROR, "memory", "msg=\"no memory is left; the process stops\"");
+    log_line(LOG_ERROR, "memory", "msg=\"out of memory; exiting\"");
     log_exit(70);
 }
 

@@ -29,7 +29,7 @@ const char *error_text(int code)
     for (size_t i = 0; i < TABLE_COUNT; i++) {
         if (table[i].code == code) return table[i].text;
     }
-    return "an error that this version does not know";
+    return "unknown error code (it may come from a newer version)";
 }
 
 int error_code(const char *name)

@@ -41,10 +41,10 @@ static void tell_lost(void)
     char text[128], line[LOG_LINE_BYTES];
 
     if (lost == 0 || len > LOG_WAITING_BYTES / 2) return;
-    snprintf(
-        text, sizeof text,
-        "msg=\"lines are missing here: whatever reads this log had stopped\" lines=%lu",
-        lost);
+    snprintf(text, sizeof text,
+             "msg=\"log lines were dropped because the reader of this log was blocked\" "
+             "lines=%lu",
+             lost);
     ring_put(line, log_format(line, "warn", "log", text));
     lost = 0;
 }

@@ -214,9 +214,9 @@ void answer_read_grant(struct answer *a, const tl_client *c, const msgpack_objec
 
     if (a->result.code != 0) return;
     if (value == NULL || value->type == MSGPACK_OBJECT_NIL) {
-        answer_fail(a, ERR_REFUSED, "somebody holds the lock, or waits for it");
+        answer_fail(a, ERR_REFUSED, "another client holds the lock or is waiting for it");
     } else if (path.len == 0 || path.len >= sizeof a->lock.path) {
-        answer_fail(a, ERR_BAD_MESSAGE, "the grant names no path");
+        answer_fail(a, ERR_BAD_MESSAGE, "the server's response has no lock path");
     } else {
         memcpy(a->lock.path, path.ptr, path.len);
         a->lock.token = rpc_uint(rpc_member(value, "token"), 0);

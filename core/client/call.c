@@ -80,7 +80,7 @@ void call_put_path(struct client_call *call, struct buf *b, const char *path)
     struct buf full = { 0 };
 
     if (path == NULL || path[0] != '/') {
-        call_fail(call, ERR_BAD_PATH, "a path begins with a slash");
+        call_fail(call, ERR_BAD_PATH, "the path must begin with a slash");
     }
     if (path != NULL) prefix_put(call->client, &full, path);
     pack_str(b, buf_bytes(&full));
@@ -333,18 +333,19 @@ void calls_interrupt(tl_client *c)
 
         if (w->ended || w->interrupts == atomic_load(&c->interrupts)) continue;
         tl_cancel(c, w->handle);
-        waiting_ended(w, &(tl_result){ .code = ERR_CANCELLED,
-                                       .message = "tl_interrupt() ended the call",
-                                       .name = error_name(ERR_CANCELLED),
-                                       .failed = -1,
-                                       .maybe_done = sent });
+        waiting_ended(w,
+                      &(tl_result){ .code = ERR_CANCELLED,
+                                    .message = "the call was interrupted by tl_interrupt()",
+                                    .name = error_name(ERR_CANCELLED),
+                                    .failed = -1,
+                                    .maybe_done = sent });
     }
 }
 
 /* Under the lock. Nobody would ever answer: why; else NULL. */
 static const char *cannot_wait(const tl_client *c)
 {
-    if (!c->has_thread) return "this client has no thread: use the _async calls";
+    if (!c->has_thread) return "this client has no background thread: use the _async calls";
     return c->in_turn ? "a callback must not block: use the _async calls" : NULL;
 }
 

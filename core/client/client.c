@@ -212,7 +212,9 @@ int tl_reachable(tl_client *c)
     snprintf(why, sizeof why, "%s", c->connection.dial.why);
     client_unlock(c);
     if (code == 0) return 0;
-    if (code == ERR_PENDING && why[0] == '\0') return client_fail(code, "no server has answered yet");
+    if (code == ERR_PENDING && why[0] == '\0') {
+        return client_fail(code, "no server has responded yet");
+    }
     return client_fail(code, code == ERR_NO_QUORUM || why[0] == '\0' ? NULL : why);
 }
 
@@ -238,7 +240,10 @@ int tl_process(tl_client *c)
     const bool end = mine && c->end_wanted;
     client_unlock(c);
     if (c->inherited) return client_fail(ERR_FORKED, NULL); /* a callback forked */
-    if (!mine) return client_fail(code, "the client has a thread, or a callback runs");
+    if (!mine) {
+        return client_fail(
+            code, "not allowed in a callback, or on a client that has a background thread");
+    }
     if (end) {
         client_end(c, c->close_wanted);
         return client_fail(ERR_CLOSED, NULL);
@@ -277,7 +282,7 @@ static int thread_start(tl_client *c)
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (failed == 0) return 0;
     c->has_thread = false;
-    snprintf(why, sizeof why, "a client needs a thread, and none can be started: %s",
+    snprintf(why, sizeof why, "cannot start the client's background thread: %s",
              strerror(failed));
     return client_fail(ERR_IO, why);
 }
@@ -302,14 +307,18 @@ static const char *options_wrong(const tl_options *o)
     }
     if (o->reads < TL_READS_STRONG || o->reads > TL_READS_BOUNDED ||
         (o->reads == TL_READS_BOUNDED) != (o->max_lag_ms > 0)) {
-        return "there are no such reads";
+        return "invalid reads option: use a TL_READS_ constant, and set max_lag_ms only "
+               "with TL_READS_BOUNDED";
     }
-    if (session_ms == 0 && o->session_file != NULL) return "session_file needs a session";
+    if (session_ms == 0 && o->session_file != NULL) {
+        return "session_file requires a session";
+    }
     if (o->prefix != NULL && !prefix_is_good(o->prefix)) {
-        return "prefix must be \"/a/b\": no part \".\" or \"..\", no slash at the end";
+        return "prefix must be a path such as \"/a/b\", without \".\" or \"..\" components "
+               "or a trailing slash";
     }
     if (o->name != NULL && !name_is_good(o->name))
-        return "name must have 1 to 63 printable characters, and no blanks";
+        return "name must have 1 to 63 printable characters and no spaces";
     return NULL;
 }
 
@@ -433,7 +442,7 @@ static int wait_ready(tl_client *c)
     if (ready == 1) return 0;
     if (shut_out != 0) return client_fail(shut_out, why);
     if (atomic_load(&c->interrupts) > 0) {
-        return client_fail(ERR_CANCELLED, "tl_interrupt() ended the call");
+        return client_fail(ERR_CANCELLED, "the call was interrupted by tl_interrupt()");
     }
     if (ready == 0) return client_fail(ERR_UNREACHABLE, why[0] == '\0' ? NULL : why);
     return client_fail(ready, over_share ? why : NULL);

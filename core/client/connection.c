@@ -20,7 +20,8 @@ enum {
     SHAKE_MS = 10000,
 };
 
-static const char SILENT[] = "it does not answer in TLS: has it a certificate?";
+static const char SILENT[] =
+    "the server did not respond with TLS: check that it has a certificate";
 
 static void on_members(void *ctx, const struct learnt *members)
 {
@@ -189,7 +190,8 @@ static void open_sealed(struct connection *c, uint64_t now_ms, struct bytes rece
 static const char *why_ended(const struct connection *c, int error)
 {
     if (is_shaking(c))
-        return "it ended the connection within the handshake: does it speak TLS?";
+        return "the server closed the connection during the TLS handshake: check that it "
+               "has TLS enabled";
     return error == 0 ? client_core_parted(c->core) : strerror(error);
 }
 
@@ -252,7 +254,7 @@ void connection_tick(struct connection *c, uint64_t now_ms)
     c->next_ms = client_core_tick(c->core, now_ms);
     /* Within a handshake the core still speaks of the server before. */
     if (is_up(c) && !is_shaking(c) && client_core_wants_other(c->core)) {
-        connection_lost(c, now_ms, "the server cannot serve now");
+        connection_lost(c, now_ms, "the server is temporarily unavailable");
     }
     if (is_shaking(c) && now_ms >= c->shake_until_ms) {
         connection_lost(c, now_ms, SILENT);

@@ -288,11 +288,12 @@ static const char *connect_why(const struct sockaddr_storage *to, int error)
     if (to->ss_family != AF_UNIX) return strerror(error);
     switch (error) {
     case ENOENT:
-        return "no server has made this socket: is it running?";
+        return "the socket does not exist: check that the server is running";
     case ECONNREFUSED:
-        return "the server that made this socket has ended";
+        return "the server that created this socket has exited";
     case EACCES:
-        return "this user may not write to the socket: see the server's client-mode";
+        return "this user has no write permission on the socket: check the server's "
+               "client-mode";
     default:
         return strerror(error);
     }
@@ -353,7 +354,7 @@ static void found_take(struct dial *d, uint64_t now_ms)
     if (has_address_left(d)) {
         dial_connect(d, now_ms);
     } else {
-        dial_fail(d, now_ms, "the name has no address");
+        dial_fail(d, now_ms, "cannot resolve the host name");
         if (any) d->at_ms = now_ms;
     }
 }
@@ -395,7 +396,7 @@ static void look_up(struct dial *d, uint64_t now_ms)
     d->found_next = 0;
     room = lookup_room(d, s);
     if (room == NULL) {
-        look_up_failed(d, now_ms, "too many names are being looked up");
+        look_up_failed(d, now_ms, "too many host name lookups are in progress");
         return;
     }
     if (*room == NULL) *room = lookup_start(s);
@@ -417,7 +418,7 @@ static void look_again(struct dial *d, uint64_t now_ms)
     if (lookup_done(*at)) {
         lookup_take(d, at, now_ms);
     } else if (now_ms >= d->at_ms) {
-        look_up_failed(d, now_ms, "looking up its address takes too long");
+        look_up_failed(d, now_ms, "the host name lookup timed out");
     }
 }
 
@@ -427,7 +428,7 @@ uint64_t dial_tick(struct dial *d, uint64_t now_ms)
 {
     if (d->state == DIAL_LOOKING) look_again(d, now_ms);
     if (d->state == DIAL_CONNECTING && now_ms >= d->at_ms) {
-        connect_failed(d, now_ms, "no answer to connect");
+        connect_failed(d, now_ms, "the connection attempt timed out");
     }
     if (d->state == DIAL_DOWN && now_ms >= d->at_ms) {
         if (has_address_left(d)) {

@@ -57,7 +57,7 @@ static void on_term_end(void *ctx, int code)
         election_over(e, code, tl_error_text(code));
     } else if (e->state == ELECTION_LEADING &&
                !client_core_session_closing(e->object.client->core)) {
-        election_over(e, ERR_NO_NODE, "the term was ended by somebody else");
+        election_over(e, ERR_NO_NODE, "another client ended this leadership term");
     }
 }
 

@@ -56,14 +56,14 @@ static _Thread_local bool last_maybe_done;
 const char *client_error_text(int code)
 {
     if (code != ERR_SESSION_EXPIRED) return error_text(code);
-    return "the session is over, and so are its locks and ephemeral nodes: close this client "
-           "and open another one";
+    return "the session has expired, and its locks and ephemeral nodes are gone: close "
+           "this client and open a new one";
 }
 
 void client_warn_flags(const char *what, unsigned unknown)
 {
     if (unknown == 0 || getenv("TIDELOCK_DEBUG") == NULL) return;
-    fprintf(stderr, "libtidelock: %s has flags that mean nothing: %#x\n", what, unknown);
+    fprintf(stderr, "libtidelock: %s was called with unknown flags: %#x\n", what, unknown);
 }
 
 int client_fail_as(const tl_result *r)

@@ -46,9 +46,8 @@ const char *local_begin(struct local *l, const char *servers, int *code)
     const char *place = servers + sizeof scheme - 1;
     if (place[0] != '\0' && place[0] != '/') {
         snprintf(l->why, sizeof l->why,
-                 "\"local:\" is a server in memory, \"local:/directory\" one that keeps "
-                 "its data "
-                 "there; the path begins with a slash");
+                 "use \"local:\" for an in-memory server, or \"local:/directory\" with an "
+                 "absolute path to store its data on disk");
         *code = ERR_CONFIG;
         return NULL;
     }

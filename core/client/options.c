@@ -3,7 +3,8 @@
 #include "core/client/call.h"
 
 static const char size_wrong[] = "options.size must be sizeof(tl_call_options)";
-static const char lag_wrong[] = "max_lag_ms goes with \"bounded\", and with no other reads";
+static const char lag_wrong[] =
+    "max_lag_ms and consistency \"bounded\" must be used together";
 
 static bool is_zero(const char *from, const char *to)
 {
@@ -43,12 +44,12 @@ static void take_reads(struct client_call *call, const tl_call_options *o)
 static const char *useless(const tl_call_options *o, unsigned uses)
 {
     if ((uses & USES_READS) == 0 && (o->consistency != NULL || o->max_lag_ms != 0)) {
-        return "consistency and max_lag_ms are options of a read";
+        return "consistency and max_lag_ms apply only to reads";
     }
     if ((uses & USES_LOCK) == 0 && (o->delay_ms != 0 || o->reentrant)) {
-        return "delay_ms and reentrant are options of a lock";
+        return "delay_ms and reentrant apply only to locks";
     }
-    return (uses & USES_DEPTH) == 0 && o->depth != 0 ? "depth is an option of a tree"
+    return (uses & USES_DEPTH) == 0 && o->depth != 0 ? "depth applies only to tree reads"
                                                      : NULL;
 }
 
@@ -64,7 +65,7 @@ void call_options(struct client_call *call, const tl_call_options *options, unsi
     why = useless(options, uses);
     if (!is_zero((const char *) (options + 1), (const char *) options + options->size) ||
         !is_zero((const char *) options->reserved, (const char *) (options + 1))) {
-        why = "an option is set that this version of libtidelock does not know";
+        why = "an option is set that this version of libtidelock does not support";
     }
     if (why != NULL) call_fail(call, ERR_BAD_OPTION, why);
     if (options->timeout_ms != 0) call->timeout_ms = limit_of_ms(options->timeout_ms);

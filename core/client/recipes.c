@@ -300,7 +300,7 @@ static int take_version(struct bytes answer, char **data, size_t *len, uint64_t 
     size_t text_len;
 
     if (!tl_value_text(answer.ptr, answer.len, "data", &text, &text_len)) {
-        return client_fail(ERR_NO_NODE, "nothing was ever stored there");
+        return client_fail(ERR_NO_NODE, "no value has been stored at this path");
     }
     buf_put_bytes_raw(&copy, bytes_of(text, text_len));
     buf_put_u8(&copy, 0);

@@ -131,11 +131,10 @@ struct secure *secure_new_with(const struct access *a, const char *path, const c
     why[0] = '\0';
     files = a->pem.len > 0 ? path : files_of(files);
     if (files != NULL) return secure_begin(a, files, host, why);
-    snprintf(
-        why, SECURE_WHY_MAX,
-        "%.200s: the certificate of the servers' CA is missing, and a key is never sent in "
-        "the clear: put what `tidelock cert new` wrote to ca.pem at its end",
-        path);
+    snprintf(why, SECURE_WHY_MAX,
+             "%.200s: the CA certificate is missing, and the key is never sent without "
+             "TLS: append the ca.pem that `tidelock cert new` wrote to this file",
+             path);
     return NULL;
 }
 

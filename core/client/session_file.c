@@ -96,8 +96,8 @@ static int place_check(struct session_file *f)
 
     if (stat(f->path, &at) != 0 || S_ISREG(at.st_mode)) return 0;
     if (S_ISDIR(at.st_mode)) return 0; /* nothing can replace it, and reading it says so */
-    return fail(f, ERR_CONFIG, "%s is no regular file, and a session file would replace it",
-                f->path);
+    return fail(f, ERR_CONFIG,
+                "%s is not a regular file and cannot be used as a session file", f->path);
 }
 
 static int lock_take(struct session_file *f)
@@ -125,7 +125,7 @@ static int former_read(struct session_file *f, struct client_session *former)
     if (len < 0) return ERR_IO;
     line[len] = '\0';
     if (len == 0 || line_read(f, line, (size_t) len, former)) return 0;
-    return fail(f, ERR_CONFIG, "%s is not a session file: it is left as it is", f->path);
+    return fail(f, ERR_CONFIG, "%s is not a session file and was left unchanged", f->path);
 }
 
 int session_file_open(struct session_file *f, const char *path,
@@ -167,7 +167,7 @@ int session_file_write(struct session_file *f, const struct client_session *sess
 
     if (f->path == NULL) return 0;
     if (session->secret.len > SESSION_SECRET_BYTES_MAX) {
-        return fail(f, ERR_BAD_MESSAGE, "the session's secret is too long to be kept");
+        return fail(f, ERR_BAD_MESSAGE, "the session secret is too long to store");
     }
     new = path_with(f, ".new");
     if (!file_replace(f, new, line, line_print(session, line))) {

@@ -64,8 +64,8 @@ void turn_close(tl_client *c)
 static void must_be_open(bool is_open)
 {
     if (is_open) return;
-    fputs("tidelock: the program has closed descriptors of its client, as closefrom() does: "
-          "close the client before that\n",
+    fputs("tidelock: the application closed the client's file descriptors, for example "
+          "with closefrom(): close the client first\n",
           stderr);
     abort();
 }

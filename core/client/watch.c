@@ -88,11 +88,11 @@ static const char *flags_refusal(unsigned flags, uint64_t since)
 {
     client_warn_flags("a watch", flags & ~(unsigned) FLAGS_KNOWN);
     if ((flags & TL_WATCH_RECURSIVE) != 0 && (flags & TL_WATCH_CHILDREN) != 0) {
-        return "a recursive watch tells of the children as nodes: leave CHILDREN out";
+        return "a recursive watch already reports each child as a node: omit CHILDREN";
     }
     if ((flags & TL_WATCH_SNAPSHOT) != 0 &&
         ((flags & (TL_WATCH_CHILDREN | TL_WATCH_ONCE)) != 0 || since != 0)) {
-        return "a snapshot goes not with CHILDREN, ONCE or a zxid to begin at";
+        return "a snapshot cannot be combined with CHILDREN, ONCE or a starting zxid";
     }
     return NULL;
 }
@@ -112,7 +112,7 @@ int tl_watch_since(tl_client *c, const char *path, unsigned flags, uint64_t sinc
     *handle = 0;
     if (why != NULL) return client_fail(ERR_BAD_OPTION, why);
     if (path == NULL || path[0] != '/') {
-        return client_fail(ERR_BAD_PATH, "a path begins with a slash");
+        return client_fail(ERR_BAD_PATH, "the path must begin with a slash");
     }
     if (strlen(path) > PATH_BYTES_MAX) return client_fail(ERR_TOO_LARGE, NULL);
     if (c->inherited) return client_fail(ERR_FORKED, NULL);
@@ -123,7 +123,7 @@ int tl_watch_since(tl_client *c, const char *path, unsigned flags, uint64_t sinc
     client_unlock(c);
     if (*handle != 0) return 0;
     free(told);
-    return client_fail(ERR_BUSY, "the client has too many watches, or has ended");
+    return client_fail(ERR_BUSY, "the client has too many watches or is closed");
 }
 
 void tl_unwatch(tl_client *c, uint64_t handle)

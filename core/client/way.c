@@ -72,7 +72,7 @@ static int find_with(const tl_options *o, const char *path, struct local *local,
         *servers = f.access.servers;
     } else {
         snprintf(why, sizeof why,
-                 "%.200s names no servers: write `servers = HOST:PORT` into it", path);
+                 "%.200s lists no servers: add the line `servers = HOST:PORT`", path);
         code = client_fail(ERR_CONFIG, why);
     }
     if (code == 0) code = check_access(o, &f, path, servers);

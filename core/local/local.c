@@ -123,7 +123,7 @@ static bool is_broken(void)
 static int refuse_broken(char *why)
 {
     snprintf(why, LOCAL_WHY_MAX,
-             "a disk has failed under a server of this program: start the program again");
+             "an in-process server had a disk failure: restart the application");
     return ERR_IO;
 }
 
@@ -137,7 +137,7 @@ static int start(struct tl_local *l, char *why)
     const int failed = pthread_create(&l->thread, NULL, run, l);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (failed != 0) {
-        snprintf(why, LOCAL_WHY_MAX, "no thread can be started: %s", strerror(failed));
+        snprintf(why, LOCAL_WHY_MAX, "cannot start a thread: %s", strerror(failed));
         return ERR_IO;
     }
     l->has_thread = true;

@@ -81,7 +81,7 @@ int room_make(struct room *r, char *why, size_t why_size)
         if (make_in(r, bases[i]) == 0) return 0;
     }
     r->path[0] = '\0';
-    snprintf(why, why_size, "no directory can be made in %s or %s: %s", bases[0], bases[1],
+    snprintf(why, why_size, "cannot create a directory in %s or %s: %s", bases[0], bases[1],
              strerror(errno));
     return ERR_IO;
 }

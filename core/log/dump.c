@@ -138,13 +138,13 @@ static int judge(const struct dump *d, const struct log_walked *end, char *why,
     if (damage->places == 0) return 0;
     if (!damage->proven) {
         return log_why(why, why_size, ERR_DAMAGED,
-                       "%s; a promise or a vote may be lost: no server may vote with this "
-                       "log (damaged places: %u)",
+                       "%s; a promise or a vote may be lost, so no server may vote with "
+                       "this log (damaged places: %u)",
                        damage->last, damage->places);
     }
     return log_why(why, why_size, ERR_DAMAGED,
-                   "%s; harmless for a server whose state holds slot %" PRIu64
-                   ", else no server may vote with this log (damaged places: %u)",
+                   "%s; harmless if the server's state includes slot %" PRIu64
+                   "; otherwise no server may vote with this log (damaged places: %u)",
                    damage->last, damage->slot_max, damage->places);
 }
 

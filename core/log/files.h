@@ -13,10 +13,9 @@
 
 /* What a person can do about a log that a server must not vote with. */
 #define LOG_DAMAGE_ADVICE                                                                  \
-    "; nothing was changed: restore the file, or keep this server off, or let it come "    \
-    "back "                                                                                \
-    "as a new learner, which deletes nothing: --join HOST:PORT,... --rejoin (a client "    \
-    "address of another server)"
+    "; nothing was changed: restore the file, keep this server stopped, or rejoin with "   \
+    "--join HOST:PORT --rejoin (the client address of a running server), which moves the " \
+    "old data aside"
 
 enum {
     LOG_BLOCK =

@@ -92,10 +92,11 @@ static int open_dir(struct log *l, const char *dir, char *why, size_t why_size)
 
     if (err == 0) err = log_spare_open(&l->spare, &l->files, l->config.segment_bytes);
     if (err == ERR_IN_USE) {
-        return log_why(why, why_size, err, "%s: another process uses this log", dir);
+        return log_why(why, why_size, err, "%s: this log is in use by another process",
+                       dir);
     }
     if (err != 0) {
-        return log_why(why, why_size, err, "%s: the log's directory cannot be used: %s",
+        return log_why(why, why_size, err, "%s: cannot use the log directory: %s",
                        dir, strerror(errno));
     }
     if (l->spare.fd >= 0) l->bytes += l->spare.bytes;

@@ -197,9 +197,9 @@ static void skip_damage(struct log_recovery *rec, const struct log_damage *d,
     if (d->slot_max > rec->base.chosen) rec->base.chosen = d->slot_max;
     log_index_forget(&rec->log->index, d->slot_max);
     snprintf(recovered->skipped, sizeof recovered->skipped,
-             "%s; harmless, since the state holds all slots up to %" PRIu64
-             " that it can have cost (places: %u); the files go as soon as it holds what "
-             "else is in them",
+             "%s; harmless, because the state includes all affected slots, up to %" PRIu64
+             " (places: %u); the damaged files are deleted once the state includes their "
+             "other slots",
              d->last, d->slot_max, d->places);
 }
 
@@ -229,7 +229,7 @@ int log_recover(struct log *l, struct log_recovered *recovered, char *why, size_
     if (err == 0) err = leave_damaged_segment(l);
     if (err == 0) err = write_start(l, rec.base.boot + 1);
     if (err != 0) {
-        return log_why(why, why_size, err, "%s: the log cannot be continued: %s (%s)",
+        return log_why(why, why_size, err, "%s: cannot append to the log: %s (%s)",
                        l->files.dir, error_text(err), strerror(errno));
     }
     recovered->promised = rec.base.promised;

@@ -97,10 +97,11 @@ static int judge_chain(struct log_walk *w, uint64_t generation, const struct log
     } else if (h->group_first > before->number + 1) {
         if (!w->header_lost) {
             note_damage(w, before->generation, before->at,
-                        "groups that the next segment goes on from are missing or damaged");
+                        "groups that precede the next segment are missing or damaged");
         }
     } else if (h->sum_before != before->sum) {
-        return damaged(w, generation, 40, "a segment that goes on from another group");
+        return damaged(w, generation, 40,
+                       "a segment that continues from a different group");
     }
     note_lost(w, h->group_first);
     return 0;
@@ -179,7 +180,7 @@ static int walk_segment(struct log_walk *w, uint64_t generation, struct buf *byt
     err = judge_chain(w, generation, &s);
     if (err != 0) return err;
     if (bytes->len < (uint64_t)s.header.size_kib << 10) { /* no crash makes it shorter */
-        return damaged(w, generation, bytes->len, "the file was cut off");
+        return damaged(w, generation, bytes->len, "the file is truncated");
     }
     w->header_lost = false;
     note_standing(w, s.header.base.chosen);

@@ -17,8 +17,8 @@
 static _Noreturn void stop_process(const struct log *l, const char *what, int err)
 {
     log_line(LOG_ERROR, "log",
-             "msg=\"%s; the process stops, since what is on disk is not known\" dir=\"%s\" "
-             "error=%s system=\"%s\"",
+             "msg=\"%s; exiting, because the contents of the log on disk are unknown\" "
+             "dir=\"%s\" error=%s system=\"%s\"",
              what, l->files.dir, error_name(err), strerror(errno));
     log_exit(70);
 }
@@ -36,12 +36,14 @@ static void set_scarce(struct log *l, bool scarce)
     if (atomic_exchange(&l->scarce, scarce) == scarce) return;
     if (scarce) {
         log_line(LOG_ERROR, "log",
-                 "msg=\"no space for the next segment; nothing may grow until there is\" "
-                 "dir=\"%s\" bytes=%llu",
-                 l->files.dir, (unsigned long long)l->config.segment_bytes);
+                 "msg=\"no space for the next segment of the log; writes that add data are "
+                 "rejected until space is freed\" dir=\"%s\" bytes=%llu",
+                 l->files.dir, (unsigned long long) l->config.segment_bytes);
     } else {
-        log_line(LOG_INFO, "log", "msg=\"space for the next segment again\" dir=\"%s\"",
-                 l->files.dir);
+        log_line(
+            LOG_INFO, "log",
+            "msg=\"space for the next segment of the log is available again\" dir=\"%s\"",
+            l->files.dir);
     }
 }
 
@@ -131,7 +133,7 @@ static bool wait_for_room(struct log *l, uint64_t bytes)
     for (;;) {
         int err = log_tail_make_room(l, bytes);
         if (err == 0) return true;
-        if (err != ERR_DISK_FULL) stop_process(l, "no segment could be made", err);
+        if (err != ERR_DISK_FULL) stop_process(l, "a segment could not be created", err);
         set_scarce(l, true);
         if (!recycle_one(l, false) && !wait_while_scarce(l)) return false;
     }
@@ -199,7 +201,7 @@ static void part(struct log *l)
         (void)wait_while_scarce(l); /* then it is tried again */
         return;
     }
-    if (err != 0) stop_process(l, "no segment could be made", err);
+    if (err != 0) stop_process(l, "a segment could not be created", err);
     l->tail.marked = false;
     pthread_mutex_lock(&l->lock);
     l->parts = false;

@@ -314,7 +314,7 @@ void batch_print(struct bytes bytes, void (*line)(void *ctx, const char *text), 
     int code = batch_decode(bytes, &b);
 
     if (code != 0) {
-        text_put(&t, "this is no batch: ");
+        text_put(&t, "malformed batch: ");
         text_put(&t, error_name(code));
         line(ctx, t.line);
         return;

@@ -143,15 +143,15 @@ static const char *call_limit(const struct resolver *r, const struct parked_call
 
     if (c->waits) return NULL;
     if (lane != NULL && lane->calls_count >= SESSION_CALLS_MAX) {
-        return "4096 calls of this session wait, and no more can: cancel some, or open another "
-               "session for more";
+        return "this session has reached the limit of 4096 waiting calls: cancel some, or "
+               "open another session";
     }
     if (r->calls_count >= WAITING_CALLS_MAX) {
-        return "65536 calls wait in this cluster, and no more can: ask again later";
+        return "the cluster has reached the limit of 65536 waiting calls: retry later";
     }
     return kept_has_room(r, c->request)
                ? NULL
-               : "the calls that wait hold 64 MiB, and no more fits: ask again later";
+               : "waiting calls have reached the limit of 64 MiB: retry later";
 }
 
 /* What the function asked to wait for, else what it read. */
@@ -189,7 +189,7 @@ static void wake_by_others(struct resolver *r)
 static int call_wait(struct resolver *r, struct parked_call *c, const struct request *q)
 {
     const struct asker *a = &c->asker;
-    const char *no_session = "a call that waits needs a session";
+    const char *no_session = "a call that waits requires a session";
     char why[SHARE_WHY_MAX];
 
     tx_finish(&r->tx);
@@ -200,10 +200,13 @@ static int call_wait(struct resolver *r, struct parked_call *c, const struct req
     } else if (call_limit(r, c) != NULL) {
         txn_pass(r, a, ERR_BUSY, bytes_str(call_limit(r, c)));
     } else if (!paths_are_few(paths_of_run(r))) {
-        txn_refuse(r, a, ERR_OVER_BUDGET, BYTES_LIT("it read more than 1024 paths, and waits for all of them: name those that count, "
-                             "tx:wait(path)"), -1);
+        txn_refuse(r, a, ERR_OVER_BUDGET,
+                   BYTES_LIT("the call read more than 1024 paths and cannot wait for all "
+                             "of them: pass the relevant paths to tx:wait(path)"),
+                   -1);
     } else if (!txn_fits(r, 0)) {
-        txn_refuse(r, a, ERR_TOO_LARGE, BYTES_LIT("what it would write"), -1);
+        txn_refuse(r, a, ERR_TOO_LARGE,
+                   BYTES_LIT("the writes exceed the transaction size limit"), -1);
     } else {
         if (r->tx.ops.len > 0 || !c->recorded) txn_commit(r, a, 0, (struct bytes){ 0 });
         c->recorded = true;

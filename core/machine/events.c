@@ -31,8 +31,9 @@ static int fail_many(struct events *e)
     char text[160];
 
     snprintf(text, sizeof text,
-             "event functions: too many runs of one write: %u are more than its budget; write "
-             "less at a time, or see whether they wake each other", e->runs);
+             "one write caused too many trigger runs (%u) and exceeded its budget: write "
+             "less at a time, or check whether the triggers fire each other",
+             e->runs);
     return fail(e->r, ERR_OVER_BUDGET, text);
 }
 
@@ -64,7 +65,7 @@ static int run_function(struct events *e, struct tx *t, const struct binding *b,
     r->runs++;
     e->fuel -= r->out.fuel < e->fuel ? r->out.fuel : e->fuel;
     if (r->out.outcome == SCRIPT_WAIT) {
-        (void)fail(r, ERR_SCRIPT_FAILED, "an event function cannot wait");
+        (void)fail(r, ERR_SCRIPT_FAILED, "a trigger cannot wait");
         script_undone(r, b->recipe, b->b.function);
     }
     if (r->out.outcome != SCRIPT_ERROR) return 0;

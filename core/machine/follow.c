@@ -77,7 +77,7 @@ static void run_apart(struct chain *c, const struct binding *b,
     struct tx inside;
 
     if (tx_ops_left(&c->tx) == 0) {
-        undone(c->events.r, b, "the functions before it left no operation");
+        undone(c->events.r, b, "earlier triggers used all operations of the transaction");
         return;
     }
     tx_begin_inside(&inside, &c->tx);
@@ -126,13 +126,13 @@ static void chain_run(struct chain *c, const struct binding *b,
 static bool chain_join(struct following *f, struct chain *c, const struct binding *b)
 {
     if (c->endless) {
-        undone(f->r, b, "what it wrote wakes functions that wake each other without end");
+        undone(f->r, b, "its writes fire triggers that fire each other in a loop");
         return true;
     }
     f->written += c->tx.ops.len;
     if (f->written <= FOLLOW_BYTES_MAX && tx_join(&f->r->tx, &c->tx) == 0) return true;
     if (f->heard > 0) return false;
-    undone(f->r, b, "what it wrote is too large to stand beside the end of its node");
+    undone(f->r, b, "its writes are too large for the transaction that deletes the node");
     return true;
 }
 
@@ -186,7 +186,7 @@ static bool follow_end(struct following *f, const struct op *op, size_t at,
         if (b->b.validates) continue;
         if (!has_fuel(f) && f->heard > 0) return false;
         if (!has_fuel(f)) {
-            undone(f->r, b, "the functions before it left no budget");
+            undone(f->r, b, "earlier triggers used the whole budget");
             continue;
         }
         event.before = data_before(f, op, at);

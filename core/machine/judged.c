@@ -18,7 +18,8 @@ void script_result_deny(struct script_result *out, const struct asked_for *who)
 {
     char text[160];
 
-    snprintf(text, sizeof text, "this takes the right `%s` at ", right_name(who->denied));
+    snprintf(text, sizeof text, "requires the `%s` permission on ",
+             right_name(who->denied));
     script_result_clear(out);
     out->outcome = SCRIPT_ERROR;
     out->code = ERR_NOT_PERMITTED;

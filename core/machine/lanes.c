@@ -95,9 +95,10 @@ static void refuse_early(struct resolver *r, const struct asker *a, const struct
 {
     char detail[128];
 
-    snprintf(detail, sizeof detail,
-             "seq %llu of its session has not come: send that first, then this again",
-             (unsigned long long)s->last + 1);
+    snprintf(
+        detail, sizeof detail,
+        "seq %llu of this session has not arrived: send it first, then resend this request",
+        (unsigned long long) s->last + 1);
     txn_refuse_unstored(r, a, ERR_BUSY, bytes_str(detail));
 }
 

@@ -153,8 +153,8 @@ int migration_allows(struct resolver *r, struct bytes name)
 {
     if (!migration_is_on(&r->tx.over.view, name)) return 0;
     return refuse(r, ERR_REFUSED,
-                  "the tree of this recipe is being brought to a new version: wait "
-                  "until that is done");
+                  "this recipe's data is being migrated to a new version: retry when the "
+                  "migration is done");
 }
 
 /* A server of release 0.1.0 would run the new source at once. */
@@ -199,17 +199,17 @@ int migration_begin(struct resolver *r, struct bytes name, struct bytes bindings
     if (from == 0) from = 1;
     if (newest == from || (newest == 0 && from == 1)) return 0;
     if (newest < from) {
-        snprintf(why, sizeof why,
-                 "its tree is at version %llu, and this source is written for %llu: bring "
-                 "the tree "
-                 "back by a function of a version %llu",
-                 (unsigned long long) from, (unsigned long long) (newest == 0 ? 1 : newest),
-                 (unsigned long long) from + 1);
+        snprintf(
+            why, sizeof why,
+            "the recipe's data is at version %llu, but this source is written for version "
+            "%llu: migrate the data back with the migration function of a version %llu",
+            (unsigned long long) from, (unsigned long long) (newest == 0 ? 1 : newest),
+            (unsigned long long) from + 1);
         return refuse(r, ERR_REFUSED, why);
     }
     if (!all_know_migrations(r)) {
         return refuse(r, ERR_NOT_ALL_READY,
-                      "migrations need level 2: `tidelock upgrade finish`");
+                      "migrations require format level 2: run `tidelock upgrade finish`");
     }
     return state_put(r, name, &(struct migration_state){ .from = from });
 }
@@ -300,7 +300,7 @@ static int slice_end(struct resolver *r, struct bytes name, struct migration_sta
     if (code == 0 && reached) code = version_put(r, name, version);
     if (code == 0) code = state_put(r, name, s);
     if (code == 0 && !txn_fits(r, 0))
-        code = refuse(r, ERR_TOO_LARGE, "it writes too much in one slice");
+        code = refuse(r, ERR_TOO_LARGE, "the migration writes too much in one slice");
     buf_fini(&kept);
     buf_fini(&path);
     return code;

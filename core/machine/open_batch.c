@@ -127,7 +127,8 @@ bool txn_answer(struct resolver *r, const struct asker *a, struct result *result
     buf_clear(&r->result);
     result_encode(&r->result, result);
     if (!txn_fits(r, r->result.len)) {
-        txn_refuse(r, a, ERR_TOO_LARGE, BYTES_LIT("what it would write"), -1);
+        txn_refuse(r, a, ERR_TOO_LARGE,
+                   BYTES_LIT("the writes exceed the transaction size limit"), -1);
         return false;
     }
     const int code = result_admit(r, a, r->result.len, why);

@@ -37,7 +37,8 @@ int recipe_check(struct resolver *r, const struct want *w, uint64_t fuel_first)
     if (r->scripts == NULL || r->scripts->check == NULL) return 0;
     if (!stores_source(w)) return 0;
     if (r->fuel - fuel_first >= SCRIPT_FUEL_MAX) {
-        buf_put_bytes_raw(&r->out.message, BYTES_LIT("recipes of one request"));
+        buf_put_bytes_raw(&r->out.message,
+                          BYTES_LIT("the recipes in this request exceed its fuel budget"));
         return ERR_OVER_BUDGET;
     }
     r->scripts->check(r->scripts, &r->tx, name, w->data, &r->out);

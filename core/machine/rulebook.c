@@ -58,13 +58,14 @@ int rules_stored_check(struct resolver *r, const struct want *w)
     const struct bytes user = user_of(w->path);
 
     if (w->kind == WANT_COPY && path_is_within(w->to, BYTES_LIT(ACCESS_TOP))) {
-        return refuse(r, ERR_RESERVED,
-                      "users and keys are made one by one: `tidelock user add`");
+        return refuse(
+            r, ERR_RESERVED,
+            "users and keys must be created individually, with `tidelock user add`");
     }
     if (user.ptr == NULL || !stores_rules(w)) return 0;
     if (!access_name_fits(user) || (w->flags & TX_SEQUENTIAL) != 0) {
         return refuse(r, ERR_BAD_PATH,
-                      "a user's name has letters, digits, _ and -, 64 at most");
+                      "a user name must be 1 to 64 letters, digits, _ and -");
     }
     script_result_clear(&r->out);
     return rules_check(w->data, user, &source, &r->out.message) ? 0 : ERR_BAD_PARAMS;

@@ -41,16 +41,15 @@ int changes_keep(struct resolver *r, struct buf *kept)
     }
     before_end(&before);
     if (code != 0) {
-        return refuse(
-            r, code,
-            "a migration cannot delete nodes that are ephemeral or have a TTL, since "
-            "it could not bring them back");
+        return refuse(r, code,
+                      "a migration cannot delete ephemeral or TTL nodes, because a "
+                      "rollback could not restore them");
     }
     return kept->len <= REQUEST_BYTES_MAX - 1024
                ? 0
                : refuse(r, ERR_TOO_LARGE,
-                        "what it replaces in one slice is over 1 MiB: "
-                        "return where to go on earlier");
+                        "the migration replaces more than 1 MiB in one slice: return a "
+                        "resume position earlier");
 }
 
 static void undo(struct resolver *r, enum op_kind kind, struct bytes path,

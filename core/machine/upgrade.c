@@ -23,7 +23,7 @@ static void name_missing(const struct resolver *r, const struct roster *roster, 
             continue;
         len += (size_t) snprintf(out + len, REASON_BYTES_MAX - len, "%sserver %u %s",
                                  len > 0 ? ", " : "", (unsigned) m->id,
-                                 heard ? "runs an older program" : "cannot be reached");
+                                 heard ? "runs an older version" : "cannot be reached");
     }
 }
 
@@ -43,9 +43,10 @@ static int judge(struct resolver *r, uint32_t to, char *why)
         return ERR_BAD_PARAMS;
     }
     if (to < LEVEL_OLDEST || to > r->peers.newest || (to != from + 1 && to + 1 != from)) {
-        snprintf(why, REASON_BYTES_MAX,
-                 "the cluster is at level %u, and its leader speaks %u to %u",
-                 (unsigned) from, (unsigned) LEVEL_OLDEST, (unsigned) r->peers.newest);
+        snprintf(
+            why, REASON_BYTES_MAX,
+            "the cluster is at format level %u, and its leader supports levels %u to %u",
+            (unsigned) from, (unsigned) LEVEL_OLDEST, (unsigned) r->peers.newest);
         return ERR_BAD_PARAMS;
     }
     if (to < from) return 0;

@@ -119,14 +119,14 @@ static const char *add_key(struct resolver *r, const struct user_ask *u, uint64_
 
     if (tx_read(&r->tx, BYTES_LIT(ACCESS_KEYS), &keys) && keys.children >= KEYS_MAX) {
         *code = ERR_TOO_LARGE;
-        return "there are 10000 keys, the most that a cluster can have: remove some";
+        return "the cluster has reached the limit of 10000 keys: remove unused keys";
     }
     *code = put_user(r, u);
     if (*code == 0) *code = put_key(r, u, number);
     if (*code != 0 || u->cert.ptr == NULL) return "";
     *code = put_cert(r, u->cert, number);
-    if (*code == ERR_NODE_EXISTS) return "another user has this certificate's name";
-    return *code == ERR_BAD_PARAMS ? "a certificate has no such name" : "";
+    if (*code == ERR_NODE_EXISTS) return "another user already has this certificate name";
+    return *code == ERR_BAD_PARAMS ? "invalid certificate name" : "";
 }
 
 /* --- remove --- */
@@ -186,7 +186,7 @@ static const char *delete_user(struct resolver *r, const struct user_ask *u, int
         *code = ERR_NO_NODE;
         if (!who_key_read(&r->tx.over.view, u->number, &key) ||
             !bytes_equal(key.user, u->name)) {
-            return "this user has no key of this number: `tidelock user list` has them";
+            return "this user has no key with this number: see `tidelock user list`";
         }
         *code = remove_key(r, &key, u->number);
         return "";
@@ -210,12 +210,13 @@ static const char *change(struct resolver *r, const struct user_ask *u, uint64_t
 {
     if (r->level_open == LEVEL_FIRST) {
         *code = ERR_NOT_ALL_READY;
-        return "users are stored once the cluster is at level 2: `tidelock upgrade finish`";
+        return "users require format level 2: run `tidelock upgrade finish`";
     }
     if (u->action == USER_REMOVE) return delete_user(r, u, code);
     if (!is_reserved_name(u->name)) return add_key(r, u, number, code);
     *code = ERR_BAD_PARAMS;
-    return "this name is the server's own: root is `admin`, who has no key is `anybody`";
+    return "this name is reserved: `admin` is the local root user, and `anybody` is any "
+           "client without a key";
 }
 
 void user_resolve(struct resolver *r, const struct asker *a, const struct request *q)

@@ -60,7 +60,8 @@ static struct bytes refusal_of(struct resolver *r, const struct want *w, int cod
     if (code == ERR_CANCELLED) {
         buf_put_bytes_raw(text, BYTES_LIT("the client abandoned this request"));
     } else if (w->kind == WANT_ALIVE) {
-        buf_put_bytes_raw(text, BYTES_LIT("the session that was to be alive is over"));
+        buf_put_bytes_raw(
+            text, BYTES_LIT("the session that must be alive has expired or was closed"));
     } else if (r->tx.why.len > 0) {
         buf_put_bytes_raw(text, BYTES_LIT(": "));
         buf_put_bytes_raw(text, buf_bytes(&r->tx.why));
@@ -194,7 +195,8 @@ static bool wants_resolve(struct resolver *r, const struct asker *a,
         if (q->single && want_is_guard(w.kind)) continue;
         put_part(r, &w, &done);
         if (r->parts.len > TXN_BYTES_MAX) { /* before the data of many gets fills memory */
-            txn_refuse(r, a, ERR_TOO_LARGE, BYTES_LIT("what it would answer"), i);
+            txn_refuse(r, a, ERR_TOO_LARGE,
+                       BYTES_LIT("the results exceed the response size limit"), i);
             return false;
         }
         *parts_count += 1;

@@ -52,7 +52,8 @@ static void judge(struct replica *r)
     int differ = __builtin_popcount(voters & d->differ);
 
     if (differ > total - majority) {
-        replica_stop(r, d->slot, "the state here differs from that of the other voters");
+        replica_stop(r, d->slot,
+                     "this server's state differs from the state of the other voters");
     }
     if (agree >= majority) *d = (struct digests){ 0 };
 }
@@ -115,8 +116,8 @@ void digests_tick(struct replica *r)
     if (r->time.now_ms - d->since_ms > DOUBT_MS) {
         if (d->doubts) {
             replica_stop(r, d->slot,
-                         "the state here differs from the leader's, and no "
-                         "majority could be asked which one is right");
+                         "this server's state differs from the leader's, and no majority "
+                         "was reachable to decide which is correct");
         }
         *d = (struct digests){ 0 };
     } else if (r->time.now_ms - d->asked_ms >= RESEND_MS) {

@@ -117,7 +117,7 @@ static void install(struct replica *r, uint64_t slot)
     if (code == 0 && machine_slot(&r->machine) != slot) code = ERR_DAMAGED;
     if (code == 0) code = catch_up(r);
     if (code != 0) {
-        replica_stop(r, slot, "a state that came from a peer could not be taken up");
+        replica_stop(r, slot, "cannot install the snapshot received from a peer");
         return;
     }
     writes_abandon(r);

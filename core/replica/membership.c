@@ -65,7 +65,8 @@ void membership_follow(struct replica *r)
     const bool before = belongs(r), stated = r->membership.stated;
 
     if (membership_load(r) != 0) {
-        replica_stop(r, machine_slot(&r->machine), "the roster in the state is damaged");
+        replica_stop(r, machine_slot(&r->machine),
+                     "the cluster membership in the state is damaged");
         return;
     }
     membership_tell_paxos(r);

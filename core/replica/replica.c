@@ -43,7 +43,8 @@ static void apply(struct replica *r, uint64_t slot, const struct proposal *p)
     levels_use_batch(r, slot, p);
     if (r->stopped) return;
     if (machine_apply(&r->machine, p, txn_applied, r, &counted) != 0) {
-        replica_stop(r, slot, "the batch is no batch, or does not go on from the state here");
+        replica_stop(r, slot,
+                     "the batch is malformed or does not follow from this server's state");
         return;
     }
     if (resolver_started(r->resolver)) resolver_applied(r->resolver, r->machine.zxid);
@@ -451,8 +452,8 @@ static int replay(struct replica *r, uint64_t chosen, char *why, size_t why_size
         }
         if (code != 0) {
             snprintf(why, why_size,
-                     "slot %llu of the log cannot be applied to the stored state (%s): they "
-                     "do not belong together, or one of them is damaged",
+                     "slot %llu of the log cannot be applied to the stored state (%s): the "
+                     "log and the state do not belong together, or one of them is damaged",
                      (unsigned long long) slot, error_text(code));
             return code;
         }
@@ -542,8 +543,8 @@ struct replica *replica_new(const struct replica_config *config,
         snprintf(why, why_size, "%s",
                  r->machine.level.number > LEVEL_NEWEST
                      ? REPLICA_OTHER_LEVEL
-                     : "the stored state does not say at which slot it stands: it is damaged "
-                       "or of another version");
+                     : "the stored state has no applied slot: it is damaged or was written "
+                       "by another version");
         goto fail;
     }
     levels_use(r, 0, r->machine.level.number);
@@ -553,7 +554,7 @@ struct replica *replica_new(const struct replica_config *config,
     /* The state at rest may be ahead of the log: what was applied is chosen. */
     chosen = machine_slot(&r->machine);
     if (membership_load(r) != 0) {
-        snprintf(why, why_size, "the roster in the stored state is damaged");
+        snprintf(why, why_size, "the cluster membership in the stored state is damaged");
         goto fail;
     }
     members = roster_sets(&r->membership.roster);

@@ -108,17 +108,16 @@ static bool judge_peer(struct seal *s, X509 *x)
     if (s->is_server) return true;
     judge_cluster(x, cluster);
     if (cluster[0] != '\0' && s->keys->cluster[0] != '\0') {
-        snprintf(
-            text, sizeof text,
-            "is of cluster %.64s, and this server's is of cluster %s: give both the same "
-            "file",
-            visible_of(bytes_str(cluster)).text, s->keys->cluster);
+        snprintf(text, sizeof text,
+                 "belongs to cluster %.64s, but this server's belongs to cluster %s: give "
+                 "both servers the same file",
+                 visible_of(bytes_str(cluster)).text, s->keys->cluster);
         refuse(s, text);
     } else {
         refuse(s, s->keys->peers != NULL
-                      ? "has none of the names that tls-peers lists"
-                      : "does not say that it is a server of this cluster: make one with "
-                        "`tidelock cert new`, or name the servers in tls-peers");
+                      ? "has none of the names listed in tls-peers"
+                      : "does not identify a server of this cluster: create one with "
+                        "`tidelock cert new`, or list the server names in tls-peers");
     }
     return false;
 }
@@ -132,7 +131,7 @@ static bool is_of_another(struct seal *s, X509 *x)
     if (s->cluster[0] == '\0' || cluster[0] == '\0' || strcmp(cluster, s->cluster) == 0) {
         return false;
     }
-    snprintf(text, sizeof text, "is of cluster %.64s, and %s is for %s",
+    snprintf(text, sizeof text, "belongs to cluster %.64s, but %s is for %s",
              visible_of(bytes_str(cluster)).text, s->by, s->cluster);
     refuse(s, text);
     return true;
@@ -151,7 +150,7 @@ static bool judge_server(struct seal *s, X509 *x)
     }
     if (s->is_server) return true;
     snprintf(text, sizeof text,
-             "is not for %.200s, which was dialled: use a name that it has",
+             "is not valid for %.200s: connect with a name that the certificate lists",
              s->host != NULL ? s->host : "this address");
     refuse(s, text);
     return false;
@@ -191,11 +190,11 @@ void judge_explain(int error, X509 *certificate, const char *whose, char text[TE
     switch (error) {
     case X509_V_ERR_CERT_HAS_EXPIRED:
         if (certificate != NULL) date_of(X509_get0_notAfter(certificate), date);
-        snprintf(text, TEXT_MAX, "%s has ended on %s: renew it", whose, date);
+        snprintf(text, TEXT_MAX, "%s expired on %s: renew it", whose, date);
         break;
     case X509_V_ERR_CERT_NOT_YET_VALID:
         if (certificate != NULL) date_of(X509_get0_notBefore(certificate), date);
-        snprintf(text, TEXT_MAX, "%s begins on %s only: look at this machine's clock",
+        snprintf(text, TEXT_MAX, "%s is not valid until %s: check this machine's clock",
                  whose, date);
         break;
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
@@ -205,16 +204,14 @@ void judge_explain(int error, X509 *certificate, const char *whose, char text[TE
     case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
     case X509_V_ERR_CERT_SIGNATURE_FAILURE:
         snprintf(text, TEXT_MAX,
-                 "%s is of a CA that is not trusted here: the file must hold the CA's "
-                 "certificate",
+                 "%s was issued by an untrusted CA: add the CA certificate to the file",
                  whose);
         break;
     case X509_V_ERR_INVALID_PURPOSE:
-        snprintf(
-            text, TEXT_MAX,
-            "%s is not made for this use: it needs both extended key usages, serverAuth "
-            "and clientAuth, or none",
-            whose);
+        snprintf(text, TEXT_MAX,
+                 "%s has the wrong extended key usage: it needs both serverAuth and "
+                 "clientAuth, or no such extension",
+                 whose);
         break;
     default:
         snprintf(text, TEXT_MAX, "%s is refused: %s", whose,

@@ -47,16 +47,18 @@ static bool is_named(const char *name, const char *end)
 
 static bool take_key(struct load *l, const char *file, const uint8_t *der, long len)
 {
-    if (l->key != NULL) return refuse(l, file, "there is more than one key: leave one");
+    if (l->key != NULL) {
+        return refuse(l, file, "more than one private key found: keep only one");
+    }
     l->key = d2i_AutoPrivateKey(NULL, &der, len);
-    return l->key != NULL || refuse(l, file, "the key in it is damaged");
+    return l->key != NULL || refuse(l, file, "the private key is damaged");
 }
 
 static bool take_certificate(struct load *l, const char *file, const uint8_t *der, long len)
 {
     X509 *x = d2i_X509(NULL, &der, len);
 
-    if (x == NULL) return refuse(l, file, "a certificate in it is damaged");
+    if (x == NULL) return refuse(l, file, "a certificate is damaged");
     CHECK(sk_X509_push(l->certificates, x) > 0);
     return true;
 }
@@ -69,8 +71,8 @@ static bool take_block(struct load *l, const char *file, const char *name,
     if (!is_named(name, "PRIVATE KEY")) return true;
     if (is_named(name, "ENCRYPTED PRIVATE KEY") || strstr(header, "ENCRYPTED") != NULL) {
         return refuse(l, file,
-                      "its key has a passphrase, and nobody is there to type it: take it "
-                      "off (openssl pkey)");
+                      "the private key is protected by a passphrase: remove the passphrase "
+                      "with `openssl pkey`");
     }
     return take_key(l, file, der, len);
 }
@@ -94,8 +96,8 @@ static bool read_pem(struct load *l, const char *file, FILE *f)
 
     ERR_clear_error();
     if (!sound) return false;
-    if (damaged) return refuse(l, file, "is damaged, or not whole yet");
-    return any || refuse(l, file, "holds neither a key nor a certificate (PEM)");
+    if (damaged) return refuse(l, file, "is damaged or incomplete");
+    return any || refuse(l, file, "contains no PEM key or certificate");
 }
 
 static bool read_text(struct load *l, const char *name, struct bytes text)
@@ -121,10 +123,10 @@ static bool read_file(struct load *l, const char *file)
     if (!os_read_all(fd, &text, PEM_BYTES_MAX)) {
         sound = refuse(l, file, strerror(errno));
     } else if (text.len > PEM_BYTES_MAX) {
-        sound =
-            refuse(l, file, "is larger than 16 MiB: name a file of keys and certificates");
+        sound = refuse(
+            l, file, "is larger than 16 MiB: specify a PEM file of keys and certificates");
     } else if (text.len == 0) {
-        sound = refuse(l, file, "holds neither a key nor a certificate (PEM)");
+        sound = refuse(l, file, "contains no PEM key or certificate");
     } else {
         sound = read_text(l, file, buf_bytes(&text));
     }
@@ -157,7 +159,7 @@ static bool read_files(struct load *l)
         if (!read_file(l, path)) return false;
         any = true;
     }
-    return any || refuse(l, "", "no file is named");
+    return any || refuse(l, "", "no file specified");
 }
 
 /* --- what fits --- */
@@ -174,7 +176,7 @@ static int64_t left_s(const X509 *x)
 static bool find_own(struct load *l)
 {
     if (l->key == NULL) {
-        return l->from->is_client || refuse(l, l->from->files, "there is no key in it");
+        return l->from->is_client || refuse(l, l->from->files, "no private key found");
     }
     for (int i = 0; i < sk_X509_num(l->certificates); i++) {
         X509 *x = sk_X509_value(l->certificates, i);
@@ -184,7 +186,7 @@ static bool find_own(struct load *l)
     }
     ERR_clear_error();
     return l->own != NULL ||
-           refuse(l, l->from->files, "its key fits none of its certificates");
+           refuse(l, l->from->files, "the private key matches none of the certificates");
 }
 
 static bool trust_others(struct load *l)
@@ -203,7 +205,7 @@ static bool trust_others(struct load *l)
         CHECK(X509_STORE_add_cert(l->trusted, x) == 1);
         count++;
     }
-    return count > 0 || refuse(l, l->from->files, "the certificate of the CA is missing");
+    return count > 0 || refuse(l, l->from->files, "the CA certificate is missing");
 }
 
 /* --- the context of all connections --- */

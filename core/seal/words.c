@@ -28,15 +28,15 @@ static const char *complaint_of(int reason)
 {
     switch (reason) {
     case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
-        return "it is of a CA that is not trusted there";
+        return "it does not trust the issuing CA";
     case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED:
-        return "it has ended, or its clock is wrong";
+        return "the certificate has expired, or a clock is wrong";
     case SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE:
-        return "it is not made for this use";
+        return "the certificate has the wrong key usage";
     case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
     case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:
     case SSL_R_TLSV1_ALERT_ACCESS_DENIED:
-        return "its log says why";
+        return "see its log for the reason";
     }
     return NULL;
 }
@@ -50,18 +50,19 @@ static const char *text_of(int reason)
     case SSL_R_BAD_RECORD_TYPE:
     case SSL_R_UNEXPECTED_MESSAGE:
     case SSL_R_RECORD_LENGTH_MISMATCH:
-        return "does not speak TLS: is this the right port, and has it a certificate?";
+        return "does not use TLS: check the port, and that it has a certificate";
     case SSL_R_UNSUPPORTED_PROTOCOL:
     case SSL_R_TLSV1_ALERT_PROTOCOL_VERSION:
     case SSL_R_VERSION_TOO_LOW:
     case SSL_R_NO_PROTOCOLS_AVAILABLE:
-        return "does not speak TLS 1.3, and nothing older is taken";
+        return "does not support TLS 1.3, which is required";
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
-        return "shows no certificate: only servers of this cluster may come here";
+        return "presented no certificate: only servers of this cluster may connect to this "
+               "port";
     case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
-        return "wants a certificate, and there is none here";
+        return "requires a certificate, but none is configured";
     case SSL_R_DECRYPTION_FAILED_OR_BAD_RECORD_MAC:
-        return "sent bytes that were changed on their way";
+        return "sent data that was altered in transit";
     }
     return NULL;
 }
@@ -74,12 +75,12 @@ void words_of_failure(const struct seal *s, char why[SEAL_WHY_MAX])
     const char *text = text_of(reason), *raw = ERR_reason_error_string(error);
 
     if (complaint != NULL) {
-        snprintf(why, SEAL_WHY_MAX, "%s does not take the certificate of %s: %s", other,
+        snprintf(why, SEAL_WHY_MAX, "%s rejected the certificate of %s: %s", other,
                  words_of_this(s->kind), complaint);
     } else if (text != NULL) {
         snprintf(why, SEAL_WHY_MAX, "%s %s", other, text);
     } else {
-        snprintf(why, SEAL_WHY_MAX, "no TLS with %s: %s", other,
-                 raw != NULL ? raw : "it broke off");
+        snprintf(why, SEAL_WHY_MAX, "TLS with %s failed: %s", other,
+                 raw != NULL ? raw : "the connection was closed");
     }
 }

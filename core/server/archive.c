@@ -128,11 +128,10 @@ static void end_file(struct archive *a, uint64_t last)
 
 static void leave_gap(struct archive *a, uint64_t applied)
 {
-    log_line(LOG_WARN, "archive",
-             "msg=\"a part of the log is missing in the archive: take a backup\" "
-             "slot_first=%llu "
-             "slot_last=%llu",
-             (unsigned long long) a->next, (unsigned long long) applied);
+    log_line(
+        LOG_WARN, "archive",
+        "msg=\"the archive has a gap: take a new backup\" slot_first=%llu slot_last=%llu",
+        (unsigned long long) a->next, (unsigned long long) applied);
     end_file(a, a->next - 1);
     a->next = applied + 1;
 }

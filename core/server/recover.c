@@ -50,7 +50,7 @@ static int open_dir(struct recovery *r, const char *data)
     snprintf(identity, sizeof identity, "%s/identity", data);
     r->dir.lock = -1;
     if (access(identity, F_OK) != 0) {
-        return refuse(r, ERR_CONFIG, "there is no data directory of a server");
+        return refuse(r, ERR_CONFIG, "not a server's data directory");
     }
     return datadir_open_any(&r->dir, &r->config, r->why);
 }
@@ -118,7 +118,7 @@ static int apply_all(struct recovery *r)
     int code = refound_apply(&r->machine, &log, &r->adopted);
 
     if (code == 0) return 0;
-    return refuse(r, code, "the log cannot be read, or does not go on from the state");
+    return refuse(r, code, "the log cannot be read, or does not continue from the state");
 }
 
 static void drop_votes(struct recovery *r)
@@ -149,7 +149,9 @@ static int make_roster(struct recovery *r)
     struct roster old;
 
     if (machine_roster(&r->machine, &old) != 0 || old.number == 0) {
-        return refuse(r, ERR_CONFIG, "this server never heard of a leader: it holds nothing");
+        return refuse(
+            r, ERR_CONFIG,
+            "this server has no data, because it never had contact with a leader");
     }
     const struct member *known = roster_find(&old, r->config.id);
     if (known != NULL) memcpy(self.client, known->client, sizeof self.client);
@@ -268,7 +270,9 @@ static int expect(struct recovery *r)
     const struct identity *i = &r->dir.identity;
 
     if (!i->joined) return refuse(r, ERR_CONFIG, "this server has not joined its cluster");
-    if (i->removed) return refuse(r, ERR_NO_MEMBER, "this server was removed before");
+    if (i->removed) {
+        return refuse(r, ERR_NO_MEMBER, "this server was removed from its cluster");
+    }
     return 0;
 }
 
@@ -290,13 +294,14 @@ static void tell(const struct recovery *r, struct buf *say)
     char text[400];
 
     if (r->ask->restores) return; /* restore.c has more to say */
-    snprintf(text, sizeof text,
-             "server %u goes on alone, in a new cluster, from slot %llu\n"
-             "%llu of its last slots were not known to be decided, and count now\n"
-             "configuration %u, next zxid above %llu\n",
-             (unsigned)r->config.id, (unsigned long long)machine_slot(&r->machine),
-             (unsigned long long)r->adopted, (unsigned)r->roster.number,
-             (unsigned long long)r->machine.zxid);
+    snprintf(
+        text, sizeof text,
+        "server %u is now the only member of a new cluster, starting from slot %llu\n"
+        "%llu of its last slots were not known to be committed, and are now committed\n"
+        "configuration %u, next zxid above %llu\n",
+        (unsigned) r->config.id, (unsigned long long) machine_slot(&r->machine),
+        (unsigned long long) r->adopted, (unsigned) r->roster.number,
+        (unsigned long long) r->machine.zxid);
     buf_put_bytes_raw(say, bytes_str(text));
 }
 

@@ -87,9 +87,8 @@ static int apply(struct replaying *r, uint64_t slot, struct proposal *p)
     const int code = machine_apply(&r->machine, p, NULL, NULL, &counted);
     if (code != 0 || r->machine.differs_slot != 0) {
         return refuse(r, ERR_DAMAGED,
-                      "slot %" PRIu64
-                      " of the archive does not go on from the state that was saved: the "
-                      "digests of slot %" PRIu64 " differ",
+                      "slot %" PRIu64 " of the archive does not continue from the backup: "
+                      "the digests of slot %" PRIu64 " differ",
                       slot, r->machine.differs_slot);
     }
     state_turn(r->state, slot);
@@ -136,7 +135,7 @@ static int apply_file(struct replaying *r, const char *name)
     if (code != 0) {
         snprintf(r->why, CONFIG_WHY_MAX, "%.600s: %.300s", r->path, r->in.records.why);
     } else if (r->in.head.founding != r->head->founding) {
-        snprintf(r->why, CONFIG_WHY_MAX, "%.700s is of another cluster", r->path);
+        snprintf(r->why, CONFIG_WHY_MAX, "%.700s belongs to another cluster", r->path);
         code = ERR_WRONG_CLUSTER;
     }
     if (code == 0) code = apply_all(r);
@@ -162,9 +161,9 @@ static int apply_files(struct replaying *r)
         }
         if (last == 0 && next != 0) {
             return refuse(r, ERR_DAMAGED,
-                          "the slots %" PRIu64 " to %" PRIu64
-                          " are missing in the archive: begin with a later "
-                          "backup, or end before",
+                          "slots %" PRIu64 " to %" PRIu64
+                          " are missing from the archive: use a later backup, or restore "
+                          "to an earlier point",
                           slot, next - 1);
         }
         if (last == 0) return 0;
@@ -182,18 +181,16 @@ static int expect_reachable(struct replaying *r)
 
     if (ask->to_zxid != 0 && ask->to_zxid < r->head->zxid) {
         return refuse(r, ERR_BAD_OPTION,
-                      "the backup is of zxid %" PRIu64 ", behind the %" PRIu64
-                      " that was asked for: take an "
-                      "older backup",
+                      "the backup is at zxid %" PRIu64
+                      ", which is after the requested zxid %" PRIu64
+                      ": use an older backup",
                       r->head->zxid, ask->to_zxid);
     }
     if (ask->to_time_ms != 0 && ask->to_time_ms < r->head->time_ms) {
-        return refuse(
-            r, ERR_BAD_OPTION,
-            "the backup has changes of a later time than was asked for, the newest %" PRIu64
-            " s "
-            "later: take an older backup",
-            (uint64_t) (r->head->time_ms - ask->to_time_ms + 999) / 1000);
+        return refuse(r, ERR_BAD_OPTION,
+                      "the backup contains changes up to %" PRIu64
+                      " s after the requested time: use an older backup",
+                      (uint64_t) (r->head->time_ms - ask->to_time_ms + 999) / 1000);
     }
     return 0;
 }
@@ -204,8 +201,8 @@ static int expect_reached(struct replaying *r)
 
     if (r->ask->to_zxid == 0 || zxid == r->ask->to_zxid) return 0;
     return refuse(r, ERR_BAD_OPTION,
-                  "the archive ends at zxid %" PRIu64 ", before the %" PRIu64
-                  " that was asked for",
+                  "the archive ends at zxid %" PRIu64 ", before the requested zxid %" PRIu64
+                  "",
                   zxid, r->ask->to_zxid);
 }
 
@@ -230,7 +227,7 @@ int replay_run(struct state *state, const struct backup_head *head,
     int code = expect_reachable(r);
     if (code == 0) {
         code = machine_init(&r->machine, state_applied(state));
-        if (code != 0) refuse(r, code, "the state that was saved cannot be read");
+        if (code != 0) refuse(r, code, "the state in the backup cannot be read");
         if (code == 0 && ask->archive != NULL) code = apply_files(r);
         if (code == 0) code = expect_reached(r);
         if (code == 0 && machine_slot(&r->machine) > head->slot) flush(r);

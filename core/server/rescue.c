@@ -122,11 +122,10 @@ static void on_refused(void *ctx, uint32_t node, int code)
 {
     struct rescue *r = ctx;
 
-    snprintf(
-        r->why, CONFIG_WHY_MAX,
-        "the state here is damaged, and server %u refuses this one (%s): let it come back "
-        "with --join HOST:PORT,... --rejoin, which deletes nothing",
-        (unsigned) node, error_text(code));
+    snprintf(r->why, CONFIG_WHY_MAX,
+             "this server's state is damaged, and server %u rejects this server (%s): "
+             "rejoin with --join HOST:PORT --rejoin, which moves the old data aside",
+             (unsigned) node, error_text(code));
     end(r, ERR_DAMAGED);
 }
 
@@ -162,8 +161,8 @@ static void on_turn(uv_timer_t *timer)
         now_ms - r->began_ms > LONELY_MS) {
         r->told = true;
         log_line(LOG_WARN, "state",
-                 "msg=\"no other server sends its state: start them, or restore a backup "
-                 "(tidelockd recover --from)\"");
+                 "msg=\"no other server is sending a snapshot: start the other servers, or "
+                 "restore a backup (tidelockd recover --from)\"");
     }
     const uint64_t slot = snapshots_ready(&r->snapshots);
     if (slot != 0) install(r, slot);
@@ -198,7 +197,7 @@ static int coming_take(const struct datadir *d, char *why)
 
     coming_path(d, path);
     if (code != 0 || rename(path, d->state) == 0) return code;
-    snprintf(why, CONFIG_WHY_MAX, "%s cannot take the place of the old one", path);
+    snprintf(why, CONFIG_WHY_MAX, "cannot replace the old state with %s", path);
     return ERR_IO;
 }
 
@@ -294,12 +293,11 @@ static nodes_set others_of(const struct datadir *d, uint32_t self)
 
 static int refuse_alone(const char *reason, char *why)
 {
-    snprintf(
-        why, CONFIG_WHY_MAX,
-        "%.600s; if the cluster has other servers by now, start this one once with "
-        "--join HOST:PORT,... --rejoin (a client address of one of them), which deletes "
-        "nothing; if not, restore a backup (tidelockd recover --from)",
-        reason);
+    snprintf(why, CONFIG_WHY_MAX,
+             "%.600s; if the cluster has other servers, start this server once with --join "
+             "HOST:PORT --rejoin (the client address of a running server), which moves the "
+             "old data aside; otherwise restore a backup (tidelockd recover --from)",
+             reason);
     return ERR_DAMAGED;
 }
 
@@ -333,7 +331,7 @@ int rescue_state(struct datadir *d, const struct config *c, const struct address
     if (code != 0) return code;
     if (slot_first == 1 && chosen > 0) {
         log_line(LOG_ERROR, "state",
-                 "msg=\"the state cannot be used, and the log gives it back\" why=\"%s\"",
+                 "msg=\"the state cannot be used: rebuilding it from the log\" why=\"%s\"",
                  reason);
         return datadir_set_state_aside(d, why);
     }
@@ -341,7 +339,8 @@ int rescue_state(struct datadir *d, const struct config *c, const struct address
     if (r.others == 0) return refuse_alone(reason, why);
     r.slot_min = slot_first != 0 && slot_first <= chosen ? slot_first - 1 : chosen;
     log_line(LOG_ERROR, "state",
-             "msg=\"the state cannot be used: getting that of another server\" why=\"%s\"",
+             "msg=\"the state cannot be used: fetching a snapshot from another server\" "
+             "why=\"%s\"",
              reason);
     return fetch_whole(&r, c, advertise, &claim);
 }

@@ -52,8 +52,8 @@ static int open_backup(struct restoring *r)
     if (r->fd < 0) return os_fail(r->why, CONFIG_WHY_MAX, r->ask->from, "open it");
     if (fstat(r->fd, &s) == 0 && S_ISDIR(s.st_mode)) {
         snprintf(r->why, CONFIG_WHY_MAX,
-                 "%.300s is a folder: a copy of a data directory is restored by `tidelockd "
-                 "recover --from`, and this wants a file of `tidelock backup save`",
+                 "%.300s is a directory: pass a file from `tidelock backup save`, or "
+                 "restore a copy of a data directory with `tidelockd recover --from`",
                  r->ask->from);
         return ERR_CONFIG;
     }
@@ -66,11 +66,10 @@ static int expect_cluster(struct restoring *r)
     const struct config *c = r->ask->config;
 
     if (!c->cluster_given || strcmp(c->cluster, r->in.head.cluster) == 0) return 0;
-    snprintf(
-        r->why, CONFIG_WHY_MAX,
-        "%.300s is a backup of the cluster %s, and this server is configured for %s: name "
-        "another file, or set cluster",
-        r->ask->from, r->in.head.cluster, c->cluster);
+    snprintf(r->why, CONFIG_WHY_MAX,
+             "%.300s is a backup of the cluster %s, but this server is configured for %s: "
+             "pass another file, or set cluster",
+             r->ask->from, r->in.head.cluster, c->cluster);
     return ERR_WRONG_CLUSTER;
 }
 
@@ -86,11 +85,10 @@ static int expect_empty(struct restoring *r, const char *data)
     for (const struct dirent *e; code == 0 && (e = readdir(dir)) != NULL;) {
         if (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0) continue;
         if (strcmp(e->d_name, "lost+found") == 0) continue;
-        snprintf(
-            r->why, CONFIG_WHY_MAX,
-            "%.300s is not empty: there is %.100s. A restore writes over nothing: move it "
-            "away, or name another directory",
-            data, e->d_name);
+        snprintf(r->why, CONFIG_WHY_MAX,
+                 "%.300s is not empty (it contains %.100s), and a restore never overwrites "
+                 "data: move it away, or use another directory",
+                 data, e->d_name);
         code = ERR_IN_USE;
     }
     closedir(dir);
@@ -215,9 +213,8 @@ static void tell(const struct restoring *r, struct buf *say)
     address_format(config_peer_told(c), peer);
     snprintf(text, sizeof text,
              "restored the cluster %s as of %s: %llu nodes, zxid %llu\n"
-             "server %u is its only one: start it with the same flags, or its "
-             "configuration, and let "
-             "others join it%s%s\n",
+             "server %u is its only member: start it with the same flags or configuration "
+             "file, then let other servers join it%s%s\n",
              h->cluster, stamp, (unsigned long long) r->at.nodes,
              (unsigned long long) r->at.zxid, (unsigned) c->id,
              peer[0] != '\0' ? " at " : "", peer);

@@ -20,13 +20,14 @@ static int usage(void)
         stderr,
         "tidelockd: usage: tidelockd restore --from FILE --data DIR|--config FILE [flags]\n"
         "           [--archive DIR] [--to-zxid N | --to-time 2026-01-31T14:05:00Z]\n"
-        "Makes a cluster of one server from a backup (tidelock backup save), at the "
-        "addresses\n"
-        "of its flags or configuration. The data directory must be empty. Then start the "
-        "server\n"
-        "with the same; others join it. With an archive it goes on from the backup, to the "
-        "zxid\n"
-        "or time (of UTC) that is given, or to the end.\n");
+        "Creates a single-server cluster from a backup (tidelock backup save), using the\n"
+        "addresses in the flags or the configuration file. The data directory must be "
+        "empty.\n"
+        "Afterwards, start the server with the same settings and let other servers join "
+        "it.\n"
+        "With --archive, the archive is replayed after the backup, up to the given zxid "
+        "or\n"
+        "UTC time, or to its end.\n");
     return EXIT_USAGE;
 }
 
@@ -87,7 +88,7 @@ static bool take_flags(int argc, char **argv, struct restore_ask *ask, char **re
         } else if (i + 1 == argc || !take_flag(argv[i], argv[i + 1], ask)) {
             fprintf(stderr, "tidelockd: restore: %s needs a %s\n", argv[i],
                     strcmp(argv[i], "--to-time") == 0
-                        ? "time of UTC, as 2026-01-31T14:05:00Z"
+                        ? "UTC time, such as 2026-01-31T14:05:00Z"
                     : strcmp(argv[i], "--to-zxid") == 0 ? "number"
                                                         : "path");
             return false;
@@ -142,11 +143,13 @@ static bool read_config(struct config *c, int count, char **arguments, char *why
         code = config_read(c, count, arguments, why);
     }
     if (code == 0 && c->join[0] != '\0') {
-        snprintf(why, CONFIG_WHY_MAX, "a restore founds a cluster, so leave join out");
+        snprintf(why, CONFIG_WHY_MAX, "a restore creates a new cluster: remove join");
         return false;
     }
     if (code == 0 && c->data[0] == '\0') {
-        snprintf(why, CONFIG_WHY_MAX, "data is missing: say where the server will keep it");
+        snprintf(
+            why, CONFIG_WHY_MAX,
+            "data is missing: pass --data DIR, or set `data` in the configuration file");
         return false;
     }
     return code == 0;

@@ -221,11 +221,11 @@ static void say_listening(const struct serving *s)
              s->config->cluster, s->config->members_count, s->datadir.path,
              TIDELOCK_VERSION, (long) getpid());
     if (!config_is_exposed(s->config)) return;
-    log_line(
-        LOG_WARN, "server",
-        "msg=\"whoever reaches the client port may read and write everything\" access=%s "
-        "to_do=\"give clients names and set access = closed: docs/operations/security.md\"",
-        access_mode_name(s->config->access));
+    log_line(LOG_WARN, "server",
+             "msg=\"any client that can reach the client port may read and write "
+             "everything\" access=%s to_do=\"create users and set access = closed: see "
+             "docs/operations/security.md\"",
+             access_mode_name(s->config->access));
 }
 
 /* --- end --- */

@@ -37,20 +37,19 @@ static sigset_t ours(void)
 static void hung_up(void)
 {
     if (keyring_hang_up()) {
-        log_line(LOG_INFO, "server", "msg=\"SIGHUP: the files of tls are read again\"");
+        log_line(LOG_INFO, "server", "msg=\"SIGHUP: reloading the tls files\"");
         return;
     }
     log_line(LOG_WARN, "server",
-             "msg=\"SIGHUP changes nothing: configuration is read at the "
-             "start, so restart to take up a new one\"");
+             "msg=\"SIGHUP changes nothing: the configuration is read only at startup, so "
+             "restart the server to apply changes\"");
 }
 
 static _Noreturn void limit_is_over(void)
 {
-    log_line(
-        LOG_ERROR, "server",
-        "msg=\"stopping takes too long, as when a disk does not answer: the process ends "
-        "now; nothing that was acknowledged is lost\"");
+    log_line(LOG_ERROR, "server",
+             "msg=\"shutdown timed out, possibly because a disk is not responding; "
+             "exiting. No acknowledged write is lost\"");
     /* One that was not told to stop may be started again: cli/tidelockd.service.in */
     log_exit(told_us != 0 ? EXIT_FAILURE : SERVER_EXIT_BROKEN);
 }

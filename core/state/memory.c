@@ -10,9 +10,9 @@ typedef void (*new_handler)(void);
 
 static void stop(void)
 {
-    log_line(
-        LOG_ERROR, "state",
-        "msg=\"no memory is left; the process stops, the log holds what is not on disk\"");
+    log_line(LOG_ERROR, "state",
+             "msg=\"out of memory; exiting. Changes not yet written to the state are still "
+             "in the log\"");
     log_exit(70);
 }
 
@@ -20,9 +20,8 @@ static void stop(void)
 static void stop_too(void)
 {
     log_line(LOG_ERROR, "state",
-             "msg=\"the system refuses memory or threads; the process stops, the log holds "
-             "what is "
-             "not on disk\"");
+             "msg=\"cannot allocate memory or start a thread; exiting. Changes not yet "
+             "written to the state are still in the log\"");
     log_exit(70);
 }
 

@@ -32,7 +32,7 @@ char *rocks_damage_told(int dir_fd)
 
     close(fd);
     if (error != NULL && (len <= 0 || rocks_error_code(error) != ERR_DAMAGED)) {
-        snprintf(error, ERROR_MAX, "Corruption: an earlier start has met it");
+        snprintf(error, ERROR_MAX, "Corruption: detected during an earlier run");
     }
     return error;
 }
@@ -44,8 +44,8 @@ void rocks_stop_if_failed(int dir_fd, const char *what, const char *error)
 
     if (code == ERR_DAMAGED) tell_damage(dir_fd, error);
     log_line(LOG_ERROR, "state",
-             "msg=\"%s; the process stops, the log holds what is not on disk\" why=\"%s\" "
-             "error=\"%s\"",
+             "msg=\"%s; exiting. Changes not yet written to the state are still in the "
+             "log\" why=\"%s\" error=\"%s\"",
              what, error_text(code), error);
     log_exit(code == ERR_DAMAGED ? STATE_EXIT_DAMAGED : 70);
 }

@@ -179,7 +179,7 @@ void rocks_audit_open(struct rocks *r)
     const uint64_t mark = mark_at_rest(r, &is_new);
 
     audit_load(&r->audit, r->dir_fd, mark, is_new);
-    if (r->audit.wrong) set_differs(r, "an earlier start has found it");
+    if (r->audit.wrong) set_differs(r, "detected during an earlier run");
 }
 
 /* Reads on from the cursor, and adds up. True: to the end. */
@@ -215,7 +215,7 @@ uint64_t rocks_audit(struct rocks *r, uint64_t period_ms)
         return period_ms; /* a write may have been given up half way */
     if (read_chunk(r, &bytes)) {
         if (!audit_is_right(&r->audit))
-            set_differs(r, "its cells do not add up to their sum");
+            set_differs(r, "the entries do not match the stored checksum");
     }
     audit_store(&r->audit, r->dir_fd);
     if (rocksdb_property_int(r->db, "rocksdb.total-sst-files-size", &all) != 0) all = 0;

@@ -47,13 +47,13 @@ const char *rocks_error_advice(int code)
 {
     switch (code) {
     case ERR_IN_USE:
-        return "another process uses this state";
+        return "this state is in use by another process";
     case ERR_DAMAGED:
         return "this state is damaged";
     case ERR_DISK_FULL:
         return "no space is left on the disk";
     case ERR_NOT_PERMITTED:
-        return "this directory may not be used; check its owner and rights";
+        return "permission denied; check the directory's owner and mode";
     default:
         return "this state cannot be opened";
     }

@@ -209,11 +209,10 @@ static rocksdb_t *open_earlier(const struct rocks *r, bool writes, char **error)
     if (second != NULL) rocksdb_free(second);
     rocksdb_options_destroy(options);
     if (db == NULL) return NULL;
-    log_line(
-        LOG_WARN, "state",
-        "msg=\"the newest part of the state is not whole: it goes back to an earlier one, "
-        "and the log has to give the rest\" error=\"%s\"",
-        *error);
+    log_line(LOG_WARN, "state",
+             "msg=\"the newest part of the state is incomplete: reverting to an earlier "
+             "state and replaying the log\" error=\"%s\"",
+             *error);
     rocksdb_free(*error);
     *error = NULL;
     return db;
@@ -226,7 +225,7 @@ static rocksdb_t *open_earlier(const struct rocks *r, bool writes, char **error)
 static bool open_somehow(struct rocks *r, bool sure, char **error)
 {
     if (is_headless(r)) {
-        *error = strdup("Corruption: there is no file CURRENT");
+        *error = strdup("Corruption: the file CURRENT is missing");
         return false;
     }
     bool writes = rocks_make_room(r, SPACE_BYTES_MIN) || !is_there(r);
@@ -296,10 +295,10 @@ void rocks_mend(struct rocks *r)
     rocks_refresh(r);
     rocksdb_close(r->db);
     (void) open_somehow(r, true, &error);
-    rocks_stop_if_failed(r->dir_fd, "the state could not be opened anew", error);
+    rocks_stop_if_failed(r->dir_fd, "the state could not be reopened", error);
     if (!rocks_audit_is_same(r)) {
-        rocks_stop_if_failed(r->dir_fd, "the state could not be opened anew",
-                             "Corruption: it is another one than before");
+        rocks_stop_if_failed(r->dir_fd, "the state could not be reopened",
+                             "Corruption: the state changed while it was closed");
     }
     atomic_store(&r->tidy_stops, false);
 }

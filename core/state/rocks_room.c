@@ -19,7 +19,7 @@ void rocks_set_full(struct rocks *r, bool full)
 {
     if (atomic_exchange(&r->full, full) == full) return;
     log_line(full ? LOG_ERROR : LOG_INFO, "state", "msg=\"%s\"",
-             full ? "no space left on the disk; writes are refused until there is"
+             full ? "no space left on the disk; writes are rejected until space is freed"
                   : "space on the disk again");
 }
 
@@ -27,10 +27,9 @@ static void set_scarce(struct rocks *r, bool scarce)
 {
     if (atomic_exchange(&r->scarce, scarce) == scarce) return;
     log_line(scarce ? LOG_WARN : LOG_INFO, "state", "msg=\"%s\" reserve=%llu",
-             scarce
-                 ? "the disk is nearly full: what is left is for deletes and sessions, and "
-                   "nothing may grow until there is more"
-                 : "there is room on the disk again",
+             scarce ? "the disk is nearly full: writes that add data are rejected until "
+                      "space is freed; deletes and sessions still work"
+                    : "the disk has enough free space again",
              (unsigned long long) r->reserve.bytes);
 }
 

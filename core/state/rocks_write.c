@@ -90,10 +90,10 @@ static bool judge_write(struct rocks *r, char *error)
         rocks_stop_if_failed(r->dir_fd, "the state could not be written", error);
     }
     if (!atomic_load(&r->full)) {
-        log_line(
-            LOG_WARN, "state",
-            "msg=\"a write found no space, and is repeated until it does\" error=\"%s\"",
-            error);
+        log_line(LOG_WARN, "state",
+                 "msg=\"a write failed for lack of space and is retried until it "
+                 "succeeds\" error=\"%s\"",
+                 error);
     }
     rocks_set_full(r, true);
     rocksdb_free(error);
@@ -109,8 +109,7 @@ static bool begin_parts(struct rocks *r)
 
     r->failed = r->failed || code == ERR_DISK_FULL;
     if (code != 0 && code != ERR_DISK_FULL) {
-        rocks_stop_if_failed(r->dir_fd,
-                             "what is left of an earlier write cannot be removed",
+        rocks_stop_if_failed(r->dir_fd, "cannot remove the files left by an earlier write",
                              error_text(code));
     }
     return code == 0;

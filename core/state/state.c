@@ -102,7 +102,7 @@ static int make_dir(const char *dir, char *why, size_t why_size)
     }
     if (there && access(dir, R_OK | W_OK | X_OK) == 0) return 0;
     int code = os_error_code(errno);
-    snprintf(why, why_size, "%s: the state's directory cannot be used: %s", dir,
+    snprintf(why, why_size, "%s: cannot use the state directory: %s", dir,
              strerror(errno));
     return code;
 }
@@ -114,9 +114,9 @@ static int settle_dirs(struct state *s, const char *dir, char *why, size_t why_s
 
     if (err == 0) err = state_dirs_settle(&s->dirs);
     if (err != 0) {
-        snprintf(why, why_size, "%s: what is left of an earlier state beside it cannot be "
-                                "removed or moved: %s",
-                 dir, strerror(errno));
+        snprintf(why, why_size,
+                 "%s: cannot remove or move the files left by an earlier state: %s", dir,
+                 strerror(errno));
     }
     return err;
 }
@@ -431,7 +431,7 @@ int state_install(struct state *s, char *why, size_t why_size)
     close_layers(s);
     int err = state_dirs_swap(&s->dirs);
     if (err != 0) {
-        snprintf(why, why_size, "%s: a state that came from a peer cannot be put there: %s",
+        snprintf(why, why_size, "%s: cannot install the snapshot from a peer: %s",
                  s->dirs.now, strerror(errno));
         return err;
     }

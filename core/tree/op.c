@@ -7,7 +7,7 @@
 
 /* On the wire only: a create that says more, and a touch with `keeps`. */
 enum { CODE_CREATE_WITH_LIFE = 32, CODE_KEEP = 33 };
-static_assert((int) OP_SESSION_ACK < (int) CODE_CREATE_WITH_LIFE, "no op has this code");
+static_assert((int) OP_SESSION_ACK < (int) CODE_CREATE_WITH_LIFE, "unknown operation code");
 
 bool op_is_of_tree(enum op_kind kind)
 {

@@ -80,7 +80,7 @@ static const char *character_mistake(uint32_t c)
 
     if (c == NO_CHARACTER || surrogate) return "it is not valid UTF-8 text";
     if (c <= 0x9f) return "it has a control character";
-    return "it has a character of U+E000 to U+F8FF or U+FFF0 to U+FFFF";
+    return "it contains a character in U+E000 to U+F8FF or U+FFF0 to U+FFFF";
 }
 
 static bool part_is_legal(const uint8_t *part, size_t len)
@@ -146,11 +146,11 @@ const char *path_mistake(struct bytes path)
     if (path_check(path) == 0) return "";
     if (path.len == 0) return "it is empty; the root is /";
     if (path.ptr[0] != '/') return "it does not start with /";
-    if (path.len > PATH_BYTES_MAX) return "it is too long: 1024 bytes are the most";
+    if (path.len > PATH_BYTES_MAX) return "it is longer than 1024 bytes";
     if (forbidden != ALL_LEGAL) return character_mistake(forbidden);
-    if (memmem(path.ptr, path.len, "//", 2) != NULL) return "it has an empty part: //";
+    if (memmem(path.ptr, path.len, "//", 2) != NULL) return "it has an empty component: //";
     if (path.ptr[path.len - 1] == '/') return "it ends with /";
-    return "it has a part that is . or ..";
+    return "it has a . or .. component";
 }
 
 bool path_is_root(struct bytes path)

@@ -194,11 +194,11 @@ int tx_check_room(struct tx *t, uint64_t count, uint64_t bytes)
     uint32_t ops_max = t->ops_max == 0 ? MULTI_OPS_MAX : t->ops_max;
 
     if (t->ops_count - t->subtree_ops + count > ops_max) {
-        tx_why(t, "a transaction has %u operations at most", ops_max);
+        tx_why(t, "a transaction is limited to %u operations", ops_max);
         return ERR_TOO_LARGE;
     }
     if (t->ops.len + bytes + count * OP_HEAD_BYTES_MAX > TX_BYTES_MAX) {
-        tx_why(t, "a transaction has %u bytes at most", TX_BYTES_MAX);
+        tx_why(t, "a transaction is limited to %u bytes", TX_BYTES_MAX);
         return ERR_TOO_LARGE;
     }
     return 0;
@@ -261,7 +261,7 @@ int tx_check_quotas(struct tx *t, struct bytes path, uint64_t nodes, uint64_t by
     struct quota q = whole;
 
     if (t->full && nodes + bytes > 0 && !shrinks_overall(t, nodes, bytes)) {
-        tx_why(t, "deletes, sessions and what makes no node larger go on");
+        tx_why(t, "only deletes, sessions and writes that add no data are accepted");
         return ERR_DISK_FULL;
     }
     if (!over(whole.nodes_max, whole.nodes, nodes) &&
@@ -292,8 +292,10 @@ static int count_used(struct tx *t, struct op *op)
         return 0;
     }
     if (surveys != NULL) return surveys_want(surveys, op->path, SURVEY_COUNT, t->zxid - 1);
-    tx_why(t, "a new quota over more than %d nodes; set it on parts of it, or before",
-           QUOTA_COUNT_MAX);
+    tx_why(
+        t,
+        "a new quota cannot cover more than %d existing nodes; set it on smaller subtrees",
+        QUOTA_COUNT_MAX);
     return ERR_TOO_LARGE;
 }
 
@@ -315,7 +317,7 @@ int tx_quota(struct tx *t, struct bytes path, uint64_t nodes_max, uint64_t bytes
     op.bytes = old.bytes;
     if (is_new && !removes) {
         if (t->tally.quotas >= QUOTAS_MAX) {
-            tx_why(t, "there are %d quotas already", QUOTAS_MAX);
+            tx_why(t, "the limit of %d quotas is reached", QUOTAS_MAX);
             return ERR_TOO_LARGE;
         }
         err = count_used(t, &op);
@@ -397,12 +399,14 @@ static int resolve_life(struct tx *t, const struct tx_creation *how, struct op *
     const bool attached = (how->flags & TX_ATTACHED) != 0;
 
     if (container + (how->ttl_ms > 0) + ephemeral + attached > 1) {
-        tx_why(t, "a node is ephemeral, or a container, or has a TTL");
+        tx_why(t, "ephemeral, container and TTL cannot be combined");
         return ERR_BAD_OPTION;
     }
     if (how->ttl_ms > TTL_MS_MAX || how->linger_ms > LINGER_MS_MAX ||
         (how->linger_ms > 0 && !ephemeral)) {
-        tx_why(t, "a TTL is 100 years at most; only an ephemeral node lingers, for %u ms",
+        tx_why(t,
+               "a TTL is limited to 100 years; only ephemeral nodes can linger, for up to "
+               "%u ms",
                LINGER_MS_MAX);
         return ERR_BAD_OPTION;
     }

@@ -22,8 +22,8 @@ static uint64_t bytes_left(const struct tx *t)
 
 static int too_large(struct tx *t, const char *what)
 {
-    tx_why(t, "%s: one transaction takes %u nodes and %u bytes", what, SUBTREE_NODES_MAX,
-           TX_BYTES_MAX);
+    tx_why(t, "%s: one transaction is limited to %u nodes and %u bytes", what,
+           SUBTREE_NODES_MAX, TX_BYTES_MAX);
     return ERR_TOO_LARGE;
 }
 
@@ -329,7 +329,7 @@ static int check_ends(struct tx *t, struct bytes from, struct bytes to)
     if (err == 0) err = tx_ask(t, RIGHT_READ, from);
     if (err != 0) return err;
     if (path_is_within(to, from) || path_is_within(from, to)) {
-        tx_why(t, "one of the two lies in the other");
+        tx_why(t, "the source and the destination must not contain each other");
         return ERR_BAD_PATH;
     }
     if (!tx_read(t, from, &n)) return ERR_NO_NODE;

@@ -58,7 +58,7 @@ void options_check(lua_State *L, int arg, const char *const *names)
         if (is_named(L, -1, names)) continue;
         luaL_tolstring(L, -1, NULL);
         luaL_argerror(L, arg,
-                      lua_pushfstring(L, "there is no option %s", lua_tostring(L, -1)));
+                      lua_pushfstring(L, "unknown option %s", lua_tostring(L, -1)));
     }
 }
 

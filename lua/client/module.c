@@ -56,7 +56,7 @@ int fail(lua_State *L, int code)
 {
     if (code == TL_CLOSED) return fail_plainly(L, code);
     if (code == TL_CANCELLED && wait_was_interrupted()) {
-        return fail_with(L, "interrupted", "a signal came while this call waited",
+        return fail_with(L, "interrupted", "the call was interrupted by a signal",
                          tl_maybe_done());
     }
     return fail_with(L, tl_last_name(), tl_message(), tl_maybe_done());

@@ -146,7 +146,7 @@ static void read_op(lua_State *L, int op, lua_Integer number, tl_op *out)
     *out = (tl_op){ .kind = kind->kind, .version = -1 };
     lua_rawgeti(L, op, 2);
     if (kind->kind == TL_OP_ALIVE) {
-        out->token = token_of(L, number, "(alive) needs the number of a session");
+        out->token = token_of(L, number, "(alive) needs a session id");
     } else if (kind->kind == TL_OP_GUARD && lua_istable(L, -1)) {
         last = read_grant(L, number, out);
     } else {

@@ -50,7 +50,7 @@ local function check_options(options, kinds)
   end
   for name, value in pairs(options) do
     local kind <const> = kinds[name]
-    if not kind then error("there is no option " .. tostring(name), 3) end
+    if not kind then error("unknown option " .. tostring(name), 3) end
     if kind_of(value) ~= kind then
       error(name .. " must be of type " .. kind, 3)
     end
@@ -420,7 +420,7 @@ function election:campaign(value, options)
     { path = self.client:path(self.path), value = value, try = given.try },
     { wait_ms = given.wait_ms })
   if err then return nil, err end
-  if not won then return nil, failure("refused", "another one leads at " .. self.path) end
+  if not won then return nil, failure("refused", "another candidate is the leader at " .. self.path) end
   won.client = self.client
   won.path = below_prefix(self.client, won.path)
   return watch_for_loss(setmetatable(won, leadership))
@@ -533,7 +533,7 @@ function config:get(version)
   local found <const>, err <const> =
     read(self.client, "config.get", { path = self.full, version = version })
   if found or err then return found, err end
-  return nil, failure("no_node", "nothing was ever stored at " .. self.path)
+  return nil, failure("no_node", "no value has been stored at " .. self.path)
 end
 
 --- The kept versions without their values, the oldest first.
@@ -655,7 +655,7 @@ end
 local function this_coroutine()
   local this <const>, is_main <const> = coroutine.running()
   if this and not is_main then return this end
-  error("this client lives in an event loop: call it in a coroutine", 3)
+  error("this client runs in an event loop: call it from a coroutine", 3)
 end
 
 for name, start in pairs(loop.starts) do
@@ -671,7 +671,7 @@ end
 for _, name in ipairs { "tree", "multi", "copy", "touch", "delete_tree", "quota", "status", "members",
                         "quotas" } do
   evented[name] = function()
-    error(name .. " waits: use a client of tidelock.connect for it", 2)
+    error(name .. " blocks: use a client from tidelock.connect instead", 2)
   end
 end
 
@@ -734,7 +734,7 @@ function evented:watch(path, options)
 end
 
 function evented_watch:next(timeout_ms)
-  if timeout_ms and timeout_ms ~= 0 then error("in an event loop next() has no time limit but 0", 2) end
+  if timeout_ms and timeout_ms ~= 0 then error("in an event loop, the timeout of next() must be 0 or omitted", 2) end
   while true do
     local event <const>, err <const> = self.raw:next(0)
     if event or err.code ~= "timeout" or timeout_ms then return event, err end

@@ -85,7 +85,9 @@ static struct bytes split_name(lua_State *L, int index, struct bytes *function)
     const struct bytes name = text_at(L, index);
     const uint8_t *dot = memchr(name.ptr, '.', name.len);
 
-    if (dot == NULL) luaL_error(L, "a function is named RECIPE.FUNCTION, not %s", name.ptr);
+    if (dot == NULL) {
+        luaL_error(L, "the function name must be RECIPE.FUNCTION, not %s", name.ptr);
+    }
     *function = bytes_of(dot + 1, (size_t) (name.ptr + name.len - dot - 1));
     return bytes_of(name.ptr, (size_t) (dot - name.ptr));
 }
@@ -196,7 +198,7 @@ static int advance(lua_State *L)
 {
     const lua_Integer ms = luaL_checkinteger(L, 1);
 
-    luaL_argcheck(L, ms >= 0, 1, "time goes forward only");
+    luaL_argcheck(L, ms >= 0, 1, "time cannot move backward");
     trial_advance(trial_of(L), (uint64_t) ms);
     return 0;
 }

@@ -167,7 +167,7 @@ static bool protect(struct running *r, lua_CFunction function)
         lua_settop(r->sandbox.lua, 0);
     }
     buf_clear(message);
-    put(message, BYTES_LIT("the tests are over their budget of "));
+    put(message, BYTES_LIT("the tests exceeded their budget of "));
     if (r->sandbox.over != SANDBOX_WITHIN) sandbox_describe_over(&r->sandbox, message);
     return false;
 }

@@ -168,7 +168,7 @@ function world:equal(got, want, text)
 end
 
 function world:ok(value, text)
-  if not value then error(text or "that is false", 2) end
+  if not value then error(text or "the value is false or nil", 2) end
 end
 
 --- The test fails unless the call was refused with `text` in its name or message.

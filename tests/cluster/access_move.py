@@ -92,7 +92,8 @@ def an_open_server_that_others_can_reach_says_so_everywhere() -> None:
         same(done.returncode, status, command)
         for number in (1, 2, 3):
             assert "server %d is open: any client that can" % number in done.stdout, done.stdout
-    assert "whoever reaches the client port may read and write everything" in servers[1].log()
+    warning = "any client that can reach the client port may read and write everything"
+    assert warning in servers[1].log()
 
 
 @rule

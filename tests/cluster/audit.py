@@ -58,7 +58,7 @@ def a_value_that_was_changed_by_hand_is_found_and_mended() -> None:
         c.call("create", "/later", b"later")
     servers[3] = start(3)
     wait_for(lambda: "is not what was written there" in servers[3].text(), "it is found")
-    wait_for(lambda: "took up a peer's state" in servers[3].text(), "another state is there", 30)
+    wait_for(lambda: "installed a peer's snapshot" in servers[3].text(), "a new state", 30)
 
     wait_for(lambda: value_at(3, "/later") == b"later", "it serves again")
     same(value_at(3), b"price: 100", "the value")

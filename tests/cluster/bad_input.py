@@ -133,11 +133,11 @@ def a_wrong_flag_is_named_with_what_is_expected():
             (("--members must be",), base + ["--members", "1=a:1,1=b:2"]),
             (("--members must be",), base + ["--members", "1=a:1,2=a:1"]),
             (("--members must be",), base + ["--members", ""]),
-            (("does not name this server's id",), base + ["--members", "2=a:1"]),
+            (("does not include this server's id",), base + ["--members", "2=a:1"]),
             (("given twice",), base + ["--id", "2"]),
             (("is not a flag",), base + ["frob"]),
             (("No such file",), ["--config", "/none/such"]),
-            (("must hold",), base + ["--election-min-ms", "31"])):
+            (("must satisfy",), base + ["--election-min-ms", "31"])):
         refuses(USAGE, parts, *flags)
     same(os.path.exists(base[3]), False, "the data folder was made")
 

@@ -164,7 +164,7 @@ def what_the_check_finds_is_not_stored():
     file = source("typo.lua", "local r = {}\nfunction r.f() return tostrng(1) end\nreturn r\n")
     status, out, err = cli("recipe", "put", file)
     same((status, out), (FAILED, ""), "put")
-    assert "typo:2: tostrng means nothing" in err and "--untested" in err, err
+    assert "typo:2: tostrng is not defined" in err and "--untested" in err, err
     fails(NOT_FOUND, "no_recipe", "call", "typo.f")
     prints("typo 0\n", "recipe", "put", file, "--untested")
     prints("", "recipe", "rm", "typo")
@@ -265,7 +265,7 @@ def what_functions_did_is_told_and_who_goes_over_its_budget_rests():
     prints("1\n", "call", "slow.f")
     for _ in range(5):
         fails(FAILED, "over_budget", "call", "slow.f", "true")
-    fails(FAILED, "rests: ask again in", "call", "slow.f")
+    fails(FAILED, "is throttled: retry in", "call", "slow.f")
     stats = answers("recipe", "stats", "slow")["functions"]
     same([f["name"] for f in stats], ["slow.f"], "functions of one recipe")
     same((stats[0]["over_budget"], stats[0]["rests"]), (5, 1), "over budget")
@@ -399,7 +399,7 @@ def a_config_command_that_cannot_be_done_says_why():
     fails(NOT_FOUND, "no_node", "config", "get", "/c/none")
     fails(NOT_FOUND, "no_node", "-o", "json", "config", "get", "/c/none")
     fails(CONFLICT, '{"version":1} [conflict]', "config", "put", "/c/why", "y", "--version", "0")
-    fails(CONFLICT, "only 1 to 1", "config", "get", "/c/why", "--version", "9")
+    fails(CONFLICT, "the kept versions are 1 to 1", "config", "get", "/c/why", "--version", "9")
     fails(CONFLICT, "is not kept", "config", "rollback", "/c/why", "9")
     fails(USAGE, "bad_path", "config", "put", "c", "x")
     fails(CONFLICT, "longer than", "config", "put", "/c/why", "-", data=b"x" * 1000001)
@@ -479,7 +479,7 @@ def a_member_watches_the_value_that_it_is_to_use():
 def who_follows_a_wrong_path_is_told_what_is_wrong_with_it():
     fails(USAGE, "c: it does not start with /", "config", "watch", "c")
     fails(USAGE, "must not be the root", "config", "watch", "/")
-    fails(USAGE, "it has an empty part", "watch", "/a//b")
+    fails(USAGE, "it has an empty component", "watch", "/a//b")
     fails(USAGE, "it ends with /", "elect", "/e/", "--observe")
 
 

@@ -300,7 +300,7 @@ def a_failed_write_or_sync_stops_the_server_and_nothing_is_lost():
         wait_for(lambda: server.process.poll() is not None, "the server has stopped")
         same(server.end(), 70, "its status")
         last = server.text().splitlines()[-1]
-        assert "what is on disk is not known" in last and "level=error" in last, last
+        assert "the contents of the log on disk are unknown" in last and "level=error" in last, last
         os.remove(nodes.bad_disk(victim))
         nodes.start(victim)
         nodes.session(victim).drop()
@@ -350,7 +350,7 @@ def damage_that_cost_nothing_is_skipped_and_other_damage_refused():
 
     flip_value(folder, b"value-050")
     status, text = verify(folder)
-    assert status == 1 and "harmless for a server whose state holds slot" in text, text
+    assert status == 1 and "harmless if the server's state includes slot" in text, text
     nodes.start(1)
     nodes.servers[1].wait_serving(nodes.clients[1])
     with Connection(nodes.clients[1]) as c:
@@ -360,7 +360,7 @@ def damage_that_cost_nothing_is_skipped_and_other_damage_refused():
     nodes.end_all()
     nodes.start(1)
     nodes.servers[1].wait_serving(nodes.clients[1])
-    said = [s for s in nodes.text(1).splitlines() if "harmless, since the state" in s]
+    said = [s for s in nodes.text(1).splitlines() if "harmless, because the state" in s]
     same(len(said), 1, "lines about it, of two starts")
     with Connection(nodes.clients[1]) as c:
         check_there(c, range(201))

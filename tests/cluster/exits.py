@@ -45,16 +45,16 @@ def a_unix_socket_waits_for_its_folder_and_for_the_one_who_listens() -> None:
     path = os.path.join(place, "client.sock")
     words = flags(os.path.join(folder, "u"))
     words[words.index(at)] = at + ",unix:" + path
-    ends(NOT_NOW, "no such directory", *words)
+    ends(NOT_NOW, "the directory does not exist", *words)
     os.mkdir(place)
     with socket.socket(socket.AF_UNIX) as other:
         other.bind(path)
         other.listen()
-        ends(NOT_NOW, "another process listens", *words)
+        ends(NOT_NOW, "another process is listening", *words)
     serves(*words)
     with open(path, "w"):
         pass
-    ends(NEVER, "no socket", *words)
+    ends(NEVER, "not a socket", *words)
 
 
 @rule

@@ -78,7 +78,7 @@ def it_waits_while_the_cluster_has_no_majority() -> None:
     servers.pop(1).end()
     lose(3)
     start(3)
-    wait_for(lambda: "will try again" in text_of(os.path.join(folder, "log-3")), "it waits")
+    wait_for(lambda: "cannot join yet" in text_of(os.path.join(folder, "log-3")), "it waits")
     with Connection(clients[2]) as c:
         same(refusal(c, "create", "/never", b""), "no_quorum", "a write")
     start(1)

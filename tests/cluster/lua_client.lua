@@ -749,7 +749,7 @@ rule("who_follows_needs_no_session_and_does_not_end_with_one", function()
   outlive(dying)
   local _, err <const> = dying:set("/t/followed", "no")
   same(err.code, "session_expired")
-  assert(err.message:find("open another one", 1, true), err.message)
+  assert(err.message:find("open a new one", 1, true), err.message)
   assert(plain:set("/t/followed", "two")) -- past the recipe: somebody has to make it a version
   same(follow().version, 2)
   same(member().data, "two")

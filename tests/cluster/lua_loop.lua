@@ -28,7 +28,7 @@ local function start(work)
 end
 
 -- Outside a coroutine nothing waits.
-same(select(2, pcall(c.get, c, "/")):match("call it in a coroutine"), "call it in a coroutine")
+same(select(2, pcall(c.get, c, "/")):match("call it from a coroutine"), "call it from a coroutine")
 same(select(2, pcall(c.tree, c, "/")):match("tree waits"), "tree waits")
 
 local seen = {}

@@ -107,7 +107,7 @@ def wait_gone(node):
 def remove(node):
     member("remove", str(node))
     wait_gone(node)
-    assert "it was removed from the cluster" in log_of(node), log_of(node)[-500:]
+    assert "this server was removed from the cluster" in log_of(node), log_of(node)[-500:]
 
 
 def flags_of(node):
@@ -235,7 +235,7 @@ def its_old_directory_is_a_zombie_that_is_refused():
     done = subprocess.run([TIDELOCK, "dev", "restart", "--dir", cluster.dir, "--node",
                            str(node)], capture_output=True, text=True, timeout=60)
     wait_gone(node)
-    assert "knows it by another data directory" in log_of(node), done.stderr
+    assert "is not the one that the cluster has on record" in log_of(node), done.stderr
     same(member("list")["number"], number, "the configuration")
     get_on(writers, STEPS)
     cluster.dev("add", "--node", str(node))

@@ -67,10 +67,10 @@ def a_log_reader_that_stops_holds_up_nobody_and_is_told_what_it_missed() -> None
 
     def told() -> bool:
         seen.append(read_all(pipe))
-        return re.search(r"lines are missing here.* lines=\d+.*\n", "".join(seen)) is not None
+        return re.search(r"log lines were dropped.* lines=\d+.*\n", "".join(seen)) is not None
     wait_for(told, "the log says that lines are missing")
     text = "".join(seen)
-    missing = int(re.search(r"missing here.* lines=(\d+)", text).group(1))  # type: ignore
+    missing = int(re.search(r"were dropped.* lines=(\d+)", text).group(1))  # type: ignore
     same(text.count("SIGHUP changes nothing") + missing, LINES, "lines that came or are counted")
     assert all(line.startswith("time=") for line in text.splitlines()), text
     same(server.end(), 0, "the exit status")
@@ -137,7 +137,7 @@ def sigterm_ends_a_server_whose_disk_hangs() -> None:
         client.send("create", "/a", b"x")
         wait_for(lambda: os.path.exists(hangs + ".hangs"), "its disk hangs")
         same(server.end(), 1, "the exit status")
-    assert "stopping takes too long" in server.text()
+    assert "shutdown timed out" in server.text()
 
 
 run()

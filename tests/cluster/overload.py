@@ -184,7 +184,7 @@ def connections_without_end_leave_room_for_other_addresses():
         with Connection(client, hello=False) as late:
             _, kind, [text] = late.receive()
             same(kind, "closing", "what it is told")
-            assert "your address has" in text and "the most that one may have" in text, text
+            assert "your address has" in text and "the limit for one address" in text, text
         held = good.call("status")["connections"]
         assert FILES / 4 < held < FILES / 2, "%d connections" % held
         with From(client) as other:
@@ -194,7 +194,7 @@ def connections_without_end_leave_room_for_other_addresses():
             c.close()
         wait_for(lambda: good.call("status")["connections"] == 1, "they are gone")
     Connection(client).close()
-    assert "its address has too many" in server.text()
+    assert "too many connections from this address" in server.text()
     same(server.end(), 0, "exit status")
 
 

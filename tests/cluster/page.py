@@ -87,7 +87,7 @@ def recipes_are_told_with_their_errors() -> None:
 @rule
 def care_tells_leaders_configuration_and_warnings() -> None:
     text = text_of(document_of("care"))
-    assert "There is no scheduled backup." in text and "the first that was seen" in text, text
+    assert "There is no scheduled backup." in text and "first leader since startup" in text, text
     assert re.search(r"admin\s+unix:|admin\s+127.0.0.1:\d+\s+flag", text), text
     assert re.search(r"heartbeat-ms\s+\d+\s+default", text), text
 

@@ -90,7 +90,7 @@ def who_joins_late_gets_the_state_of_another():
     write_much()
     node = cluster.add()
     wait_voters(1, 4)
-    assert "took up a peer's state" in log_of(node), log_of(node)[-500:]
+    assert "installed a peer's snapshot" in log_of(node), log_of(node)[-500:]
     check_all_there(node)
     with cluster.connect(1) as c:
         c.call("member.remove", node)
@@ -132,7 +132,7 @@ def a_server_without_its_log_is_told_how_to_come_back():
     cluster.kill(node)
     shutil.rmtree(os.path.join(data_of(node), "log"))
     said = dev_fails("restart", node)
-    assert "must not vote from lost memory" in said and "--rejoin" in said, said
+    assert "must not vote without its log" in said and "--rejoin" in said, said
     cluster.dev("add", "--node", str(node))
     wait_voters(node, 3)
 

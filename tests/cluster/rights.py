@@ -206,7 +206,7 @@ def a_refusal_says_what_it_takes() -> None:
             why.call("set", "/apps/web", b"")
             raise AssertionError("it was done")
         except Refused as e:
-            assert "`write` at /apps/web" in str(e), e
+            assert "`write` permission on /apps/web" in str(e), e
 
 
 run(cluster.log_tails)

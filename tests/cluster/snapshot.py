@@ -18,9 +18,9 @@ from tidelock import (Closed, Cluster, Connection, Refused, Session, begin, rule
 from writers import Writer, get_on, stop_all
 
 WRITERS, STEPS, NODES, NODE_BYTES = 3, 20, 400, 60000
-BEGINS = "a copy of a peer's state begins"
-ENDS = "took up a peer's state"
-SENDS = "a peer lags too far: sending the state"
+BEGINS = "receiving a snapshot from a peer"
+ENDS = "installed a peer's snapshot"
+SENDS = "a peer lags too far behind: sending a snapshot"
 
 seed = int(os.environ.get("SEED", random.randrange(1 << 32)))
 print("# SEED=%d" % seed)

@@ -68,9 +68,9 @@ def the_command_line_needs_the_ca_alone() -> None:
 @rule
 def each_thing_that_does_not_fit_is_named() -> None:
     fails(cluster.servers, None, "accepts only TLS connections")
-    fails(cluster.servers, os.path.join(other, "ca.pem"), "is of a CA that is not trusted here")
+    fails(cluster.servers, os.path.join(other, "ca.pem"), "was issued by an untrusted CA")
     fails(cluster.servers, os.path.join(folder, "nothing.pem"), "No such file")
-    fails(plain.servers, CA, "does not speak TLS")
+    fails(plain.servers, CA, "does not use TLS")
 
 
 @rule

@@ -153,19 +153,19 @@ def a_running_cluster_moves_to_tls_while_a_client_writes() -> None:
 @rule
 def who_has_no_certificate_of_the_cluster_is_told_so_and_gets_no_further() -> None:
     same(shake(peers[1], None), "TLSV13_ALERT_CERTIFICATE_REQUIRED", "nobody")
-    said(1, "shows no certificate")
+    said(1, "presented no certificate")
     same(shake(peers[2], second), "TLSV1_ALERT_UNKNOWN_CA", "a server of another cluster")
-    said(2, "is of a CA that is not trusted here")
+    said(2, "was issued by an untrusted CA")
 
 
 @rule
 def a_server_with_another_file_or_none_stays_outside_and_says_why() -> None:
     same(servers[3].end(), 0, "the exit status")
     start(3, "--tls", second)
-    said(3, "is of a CA that is not trusted here")
+    said(3, "was issued by an untrusted CA")
     same(servers[3].end(), 0, "the exit status")
     start(3)
-    said(3, "it takes encrypted connections only")
+    said(3, "the peer accepts only TLS connections")
     same(servers[3].end(), 0, "the exit status")
     start(3, "--tls", first)
     wait_following(3)
@@ -196,7 +196,7 @@ def a_new_ca_takes_the_old_ones_place_without_a_restart() -> None:
     old, new = read(first), read(second)
     old_ca, new_ca = (text[text.rindex("-----BEGIN"):] for text in (old, new))
     writer = Writer()
-    for text, answer in ((old[:len(old) // 2], "the old one stays"),
+    for text, answer in ((old[:len(old) // 2], "keeping the old certificate"),
                          (old + new_ca, "new certificate"),
                          (new + old_ca, "new certificate"),
                          (new, "new certificate")):

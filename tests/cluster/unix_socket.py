@@ -72,29 +72,30 @@ def what_a_killed_server_left_is_replaced():
     s.wait_serving(place)
     s.end(signal.SIGKILL)
     gone = tidelock("get", "/", "--timeout", "1000")
-    assert gone.returncode != 0 and "the server that made this socket has ended" in gone.stderr, gone
+    assert gone.returncode != 0, gone
+    assert "the server that created this socket has exited" in gone.stderr, gone
     s = server(place)
     s.wait_serving(place)
     same(s.end(), 0, "exit status")
     gone = tidelock("get", "/", "--timeout", "1000")
-    assert gone.returncode != 0 and "is it running?" in gone.stderr, gone
+    assert gone.returncode != 0 and "check that the server is running" in gone.stderr, gone
 
 
 @rule
 def what_is_not_its_own_is_left_alone():
     s = server(place)
     s.wait_serving(place)
-    assert "another process listens there" in refused(place)
+    assert "another process is listening on it" in refused(place)
     with Connection(place) as c:
         c.call("ping")  # it serves on
     s.end()
     with open(path, "w", encoding="utf-8") as file:
         file.write("precious")
-    assert "a file that is no socket" in refused(place)
+    assert "exists and is not a socket" in refused(place)
     with open(path, encoding="utf-8") as file:
         same(file.read(), "precious", "the file")
     os.remove(path)
-    assert "there is no such directory" in refused("unix:%s/none/s" % folder)
+    assert "the directory does not exist" in refused("unix:%s/none/s" % folder)
 
 
 @rule

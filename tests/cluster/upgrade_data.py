@@ -21,7 +21,7 @@ V1, V2 = released("0.1.0"), released("0.2.0")
 RELEASED_LEVELS = ((V1, 1), (V2, 1), (V2, 2))
 BULK, BULK_BYTES = 150, 30000
 SMALL_LOGS = ["--log-segment-bytes", "262144", "--log-keep-bytes", "524288"]
-TAKEN_UP = "took up a peer's state"
+INSTALLED, INSTALLED_IN_RELEASES = "installed a peer's snapshot", "took up a peer's state"
 
 
 def fill(addresses: List[str]) -> Session:
@@ -118,7 +118,8 @@ def lags_and_takes_up(old: str, level: int, upgraded: List[int], text: bytes) ->
     cluster.stop(1, signal.SIGKILL)
     fill_more(cluster, text)
     cluster.start(1, NEW if 1 in upgraded else old)
-    wait_for(lambda: TAKEN_UP in cluster.text(1), "server 1 takes up a state", 60)
+    message = INSTALLED if 1 in upgraded else INSTALLED_IN_RELEASES
+    wait_for(lambda: message in cluster.text(1), "server 1 takes up a state", 60)
     place(cluster)
     fill_more(cluster, text + b"-2")  # it goes on from there, and agrees with the others
     place(cluster)

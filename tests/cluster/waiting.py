@@ -73,7 +73,7 @@ def who_waits_four_thousand_times_releases_renews_reads_and_cancels() -> None:
         for seq in surplus:
             name, text = outcome(crowd.session, crowd.asked[seq])
             same(name, "busy", "one too many")
-            assert "4096 calls of this session wait" in text, text
+            assert "this session has reached the limit of 4096 waiting calls" in text, text
         client.call("session.renew", crowd.session.id)
         same(client.call("stat", "/")["stat"]["version"], 0, "a read")
         same(client.call("call", "lock.release", lock["value"], **crowd.options())["value"],

@@ -68,8 +68,8 @@ def check_ends_as_forgetful(node):
     wait_for(lambda: ended.process.poll() is not None, "the wiped server ends")
     same(servers.pop(node).end(), 1, "exit status")
     last = [line for line in log_of(node).splitlines() if "level=error" in line][-1]
-    assert "must not vote from lost memory" in last, last
-    assert "put its old data directory back, or let it come back" in last, last
+    assert "so the server must not vote" in last, last
+    assert "restore its original data directory, or rejoin" in last, last
 
 
 def knows(node, other):
@@ -172,7 +172,7 @@ def a_wiped_server_is_refused_and_ends_and_the_others_go_on():
     write(1, 3)
     check_ends_as_forgetful(2)
     new = log_of(1)[before[0]:] + log_of(3)[before[1]:]
-    assert "server 2 came back with another data directory" in new, new
+    assert "server 2 restarted with a different data directory" in new, new
     write(1, 3)
 
 

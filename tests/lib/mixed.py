@@ -15,7 +15,7 @@ from tidelock import (BIN, Closed, Connection, Refused, Server, Session, free_po
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 NEW = BIN
-CHANGED = "stores formats of another level"
+CHANGED = "the format level changed"
 
 
 def released(version: str = "0.1.0") -> str:

@@ -42,8 +42,8 @@ static void honest(void)
     STR(bench_text(&b, bench_call(&b, 1, "honest.f", "{}")), "\"OK\"");
 }
 
-#define FUEL_SPENT "over_budget: fuel: more than 1000000, near 10 ms of work"
-#define FUEL       FUEL_SPENT ", at line 1; do less in one call, and let the next go on from there"
-#define MEMORY     "over_budget: memory: more than 8388608 bytes; hold less at a time"
+#define FUEL_SPENT "over_budget: fuel: more than 1000000 (about 10 ms of work)"
+#define FUEL       FUEL_SPENT ", at line 1; split the work across several calls"
+#define MEMORY     "over_budget: memory: more than 8388608 bytes; keep less data in memory at a time"
 
 #endif

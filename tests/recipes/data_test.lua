@@ -45,11 +45,11 @@ end)
 
 test("what is no JSON is refused with its line", function(t)
   for text, why in pairs {
-    ['{"a":1\n,}'] = "line 2: the name of a member", ["[1,2"] = "an array goes on",
-    ["[1] 2"] = "something follows", ["01"] = "something follows", ["nul"] = "a value was to come",
-    [""] = "a value was to come", ['"\\ud800"'] = "half of a surrogate pair",
-    ["9223372036854775808"] = "more than 64 bits", ["1e999"] = "too large", ['"a\nb"'] = "raw control",
-    [("["):rep(100)] = "nested too deep", ["-"] = "that is no number", ["'a'"] = "a value was to come",
+    ['{"a":1\n,}'] = "line 2: expected a key", ["[1,2"] = "expected , or ] in an array",
+    ["[1] 2"] = "unexpected text after", ["01"] = "unexpected text after", ["nul"] = "expected a value",
+    [""] = "expected a value", ['"\\ud800"'] = "incomplete surrogate pair",
+    ["9223372036854775808"] = "does not fit in 64 bits", ["1e999"] = "too large", ['"a\nb"'] = "unescaped control",
+    [("["):rep(100)] = "nested too deep", ["-"] = "invalid number", ["'a'"] = "expected a value",
   } do
     local call <const> = t:start("data.from_json", text)
     t:refused(call, why)
@@ -66,7 +66,7 @@ test("values keep their kind, and what has none in JSON is refused", function(t)
     t:equal(t:call("data.odd", which), want)
   end
   for which, why in pairs {
-    nan = "NaN", huge = "infinite", f = "a function", raw = "not UTF-8", bin = "binary",
+    nan = "NaN", huge = "infinite", f = "a function", raw = "not valid UTF-8", bin = "binary",
   } do
     t:refused(t:start("data.odd", which), why)
   end

@@ -47,7 +47,7 @@ test("a token that is one of too many says so", function(t)
   local own <const> = t:stat("/g/all/900").czxid
   t:equal(crowd:call("grants.find", { path = "/g", token = own, name = "all" }), "/g/all/900")
   t:refused(t:start("grants.find", { path = "/g", token = 1, name = "all" }),
-            "give the path that was answered")
+            "pass the path that was returned")
 end)
 
 -- How something is taken, what it is taken from, and how it is given back.
@@ -119,7 +119,7 @@ test("every other function refuses what it does not know", function(t)
     ["registry.leave"] = { path = "/s", id = "x", tokn = 5 },
     ["config.put"] = { path = "/s", data = "x", vresion = 1 },
   } do
-    t:refused(t:session():start(name, args), "there is no argument")
+    t:refused(t:session():start(name, args), "unknown argument")
   end
 end)
 

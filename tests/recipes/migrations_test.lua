@@ -87,10 +87,10 @@ end)
 
 test("versions are named once, in order, with the function that leads there", function(t)
   for entry, why in pairs {
-    ["{ version = 1, migrate = 'f' }"] = "version is 2 or more", ["{ version = 2 }"] = "migrate names",
-    ["{ version = 'a', migrate = 'f' }"] = "version is an integer",
-    ["{ version = 2, migrate = 'f', path = '/x' }"] = "a version has no path",
-    ["{ version = 2, migrate = 'f' }, { version = 2, migrate = 'f' }"] = "version 2 stands there twice",
+    ["{ version = 1, migrate = 'f' }"] = "version must be 2 or higher", ["{ version = 2 }"] = "migrate must name",
+    ["{ version = 'a', migrate = 'f' }"] = "version must be an integer",
+    ["{ version = 2, migrate = 'f', path = '/x' }"] = "a version entry takes no path",
+    ["{ version = 2, migrate = 'f' }, { version = 2, migrate = 'f' }"] = "version 2 is listed twice",
   } do
     local good <const>, refusal <const> =
       pcall(t.set, t, PATH, "return { on = { " .. entry .. " }, f = function() end }")
@@ -102,5 +102,5 @@ test("an older source is refused, since the tree is newer", function(t)
   fill(t, 1)
   t:set(PATH, CENTS)
   local good <const>, why <const> = pcall(t.set, t, PATH, "return { f = function() end }")
-  t:ok(not good and tostring(why):find("its tree is at version 2, and this source is written for 1", 1, true), why)
+  t:ok(not good and tostring(why):find("data is at version 2, but this source is written for version 1", 1, true), why)
 end)

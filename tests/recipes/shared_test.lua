@@ -5,7 +5,7 @@ end
 
 test("a recipe uses the code of another, loaded once", function(t)
   t:equal(t:call("shared.greet", "Ann"), "hello, Ann")
-  t:refused(t:start("shared.late"), "require stands at the top of a recipe")
+  t:refused(t:start("shared.late"), "require must be called at the top level of a recipe")
 end)
 
 test("a new version of the library counts from the next call on", function(t)
@@ -28,7 +28,7 @@ end)
 test("what cannot be required is told when the recipe is put", function(t)
   local function put(name, text) return pcall(t.create, t, "/tidelock/recipes/" .. name, text) end
   local _, why = put("a", 'local b = require "none" return { f = function() return b end }')
-  t:ok(tostring(why):find("there is no recipe none; put it first", 1, true), why)
+  t:ok(tostring(why):find("there is no recipe none; upload it first", 1, true), why)
   _, why = put("c", 'require "c" return { f = function() end }')
   t:ok(tostring(why):find("c requires itself", 1, true), why)
 end)

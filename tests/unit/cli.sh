@@ -137,7 +137,7 @@ rule a_recipe_without_servers_is_unreachable 3 "unreachable" \
     recipe put /dev/null x --servers $nowhere
 rule tree_without_servers_is_unreachable 3 "unreachable" tree --servers $nowhere
 printf 'servers = %s\nkey = web.1\n' $nowhere >"$work/half.access"
-rule a_broken_access_file_is_named 2 "half.access: line 2: the key is not whole" \
+rule a_broken_access_file_is_named 2 "half.access: line 2: the key is incomplete" \
     get /a --access "$work/half.access"
 printf 'servers = 127.0.0.1:3\nkey = web.1.x\n' >"$work/web.access"
 rule servers_stand_in_the_access_file 3 "127.0.0.1:3" get /a --access "$work/web.access"

@@ -61,10 +61,10 @@ rule config_rejects_a_directory 2 "Is a directory" "tidelockd --config directory
 
 server="tidelockd --id 1 --data data --client unix:$work/client --admin off"
 rule certificates_reject_zeros 1 "16 MiB" "$server --tls /dev/zero"
-rule certificates_do_not_wait_for_a_writer 1 "neither a key" "$server --tls fifo"
+rule certificates_do_not_wait_for_a_writer 1 "no PEM key" "$server --tls fifo"
 rule certificates_reject_a_directory 1 "Is a directory" "$server --tls directory"
 for file in /dev/zero fifo directory; do
-    rule "access_file_rejects $file" 2 "must be a file" "tidelock get / --access $file"
+    rule "access_file_rejects $file" 2 "must be a regular file" "tidelock get / --access $file"
 done
 
 rule shell_rejects_zeros 2 "NUL byte" "tidelock shell </dev/zero"
@@ -78,8 +78,8 @@ rule a_recipe_is_limited 1 "too_large" "tidelock recipe put /dev/zero name"
 rule call_parameters_are_limited 1 "too_large" "yes | tidelock call lock.acquire -"
 rule a_transaction_is_limited 1 "too_large" "yes 'get /a' | tidelock txn -"
 rule a_transaction_is_not_cut_at_a_nul 2 "NUL byte" "printf 'get /a\\n\\0get /b' | tidelock txn -"
-rule a_backup_is_checked_at_its_first_line 1 "no backup" "tidelock backup verify /dev/zero"
-rule a_restore_checks_the_first_line 1 "no backup" "yes | tidelockd restore --from - --id 1 --data restored"
+rule a_backup_is_checked_at_its_first_line 1 "not a Tidelock backup" "tidelock backup verify /dev/zero"
+rule a_restore_checks_the_first_line 1 "not a Tidelock backup" "yes | tidelockd restore --from - --id 1 --data restored"
 
 echo "1..$count"
 [ "$failed" -eq 0 ]

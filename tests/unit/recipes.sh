@@ -34,7 +34,7 @@ END
 says "a rule that does not hold is told with its line" 1 "x_test.lua:2: 1 is not 2"
 says "the rules after it are run, each in a world of its own" 1 "ok 3 - a world of its own"
 echo 'test("endless", function() while true do end end)' > "$dir/x_test.lua"
-says "an endless test ends" 1 "over their budget of fuel"
+says "an endless test ends" 1 "exceeded their budget of fuel"
 echo 'test("no world", function() os.exit(0) end)' > "$dir/x_test.lua"
 says "a test cannot reach the machine" 1 "'os'"
 echo 'test("open' > "$dir/x_test.lua"
@@ -130,11 +130,11 @@ end
 return y
 END
 check_says "names that mean nothing are told with their lines" 1 \
-    "y:3: count is assigned as a global: say local
-y:3: os means nothing in the sandbox
-y:4: nope is no function of tx
-y:5: dump is not in that library of the sandbox
-y:8: zz means nothing in the sandbox
+    "y:3: count is assigned as a global: declare it local
+y:3: os is not defined in the sandbox
+y:4: nope is not a method of tx
+y:5: dump is not available in the sandbox's version of that library
+y:8: zz is not defined in the sandbox
 "
 printf '\377\376r\0' > "$dir/y.lua"
 check_says "a file of another encoding is told as that" 1 "y:1: the file is UTF-16: save it as UTF-8
@@ -157,14 +157,14 @@ echo 'test("its own", function(t) t:equal(t:call("hears.f"), 1) end)' > "$dir/fo
 result $? "the recipes of a folder are tested together" "$dir/out"
 echo 'return { f = function() return nope end }' > "$dir/folder/odd.lua"
 "$tidelock" recipe check "$dir/folder" > "$dir/out" 2>&1
-[ "$?$(cat "$dir/out")" = "1odd:1: nope means nothing in the sandbox" ]
+[ "$?$(cat "$dir/out")" = "1odd:1: nope is not defined in the sandbox" ]
 result $? "the recipes of a folder are checked together" "$dir/out"
 "$tidelock" recipe check - < "$dir/folder/odd.lua" > "$dir/out" 2>&1
-[ "$?$(cat "$dir/out")" = "1stdin:1: nope means nothing in the sandbox" ]
+[ "$?$(cat "$dir/out")" = "1stdin:1: nope is not defined in the sandbox" ]
 result $? "standard input is checked as any file" "$dir/out"
 rm "$dir/folder/odd.lua"
 "$tidelock" recipe test "$dir/folder/calls.lua" > "$dir/out" 2>&1
-grep -q 'no node stands\|that is false' "$dir/out"
+grep -q 'no node stands\|the value is false or nil' "$dir/out"
 result $? "a recipe alone may use those beside it, and these hear nothing" "$dir/out"
 
 (cd "$dir" && "$tidelock" recipe new fresh && "$tidelock" recipe check fresh.lua &&

@@ -188,7 +188,7 @@ static void bytes_behind_its_end_are_refused(void)
 {
     buf_put_u8(&file, 0);
     IS(read_all(buf_bytes(&file), NULL), ERR_DAMAGED);
-    OK(strstr(in.records.why, "behind its end") != NULL);
+    OK(strstr(in.records.why, "after the end record") != NULL);
     file.len--;
 }
 
@@ -219,7 +219,8 @@ static void cells_that_are_missing_or_not_in_order_are_refused(void)
         for (int i = 0; i <= twice; i++) IS(backup_put(&out, &file, buf_bytes(&cells)), 0);
         backup_end(&out, &file);
         IS(read_all(buf_bytes(&file), NULL), ERR_DAMAGED);
-        OK(strstr(in.records.why, twice ? "not in order" : "has not the cells") != NULL);
+        OK(strstr(in.records.why,
+                  twice ? "not in key order" : "do not match the recorded totals") != NULL);
     }
     buf_fini(&cells);
     buf_fini(&bytes);

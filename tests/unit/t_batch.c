@@ -149,7 +149,7 @@ static void history_names_paths_and_never_data(void)
     STR(lines[2], "zxid=102 session=5 seq=6 repeated");
     lines_count = 0;
     batch_print(BYTES_LIT("\x01"), keep_line, NULL);
-    STR(lines[0], "this is no batch: bad_message");
+    STR(lines[0], "malformed batch: bad_message");
 }
 
 int main(void)

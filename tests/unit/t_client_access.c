@@ -61,20 +61,21 @@ static void what_editors_and_later_releases_add_does_no_harm(void)
 static void each_mistake_names_its_line_and_what_to_do(void)
 {
     static const char *const rows[][2] = {
-        { "", "it is empty" },
-        { PEM, "it has no key" },
-        { "kye = web.1.x\n", "line 1: 'kye' is no name here; did you mean key?" },
-        { "\nkey = web.1\n", "line 2: the key is not whole" },
-        { "key = web.1.\n", "line 1: the key is not whole" },
-        { "key = .1.x\n", "line 1: the key is not whole" },
-        { "key = web..x\n", "line 1: the key is not whole" },
-        { "key =\n", "line 1: the key is not whole" },
-        { "key = web.1.a b\n", "line 1: the key is not whole" },
-        { KEY "servers = 10.0.0.1:x\n", "line 2: '10.0.0.1:x' is no server" },
-        { KEY "servers =\n", "line 2: no server is named" },
-        { KEY "cluster = a b\n", "line 2: a cluster's name" },
-        { KEY "wrapped\n", "line 2: it must be `name = value`" },
-        { KEY "-----BEGIN CERTIFICATE-----\nMIIB\n", "line 3: the file ends within" },
+        { "", "the file is empty" },
+        { PEM, "the file contains no key" },
+        { "kye = web.1.x\n", "line 1: unknown setting 'kye'; did you mean key?" },
+        { "\nkey = web.1\n", "line 2: the key is incomplete" },
+        { "key = web.1.\n", "line 1: the key is incomplete" },
+        { "key = .1.x\n", "line 1: the key is incomplete" },
+        { "key = web..x\n", "line 1: the key is incomplete" },
+        { "key =\n", "line 1: the key is incomplete" },
+        { "key = web.1.a b\n", "line 1: the key is incomplete" },
+        { KEY "servers = 10.0.0.1:x\n", "line 2: '10.0.0.1:x' is not a valid server address" },
+        { KEY "servers =\n", "line 2: no server specified" },
+        { KEY "cluster = a b\n", "line 2: the cluster name" },
+        { KEY "wrapped\n", "line 2: expected `name = value`" },
+        { KEY "-----BEGIN CERTIFICATE-----\nMIIB\n",
+          "line 3: the file ends in the middle of" },
     };
 
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
@@ -175,7 +176,7 @@ static void a_key_is_never_sent_in_the_clear(void)
     buf_put_bytes_raw(&text, buf_bytes(&ca.certificate));
     seal_rig_write("web.access", buf_bytes(&text));
     IS(connect_with(seal_rig_path("bare.access")), TL_CONFIG);
-    OK(strstr(tl_message(), "never sent in the clear") != NULL);
+    OK(strstr(tl_message(), "never sent without TLS") != NULL);
     IS(connect_with(seal_rig_path("web.access")), TL_UNREACHABLE);
     OK(!any_came);
     buf_fini(&text);

@@ -264,7 +264,7 @@ static void a_flag_that_means_nothing_is_named_if_asked_for(void)
     unsetenv("TIDELOCK_DEBUG");
     dup2(before, STDERR_FILENO);
     OK(read(ends[0], told, sizeof told - 1) > 0);
-    STR(told, "libtidelock: a creation has flags that mean nothing: 0x20000000\n");
+    STR(told, "libtidelock: a creation was called with unknown flags: 0x20000000\n");
     close(before);
     close(ends[0]);
     close(ends[1]);

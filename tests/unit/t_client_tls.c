@@ -51,7 +51,7 @@ static void a_server_without_tls_is_never_spoken_to_plainly(void)
     seal_rig_ca_make(&ca, "prod");
     seal_rig_write("ca.pem", buf_bytes(&ca.certificate));
     IS(connect_with(seal_rig_path("ca.pem")), TL_UNREACHABLE);
-    OK(strstr(tl_message(), "does not answer in TLS") != NULL);
+    OK(strstr(tl_message(), "did not respond with TLS") != NULL);
     seal_rig_ca_free(&ca);
     seal_rig_wipe();
 }

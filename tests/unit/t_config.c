@@ -146,13 +146,13 @@ static void an_unknown_or_incomplete_flag_is_refused(void)
 static void what_is_missing_is_named(void)
 {
     IS(read_flags("--data", "/d", NULL), ERR_CONFIG);
-    STR(why, "id is missing: say which member this is (--id 1), or start a single server "
-             "to try things with --dev");
+    STR(why, "id is missing: pass this server's member id (--id 1), or start a single "
+             "development server with --dev");
     IS(read_flags("--id", "1", NULL), ERR_CONFIG);
-    STR(why, "data is missing: say where to keep log and state (--data DIR)");
+    STR(why, "data is missing: pass --data DIR, or set `data` in the configuration file");
     IS(read_flags("--id", "4", "--data", "/d", "--members", "1=a:1,2=b:2", NULL),
        ERR_CONFIG);
-    STR(why, "members does not name this server's id 4");
+    STR(why, "members does not include this server's id 4");
 }
 
 static void members_name_each_id_and_each_address_once(void)
@@ -259,17 +259,16 @@ static void what_a_shell_would_expand_is_no_directory(void)
 static void what_could_be_a_comment_or_a_value_is_refused(void)
 {
     IS(read_text("id = 1\ndata = \"/srv/a\n"), ERR_CONFIG);
-    refused_at(2, "data begins with a quote that has no end");
+    refused_at(2, "data has an opening quote but no closing quote");
     IS(read_text("id = 1\ndata = '/srv/a' b\n"), ERR_CONFIG);
-    refused_at(2, "data has something behind its closing quote: only a comment (#) may stand "
-                  "there");
+    refused_at(2, "data has text after its closing quote: only a comment (#) may follow");
     for (int i = 0; i < 2; i++) {
         IS(read_text(i == 0 ? "data = /a ; b\n" : "data = //a // b\n"), ERR_CONFIG);
-        refused_at(1, "data has a ; or // behind a blank: a comment begins with #, and a value "
-                      "that holds these stands in quotes");
+        refused_at(1, "data has a ; or // after a space: begin a comment with #, or quote a value "
+                      "that contains these characters");
     }
     IS(read_text("data = \xe2\x80\x9c/srv/a\xe2\x80\x9d\n"), ERR_CONFIG);
-    refused_at(1, "data begins with a typographic quote: write \" or ', or none");
+    refused_at(1, "data begins with a typographic quote: use \" or ', or no quotes");
     IS(read_text("--id = 1\n"), ERR_CONFIG);
     refused_at(1, "--id is not a known key; did you mean id?");
     IS(read_text("i\xe2\x80\x8b"
@@ -292,8 +291,8 @@ static void a_directory_with_the_old_literal_name_is_not_left_behind(void)
     OK(mkdir(literal, 0700) == 0);
     IS(read_text(text), ERR_CONFIG);
     snprintf(want, sizeof want,
-             "data is %s/a now, but release 0.1.0 took all of the line, %s, and that directory is "
-             "there: rename it to %s/a, or write data = \"%s\" to go on with it",
+             "data is now read as %s/a, but release 0.1.0 used the whole line, %s, and that "
+             "directory exists: rename it to %s/a, or write data = \"%s\" to keep using it",
              folder, literal, folder, literal);
     STR(why, want);
     IS(read_flags("--config", file, "--data", "/d", NULL), 0);
@@ -319,7 +318,7 @@ static void only_dev_may_let_the_system_choose_the_port(void)
     IS(read_flags("--dev", "--client", "127.0.0.1:0", NULL), 0);
     IS(read_flags("--id", "1", "--data", "/d", "--client", "127.0.0.1:0", NULL),
        ERR_CONFIG);
-    STR(why, "client must name a port; 0 is for --dev only");
+    STR(why, "client must specify a port; port 0 is allowed only with --dev");
 }
 
 static void clients_may_come_by_a_unix_socket_too_or_only(void)
@@ -356,7 +355,8 @@ static void a_socket_that_cannot_be_is_refused(void)
 static void election_times_must_leave_room_for_lost_heartbeats(void)
 {
     IS(read_flags("--dev", "--heartbeat-ms", "100", NULL), ERR_CONFIG);
-    STR(why, "3 * heartbeat-ms <= election-min-ms <= election-max-ms must hold");
+    STR(why, "the timeouts must satisfy 3 * heartbeat-ms <= election-min-ms <= "
+             "election-max-ms");
 }
 
 static void a_lease_is_shorter_than_an_election(void)
@@ -387,7 +387,7 @@ static void who_joins_says_where_it_is_found_and_the_cluster_says_the_rest(void)
     IS(read_flags("--join", "a:1", "--data", "/d", NULL), ERR_CONFIG);
     OK(strstr(why, "peer is missing") != NULL);
     IS(read_flags("--join", "a:1", "--data", "/d", "--peer", "0.0.0.0:1", NULL), ERR_CONFIG);
-    OK(strstr(why, "can dial") != NULL);
+    OK(strstr(why, "can connect to") != NULL);
     IS(read_flags("--join", "a:", "--data", "/d", "--peer", "p:3", NULL), ERR_CONFIG);
     IS(read_flags("--join", "a:1", "--dev", NULL), ERR_CONFIG);
     IS(read_flags("--id", "1", "--data", "/d", "--learner", NULL), ERR_CONFIG);
@@ -472,7 +472,7 @@ static void found_or_join_finds_the_others_by_members(void)
     IS(read_flags("--found-or-join", "--data", "/d", "--id", "1", "--peer", "a:1", "--join", "b:1",
                   NULL),
        ERR_CONFIG);
-    OK(strstr(why, "leave join out") != NULL);
+    OK(strstr(why, "remove join") != NULL);
 }
 
 static void a_renamed_key_works_under_both_names(void)
@@ -519,13 +519,13 @@ static void what_goes_with_tls_is_refused_without_it(void)
     STR(c.tls, "/a/key.pem, /a/ca.pem");
     OK(c.is_watching);
     IS(read_text("dev = true\naccess = watch\n"), ERR_CONFIG);
-    OK(strstr(why, "access = watch goes with tls only") != NULL);
+    OK(strstr(why, "access = permissive (watch) requires tls") != NULL);
     IS(read_text("dev = true\ntls-peers = *.a.b\n"), ERR_CONFIG);
-    OK(strstr(why, "tls-peers goes with tls only") != NULL);
+    OK(strstr(why, "tls-peers requires tls") != NULL);
     IS(read_text("access = shut\n"), ERR_CONFIG);
     refused_at(1, "access must be open, permissive or closed");
     IS(read_text("dev = true\naccess = closed\n"), ERR_CONFIG);
-    OK(strstr(why, "access = closed goes with tls") != NULL);
+    OK(strstr(why, "access = closed requires tls") != NULL);
     IS(read_text("dev = true\naccess = closed\nclient = unix:/tmp/t.sock\n"), 0);
     IS(read_text("dev = true\ntls = /a/all.pem\naccess = closed\n"), 0);
     IS(c.access, ACCESS_CLOSED);

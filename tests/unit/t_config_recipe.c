@@ -155,7 +155,7 @@ static void old_versions_go_with_the_put_that_makes_room(void)
     IS(children("/c/.versions"), 20);
     IS(children("/c/.authors"), 20);
     STR(ask(0, "config.get", "{ path = '/c', version = 5 }"),
-        "refused: version 5 is not kept, only 6 to 25");
+        "refused: version 5 is not kept; the kept versions are 6 to 25");
     OK(tells(ask(0, "config.get", "{ path = '/c', version = 6 }"), 6, "v6"));
     bench_fini(&bench);
 }
@@ -225,7 +225,7 @@ static void a_rollback_is_a_new_version_with_an_old_value(void)
     OK(tells(ask(0, "config.get", "{ path = '/c' }"), 4, "v1"));
     OK(tells(ask(0, "config.get", "{ path = '/c', version = 3 }"), 3, "v3"));
     STR(ask(1, "config.rollback", "{ path = '/c', version = 9 }"),
-        "refused: version 9 is not kept, only 1 to 4");
+        "refused: version 9 is not kept; the kept versions are 1 to 4");
     STR(ask(1, "config.rollback", "{ path = '/none', version = 1 }"),
         "refused: there is no configuration at /none");
     bench_fini(&bench);
@@ -415,13 +415,13 @@ static void a_null_that_is_written_is_a_version_without_data(void)
 static void wrong_arguments_are_refused_by_name(void)
 {
     begin();
-    STR(ask(1, "config.put", "'/c'"), "refused: the arguments must be a map by name");
+    STR(ask(1, "config.put", "'/c'"), "refused: the arguments must be a map of names to values");
     STR(ask(1, "config.put", "{ path = '/c' }"), "refused: data is missing");
     STR(ask(1, "config.put", "{ data = 'x' }"), "refused: path is missing");
     STR(ask(1, "config.put", "{ path = '/c', data = 7 }"),
         "refused: data must be a string");
     STR(ask(1, "config.put", "{ path = '/c', data = 'x', versoin = 3 }"),
-        "refused: there is no argument versoin");
+        "refused: unknown argument versoin");
     STR(ask(1, "config.put", "{ path = '/c', data = 'x', version = '3' }"),
         "refused: version must be an integer of 0 or more");
     STR(ask(1, "config.put", "{ path = '/c', data = 'x', keep = 0 }"),
@@ -444,9 +444,9 @@ static void a_stranger_among_the_versions_is_named(void)
     begin();
     put("one");
     ask(1, "plain.create", "{ '/c/.versions/notes', 'x' }");
-    STR(put("two"), "refused: /c/.versions/notes is no version: it must be deleted");
+    STR(put("two"), "refused: /c/.versions/notes is not a valid version: delete it");
     STR(ask(0, "config.versions", "{ path = '/c' }"),
-        "refused: /c/.versions/notes is no version: it must be deleted");
+        "refused: /c/.versions/notes is not a valid version: delete it");
     bench_fini(&bench);
 }
 

@@ -110,7 +110,7 @@ static void members_may_be_elsewhere_by_now_but_are_the_same(void)
     datadir_close(&dir);
     configure("w", "blue", 1, "1=h:1,2=h:2,3=h:3");
     IS(open_dir(), ERR_CONFIG);
-    OK(strstr(why, "members are those of the first start") != NULL);
+    OK(strstr(why, "at the first start, but is now") != NULL);
     OK(strstr(why, "1=h:1,2=h:2,3=h:3") != NULL);
 }
 
@@ -262,7 +262,7 @@ static void whoever_joined_is_refused_without_its_log(void)
     IS(identity_join(&dir.identity, why), 0);
     datadir_close(&dir);
     IS(open_dir(), ERR_DAMAGED);
-    OK(strstr(why, "must not vote from lost memory") != NULL);
+    OK(strstr(why, "must not vote without its log") != NULL);
     make_log("p");
     IS(open_dir(), 0);
     datadir_close(&dir);

@@ -230,11 +230,11 @@ static void a_leader_of_the_past_may_show_nothing(void)
     resign();
     const char *text = ask(1, "election.proclaim",
                            "{ path = '/e', token = %d, value = 'old' }", (int) old);
-    STR(text, "refused: token 101 does not lead (any more)");
+    STR(text, "refused: token 101 is not the current leader's token");
     STR(ask(0, "election.observe", "{ path = '/e' }"), seen("host-2"));
     resign();
     STR(ask(1, "election.proclaim", "{ path = '/e', token = 101, value = 'old' }"),
-        "refused: token 101 does not lead (any more)");
+        "refused: token 101 is not the current leader's token");
     bench_fini(&bench);
 }
 
@@ -378,10 +378,10 @@ static void a_transfer_needs_the_term_and_a_candidate(void)
     fresh();
     campaign(1);
     campaign(2);
-    STR(transfer("0000000007"), "refused: no candidate has the place 0000000007");
-    STR(transfer(""), "refused: no candidate has the place ");
+    STR(transfer("0000000007"), "refused: no candidate is at position 0000000007");
+    STR(transfer(""), "refused: no candidate is at position ");
     STR(ask(1, "election.transfer", "{ path = '/e', token = 5, to = '0000000000' }"),
-        "refused: token 5 does not lead (any more)");
+        "refused: token 5 is not the current leader's token");
     IS(leader(), 1);
     bench_fini(&bench);
 }
@@ -427,7 +427,7 @@ static void wrong_arguments_are_refused_by_name(void)
     STR(ask(1, "election.campaign", "{ path = '/e', value = 1 }"),
         "refused: value must be a string");
     STR(ask(1, "election.campaign", "{ path = '/e', vlaue = 'x' }"),
-        "refused: there is no argument vlaue");
+        "refused: unknown argument vlaue");
     STR(ask(1, "election.resign", "{ path = '/e' }"), "refused: token is missing");
     STR(ask(1, "election.resign", "{ path = '/e', token = '7' }"),
         "refused: token must be an integer");

@@ -180,7 +180,7 @@ static void a_refusal_carries_its_message_and_details(void)
     STR(bench_text(&b, handle), "refused: not now");
     IS(b.calls[handle].last.code, ERR_REFUSED);
     IS(b.calls[handle].last.value.len, 7); /* {left: 3} */
-    STR(call("r.g", "nil"), "script_failed: its details cannot be sent");
+    STR(call("r.g", "nil"), "script_failed: the error's details cannot be encoded");
     bench_fini(&b);
 }
 
@@ -189,7 +189,7 @@ static void a_code_that_is_no_word_is_refused(void)
     fresh();
     STR(run("tx:fail('sold_out', 'none left', {})"), "refused: sold_out: none left");
     STR(run("tx:fail('Not now', 'busy')"), "refused: Not now"); /* details may be text */
-    OK(has(run("tx:fail('Sold-out', 'none left', {})"), "a word of a-z, 0-9 and _, not Sold-out"));
+    OK(has(run("tx:fail('Sold-out', 'none left', {})"), "must consist of a-z, 0-9 and _, not Sold-out"));
     bench_fini(&b);
 }
 
@@ -236,10 +236,10 @@ static void create_takes_its_options(void)
     OK(has(run("tx:create('/z', 'x', { ephemral = true })"),
            "bad_option: r:1: no such option: ephemral"));
     OK(has(run("tx:create('/z', 'x', { ephemeral = true, ttl = 5 })"),
-           "/z: a node is ephemeral, or a container, or has a TTL"));
-    OK(has(run("tx:create('/y/z', 'x')"), "the node above it is not there; { parents = true }"));
+           "/z: ephemeral, container and TTL cannot be combined"));
+    OK(has(run("tx:create('/y/z', 'x')"), "the parent node does not exist; pass { parents = true }"));
     b.ops_max = 1000;
-    OK(has(run("for i = 1, 2000 do tx:create('/n' .. i) end"), "1000 operations at most"));
+    OK(has(run("for i = 1, 2000 do tx:create('/n' .. i) end"), "limited to 1000 operations"));
     OK(has(run("tx:create('/z', 'x', { [1] = true })"), "bad_option: "));
     OK(has(run("tx:set('/q', 'x', { version = '1' })"), "bad_option: "));
     bench_fini(&b);

@@ -122,9 +122,9 @@ static void circles_and_depth_end(void)
     fresh();
     put("a", "f = function(tx) return tx:call('b.f') end");
     put("b", "f = function(tx) return tx:call('a.f') end");
-    OK(has(call("a.f", "nil"), "a.f: recipes call each other in a circle"));
+    OK(has(call("a.f", "nil"), "a.f: recipes call each other in a cycle"));
     put("a", "f = function(tx) return tx:call('a.f') end");
-    OK(has(call("a.f", "nil"), "in a circle"));
+    OK(has(call("a.f", "nil"), "in a cycle"));
     for (int i = 0; i < 10; i++) {
         snprintf(name, sizeof name, "d%d", i);
         snprintf(body, sizeof body, "f = function(tx) return tx:call('d%d.f') end", i + 1);
@@ -150,9 +150,9 @@ static void all_live_on_one_budget(void)
                  "return tx:call('loop.keep') + #s end, "
                  "ops = function(tx) for i = 1, 600 do tx:call('w.f', i) end end");
     put("w", "f = function(tx, i) tx:create('/n' .. i) tx:create('/m' .. i) end");
-    OK(has(call("outer.f", "nil"), "over_budget: fuel: more than 1000000, near 10 ms of work, at line 1"));
-    OK(has(call("outer.g", "nil"), "over_budget: fuel: more than 1000000, near 10 ms of work, at line 1"));
-    OK(has(call("outer.h", "nil"), "over_budget: fuel: more than 1000000, near 10 ms of work, at line 1"));
+    OK(has(call("outer.f", "nil"), "over_budget: fuel: more than 1000000 (about 10 ms of work), at line 1"));
+    OK(has(call("outer.g", "nil"), "over_budget: fuel: more than 1000000 (about 10 ms of work), at line 1"));
+    OK(has(call("outer.h", "nil"), "over_budget: fuel: more than 1000000 (about 10 ms of work), at line 1"));
     OK(has(call("outer.m", "nil"), "over_budget: memory: more than 8388608 bytes"));
     b.ops_max = 1000;
     OK(has(call("outer.ops", "nil"), "too_large: "));
@@ -249,7 +249,7 @@ static void a_queue_says_why_it_refuses(void)
 {
     fresh();
     put("o", LINE);
-    OK(has(call("o.line", "'/'"), "the root is nobody's directory"));
+    OK(has(call("o.line", "'/'"), "the root cannot be used as a recipe's directory"));
     OK(has(call("o.line", "'q'"), "q: "));
     OK(has(call("o.false_note", "'/q'"), "x: "));
     OK(has(bench_text(&b, bench_call(&b, 0, "o.line", "'/q'")),
@@ -320,8 +320,8 @@ static void one_that_goes_over_too_often_rests(void)
     for (int i = 0; i < HOST_STRIKES_MAX; i++) {
         OK(has(call("r.f", "true"), "over_budget: fuel"));
     }
-    OK(has(call("r.f", "false"), "resting: r.f went over its budget 5 times and rests: "
-                                 "ask again in 999 ms"));
+    OK(has(call("r.f", "false"), "resting: r.f exceeded its budget 5 times and is throttled: "
+                                 "retry in 999 ms"));
     OK(has(call("r.f", "false"), "998 ms"));
     const struct script_result *last = &b.calls[b.calls_count - 1].last;
     OK(bytes_equal(buf_bytes(&last->value),

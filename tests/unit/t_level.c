@@ -72,7 +72,7 @@ static void the_level_waits_for_the_last_server(void)
     rig_settle(&g);
     IS(code(tag), ERR_NOT_ALL_READY);
     STR(message(tag),
-        "not_all_ready: server 2 runs an older program, server 3 cannot be reached");
+        "not_all_ready: server 2 runs an older version, server 3 cannot be reached");
     IS(g.machine.level.number, 1);
     IS(batch_version(), 2);
     OK(!has_cell());

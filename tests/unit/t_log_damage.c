@@ -72,7 +72,7 @@ static void a_file_that_was_cut_off_is_damage(void)
     IS(ftruncate(fd, (off_t)g.at[g.count / 2]), 0);
     close(fd);
     IS(log_rig_try_open(), ERR_DAMAGED);
-    OK(strstr(rig.why, "the file was cut off") != NULL);
+    OK(strstr(rig.why, "the file is truncated") != NULL);
 }
 
 /* L1: the mark says that the group before it was on disk, so it cannot be a tear. */
@@ -201,7 +201,7 @@ static void a_dump_walks_over_damage_and_says_when_it_is_harmless(void)
     IS(log_dump(rig.dir, &to, rig.why, sizeof rig.why), ERR_DAMAGED);
     IS(counts[4], 1);
     IS(counts[2], 5);
-    OK(strstr(rig.why, "harmless for a server whose state holds slot") != NULL);
+    OK(strstr(rig.why, "harmless if the server's state includes slot") != NULL);
     log_rig_flip(0, (off_t)g.at[g.count - 2] + 60);
     IS(log_dump(rig.dir, &to, rig.why, sizeof rig.why), ERR_DAMAGED);
     OK(strstr(rig.why, "no server may vote with this log") != NULL);
@@ -234,7 +234,7 @@ static void damage_is_skipped_iff_the_state_holds_all_that_it_can_have_cost(void
     rig.config.slot_at_rest = 3 + WINDOW_MAX - 1;
     IS(log_rig_try_open(), ERR_DAMAGED);
     OK(strstr(rig.why, "a promise or a vote may be lost") != NULL);
-    OK(strstr(rig.why, "keep this server off") != NULL);
+    OK(strstr(rig.why, "keep this server stopped") != NULL);
     rig.config.slot_at_rest = 3 + WINDOW_MAX;
     log_rig_reopen();
     OK(strstr(rig.got.skipped, "a damaged group at offset") != NULL);

@@ -70,7 +70,7 @@ static void integers_keep_all_their_bits(void)
 
     fresh();
     for (size_t i = 0; i < sizeof(same) / sizeof(*same); i++) STR(echo(same[i]), same[i]);
-    STR(echo("d301"), "bad_params: the value's bytes end too early");
+    STR(echo("d301"), "bad_params: the value is truncated");
     STR(echo("d30000000000000005"), "05");
     STR(echo("d0ff"), "ff");
     bench_fini(&b);
@@ -144,15 +144,15 @@ static void what_cannot_be_a_value_is_named(void)
 {
     fresh();
     OK(strstr(make("print"), "script_failed") == NULL); /* there is no print: nil */
-    OK(strstr(make("pairs"), "must not be or hold a function") != NULL);
+    OK(strstr(make("pairs"), "must not be or contain a function") != NULL);
     OK(strstr(make("{ [1.5] = 1 }"), "must be integers or strings, not number") != NULL);
     OK(strstr(make("{ [true] = 1 }"), "must be integers or strings, not boolean") != NULL);
     STR(echo("c1"), "bad_params: MessagePack's ext types are not accepted");
     STR(echo("d40101"), "bad_params: MessagePack's ext types are not accepted");
     STR(echo("8190c0"), "bad_params: a map's key must be a string or an integer");
     STR(echo("81c001"), "bad_params: a map's key must be a string or an integer");
-    STR(echo("0101"), "bad_params: bytes follow the value");
-    STR(echo(""), "bad_params: the value's bytes end too early");
+    STR(echo("0101"), "bad_params: unexpected bytes after the value");
+    STR(echo(""), "bad_params: the value is truncated");
     bench_fini(&b);
 }
 
@@ -162,7 +162,7 @@ static void nesting_is_bounded_both_ways(void)
     STR(echo("91919191919191919191919101"), "91919191919191919191919101");
     STR(echo("9191919191919191919191919101"), "bad_params: nested deeper than 12");
     OK(strstr(make("(function() local t = {} t[1] = t return t end)()"),
-              "nested deeper than 12, or in itself") != NULL);
+              "cyclic or nested deeper than 12") != NULL);
     bench_fini(&b);
 }
 

@@ -249,7 +249,7 @@ static void a_value_over_the_limit_is_refused(void)
 {
     begin();
     put("return ('x'):rep(1024):rep(3073)");
-    STR(ask(&queries), "too_large: the value is larger than 1048576 bytes: give it in pages");
+    STR(ask(&queries), "too_large: the value is larger than 1048576 bytes: split it into pages");
     OK(result.value.ptr == NULL);
     put("return #('x'):rep(1024):rep(3073)");
     STR(ask(&queries), "3146752");

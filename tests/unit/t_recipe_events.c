@@ -155,7 +155,7 @@ static void functions_that_wake_each_other_end(void)
     const struct want w = want(WANT_CREATE, "/a/x", "");
     size_t handle = send_wants(&w, 1);
     IS(answer(handle)->code, ERR_OVER_BUDGET);
-    OK(says(handle, "too many runs of one write"));
+    OK(says(handle, "one write caused too many trigger runs"));
     STR(data_of("/a/x"), "(none)");
     end();
 }

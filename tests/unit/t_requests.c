@@ -329,7 +329,7 @@ static void a_user_that_cannot_be_is_told_why(void)
     pack_map(&message, 1);
     put_text("note", "two\nlines");
     IS(read_message(), ERR_BAD_OPTION);
-    OK(strstr(values.why, "one line") != NULL);
+    OK(strstr(values.why, "a single line") != NULL);
     begin(METHOD_USER_ADD, 2);
     pack_cstr(&message, "web");
     pack_map(&message, 1);

@@ -318,7 +318,7 @@ static void a_call_too_many_is_told_the_limit_and_holds_up_nothing(void)
     next = rig_create(&g, id(a, SESSION_CALLS_MAX + 2), "/y", 0);
     rig_settle(&g);
     IS(code(many), ERR_BUSY);
-    OK(strstr((const char *)rig_answer(&g, many)->message.ptr, "4096 calls") != NULL);
+    OK(strstr((const char *)rig_answer(&g, many)->message.ptr, "4096 waiting calls") != NULL);
     IS(code(next), 0);
     rig_cancel(&g, id(a, 1));
     many = rig_call(&g, id(a, SESSION_CALLS_MAX + 1), "any.read", "/y");

@@ -125,7 +125,7 @@ static void what_is_hidden_looks_the_same_there_or_not(void)
         IS(code_of(tag), ERR_NOT_PERMITTED);
         IS(strlen(text_of(tag)), strlen(first));
     }
-    OK(strstr(first, "`admin` at /a/one") != NULL);
+    OK(strstr(first, "`admin` permission on /a/one") != NULL);
     rig_fini(&rig);
 }
 

@@ -95,8 +95,8 @@ static void what_fuel_does_not_see_ends_by_the_clock(void)
                                             .cpu_ms_max = 50 });
     bench_session_open(&b, 1);
     STR(run("local x, y = ('x'):rep(1e6) .. '', ('x'):rep(1e6) .. '' "
-            "while x == y do end"), "over_budget: time: more than 50 ms of the processor, at line 1; do less in one call, "
-        "and let the next go on from there");
+            "while x == y do end"), "over_budget: time: more than 50 ms of CPU time, at line 1; "
+        "split the work across several calls");
     STR(run("return 1"), "1");
     bench_fini(&b);
 }
@@ -378,8 +378,8 @@ static void nothing_shows_an_address(void)
         "\"userdata\"]");
     STR(run("return string.format('%s %5s %d %%s %q', {}, pairs, 7, 'x')"),
         "\"table function 7 %s \"x\"\"");
-    OK(has(run("return string.format('%p', {})"), "there is no %p"));
-    OK(has(run("return string.format('%10.3p', {})"), "there is no %p"));
+    OK(has(run("return string.format('%p', {})"), "%p is not supported"));
+    OK(has(run("return string.format('%10.3p', {})"), "%p is not supported"));
     OK(has(run("return string.format('%s')"), "no value"));
     OK(has(run("return string.format('%', 1)"), "invalid conversion"));
     bench_fini(&b);

@@ -145,17 +145,17 @@ static void each_certificate_that_does_not_fit_has_its_own_words(void)
     struct seal_rig_pair p;
 
     meet(&p, "test-ca.pem", "prod.pem", SEAL_CLIENT, "10.0.0.1");
-    refuse(&p, &p.dials,
-           "the certificate of the server is of a CA that is not trusted here");
+    refuse(&p, &p.dials, "the certificate of the server was issued by an untrusted CA");
     meet(&p, "test.pem", "prod.pem", SEAL_PEER_DIALS, NULL);
     refuse(&p, &p.dials,
-           "the certificate of the other server is of a CA that is not trusted");
+           "the certificate of the other server was issued by an untrusted CA");
     seal_rig_server(&prod, "other.pem", &(struct seal_order){ .cluster = "other" });
     meet(&p, "other.pem", "prod.pem", SEAL_PEER_DIALS, NULL);
-    refuse(&p, &p.dials, "is of cluster prod, and this server's is of cluster other");
+    refuse(&p, &p.dials,
+           "belongs to cluster prod, but this server's belongs to cluster other");
     seal_rig_server(&prod, "nobody.pem", &(struct seal_order){ .host = "a.example" });
     meet(&p, "nobody.pem", "prod.pem", SEAL_PEER_DIALS, NULL);
-    refuse(&p, &p.dials, "does not say that it is a server of this cluster");
+    refuse(&p, &p.dials, "does not identify a server of this cluster");
 }
 
 static void whoever_shows_no_certificate_is_no_server_and_both_sides_say_so(void)
@@ -172,8 +172,8 @@ static void whoever_shows_no_certificate_is_no_server_and_both_sides_say_so(void
 
     seal_rig_pair_make(&p, without, k, SEAL_PEER_DIALS, NULL);
     seal_rig_run(&p, SIZE_MAX);
-    OK(says(&p.dials, "the other server wants a certificate, and there is none here"));
-    refuse(&p, &p.accepts, "the other server shows no certificate");
+    OK(says(&p.dials, "the other server requires a certificate, but none is configured"));
+    refuse(&p, &p.accepts, "the other server presented no certificate");
     seal_keys_drop(without);
     seal_keys_drop(k);
 }
@@ -195,9 +195,9 @@ static void a_ca_that_is_not_known_there_is_told_to_its_owner(void)
     seal_rig_pair_make(&p, k, other, SEAL_PEER_DIALS, NULL);
     seal_rig_run(&p, SIZE_MAX);
     OK(says(&p.dials,
-            "the other server does not take the certificate of this server: it is of "
-            "a CA that is not trusted there"));
-    refuse(&p, &p.accepts, "the certificate of the other server is of a CA");
+            "the other server rejected the certificate of this server: it does not "
+            "trust the issuing CA"));
+    refuse(&p, &p.accepts, "the certificate of the other server was issued by");
     seal_keys_drop(k);
     seal_keys_drop(other);
 }
@@ -228,7 +228,7 @@ static void a_certificate_that_has_ended_opens_nothing_any_more(void)
     while (time(NULL) <= ends_s) usleep(10000);
     seal_rig_pair_make(&p, k, k, SEAL_PEER_DIALS, NULL);
     seal_rig_run(&p, SIZE_MAX);
-    refuse(&p, &p.dials, "the certificate of the other server has ended on 20");
+    refuse(&p, &p.dials, "the certificate of the other server expired on 20");
     seal_keys_drop(k);
 }
 
@@ -242,7 +242,7 @@ static void a_server_of_another_issuer_is_known_by_its_name(void)
     OK(seal_is_ready(p.dials.seal));
     seal_rig_pair_free(&p);
     meet(&p, "ca.pem", "named.pem", SEAL_CLIENT, "b.tidelock.svc");
-    refuse(&p, &p.dials, "is not for b.tidelock.svc, which was dialled");
+    refuse(&p, &p.dials, "is not valid for b.tidelock.svc: connect with");
 
     static const struct {
         const char *peers;
@@ -264,8 +264,7 @@ static void a_server_of_another_issuer_is_known_by_its_name(void)
         seal_rig_pair_make(&p, k, k, SEAL_PEER_DIALS, NULL);
         seal_rig_run(&p, SIZE_MAX);
         IS(seal_is_ready(p.accepts.seal) && !p.dials.failed, tries[i].fits);
-        if (!tries[i].fits)
-            OK(says(&p.dials, "has none of the names that tls-peers lists"));
+        if (!tries[i].fits) OK(says(&p.dials, "has none of the names listed in tls-peers"));
         seal_rig_pair_free(&p);
         seal_keys_drop(k);
     }
@@ -279,7 +278,7 @@ static void who_does_not_speak_tls_is_told_from_one_whose_certificate_is_wrong(v
     seal_rig_pair_make(&p, k, k, SEAL_PEER_DIALS, NULL);
     seal_rig_give(&p.dials, BYTES_LIT("HTTP/1.1 400 Bad Request\r\n"));
     OK(p.dials.failed && !seal_was_heard(p.dials.seal));
-    OK(says(&p.dials, "the other server does not speak TLS"));
+    OK(says(&p.dials, "the other server does not use TLS"));
     seal_rig_give(&p.accepts, buf_bytes(&p.dials.wire));
     OK(seal_was_heard(p.accepts.seal));
     seal_rig_pair_free(&p);
@@ -289,8 +288,8 @@ static void who_does_not_speak_tls_is_told_from_one_whose_certificate_is_wrong(v
 static void a_client_goes_to_no_other_cluster_whoever_its_ca_is(void)
 {
     static const char *const servers[][2] = {
-        { "other.pem", "is of cluster other, and ann.access is for prod" },
-        { "test.pem", "is of cluster test, and ann.access is for prod" },
+        { "other.pem", "belongs to cluster other, but ann.access is for prod" },
+        { "test.pem", "belongs to cluster test, but ann.access is for prod" },
     };
 
     seal_rig_server(&prod, "other.pem", &(struct seal_order){ .cluster = "other" });

@@ -129,17 +129,17 @@ static void what_is_missing_or_does_not_fit_is_named(void)
     seal_rig_write("other-key", buf_bytes(&other.key));
     seal_rig_write("empty", (struct bytes){ 0 });
     fails("nothing.pem", "nothing.pem: No such file");
-    fails("empty", "holds neither a key nor a certificate");
-    fails("crt,ca", "there is no key in it");
-    fails("key,ca", "its key fits none of its certificates");
-    fails("other-key,crt,ca", "its key fits none of its certificates");
-    fails("key,other-key,crt,ca", "other-key: there is more than one key");
-    fails("key,crt", "the certificate of the CA is missing");
-    fails("key,crt,other-ca", "its certificate is of a CA that is not trusted here");
-    fails("", "no file is named");
+    fails("empty", "contains no PEM key or certificate");
+    fails("crt,ca", "no private key found");
+    fails("key,ca", "the private key matches none of the certificates");
+    fails("other-key,crt,ca", "the private key matches none of the certificates");
+    fails("key,other-key,crt,ca", "other-key: more than one private key");
+    fails("key,crt", "the CA certificate is missing");
+    fails("key,crt,other-ca", "its certificate was issued by an untrusted CA");
+    fails("", "no file specified");
     seal_rig_write("locked", BYTES_LIT("-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n"
                                        "-----END ENCRYPTED PRIVATE KEY-----\n"));
-    fails("locked,crt,ca", "locked: its key has a passphrase");
+    fails("locked,crt,ca", "locked: the private key is protected by a passphrase");
     buf_fini(&second);
 }
 
@@ -150,10 +150,10 @@ static void dates_count_already_when_the_files_are_read(void)
 
     seal_rig_server(&ca, "past.pem",
                     &(struct seal_order){ "prod", NULL, now_s - 9 * day_s, now_s - day_s });
-    fails("past.pem", "its certificate has ended on 20");
+    fails("past.pem", "its certificate expired on 20");
     seal_rig_server(&ca, "future.pem",
                     &(struct seal_order){ "prod", NULL, now_s + day_s, now_s + 9 * day_s });
-    fails("future.pem", "look at this machine's clock");
+    fails("future.pem", "check this machine's clock");
     seal_rig_server(&ca, "month.pem",
                     &(struct seal_order){ "prod", NULL, 0, now_s + 30 * day_s + 100 });
     struct seal_keys *k = read_list("month.pem", why);

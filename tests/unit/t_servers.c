@@ -125,22 +125,23 @@ static void a_list_may_be_written_as_people_and_files_have_it(void)
 static void a_server_that_is_none_is_named_with_what_is_wrong(void)
 {
     static const char *const bad[][2] = {
-        { "", "no server is named: give one, as host:port" },
-        { " \n", "no server is named: give one, as host:port" },
-        { "a:1,7400", "'7400' is no server: a port needs a host: host:port" },
-        { "not an address", "'not' is no server: it must be host:port, with a port from 1 to "
+        { "", "no server specified: pass at least one, as host:port" },
+        { " \n", "no server specified: pass at least one, as host:port" },
+        { "a:1,7400", "'7400' is not a valid server address: the host is missing: use host:port" },
+        { "not an address", "'not' is not a valid server address: it must be host:port, with a port from 1 to "
                             "65535" },
-        { "a:1,b:99999", "'b:99999' is no server: it must be host:port, with a port from 1 to "
+        { "a:1,b:99999", "'b:99999' is not a valid server address: it must be host:port, with a port from 1 to "
                          "65535" },
-        { "::1:7400", "'::1:7400' is no server: an IPv6 address stands in brackets: "
+        { "::1:7400", "'::1:7400' is not a valid server address: put an IPv6 address in brackets: "
                       "[::1]:7400" },
-        { "http://a:1", "'http://a:1' is no server: leave out what ends in ://" },
-        { "a\x1b[1m:1", "'a\\x1b[1m:1' is no server: it must be host:port, with a port from 1 to "
+        { "http://a:1", "'http://a:1' is not a valid server address: remove the scheme (the part up to ://)" },
+        { "a\x1b[1m:1", "'a\\x1b[1m:1' is not a valid server address: it must be host:port, with a port from 1 to "
                         "65535" },
-        { "local:", "'local:' is no server: a server within the program is for C and Lua, and stands "
-                    "alone; for commands, start tidelockd --dev --data DIR" },
-        { "unix:run", "'unix:run' is no server: a Unix socket is unix:/path, of 107 characters at "
-                      "most" },
+        { "local:", "'local:' is not a valid server address: an in-process server works only "
+                    "from C and Lua, and cannot be listed with other servers; "
+                    "for commands, start tidelockd --dev --data DIR" },
+        { "unix:run", "'unix:run' is not a valid server address: a Unix socket address must "
+                      "be unix:/path, with at most 107 characters" },
     };
     char why[SERVERS_WHY_MAX];
     struct servers s;

@@ -141,7 +141,7 @@ static void what_is_no_regular_file_is_never_replaced(void)
     snprintf(lock, sizeof lock, "%s.lock", pipe);
     CHECK(mkfifo(pipe, 0600) == 0);
     IS(session_file_open(&file, pipe, &former), ERR_CONFIG);
-    OK(strstr(file.why, "no regular file") != NULL);
+    OK(strstr(file.why, "not a regular file") != NULL);
     OK(stat(pipe, &s) == 0 && S_ISFIFO(s.st_mode));
     OK(access(lock, F_OK) != 0);
     unlink(pipe);

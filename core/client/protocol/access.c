@@ -47,8 +47,8 @@ static bool is_word(struct bytes t)
 static bool take_cluster(struct access_parser *p, struct bytes value)
 {
     if (!is_word(value) || value.len > ACCESS_CLUSTER_MAX) {
-        return refuse(p,
-                      "a cluster's name has 1 to 64 printable characters, without blanks");
+        return refuse(
+            p, "the cluster name must have 1 to 64 printable characters and no spaces");
     }
     memcpy(p->a->cluster, value.ptr, value.len);
     return true;
@@ -59,8 +59,8 @@ static bool take_servers(struct access_parser *p, struct bytes value)
     char text[SERVERS_MAX * 64], why[SERVERS_WHY_MAX];
 
     if (value.len >= sizeof text || memchr(value.ptr, '\0', value.len) != NULL) {
-        return refuse(
-            p, "the list of servers is too long: one is enough, it names the others");
+        return refuse(p, "the server list is too long: one server is enough, because the "
+                         "client discovers the others");
     }
     snprintf(text, sizeof text, "%.*s", (int) value.len, (const char *) value.ptr);
     if (servers_parse_why(text, &p->a->servers, why) == 0) return true;
@@ -77,8 +77,8 @@ static bool take_key(struct access_parser *p, struct bytes value)
 
     if (!is_word(value) || value.len > ACCESS_KEY_MAX || dot == value.ptr || next == NULL ||
         next == dot + 1 || next + 1 == end) {
-        return refuse(p, "the key is not whole: it is NAME.NUMBER.SECRET, on one line, as "
-                         "`tidelock user add` wrote it");
+        return refuse(p, "the key is incomplete: it must be NAME.NUMBER.SECRET on one "
+                         "line, as written by `tidelock user add`");
     }
     memcpy(p->a->key, value.ptr, value.len);
     return true;
@@ -103,7 +103,7 @@ static bool pass_over(const struct access_parser *p, struct bytes name)
 
     for (size_t i = 0; i < NAMES; i++) nearest_try(&n, names[i].text);
     if (n.word == NULL) return true;
-    snprintf(text, sizeof text, "'%.64s' is no name here; did you mean %s?", shown.text,
+    snprintf(text, sizeof text, "unknown setting '%.64s'; did you mean %s?", shown.text,
              n.word);
     return refuse(p, text);
 }
@@ -115,7 +115,8 @@ static bool take_line(struct access_parser *p, struct bytes line)
 
     if (line.len == 0 || line.ptr[0] == '#') return true;
     if (equals == NULL) {
-        return refuse(p, "it must be `name = value`, a comment that begins with #, or PEM");
+        return refuse(
+            p, "expected `name = value`, a comment that begins with #, or a PEM block");
     }
     const struct bytes name = trim(bytes_of(line.ptr, (size_t) (equals - line.ptr)));
     const size_t rest = line.len - (size_t) (equals + 1 - line.ptr);
@@ -146,7 +147,8 @@ static bool take_lines(struct access_parser *p, struct bytes text)
             return false;
         }
     }
-    return !in_pem || refuse(p, "the file ends within a certificate: copy all of it");
+    return !in_pem ||
+           refuse(p, "the file ends in the middle of a certificate: copy the whole file");
 }
 
 bool access_parse(struct bytes text, struct access *a, char why[ACCESS_WHY_MAX])
@@ -156,11 +158,13 @@ bool access_parse(struct bytes text, struct access *a, char why[ACCESS_WHY_MAX])
     *a = (struct access){ 0 };
     if (bytes_begin_with(text, bytes_str("\xef\xbb\xbf")))
         text = bytes_of(text.ptr + 3, text.len - 3);
-    if (text.len == 0) return refuse(&p, "it is empty: have `tidelock user add` make one");
+    if (text.len == 0) {
+        return refuse(&p,
+                      "the file is empty: create an access file with `tidelock user add`");
+    }
     if (!take_lines(&p, text)) return false;
     p.line = 0;
     if (a->key[0] != '\0' || p.has_own) return true;
-    return refuse(&p,
-                  "it has no key: it is no access file, or not whole; `tidelock user add` "
-                  "makes them");
+    return refuse(&p, "the file contains no key, so it is incomplete or not an access "
+                      "file: create one with `tidelock user add`");
 }

@@ -325,7 +325,7 @@ static const char *verdict_message(const struct client_core *c, const struct kep
     if (r->verdict == ERR_BUSY && c->ended == ERR_BUSY) return c->parting; /* no session */
     if (r->verdict == ERR_PENDING && r->answer_last != 0) return error_text(r->answer_last);
     if (r->verdict == ERR_UNREACHABLE && r->sends > 0 && r->write) {
-        return "it was sent, but no answer came: its outcome is unknown";
+        return "the request was sent but no response arrived: its outcome is unknown";
     }
     if (r->verdict == ERR_TOO_LARGE) return REQUEST_BYTES_TOLD;
     return NULL;

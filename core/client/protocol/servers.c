@@ -128,24 +128,26 @@ static bool host_parse(struct bytes text, struct server *s)
 static const char *mistake_of(struct bytes text)
 {
     if (text.len >= 5 && memcmp(text.ptr, "unix:", 5) == 0) {
-        return "a Unix socket is unix:/path, of 107 characters at most";
+        return "a Unix socket address must be unix:/path, with at most 107 characters";
     }
     if (text.len >= 6 && memcmp(text.ptr, "local:", 6) == 0) {
-        return "a server within the program is for C and Lua, and stands alone; for "
-               "commands, start "
-               "tidelockd --dev --data DIR";
+        return "an in-process server works only from C and Lua, and cannot be listed with "
+               "other servers; for commands, start tidelockd --dev --data DIR";
     }
-    if (memmem(text.ptr, text.len, "://", 3) != NULL) return "leave out what ends in ://";
-    if (is_number(text)) return "a port needs a host: host:port";
+    if (memmem(text.ptr, text.len, "://", 3) != NULL) {
+        return "remove the scheme (the part up to ://)";
+    }
+    if (is_number(text)) return "the host is missing: use host:port";
     if (memchr(text.ptr, '[', text.len) == NULL && count_of(text, ':') > 1) {
-        return "an IPv6 address stands in brackets: [::1]:7400";
+        return "put an IPv6 address in brackets: [::1]:7400";
     }
     return "it must be host:port, with a port from 1 to 65535";
 }
 
 static int refuse(char *why, struct bytes item, const char *mistake)
 {
-    snprintf(why, SERVERS_WHY_MAX, "'%s' is no server: %s", visible_of(item).text, mistake);
+    snprintf(why, SERVERS_WHY_MAX, "'%s' is not a valid server address: %s",
+             visible_of(item).text, mistake);
     return ERR_CONFIG;
 }
 
@@ -167,7 +169,8 @@ int servers_parse_why(const char *text, struct servers *s, char why[SERVERS_WHY_
         const struct bytes item = bytes_of(text, strcspn(text, separators));
 
         if (s->count == SERVERS_MAX) {
-            return refuse(why, item, "a list has 64 at most, and one is enough");
+            return refuse(why, item,
+                          "the list can have at most 64 servers, and one is enough");
         }
         if (!server_parse(item, &s->at[s->count]) &&
             (is_in_sentence(text + item.len) || !host_parse(item, &s->at[s->count]))) {
@@ -177,7 +180,7 @@ int servers_parse_why(const char *text, struct servers *s, char why[SERVERS_WHY_
         text += item.len;
     }
     if (s->count > 0) return 0;
-    snprintf(why, SERVERS_WHY_MAX, "no server is named: give one, as host:port");
+    snprintf(why, SERVERS_WHY_MAX, "no server specified: pass at least one, as host:port");
     return ERR_CONFIG;
 }
 

@@ -164,8 +164,8 @@ static void answer_inside(struct admin *a, const struct http_request *r, bool ne
 {
     if (!near && !a->config->admin_inside_all) {
         answer_line(reply, 403,
-                    "this is shown on the server's own machine only: use ssh -L, or set "
-                    "admin-inside = all");
+                    "this page is available only from the server's own machine: use ssh "
+                    "-L, or set admin-ui = all");
     } else if (is_path(r, "/")) {
         page_answer(reply);
     } else {
@@ -185,12 +185,12 @@ void admin_answer(struct admin *a, const struct http_request *r, bool near,
 {
     if (!is_own_host(a->config, r->host)) {
         answer_line(reply, 421,
-                    "the Host is no name of this server: use its address, or a name that "
-                    "its configuration has");
+                    "the Host header does not name this server: use its IP address, or a "
+                    "host name from its configuration");
     } else if (is_path(r, "/livez")) {
         answer_line(reply, 200, "ok");
     } else if (a->driver == NULL) {
-        answer_line(reply, 503, "opens its state");
+        answer_line(reply, 503, "opening the state");
     } else if (is_path(r, "/readyz") || is_path(r, "/leader")) {
         answer_ready(a, r, reply);
     } else if (is_path(r, "/metrics")) {
@@ -199,7 +199,8 @@ void admin_answer(struct admin *a, const struct http_request *r, bool near,
         answer_inside(a, r, near, reply);
     } else {
         answer_line(reply, 404,
-                    "there are /livez, /readyz, /leader, /metrics and, for people, /");
+                    "not found; the endpoints are /livez, /readyz, /leader, /metrics and / "
+                    "(the admin page)");
     }
 }
 
@@ -278,10 +279,10 @@ static int listen_tcp(struct admin *a, char *why, size_t why_size)
         listener_open(a->loop, &a->listener, &at, on_connection, why, why_size);
     a->listener.data = a;
     if (code == 0 || a->config->admin_given) return code;
-    log_line(
-        LOG_INFO, "admin",
-        "msg=\"no admin port: %s\" to_do=\"name another one (admin = host:port, or off)\"",
-        why);
+    log_line(LOG_INFO, "admin",
+             "msg=\"no admin port: %s\" to_do=\"set admin = HOST:PORT to use another "
+             "address, or admin = off\"",
+             why);
     why[0] = '\0';
     return 0;
 }

@@ -342,7 +342,7 @@ int api_answer(const struct admin *a, const struct http_request *r, struct buf *
         put_functions(body, a);
     } else if (!bytes_equal(r->path, BYTES_LIT("/api/tree")) || !put_tree(body, a, r)) {
         status = 404;
-        json_text(body, "error", BYTES_LIT("there is nothing by that name"));
+        json_text(body, "error", BYTES_LIT("unknown API endpoint"));
     }
     buf_put_text(body, "}\n");
     return status;

@@ -13,7 +13,7 @@ static bool is_absent(const struct health *h, char line[HEALTH_LINE_MAX])
     } else if (!h->joined) {
         snprintf(line, HEALTH_LINE_MAX, "waiting for members %s", h->waits_for);
     } else if (h->copies) {
-        snprintf(line, HEALTH_LINE_MAX, "takes up the state of another server");
+        snprintf(line, HEALTH_LINE_MAX, "installing a snapshot from another server");
     } else {
         return false;
     }
@@ -29,12 +29,13 @@ static bool is_cut_off(const struct health *h, char line[HEALTH_LINE_MAX])
     }
     if (h->lag_ms < HEALTH_LATE_MS) return false;
     if (h->leads) {
-        snprintf(line, HEALTH_LINE_MAX, "no_quorum: it leads, and no majority answers");
+        snprintf(line, HEALTH_LINE_MAX,
+                 "no_quorum: this server is the leader, but no majority responds");
     } else if (h->lag_slots > 0) {
         snprintf(line, HEALTH_LINE_MAX, "lags %" PRIu64 " slots", h->lag_slots);
     } else {
         snprintf(line, HEALTH_LINE_MAX,
-                 "no_quorum: the leader does not answer this server");
+                 "no_quorum: the leader does not respond to this server");
     }
     return true;
 }

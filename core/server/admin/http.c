@@ -117,13 +117,13 @@ static int read_first_line(struct bytes line, struct http_request *r, const char
 
     if (!is_token(method) || !is_visible(target) || line.len != 8 ||
         memcmp(line.ptr, "HTTP/", 5) != 0)
-        return refuse(why, 400, "this is no HTTP request");
+        return refuse(why, 400, "malformed HTTP request");
     if (memcmp(line.ptr + 5, "1.", 2) != 0)
-        return refuse(why, 505, "this port speaks HTTP/1.1");
+        return refuse(why, 505, "this port supports only HTTP/1.1");
     r->head = bytes_equal(method, BYTES_LIT("HEAD"));
     r->last = line.ptr[7] == '0';
     if (!r->head && !bytes_equal(method, BYTES_LIT("GET")))
-        return refuse(why, 405, "only GET and HEAD: nothing can be changed here");
+        return refuse(why, 405, "this port is read-only: use GET or HEAD");
     return take_target(target, r) ? 200 : refuse(why, 400, "the path must begin with /");
 }
 
@@ -136,14 +136,14 @@ static int read_field(struct bytes line, struct http_request *r, bool *has_host,
     if (name.len == line.len || !is_token(name))
         return refuse(why, 400, "a header line is not of the form \"Name: value\"");
     if (is_word(name, "host")) {
-        if (*has_host) return refuse(why, 400, "there are two Host headers");
+        if (*has_host) return refuse(why, 400, "the request has more than one Host header");
         *has_host = true;
         if (r->host.len == 0) r->host = host_of(value);
     } else if (is_word(name, "connection")) {
         r->last = r->last || lists(value, "close");
     } else if (is_word(name, "transfer-encoding") ||
                (is_word(name, "content-length") && !is_word(value, "0"))) {
-        return refuse(why, 413, "a request has no body here");
+        return refuse(why, 413, "the request must not have a body");
     }
     return 200;
 }
@@ -179,7 +179,7 @@ int http_read(struct bytes in, struct http_request *r, size_t *len, const char *
     if (*len == 0) {
         return in.len < HTTP_HEAD_BYTES_MAX
                    ? 0
-                   : refuse(why, 431, "a request may have 8 KiB, and this one has more");
+                   : refuse(why, 431, "the request exceeds the limit of 8 KiB");
     }
     struct bytes rest = bytes_of(in.ptr, *len);
     int status = read_first_line(line_of(&rest), r, why);
@@ -188,7 +188,7 @@ int http_read(struct bytes in, struct http_request *r, size_t *len, const char *
         if (line.len > 0) status = read_field(line, r, &has_host, why);
     }
     if (status == 200 && !has_host && !r->last)
-        return refuse(why, 400, "there is no Host header");
+        return refuse(why, 400, "the Host header is missing");
     return status;
 }
 

@@ -228,16 +228,16 @@ static const char *reject_for_slot(const struct conn *c)
     a->rejected_ms = uv_now(s->loop);
     if (log_is_due(s, &a->rejected_log_ms)) {
         log_line(LOG_WARN, "clients", "msg=\"a connection was refused: %s\" connections=%u",
-                 by_address ? "its address has too many" : "there are too many",
+                 by_address ? "too many connections from this address"
+                            : "too many connections",
                  s->conns_count);
     }
-    snprintf(
-        a->why, sizeof a->why,
-        "%s %u connections, the most that %s: close some, use another server, or give it "
-        "more descriptors (ulimit -n)",
-        by_address ? "your address has" : "this server has",
-        by_address ? address_max(s) : s->conns_max,
-        by_address ? "one may have here" : "it can have");
+    snprintf(a->why, sizeof a->why,
+             "%s %u connections, which is the limit %s: close some, use another server, or "
+             "raise the server's file descriptor limit (ulimit -n)",
+             by_address ? "your address has" : "this server has",
+             by_address ? address_max(s) : s->conns_max,
+             by_address ? "for one address" : "for all clients");
     return a->why;
 }
 

@@ -197,7 +197,7 @@ static void close_slowest(struct service *s)
         if (c->closing || c->in.len == 0) continue;
         if (slowest == NULL || is_slower(c, slowest)) slowest = c;
     }
-    if (slowest != NULL) refuse(slowest, "too many messages are not whole");
+    if (slowest != NULL) refuse(slowest, "too many incomplete messages");
 }
 
 /* What is left of the input; `used` of it made whole messages. */
@@ -331,7 +331,7 @@ static void read_on(struct conn *c)
 void conn_resume(struct conn *c)
 {
     if (c->doomed) {
-        refuse(c, "it does not read what it asked for");
+        refuse(c, "the client does not read its responses");
         return;
     }
     if (c->ending) conn_part(c);
@@ -467,11 +467,11 @@ void conn_sweep(struct conn *c, uint64_t now_ms)
                now_ms - gate_since_ms(&c->gate, c->opened_ms) > CONN_HELLO_MS) {
         conn_say_farewell(c, NAMED_STRANGER);
     } else if (c->reading && c->in.len > 0 && now_ms - c->heard_ms > CONN_SILENT_MS) {
-        refuse(c, "it fell silent within a message");
+        refuse(c, "the client stopped sending in the middle of a message");
     } else if (c->reading && c->in.len > 0 && now_ms - c->message_ms > CONN_MESSAGE_MS) {
-        refuse(c, "it took too long over a message");
+        refuse(c, "the client took too long to send a message");
     } else if ((now_ms - c->moved_ms > CONN_UNREAD_MS || load_output_is_full(c)) &&
                is_unread(c, now_ms)) {
-        refuse(c, "it reads nothing");
+        refuse(c, "the client stopped reading");
     }
 }

@@ -259,11 +259,10 @@ static void call_refuse(struct job *j)
 {
     char why[sizeof j->refusal->why];
 
-    snprintf(
-        why, sizeof why,
-        "%u calls of this connection wait, its share of what this server can keep: cancel "
-        "some, or ask again when others have ended",
-        j->conn->calls);
+    snprintf(why, sizeof why,
+             "this connection has reached its limit of %u waiting calls: cancel some, or "
+             "retry when others have returned",
+             j->conn->calls);
     refusal_make(j, ERR_BUSY, why);
 }
 
@@ -331,7 +330,7 @@ static void job_start(struct job *j)
     list_remove(&j->member);
     load_started(j);
     if (c->service->installing) {
-        job_refuse(j, ERR_STOPPING, "the server is getting a copy of the state");
+        job_refuse(j, ERR_STOPPING, "the server is installing a snapshot");
         return;
     }
     if (j->class == JOB_READ && is_new_enough(j)) j->class = JOB_LOCAL_LEVEL;

@@ -10,16 +10,16 @@ enum { ANSWER_MS = 3000 }; /* an answer is due then, whatever became of it */
 /* Names the leader, so that the caller can go there. */
 static void refuse(struct job *j, int code, uint32_t leader)
 {
-    char why[64] = "no server leads now";
+    char why[64] = "the cluster has no leader";
 
     if (code == ERR_NOT_LEADER && leader == j->conn->service->config->id) {
-        snprintf(why, sizeof why, "this server is only beginning to lead: ask again");
+        snprintf(why, sizeof why, "this server has only just become the leader: retry");
     } else if (code == ERR_NOT_LEADER && leader != 0) {
-        snprintf(why, sizeof why, "server %u leads, not this one", leader);
+        snprintf(why, sizeof why, "this server is not the leader; server %u is", leader);
     } else if (code == ERR_BAD_PARAMS) {
-        snprintf(why, sizeof why, "there is no such other server that votes");
+        snprintf(why, sizeof why, "the target must be another voting server");
     } else if (code != ERR_NOT_LEADER) {
-        snprintf(why, sizeof why, "a transfer is going on");
+        snprintf(why, sizeof why, "a leadership transfer is already in progress");
     }
     dispatch_refuse(j, code, why);
 }
@@ -56,8 +56,9 @@ void handover_turn(struct service *s)
     if (led_by_other) {
         dispatch_read(j);
     } else {
-        dispatch_refuse(j, ERR_TIMEOUT,
-                        given_up ? "no other server took over in time; this one leads on"
-                                 : "no server leads yet");
+        dispatch_refuse(
+            j, ERR_TIMEOUT,
+            given_up ? "no other server took over in time; this server is still the leader"
+                     : "the cluster has no leader yet");
     }
 }

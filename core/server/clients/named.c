@@ -91,9 +91,8 @@ static int reject(struct conn *c, int code, const char *why)
 static int doubt(struct conn *c, const char **why)
 {
     if (c->was_doubted) {
-        *why =
-            "there is no such key, or it was deleted: ask an administrator for another one "
-            "(`tidelock user add`)";
+        *why = "the key is unknown or was deleted: ask an administrator for a new one "
+               "(`tidelock user add`)";
         log_line(LOG_WARN, "clients", "msg=\"a client's key was refused\" connection=%llu",
                  (unsigned long long) c->number);
         trail_login(c, "bad_key");
@@ -113,9 +112,8 @@ int named_greet(struct conn *c, struct bytes key, const char **why)
     *why = NULL;
     if (conn_must_encrypt(c)) return ERR_TLS_REQUIRED;
     if (key.ptr != NULL && !is_socket && gate_is_plain(&c->gate)) {
-        *why = "a key is taken over TLS or a Unix socket only: whoever listened has it "
-               "now, so "
-               "delete it";
+        *why = "keys are accepted only over TLS or a Unix socket; this key was sent "
+               "unencrypted, so delete it";
         return end(c, ERR_TLS_REQUIRED);
     }
     if (key.ptr != NULL) {
@@ -190,7 +188,8 @@ static void end_deleted(struct service *s)
         if (!conn_hears(c) || c->who.key < WHO_KEYS_FIRST) continue;
         if (who_find(driver_view(s->driver), c->who.key, &who)) continue;
         log_line(LOG_INFO, "clients",
-                 "msg=\"a connection ends: its key was deleted\" user=%s", c->who.name);
+                 "msg=\"closing a connection because its key was deleted\" user=%s",
+                 c->who.name);
         conn_say_farewell(c, "the key of this connection was deleted");
     }
 }

@@ -24,8 +24,8 @@ struct service;
 
 enum { NAMED_AGAIN_MS = 1000 };
 #define NAMED_STRANGER                                                                     \
-    "this server wants to know who asks: give the client an access file, which an "        \
-    "administrator makes (`tidelock user add`)"
+    "this server requires authentication: give the client an access file, which an "       \
+    "administrator creates with `tidelock user add`"
 
 /* 0: it is greeted from now on. ERR_PENDING: the wire says nothing, and gets the same
  * message again unless the connection ends. Else the wire refuses it, with `*why`, and the

@@ -248,7 +248,7 @@ int service_open_path(struct service *s, const struct client_wire *wire, char *w
 void service_open_admin(struct service *s, const struct client_wire *wire, const char *folder)
 {
     enum { OWNER_ALONE = 0600 };
-    char path[LISTENER_PATH_MAX], why[256] = "its path is too long for a socket";
+    char path[LISTENER_PATH_MAX], why[256] = "the path is too long for a socket";
     const int len = snprintf(path, sizeof path, "%s/" ADMIN_SOCKET, folder);
 
     if (len > 0 && (size_t) len < sizeof path) {
@@ -261,8 +261,8 @@ void service_open_admin(struct service *s, const struct client_wire *wire, const
         }
     }
     log_line(LOG_WARN, "clients",
-             "msg=\"there is no socket for root in the data directory\" path=\"%s/" ADMIN_SOCKET
-             "\" why=\"%s\"",
+             "msg=\"cannot create the admin socket in the data directory\" "
+             "path=\"%s/" ADMIN_SOCKET "\" why=\"%s\"",
              folder, why);
 }
 

@@ -181,15 +181,14 @@ static struct bytes limit_text(const struct job *j, int code, char *room, size_t
 
     room[0] = '\0';
     if (code == ERR_TOO_LARGE && count >= CONN_WATCHES_MAX) {
-        snprintf(
-            room, size,
-            "too_large: this connection has %zu watches, the most that one may have: end "
-            "some, watch a whole tree with one, or use another connection",
-            count);
+        snprintf(room, size,
+                 "too_large: this connection has reached its limit of %zu watches: remove "
+                 "some, use one recursive watch, or use another connection",
+                 count);
     } else if (code == ERR_BUSY) {
         snprintf(
             room, size,
-            "busy: this server has %u watches, the most that it can have: use another one",
+            "busy: this server has reached its limit of %u watches: use another server",
             WATCHES_MAX);
     }
     return bytes_str(room);

@@ -38,11 +38,10 @@ void anew_join(const struct identity *i, const char *servers)
 
     snprintf(value, sizeof value, "%s%s", i->joined ? "!" : "", servers);
     if (arguments_read(text, arguments) && setenv(FOUND, value, 1) == 0) {
-        log_line(
-            LOG_INFO, "server",
-            "msg=\"the cluster is there already, and this directory is new: joining it\" "
-            "at=%s",
-            servers);
+        log_line(LOG_INFO, "server",
+                 "msg=\"the cluster already exists and this data directory is new: joining "
+                 "the cluster\" at=%s",
+                 servers);
         log_finish();
         execv("/proc/self/exe", arguments);
         _exit(SERVER_EXIT_FOR_NOW); /* the next start will find the same */

@@ -179,8 +179,9 @@ struct audit_files *audit_files_open(const char *data, uint64_t *zxid)
 
     *zxid = 0;
     if (len >= (int) sizeof f->folder || (mkdir(f->folder, 0700) != 0 && errno != EEXIST)) {
-        log_line(LOG_ERROR, "audit", "msg=\"there is no audit\" folder=\"%s\" why=\"%s\"",
-                 f->folder, strerror(errno));
+        log_line(LOG_ERROR, "audit",
+                 "msg=\"cannot write the audit log\" folder=\"%s\" why=\"%s\"", f->folder,
+                 strerror(errno));
         free(f);
         return NULL;
     }

@@ -300,7 +300,7 @@ static int members_complete(struct config *c, char *why)
         c->members_count = 1;
     }
     if (!address_given(&c->members[c->id - 1])) {
-        snprintf(why, CONFIG_WHY_MAX, "members does not name this server's id %u",
+        snprintf(why, CONFIG_WHY_MAX, "members does not include this server's id %u",
                  (unsigned) c->id);
         return ERR_CONFIG;
     }
@@ -311,18 +311,18 @@ static int members_complete(struct config *c, char *why)
  * the members are. */
 static int join_complete(struct config *c, char *why)
 {
-    if (c->dev) return fail(why, "join is not for --dev");
+    if (c->dev) return fail(why, "join cannot be combined with --dev");
     if (!address_given(&c->peer) && c->id != 0) c->peer = c->members[c->id - 1];
     if (address_is_everywhere(&c->peer) && !address_given(&c->advertise_peer) && c->id != 0)
         c->advertise_peer = c->members[c->id - 1]; /* as a founder is found */
     if (c->id != 0) c->places[c->id - 1] = (struct address){ 0 };
     if (!address_given(&c->peer)) {
-        return fail(why, "peer is missing: join needs the address where the other servers "
-                         "find this one (--peer HOST:PORT)");
+        return fail(why, "peer is missing: join requires the address at which other "
+                         "servers reach this server (--peer HOST:PORT)");
     }
     if (address_is_everywhere(&c->peer) && !address_given(&c->advertise_peer)) {
-        return fail(why, "peer must be an address that the other servers can dial, or "
-                         "advertise-peer must name one");
+        return fail(why, "peer must be an address that other servers can connect to; "
+                         "otherwise set advertise-peer");
     }
     c->id = c->members_count = 0;
     c->members_given = false;
@@ -351,17 +351,17 @@ static int place_complete(struct config *c, char *why)
 {
     if (c->id == 0 && c->found_or_join) c->id = id_of_host();
     if (c->found_or_join && c->join[0] != '\0') {
-        return fail(why, "found-or-join finds the others by members: leave join out");
+        return fail(why, "bootstrap = auto (found-or-join) finds the other servers through "
+                         "members: remove join");
     }
     anew_read(c);
     if (c->found_or_join) c->id_found = c->id;
     if (c->join[0] != '\0') return join_complete(c, why);
-    if (c->learner) return fail(why, "learner goes with join only");
-    if (c->rejoin) return fail(why, "rejoin goes with join only");
+    if (c->learner) return fail(why, "learner requires join");
+    if (c->rejoin) return fail(why, "rejoin requires join");
     if (c->id == 0) {
-        return fail(why,
-                    "id is missing: say which member this is (--id 1), or start a single "
-                    "server to try things with --dev");
+        return fail(why, "id is missing: pass this server's member id (--id 1), or start a "
+                         "single development server with --dev");
     }
     return members_complete(c, why);
 }
@@ -375,14 +375,13 @@ static int literal_check(const struct config *c, char *why)
 
     if (literal[0] == '\0' || stat(literal, &folder) != 0 || !S_ISDIR(folder.st_mode))
         return 0;
-    int len =
-        snprintf(why, CONFIG_WHY_MAX,
-                 "data is %s now, but release 0.1.0 took all of the line, %s, and that "
-                 "directory is there: rename it to %s",
-                 c->data, literal, c->data);
+    int len = snprintf(why, CONFIG_WHY_MAX,
+                       "data is now read as %s, but release 0.1.0 used the whole line, %s, "
+                       "and that directory exists: rename it to %s",
+                       c->data, literal, c->data);
     if (strchr(literal, quote) == NULL && len < CONFIG_WHY_MAX) {
         snprintf(why + len, CONFIG_WHY_MAX - (size_t) len,
-                 ", or write data = %c%s%c to go on with it", quote, literal, quote);
+                 ", or write data = %c%s%c to keep using it", quote, literal, quote);
     }
     return ERR_CONFIG;
 }
@@ -408,30 +407,33 @@ static int complete(struct config *c, char *why)
     int code = place_complete(c, why);
     if (code != 0) return code;
     if (c->data[0] == '\0' && !c->dev) {
-        return fail(why, "data is missing: say where to keep log and state (--data DIR)");
+        return fail(
+            why,
+            "data is missing: pass --data DIR, or set `data` in the configuration file");
     }
     code = literal_check(c, why);
     if (code != 0) return code;
-    if (c->dev && c->members_count > 1) return fail(why, "dev is for one server only");
+    if (c->dev && c->members_count > 1) {
+        return fail(why, "dev supports only a single server");
+    }
     if (address_given(&c->client) && c->client.port == 0 && !c->dev) {
-        return fail(why, "client must name a port; 0 is for --dev only");
+        return fail(why, "client must specify a port; port 0 is allowed only with --dev");
     }
     if (c->election_max_ms < c->election_min_ms ||
         c->election_min_ms < 3 * c->heartbeat_ms) {
-        return fail(why,
-                    "3 * heartbeat-ms <= election-min-ms <= election-max-ms must hold");
+        return fail(why, "the timeouts must satisfy 3 * heartbeat-ms <= election-min-ms <= "
+                         "election-max-ms");
     }
     if (c->tls[0] == '\0' && (c->tls_peers[0] != '\0' || c->is_watching)) {
-        return fail(why, c->is_watching
-                             ? "access = watch goes with tls only: it is for moving to it"
-                             : "tls-peers goes with tls only");
+        return fail(why, c->is_watching ? "access = permissive (watch) requires tls: it is "
+                                          "meant for the migration to TLS"
+                                        : "tls-peers requires tls");
     }
     const bool has_port = address_given(&c->client) || c->client_path[0] == '\0';
 
     if (c->access == ACCESS_CLOSED && c->tls[0] == '\0' && has_port) {
-        return fail(
-            why, "access = closed goes with tls: keys would travel in the clear (`tidelock "
-                 "cert new` makes the files)");
+        return fail(why, "access = closed requires tls, because keys would be sent "
+                         "unencrypted: create the files with `tidelock cert new`");
     }
     /* Who had tls before there were names is not shut out by a new program. */
     if (c->tls[0] != '\0' && !c->access_given) c->access = ACCESS_WATCH;

@@ -24,12 +24,12 @@ static const char *quoted_read(struct config_line *l)
 {
     char *end = strchr(l->value + 1, l->value[0]);
 
-    if (end == NULL) return "begins with a quote that has no end";
+    if (end == NULL) return "has an opening quote but no closing quote";
     *end = '\0';
     const char *rest = config_trim(end + 1);
 
     if (*rest != '\0' && *rest != '#') {
-        return "has something behind its closing quote: only a comment (#) may stand there";
+        return "has text after its closing quote: only a comment (#) may follow";
     }
     l->value++;
     return NULL;
@@ -47,7 +47,7 @@ static bool is_typographic_quote(const char *text)
 static const char *plain_read(struct config_line *l)
 {
     if (is_typographic_quote(l->value)) {
-        return "begins with a typographic quote: write \" or ', or none";
+        return "begins with a typographic quote: use \" or ', or no quotes";
     }
     for (char *at = l->value; *at != '\0'; at++) {
         if (at > l->value && !is_blank(at[-1])) continue;
@@ -58,9 +58,8 @@ static const char *plain_read(struct config_line *l)
         }
         if (*at == ';' || strncmp(at, "//", 2) == 0) {
             if (at == l->value && *at == '/') continue; /* a path */
-            return "has a ; or // behind a blank: a comment begins with #, and a value "
-                   "that holds "
-                   "these stands in quotes";
+            return "has a ; or // after a space: begin a comment with #, or quote a value "
+                   "that contains these characters";
         }
     }
     return NULL;

@@ -75,8 +75,8 @@ static int lock_take(struct datadir *d, char *why)
 
 /* Appended to what is said of a directory that must not vote: the way back. */
 #define COME_BACK                                                                          \
-    "let it come back as a new learner, with --join HOST:PORT,... --rejoin (a client "     \
-    "address of another server): that deletes nothing"
+    "rejoin with --join HOST:PORT --rejoin (the client address of a running server), "     \
+    "which moves the old data aside"
 
 static bool has_memory(const struct datadir *d)
 {
@@ -104,8 +104,8 @@ static int log_expect(const struct datadir *d, const struct config *c, char *why
     if (!d->identity.joined || d->identity.is_new) return 0;
     if (config_is_alone(c) || !is_empty(d->log)) return 0;
     snprintf(why, CONFIG_WHY_MAX,
-             "%s is gone or empty, and this server must not vote from lost memory: put it "
-             "back, or " COME_BACK,
+             "%s is missing or empty, and this server must not vote without its log: "
+             "restore the log, or " COME_BACK,
              d->log);
     return ERR_DAMAGED;
 }
@@ -114,15 +114,16 @@ static int member_expect(const struct datadir *d, char *why)
 {
     if (d->identity.recovering) {
         snprintf(why, CONFIG_WHY_MAX,
-                 "a recovery of %s has begun and not ended: do it again (tidelockd recover)",
+                 "the recovery of %s did not finish: run `tidelockd recover` again",
                  d->path);
         return ERR_DAMAGED;
     }
     if (!d->identity.removed) return 0;
-    snprintf(why, CONFIG_WHY_MAX,
-             "this server was removed from the cluster, or came back with another directory "
-             "than %s, which takes part never again: empty it, or " COME_BACK,
-             d->path);
+    snprintf(
+        why, CONFIG_WHY_MAX,
+        "data directory %s can no longer be used, because this server was removed from the "
+        "cluster or has rejoined with another directory: empty it, or " COME_BACK,
+        d->path);
     return ERR_NO_MEMBER;
 }
 
@@ -143,7 +144,7 @@ static int move_one(const struct datadir *d, const char *aside, const char *name
     snprintf(from, sizeof from, "%s/%.255s", d->path, name);
     snprintf(to, sizeof to, "%s/%.255s", aside, name);
     if (rename(from, to) == 0 || errno == ENOENT) return 0;
-    return os_fail(why, CONFIG_WHY_MAX, from, "set it aside");
+    return os_fail(why, CONFIG_WHY_MAX, from, "move it aside");
 }
 
 /* The identity goes last: a crash between leaves one without a log, which is refused. */
@@ -196,7 +197,9 @@ static int set_aside(const struct datadir *d, char *why)
     int code = make_aside(d, aside, sizeof aside, why);
 
     if (code == 0) code = move_all(d, aside, why);
-    if (code == 0) log_line(LOG_INFO, "server", "msg=\"set aside\" in=%s", aside);
+    if (code == 0) {
+        log_line(LOG_INFO, "server", "msg=\"moved the old data aside\" in=%s", aside);
+    }
     return code;
 }
 
@@ -224,8 +227,8 @@ static int identity_missing(struct datadir *d, struct config *c, char *why)
                      : identity_found(&d->identity, d->path, c, why);
     }
     snprintf(why, CONFIG_WHY_MAX,
-             "%s holds a log or a state but no identity file: it is not complete, restore "
-             "the file, or empty the directory and join with --join",
+             "%s contains a log or a state but no identity file: restore that file, or "
+             "empty the directory and join with --join",
              d->path);
     return ERR_DAMAGED;
 }
@@ -304,7 +307,9 @@ int datadir_set_state_aside(const struct datadir *d, char why[CONFIG_WHY_MAX])
                    : os_fail(why, CONFIG_WHY_MAX, d->state, "remove it");
     int code = make_aside(d, aside, sizeof aside, why);
     if (code == 0) code = move_one(d, aside, "state", why);
-    if (code == 0) log_line(LOG_INFO, "server", "msg=\"set the state aside\" in=%s", aside);
+    if (code == 0) {
+        log_line(LOG_INFO, "server", "msg=\"moved the state aside\" in=%s", aside);
+    }
     return code;
 }
 

@@ -195,8 +195,8 @@ static bool values_read(struct identity *i, const struct lines *l)
 static int damaged(const char *path, char *why)
 {
     snprintf(why, CONFIG_WHY_MAX,
-             "%s is damaged: restore the file, or keep this server off, or let it come back "
-             "as a new learner: --join HOST:PORT,... --rejoin",
+             "%s is damaged: restore the file, keep this server stopped, or rejoin with "
+             "--join HOST:PORT --rejoin",
              path);
     return ERR_DAMAGED;
 }
@@ -204,8 +204,8 @@ static int damaged(const char *path, char *why)
 static int other_level(const char *path, const char *level, char *why)
 {
     snprintf(why, CONFIG_WHY_MAX,
-             "%s: what is stored here is of level %.20s, and this program speaks the levels %d "
-             "to %d: start the version that wrote it, or a later one",
+             "%s: the data has format level %.20s, but this binary supports levels %d to "
+             "%d: start the version that wrote it, or a later one",
              path, level, LEVEL_OLDEST, LEVEL_NEWEST);
     return ERR_OTHER_LEVEL;
 }
@@ -220,8 +220,9 @@ static int format_parse(struct identity *i, char **at, const char *path, char *w
     if (format == NULL) return damaged(path, why);
     if (number == IDENTITY_FORMAT_LEVEL_1) return 0;
     if (number != IDENTITY_FORMAT) {
-        snprintf(why, CONFIG_WHY_MAX, "%s: format %.20s is of another version of Tidelock",
-                 path, format);
+        snprintf(why, CONFIG_WHY_MAX,
+                 "%s: format %.20s was written by another version of Tidelock", path,
+                 format);
         return ERR_OTHER_VERSION;
     }
     level = line_after(at, "level = ");
@@ -309,10 +310,10 @@ static int members_compare(struct identity *i, struct config *c, const char *kno
         i->superseded = true;
     } else if (!config_members_adopt(c, known) || !fits(c, configured)) {
         snprintf(why, CONFIG_WHY_MAX,
-                 "%.100s: members are those of the first start, %.150s, but %.*s is "
-                 "configured: leave them out, and see `tidelock member` to change them",
-                 i->folder, known, (int)(members.len < 150 ? members.len : 150),
-                 (const char *)members.ptr);
+                 "%.100s: members was %.150s at the first start, but is now %.*s: remove "
+                 "the setting, and change the membership with `tidelock member`",
+                 i->folder, known, (int) (members.len < 150 ? members.len : 150),
+                 (const char *) members.ptr);
         code = ERR_CONFIG;
     }
     buf_fini(&members);

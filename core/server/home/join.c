@@ -182,7 +182,7 @@ static bool failed(struct attempt *a, int code, const char *message)
 {
     if (code == ERR_UNREACHABLE) {
         end(a, code,
-            a->connection.dial.state == DIAL_UP ? "no answer in time"
+            a->connection.dial.state == DIAL_UP ? "timed out waiting for a response"
                                                 : a->connection.dial.why);
     } else if (code != 0) {
         end(a, code, message != NULL ? message : error_text(code));
@@ -197,7 +197,7 @@ static void on_joined(void *ctx, int code, const char *message,
 
     if (failed(a, code, message)) return;
     const bool good = take_place(a, result);
-    end(a, good ? 0 : ERR_BAD_MESSAGE, "its answer is none to a request to join");
+    end(a, good ? 0 : ERR_BAD_MESSAGE, "invalid response to the join request");
 }
 
 static void ask_to_join(struct attempt *a, uint64_t number)
@@ -246,8 +246,7 @@ static void give_up_place(struct attempt *a)
     }
     if (a->lost_presence == THERE) {
         snprintf(text, sizeof text,
-                 "server %u is there and runs: give this one another id, or let it join "
-                 "(--join)",
+                 "server %u is already running: give this server another id, or use --join",
                  id);
         end(a, ERR_MEMBER_EXISTS, text);
         return;
@@ -364,7 +363,8 @@ int join_ask(struct config *c, struct identity_place *place, char *why)
             code == ERR_UNSAFE_CHANGE || code == ERR_BAD_VERSION || code == ERR_NOT_LEADER;
         if (os_ms(CLOCK_BOOTTIME) >= until_ms) return is_for_now ? ERR_BUSY : code;
         if (number == 0)
-            log_line(LOG_WARN, "server", "msg=\"will try again\" why=\"%s\"", why);
+            log_line(LOG_WARN, "server", "msg=\"cannot join yet; retrying\" why=\"%s\"",
+                     why);
         poll(NULL, 0, PAUSE_MS);
         if (c->stops != NULL && c->stops(c->stops_ctx)) return ERR_STOPPING;
         code = 0;

@@ -37,11 +37,10 @@ int restore_expect_whole(const char *folder, char why[CONFIG_WHY_MAX])
         if (e->d_name[0] == '.' || strncmp(e->d_name, "aside-", 6) == 0) continue;
         snprintf(path, sizeof path, "%s/%s", folder, e->d_name);
         if (!is_data(path)) continue;
-        snprintf(
-            why, CONFIG_WHY_MAX,
-            "%.300s is a data directory within another one, as `cp -a` leaves it where the "
-            "folder is there already: move it out, and name it by --from",
-            path);
+        snprintf(why, CONFIG_WHY_MAX,
+                 "%.300s is a data directory nested in another one (`cp -a` does this when "
+                 "the target exists): move it out and pass it to --from",
+                 path);
         code = ERR_CONFIG;
     }
     closedir(dir);
@@ -65,7 +64,7 @@ static int copy_bytes(int from, int to, const char *path)
         if (os_write_all(to, bytes_of(copying.piece, (size_t) got))) continue;
         return os_fail(copying.why, CONFIG_WHY_MAX, path, "write it");
     }
-    if (got < 0) return os_fail(copying.why, CONFIG_WHY_MAX, path, "read the copy of it");
+    if (got < 0) return os_fail(copying.why, CONFIG_WHY_MAX, path, "read the copy");
     return fsync(to) == 0 ? 0 : os_fail(copying.why, CONFIG_WHY_MAX, path, "sync it");
 }
 
@@ -138,18 +137,18 @@ static int expect_idle(const char *from, char *why)
 
     if (fd >= 0) close(fd);
     if (!used) return 0;
-    snprintf(why, CONFIG_WHY_MAX, "%.300s is in use by a server: stop it, or name a copy",
-             from);
+    snprintf(why, CONFIG_WHY_MAX,
+             "%.300s is in use by a server: stop the server, or pass a copy", from);
     return ERR_IN_USE;
 }
 
 static int expect_copy(const char *from, char *why)
 {
     if (!is_data(from)) {
-        snprintf(why, CONFIG_WHY_MAX,
-                 "--from %.300s: there is no copy of a data directory, or this user may "
-                 "not read it",
-                 from);
+        snprintf(
+            why, CONFIG_WHY_MAX,
+            "--from %.300s: not a copy of a data directory, or not readable by this user",
+            from);
         return ERR_CONFIG;
     }
     const int code = restore_expect_whole(from, why);
@@ -166,7 +165,7 @@ static int make_folder(const char *from, const char *data, char *why)
     if (geteuid() != 0 || stat(from, &s) != 0) return 0;
     return chown(data, s.st_uid, s.st_gid) == 0
                ? 0
-               : os_fail(why, CONFIG_WHY_MAX, data, "give it to its owner");
+               : os_fail(why, CONFIG_WHY_MAX, data, "set its owner");
 }
 
 int restore_copy(const char *from, const char *data, char why[CONFIG_WHY_MAX])
@@ -198,7 +197,7 @@ int restore_owner(const char *data, char why[CONFIG_WHY_MAX])
 {
     if (geteuid() != 0) return 0;
     if (stat(data, &owner) != 0 || nftw(data, give, FILES_OPEN_MAX, FTW_PHYS) != 0) {
-        return os_fail(why, CONFIG_WHY_MAX, data, "give its files to its owner");
+        return os_fail(why, CONFIG_WHY_MAX, data, "set the owner of its files");
     }
     return 0;
 }

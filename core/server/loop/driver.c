@@ -52,15 +52,17 @@ static void follow_snapshots(struct driver *d)
     uint64_t sending = replica_sending(d->replica);
 
     if (sending != d->sending && sending != 0) {
-        log_line(LOG_INFO, "state", "msg=\"a peer lags too far: sending the state\" slot=%llu",
-                 (unsigned long long)sending);
+        log_line(LOG_INFO, "state",
+                 "msg=\"a peer lags too far behind: sending a snapshot\" slot=%llu",
+                 (unsigned long long) sending);
     }
     d->sending = sending;
     if (installing == d->installing) return;
     d->installing = installing;
     log_line(LOG_INFO, "state", "msg=\"%s\"",
-             installing ? "lags too far: a copy of a peer's state begins"
-                        : "the copy of a peer's state has ended");
+             installing
+                 ? "this server lags too far behind: receiving a snapshot from a peer"
+                 : "the snapshot transfer has ended");
     d->config.clients.installing(d->config.clients.ctx, installing);
 }
 

@@ -134,7 +134,8 @@ static void io_level(void *ctx, uint32_t level)
         log_line(LOG_ERROR, "server", "msg=\"stopped\" why=\"%s\"", why);
         log_exit(SERVER_EXIT_BROKEN); /* a disk that is full, say: it is to be started again */
     }
-    log_line(LOG_INFO, "server", "msg=\"stores formats of another level\" level=%u", (unsigned)level);
+    log_line(LOG_INFO, "server", "msg=\"the format level changed\" level=%u",
+             (unsigned) level);
     d->level_changed = true;
 }
 

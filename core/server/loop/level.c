@@ -17,12 +17,13 @@ static void settle(struct driver *d)
     char why[CONFIG_WHY_MAX];
 
     if (identity_set_level(i, level, why) != 0) {
-        log_line(LOG_ERROR, "server", "msg=\"the level cannot be noted\" why=\"%s\"", why);
+        log_line(LOG_ERROR, "server", "msg=\"cannot record the format level\" why=\"%s\"",
+                 why);
         return; /* the next tick tries again */
     }
     replica_level_settle(d->replica);
     d->parted_slot = 0;
-    log_line(LOG_INFO, "server", "msg=\"stores formats of another level\" level=%u",
+    log_line(LOG_INFO, "server", "msg=\"the format level changed\" level=%u",
              (unsigned) level);
 }
 

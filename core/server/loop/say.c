@@ -39,8 +39,9 @@ void say_recovered(const struct log_recovered *recovered)
     }
     if (recovered->torn_bytes > 0) {
         log_line(LOG_WARN, "log",
-                 "msg=\"cut a torn end, never promised to anybody\" bytes=%llu",
-                 (unsigned long long)recovered->torn_bytes);
+                 "msg=\"discarded an incomplete, unacknowledged write at the end of the "
+                 "log\" bytes=%llu",
+                 (unsigned long long) recovered->torn_bytes);
     }
 }
 

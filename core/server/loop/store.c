@@ -90,7 +90,7 @@ static int staged(void *ctx, uint64_t *done)
     int code = state_staged(s->state, done, why, sizeof why);
 
     if (code != 0) {
-        log_line(LOG_ERROR, "state", "msg=\"a peer's state cannot be stored\" why=\"%s\"",
+        log_line(LOG_ERROR, "state", "msg=\"cannot store a peer's snapshot\" why=\"%s\"",
                  why);
     }
     return code;
@@ -111,10 +111,10 @@ static int install(void *ctx, uint64_t slot)
 
     s->on_installed(s->ctx);
     if (code == 0) {
-        log_line(LOG_INFO, "state", "msg=\"took up a peer's state\" slot=%llu",
+        log_line(LOG_INFO, "state", "msg=\"installed a peer's snapshot\" slot=%llu",
                  (unsigned long long)slot);
     } else {
-        log_line(LOG_ERROR, "state", "msg=\"a peer's state cannot be used\" why=\"%s\"",
+        log_line(LOG_ERROR, "state", "msg=\"cannot use a peer's snapshot\" why=\"%s\"",
                  why);
     }
     return code;

@@ -39,7 +39,7 @@ static void read_again(struct keyring *k)
 
     if (keys == NULL) {
         log_line(LOG_ERROR, "tls",
-                 "msg=\"the new certificate is of no use: the old one stays\" "
+                 "msg=\"the new certificate is invalid: keeping the old certificate\" "
                  "why=\"%s\"",
                  why);
         return;
@@ -64,8 +64,7 @@ static void warn_of_end(struct keyring *k)
     if (days > WARN_DAYS) return;
     log_line(
         LOG_WARN, "tls",
-        "msg=\"this server's certificate ends in %d days: put a new one in its place\" "
-        "files=\"%s\"",
+        "msg=\"this server's certificate expires in %d days: replace it\" files=\"%s\"",
         (int) days, k->config.files);
 }
 

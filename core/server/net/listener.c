@@ -103,20 +103,22 @@ static int path_clear(const char *path, const char **taken)
         return errno == ENOENT ? 0 : code_of(-errno);
     }
     if (!S_ISSOCK(file.st_mode)) {
-        *taken = "there is a file that is no socket: remove it, or name another path";
+        *taken =
+            "the path exists and is not a socket: remove the file, or use another path";
         return ERR_CONFIG;
     }
     switch (try_path(path)) {
     case 0:
-        *taken = "another process listens there: stop it, or name another path";
+        *taken =
+            "another process is listening on it: stop that process, or use another path";
         return ERR_IN_USE;
     case ECONNREFUSED:
         if (unlink(path) == 0) return 0;
         *taken = strerror(errno);
         return code_of(-errno);
     default:
-        *taken = "there is a socket, and this user may not ask whose it is: remove it, or name "
-                 "another path";
+        *taken = "a socket exists there, and this user may not check whether it is in use: "
+                 "remove it, or use another path";
         return ERR_NOT_PERMITTED;
     }
 }
@@ -134,8 +136,9 @@ static int bind_error(const char *path, int error)
 
 static const char *bind_text(int error)
 {
-    if (error == UV_ENOENT) return "there is no such directory";
-    return error == UV_EACCES ? "this user may not write to that directory" : uv_strerror(error);
+    if (error == UV_ENOENT) return "the directory does not exist";
+    return error == UV_EACCES ? "this user has no write permission on the directory"
+                              : uv_strerror(error);
 }
 
 int listener_open_path(uv_loop_t *loop, uv_pipe_t *pipe, const char *path, uint32_t mode,

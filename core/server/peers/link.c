@@ -254,7 +254,9 @@ static void lost(struct link *l)
         l->is_plain_next = true;
         link_close(l);
     } else {
-        no_tls(l, "the other server has closed the connection: it may have no tls yet");
+        no_tls(
+            l,
+            "the other server closed the connection: it may not have tls configured yet");
     }
 }
 

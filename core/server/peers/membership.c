@@ -25,7 +25,7 @@ static void note(struct identity *i)
     char why[CONFIG_WHY_MAX];
 
     if (identity_remove(i, why) == 0) return;
-    log_line(LOG_ERROR, "server", "msg=\"the removal cannot be noted\" why=\"%s\"", why);
+    log_line(LOG_ERROR, "server", "msg=\"cannot record the removal\" why=\"%s\"", why);
 }
 
 bool membership_is_mine(const struct identity *i, const struct roster *applied)
@@ -39,32 +39,34 @@ bool membership_is_mine(const struct identity *i, const struct roster *applied)
 static const char *reason_of(int code)
 {
     if (code == ERR_NO_MEMBER) {
-        return "it was removed from the cluster: keep it off, or " PEER_COMES_BACK;
+        return "this server was removed from the cluster: keep it stopped, "
+               "or " PEER_COMES_BACK;
     }
     if (code == ERR_WRONG_CLUSTER) {
-        return "another cluster has a member at this address, whose data directory was "
-               "another: " PEER_STRANGER_ADVICE;
+        return "another cluster has a member at this address with a different data "
+               "directory: " PEER_STRANGER_ADVICE;
     }
-    return "the cluster knows it by another data directory, or this is an older copy of it, "
-           "and it must not vote from lost memory: " PEER_STRANGER_ADVICE;
+    return "this data directory is not the one that the cluster has on record, or is an "
+           "older copy of it, so the server must not vote: " PEER_STRANGER_ADVICE;
 }
 
 void membership_twin(const struct identity *i, uint32_t node)
 {
     log_line(LOG_ERROR, "server",
-             "msg=\"this server stops\" id=%u data=%s says=\"server %u\" why=\"another process runs "
-             "as server %u, by this data directory or a copy of it: stop that one first, then this "
-             "one can take its place\"",
-             (unsigned)i->config->id, i->folder, (unsigned)node, (unsigned)i->config->id);
+             "msg=\"this server stops\" id=%u data=%s says=\"server %u\" why=\"another "
+             "process is running as server %u, with this data directory or a copy of it: "
+             "stop that process before you start this one\"",
+             (unsigned) i->config->id, i->folder, (unsigned) node,
+             (unsigned) i->config->id);
 }
 
 void membership_outlived(const struct identity *i, uint32_t node)
 {
     log_line(LOG_ERROR, "server",
-             "msg=\"this server serves no more\" id=%u data=%s says=\"server %u\" why=\"the cluster was "
-             "recovered from another server since, and what is here counts no more: stop this server, "
-             "and " PEER_COMES_BACK "\"",
-             (unsigned)i->config->id, i->folder, (unsigned)node);
+             "msg=\"this server has stopped serving\" id=%u data=%s says=\"server %u\" "
+             "why=\"the cluster was recovered from another server, so this server's data "
+             "is obsolete: stop this server, and " PEER_COMES_BACK "\"",
+             (unsigned) i->config->id, i->folder, (unsigned) node);
 }
 
 void membership_end(struct identity *i, uint32_t node, int code)

@@ -72,27 +72,27 @@ void peer_complain_stranger(struct peer_context *c, uint32_t node, int code)
     log_line(
         LOG_ERROR, "peers", "msg=\"peer refused\" node=%u why=%s text=\"server %u %s\"",
         (unsigned) node, error_name(code), (unsigned) node,
-        removed ? "is no member of this cluster: keep it off, or " PEER_COMES_BACK
-                : "came back with another data directory, or with an older copy of it, "
-                  "and must not vote from lost memory: " PEER_STRANGER_ADVICE);
+        removed ? "is not a member of this cluster: keep it stopped, or " PEER_COMES_BACK
+                : "restarted with a different data directory or an older copy of it, so it "
+                  "must not vote: " PEER_STRANGER_ADVICE);
 }
 
 void peer_complain_level(struct peer_context *c, const struct wire_hello *theirs)
 {
     if (!is_time(c, &c->older_ms)) return;
-    log_line(LOG_ERROR, "peers",
-             "msg=\"peer refused\" node=%u why=%s text=\"server %u runs a program of level "
-             "%u, and "
-             "the cluster stands at level %u: install the version there that runs here\"",
-             (unsigned) theirs->from, error_name(ERR_OTHER_LEVEL), (unsigned) theirs->from,
-             (unsigned) theirs->level_newest, (unsigned) c->identity->level);
+    log_line(
+        LOG_ERROR, "peers",
+        "msg=\"peer refused\" node=%u why=%s text=\"server %u supports format levels up to "
+        "%u, but the cluster is at level %u: upgrade it to this server's version\"",
+        (unsigned) theirs->from, error_name(ERR_OTHER_LEVEL), (unsigned) theirs->from,
+        (unsigned) theirs->level_newest, (unsigned) c->identity->level);
 }
 
 void peer_complain_tls(struct peer_context *c, const char *who, const char *why)
 {
     if (!is_time(c, &c->tls_ms)) return;
-    log_line(LOG_ERROR, "peers", "msg=\"no TLS with another server\" peer=%s text=\"%s\"",
-             who, why);
+    log_line(LOG_ERROR, "peers",
+             "msg=\"TLS with another server failed\" peer=%s text=\"%s\"", who, why);
 }
 
 bool peer_takes_plain(const struct peer_context *c)
@@ -112,9 +112,8 @@ void peer_complain_twin(struct peer_context *c, uint32_t node)
     if (peer_lasts_ms(&c->twin, uv_now(c->loop)) < LASTING_GAP_MS) return;
     if (!is_time(c, &c->twin_ms)) return;
     log_line(LOG_ERROR, "peers",
-             "msg=\"peer refused\" node=%u why=%s text=\"two processes run as server %u, "
-             "by one data "
-             "directory and a copy of it: stop the one that is not wanted\"",
+             "msg=\"peer refused\" node=%u why=%s text=\"two processes are running as "
+             "server %u, with a data directory and a copy of it: stop one of them\"",
              (unsigned) node, error_name(ERR_IN_USE), (unsigned) node);
 }
 
@@ -122,11 +121,10 @@ void peer_complain_founded(struct peer_context *c, uint32_t node)
 {
     if (!is_time(c, &c->forgetful_ms)) return;
     log_line(LOG_ERROR, "peers",
-             "msg=\"waiting in vain\" node=%u text=\"server %u belongs to a cluster "
-             "already, of other "
-             "members: to be one of them, start this server with --found-or-join, or "
-             "--join HOST:PORT; "
-             "to found another cluster, empty the data directory there\"",
+             "msg=\"cannot bootstrap the cluster\" node=%u text=\"server %u already "
+             "belongs to a cluster with other members: to join that cluster, start this "
+             "server with --bootstrap auto or --join HOST:PORT; to create a new cluster, "
+             "empty that server's data directory\"",
              (unsigned) node, (unsigned) node);
 }
 
@@ -153,10 +151,9 @@ static void peer_complain_plain(struct peer_context *c, uint32_t node)
     char who[32];
 
     snprintf(who, sizeof who, "node-%u", (unsigned) node);
-    peer_complain_tls(
-        c, who,
-        "it speaks without encryption, which is taken only with access = watch: give "
-        "it the same tls as this server");
+    peer_complain_tls(c, who,
+                      "the peer connected without TLS, which requires access = permissive: "
+                      "give it the same tls setting as this server");
 }
 
 int peer_refusal(struct peer_context *c, const struct wire_hello *theirs, int code,

@@ -21,7 +21,8 @@ struct peer_id {
 struct peer_lasting {
     uint64_t since_ms, last_ms;
 };
-uint64_t peer_lasts_ms(struct peer_lasting *l, uint64_t now_ms); /* it happens now: for how long */
+uint64_t peer_lasts_ms(struct peer_lasting *l,
+                       uint64_t now_ms); /* it happens now: for how long */
 
 struct peer_context {
     uv_loop_t *loop;
@@ -35,7 +36,8 @@ struct peer_context {
     const struct identity *identity;
     struct keyring *keyring; /* NULL: this server has no TLS */
     uint32_t number; /* of the newest roster that we know; 0 before we have joined */
-    uint64_t complained_ms, forgetful_ms, older_ms, twin_ms, outlived_ms, tls_ms; /* when a line was written last */
+    uint64_t complained_ms, forgetful_ms, older_ms, twin_ms, outlived_ms,
+        tls_ms; /* when a line was written last */
 
     struct peer_lasting twin;
     uint64_t lineage; /* the founding that the state goes back to; 0: it does not say */
@@ -58,7 +60,8 @@ struct peer_context {
     /* How that server has connected last. */
     void (*speaks_tls)(void *peers, uint32_t node, bool does);
     /* Where members are: places.h. */
-    bool (*next_place)(void *peers, uint32_t node, unsigned tries, bool last, struct address *out);
+    bool (*next_place)(void *peers, uint32_t node, unsigned tries, bool last,
+                       struct address *out);
     void (*own_place)(void *peers, struct wire_place *own);
 };
 
@@ -88,8 +91,8 @@ int peer_refusal(struct peer_context *c, const struct wire_hello *theirs, int co
 void peer_complain_twin(struct peer_context *c, uint32_t node);
 /* What to do about such a server, for the lines of both sides. */
 #define PEER_COMES_BACK                                                                    \
-    "let it come back as a new learner: with an empty directory, or --rejoin, and --join "  \
-    "HOST:PORT,... (a client address of another server)"
-#define PEER_STRANGER_ADVICE "put its old data directory back, or " PEER_COMES_BACK
+    "rejoin it with --join HOST:PORT (the client address of a running server) and either " \
+    "--rejoin or an empty data directory"
+#define PEER_STRANGER_ADVICE "restore its original data directory, or " PEER_COMES_BACK
 
 #endif

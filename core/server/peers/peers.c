@@ -164,7 +164,7 @@ static int judge_founder(struct peers *p, const struct wire_hello *theirs)
                    ? judge_new_founder(p, theirs, why)
                    : identity_meet(p->config.identity, theirs->from, theirs->incarnation, why);
     if (code != 0 && code != ERR_OTHER_DATA && code != ERR_BUSY) {
-        log_line(LOG_ERROR, "peers", "msg=\"a peer cannot be noted\" why=\"%s\"", why);
+        log_line(LOG_ERROR, "peers", "msg=\"cannot record a peer\" why=\"%s\"", why);
     }
     return code;
 }
@@ -245,7 +245,8 @@ static bool join(struct peers *p)
     char why[CONFIG_WHY_MAX];
 
     if (identity_join(p->config.identity, why) != 0) {
-        log_line(LOG_ERROR, "peers", "msg=\"joining cannot be noted\" why=\"%s\"", why);
+        log_line(LOG_ERROR, "peers",
+                 "msg=\"cannot record that this server has joined\" why=\"%s\"", why);
         return false;
     }
     know(p);
@@ -303,8 +304,9 @@ static void on_refused(void *ctx, uint32_t node, int code, uint32_t number)
 
     snprintf(who, sizeof who, "node-%u", (unsigned)node);
     if (code == ERR_TLS_REQUIRED) {
-        peer_complain_tls(&p->context, who,
-                          "it takes encrypted connections only: give this server the same tls");
+        peer_complain_tls(
+            &p->context, who,
+            "the peer accepts only TLS connections: give this server the same tls setting");
     } else if (code == ERR_OTHER_VERSION && number > LEVEL_NEWEST) {
         p->config.events.refused(p->config.events.ctx, node, ERR_OTHER_LEVEL);
     } else if (code == ERR_IN_USE) {

@@ -189,7 +189,7 @@ bool places_moved(struct peers *p, struct place_found *found)
                                        .incarnation = m->incarnation,
                                        .client = p->clients[m->id - 1] };
         address_format(&now, found->peer);
-        log_line(LOG_INFO, "peers", "msg=\"server %u is found elsewhere\" at=%s before=%s",
+        log_line(LOG_INFO, "peers", "msg=\"server %u has a new address\" at=%s before=%s",
                  (unsigned) m->id, found->peer, m->peer[0] != '\0' ? m->peer : "unknown");
         return true;
     }

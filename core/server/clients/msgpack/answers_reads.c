@@ -56,8 +56,8 @@ static void answer_get(struct buf *out, const struct job *j, const struct node *
 int answer_too_hidden(struct buf *out, const struct job *j)
 {
     rpc_error(out, j->id, ERR_TOO_LARGE,
-              "too_large: among these nodes are thousands that you may not read: ask for a "
-              "part of them");
+              "too_large: the range contains thousands of nodes that you may not read: "
+              "request a smaller range");
     return ERR_TOO_LARGE;
 }
 

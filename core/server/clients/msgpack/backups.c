@@ -67,13 +67,14 @@ static void begin(struct service *s, struct backups *b)
 
     if (code == ERR_PENDING) return;
     if (code != 0) {
-        refuse(s, b, code, "a server that lags gets a copy of the state: it comes first");
+        refuse(s, b, code,
+               "this server is sending a snapshot to a lagging server: retry later");
         return;
     }
     b->open = true;
     code = describe(s, &head);
     if (code != 0) {
-        refuse(s, b, code, "this server has no state that could be saved");
+        refuse(s, b, code, "this server has no state to back up");
         return;
     }
     b->slot = head.slot;
@@ -116,7 +117,8 @@ void backups_turn(struct service *s, struct backups *b)
         begin(s, b);
     } else if (b->asked && !lent_is_open(s->driver)) {
         refuse(s, b, ERR_STALE,
-               "a server that lags got the copy of the state: begin again");
+               "the backup was interrupted to send a snapshot to a lagging server: start "
+               "it again");
     } else if (b->asked) {
         put_cells(s, b);
     }
@@ -130,11 +132,10 @@ static const char *judge(const struct service *s, const struct backups *b,
 {
     *code = ERR_STOPPING;
     if (s->stopping || s->installing)
-        return "the server is stopping, or gets another state";
+        return "the server is stopping or installing a snapshot";
     *code = ERR_DAMAGED;
     if (driver_differs(s->driver)) {
-        return "what is on this server's disk is not what was written there: ask another "
-               "one";
+        return "this server's on-disk state is corrupt: back up from another server";
     }
     *code = ERR_BUSY;
     if (b->reader != NULL && (b->reader != c || b->asked)) {
@@ -142,7 +143,7 @@ static const char *judge(const struct service *s, const struct backups *b,
     }
     *code = ERR_STALE;
     if (slot != 0 && (b->reader != c || slot != b->slot)) {
-        return "that state is not held here any more: begin again, without a slot";
+        return "that snapshot is no longer available: start again without a slot";
     }
     return NULL;
 }

@@ -22,7 +22,7 @@ void clients_name(struct conn *c, uint32_t msgid, const struct rpc_values *value
         if (name.ptr[i] > ' ' && name.ptr[i] < 0x7f && name.len < sizeof c->name) continue;
         rpc_error(
             out, msgid, ERR_BAD_PARAMS,
-            "a client's name has at most 63 printable characters of ASCII, no blanks");
+            "a client name must have at most 63 printable ASCII characters and no spaces");
         return;
     }
     memcpy(c->name, name.ptr, name.len);

@@ -81,7 +81,8 @@ void greet_hello(struct conn *c, uint32_t msgid, const struct rpc_values *values
     const struct level level = driver_status(s->driver).level;
 
     if (wanted < RPC_PROTO || wanted > RPC_PROTO_MAX) {
-        rpc_error(out, msgid, ERR_BAD_PROTOCOL, "this server speaks the protocols 1 and 2");
+        rpc_error(out, msgid, ERR_BAD_PROTOCOL,
+                  "this server supports protocol versions 1 and 2");
         return;
     }
     if (cluster->given && !bytes_equal(cluster->bytes, bytes_str(s->config->cluster))) {

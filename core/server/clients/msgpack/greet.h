@@ -8,8 +8,7 @@
 
 /* What a client is told that asks for something else first. */
 #define GREET_FIRST                                                                        \
-    "the first request of a connection must be hello: [0, 1, \"hello\", []]; the "         \
-    "protocol: "                                                                           \
+    "the first request of a connection must be hello: [0, 1, \"hello\", []]; see "         \
     "tidelockd --print-protocol"
 
 /* Answers, and marks the connection as greeted when the two sides fit. */

@@ -41,7 +41,7 @@ static int session_attach(struct rpc_values *v, struct job *j)
 
     if (secret.len != sizeof j->secret) {
         return requests_refuse(v, ERR_BAD_SECRET,
-                               "the secret is the 16 bytes that session.open gave");
+                               "secret must be the 16 bytes that session.open returned");
     }
     ask_attach(j, v->SESSION_ATTACH.id.number, secret);
     return 0;
@@ -52,7 +52,7 @@ static int session_ask(struct rpc_values *v, struct job *j)
 {
     const uint64_t id = v->SESSION_RENEW.id.number; /* all have it first */
 
-    if (id == 0) return requests_refuse(v, ERR_BAD_PARAMS, "session ids count from 1");
+    if (id == 0) return requests_refuse(v, ERR_BAD_PARAMS, "session ids start at 1");
     if (j->method == METHOD_SESSION_ATTACH) return session_attach(v, j);
     if (j->method == METHOD_SESSION_RENEW) {
         ask_renew(j, id);
@@ -69,8 +69,7 @@ static int session_ack_ask(struct requests *q, struct rpc_values *v, struct job 
                          .session = v->SESSION_ACK.id.number,
                          .target_seq = v->SESSION_ACK.through.number };
 
-    if (r.session == 0)
-        return requests_refuse(v, ERR_BAD_PARAMS, "session ids count from 1");
+    if (r.session == 0) return requests_refuse(v, ERR_BAD_PARAMS, "session ids start at 1");
     buf_clear(&q->args);
     for (uint32_t i = 0; i < except->size; i++)
         buf_put_u64(&q->args, except->ptr[i].via.u64);

@@ -29,7 +29,8 @@ int requests_call(struct requests *q, struct rpc_values *v, struct job *j)
     if (code != 0) return code;
     if (!split(name, &r.recipe, &r.function)) return refuse_name(v);
     if (r.timeout_ms > CALL_TIMEOUT_MAX_MS) {
-        return requests_refuse(v, ERR_BAD_OPTION, "timeout_ms is at most a day, 86400000");
+        return requests_refuse(v, ERR_BAD_OPTION,
+                               "timeout_ms must be at most 86400000 (one day)");
     }
     buf_clear(&q->args);
     pack_object(&q->args, v->CALL.args.any);
@@ -44,7 +45,7 @@ int requests_cancel(struct rpc_values *v, struct job *j)
                                .target_seq = v->CALL_CANCEL.seq.number };
 
     if (r.session == 0 || r.target_seq == 0) {
-        return requests_refuse(v, ERR_BAD_PARAMS, "session and seq count from 1");
+        return requests_refuse(v, ERR_BAD_PARAMS, "session and seq start at 1");
     }
     ask_write(j, &r);
     return 0;

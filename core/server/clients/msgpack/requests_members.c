@@ -36,7 +36,9 @@ static enum member_kind kind_of(const struct rpc_value *learner)
 static int read_number(struct rpc_values *v, const struct rpc_value *number,
                        struct member_ask *m)
 {
-    if (number->number > UINT32_MAX) return refuse(v, "number is that of a configuration");
+    if (number->number > UINT32_MAX) {
+        return refuse(v, "number must be a configuration number");
+    }
     m->number = (uint32_t) number->number;
     return 0;
 }
@@ -70,8 +72,7 @@ static int read_join(struct rpc_values *v, const struct job *j, struct member_as
     if (!conn_is_server(j->conn)) {
         return requests_refuse(
             v, ERR_NOT_PERMITTED,
-            "the servers of this cluster have certificates: start the one that "
-            "joins with the same tls");
+            "this cluster uses TLS: start the joining server with the same tls setting");
     }
     if (v->MEMBER_JOIN.incarnation.number == 0) {
         return refuse(v, "incarnation must not be 0");
@@ -131,7 +132,7 @@ int requests_member_list(struct rpc_values *v, struct job *j)
     j->express = true;
     j->class = any ? JOB_LOCAL : JOB_READ;
     if (any || !level->given || bytes_equal(level->bytes, BYTES_LIT("strong"))) return 0;
-    return requests_refuse(v, ERR_BAD_OPTION, "consistency is \"strong\" or \"any\"");
+    return requests_refuse(v, ERR_BAD_OPTION, "consistency must be \"strong\" or \"any\"");
 }
 
 int requests_member_change(struct rpc_values *v, struct job *j)
@@ -150,7 +151,7 @@ int requests_upgrade(struct rpc_values *v, struct job *j)
     const uint64_t number = v->UPGRADE.level.number;
     struct request r = { .kind = REQUEST_LEVEL, .level = { .number = (uint32_t) number } };
 
-    if (number == 0 || number > UINT32_MAX) return refuse(v, "level is 1 or above");
+    if (number == 0 || number > UINT32_MAX) return refuse(v, "level must be 1 or higher");
     r.level.founding = driver_founding(j->conn->service->driver);
     ask_write(j, &r);
     j->express = true;
@@ -162,7 +163,7 @@ int requests_transfer(struct rpc_values *v, struct job *j)
     const struct rpc_value *node = &v->TRANSFER.node;
 
     if (node->given && (node->number == 0 || node->number > NODES_MAX)) {
-        return refuse(v, "there is no such other server that votes");
+        return refuse(v, "the target must be another voting server");
     }
     j->class = JOB_LOCAL;
     j->kind = JOB_HANDS_OVER;

@@ -8,8 +8,8 @@ int requests_consistency(struct rpc_values *v, const struct rpc_value *level, st
     bool any = bytes_equal(level->bytes, BYTES_LIT("any"));
     if (!any && !bytes_equal(level->bytes, BYTES_LIT("strong"))) {
         return requests_refuse(v, ERR_BAD_OPTION,
-                               "consistency is \"strong\" or \"any\"; of reads also "
-                               "\"session\" and \"bounded\"");
+                               "consistency must be \"strong\" or \"any\"; reads also "
+                               "accept \"session\" and \"bounded\"");
     }
     if (any) j->class = JOB_LOCAL;
     return 0;
@@ -25,8 +25,8 @@ int requests_level(struct rpc_values *v, const struct rpc_read_options *o, struc
     if (at_least->given != session || lag->given != bounded ||
         (bounded && lag->number == 0)) {
         return requests_refuse(v, ERR_BAD_OPTION,
-                               "session goes with at_least, a zxid, and bounded with "
-                               "max_lag_ms, from 1 on");
+                               "consistency \"session\" requires at_least (a zxid), and "
+                               "\"bounded\" requires max_lag_ms (1 or more)");
     }
     if (!session && !bounded) return requests_consistency(v, &o->consistency, j);
     j->class = JOB_READ;

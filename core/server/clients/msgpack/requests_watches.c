@@ -6,13 +6,13 @@
 /* Why these do not go together; NULL: they do. */
 static const char *misfit(const struct watch_args *a)
 {
-    if (!a->data && !a->children) return "a watch is of data, of children, or of both";
+    if (!a->data && !a->children) return "a watch must include data, children or both";
     if (a->recursive && a->children) {
-        return "a recursive watch tells of the children as nodes: leave children out";
+        return "a recursive watch already reports each child as a node: omit children";
     }
-    if (a->recursive && !a->data) return "a recursive watch is of data";
+    if (a->recursive && !a->data) return "a recursive watch must include data";
     if (a->snapshot && (a->children || a->once || a->resumes)) {
-        return "a snapshot goes not with children, once or since";
+        return "snapshot cannot be combined with children, once or since";
     }
     return NULL;
 }
@@ -36,8 +36,7 @@ int requests_watch(struct rpc_values *v, struct job *j)
     if (code != 0) return code;
     if (why != NULL) return requests_refuse(v, ERR_BAD_OPTION, why);
     if (since->given && j->class == JOB_LOCAL) {
-        return requests_refuse(v, ERR_BAD_OPTION,
-                               "since goes with consistency \"strong\" only");
+        return requests_refuse(v, ERR_BAD_OPTION, "since requires consistency \"strong\"");
     }
     ask_watch(j, JOB_WATCHES, &args);
     return 0;
@@ -80,7 +79,8 @@ static const char *options_read(const msgpack_object *map, struct watch_args *a)
         *flags[i].flag = flag->via.boolean;
     }
     if (map != NULL && known != map->via.map.size) {
-        return "a watch takes data, children, recursive, once, value, each true or false";
+        return "the watch options data, children, recursive, once and value must be true "
+               "or false";
     }
     return misfit(a);
 }
@@ -98,7 +98,8 @@ int requests_watch_many(struct rpc_values *v, struct job *j)
 
     j->class = JOB_READ;
     if (list->size == 0 || list->size > WATCH_MANY_MAX) {
-        snprintf(v->why, sizeof v->why, "one request arms 1 to %u watches", WATCH_MANY_MAX);
+        snprintf(v->why, sizeof v->why, "one request must set 1 to %u watches",
+                 WATCH_MANY_MAX);
         return list->size == 0 ? ERR_BAD_PARAMS : ERR_TOO_LARGE;
     }
     for (uint32_t i = 0; i < list->size; i++) {

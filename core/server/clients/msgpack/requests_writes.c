@@ -11,11 +11,12 @@ static int read_session(struct rpc_values *v, const struct rpc_write_options *o,
     const struct rpc_value *session = &o->session, *seq = &o->seq, *ack = &o->ack;
 
     if (session->given != seq->given || (ack->given && !session->given)) {
-        return requests_refuse(v, ERR_BAD_OPTION,
-                               "session and seq are given together, ack only with them");
+        return requests_refuse(
+            v, ERR_BAD_OPTION,
+            "session and seq must be given together, and ack requires both");
     }
     if (session->given && (session->number == 0 || seq->number == 0)) {
-        return requests_refuse(v, ERR_BAD_OPTION, "session and seq count from 1");
+        return requests_refuse(v, ERR_BAD_OPTION, "session and seq start at 1");
     }
     r->session = session->number;
     r->seq = seq->number;
@@ -73,7 +74,7 @@ static int read_guards(struct requests *q, struct rpc_values *v,
     j->guards = r->wants_count;
     return sound ? 0
                  : requests_refuse(v, ERR_BAD_OPTION,
-                                   "guard is [path, token] or a list of these");
+                                   "guard must be [path, token] or a list of such pairs");
 }
 
 int write_begin(struct requests *q, struct rpc_values *v, const struct rpc_write_options *o,
@@ -99,7 +100,7 @@ int write_end(struct requests *q, struct rpc_values *v, struct request *r, struc
 {
     if (j->abandons) abandon(q, r, j);
     if (r->wants_count > MULTI_OPS_MAX)
-        return requests_refuse(v, ERR_TOO_LARGE, "too many ops");
+        return requests_refuse(v, ERR_TOO_LARGE, "too many operations");
     r->wants = buf_bytes(&q->wants);
     ask_write(j, r);
     return 0;
@@ -149,7 +150,7 @@ int requests_create(struct requests *q, struct rpc_values *v, struct job *j)
 static int version_refuse(struct rpc_values *v)
 {
     return requests_refuse(v, ERR_BAD_OPTION,
-                           "a version is a number of 32 bits, -1 for any");
+                           "version must be a 32-bit integer, or -1 for any version");
 }
 
 int requests_set(struct requests *q, struct rpc_values *v, struct job *j)

@@ -14,18 +14,19 @@ static int read_text(struct rpc_values *v, const struct job *j, struct bytes pat
 {
     if (!access_name_fits(v->USER_ALLOW.name.bytes)) {
         return requests_refuse(v, ERR_BAD_PARAMS,
-                               "a user's name is 1 to 64 letters, digits, _ and -");
+                               "a user name must be 1 to 64 letters, digits, _ and -");
     }
     if (memchr(v->USER_ALLOW.rule.bytes.ptr, '\n', v->USER_ALLOW.rule.bytes.len) != NULL) {
-        return requests_refuse(v, ERR_BAD_PARAMS, "a rule is one line");
+        return requests_refuse(v, ERR_BAD_PARAMS, "a rule must be a single line");
     }
     /* Who may not read them is told the same, whether there is such a user or not. */
     if (!right_ask(conn_asks(j->conn), RIGHT_ADMIN, path)) {
-        return requests_refuse(v, ERR_NOT_PERMITTED, "rules are changed by administrators");
+        return requests_refuse(v, ERR_NOT_PERMITTED,
+                               "only administrators can change rules");
     }
     if (node_read(driver_view(j->conn->service->driver), path, n)) return 0;
     return requests_refuse(v, ERR_NO_NODE,
-                           "there is no such user: `tidelock user add` makes one");
+                           "there is no such user: create it with `tidelock user add`");
 }
 
 int rules_request(struct requests *q, struct rpc_values *v, struct job *j)
@@ -42,7 +43,7 @@ int rules_request(struct requests *q, struct rpc_values *v, struct job *j)
     if (code == 0 &&
         !rules_edit(n.data, buf_bytes(&line), v->USER_ALLOW.remove.number != 0, &text)) {
         code = requests_refuse(v, ERR_NO_NODE,
-                               "this user has no such rule: `tidelock user list` has them");
+                               "this user has no such rule: see `tidelock user list`");
     }
     if (code == 0) code = write_begin(q, v, &v->USER_ALLOW.write, &r, j);
     if (code == 0) {
@@ -99,13 +100,12 @@ int rules_answer(struct buf *out, const struct job *j)
 
     if (!bytes_equal(name, bytes_str(j->conn->who.name)) && !conn_administers(j->conn)) {
         return refuse(out, j, ERR_NOT_PERMITTED,
-                      "what others may is for administrators to ask");
+                      "only administrators can check the permissions of other users");
     }
     if (path_check(path) != 0) return refuse(out, j, ERR_BAD_PATH, path_mistake(path));
     if (!is_known(q, word)) {
-        return refuse(
-            out, j, ERR_BAD_PARAMS,
-            "that is neither a right (read, create, write, delete, admin) nor a recipe");
+        return refuse(out, j, ERR_BAD_PARAMS,
+                      "not a permission (read, create, write, delete, admin) or a recipe");
     }
     rights_explain(&q->rights, name, word, path, &verdict);
     rpc_response_begin(out, j->id);

@@ -14,7 +14,7 @@
 
 /* --- add and remove --- */
 
-static const char name_is[] = "a user's name is 1 to 64 letters, digits, _ and -";
+static const char name_is[] = "a user name must be 1 to 64 letters, digits, _ and -";
 
 static int add(struct rpc_values *v, struct job *j, struct user_ask *u,
                uint8_t hash[SEAL_DIGEST_BYTES])
@@ -27,13 +27,12 @@ static int add(struct rpc_values *v, struct job *j, struct user_ask *u,
                             .ttl_ms = v->USER_ADD.ttl_ms.number };
     if (note->given) u->note = note->bytes;
     if (u->note.len > KEY_NOTE_MAX) {
-        return requests_refuse(v, ERR_BAD_OPTION, "a note has 256 bytes at most");
+        return requests_refuse(v, ERR_BAD_OPTION, "note must be at most 256 bytes");
     }
     if (cert->given && (cert->bytes.len == 0 || cert->bytes.len > KEY_CERT_MAX)) {
         return requests_refuse(
             v, ERR_BAD_OPTION,
-            "cert is a URI or DNS name that the certificate has, of at most "
-            "512 bytes");
+            "cert must be a URI or DNS name from the certificate, at most 512 bytes long");
     }
     if (cert->given) {
         u->cert = cert->bytes;
@@ -53,14 +52,15 @@ static int check(struct rpc_values *v, const struct request *r)
 
     if (!access_name_fits(r->user.name)) return requests_refuse(v, ERR_BAD_PARAMS, name_is);
     if ((r->session == 0) != (r->seq == 0)) {
-        return requests_refuse(v, ERR_BAD_OPTION, "session and seq go together");
+        return requests_refuse(v, ERR_BAD_OPTION, "session and seq must be given together");
     }
     request_encode(&bytes, r);
     const int code = request_decode(buf_bytes(&bytes), &again);
 
     buf_fini(&bytes);
     if (code == 0) return 0;
-    return requests_refuse(v, ERR_BAD_OPTION, "note and cert are one line of text each");
+    return requests_refuse(v, ERR_BAD_OPTION,
+                           "note and cert must each be a single line of text");
 }
 
 int users_request(struct rpc_values *v, struct job *j)

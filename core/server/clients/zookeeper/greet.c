@@ -37,8 +37,8 @@ static bool is_too_plain(const struct conn *c)
     if (all->refused_ms == 0 || now_ms - all->refused_ms >= REFUSED_LINE_MS) {
         all->refused_ms = now_ms;
         log_line(LOG_WARN, "clients",
-                 "msg=\"a ZooKeeper client without TLS was refused: give it TLS, or this "
-                 "server access = watch\"");
+                 "msg=\"a ZooKeeper client without TLS was refused: enable TLS in the "
+                 "client, or set access = permissive\"");
     }
     return true;
 }

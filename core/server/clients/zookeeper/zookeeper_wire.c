@@ -184,7 +184,7 @@ static void moved(struct conn *c, uint64_t session)
 const struct client_wire ZOOKEEPER_WIRE = {
     .name = "zookeeper",
     .in_order = true,
-    .greet_first = "no connect request came",
+    .greet_first = "no connect request was received",
     .conn_bytes = sizeof(struct zk_conn),
     .service_bytes = sizeof(struct zk_all),
     .open = open_all,
