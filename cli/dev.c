@@ -257,20 +257,54 @@ static bool has_flag(const char *name)
     return false;
 }
 
-/* Makes the keys of --secure in the cluster's directory. */
-static int secure(const struct options *o)
-{
-    char flag[PATH_MAX + 32];
+enum { TLS_FLAG_BYTES = PATH_MAX + 32 };
 
-    if (!options_given(o, FLAG_SECURE)) return 0;
-    snprintf(flag, sizeof flag, "--tls=%s/" CERT_SERVER, state.dir);
+static void secure_tls_flag(char flag[TLS_FLAG_BYTES])
+{
+    snprintf(flag, TLS_FLAG_BYTES, "--tls=%s/" CERT_SERVER, state.dir);
+}
+
+static int add_secure_flags(const struct options *o)
+{
+    char flag[TLS_FLAG_BYTES];
+
+    secure_tls_flag(flag);
     if (state.flags_count + 2 > DEV_FLAGS_MAX || strlen(flag) >= DEV_FLAG_BYTES_MAX) {
         return report_usage(
             o->command, "there are too many flags after --, or the --dir path is too long");
     }
     if (!has_flag("--access")) strcpy(state.flags[state.flags_count++], "--access=closed");
     strcpy(state.flags[state.flags_count++], flag);
-    return cert_make(o, state.dir, "dev");
+    return 0;
+}
+
+/* Makes the keys of --secure in the cluster's directory. */
+static int secure(const struct options *o)
+{
+    if (!options_given(o, FLAG_SECURE)) return 0;
+    const int status = add_secure_flags(o);
+
+    return status != 0 ? status : cert_make(o, state.dir, "dev");
+}
+
+/* New server flags replace the saved ones, except those that --secure added. */
+static int replace_flags(const struct options *o)
+{
+    char flag[TLS_FLAG_BYTES];
+
+    secure_tls_flag(flag);
+    const bool was_secure = has_flag(flag);
+
+    if (options_given(o, FLAG_SECURE) && !was_secure) {
+        return report_usage(o->command,
+                            "the cluster in %s was created without --secure; choose another --dir",
+                            dir_of(o));
+    }
+    if (o->rest[0] == NULL) return 0;
+    state.flags_count = 0;
+    const int status = take_flags(o);
+
+    return status == 0 && was_secure && !has_flag("--tls") ? add_secure_flags(o) : status;
 }
 
 /* The user of a cluster that was started with --secure: by the way that root has. */
@@ -359,8 +393,7 @@ static int revive_cluster(const struct options *o)
             "another --dir",
             dir_of(o), state.nodes_count);
     }
-    if (o->rest[0] != NULL) state.flags_count = 0;
-    return take_flags(o);
+    return replace_flags(o);
 }
 
 static int start_all(const struct options *o)

@@ -177,6 +177,10 @@ static void client_end(tl_client *c, bool closes_session)
         return;
     }
     client_lock(c);
+    if (c->ending) { /* from a callback that closing the client has caused */
+        client_unlock(c);
+        return;
+    }
     if (c->in_turn) {
         c->end_wanted = true;
         c->close_wanted = closes_session;
@@ -184,6 +188,7 @@ static void client_end(tl_client *c, bool closes_session)
         client_unlock(c);
         return;
     }
+    c->ending = true;
     if (closes_session && c->has_session) session_close(c);
     c->stopping = true;
     turn_wake(c);

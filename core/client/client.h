@@ -64,6 +64,7 @@ struct tl_client {
     bool in_turn;           /* callbacks may be running: the holder of the lock is in one */
     bool stopping;          /* no more turns */
     bool freeing;           /* nothing can be started any more */
+    bool ending;            /* tl_close() or tl_abandon() is running */
     bool end_wanted;        /* a callback closed or abandoned it: at the end of the turn */
     bool close_wanted;      /* closed, then */
     tl_session_state told;

@@ -127,7 +127,7 @@ def follow_each_other(grant: str) -> None:
         wait_for(current.is_up, "holder %s is at work" % current.name, 60)
         how = ENDS[number % len(ENDS)]
         if current.kind == "root" and how in ("lost", "holder standby"):
-            how = "term"  # nobody is left who could keep its session: docs/clients/jobs-under-a-lock.md
+            how = "term"  # no process is left that could keep its session
         if how == "lost":
             current.end(how)  # one that waits would lose its session, too
             following = holder(number + 1)

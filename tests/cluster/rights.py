@@ -93,7 +93,7 @@ def no_method_does_anything_without_its_right() -> None:
     tried = 0
     with user("eve", "") as eve:
         for method, wants in needs().items():
-            if wants in ("nothing", "an authenticated user, with any permissions") or method in OTHERS:
+            if wants == "nothing" or "with any permissions" in wants or method in OTHERS:
                 continue
             assert method in CALLS, "say here how %s is asked" % method
             for args, options in CALLS[method]:

@@ -101,10 +101,28 @@ static void a_loss_before_the_watch_is_reported(void)
     end();
 }
 
+static void close_holder(void *ctx, int code)
+{
+    on_end(ctx, code);
+    tl_close(holder);
+}
+
+static void a_callback_may_close_the_client_that_is_being_closed(void)
+{
+    struct watched w = { 0 };
+
+    begin();
+    IS(tl_lock_acquire(holder, "/a", 0, &w.lock), TL_OK);
+    IS(tl_lock_watch(holder, &w.lock, close_holder, &w, &w.watcher), TL_OK);
+    end();
+    IS(w.calls, 1);
+}
+
 int main(void)
 {
     TEST(a_deleted_lock_is_reported_once_and_other_locks_stay_held);
     TEST(a_reentrant_lock_ends_with_its_last_release);
     TEST(a_loss_before_the_watch_is_reported);
+    TEST(a_callback_may_close_the_client_that_is_being_closed);
     return tap_done();
 }

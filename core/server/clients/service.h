@@ -145,8 +145,8 @@ struct service {
     uint32_t entrances_count; /* open */
     uv_timer_t sweep;
     uint64_t quarantine_log_ms; /* no rejection of a quarantined request is logged before */
-    bool names_travel;     /* with requests: named.h */
-    uint64_t keys_changed; /* the zxid at which keys were made or deleted last */
+    bool names_travel;          /* with requests: named.h */
+    uint64_t keys_changed;      /* the zxid at which keys were made or deleted last */
     struct refusals refusals;
     struct user_shares user_shares;
     struct user_loads loads;
