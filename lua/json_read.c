@@ -144,7 +144,8 @@ static void push_object(struct json_reader *r)
     lua_pushnil(r->L);
     table = lua_gettop(r->L);
     for (;; r->at++) {
-        if (skip_blank(r) != '"') json_refuse(r, "expected a key in double quotes");
+        if (skip_blank(r) != '"')
+            json_refuse(r, "expected the name of a member, in double quotes");
         names[count] = json_push_string(r);
         take(r, ':', "expected : after a key");
         push_value(r);

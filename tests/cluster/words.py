@@ -140,7 +140,8 @@ def a_list_of_servers_may_end_as_files_do() -> None:
                     '"%s"' % cluster.servers, cluster.servers + ";127.0.0.1:1",
                     "\n%s\r\n127.0.0.1:1\r\n" % cluster.servers):
         same(cli("stat", "/", servers=servers)[0], 0, repr(servers))
-    for servers, part in ((host + ":" + port + "x\n", "'127.0.0.1:%sx' is not a valid server address" % port),
+    for servers, part in ((host + ":" + port + "x\n",
+                           "'127.0.0.1:%sx' is not a valid server address" % port),
                           ("::1:7400", "[::1]:7400"), ("a\tb:x", "'b:x'"),
                           ("a\x1b:1", "'a\\x1b:1'"), ("http://" + cluster.servers, "://")):
         status, _, err = cli("stat", "/", servers=servers)
