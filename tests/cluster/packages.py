@@ -240,7 +240,7 @@ def purged_they_leave_the_data_and_say_so() -> None:
     os.makedirs(inside("var/lib/tidelock/log"))
     dpkg("--remove", *NAMES)
     said = dpkg("--purge", *NAMES)
-    assert "/var/lib/tidelock is left" in said, said
+    assert "/var/lib/tidelock was not deleted" in said, said
     same(os.path.isdir(inside("var/lib/tidelock/log")), True, "the data is there")
     same(files("usr") + files("lib"), [], "files that are left")
     same([f for f in files("etc") if "tidelock" in f[len(root):]], [], "settings that are left")
