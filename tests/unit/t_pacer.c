@@ -105,7 +105,7 @@ static uint32_t round_trips_until_idle(uint64_t ms)
 static void probe(uint64_t ms)
 {
     pacer_probe(&pacer, now_ms, &wire);
-    round_trip(ms);
+    round_trips_until_idle(ms);
 }
 
 static void a_heartbeat_overtakes_values_and_values_keep_their_order(void)
@@ -192,6 +192,17 @@ static void one_slow_probe_does_not_raise_the_round_trip(void)
     IS(pacer_delay(&pacer, now_ms).rtt_ms, 5);
 }
 
+static void probes_that_wait_out_outages_leave_the_round_trip_unchanged(void)
+{
+    begin();
+    for (int outage = 0; outage < 3; outage++) {
+        pacer_probe(&pacer, now_ms, &wire);
+        round_trip(3000);
+        round_trips_until_idle(2);
+        IS(pacer_delay(&pacer, now_ms).rtt_ms, 2);
+    }
+}
+
 static void a_full_queue_drops_whole_frames(void)
 {
     enum { FITTING = PACER_QUEUE_BYTES_MAX / BATCH_BYTES_MAX + 1 };
@@ -245,6 +256,7 @@ int main(void)
     TEST(the_window_closes_when_the_link_slows_down);
     TEST(the_backlog_lasts_until_the_receiver_had_time_to_respond);
     TEST(one_slow_probe_does_not_raise_the_round_trip);
+    TEST(probes_that_wait_out_outages_leave_the_round_trip_unchanged);
     TEST(a_full_queue_drops_whole_frames);
     TEST(a_receipt_for_unsent_or_confirmed_bytes_is_rejected);
     TEST(malformed_pieces_are_rejected);

@@ -66,25 +66,30 @@ static uint64_t window_bytes(const struct pacer *p)
     return lesser(greater(least, p->window_bytes), PACER_WINDOW_BYTES_MAX);
 }
 
+static uint64_t target_ms(const struct pacer *p)
+{
+    return 2 * (uint64_t) p->rtt_ms + PACER_QUEUE_MS;
+}
+
 /* A sender that had little in flight has not shown that the window is too large. */
 static void adapt_window(struct pacer *p, uint64_t took_ms)
 {
-    const uint64_t target_ms = 2 * (uint64_t) p->rtt_ms + PACER_QUEUE_MS;
+    const uint64_t goal_ms = target_ms(p);
     const uint64_t bytes =
-        p->timed.unconfirmed_bytes * target_ms / greater(took_ms, target_ms / 2);
+        p->timed.unconfirmed_bytes * goal_ms / greater(took_ms, goal_ms / 2);
 
-    p->window_bytes = took_ms > target_ms ? bytes : greater(p->window_bytes, bytes);
+    p->window_bytes = took_ms > goal_ms ? bytes : greater(p->window_bytes, bytes);
 }
 
-/* Any piece can lower the estimate. Only two probes in a row can raise it, which ignores a
- * single pause of either server. */
+/* Any piece can lower the estimate. Only two probes with no faster piece between them can
+ * raise it, which ignores a single pause of either server. */
 static void adapt_rtt(struct pacer *p, uint64_t took_ms)
 {
     const uint32_t sample_ms = (uint32_t) lesser(took_ms, PACER_RTT_MS_MAX);
 
     if (!p->has_rtt) p->rtt_ms = p->probe_ms = sample_ms;
     p->rtt_ms = (uint32_t) lesser(sample_ms, p->timed.is_probe ? p->probe_ms : p->rtt_ms);
-    if (p->timed.is_probe) p->probe_ms = sample_ms;
+    if (p->timed.is_probe || sample_ms < p->probe_ms) p->probe_ms = sample_ms;
     p->has_rtt = true;
 }
 
@@ -258,16 +263,23 @@ bool pacer_take_receipt(struct pacer *p, uint64_t now_ms, uint64_t position,
                         struct buf *out)
 {
     const uint64_t requested = p->requested;
+    bool is_doubtful = false;
 
     if (position <= p->confirmed || position > requested) return false;
     p->confirmed = position;
     if (p->timed.position != 0 && position >= p->timed.position) {
-        adapt_rtt(p, now_ms - p->timed.sent_ms);
-        if (!p->timed.is_probe) adapt_window(p, now_ms - p->timed.sent_ms);
+        const uint64_t took_ms = now_ms - p->timed.sent_ms;
+
+        is_doubtful = p->timed.is_probe && took_ms > target_ms(p);
+        adapt_rtt(p, took_ms);
+        if (!p->timed.is_probe) adapt_window(p, took_ms);
         p->timed.position = 0;
     }
     transfers_confirm(p, now_ms);
     (void) transfers_settle(p, now_ms);
+    /* A slow probe may have measured an outage. Measure again at once, or the timeouts that
+     * derive from the estimate would be seconds too long in the next outage. */
+    if (is_doubtful) write_piece(p, PIECE_MARK, (struct bytes){ 0 }, out);
     write_queue(p, out);
     time_newest_piece(p, now_ms, requested);
     return true;
