@@ -29,7 +29,7 @@ end
 
 -- Outside a coroutine nothing waits.
 same(select(2, pcall(c.get, c, "/")):match("call it from a coroutine"), "call it from a coroutine")
-same(select(2, pcall(c.tree, c, "/")):match("tree waits"), "tree waits")
+same(select(2, pcall(c.tree, c, "/")):match("tree blocks"), "tree blocks")
 
 local seen = {}
 start(function()
