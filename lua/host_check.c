@@ -180,7 +180,7 @@ static void put_binding(lua_State *L, struct buf *out)
     b.validates = b.function.ptr != NULL;
     if (b.validates == (react.ptr != NULL)) {
         fault_raise(L, ERR_SCRIPT_FAILED,
-                    "on: exactly one of validate and react must name a function");
+                    "on: set exactly one of `validate` and `react` to a function name");
     }
     if (!b.validates) b.function = react;
     if (lua_getfield(L, -1, "path") != LUA_TSTRING) {

@@ -101,7 +101,7 @@ static int judge_chain(struct log_walk *w, uint64_t generation, const struct log
         }
     } else if (h->sum_before != before->sum) {
         return damaged(w, generation, 40,
-                       "a segment that continues from a different group");
+                       "a segment whose checksum does not follow from the previous one");
     }
     note_lost(w, h->group_first);
     return 0;

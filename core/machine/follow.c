@@ -77,7 +77,8 @@ static void run_apart(struct chain *c, const struct binding *b,
     struct tx inside;
 
     if (tx_ops_left(&c->tx) == 0) {
-        undone(c->events.r, b, "earlier triggers used all operations of the transaction");
+        undone(c->events.r, b,
+               "earlier triggers reached the limit on operations per transaction");
         return;
     }
     tx_begin_inside(&inside, &c->tx);

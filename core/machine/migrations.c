@@ -300,7 +300,8 @@ static int slice_end(struct resolver *r, struct bytes name, struct migration_sta
     if (code == 0 && reached) code = version_put(r, name, version);
     if (code == 0) code = state_put(r, name, s);
     if (code == 0 && !txn_fits(r, 0))
-        code = refuse(r, ERR_TOO_LARGE, "the migration writes too much in one slice");
+        code = refuse(r, ERR_TOO_LARGE,
+                      "one migration step writes too much: process fewer nodes per step");
     buf_fini(&kept);
     buf_fini(&path);
     return code;

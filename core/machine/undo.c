@@ -48,8 +48,8 @@ int changes_keep(struct resolver *r, struct buf *kept)
     return kept->len <= REQUEST_BYTES_MAX - 1024
                ? 0
                : refuse(r, ERR_TOO_LARGE,
-                        "the migration replaces more than 1 MiB in one slice: return a "
-                        "resume position earlier");
+                        "one migration step overwrites more than 1 MiB: process fewer "
+                        "nodes per step");
 }
 
 static void undo(struct resolver *r, enum op_kind kind, struct bytes path,

@@ -276,7 +276,8 @@ enum method_needs {
       "Creates a key for a user, and creates the user if needed. The key is returned once and " \
       "never stored; repeating the request with the same seq returns a new key with the same " \
       "number. The result also has the cluster's name and, in `ca`, its CA certificate in PEM. " \
-      "With `cert`, a URI or DNS name in the user's certificates replaces the key. `admin` " \
+      "To authenticate the user by certificate instead of by key, set `cert` to a URI or DNS " \
+      "name in that certificate. `admin` " \
       "grants every permission. The key expires after `ttl_ms`.") \
     M(USER_REMOVE, "user.remove", ADMIN, V(name, s), V(session, u) V(seq, u) V(ack, u) V(key, u), \
       "{zxid}", \

@@ -286,7 +286,7 @@ static void put_method(struct buf *out, enum method method)
     put_values(out, "\nOptions:\n\n", spec, spec->arguments_count, spec->count);
     buf_put_text(out, "\nResult: `");
     buf_put_text(out, texts[method].result);
-    buf_put_text(out, "`\n\nWith access control, it requires ");
+    buf_put_text(out, "`\n\nIf access control is enabled, this method requires ");
     buf_put_text(out, rpc_needs_text(spec->needs));
     buf_put_text(out, ".\n");
 }

@@ -76,7 +76,7 @@ static bool iterator_key(const struct rocks *r, struct bytes *key)
     if (!rocksdb_iter_valid(r->iterator)) {
         char *error = NULL;
         rocksdb_iter_get_error(r->iterator, &error);
-        rocks_stop_if_failed(r->dir_fd, "the state could not be listed", error);
+        rocks_stop_if_failed(r->dir_fd, "cannot iterate over the state database", error);
         return false;
     }
     key->ptr = (const uint8_t *) rocksdb_iter_key(r->iterator, &key->len);

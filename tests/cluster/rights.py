@@ -44,7 +44,7 @@ def needs() -> Dict[str, str]:
     """Of each method, as the server prints it."""
     text = subprocess.run([TIDELOCKD, "--print-protocol"], check=True,
                           stdout=subprocess.PIPE).stdout.decode()
-    found = re.findall(r"\n### ([a-z_.]+)\n.*?With access control, it requires ([^\n]*)\.\n",
+    found = re.findall(r"\n### ([a-z_.]+)\n.*?, this method requires ([^\n]*)\.\n",
                        text, re.S)
     return dict(found)
 
