@@ -166,7 +166,7 @@ static void what_an_editor_made_of_a_file_is_named(void)
     refused_since(BYTES_LIT("\xfe\xff\0{\0}"), "UTF-16");
     refused_since(BYTES_LIT("{\0}\0"), "UTF-16");
     refused_since(BYTES_LIT("{\"a\":\"caf\xe9\"}"), "not UTF-8");
-    refused_since(BYTES_LIT(" \r\n"), "nothing in it");
+    refused_since(BYTES_LIT(" \r\n"), "is empty");
 }
 
 static void bytes_that_are_no_text_are_printed_as_base64(void)

@@ -38,9 +38,9 @@ static void words_are_cut_as_in_other_shells(void)
 
 static void a_line_that_is_not_finished_is_told(void)
 {
-    STR(read_line("get '/a b"), "get|/a b ! a ' is not closed");
-    STR(read_line("get \"/a"), "get|/a ! a \" is not closed");
-    STR(read_line("get /a\\"), "get|/a ! nothing follows the backslash at its end");
+    STR(read_line("get '/a b"), "get|/a b ! a single quote is not closed");
+    STR(read_line("get \"/a"), "get|/a ! a double quote is not closed");
+    STR(read_line("get /a\\"), "get|/a ! it ends with a backslash");
 }
 
 static void it_is_known_whether_the_last_word_goes_on(void)
