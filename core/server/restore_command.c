@@ -126,7 +126,7 @@ static int run(const struct restore_ask *flags)
     ask.progress = tell;
     ask.ctx = &telling;
     const int code = restore_run(&ask, &say, why);
-    fwrite(say.ptr, 1, say.len, stdout);
+    if (say.len > 0) fwrite(say.ptr, 1, say.len, stdout);
     buf_fini(&say);
     if (code == 0) return EXIT_SUCCESS;
     fprintf(stderr, "tidelockd: restore: %s: %s\n", error_name(code), why);
