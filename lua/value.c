@@ -1,7 +1,6 @@
 #include "lua/value.h"
 
 #include <lauxlib.h>
-#include <msgpack.h>
 
 #include "core/base/utf8.h"
 
@@ -65,35 +64,4 @@ void value_put_text(struct buf *out, struct bytes text, size_t len_max)
         }
         len_max -= step;
     }
-}
-
-static bool fits_depth(const msgpack_object *o, unsigned levels)
-{
-    const bool is_map = o->type == MSGPACK_OBJECT_MAP;
-
-    if (!is_map && o->type != MSGPACK_OBJECT_ARRAY) return true;
-    if (levels == 0) return false;
-    for (uint32_t i = 0; is_map && i < o->via.map.size; i++) {
-        const msgpack_object_kv *member = &o->via.map.ptr[i];
-
-        if (!fits_depth(&member->key, levels - 1) || !fits_depth(&member->val, levels - 1))
-            return false;
-    }
-    for (uint32_t i = 0; !is_map && i < o->via.array.size; i++) {
-        if (!fits_depth(&o->via.array.ptr[i], levels - 1)) return false;
-    }
-    return true;
-}
-
-bool value_fits_depth(struct bytes packed)
-{
-    msgpack_unpacked value;
-
-    msgpack_unpacked_init(&value);
-    const bool fits = msgpack_unpack_next(&value, (const char *) packed.ptr, packed.len, NULL) ==
-                          MSGPACK_UNPACK_SUCCESS &&
-                      fits_depth(&value.data, VALUE_DEPTH_MAX);
-
-    msgpack_unpacked_destroy(&value);
-    return fits;
 }

@@ -240,3 +240,48 @@ void value_push(lua_State *L, struct bytes msgpack)
     }
     if (d.known != NULL) known_fini(&known, L);
 }
+
+/* Reads the rest of a header. Returns how many bytes of content follow it. */
+static uint64_t content_len(struct value_decoder *d, uint8_t tag)
+{
+    if (tag >= 0xa0 && tag < 0xc0) return tag & 0x1fu;
+    if (tag >= 0xc4 && tag <= 0xc6) return read_be(d, 1u << (tag - 0xc4));
+    if (tag >= 0xc7 && tag <= 0xc9) return 1 + read_be(d, 1u << (tag - 0xc7));
+    if (tag == 0xca || tag == 0xcb) return 4u << (tag - 0xca);
+    if (tag >= 0xcc && tag <= 0xd3) return 1u << (tag - 0xcc) % 4;
+    if (tag >= 0xd4 && tag <= 0xd8) return 1 + (1u << (tag - 0xd4));
+    if (tag >= 0xd9 && tag <= 0xdb) return read_be(d, 1u << (tag - 0xd9));
+    return 0;
+}
+
+/* msgpack-c is not used here, because it allocates as much as a header announces. */
+static bool skip_value(struct value_decoder *d, unsigned levels)
+{
+    const uint8_t tag = read_u8(&d->in);
+    uint64_t count;
+
+    if (d->in.bad || tag == 0xc1) return false;
+    if (tag >= 0x80 && tag < 0xa0) {
+        count = (tag & 0x0fu) * (tag < 0x90 ? 2u : 1u);
+    } else if (tag >= 0xdc && tag < 0xe0) {
+        count = read_be(d, tag % 2 == 0 ? 2 : 4) * (tag >= 0xde ? 2u : 1u);
+    } else {
+        const uint64_t len = content_len(d, tag);
+
+        if (d->in.bad || len > reader_left(&d->in)) return false;
+        d->in.at += len;
+        return true;
+    }
+    if (d->in.bad || levels == 0) return false;
+    while (count-- > 0) {
+        if (!skip_value(d, levels - 1)) return false;
+    }
+    return true;
+}
+
+bool value_fits_depth(struct bytes packed)
+{
+    struct value_decoder d = { .in = reader_of(packed) };
+
+    return skip_value(&d, VALUE_DEPTH_MAX) && reader_done(&d.in);
+}

@@ -7,6 +7,7 @@
 #include "core/base/errors.h"
 #include "core/base/limits.h"
 #include "core/base/rng.h"
+#include "lua/value.h"
 #include "tests/lib/recipe_bench.h"
 #include "tests/lib/tap.h"
 
@@ -229,6 +230,22 @@ static void random_bytes_give_a_value_or_a_clear_error(void)
     bench_fini(&b);
 }
 
+static void the_depth_check_skips_every_type_and_rejects_incomplete_values(void)
+{
+    const struct bytes all = BYTES_LIT(
+        "\xdc\x00\x0d\x01\xff\xc0\xa1z\xc4\x01z\xc7\x01\x05z\xca....\xcb........\xcd.."
+        "\xd3........\xd5\x05..\xda\x00\x01z\x81\x01\xde\x00\x01\x02\x90");
+    uint8_t nested[VALUE_DEPTH_MAX + 1];
+
+    OK(value_fits_depth(all));
+    for (size_t len = 0; len < all.len; len++) OK(!value_fits_depth(bytes_of(all.ptr, len)));
+    OK(!value_fits_depth(BYTES_LIT("\xdd\xff\xff\xff\xff")));
+    memset(nested, 0x91, sizeof nested);
+    nested[VALUE_DEPTH_MAX] = 0x90;
+    OK(!value_fits_depth(bytes_of(nested, sizeof nested)));
+    OK(value_fits_depth(bytes_of(nested + 1, sizeof nested - 1)));
+}
+
 int main(void)
 {
     TEST(integers_keep_all_their_bits);
@@ -243,5 +260,6 @@ int main(void)
     TEST(a_result_is_bounded);
     TEST(colliding_integer_keys_do_not_stall);
     TEST(random_bytes_give_a_value_or_a_clear_error);
+    TEST(the_depth_check_skips_every_type_and_rejects_incomplete_values);
     return tap_done();
 }
