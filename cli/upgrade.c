@@ -263,7 +263,7 @@ int command_upgrade_finish(const struct options *o)
 
             snprintf(note, sizeof note, "the cluster was raised to level %u only",
                      level - 1);
-            report_note(o->command, note);
+            report_note(o->command, "%s", note);
         }
         return status;
     }
