@@ -377,7 +377,7 @@ bool trio_restart(struct trio *t, uint32_t id)
         .incarnation = n->incarnation,
         .io = { n, io_send, io_write, io_read_log, io_txn, io_answer, io_ready, io_more,
                 io_role, io_applied, io_recalled, io_attached, io_members, io_removed,
-                NULL, io_stop, NULL },
+                NULL, io_stop, NULL, NULL, NULL },
         .store = memory_store_hooks(&n->store),
         .scripts = &t->scripts,
         .applied = &n->applied,
