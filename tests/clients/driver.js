@@ -4,7 +4,7 @@
 'use strict'
 
 const readline = require('readline')
-const { Client, TidelockError, pack, unpack } = require('../../examples/clients/javascript/tidelock')
+const { Client, TidelockError, pack, unpack } = require('../../clients/javascript/tidelock')
 
 let client
 const grants = {}

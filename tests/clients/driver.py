@@ -10,7 +10,7 @@ import threading
 from typing import Any, Dict, List, Optional
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)),
-                                "../../examples/clients/python"))
+                                "../../clients/python"))
 from tidelock import (Client, Error, Grant, Watch, pack,  # type: ignore  # noqa: E402
                       unpack)
 

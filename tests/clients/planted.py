@@ -11,7 +11,7 @@ import tempfile
 from typing import List, NamedTuple
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-CLIENT = os.path.join(HERE, "../../examples/clients/python/tidelock.py")
+CLIENT = os.path.join(HERE, "../../clients/python/tidelock.py")
 
 
 class Fault(NamedTuple):

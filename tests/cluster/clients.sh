@@ -1,5 +1,5 @@
 #!/bin/sh
-# clients.sh -- the clients of examples/clients do what tests/clients/story.py says, all at the same
+# clients.sh -- the client libraries do what tests/clients/story.py says, all at the same
 # time, on one cluster whose leader is killed.
 set -eu
 cd "$(dirname "$0")/../.."
@@ -19,10 +19,10 @@ if ! missing go Go; then
     set -- "$@" "'$made/go-driver'"
 fi
 if ! missing javac Java; then
-    sources="examples/clients/java/Tidelock.java tests/clients/java/Driver.java"
+    sources="clients/java/Tidelock.java tests/clients/java/Driver.java"
     # shellcheck disable=SC2086  # two names
     if [ -z "$(find "$made/java" -name Driver.class -newer tests/clients/java/Driver.java \
-        -newer examples/clients/java/Tidelock.java)" ]; then
+        -newer clients/java/Tidelock.java)" ]; then
         javac -Xlint:all -Werror -d "$made/java" $sources
     fi
     set -- "$@" "java -XX:TieredStopAtLevel=1 -cp '$made/java' Driver"

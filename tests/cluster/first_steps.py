@@ -18,7 +18,7 @@ from tidelock import BIN, TIDELOCK, Cluster, begin, make_folder, rule, run, same
 
 ROOT = os.path.realpath(os.path.join(HERE, "../.."))
 BUILD = os.environ["TIDELOCK_BUILD"]
-CLIENTS = os.path.join(ROOT, "examples/clients")
+CLIENTS = os.path.join(ROOT, "clients")
 MSGPACK = "-lmsgpack-c" if subprocess.call(["pkg-config", "--exists", "msgpack-c"]) == 0 \
     else "-lmsgpackc"  # the library was renamed in version 6
 TOOLS = {"python": "python3", "js": "node", "go": "go", "java": "javac"}

@@ -91,7 +91,7 @@ def the_first_screen_goes_as_shown():
 @rule
 def the_python_of_the_readme():
     execute("python3", "-B", "-c", blocks("README.md", "python")[0],
-            env=dict(variables, PYTHONPATH=ROOT + "/examples/clients/python"))
+            env=dict(variables, PYTHONPATH=ROOT + "/clients/python"))
     same(execute("tidelock", "get", "/ledger"), "paid", "what it wrote")
 
 

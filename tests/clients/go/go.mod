@@ -4,4 +4,4 @@ go 1.19
 
 require example v0.0.0
 
-replace example => ../../../examples/clients/go
+replace example => ../../../clients/go
