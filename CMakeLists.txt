@@ -33,7 +33,9 @@ add_compile_definitions(_GNU_SOURCE)
 if(TIDELOCK_SANITIZE)
   add_compile_options(-fsanitize=address,undefined -fno-sanitize-recover=all
                       -fno-omit-frame-pointer)
-  add_link_options(-fsanitize=address,undefined)
+  # AddressSanitizer calls dlopen() from its own library, which ignores the program's RUNPATH.
+  # The older RPATH applies to every caller.
+  add_link_options(-fsanitize=address,undefined LINKER:--disable-new-dtags)
 endif()
 if(TIDELOCK_SMALL_LIMITS)
   add_compile_definitions(TIDELOCK_SMALL_LIMITS)

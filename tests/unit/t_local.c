@@ -211,30 +211,8 @@ static void nothing_is_left(void)
     IS(rooms(), 0);
 }
 
-#ifdef __SANITIZE_ADDRESS__
-/* Their dlopen() does not look where the program says: begin anew, with the build's folder.
- */
-static void find_library(char **argv)
+int main(void)
 {
-    char path[4096] = "";
-
-    if (getenv("LD_LIBRARY_PATH") != NULL) return;
-    OK(readlink("/proc/self/exe", path, sizeof path - 1) > 0);
-    for (int i = 0; i < 2; i++) *strrchr(path, '/') = '\0'; /* tests/t_local */
-    setenv("LD_LIBRARY_PATH", path, 1);
-    execv("/proc/self/exe", argv);
-}
-#else
-static void find_library(char **argv)
-{
-    (void) argv;
-}
-#endif
-
-int main(int argc, char **argv)
-{
-    (void) argc;
-    find_library(argv);
     OK(scratch_make(folder, sizeof folder, "t_local"));
     snprintf(in_folder, sizeof in_folder, "local:%s", folder);
     TEST(it_does_what_a_server_does);
