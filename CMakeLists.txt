@@ -51,7 +51,7 @@ list(FILTER TL_MSGPACK_INCLUDE_DIRS INCLUDE REGEX "^/")
 set_target_properties(PkgConfig::TL_MSGPACK PROPERTIES INTERFACE_INCLUDE_DIRECTORIES "${TL_MSGPACK_INCLUDE_DIRS}")
 
 # One library per layer. Its sources are the folder's; what it may link, and so include,
-# stands here and is checked for every #include by tests/unit/layers.sh.
+# stands here and is checked for every #include by tests/project/layers.sh.
 function(tidelock_layer name folder)
   file(GLOB sources CONFIGURE_DEPENDS ${folder}/*.c)
   add_library(tl_${name} STATIC ${sources})
@@ -76,7 +76,7 @@ set_target_properties(tl_base tl_rpc tl_client PROPERTIES INTERPROCEDURAL_OPTIMI
 foreach(layer base rpc client)
   target_compile_options(tl_${layer} PRIVATE -fno-lto)
 endforeach()
-include(cli/install/client.cmake)
+include(cli/packaging/client.cmake)
 if(NOT TIDELOCK_PROGRAMS)
   if(TIDELOCK_LUA_INCLUDE)
     include(lua/client/module.cmake)
@@ -89,11 +89,11 @@ pkg_check_modules(LUA REQUIRED IMPORTED_TARGET lua5.4)
 pkg_check_modules(OPENSSL REQUIRED IMPORTED_TARGET openssl>=3.0)
 find_library(ROCKSDB_LIB rocksdb REQUIRED)
 
-tidelock_layer(seal core/seal tl_base PkgConfig::OPENSSL Threads::Threads)
-# Programs that have it find it: core/client/secure.c asks for it by a weak symbol.
-target_link_options(tl_seal INTERFACE -Wl,-u,tl_seal_functions)
+tidelock_layer(tls core/tls tl_base PkgConfig::OPENSSL Threads::Threads)
+# Programs that have it find it: core/client/tls.c asks for it by a weak symbol.
+target_link_options(tl_tls INTERFACE -Wl,-u,tl_seal_functions)
 # The others load it, when TLS is asked for.
-add_library(tidelock-tls SHARED $<TARGET_OBJECTS:tl_seal> $<TARGET_OBJECTS:tl_base>)
+add_library(tidelock-tls SHARED $<TARGET_OBJECTS:tl_tls> $<TARGET_OBJECTS:tl_base>)
 target_link_libraries(tidelock-tls PRIVATE PkgConfig::OPENSSL PkgConfig::TL_XXHASH Threads::Threads)
 set_target_properties(tidelock-tls PROPERTIES VERSION ${PROJECT_VERSION} SOVERSION 0)
 
@@ -111,7 +111,7 @@ tidelock_layer(state core/state tl_kv ${ROCKSDB_LIB})
 tidelock_layer(lua lua tl_machine PkgConfig::LUA PkgConfig::TL_MSGPACK m)
 tidelock_layer(trial lua/trial tl_lua)
 tidelock_layer(jute core/jute tl_base)
-tidelock_layer(server core/server tl_replica tl_watch tl_log tl_state tl_client tl_seal tl_lua PkgConfig::UV)
+tidelock_layer(server core/server tl_replica tl_watch tl_log tl_state tl_client tl_tls tl_lua PkgConfig::UV)
 target_link_libraries(tl_server PUBLIC tl_jute)
 file(GLOB rooms CONFIGURE_DEPENDS core/server/*/*.c core/server/*/*/*.c) # a folder for each
 target_sources(tl_server PRIVATE ${rooms})
@@ -133,7 +133,7 @@ add_custom_command(
           RECIPES_SHIPPED ${recipes}
   DEPENDS ${recipes} recipes/embed.sh VERBATIM)
 target_sources(tl_lua PRIVATE ${CMAKE_BINARY_DIR}/recipes_shipped.c)
-# ... with the texts that clusters of the level before go on running: lua/shipped.h.
+# ... with the texts that clusters of the level before go on running: lua/host/shipped.h.
 file(GLOB recipes_before CONFIGURE_DEPENDS recipes/before/*.lua)
 add_custom_command(
   OUTPUT ${CMAKE_BINARY_DIR}/recipes_before.c
@@ -152,7 +152,7 @@ target_sources(tl_trial PRIVATE ${CMAKE_BINARY_DIR}/trial_shipped.c)
 
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 set(CMAKE_BUILD_RPATH ${CMAKE_BINARY_DIR}) # what is loaded by name is found there, too
-add_executable(tidelockd cli/tidelockd.c)
+add_executable(tidelockd cli/tidelockd/tidelockd.c)
 target_link_libraries(tidelockd tl_server)
 
 # A server within a program: what the client library loads for servers = "local:".
@@ -167,7 +167,7 @@ set_target_properties(tidelock-local PROPERTIES C_VISIBILITY_PRESET hidden
 file(GLOB cli_sources CONFIGURE_DEPENDS cli/*.c cli/bench/*.c)
 list(FILTER cli_sources EXCLUDE REGEX "(tidelockd|main)\\.c$")
 add_library(tl_cli STATIC ${cli_sources}) # all but main(), so that tests can link it
-target_link_libraries(tl_cli PUBLIC tl_client tl_seal tl_trial)
+target_link_libraries(tl_cli PUBLIC tl_client tl_tls tl_trial)
 target_link_libraries(tl_cli PUBLIC tl_jute)
 target_link_libraries(tl_cli PUBLIC tl_backup)
 add_executable(tidelock cli/main.c)
@@ -177,7 +177,7 @@ include(lua/client/module.cmake)
 include(cli/shell/shell.cmake)
 
 if(TIDELOCK_INSTALL)
-  include(cli/install/programs.cmake)
+  include(cli/packaging/programs.cmake)
 endif()
 if(NOT TIDELOCK_TESTS)
   return()
@@ -187,7 +187,7 @@ file(GLOB sim_sources CONFIGURE_DEPENDS tests/sim/*.c tests/sim/scenarios/*.c)
 add_executable(tidelock-sim ${sim_sources} tests/lib/memory_store.c tests/lib/cold_disk.c)
 # The service of the server is in it, without the server's driver and its peers, and with sockets
 # of the simulator in the place of libuv's: so of the archive only what is called.
-target_link_libraries(tidelock-sim $<TARGET_FILE:tl_server> tl_seal tl_replica tl_watch tl_log tl_lua
+target_link_libraries(tidelock-sim $<TARGET_FILE:tl_server> tl_tls tl_replica tl_watch tl_log tl_lua
                                    tl_rpc tl_client)
 target_link_libraries(tidelock-sim tl_backup)
 add_dependencies(tidelock-sim tl_server)

@@ -4,7 +4,7 @@
 ARG DEBIAN=bookworm
 FROM docker.io/library/debian:${DEBIAN}-slim AS build
 COPY . /source
-RUN apt-get update && cd /source && sh .ci/packages build package && sh cli/install/packages.sh /packages
+RUN apt-get update && cd /source && sh .ci/packages build package && sh cli/packaging/packages.sh /packages
 
 FROM docker.io/library/debian:${DEBIAN}-slim
 # The user has the same number in each image: volumes are owned by it.

@@ -3,7 +3,7 @@
 #ifndef CLI_COMMANDS_H
 #define CLI_COMMANDS_H
 
-#include "cli/options.h"
+#include "cli/common/options.h"
 
 int command_create(const struct options *o);
 int command_get(const struct options *o);

@@ -1,13 +1,13 @@
 /* main.c -- `tidelock`: the table of commands. Flags stand in options.h. */
 #include <signal.h>
 
-#include "cli/access.h"
+#include "cli/common/credentials.h"
 #include "cli/commands.h"
-#include "cli/interrupt.h"
-#include "cli/report.h"
-#include "cli/shell_commands.h"
-#include "cli/standard.h"
-#include "cli/title.h"
+#include "cli/common/interrupt.h"
+#include "cli/common/report.h"
+#include "cli/shell/shell_commands.h"
+#include "cli/common/std_fds.h"
+#include "cli/common/proctitle.h"
 
 /* clang-format off */
 #define WRITE_HELP                                                                          \

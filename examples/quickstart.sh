@@ -99,7 +99,7 @@ start_workers() {
 start_services() {
     leader_node=/service/leader
     start observer-c "$build/bin/example-watch" $leader_node
-    start observer-lua lua5.4 "$root/examples/watch.lua" $leader_node
+    start observer-lua lua5.4 "$root/examples/lua/watch.lua" $leader_node
     start observer-sh tidelock watch --value $leader_node
     for one in c lua sh; do await "observer $one" is_armed $one; done
     for language in c lua sh; do worker $language election $language; done
@@ -110,7 +110,7 @@ is_armed() { grep -q armed "$work/logs/observer-$1.out"; }
 
 start_publisher() {
     start watcher-c "$build/bin/example-config_watch" /config
-    start watcher-lua lua5.4 "$root/examples/config_watch.lua" /config
+    start watcher-lua lua5.4 "$root/examples/lua/config_watch.lua" /config
     start watcher-sh tidelock config watch /config
     start publisher sh "$quickstart/publisher.sh" /config "$work/lock"
     say "versions of a configuration are published, and watched by three others"

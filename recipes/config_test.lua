@@ -1,5 +1,5 @@
 -- config_test.lua -- groups and differences of config.lua. Its other rules are in
--- tests/unit/t_config_recipe.c.
+-- tests/unit/recipes/t_config_recipe.c.
 
 local function put(t, path, data)
   return t:call("config.put", { path = path, data = data }).version

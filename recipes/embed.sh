@@ -1,5 +1,5 @@
 #!/bin/sh
-# embed.sh OUT.c ARRAY FILE... -- writes sources, mostly of Lua, as ARRAY of lua/shipped.h.
+# embed.sh OUT.c ARRAY FILE... -- writes sources, mostly of Lua, as ARRAY of lua/host/shipped.h.
 # Needs nothing but a bare Debian: od and sed.
 set -eu
 out=$1
@@ -7,7 +7,7 @@ array=$2
 shift 2
 
 {
-    echo '#include "lua/shipped.h"'
+    echo '#include "lua/host/shipped.h"'
     for file in "$@"; do
         name=$(basename "${file%.*}")
         printf '\nstatic const unsigned char source_%s[] = {\n' "$name"

@@ -18,7 +18,7 @@ endforeach()
 add_dependencies(t_local tidelock-local)
 add_dependencies(t_lock_watch tidelock-local)
 # They run in the simulator's world.
-foreach(name t_second_wire t_zookeeper t_zookeeper_any t_zookeeper_rights
+foreach(name t_client_protocol t_zookeeper t_zookeeper_any t_zookeeper_acl
              t_zookeeper_details t_zookeeper_many t_zookeeper_storm)
   target_sources(${name} PRIVATE $<FILTER:$<TARGET_OBJECTS:tidelock-sim>,EXCLUDE,/main[.]c>)
 endforeach()
@@ -38,7 +38,7 @@ foreach(source ${scripts})
     ENVIRONMENT "TIDELOCK_BUILD=${CMAKE_BINARY_DIR}" RUN_SERIAL ON SKIP_RETURN_CODE 77)
 endforeach()
 
-# A disk that fails, for tests/cluster/disk.py; loaded into a server by LD_PRELOAD.
+# A disk that fails, for tests/cluster/storage/disk.py; loaded into a server by LD_PRELOAD.
 add_library(bad_disk MODULE cluster/bad_disk/bad_disk.c)
 set_target_properties(bad_disk PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 target_link_libraries(bad_disk PRIVATE ${CMAKE_DL_LIBS})
@@ -59,7 +59,7 @@ add_executable(doc-tables docs/tables.c)
 target_link_libraries(doc-tables tl_server tl_cli)
 add_subdirectory(fuzz)
 
-# A server that crashes on marked requests, for tests/cluster/quarantine.py.
-add_executable(tidelockd-crashing ${CMAKE_SOURCE_DIR}/cli/tidelockd.c cluster/crash_hook/crash_hook.c)
+# A server that crashes on marked requests, for tests/cluster/faults/quarantine.py.
+add_executable(tidelockd-crashing ${CMAKE_SOURCE_DIR}/cli/tidelockd/tidelockd.c cluster/crash_hook/crash_hook.c)
 set_target_properties(tidelockd-crashing PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 target_link_libraries(tidelockd-crashing tl_server -Wl,--wrap=quarantine_enter)

@@ -1,4 +1,4 @@
-#include "cli/user_file.h"
+#include "cli/auth/access_file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "cli/report.h"
+#include "cli/common/report.h"
 #include "core/base/os_file.h"
 
 /* Of `sudo tidelock user add`: whoever typed that is to read the file. */

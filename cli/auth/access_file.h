@@ -1,11 +1,11 @@
-/* user_file.h -- the access file that `tidelock user add` writes: for its owner alone, and
+/* access_file.h -- the access file that `tidelock user add` writes: for its owner alone, and
  * never over another one, whose key could not be had back. */
-#ifndef CLI_USER_FILE_H
-#define CLI_USER_FILE_H
+#ifndef CLI_AUTH_ACCESS_FILE_H
+#define CLI_AUTH_ACCESS_FILE_H
 
 #include <limits.h>
 
-#include "cli/options.h"
+#include "cli/common/options.h"
 #include "core/client/protocol/servers.h"
 
 struct user_file {

@@ -1,6 +1,6 @@
 /* cert.c -- `tidelock cert new`: a CA, and the one file that serves all servers of a
  * cluster. Nothing here needs a server. */
-#include "cli/cert.h"
+#include "cli/auth/cert.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -10,10 +10,10 @@
 #include <unistd.h>
 
 #include "cli/commands.h"
-#include "cli/report.h"
+#include "cli/common/report.h"
 #include "core/base/os_file.h"
-#include "core/seal/keys.h"
-#include "core/seal/make.h"
+#include "core/tls/keys.h"
+#include "core/tls/cert_generate.h"
 
 enum { SECRET = 0600, PUBLIC = 0644, FILES = 3 };
 

@@ -1,8 +1,8 @@
 /* cert.h -- the files with which the servers of a cluster know each other. */
-#ifndef CLI_CERT_H
-#define CLI_CERT_H
+#ifndef CLI_AUTH_CERT_H
+#define CLI_AUTH_CERT_H
 
-#include "cli/options.h"
+#include "cli/common/options.h"
 
 #define CERT_SERVER "server.pem" /* key, certificate and CA: the same for all servers */
 #define CERT_CA     "ca.pem"     /* for clients; it is no secret */

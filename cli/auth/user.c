@@ -5,12 +5,12 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "cli/ask.h"
-#include "cli/clock.h"
+#include "cli/common/ask.h"
+#include "cli/common/clock.h"
 #include "cli/commands.h"
-#include "cli/json.h"
-#include "cli/report.h"
-#include "cli/user_file.h"
+#include "cli/common/json.h"
+#include "cli/common/report.h"
+#include "cli/auth/access_file.h"
 #include "core/access/key.h"
 #include "core/base/errors.h"
 #include "core/base/level.h"

@@ -4,11 +4,11 @@
  */
 #include <stdio.h>
 
-#include "cli/ask.h"
+#include "cli/common/ask.h"
 #include "cli/commands.h"
-#include "cli/json.h"
-#include "cli/report.h"
-#include "cli/user_rules.h"
+#include "cli/common/json.h"
+#include "cli/common/report.h"
+#include "cli/auth/user_rules.h"
 #include "core/access/rules.h"
 #include "core/base/errors.h"
 

@@ -1,10 +1,10 @@
 /* user_list.c -- `tidelock user list`: who there is, what they may do, and their keys. */
 #include <stdio.h>
 
-#include "cli/ask.h"
+#include "cli/common/ask.h"
 #include "cli/commands.h"
-#include "cli/json.h"
-#include "cli/report.h"
+#include "cli/common/json.h"
+#include "cli/common/report.h"
 
 typedef void (*put_fn)(struct buf *text, const msgpack_object *item);
 

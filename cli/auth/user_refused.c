@@ -7,9 +7,9 @@
 #include <stdlib.h>
 
 #include "cli/commands.h"
-#include "cli/everyone.h"
-#include "cli/json.h"
-#include "cli/report.h"
+#include "cli/common/broadcast.h"
+#include "cli/common/json.h"
+#include "cli/common/report.h"
 
 enum { REFUSALS_MAX = 10000 };
 

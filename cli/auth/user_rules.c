@@ -5,12 +5,12 @@
  */
 #include <stdio.h>
 
-#include "cli/ask.h"
+#include "cli/common/ask.h"
 #include "cli/commands.h"
-#include "cli/report.h"
-#include "cli/user_rules.h"
+#include "cli/common/report.h"
+#include "cli/auth/user_rules.h"
 #include "core/access/key.h"
-#include "core/access/who.h"
+#include "core/access/principal.h"
 #include "core/base/errors.h"
 
 enum { TRIES = 10 };

@@ -1,9 +1,9 @@
 /* user_rules.h -- the text in which a user's rules stand, as the commands read and change
  * it. */
-#ifndef CLI_USER_RULES_H
-#define CLI_USER_RULES_H
+#ifndef CLI_AUTH_USER_RULES_H
+#define CLI_AUTH_USER_RULES_H
 
-#include "cli/remote.h"
+#include "cli/common/remote.h"
 
 struct user_text {
     struct buf text; /* the caller frees it */

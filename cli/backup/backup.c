@@ -3,12 +3,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cli/backup_file.h"
-#include "cli/backup_folder.h"
-#include "cli/backup_save.h"
+#include "cli/backup/reader.h"
+#include "cli/backup/scheduled.h"
+#include "cli/backup/save.h"
 #include "cli/commands.h"
-#include "cli/json.h"
-#include "cli/report.h"
+#include "cli/common/json.h"
+#include "cli/common/report.h"
 #include "core/backup/census.h"
 
 /* --- what a backup says of itself --- */

@@ -1,4 +1,4 @@
-/* backup_diff.c -- `tidelock backup diff` and `get`: what stands in backups, without
+/* diff.c -- `tidelock backup diff` and `get`: what stands in backups, without
  * restoring them.
  *
  * The cells of a backup are in key order, so two are compared as they are read, whatever
@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "cli/backup_file.h"
+#include "cli/backup/reader.h"
 #include "cli/commands.h"
-#include "cli/json.h"
-#include "cli/report.h"
+#include "cli/common/json.h"
+#include "cli/common/report.h"
 #include "core/backup/census.h"
 #include "core/base/errors.h"
 #include "core/base/utf8.h"

@@ -1,4 +1,4 @@
-#include "cli/backup_name.h"
+#include "cli/backup/file_name.h"
 
 #include <ctype.h>
 #include <stdio.h>

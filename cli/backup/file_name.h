@@ -1,7 +1,7 @@
-/* backup_name.h -- the names of backups in a folder: CLUSTER-20260131T140500Z.backup, with
+/* file_name.h -- the names of backups in a folder: CLUSTER-20260131T140500Z.backup, with
  * the time of UTC at which it was taken. */
-#ifndef CLI_BACKUP_NAME_H
-#define CLI_BACKUP_NAME_H
+#ifndef CLI_BACKUP_FILE_NAME_H
+#define CLI_BACKUP_FILE_NAME_H
 
 #include "core/base/bytes.h"
 

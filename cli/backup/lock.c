@@ -1,11 +1,11 @@
-#include "cli/backup_turn.h"
+#include "cli/backup/lock.h"
 
 #include <stdio.h>
 #include <unistd.h>
 
-#include "cli/ask.h"
-#include "cli/backup_folder.h"
-#include "cli/report.h"
+#include "cli/common/ask.h"
+#include "cli/backup/scheduled.h"
+#include "cli/common/report.h"
 #include "core/base/errors.h"
 
 static int create(struct backup_turn *t, const char *path, const char *text, bool ephemeral)

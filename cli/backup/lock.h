@@ -1,8 +1,8 @@
-/* backup_turn.h -- whose turn it is to take a backup: see backup_folder.h. */
-#ifndef CLI_BACKUP_TURN_H
-#define CLI_BACKUP_TURN_H
+/* lock.h -- whose turn it is to take a backup: see scheduled.h. */
+#ifndef CLI_BACKUP_LOCK_H
+#define CLI_BACKUP_LOCK_H
 
-#include "cli/remote.h"
+#include "cli/common/remote.h"
 
 struct backup_turn {
     const struct options *o;

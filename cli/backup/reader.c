@@ -1,11 +1,11 @@
-#include "cli/backup_file.h"
+#include "cli/backup/reader.h"
 
 #include <fcntl.h>
 #include <stdio.h>
 #include <unistd.h>
 
-#include "cli/backup_target.h"
-#include "cli/report.h"
+#include "cli/backup/writer.h"
+#include "cli/common/report.h"
 #include "core/base/errors.h"
 #include "core/base/os_file.h"
 

@@ -1,9 +1,9 @@
-/* backup_file.h -- a backup that is read from a file, or for "-" from standard input. */
-#ifndef CLI_BACKUP_FILE_H
-#define CLI_BACKUP_FILE_H
+/* reader.h -- a backup that is read from a file, or for "-" from standard input. */
+#ifndef CLI_BACKUP_READER_H
+#define CLI_BACKUP_READER_H
 
-#include "cli/options.h"
-#include "cli/progress.h"
+#include "cli/common/options.h"
+#include "cli/common/progress.h"
 #include "core/backup/backup.h"
 
 struct backup_file {

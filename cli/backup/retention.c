@@ -1,4 +1,4 @@
-#include "cli/backup_keep.h"
+#include "cli/backup/retention.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,8 +1,8 @@
-/* backup_keep.h -- which backups of a folder are kept: "24h,14d,8w" is the newest of each
+/* retention.h -- which backups of a folder are kept: "24h,14d,8w" is the newest of each
  * of the last 24 hours that have one, of 14 days and of 8 weeks, all by UTC. What no rule
  * keeps goes. Pure. */
-#ifndef CLI_BACKUP_KEEP_H
-#define CLI_BACKUP_KEEP_H
+#ifndef CLI_BACKUP_RETENTION_H
+#define CLI_BACKUP_RETENTION_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,19 +1,19 @@
-/* backup_save.c -- `tidelock backup save FILE`.
+/* save.c -- `tidelock backup save FILE`.
  *
  * The state comes from a server that follows, so that the leader has nothing to do with it,
  * in chunks, and no faster than SPEED: others use that server, too. What is held there may
  * be taken away for a server that lags, or the server may go: then it begins anew, maybe
  * with another. */
-#include "cli/backup_save.h"
+#include "cli/backup/save.h"
 
 #include <poll.h>
 #include <stdlib.h>
 
-#include "cli/clock.h"
-#include "cli/probe.h"
-#include "cli/progress.h"
-#include "cli/remote.h"
-#include "cli/report.h"
+#include "cli/common/clock.h"
+#include "cli/common/probe.h"
+#include "cli/common/progress.h"
+#include "cli/common/remote.h"
+#include "cli/common/report.h"
 #include "core/backup/writer.h"
 #include "core/base/errors.h"
 

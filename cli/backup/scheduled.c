@@ -1,4 +1,4 @@
-#include "cli/backup_folder.h"
+#include "cli/backup/scheduled.h"
 
 #include <ctype.h>
 #include <dirent.h>
@@ -10,12 +10,12 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "cli/backup_file.h"
-#include "cli/backup_keep.h"
-#include "cli/backup_name.h"
-#include "cli/backup_save.h"
-#include "cli/backup_turn.h"
-#include "cli/report.h"
+#include "cli/backup/reader.h"
+#include "cli/backup/retention.h"
+#include "cli/backup/file_name.h"
+#include "cli/backup/save.h"
+#include "cli/backup/lock.h"
+#include "cli/common/report.h"
 #include "core/backup/archived.h"
 #include "core/base/errors.h"
 

@@ -1,12 +1,12 @@
-/* backup_target.h -- the file that a backup is written to.
+/* writer.h -- the file that a backup is written to.
  *
  * The bytes go to NAME.part, which takes the name when it is whole and on the disk: so
  * there is never half a backup of that name, and an older one stays until then. What is no
  * ordinary file, and "-", is written at once. */
-#ifndef CLI_BACKUP_TARGET_H
-#define CLI_BACKUP_TARGET_H
+#ifndef CLI_BACKUP_WRITER_H
+#define CLI_BACKUP_WRITER_H
 
-#include "cli/options.h"
+#include "cli/common/options.h"
 
 /* `cannot WHAT`, by errno: the exit status. */
 int backup_told(const struct options *o, const char *name, const char *what);

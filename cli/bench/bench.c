@@ -6,11 +6,11 @@
 
 #include "cli/bench/loop.h"
 #include "cli/bench/report.h"
-#include "cli/clock.h"
+#include "cli/common/clock.h"
 #include "cli/commands.h"
-#include "cli/probe.h"
-#include "cli/remote.h"
-#include "cli/report.h"
+#include "cli/common/probe.h"
+#include "cli/common/remote.h"
+#include "cli/common/report.h"
 #include "core/base/errors.h"
 #include "core/base/limits.h"
 

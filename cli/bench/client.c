@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "cli/bench/inside.h"
-#include "cli/clock.h"
+#include "cli/common/clock.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/limits.h"

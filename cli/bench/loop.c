@@ -4,8 +4,8 @@
 #include <stdlib.h>
 
 #include "cli/bench/inside.h"
-#include "cli/clock.h"
-#include "cli/report.h"
+#include "cli/common/clock.h"
+#include "cli/common/report.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
 

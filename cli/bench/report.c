@@ -1,7 +1,7 @@
 #include "cli/bench/report.h"
 
-#include "cli/json.h"
-#include "cli/report.h"
+#include "cli/common/json.h"
+#include "cli/common/report.h"
 
 static unsigned long long at(const struct histogram *h, unsigned per_mille)
 {

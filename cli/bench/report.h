@@ -3,7 +3,7 @@
 #define CLI_BENCH_REPORT_H
 
 #include "cli/bench/loop.h"
-#include "cli/options.h"
+#include "cli/common/options.h"
 
 /* Prints them to stdout; returns the exit status of that. */
 int bench_report(const struct options *o, const struct bench_config *config,

@@ -5,12 +5,12 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "cli/ask.h"
-#include "cli/clock.h"
+#include "cli/common/ask.h"
+#include "cli/common/clock.h"
 #include "cli/commands.h"
-#include "cli/json.h"
-#include "cli/member.h"
-#include "cli/report.h"
+#include "cli/common/json.h"
+#include "cli/cluster/member.h"
+#include "cli/common/report.h"
 #include "core/base/errors.h"
 
 enum { LOOK_US = 100000, WORD_MAX = 16, COMES_MS = 5000 /* until a new server is a member */ };

@@ -1,8 +1,8 @@
 /* member.h -- what of `tidelock member` other commands need. */
-#ifndef CLI_MEMBER_H
-#define CLI_MEMBER_H
+#ifndef CLI_CLUSTER_MEMBER_H
+#define CLI_CLUSTER_MEMBER_H
 
-#include "cli/options.h"
+#include "cli/common/options.h"
 
 /* Keeps the place `id` for the server that will join with this peer address, as a learner
  * for good if --learner says so; one that has it already keeps it. An exit status; errors

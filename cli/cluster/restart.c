@@ -10,12 +10,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cli/accounts.h"
-#include "cli/ask.h"
-#include "cli/clock.h"
+#include "cli/cluster/status_checks.h"
+#include "cli/common/ask.h"
+#include "cli/common/clock.h"
 #include "cli/commands.h"
-#include "cli/interrupt.h"
-#include "cli/report.h"
+#include "cli/common/interrupt.h"
+#include "cli/common/report.h"
 #include "core/base/errors.h"
 
 #define TURN "/tidelock/restart"

@@ -1,4 +1,4 @@
-#include "cli/doors.h"
+#include "cli/cluster/security_warnings.h"
 
 #include <stdio.h>
 

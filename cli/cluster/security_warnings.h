@@ -1,11 +1,11 @@
-/* doors.h -- what servers tell of who may come in: open ones on addresses that others can
+/* security_warnings.h -- what servers tell of who may come in: open ones on addresses that others can
  * reach, and certificates that end. */
-#ifndef CLI_DOORS_H
-#define CLI_DOORS_H
+#ifndef CLI_CLUSTER_SECURITY_WARNINGS_H
+#define CLI_CLUSTER_SECURITY_WARNINGS_H
 
 #include <stdbool.h>
 
-#include "cli/probe.h"
+#include "cli/common/probe.h"
 
 enum { DOORS_TEXT_MAX = 200, DOORS_DAYS = 30 };
 

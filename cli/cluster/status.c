@@ -2,14 +2,14 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "cli/accounts.h"
-#include "cli/clock.h"
+#include "cli/cluster/status_checks.h"
+#include "cli/common/clock.h"
 #include "cli/commands.h"
-#include "cli/doors.h"
-#include "cli/json.h"
-#include "cli/remote.h"
-#include "cli/report.h"
-#include "cli/probe.h"
+#include "cli/cluster/security_warnings.h"
+#include "cli/common/json.h"
+#include "cli/common/remote.h"
+#include "cli/common/report.h"
+#include "cli/common/probe.h"
 #include "core/base/errors.h"
 
 /* What was asked: probes[i] is the answer of servers.at[i]. */

@@ -1,10 +1,10 @@
-#include "cli/accounts.h"
+#include "cli/cluster/status_checks.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cli/remote.h"
-#include "cli/report.h"
+#include "cli/common/remote.h"
+#include "cli/common/report.h"
 
 enum { LATE_SLOTS = 10000 };
 

@@ -1,9 +1,9 @@
-/* accounts.h -- what servers say of each other, and whether it makes one cluster: for
+/* status_checks.h -- what servers say of each other, and whether it makes one cluster: for
  * `tidelock status`, whose exit status is what people's checks go by. */
-#ifndef CLI_ACCOUNTS_H
-#define CLI_ACCOUNTS_H
+#ifndef CLI_CLUSTER_STATUS_CHECKS_H
+#define CLI_CLUSTER_STATUS_CHECKS_H
 
-#include "cli/probe.h"
+#include "cli/common/probe.h"
 
 enum { ACCOUNT_LIMITS_MAX = 16 };
 

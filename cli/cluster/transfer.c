@@ -4,11 +4,11 @@
  * lead is left for the one that does, until the wanted server leads or time is up. */
 #include <stdio.h>
 
-#include "cli/ask.h"
-#include "cli/clock.h"
+#include "cli/common/ask.h"
+#include "cli/common/clock.h"
 #include "cli/commands.h"
-#include "cli/probe.h"
-#include "cli/report.h"
+#include "cli/common/probe.h"
+#include "cli/common/report.h"
 #include "core/base/errors.h"
 
 struct transferring {

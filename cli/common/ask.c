@@ -1,10 +1,10 @@
-#include "cli/ask.h"
+#include "cli/common/ask.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/report.h"
-#include "cli/shipped.h"
+#include "cli/common/report.h"
+#include "cli/common/shipped.h"
 #include "core/base/limits.h"
 
 void ask_init(struct ask *a, const struct options *o, enum method method, bool write)

@@ -1,9 +1,9 @@
 /* ask.h -- one request of a command, built from its options: arguments and options packed,
  * sent, its result turned into text. */
-#ifndef CLI_ASK_H
-#define CLI_ASK_H
+#ifndef CLI_COMMON_ASK_H
+#define CLI_COMMON_ASK_H
 
-#include "cli/remote.h"
+#include "cli/common/remote.h"
 
 struct ask {
     const struct options *o;

@@ -1,7 +1,7 @@
-#include "cli/everyone.h"
+#include "cli/common/broadcast.h"
 
-#include "cli/probe.h"
-#include "cli/report.h"
+#include "cli/common/probe.h"
+#include "cli/common/report.h"
 #include "core/base/errors.h"
 
 enum { ASK_MS = 2000 };

@@ -1,10 +1,10 @@
-/* everyone.h -- one question to every server of the cluster, or to the one that leads,
+/* broadcast.h -- one question to every server of the cluster, or to the one that leads,
  * about what only it knows. */
-#ifndef CLI_EVERYONE_H
-#define CLI_EVERYONE_H
+#ifndef CLI_COMMON_BROADCAST_H
+#define CLI_COMMON_BROADCAST_H
 
-#include "cli/options.h"
-#include "cli/remote.h"
+#include "cli/common/options.h"
+#include "cli/common/remote.h"
 
 /* Asks all of --servers and all members that these name; `fn` is called with each answer,
  * and with each page of one that has a `next`. Returns 0 when one answered at least, else

@@ -1,6 +1,6 @@
-#include "cli/children.h"
+#include "cli/common/children.h"
 
-#include "cli/ask.h"
+#include "cli/common/ask.h"
 
 struct children_page {
     struct buf *names;

@@ -1,7 +1,7 @@
 /* clock.h -- the command line's one clock: CLOCK_BOOTTIME in milliseconds. It goes on while
  * the machine sleeps, as the leases of sessions do. */
-#ifndef CLI_CLOCK_H
-#define CLI_CLOCK_H
+#ifndef CLI_COMMON_CLOCK_H
+#define CLI_COMMON_CLOCK_H
 
 #include "core/base/os_time.h"
 

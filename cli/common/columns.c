@@ -1,10 +1,10 @@
-#include "cli/columns.h"
+#include "cli/common/columns.h"
 
 #include <stdlib.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "core/base/visible.h"
+#include "core/base/escape.h"
 
 enum { GAP = 2, WIDTH_USUAL = 80 };
 

@@ -2,8 +2,8 @@
  *
  * Scripts get neither: where standard output is no terminal, names come a line each.
  * Colours are also left out when $NO_COLOR is set to anything, or $TERM is "dumb". */
-#ifndef CLI_COLUMNS_H
-#define CLI_COLUMNS_H
+#ifndef CLI_COMMON_COLUMNS_H
+#define CLI_COMMON_COLUMNS_H
 
 #include "core/base/bytes.h"
 

@@ -1,11 +1,11 @@
-#include "cli/access.h"
+#include "cli/common/credentials.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/report.h"
+#include "cli/common/report.h"
 #include "core/base/os_input.h"
 #include "core/client/access_file.h"
 

@@ -1,9 +1,9 @@
-#include "cli/follow.h"
+#include "cli/common/follow.h"
 
 #include <limits.h>
 
-#include "cli/interrupt.h"
-#include "cli/report.h"
+#include "cli/common/interrupt.h"
+#include "cli/common/report.h"
 
 /* A strong read: servers are there, and have a majority. The read is of /, which a user who
  * may watch a subtree need not be allowed to read. */

@@ -3,10 +3,10 @@
  *
  * Callbacks only gather. Between two turns `lines` are printed, and then a command of
  * --exec runs for each of `runs`: it takes its time, and meanwhile nothing is read. */
-#ifndef CLI_FOLLOW_H
-#define CLI_FOLLOW_H
+#ifndef CLI_COMMON_FOLLOW_H
+#define CLI_COMMON_FOLLOW_H
 
-#include "cli/ask.h"
+#include "cli/common/ask.h"
 #include "core/base/bytes.h"
 #include "core/client/tidelock.h"
 

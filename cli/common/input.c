@@ -1,4 +1,4 @@
-#include "cli/input.h"
+#include "cli/common/input.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/report.h"
+#include "cli/common/report.h"
 #include "core/base/errors.h"
 #include "core/base/limits.h"
 #include "core/base/os_file.h"

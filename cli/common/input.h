@@ -1,8 +1,8 @@
 /* input.h -- data that a command is given: on the line, in a file, on standard input. */
-#ifndef CLI_INPUT_H
-#define CLI_INPUT_H
+#ifndef CLI_COMMON_INPUT_H
+#define CLI_COMMON_INPUT_H
 
-#include "cli/options.h"
+#include "cli/common/options.h"
 
 /* Appends all of a file, or of standard input for "-"; at most REQUEST_BYTES_MAX. Returns
  * 0, or the exit status of a mistake that was told. `data` has memory afterwards, also when

@@ -1,4 +1,4 @@
-#include "cli/interrupt.h"
+#include "cli/common/interrupt.h"
 
 #include <signal.h>
 #include <stdbool.h>
@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/clock.h"
+#include "cli/common/clock.h"
 #include "core/base/check.h"
 
 enum { PATIENCE_S = 2, ECHO_MS = 100, FDS_MAX = 4 };

@@ -5,8 +5,8 @@
  * interrupt_poll(). Another one after more than a moment, or two seconds without anybody
  * who takes notice, end the process as if nothing had been caught. Signals that our caller
  * ignores (nohup) stay ignored. */
-#ifndef CLI_INTERRUPT_H
-#define CLI_INTERRUPT_H
+#ifndef CLI_COMMON_INTERRUPT_H
+#define CLI_COMMON_INTERRUPT_H
 
 #include <poll.h>
 

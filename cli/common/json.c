@@ -1,4 +1,4 @@
-#include "cli/json.h"
+#include "cli/common/json.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -6,7 +6,7 @@
 
 #include "core/base/utf8.h"
 #include "core/rpc/rpc.h"
-#include "cli/report.h"
+#include "cli/common/report.h"
 
 /* --- printing --- */
 

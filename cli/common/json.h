@@ -13,8 +13,8 @@
  *     "text"                      <- bin that is UTF-8 (printing only)
  *     null                        nil; also <- a float that is not finite
  */
-#ifndef CLI_JSON_H
-#define CLI_JSON_H
+#ifndef CLI_COMMON_JSON_H
+#define CLI_COMMON_JSON_H
 
 #include <msgpack.h>
 

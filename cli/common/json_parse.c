@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cli/json.h"
+#include "cli/common/json.h"
 #include "core/base/utf8.h"
 #include "core/rpc/rpc.h"
 

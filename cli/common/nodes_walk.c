@@ -1,6 +1,6 @@
-#include "cli/nodes_walk.h"
+#include "cli/common/nodes_walk.h"
 
-#include "cli/ask.h"
+#include "cli/common/ask.h"
 
 #define SERVERS_OWN BYTES_LIT("/tidelock")
 

@@ -3,10 +3,10 @@
  *
  * Each page is of one moment. Of the whole tree what is below /tidelock is left out: that
  * is the servers' own. */
-#ifndef CLI_NODES_WALK_H
-#define CLI_NODES_WALK_H
+#ifndef CLI_COMMON_NODES_WALK_H
+#define CLI_COMMON_NODES_WALK_H
 
-#include "cli/remote.h"
+#include "cli/common/remote.h"
 
 struct walked_node {         /* borrowed for the call */
     struct bytes path, data; /* data.ptr NULL: it has none */

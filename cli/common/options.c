@@ -1,11 +1,11 @@
-#include "cli/options.h"
+#include "cli/common/options.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "core/base/check.h"
-#include "core/base/nearest.h"
-#include "cli/report.h"
+#include "core/base/suggest.h"
+#include "cli/common/report.h"
 
 enum flag_kind { SWITCH, NUMBER, TEXT };
 

@@ -5,8 +5,8 @@
  * differ. Words that start with "-" are flags, up to "--"; a lone "-" is a word like any
  * other. Flags may stand before or after the words; those of GLOBAL_FLAGS also before the
  * command's name. Nothing here does I/O but printing help. */
-#ifndef CLI_OPTIONS_H
-#define CLI_OPTIONS_H
+#ifndef CLI_COMMON_OPTIONS_H
+#define CLI_COMMON_OPTIONS_H
 
 #include <assert.h>
 #include <stdbool.h>

@@ -1,10 +1,10 @@
-#include "cli/probe.h"
+#include "cli/common/probe.h"
 
 #include <stdio.h>
 #include <unistd.h>
 
-#include "cli/clock.h"
-#include "cli/remote.h"
+#include "cli/common/clock.h"
+#include "cli/common/remote.h"
 #include "core/base/errors.h"
 #include "core/client/access_file.h"
 

@@ -2,8 +2,8 @@
  *
  * What servers tell of each other is not followed: a probe wants this server's answer, or
  * the fact that it gave none. */
-#ifndef CLI_PROBE_H
-#define CLI_PROBE_H
+#ifndef CLI_COMMON_PROBE_H
+#define CLI_COMMON_PROBE_H
 
 #include "core/base/limits.h"
 #include "core/client/protocol/servers.h"

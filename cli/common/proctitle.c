@@ -1,4 +1,4 @@
-#include "cli/title.h"
+#include "cli/common/proctitle.h"
 
 #include <stddef.h>
 #include <string.h>

@@ -1,10 +1,10 @@
-/* title.h -- the words that ps(1) shows for a process.
+/* proctitle.h -- the words that ps(1) shows for a process.
  *
  * A process that was forked shows those of its parent. `pkill -9 -f backup.sh` would so
  * kill not only `tidelock lock /l -- backup.sh`, but also those that are there to outlive
  * it. */
-#ifndef CLI_TITLE_H
-#define CLI_TITLE_H
+#ifndef CLI_COMMON_PROCTITLE_H
+#define CLI_COMMON_PROCTITLE_H
 
 /* First thing in main(): a copy of argv to work with, for as long as the process lives,
  * since the words are shown from where they stand. */

@@ -1,11 +1,11 @@
-#include "cli/progress.h"
+#include "cli/common/progress.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>
 
-#include "cli/clock.h"
-#include "cli/report.h"
+#include "cli/common/clock.h"
+#include "cli/common/report.h"
 
 enum { QUIET_MS = 2000, RENEW_MS = 200, LINE_MS = 10000 };
 

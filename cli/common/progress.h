@@ -2,8 +2,8 @@
  *
  * Nothing is said before two seconds. Then a terminal shows one line that is renewed, and
  * anything else gets a line each ten seconds. */
-#ifndef CLI_PROGRESS_H
-#define CLI_PROGRESS_H
+#ifndef CLI_COMMON_PROGRESS_H
+#define CLI_COMMON_PROGRESS_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,13 +1,13 @@
-#include "cli/remote.h"
+#include "cli/common/remote.h"
 
 #include <limits.h>
 #include <poll.h>
 #include <stdio.h>
 
-#include "cli/access.h"
-#include "cli/clock.h"
-#include "cli/interrupt.h"
-#include "cli/json.h"
+#include "cli/common/credentials.h"
+#include "cli/common/clock.h"
+#include "cli/common/interrupt.h"
+#include "cli/common/json.h"
 #include "core/base/errors.h"
 #include "core/base/utf8.h"
 #include "core/client/access_file.h"

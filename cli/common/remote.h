@@ -3,10 +3,10 @@
  * Over a connection. Each command that writes opens a session, so that its write is done once
  * even when the connection is lost in between; the session is closed at the end. Errors
  * come back as codes; `message` holds the detail. */
-#ifndef CLI_REMOTE_H
-#define CLI_REMOTE_H
+#ifndef CLI_COMMON_REMOTE_H
+#define CLI_COMMON_REMOTE_H
 
-#include "cli/options.h"
+#include "cli/common/options.h"
 #include "core/client/connection.h"
 
 struct remote {

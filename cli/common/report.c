@@ -1,4 +1,4 @@
-#include "cli/report.h"
+#include "cli/common/report.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -11,7 +11,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/os_file.h"
-#include "core/base/visible.h"
+#include "core/base/escape.h"
 
 enum cli_exit report_exit_of(int code)
 {

@@ -2,8 +2,8 @@
  *
  * Errors are one line on stderr, `tidelock: <command>: <name>: <text> (<detail>)`; the exit
  * statuses are a contract with scripts and stand in the help. */
-#ifndef CLI_REPORT_H
-#define CLI_REPORT_H
+#ifndef CLI_COMMON_REPORT_H
+#define CLI_COMMON_REPORT_H
 
 #include <stdbool.h>
 

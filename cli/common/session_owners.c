@@ -1,9 +1,9 @@
-#include "cli/who.h"
+#include "cli/common/session_owners.h"
 
 #include <stdio.h>
 
-#include "cli/everyone.h"
-#include "cli/report.h"
+#include "cli/common/broadcast.h"
+#include "cli/common/report.h"
 
 struct owner {
     uint64_t session;

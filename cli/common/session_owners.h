@@ -1,12 +1,12 @@
-/* who.h -- whose session is whose, as the servers that they are attached at know it. */
-#ifndef CLI_WHO_H
-#define CLI_WHO_H
+/* session_owners.h -- whose session is whose, as the servers that they are attached at know it. */
+#ifndef CLI_COMMON_SESSION_OWNERS_H
+#define CLI_COMMON_SESSION_OWNERS_H
 
-#include "cli/options.h"
+#include "cli/common/options.h"
 #include "core/base/bytes.h"
 
 struct who {
-    struct buf list; /* of struct owner in who.c */
+    struct buf list; /* of struct owner in session_owners.c */
 };
 
 void who_ask(

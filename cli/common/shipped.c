@@ -1,13 +1,13 @@
-#include "cli/shipped.h"
+#include "cli/common/shipped.h"
 
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/ask.h"
-#include "cli/children.h"
-#include "cli/recipe.h"
-#include "core/base/nearest.h"
+#include "cli/common/ask.h"
+#include "cli/common/children.h"
+#include "cli/recipe/recipe.h"
+#include "core/base/suggest.h"
 
 static void on_status(void *ctx, const msgpack_object *result)
 {

@@ -1,9 +1,9 @@
 /* shipped.h -- the recipes that are compiled into the servers: this program does not hold
  * them, and asks. */
-#ifndef CLI_SHIPPED_H
-#define CLI_SHIPPED_H
+#ifndef CLI_COMMON_SHIPPED_H
+#define CLI_COMMON_SHIPPED_H
 
-#include "cli/remote.h"
+#include "cli/common/remote.h"
 
 #define RECIPES_DIRECTORY "/tidelock/recipes"
 

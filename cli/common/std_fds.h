@@ -1,9 +1,9 @@
-/* standard.h -- standard input, output and error are there.
+/* std_fds.h -- standard input, output and error are there.
  *
  * A program may be started without them (`<&- >&- 2>&-`, as some daemons do). The next file
  * or socket would then get their numbers, and what is printed would go into it. */
-#ifndef CLI_STANDARD_H
-#define CLI_STANDARD_H
+#ifndef CLI_COMMON_STD_FDS_H
+#define CLI_COMMON_STD_FDS_H
 
 #include <errno.h>
 #include <fcntl.h>

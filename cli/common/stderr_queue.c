@@ -1,4 +1,4 @@
-#include "cli/notes.h"
+#include "cli/common/stderr_queue.h"
 
 #include <poll.h>
 #include <pthread.h>

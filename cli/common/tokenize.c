@@ -1,4 +1,4 @@
-#include "cli/shell_words.h"
+#include "cli/common/tokenize.h"
 
 #include <ctype.h>
 #include <stdlib.h>

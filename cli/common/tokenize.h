@@ -1,8 +1,8 @@
-/* shell_words.h -- a line as the words that somebody means by it: 'as it is', "with \"
+/* tokenize.h -- a line as the words that somebody means by it: 'as it is', "with \"
  * inside", a\ blank. As in every shell, without what those do beyond: no variables, no
  * patterns. Pure. */
-#ifndef CLI_SHELL_WORDS_H
-#define CLI_SHELL_WORDS_H
+#ifndef CLI_COMMON_TOKENIZE_H
+#define CLI_COMMON_TOKENIZE_H
 
 #include "core/base/bytes.h"
 

@@ -3,12 +3,12 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "cli/ask.h"
+#include "cli/common/ask.h"
 #include "cli/commands.h"
-#include "cli/input.h"
-#include "cli/json.h"
-#include "cli/report.h"
-#include "cli/version.h"
+#include "cli/common/input.h"
+#include "cli/common/json.h"
+#include "cli/common/report.h"
+#include "cli/coordination/version.h"
 
 struct config_printer {
     const struct options *o;

@@ -6,12 +6,12 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "cli/ask.h"
+#include "cli/common/ask.h"
 #include "cli/commands.h"
-#include "cli/follow.h"
-#include "cli/handler.h"
-#include "cli/report.h"
-#include "cli/version.h"
+#include "cli/common/follow.h"
+#include "cli/exec/event_handler.h"
+#include "cli/common/report.h"
+#include "cli/coordination/version.h"
 #include "core/base/os_file.h"
 
 struct watching {

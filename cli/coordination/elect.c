@@ -1,12 +1,12 @@
 /* elect.c -- `tidelock elect`: runs a command while leading, or prints who leads. */
 #include <stdio.h>
 
-#include "cli/ask.h"
+#include "cli/common/ask.h"
 #include "cli/commands.h"
-#include "cli/follow.h"
-#include "cli/hold.h"
-#include "cli/json.h"
-#include "cli/report.h"
+#include "cli/common/follow.h"
+#include "cli/coordination/hold.h"
+#include "cli/common/json.h"
+#include "cli/common/report.h"
 
 /* --- to lead --- */
 

@@ -1,6 +1,6 @@
 /* The holder's process: the session, its renewals, the signals. guardian.h says who runs
  * the command, and how it is stopped before the grant may be another's. */
-#include "cli/hold.h"
+#include "cli/coordination/hold.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -9,12 +9,12 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
-#include "cli/ask.h"
-#include "cli/clock.h"
-#include "cli/guardian.h"
-#include "cli/interrupt.h"
-#include "cli/notes.h"
-#include "cli/report.h"
+#include "cli/common/ask.h"
+#include "cli/common/clock.h"
+#include "cli/exec/guardian.h"
+#include "cli/common/interrupt.h"
+#include "cli/common/stderr_queue.h"
+#include "cli/common/report.h"
 #include "core/base/check.h"
 #include "core/base/limits.h"
 

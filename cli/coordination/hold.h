@@ -3,10 +3,10 @@
  * The grant has a path and a token, is bound to a session, and is taken and given back by
  * two functions of the recipe. The command runs in a process group of its own, under a
  * guardian (guardian.h); it finds path, token and servers in its environment. */
-#ifndef CLI_HOLD_H
-#define CLI_HOLD_H
+#ifndef CLI_COORDINATION_HOLD_H
+#define CLI_COORDINATION_HOLD_H
 
-#include "cli/options.h"
+#include "cli/common/options.h"
 
 struct hold_kind {
     const char *take; /* waits for the grant and answers {path, token}; nil: refused */

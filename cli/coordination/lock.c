@@ -1,8 +1,8 @@
 /* lock.c -- `tidelock lock PATH -- command`: runs a command while holding a lock: one of a
  * single holder, a semaphore (--limit), or a read-write lock (--shared, --exclusive). */
 #include "cli/commands.h"
-#include "cli/hold.h"
-#include "cli/report.h"
+#include "cli/coordination/hold.h"
+#include "cli/common/report.h"
 #include "core/rpc/rpc.h"
 
 static void pack_number(struct buf *params, const char *name, const struct options *o,

@@ -1,7 +1,7 @@
-#include "cli/version.h"
+#include "cli/coordination/version.h"
 
-#include "cli/json.h"
-#include "cli/report.h"
+#include "cli/common/json.h"
+#include "cli/common/report.h"
 #include "core/base/utf8.h"
 
 /* 0: not known. */

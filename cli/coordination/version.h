@@ -1,6 +1,6 @@
 /* version.h -- one version of a configuration, in JSON. */
-#ifndef CLI_VERSION_H
-#define CLI_VERSION_H
+#ifndef CLI_COORDINATION_VERSION_H
+#define CLI_COORDINATION_VERSION_H
 
 #include "core/base/bytes.h"
 #include "core/client/tidelock.h"

@@ -5,14 +5,14 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "cli/cert.h"
-#include "cli/clock.h"
+#include "cli/auth/cert.h"
+#include "cli/common/clock.h"
 #include "cli/commands.h"
-#include "cli/dev_node.h"
-#include "cli/json.h"
-#include "cli/member.h"
-#include "cli/options.h"
-#include "cli/report.h"
+#include "cli/dev/dev_node.h"
+#include "cli/common/json.h"
+#include "cli/cluster/member.h"
+#include "cli/common/options.h"
+#include "cli/common/report.h"
 #include "core/base/errors.h"
 
 enum {

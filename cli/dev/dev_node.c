@@ -1,4 +1,4 @@
-#include "cli/dev_node.h"
+#include "cli/dev/dev_node.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -9,7 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cli/clock.h"
+#include "cli/common/clock.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
 

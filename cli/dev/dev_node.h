@@ -2,11 +2,11 @@
  *
  * A process is ours only when its command line names this node's data directory: a number
  * from the file may be another's by now, and is never signalled unseen. */
-#ifndef CLI_DEV_NODE_H
-#define CLI_DEV_NODE_H
+#ifndef CLI_DEV_DEV_NODE_H
+#define CLI_DEV_DEV_NODE_H
 
-#include "cli/dev_state.h"
-#include "cli/probe.h"
+#include "cli/dev/dev_state.h"
+#include "cli/common/probe.h"
 
 /* True while the process runs (also when it is stopped by a signal). */
 bool dev_node_is_alive(const struct dev_state *s, const struct dev_node *n);

@@ -1,4 +1,4 @@
-#include "cli/dev_state.h"
+#include "cli/dev/dev_state.h"
 
 #include <arpa/inet.h>
 #include <dirent.h>

@@ -9,8 +9,8 @@
  *
  * A pid may be stale: whether it is still that server is asked each time (dev_node.h). Two
  * commands at once on one directory take turns to change the file (dev_state_lock). */
-#ifndef CLI_DEV_STATE_H
-#define CLI_DEV_STATE_H
+#ifndef CLI_DEV_DEV_STATE_H
+#define CLI_DEV_DEV_STATE_H
 
 #include <limits.h>
 #include <stdbool.h>

@@ -1,12 +1,12 @@
 /* doctor.c -- `tidelock doctor`: what breaks next, and what to do about it. */
 #include <stdio.h>
 
-#include "cli/accounts.h"
+#include "cli/cluster/status_checks.h"
 #include "cli/commands.h"
-#include "cli/doors.h"
-#include "cli/json.h"
-#include "cli/remote.h"
-#include "cli/report.h"
+#include "cli/cluster/security_warnings.h"
+#include "cli/common/json.h"
+#include "cli/common/remote.h"
+#include "cli/common/report.h"
 #include "core/base/errors.h"
 
 enum { BAD = 2, SLOW_DISK_US = 20000, CLOCK_S = 5 };

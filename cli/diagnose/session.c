@@ -3,11 +3,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cli/ask.h"
+#include "cli/common/ask.h"
 #include "cli/commands.h"
-#include "cli/everyone.h"
-#include "cli/json.h"
-#include "cli/report.h"
+#include "cli/common/broadcast.h"
+#include "cli/common/json.h"
+#include "cli/common/report.h"
 #include "core/base/errors.h"
 
 struct session_printer {

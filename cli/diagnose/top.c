@@ -7,12 +7,12 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "cli/clock.h"
+#include "cli/common/clock.h"
 #include "cli/commands.h"
-#include "cli/everyone.h"
-#include "cli/json.h"
-#include "cli/report.h"
-#include "cli/top_parts.h"
+#include "cli/common/broadcast.h"
+#include "cli/common/json.h"
+#include "cli/common/report.h"
+#include "cli/diagnose/top_groups.h"
 
 enum { LOOK_US = 1000000, ROWS = 20 };
 

@@ -1,13 +1,13 @@
-#include "cli/top_parts.h"
+#include "cli/diagnose/top_groups.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/clock.h"
-#include "cli/everyone.h"
-#include "core/base/visible.h"
+#include "cli/common/clock.h"
+#include "cli/common/broadcast.h"
+#include "core/base/escape.h"
 
 enum { PARTS_MAX = 4096, LOOK_US = 1000000 };
 

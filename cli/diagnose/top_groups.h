@@ -1,8 +1,8 @@
-/* top_parts.h -- `tidelock top --by paths` and `--by recipes`: what is asked for most. */
-#ifndef CLI_TOP_PARTS_H
-#define CLI_TOP_PARTS_H
+/* top_groups.h -- `tidelock top --by paths` and `--by recipes`: what is asked for most. */
+#ifndef CLI_DIAGNOSE_TOP_GROUPS_H
+#define CLI_DIAGNOSE_TOP_GROUPS_H
 
-#include "cli/options.h"
+#include "cli/common/options.h"
 #include "core/base/bytes.h"
 
 struct part {

@@ -4,13 +4,13 @@
  * of each of them (recipes/). */
 #include <stdio.h>
 
-#include "cli/ask.h"
-#include "cli/clock.h"
+#include "cli/common/ask.h"
+#include "cli/common/clock.h"
 #include "cli/commands.h"
-#include "cli/json.h"
-#include "cli/report.h"
-#include "cli/slow.h"
-#include "cli/who.h"
+#include "cli/common/json.h"
+#include "cli/common/report.h"
+#include "cli/diagnose/why_slow.h"
+#include "cli/common/session_owners.h"
 #include "core/base/errors.h"
 
 enum { HOLDERS_TOLD_MAX = 10 };

@@ -1,12 +1,12 @@
-#include "cli/slow.h"
+#include "cli/diagnose/why_slow.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "cli/everyone.h"
-#include "cli/json.h"
-#include "cli/report.h"
-#include "core/base/visible.h"
+#include "cli/common/broadcast.h"
+#include "cli/common/json.h"
+#include "cli/common/report.h"
+#include "core/base/escape.h"
 
 enum { TOLD_MAX = 20 };
 

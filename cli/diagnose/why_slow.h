@@ -1,9 +1,9 @@
-/* slow.h -- `tidelock why slow`: which requests took longest, and what went on meanwhile.
+/* why_slow.h -- `tidelock why slow`: which requests took longest, and what went on meanwhile.
  */
-#ifndef CLI_SLOW_H
-#define CLI_SLOW_H
+#ifndef CLI_DIAGNOSE_WHY_SLOW_H
+#define CLI_DIAGNOSE_WHY_SLOW_H
 
-#include "cli/options.h"
+#include "cli/common/options.h"
 
 int slow_tell(
     const struct options *o); /* returns the exit status, and has told of errors */

@@ -1,4 +1,4 @@
-#include "cli/descendants.h"
+#include "cli/exec/descendants.h"
 
 #include <ctype.h>
 #include <dirent.h>
@@ -12,7 +12,7 @@
 #include <sys/pidfd.h>
 #include <unistd.h>
 
-#include "cli/clock.h"
+#include "cli/common/clock.h"
 #include "core/base/bytes.h"
 
 /* From proc(5), behind the name: the state, the parent, the number of threads, the start.

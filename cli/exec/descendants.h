@@ -5,8 +5,8 @@
  * subreaper finds everything that was ever started below it in /proc, and the kernel says
  * exactly when nothing is left: waitpid() fails with ECHILD. The search may miss a process
  * that is forked meanwhile; whoever has to reach all repeats it until then. */
-#ifndef CLI_DESCENDANTS_H
-#define CLI_DESCENDANTS_H
+#ifndef CLI_EXEC_DESCENDANTS_H
+#define CLI_EXEC_DESCENDANTS_H
 
 #include <stddef.h>
 #include <stdint.h>

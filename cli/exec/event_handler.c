@@ -1,4 +1,4 @@
-#include "cli/handler.h"
+#include "cli/exec/event_handler.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -7,11 +7,11 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
-#include "cli/clock.h"
-#include "cli/guardian.h"
-#include "cli/interrupt.h"
-#include "cli/notes.h"
-#include "cli/report.h"
+#include "cli/common/clock.h"
+#include "cli/exec/guardian.h"
+#include "cli/common/interrupt.h"
+#include "cli/common/stderr_queue.h"
+#include "cli/common/report.h"
 #include "core/base/check.h"
 
 enum { STOP_MS = 5000, LAST_WORDS_MS = 500 };

@@ -1,4 +1,4 @@
-#include "cli/guardian.h"
+#include "cli/exec/guardian.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -14,9 +14,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cli/clock.h"
-#include "cli/descendants.h"
-#include "cli/guardian_page.h"
+#include "cli/common/clock.h"
+#include "cli/exec/descendants.h"
+#include "cli/exec/guardian_shared.h"
 #include "core/base/errors.h"
 
 enum { LAST_WORDS_MS = 500, OVER_MS = 100 };

@@ -26,8 +26,8 @@
  * G3 no write to standard error comes before G2. G4 a session is ended for a dead holder
  * only after ENDED. What belongs to another user cannot be stopped: that is said, and the
  * session is renewed for as long as the servers allow it. */
-#ifndef CLI_GUARDIAN_H
-#define CLI_GUARDIAN_H
+#ifndef CLI_EXEC_GUARDIAN_H
+#define CLI_EXEC_GUARDIAN_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,12 +1,12 @@
-/* guardian_page.h -- what the three processes of guardian.h share, and what each of them
+/* guardian_shared.h -- what the three processes of guardian.h share, and what each of them
  * does when it has to end the command by itself. */
-#ifndef CLI_GUARDIAN_PAGE_H
-#define CLI_GUARDIAN_PAGE_H
+#ifndef CLI_EXEC_GUARDIAN_SHARED_H
+#define CLI_EXEC_GUARDIAN_SHARED_H
 
 #include <signal.h>
 #include <stdatomic.h>
 
-#include "cli/guardian.h"
+#include "cli/exec/guardian.h"
 #include "core/client/session_file.h"
 
 enum {

@@ -9,10 +9,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cli/clock.h"
-#include "cli/descendants.h"
-#include "cli/guardian_page.h"
-#include "cli/title.h"
+#include "cli/common/clock.h"
+#include "cli/exec/descendants.h"
+#include "cli/exec/guardian_shared.h"
+#include "cli/common/proctitle.h"
 #include "core/base/check.h"
 
 enum { HOLDER_DIED = SIGUSR1, WAIT_MS_MAX = 1000 };

@@ -14,12 +14,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cli/clock.h"
-#include "cli/descendants.h"
-#include "cli/guardian_page.h"
-#include "cli/notes.h"
-#include "cli/report.h"
-#include "cli/title.h"
+#include "cli/common/clock.h"
+#include "cli/exec/descendants.h"
+#include "cli/exec/guardian_shared.h"
+#include "cli/common/stderr_queue.h"
+#include "cli/common/report.h"
+#include "cli/common/proctitle.h"
 #include "core/base/check.h"
 
 enum { STOP_MS_MAX = 5000, QUICK_ROUNDS = 50, REMIND_MS = 1000, REFUSED_LOOK_MS = 1000 };

@@ -1,4 +1,4 @@
-#include "cli/copy_lists.h"
+#include "cli/import_export/copy_acls.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -6,7 +6,7 @@
 
 #include "core/base/check.h"
 #include "core/base/hash.h"
-#include "core/jute/kept.h"
+#include "core/jute/stored_acl.h"
 
 struct copy_list {
     struct table_link by_czxid;

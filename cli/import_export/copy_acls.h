@@ -1,9 +1,9 @@
-/* copy_lists.h -- the access lists that a cluster keeps for ZooKeeper's clients: which node
+/* copy_acls.h -- the access lists that a cluster keeps for ZooKeeper's clients: which node
  * has which, and what has to be written so that it gets another one. */
-#ifndef CLI_COPY_LISTS_H
-#define CLI_COPY_LISTS_H
+#ifndef CLI_IMPORT_EXPORT_COPY_ACLS_H
+#define CLI_IMPORT_EXPORT_COPY_ACLS_H
 
-#include "cli/copy_tree.h"
+#include "cli/import_export/copy_tree.h"
 #include "core/base/list.h"
 #include "core/base/table.h"
 #include "core/client/tidelock.h"

@@ -1,11 +1,11 @@
-#include "cli/copy_cluster.h"
+#include "cli/import_export/copy_cluster.h"
 
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cli/report.h"
-#include "core/jute/kept.h"
+#include "cli/common/report.h"
+#include "core/jute/stored_acl.h"
 
 enum { SESSION_MS = 30000 };
 

@@ -1,8 +1,8 @@
 /* copy_cluster.h -- our cluster as a side of a copy. */
-#ifndef CLI_COPY_CLUSTER_H
-#define CLI_COPY_CLUSTER_H
+#ifndef CLI_IMPORT_EXPORT_COPY_CLUSTER_H
+#define CLI_IMPORT_EXPORT_COPY_CLUSTER_H
 
-#include "cli/copy_lists.h"
+#include "cli/import_export/copy_acls.h"
 
 struct copy_cluster {
     struct copy_side side; /* the first member */

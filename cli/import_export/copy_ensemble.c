@@ -1,9 +1,9 @@
-#include "cli/copy_ensemble.h"
+#include "cli/import_export/copy_ensemble.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cli/report.h"
+#include "cli/common/report.h"
 #include "core/client/tidelock.h"
 
 enum {

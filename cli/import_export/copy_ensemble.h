@@ -1,9 +1,9 @@
 /* copy_ensemble.h -- a ZooKeeper ensemble as a side of a copy. */
-#ifndef CLI_COPY_ENSEMBLE_H
-#define CLI_COPY_ENSEMBLE_H
+#ifndef CLI_IMPORT_EXPORT_COPY_ENSEMBLE_H
+#define CLI_IMPORT_EXPORT_COPY_ENSEMBLE_H
 
-#include "cli/copy_tree.h"
-#include "cli/jute_client.h"
+#include "cli/import_export/copy_tree.h"
+#include "cli/import_export/zookeeper_client.h"
 
 struct copy_ensemble {
     struct copy_side side; /* the first member */

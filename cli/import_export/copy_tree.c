@@ -1,11 +1,11 @@
-#include "cli/copy_tree.h"
+#include "cli/import_export/copy_tree.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "cli/clock.h"
-#include "cli/report.h"
+#include "cli/common/clock.h"
+#include "cli/common/report.h"
 #include "core/client/tidelock.h"
 
 enum {

@@ -5,14 +5,14 @@
  * writes the difference together. So it can be ended and begun again at any time, and holds
  * no more than one folder's names. What goes with its owner (ephemeral nodes, those with a
  * time to live) is left out, and is spared where it is. */
-#ifndef CLI_COPY_TREE_H
-#define CLI_COPY_TREE_H
+#ifndef CLI_IMPORT_EXPORT_COPY_TREE_H
+#define CLI_IMPORT_EXPORT_COPY_TREE_H
 
-#include "cli/options.h"
+#include "cli/common/options.h"
 
 struct copy_node {
     char *path;
-    struct buf data, acl; /* acl: as core/jute/kept.h; empty: open to all */
+    struct buf data, acl; /* acl: as core/jute/stored_acl.h; empty: open to all */
     bool exists, null, container, has_children;
     bool passes;      /* with its owner, or its time */
     bool closed;      /* we may not read it, or not all of its list */

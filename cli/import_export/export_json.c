@@ -9,11 +9,11 @@
  * memory. */
 #include <inttypes.h>
 
-#include "cli/ask.h"
+#include "cli/common/ask.h"
 #include "cli/commands.h"
-#include "cli/json.h"
-#include "cli/report.h"
-#include "cli/nodes_walk.h"
+#include "cli/common/json.h"
+#include "cli/common/report.h"
+#include "cli/common/nodes_walk.h"
 #include "core/base/utf8.h"
 
 struct exporting {

@@ -10,11 +10,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/ask.h"
+#include "cli/common/ask.h"
 #include "cli/commands.h"
-#include "cli/json_tree.h"
-#include "cli/report.h"
-#include "cli/nodes_walk.h"
+#include "cli/import_export/json_tree.h"
+#include "cli/common/report.h"
+#include "cli/common/nodes_walk.h"
 #include "core/base/os_input.h"
 
 enum {

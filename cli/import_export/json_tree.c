@@ -1,11 +1,11 @@
-#include "cli/json_tree.h"
+#include "cli/import_export/json_tree.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cli/json.h"
-#include "cli/nodes_walk.h"
+#include "cli/common/json.h"
+#include "cli/common/nodes_walk.h"
 #include "core/base/check.h"
 #include "core/rpc/rpc.h"
 

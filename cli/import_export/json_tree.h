@@ -9,8 +9,8 @@
  *     "container", "ttl_ms"     as the options of create
  *
  * Written by people, too: any order and spacing will do, and parents may be left out. */
-#ifndef CLI_JSON_TREE_H
-#define CLI_JSON_TREE_H
+#ifndef CLI_IMPORT_EXPORT_JSON_TREE_H
+#define CLI_IMPORT_EXPORT_JSON_TREE_H
 
 #include <msgpack.h>
 

@@ -1,10 +1,10 @@
-/* import.c -- `tidelock import zookeeper` and `tidelock export zookeeper`: a tree moves
+/* zookeeper.c -- `tidelock import zookeeper` and `tidelock export zookeeper`: a tree moves
  * between an ensemble and our cluster, while both are in use. */
 #include <stdlib.h>
 
 #include "cli/commands.h"
-#include "cli/copy_cluster.h"
-#include "cli/copy_ensemble.h"
+#include "cli/import_export/copy_cluster.h"
+#include "cli/import_export/copy_ensemble.h"
 #include "core/base/bytes.h"
 
 static int copy_with(const struct options *o, struct copy_side *ensemble, bool imports)

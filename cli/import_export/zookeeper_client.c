@@ -1,4 +1,4 @@
-#include "cli/jute_client.h"
+#include "cli/import_export/zookeeper_client.h"
 
 #include <errno.h>
 #include <netdb.h>

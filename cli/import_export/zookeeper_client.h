@@ -1,7 +1,7 @@
-/* jute_client.h -- a client of a ZooKeeper server that asks many things at once and waits
+/* zookeeper_client.h -- a client of a ZooKeeper server that asks many things at once and waits
  * for their answers in turn: for copying a tree. It blocks, and sets no watches. */
-#ifndef CLI_JUTE_CLIENT_H
-#define CLI_JUTE_CLIENT_H
+#ifndef CLI_IMPORT_EXPORT_ZOOKEEPER_CLIENT_H
+#define CLI_IMPORT_EXPORT_ZOOKEEPER_CLIENT_H
 
 #include "core/jute/ops.h"
 

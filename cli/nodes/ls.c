@@ -1,9 +1,9 @@
 /* ls.c -- `tidelock ls`: the names of a node's children, all of them, a page at a time. */
-#include "cli/ask.h"
-#include "cli/columns.h"
+#include "cli/common/ask.h"
+#include "cli/common/columns.h"
 #include "cli/commands.h"
-#include "cli/json.h"
-#include "cli/report.h"
+#include "cli/common/json.h"
+#include "cli/common/report.h"
 #include "core/base/limits.h"
 
 /* A listing on its way. */

@@ -5,12 +5,12 @@
  * service answered. */
 #include <unistd.h>
 
-#include "cli/ask.h"
+#include "cli/common/ask.h"
 #include "cli/commands.h"
-#include "cli/input.h"
-#include "cli/json.h"
-#include "cli/report.h"
-#include "cli/subtree.h"
+#include "cli/common/input.h"
+#include "cli/common/json.h"
+#include "cli/common/report.h"
+#include "cli/nodes/subtree.h"
 #include "core/base/limits.h"
 #include "core/base/utf8.h"
 

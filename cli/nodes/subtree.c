@@ -1,12 +1,12 @@
 /* subtree.c -- commands on whole subtrees: delete --recursive, copy, quota. */
-#include "cli/subtree.h"
+#include "cli/nodes/subtree.h"
 
 #include <inttypes.h>
 
-#include "cli/ask.h"
+#include "cli/common/ask.h"
 #include "cli/commands.h"
-#include "cli/json.h"
-#include "cli/report.h"
+#include "cli/common/json.h"
+#include "cli/common/report.h"
 #include "core/base/limits.h"
 
 /* --- delete --- */

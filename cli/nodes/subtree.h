@@ -1,8 +1,8 @@
 /* subtree.h -- `tidelock delete --recursive`: in one transaction, or in steps. */
-#ifndef CLI_SUBTREE_H
-#define CLI_SUBTREE_H
+#ifndef CLI_NODES_SUBTREE_H
+#define CLI_NODES_SUBTREE_H
 
-#include "cli/options.h"
+#include "cli/common/options.h"
 
 int subtree_delete(const struct options *o); /* the exit status */
 

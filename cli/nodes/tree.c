@@ -3,11 +3,11 @@
  * The server lists a subtree depth first, a page at a time. Each page is of one moment; the
  * whole is, when nobody writes meanwhile. A node is closed (which JSON needs) when one comes
  * that is not below it. */
-#include "cli/ask.h"
-#include "cli/columns.h"
+#include "cli/common/ask.h"
+#include "cli/common/columns.h"
 #include "cli/commands.h"
-#include "cli/json.h"
-#include "cli/report.h"
+#include "cli/common/json.h"
+#include "cli/common/report.h"
 
 enum { FLUSH_BYTES = 65536 };
 

@@ -6,12 +6,12 @@
 #include <stdlib.h>
 
 #include "cli/commands.h"
-#include "cli/ask.h"
-#include "cli/input.h"
-#include "cli/json.h"
-#include "cli/report.h"
-#include "cli/shell_words.h"
-#include "core/base/nearest.h"
+#include "cli/common/ask.h"
+#include "cli/common/input.h"
+#include "cli/common/json.h"
+#include "cli/common/report.h"
+#include "cli/common/tokenize.h"
+#include "core/base/suggest.h"
 
 static const struct command conditions[] = {
     { TOPIC_NODES, "check", "PATH", "", "", FLAG_BIT(VERSION), 1, 1, false, NULL },

@@ -2,12 +2,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cli/ask.h"
+#include "cli/common/ask.h"
 #include "cli/commands.h"
-#include "cli/follow.h"
-#include "cli/handler.h"
-#include "cli/json.h"
-#include "cli/report.h"
+#include "cli/common/follow.h"
+#include "cli/exec/event_handler.h"
+#include "cli/common/json.h"
+#include "cli/common/report.h"
 #include "core/base/utf8.h"
 
 static const char *kind_name(tl_event_kind kind)

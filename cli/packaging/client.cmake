@@ -48,7 +48,7 @@ if(NOT TIDELOCK_INSTALL)
 endif()
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
-configure_file(cli/install/configured.cmake.in configured.cmake @ONLY)
+configure_file(cli/packaging/configured.cmake.in configured.cmake @ONLY)
 set(package_folder ${CMAKE_INSTALL_LIBDIR}/cmake/tidelock)
 set_target_properties(tidelock-client PROPERTIES EXPORT_NAME client-static)
 set_target_properties(tidelock-shared PROPERTIES EXPORT_NAME client)
@@ -61,9 +61,9 @@ install(FILES core/client/tidelock.h DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COM
 install(EXPORT tidelock-targets NAMESPACE tidelock:: DESTINATION ${package_folder}
         COMPONENT libtidelock-dev)
 write_basic_package_version_file(tidelock-config-version.cmake COMPATIBILITY AnyNewerVersion)
-install(FILES cli/install/tidelock-config.cmake
+install(FILES cli/packaging/tidelock-config.cmake
               ${PROJECT_BINARY_DIR}/tidelock-config-version.cmake
         DESTINATION ${package_folder} COMPONENT libtidelock-dev)
 install(CODE "include(\"${PROJECT_BINARY_DIR}/configured.cmake\")
-install_configured(cli/install/tidelock.pc.in ${CMAKE_INSTALL_LIBDIR}/pkgconfig/tidelock.pc)"
+install_configured(cli/packaging/tidelock.pc.in ${CMAKE_INSTALL_LIBDIR}/pkgconfig/tidelock.pc)"
         COMPONENT libtidelock-dev)

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Makes Debian packages:
-#   sh cli/install/packages.sh [FOLDER]      they go there; else to build-packages
+#   sh cli/packaging/packages.sh [FOLDER]      they go there; else to build-packages
 # It builds for itself, without tests, in FOLDER/build. TIDELOCK_BUILD names a build that is there already,
 # and is packed as it is. DEBFULLNAME and DEBEMAIL say who makes them; else it is who made the last commit.
 # Packages that this needs: sh .ci/packages build package
@@ -11,7 +11,7 @@ folder=$(cd "${1:-$source/build-packages}" && pwd)
 work=$folder/work
 rm -rf "$work"
 mkdir -p "$work/tidelock"
-cp -r "$source/cli/install/debian" "$work/tidelock/debian"
+cp -r "$source/cli/packaging/debian" "$work/tidelock/debian"
 cd "$work/tidelock"
 
 # --- version, date, name ---

@@ -18,14 +18,14 @@ install(TARGETS tidelock-local LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} NAMEL
 
 install(TARGETS tidelockd RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT tidelock-server)
 install(CODE "include(\"${PROJECT_BINARY_DIR}/configured.cmake\")
-install_configured(cli/tidelockd.service.in lib/systemd/system/tidelockd.service)
-install_configured(cli/install/tidelock-backup.service.in lib/systemd/system/tidelock-backup.service)"
+install_configured(cli/tidelockd/tidelockd.service.in lib/systemd/system/tidelockd.service)
+install_configured(cli/packaging/tidelock-backup.service.in lib/systemd/system/tidelock-backup.service)"
         COMPONENT tidelock-server)
-install(FILES cli/install/tidelock-backup.timer DESTINATION lib/systemd/system COMPONENT tidelock-server)
-install(FILES cli/install/sysusers.conf DESTINATION lib/sysusers.d RENAME tidelock-server.conf
+install(FILES cli/packaging/tidelock-backup.timer DESTINATION lib/systemd/system COMPONENT tidelock-server)
+install(FILES cli/packaging/sysusers.conf DESTINATION lib/sysusers.d RENAME tidelock-server.conf
         COMPONENT tidelock-server)
-install(FILES cli/tidelockd.conf DESTINATION ${CMAKE_INSTALL_DATADIR}/tidelock COMPONENT tidelock-server)
-install(DIRECTORY cli/install/monitoring DESTINATION ${CMAKE_INSTALL_DATADIR}/tidelock
+install(FILES cli/tidelockd/tidelockd.conf DESTINATION ${CMAKE_INSTALL_DATADIR}/tidelock COMPONENT tidelock-server)
+install(DIRECTORY cli/packaging/monitoring DESTINATION ${CMAKE_INSTALL_DATADIR}/tidelock
         COMPONENT tidelock-server)
 
 # Python's folder has no place below /usr/local that is the same everywhere: for the package alone.

@@ -1,4 +1,4 @@
-#include "cli/folder.h"
+#include "cli/recipe/bundle.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -7,8 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/input.h"
-#include "cli/report.h"
+#include "cli/common/input.h"
+#include "cli/common/report.h"
 
 bool folder_is(const char *path)
 {

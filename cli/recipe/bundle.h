@@ -1,10 +1,10 @@
-/* folder.h -- the recipes of one folder, which are tested, stored and put back as one.
+/* bundle.h -- the recipes of one folder, which are tested, stored and put back as one.
  * Tests, NAME_test.lua, are none of them, nor are programs of clients, which require
  * "tidelock"; nor is what lies in folders below it. */
-#ifndef CLI_FOLDER_H
-#define CLI_FOLDER_H
+#ifndef CLI_RECIPE_BUNDLE_H
+#define CLI_RECIPE_BUNDLE_H
 
-#include "cli/recipe.h"
+#include "cli/recipe/recipe.h"
 #include "lua/trial/tests.h"
 
 enum { FOLDER_RECIPES_MAX = 100 };

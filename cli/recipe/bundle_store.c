@@ -1,18 +1,18 @@
-/* folder_store.c -- `tidelock recipe put` and `rollback` of a folder: all its recipes in
+/* bundle_store.c -- `tidelock recipe put` and `rollback` of a folder: all its recipes in
  * one transaction. Each is written only as it was read, so that nobody's version is lost.
  */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cli/ask.h"
-#include "cli/children.h"
-#include "cli/folder_store.h"
-#include "cli/migration.h"
-#include "cli/report.h"
+#include "cli/common/ask.h"
+#include "cli/common/children.h"
+#include "cli/recipe/bundle_store.h"
+#include "cli/recipe/migration.h"
+#include "cli/common/report.h"
 #include "core/base/limits.h"
 #include "core/machine/script.h"
-#include "lua/shipped.h"
+#include "lua/host/shipped.h"
 
 struct path {
     char text[sizeof SCRIPT_HISTORY + RECIPE_NAME_BYTES_MAX + 32];

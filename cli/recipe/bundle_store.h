@@ -1,8 +1,8 @@
-/* folder_store.h -- all recipes of a folder, stored or put back by one transaction. */
-#ifndef CLI_FOLDER_STORE_H
-#define CLI_FOLDER_STORE_H
+/* bundle_store.h -- all recipes of a folder, stored or put back by one transaction. */
+#ifndef CLI_RECIPE_BUNDLE_STORE_H
+#define CLI_RECIPE_BUNDLE_STORE_H
 
-#include "cli/folder.h"
+#include "cli/recipe/bundle.h"
 
 /* Those that the tree has already as they are stay so. Returns the exit status. */
 int folder_put(const struct options *o, const struct folder *f);

@@ -1,10 +1,10 @@
 /* call.c -- `tidelock call`: a recipe's function, with JSON in and out. */
-#include "cli/ask.h"
+#include "cli/common/ask.h"
 #include "cli/commands.h"
-#include "cli/explain.h"
-#include "cli/input.h"
-#include "cli/json.h"
-#include "cli/report.h"
+#include "cli/recipe/explain.h"
+#include "cli/common/input.h"
+#include "cli/common/json.h"
+#include "cli/common/report.h"
 
 /* Plain output is the value alone; a string is printed without its quotes. */
 static void print_value(void *ctx, const msgpack_object *result)

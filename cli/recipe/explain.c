@@ -1,9 +1,9 @@
 /* explain.c -- `tidelock call --explain`: what a call would read, write, wake and cost. */
-#include "cli/ask.h"
+#include "cli/common/ask.h"
 #include "cli/commands.h"
-#include "cli/everyone.h"
-#include "cli/json.h"
-#include "cli/report.h"
+#include "cli/common/broadcast.h"
+#include "cli/common/json.h"
+#include "cli/common/report.h"
 
 static const msgpack_object *item(const msgpack_object *list, uint32_t i)
 {

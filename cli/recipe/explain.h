@@ -1,8 +1,8 @@
 /* explain.h -- what a call would do, and what it said while it did it. */
-#ifndef CLI_EXPLAIN_H
-#define CLI_EXPLAIN_H
+#ifndef CLI_RECIPE_EXPLAIN_H
+#define CLI_RECIPE_EXPLAIN_H
 
-#include "cli/ask.h"
+#include "cli/common/ask.h"
 
 /* The second word of the command, or what stands in its place, as the arguments of a call.
  */

@@ -1,11 +1,11 @@
-#include "cli/migration.h"
+#include "cli/recipe/migration.h"
 
 #include <stdio.h>
 #include <time.h>
 
-#include "cli/ask.h"
-#include "cli/recipe.h"
-#include "cli/report.h"
+#include "cli/common/ask.h"
+#include "cli/recipe/recipe.h"
+#include "cli/common/report.h"
 #include "core/machine/script.h"
 
 enum { LOOK_MS = 50 };

@@ -1,9 +1,9 @@
 /* migration.h -- after a recipe was stored: its tree may have to come to a new version
  * first. */
-#ifndef CLI_MIGRATION_H
-#define CLI_MIGRATION_H
+#ifndef CLI_RECIPE_MIGRATION_H
+#define CLI_RECIPE_MIGRATION_H
 
-#include "cli/remote.h"
+#include "cli/common/remote.h"
 
 /* Waits until that is done. Returns 0, or the exit status when it failed, and it was told.
  */

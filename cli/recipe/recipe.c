@@ -3,17 +3,17 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cli/ask.h"
+#include "cli/common/ask.h"
 #include "cli/commands.h"
-#include "cli/folder_store.h"
-#include "cli/input.h"
-#include "cli/json.h"
-#include "cli/migration.h"
-#include "cli/recipe.h"
-#include "cli/report.h"
-#include "cli/shipped.h"
+#include "cli/recipe/bundle_store.h"
+#include "cli/common/input.h"
+#include "cli/common/json.h"
+#include "cli/recipe/migration.h"
+#include "cli/recipe/recipe.h"
+#include "cli/common/report.h"
+#include "cli/common/shipped.h"
 #include "core/base/limits.h"
-#include "lua/shipped.h"
+#include "lua/host/shipped.h"
 
 /* --- names --- */
 

@@ -1,8 +1,8 @@
 /* recipe.h -- what the commands about recipes share. */
-#ifndef CLI_RECIPE_H
-#define CLI_RECIPE_H
+#ifndef CLI_RECIPE_RECIPE_H
+#define CLI_RECIPE_RECIPE_H
 
-#include "cli/remote.h"
+#include "cli/common/remote.h"
 
 enum { RECIPE_NAME_BYTES_MAX = 64 }; /* the servers' own rule; they check again */
 

@@ -3,13 +3,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cli/ask.h"
-#include "cli/children.h"
+#include "cli/common/ask.h"
+#include "cli/common/children.h"
 #include "cli/commands.h"
-#include "cli/folder_store.h"
-#include "cli/json.h"
-#include "cli/recipe.h"
-#include "cli/report.h"
+#include "cli/recipe/bundle_store.h"
+#include "cli/common/json.h"
+#include "cli/recipe/recipe.h"
+#include "cli/common/report.h"
 #include "core/base/limits.h"
 #include "core/machine/script.h"
 

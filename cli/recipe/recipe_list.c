@@ -1,10 +1,10 @@
 /* recipe_list.c -- `tidelock recipe list`: those in the tree, then the shipped ones. */
-#include "cli/ask.h"
-#include "cli/children.h"
+#include "cli/common/ask.h"
+#include "cli/common/children.h"
 #include "cli/commands.h"
-#include "cli/json.h"
-#include "cli/report.h"
-#include "cli/shipped.h"
+#include "cli/common/json.h"
+#include "cli/common/report.h"
+#include "cli/common/shipped.h"
 
 struct recipe_listing {
     const struct options *o;

@@ -4,10 +4,10 @@
 #include <stdlib.h>
 
 #include "cli/commands.h"
-#include "cli/everyone.h"
-#include "cli/explain.h"
-#include "cli/json.h"
-#include "cli/report.h"
+#include "cli/common/broadcast.h"
+#include "cli/recipe/explain.h"
+#include "cli/common/json.h"
+#include "cli/common/report.h"
 #include "core/client/protocol/core.h"
 
 /* Lines, each with the time by which all are put in order. */

@@ -7,12 +7,12 @@
 #include <unistd.h>
 
 #include "cli/commands.h"
-#include "cli/folder.h"
-#include "cli/input.h"
-#include "cli/libraries.h"
-#include "cli/recipe.h"
-#include "cli/report.h"
-#include "lua/lint.h"
+#include "cli/recipe/bundle.h"
+#include "cli/common/input.h"
+#include "cli/recipe/requires.h"
+#include "cli/recipe/recipe.h"
+#include "cli/common/report.h"
+#include "lua/host/lint.h"
 
 /* --- new --- */
 

@@ -3,15 +3,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cli/ask.h"
+#include "cli/common/ask.h"
 #include "cli/commands.h"
-#include "cli/everyone.h"
-#include "cli/explain.h"
-#include "cli/json.h"
-#include "cli/recipe.h"
-#include "cli/report.h"
+#include "cli/common/broadcast.h"
+#include "cli/recipe/explain.h"
+#include "cli/common/json.h"
+#include "cli/recipe/recipe.h"
+#include "cli/common/report.h"
 #include "core/machine/script.h"
-#include "lua/shipped.h"
+#include "lua/host/shipped.h"
 
 enum { LINES_MAX = 2000, SOURCES_MAX = 32, SHOWN_MAX = 20 };
 

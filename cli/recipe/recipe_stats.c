@@ -2,11 +2,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cli/clock.h"
+#include "cli/common/clock.h"
 #include "cli/commands.h"
-#include "cli/everyone.h"
-#include "cli/json.h"
-#include "cli/report.h"
+#include "cli/common/broadcast.h"
+#include "cli/common/json.h"
+#include "cli/common/report.h"
 #include "core/base/errors.h"
 
 enum { FUNCTIONS_MAX = 4096, COUNTS = 10 };

@@ -6,11 +6,11 @@
 #include <unistd.h>
 
 #include "cli/commands.h"
-#include "cli/folder.h"
-#include "cli/input.h"
-#include "cli/libraries.h"
-#include "cli/recipe.h"
-#include "cli/report.h"
+#include "cli/recipe/bundle.h"
+#include "cli/common/input.h"
+#include "cli/recipe/requires.h"
+#include "cli/recipe/recipe.h"
+#include "cli/common/report.h"
 #include "core/base/limits.h"
 #include "lua/trial/tests.h"
 

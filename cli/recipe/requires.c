@@ -1,4 +1,4 @@
-#include "cli/libraries.h"
+#include "cli/recipe/requires.h"
 
 #include <stdio.h>
 #include <unistd.h>

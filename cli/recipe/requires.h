@@ -1,9 +1,9 @@
-/* libraries.h -- the recipes that a file requires, from the folder where it lies. */
-#ifndef CLI_LIBRARIES_H
-#define CLI_LIBRARIES_H
+/* requires.h -- the recipes that a file requires, from the folder where it lies. */
+#ifndef CLI_RECIPE_REQUIRES_H
+#define CLI_RECIPE_REQUIRES_H
 
-#include "cli/recipe.h"
-#include "lua/host.h"
+#include "cli/recipe/recipe.h"
+#include "lua/host/host.h"
 
 enum { LIBRARIES_MAX = 32 };
 

@@ -1,4 +1,4 @@
-#include "cli/line.h"
+#include "cli/shell/command_line.h"
 
 #include <ctype.h>
 

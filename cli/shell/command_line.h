@@ -1,13 +1,13 @@
-/* line.h -- a command line as it is being written: what each of its words stands for.
+/* command_line.h -- a command line as it is being written: what each of its words stands for.
  *
  * Completion and `tidelock shell` need that while the line may still be wrong; options.h,
  * which reads finished lines, tells of mistakes. All of it follows from the table of
  * commands: its usage lines name what a word is, "PATH [DATA|-]". Borrows the words; no
  * I/O. */
-#ifndef CLI_LINE_H
-#define CLI_LINE_H
+#ifndef CLI_SHELL_COMMAND_LINE_H
+#define CLI_SHELL_COMMAND_LINE_H
 
-#include "cli/options.h"
+#include "cli/common/options.h"
 
 enum line_kind {
     LINE_NONE,     /* no word belongs here */

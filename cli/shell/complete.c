@@ -1,7 +1,7 @@
-#include "cli/complete.h"
+#include "cli/shell/complete.h"
 
-#include "cli/access.h"
-#include "cli/line.h"
+#include "cli/common/credentials.h"
+#include "cli/shell/command_line.h"
 
 enum { GLOBALS_MAX = 16 };
 

@@ -3,10 +3,10 @@
  * All of it comes from the table of commands and, for paths and recipes, from the live
  * cluster, which is asked for COMPLETE_MS at most. When none answers there is nothing to
  * choose from, and nothing is said. */
-#ifndef CLI_COMPLETE_H
-#define CLI_COMPLETE_H
+#ifndef CLI_SHELL_COMPLETE_H
+#define CLI_SHELL_COMPLETE_H
 
-#include "cli/options.h"
+#include "cli/common/options.h"
 
 enum { COMPLETE_MS = 700, COMPLETE_COUNT_MAX = 1000 };
 

@@ -2,12 +2,12 @@
  */
 #include <poll.h>
 
-#include "cli/ask.h"
-#include "cli/clock.h"
-#include "cli/complete.h"
-#include "cli/shell_path.h"
-#include "cli/shipped.h"
-#include "lua/shipped.h"
+#include "cli/common/ask.h"
+#include "cli/common/clock.h"
+#include "cli/shell/complete.h"
+#include "cli/shell/path.h"
+#include "cli/common/shipped.h"
+#include "lua/host/shipped.h"
 
 /* As ask_send(), but COMPLETE_MS is the end, whatever the servers do. */
 static bool ask(struct remote *r, struct ask *a, remote_result_fn fn, void *ctx)

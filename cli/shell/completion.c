@@ -7,10 +7,10 @@
 #include <unistd.h>
 
 #include "cli/commands.h"
-#include "cli/complete.h"
-#include "cli/report.h"
-#include "cli/shell_words.h"
-#include "lua/shipped.h"
+#include "cli/shell/complete.h"
+#include "cli/common/report.h"
+#include "cli/common/tokenize.h"
+#include "lua/host/shipped.h"
 
 extern const struct recipe_shipped COMPLETION_SHIPPED[]; /* cli/shell */
 

@@ -1,4 +1,4 @@
-#include "cli/shell_edit.h"
+#include "cli/shell/editor.h"
 
 #include <histedit.h>
 #include <stdio.h>
@@ -6,8 +6,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/report.h"
-#include "cli/shell_words.h"
+#include "cli/common/report.h"
+#include "cli/common/tokenize.h"
 #include "core/base/os_input.h"
 
 enum { HISTORY_LINES = 1000, SHOWN_MAX = 200 };

@@ -1,9 +1,9 @@
-/* shell_edit.h -- lines that somebody writes in a terminal: editing and history by libedit,
+/* editor.h -- lines that somebody writes in a terminal: editing and history by libedit,
  * and what Tab does. */
-#ifndef CLI_SHELL_EDIT_H
-#define CLI_SHELL_EDIT_H
+#ifndef CLI_SHELL_EDITOR_H
+#define CLI_SHELL_EDITOR_H
 
-#include "cli/complete.h"
+#include "cli/shell/complete.h"
 
 struct shell_edit;
 

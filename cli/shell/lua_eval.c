@@ -1,12 +1,12 @@
-#include "cli/shell_lua.h"
+#include "cli/shell/lua_eval.h"
 
 #include <lauxlib.h>
 #include <lualib.h>
 #include <signal.h>
 #include <stdio.h>
 
-#include "cli/report.h"
-#include "lua/shipped.h"
+#include "cli/common/report.h"
+#include "lua/host/shipped.h"
 
 extern const struct recipe_shipped SHELL_SHIPPED[]; /* cli/shell/within.lua */
 int luaopen_tidelock(lua_State *L);                 /* lua/client, which is linked in */

@@ -1,11 +1,11 @@
-/* shell_lua.h -- Lua within `tidelock shell`, on the live cluster: the client module is
+/* lua_eval.h -- Lua within `tidelock shell`, on the live cluster: the client module is
  * there as `tidelock`, and a connection with a session as `c`. */
-#ifndef CLI_SHELL_LUA_H
-#define CLI_SHELL_LUA_H
+#ifndef CLI_SHELL_LUA_EVAL_H
+#define CLI_SHELL_LUA_EVAL_H
 
 #include <stdbool.h>
 
-#include "cli/options.h"
+#include "cli/common/options.h"
 
 struct lua_State;
 

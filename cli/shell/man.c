@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "cli/commands.h"
-#include "cli/report.h"
+#include "cli/common/report.h"
 #include "core/base/errors.h"
 
 /* --- text as troff wants it --- */

@@ -1,4 +1,4 @@
-#include "cli/shell_path.h"
+#include "cli/shell/path.h"
 
 static void up(char *path, size_t *len)
 {

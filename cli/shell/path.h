@@ -1,4 +1,4 @@
-/* shell_path.h -- relative paths of `tidelock shell`: "limits", "../x" and "." below the
+/* path.h -- relative paths of `tidelock shell`: "limits", "../x" and "." below the
  * node that one stands at. Pure. */
 #ifndef CLI_SHELL_PATH_H
 #define CLI_SHELL_PATH_H

@@ -1,4 +1,4 @@
-#include "cli/shell_run.h"
+#include "cli/shell/run.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <sys/wait.h>
 
-#include "cli/line.h"
-#include "cli/report.h"
-#include "cli/shell_path.h"
-#include "cli/shell_words.h"
+#include "cli/shell/command_line.h"
+#include "cli/common/report.h"
+#include "cli/shell/path.h"
+#include "cli/common/tokenize.h"
 
 extern char **environ;
 

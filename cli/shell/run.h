@@ -1,8 +1,8 @@
-/* shell_run.h -- one command of `tidelock shell`, as a process of its own. */
+/* run.h -- one command of `tidelock shell`, as a process of its own. */
 #ifndef CLI_SHELL_RUN_H
 #define CLI_SHELL_RUN_H
 
-#include "cli/options.h"
+#include "cli/common/options.h"
 
 /* Paths among the words are below `folder`; commands that look at a node look at that one
  * when none is named. What `o` was given for every command, such as --servers, they get

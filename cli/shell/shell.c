@@ -9,14 +9,14 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "cli/ask.h"
-#include "cli/report.h"
+#include "cli/common/ask.h"
+#include "cli/common/report.h"
 #include "cli/commands.h"
-#include "cli/shell_edit.h"
-#include "cli/shell_lua.h"
-#include "cli/shell_path.h"
-#include "cli/shell_run.h"
-#include "cli/shell_words.h"
+#include "cli/shell/editor.h"
+#include "cli/shell/lua_eval.h"
+#include "cli/shell/path.h"
+#include "cli/shell/run.h"
+#include "cli/common/tokenize.h"
 #include "core/base/os_input.h"
 
 enum { STATEMENT_BYTES_MAX = 8 << 20 }; /* the largest value, with every byte escaped */

@@ -1,7 +1,7 @@
 /* shell_commands.h -- the rows of the table in main.c for what makes the others handy: the
  * shell, completion, manual pages, transactions, subtrees as JSON. */
-#ifndef CLI_SHELL_COMMANDS_H
-#define CLI_SHELL_COMMANDS_H
+#ifndef CLI_SHELL_SHELL_COMMANDS_H
+#define CLI_SHELL_SHELL_COMMANDS_H
 
 #include "cli/commands.h"
 

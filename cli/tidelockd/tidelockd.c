@@ -3,13 +3,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/standard.h"
+#include "cli/common/std_fds.h"
 #include "core/base/errors.h"
 #include "core/log/log.h"
 #include "core/machine/batch.h"
 #include "core/rpc/rpc.h"
 #include "core/server/admin/metrics.h"
-#include "core/server/home/version.h"
+#include "core/server/setup/version.h"
 #include "core/server/recover.h"
 #include "core/server/restore.h"
 #include "core/server/server.h"

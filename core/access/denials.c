@@ -1,4 +1,4 @@
-#include "core/access/refusals.h"
+#include "core/access/denials.h"
 
 #include <stdio.h>
 #include <stdlib.h>

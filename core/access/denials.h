@@ -1,10 +1,10 @@
-/* refusals.h -- who was refused what, newest first: for administrators who give rights.
+/* denials.h -- who was refused what, newest first: for administrators who give rights.
  *
  * Equal refusals are one row with a count. There are REFUSALS_MAX rows; a new one takes the
  * place of that which was seen last the longest ago. Where a server only watches, these are
  * what it would refuse. Pure. */
-#ifndef CORE_ACCESS_REFUSALS_H
-#define CORE_ACCESS_REFUSALS_H
+#ifndef CORE_ACCESS_DENIALS_H
+#define CORE_ACCESS_DENIALS_H
 
 #include "core/base/bytes.h"
 #include "core/base/limits.h"
@@ -12,7 +12,7 @@
 enum { REFUSALS_MAX = LIMIT(1024, 16), REFUSAL_WORD_MAX = 32 };
 
 struct refusal_row {
-    uint64_t by; /* core/access/who.h */
+    uint64_t by; /* core/access/principal.h */
     char right[REFUSAL_WORD_MAX];
     struct buf path;
     int64_t time_ms; /* UTC, of the last time */

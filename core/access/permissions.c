@@ -1,4 +1,4 @@
-#include "core/access/rights.h"
+#include "core/access/permissions.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,17 +1,17 @@
-/* rights.h -- who may what in one state: the rules of those who ask, found by the number
- * that travels with their requests (who.h), and kept until something below /tidelock/access
+/* permissions.h -- who may what in one state: the rules of those who ask, found by the number
+ * that travels with their requests (principal.h), and kept until something below /tidelock/access
  * changes.
  *
  * The leader has them of its newest state, each server of what it has applied: what is
  * told, and whether it may be told, come from one state. Pure.
  *
  * Invariant R1: an answer rests on the state as it is when it is asked for. */
-#ifndef CORE_ACCESS_RIGHTS_H
-#define CORE_ACCESS_RIGHTS_H
+#ifndef CORE_ACCESS_PERMISSIONS_H
+#define CORE_ACCESS_PERMISSIONS_H
 
-#include "core/access/refusals.h"
+#include "core/access/denials.h"
 #include "core/access/rules.h"
-#include "core/access/who.h"
+#include "core/access/principal.h"
 
 struct rights_of; /* one who asked before */
 

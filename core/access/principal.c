@@ -1,4 +1,4 @@
-#include "core/access/who.h"
+#include "core/access/principal.h"
 
 #include <stdio.h>
 

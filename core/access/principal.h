@@ -1,4 +1,4 @@
-/* who.h -- who asks: a name, by the number that travels with each request.
+/* principal.h -- who asks: a name, by the number that travels with each request.
  *
  * The server that holds a connection finds out once who is there, and stamps each request
  * with a number, `by`. It stays while the request is forwarded, held or waits; whoever
@@ -11,8 +11,8 @@
  *     others  a key or a certificate: the node /tidelock/access/keys/NUMBER
  *
  * Pure. */
-#ifndef CORE_ACCESS_WHO_H
-#define CORE_ACCESS_WHO_H
+#ifndef CORE_ACCESS_PRINCIPAL_H
+#define CORE_ACCESS_PRINCIPAL_H
 
 #include "core/access/key.h"
 #include "core/kv/kv.h"

@@ -11,7 +11,7 @@
 #ifndef CORE_ACCESS_RULE_H
 #define CORE_ACCESS_RULE_H
 
-#include "core/tree/right.h"
+#include "core/tree/permission.h"
 
 enum {
     RULES_BYTES_MAX = 64 << 10, /* of one user's text */

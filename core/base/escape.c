@@ -1,4 +1,4 @@
-#include "core/base/visible.h"
+#include "core/base/escape.h"
 
 #include <stdio.h>
 

@@ -1,8 +1,8 @@
-/* visible.h -- text that somebody gave, as a message shows it: on one line, with control
+/* escape.h -- text that somebody gave, as a message shows it: on one line, with control
  * and invisible characters spelt out. A newline at the end of a value is found at once
  * then, and so is the blank without a break that came along with a text from a web page. */
-#ifndef CORE_BASE_VISIBLE_H
-#define CORE_BASE_VISIBLE_H
+#ifndef CORE_BASE_ESCAPE_H
+#define CORE_BASE_ESCAPE_H
 
 #include "core/base/bytes.h"
 

@@ -1,7 +1,7 @@
 /* level.h -- the format level: one version number for every format that servers store or
  * send to each other.
  *
- * The cluster's level is part of its state (core/machine/level.h), and every server writes
+ * The cluster's level is part of its state (core/machine/format_version.h), and every server writes
  * the formats of that level. A build reads and writes all levels from LEVEL_OLDEST to
  * LEVEL_NEWEST, so servers of different releases work together. A new cluster starts at the
  * newest level that all its initial members support. An existing cluster changes its level

@@ -1,4 +1,4 @@
-#include "core/base/nearest.h"
+#include "core/base/suggest.h"
 
 #include <ctype.h>
 #include <stdbool.h>

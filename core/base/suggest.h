@@ -1,6 +1,6 @@
-/* nearest.h -- the word that somebody probably meant, among those that there are. */
-#ifndef CORE_BASE_NEAREST_H
-#define CORE_BASE_NEAREST_H
+/* suggest.h -- the word that somebody probably meant, among those that there are. */
+#ifndef CORE_BASE_SUGGEST_H
+#define CORE_BASE_SUGGEST_H
 
 struct nearest {
     const char *given;

@@ -9,7 +9,7 @@
 #include "core/base/check.h"
 #include "core/base/os_time.h"
 #include "core/client/fork.h"
-#include "core/client/way.h"
+#include "core/client/endpoints.h"
 
 enum { TIMEOUT_MS_DEFAULT = 10000 };
 

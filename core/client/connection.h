@@ -2,7 +2,7 @@
  * pure protocol leaves out, without a thread of its own and without waiting. libtidelock,
  * the command line, the load generator and servers that join stand on it.
  *
- * No other file reads or writes a client's socket, so TLS (secure.h) is here and nowhere
+ * No other file reads or writes a client's socket, so TLS (tls.h) is here and nowhere
  * else. The core is told of a connection once the handshake is done. Unix sockets stay
  * plain. A key of an access file is sent over either, and never in the clear.
  *
@@ -19,7 +19,7 @@
 
 #include "core/client/dial.h"
 #include "core/client/protocol/core.h"
-#include "core/client/secure.h"
+#include "core/client/tls.h"
 
 struct connection {
     struct dial dial;

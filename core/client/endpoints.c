@@ -1,4 +1,4 @@
-#include "core/client/way.h"
+#include "core/client/endpoints.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
-/* way.h -- how a client gets to its servers, as its options say: which they are, by which
+/* endpoints.h -- how a client gets to its servers, as its options say: which they are, by which
  * access file, with which CA. */
-#ifndef CORE_CLIENT_WAY_H
-#define CORE_CLIENT_WAY_H
+#ifndef CORE_CLIENT_ENDPOINTS_H
+#define CORE_CLIENT_ENDPOINTS_H
 
 #include "core/client/local.h"
 #include "core/client/protocol/servers.h"

@@ -1,4 +1,4 @@
-#include "core/client/secure.h"
+#include "core/client/tls.h"
 
 #include <assert.h>
 #include <dlfcn.h>
@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 
 #include "core/base/hash.h"
-#include "core/seal/functions.h"
+#include "core/tls/functions.h"
 
 enum { WIRE_AIM = 1 << 20 }; /* what is sealed cannot be taken back */
 

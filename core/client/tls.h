@@ -1,10 +1,10 @@
-/* secure.h -- TLS of a client's connection, between its socket and the core.
+/* tls.h -- TLS of a client's connection, between its socket and the core.
  *
  * Which CA is trusted an option says, or else $TIDELOCK_TLS: one setting for the command
  * line, the library and the modules on it. The files are looked at for each connection, so
  * a new CA needs no restart. */
-#ifndef CORE_CLIENT_SECURE_H
-#define CORE_CLIENT_SECURE_H
+#ifndef CORE_CLIENT_TLS_H
+#define CORE_CLIENT_TLS_H
 
 #include "core/client/protocol/access.h"
 

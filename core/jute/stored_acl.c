@@ -1,4 +1,4 @@
-#include "core/jute/kept.h"
+#include "core/jute/stored_acl.h"
 
 #include "core/base/limits.h"
 

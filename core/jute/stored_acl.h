@@ -1,10 +1,10 @@
-/* kept.h -- an access list of a node as the tree holds it: the data of a node of its own,
+/* stored_acl.h -- an access list of a node as the tree holds it: the data of a node of its own,
  * below KEPT_LISTS. Servers judge by them, and copies of whole trees take them along.
  *
  * It is made in the transaction that makes its node, and knows it by the czxid that both
  * share; or `later`, and then it names that czxid. The newest of a node counts. Pure. */
-#ifndef CORE_JUTE_KEPT_H
-#define CORE_JUTE_KEPT_H
+#ifndef CORE_JUTE_STORED_ACL_H
+#define CORE_JUTE_STORED_ACL_H
 
 #include "core/base/bytes.h"
 

@@ -1,4 +1,4 @@
-#include "core/local/room.h"
+#include "core/local/directory.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -1,8 +1,8 @@
-/* room.h -- the directory of a server within a program: its socket, and its data when that
+/* directory.h -- the directory of a server within a program: its socket, and its data when that
  * is kept in memory. Only this user can enter it. Its lock tells that the program lives:
  * what killed ones have left is removed by the next. */
-#ifndef CORE_LOCAL_ROOM_H
-#define CORE_LOCAL_ROOM_H
+#ifndef CORE_LOCAL_DIRECTORY_H
+#define CORE_LOCAL_DIRECTORY_H
 
 #include <stddef.h>
 

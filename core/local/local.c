@@ -12,7 +12,7 @@
 #include "core/base/list.h"
 #include "core/base/log.h"
 #include "core/client/local_library.h"
-#include "core/local/room.h"
+#include "core/local/directory.h"
 #include "core/server/serve.h"
 
 /* In memory, where a container may have 64 MB, less is kept for watches that come back. */

@@ -5,7 +5,7 @@
 
 #include "core/base/errors.h"
 #include "core/base/limits.h"
-#include "core/machine/level.h"
+#include "core/machine/format_version.h"
 #include "core/machine/result.h"
 #include "core/machine/roster.h"
 #include "core/session/session.h"

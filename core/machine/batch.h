@@ -24,7 +24,7 @@ struct txn {
     uint32_t origin; /* 0: nobody waits (an expiry) */
     uint64_t tag;
     uint64_t session, seq, ack;
-    uint64_t by;         /* who asked: core/access/who.h */
+    uint64_t by;         /* who asked: core/access/principal.h */
     struct bytes ops;    /* op.h */
     struct bytes result; /* result.h; null for REPEATED and for calls that wait */
 };

@@ -1,4 +1,4 @@
-#include "core/machine/level.h"
+#include "core/machine/format_version.h"
 
 #include "core/base/check.h"
 #include "core/base/errors.h"

@@ -1,4 +1,4 @@
-/* level.h -- the level of all formats that the cluster stands at, and its lineage.
+/* format_version.h -- the level of all formats that the cluster stands at, and its lineage.
  *
  * Cell 'm' "level": level | founding u64 | recoveries. At level 1 there is no such cell,
  * and so no LINEAGE: which founding this state goes back to, and how often a survivor of a
@@ -6,8 +6,8 @@
  * founding the one with more recoveries counts.
  *
  * OP_LEVEL holds the same bytes; one that names level 1 takes the cell away. Pure. */
-#ifndef CORE_MACHINE_LEVEL_H
-#define CORE_MACHINE_LEVEL_H
+#ifndef CORE_MACHINE_FORMAT_VERSION_H
+#define CORE_MACHINE_FORMAT_VERSION_H
 
 #include "core/base/bytes.h"
 #include "core/base/level.h"

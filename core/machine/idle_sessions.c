@@ -1,4 +1,4 @@
-#include "core/machine/silences.h"
+#include "core/machine/idle_sessions.h"
 
 #include <stdlib.h>
 

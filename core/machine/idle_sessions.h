@@ -1,4 +1,4 @@
-/* silences.h -- sessions that the log says are silent, and since when; on every replica.
+/* idle_sessions.h -- sessions that the log says are silent, and since when; on every replica.
  *
  * Renewals stand in no log, so a new leader has to assume that each session was renewed a
  * moment ago. If that were all, a dead session would live for as long as leaders change
@@ -17,8 +17,8 @@
  * Invariants: N1 a leader acknowledges no renewal and no request of a session that it has
  * marked before the mark is lifted and that is chosen. N2 a mark counts for the next reign
  * alone, whose leader may know nothing of marks; one that does marks the session again. */
-#ifndef CORE_MACHINE_SILENCES_H
-#define CORE_MACHINE_SILENCES_H
+#ifndef CORE_MACHINE_IDLE_SESSIONS_H
+#define CORE_MACHINE_IDLE_SESSIONS_H
 
 #include "core/base/list.h"
 #include "core/base/table.h"

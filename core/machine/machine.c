@@ -1,6 +1,6 @@
 #include "core/machine/machine.h"
 
-#include "core/access/who.h"
+#include "core/access/principal.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/machine/result.h"
@@ -113,7 +113,7 @@ int machine_roster(const struct machine *m, struct roster *roster)
     return roster_read(&m->applied->view, roster);
 }
 
-/* Of this state and one that goes on elsewhere this one is to count: core/machine/level.h. */
+/* Of this state and one that goes on elsewhere this one is to count: core/machine/format_version.h. */
 static void count_recovery(struct machine *m, struct buf *bytes)
 {
     if (m->level.number == LEVEL_FIRST) return;

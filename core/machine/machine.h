@@ -22,11 +22,11 @@
 
 #include "core/kv/kv.h"
 #include "core/machine/batch.h"
-#include "core/machine/ends.h"
-#include "core/machine/level.h"
+#include "core/machine/session_teardown.h"
+#include "core/machine/format_version.h"
 #include "core/machine/service_clock.h"
 #include "core/machine/roster.h"
-#include "core/machine/silences.h"
+#include "core/machine/idle_sessions.h"
 #include "core/paxos/run.h"
 #include "core/tree/tree.h"
 

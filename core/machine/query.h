@@ -14,7 +14,7 @@
 #ifndef CORE_MACHINE_QUERY_H
 #define CORE_MACHINE_QUERY_H
 
-#include "core/access/rights.h"
+#include "core/access/permissions.h"
 #include "core/machine/machine.h"
 #include "core/machine/result.h"
 #include "core/machine/script.h"
@@ -22,8 +22,8 @@
 struct query {
     struct bytes recipe, function; /* "config", "get" */
     struct bytes args;             /* one MessagePack value */
-    uint64_t by;                   /* who asks: core/access/who.h */
-    uint32_t tries;                /* that gave way before: core/tree/patience.h */
+    uint64_t by;                   /* who asks: core/access/principal.h */
+    uint32_t tries;                /* that gave way before: core/tree/io_budget.h */
 };
 
 struct queries {             /* work space, and what this turn has spent */
@@ -41,7 +41,7 @@ void queries_init(struct queries *q, struct scripts *scripts, struct machine *ma
                   uint64_t seed);
 void queries_fini(struct queries *q);
 
-/* For one read of the applied state, by whatever way it is read: rights.h. */
+/* For one read of the applied state, by whatever way it is read: permissions.h. */
 struct asked_for *queries_ask(struct queries *q, uint64_t by, struct bytes recipe);
 
 /* Runs it now. `result` is as for a call (value, or code, message and details), its zxid

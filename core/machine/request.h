@@ -27,7 +27,7 @@
 
 #include "core/access/key.h"
 #include "core/base/bytes.h"
-#include "core/machine/level.h"
+#include "core/machine/format_version.h"
 #include "core/machine/roster.h"
 
 enum request_kind {
@@ -92,7 +92,7 @@ struct user_ask {
 
 struct request {
     enum request_kind kind;
-    uint64_t by; /* who asks: core/access/who.h. The server with the connection says so */
+    uint64_t by; /* who asks: core/access/principal.h. The server with the connection says so */
     uint64_t session, seq, ack; /* 0, 0, 0: without a session, no promise on retry */
     bool single;                /* WRITE: one op apart from guards, answered as such */
     uint32_t wants_count;

@@ -1,7 +1,7 @@
 /* script.h -- how a recipe is run, without knowing what it is written in: by the leader as
  * a call (resolver.h), by any server to read only (query.h).
  *
- * The Lua host (lua/host.h) implements it; tests may bring their own. A run reads and writes
+ * The Lua host (lua/host/host.h) implements it; tests may bring their own. A run reads and writes
  * through `tx` only. It must be bounded in time and memory by itself. */
 #ifndef CORE_MACHINE_SCRIPT_H
 #define CORE_MACHINE_SCRIPT_H
@@ -22,13 +22,13 @@ enum { SCRIPT_HISTORY_MAX = 20 };
 /* <here>/<name> lists what the recipe of that name is bound to: script_bindings, encoded. */
 #define SCRIPT_EVENTS "/tidelock/events"
 
-/* <here>/<name>/<function> says when that function ran last, of those that run by the time: times.c
+/* <here>/<name>/<function> says when that function ran last, of those that run by the time: trigger_schedule.c
  * has the pattern under which these stand among the bindings. */
 #define SCRIPT_TIMES "/tidelock/times"
 #define SCRIPT_TIME_PATTERN "/../%" SCNd64 "/%" SCNd64 /* every so many ms, so many behind */
 enum { SCRIPT_EVERY_MS_MIN = 1000 };
 
-/* Of trees that recipes keep, and how they come from one version to the next: migrations.h. Their
+/* Of trees that recipes keep, and how they come from one version to the next: recipe_migrations.h. Their
  * functions stand among the bindings, as those above. */
 #define SCRIPT_VERSIONS "/tidelock/versions"
 #define SCRIPT_MIGRATIONS "/tidelock/migrations"
@@ -90,7 +90,7 @@ struct script_line {
 };
 
 /* What a run does, step by step, for who wants to know before it is done: one MessagePack
- * value each, as the host makes them (lua/host.h); and what each line took. */
+ * value each, as the host makes them (lua/host/host.h); and what each line took. */
 struct script_steps {
     struct buf list;
     uint32_t count;

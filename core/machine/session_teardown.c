@@ -1,4 +1,4 @@
-#include "core/machine/ends.h"
+#include "core/machine/session_teardown.h"
 
 #include "core/tree/op.h"
 

@@ -1,4 +1,4 @@
-/* ends.h -- how far the ends of large sessions have come, on every replica.
+/* session_teardown.h -- how far the ends of large sessions have come, on every replica.
  *
  * A session with very many nodes ends in steps, in the order of their paths. Whoever leads
  * next goes on behind the last step that was applied: to look for the first node that is
@@ -8,8 +8,8 @@
  * Each step is a transaction that names the session and no seq, and begins with a delete.
  * What a server has not applied since it was started it does not know; then the leader
  * looks. */
-#ifndef CORE_MACHINE_ENDS_H
-#define CORE_MACHINE_ENDS_H
+#ifndef CORE_MACHINE_SESSION_TEARDOWN_H
+#define CORE_MACHINE_SESSION_TEARDOWN_H
 
 #include "core/base/bytes.h"
 

@@ -1,7 +1,7 @@
-/* moved.h -- a driver's word that a member is found at another address than the roster has.
+/* address_change.h -- a driver's word that a member is found at another address than the roster has.
  */
-#ifndef CORE_REPLICA_MOVED_H
-#define CORE_REPLICA_MOVED_H
+#ifndef CORE_REPLICA_ADDRESS_CHANGE_H
+#define CORE_REPLICA_ADDRESS_CHANGE_H
 
 #include "core/replica/replica.h"
 

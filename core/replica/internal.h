@@ -48,7 +48,7 @@ struct pending {
     uint64_t number;     /* in the channel of writes.reign; 0 = not sent there yet */
     bool exposed;        /* was sent in some reign: it may be in a batch */
     uint64_t since_ms;   /* a call's time limit is what was left of it then */
-    uint32_t tries;      /* that gave way at this leader: core/tree/patience.h */
+    uint32_t tries;      /* that gave way at this leader: core/tree/io_budget.h */
     size_t len;
     uint8_t request[];
 };

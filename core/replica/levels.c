@@ -7,7 +7,7 @@
  * started, and Paxos stands the loss. The driver is told first (io.level), so that no older
  * program opens the disk.
  *
- * The level in force is the state's (core/machine/level.h), and rises only when all can
+ * The level in force is the state's (core/machine/format_version.h), and rises only when all can
  * speak it. This is for the moments around that, and for who comes back with an older
  * program. */
 #include "core/base/check.h"

@@ -10,7 +10,7 @@
 #include "core/paxos/members.h"
 #include "core/paxos/nodes.h"
 #include "core/replica/internal.h"
-#include "core/replica/moved.h"
+#include "core/replica/address_change.h"
 
 enum {
     /* A joining member that kept up for so long is seated. */

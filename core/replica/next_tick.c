@@ -1,4 +1,4 @@
-#include "core/replica/due.h"
+#include "core/replica/next_tick.h"
 
 #include "core/replica/internal.h"
 

@@ -1,11 +1,11 @@
-/* due.h -- how soon a replica needs its next tick.
+/* next_tick.h -- how soon a replica needs its next tick.
  *
  * A process that wakes costs more than what it then does, and most servers have nothing to
  * do most of the time. So a driver may leave out the ticks in which nothing would be due:
  * it asks again after each turn, for whatever comes in may make the next tick due sooner.
  */
-#ifndef CORE_REPLICA_DUE_H
-#define CORE_REPLICA_DUE_H
+#ifndef CORE_REPLICA_NEXT_TICK_H
+#define CORE_REPLICA_NEXT_TICK_H
 
 #include "core/replica/replica.h"
 

@@ -6,7 +6,7 @@
  * Messages between replicas are bodies of frames (frame.h), encoded once for all receivers.
  *
  * THE DRIVER'S DUTY
- *   - replica_tick() as soon as due.h says; replica_turn() once after handling all that was at hand:
+ *   - replica_tick() as soon as next_tick.h says; replica_turn() once after handling all that was at hand:
  *     that is where batches are proposed, forwards leave and read rounds begin.
  *   - Log records are written in the order given; replica_durable() when they are on disk.
  *   - A frame leaves only when its `after` is durable. Order between frames to one peer may
@@ -44,7 +44,7 @@
 
 #include "core/machine/machine.h"
 #include "core/machine/query.h"
-#include "core/machine/resolver.h"
+#include "core/machine/resolver/resolver.h"
 #include "core/paxos/paxos.h"
 #include "core/replica/snapshot.h"
 #include "core/replica/witness.h"
@@ -268,7 +268,7 @@ struct machine *replica_machine(struct replica *r);
 /* Runs functions on the applied state, as a read may look at it: one that must be strong
  * only once io.ready has released it. queries_turn() is the driver's duty. */
 struct queries *replica_queries(struct replica *r);
-/* Only to look into it: core/machine/inspect.h. */
+/* Only to look into it: core/machine/resolver/inspect.h. */
 struct resolver *replica_resolver(struct replica *r);
 /* The slot whose state is being sent to a peer: it will ask for the log above. 0 = none. */
 uint64_t replica_sending(const struct replica *r);

@@ -11,7 +11,7 @@
 #include "core/base/errors.h"
 #include "core/base/log.h"
 #include "core/base/os_file.h"
-#include "core/server/net/meters.h"
+#include "core/server/net/counters.h"
 
 enum {
     LOOK_MS = 1000,

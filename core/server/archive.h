@@ -14,7 +14,7 @@
 
 #include "core/backup/slots.h"
 #include "core/server/archived.h"
-#include "core/server/home/config.h"
+#include "core/server/setup/config.h"
 #include "core/server/loop/driver.h"
 
 struct archive {

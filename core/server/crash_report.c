@@ -15,7 +15,7 @@
 #include "core/base/log.h"
 #include "core/base/os_file.h"
 #include "core/base/os_time.h"
-#include "core/base/visible.h"
+#include "core/base/escape.h"
 #include "core/server/net/clock.h"
 
 enum {

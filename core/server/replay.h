@@ -8,7 +8,7 @@
 #define CORE_SERVER_REPLAY_H
 
 #include "core/backup/backup.h"
-#include "core/server/home/config.h"
+#include "core/server/setup/config.h"
 #include "core/state/state.h"
 
 struct replay_ask {

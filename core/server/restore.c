@@ -13,7 +13,7 @@
 #include "core/backup/backup.h"
 #include "core/base/errors.h"
 #include "core/base/os_file.h"
-#include "core/server/home/datadir.h"
+#include "core/server/setup/datadir.h"
 #include "core/server/recover.h"
 #include "core/state/state.h"
 

@@ -7,7 +7,7 @@
 #ifndef CORE_SERVER_RESTORE_H
 #define CORE_SERVER_RESTORE_H
 
-#include "core/server/home/config.h"
+#include "core/server/setup/config.h"
 #include "core/server/replay.h"
 
 struct restore_ask {

@@ -9,14 +9,14 @@
 #include "core/base/log.h"
 #include "core/server/admin/admin.h"
 #include "core/server/archive.h"
-#include "core/server/clients/msgpack/msgpack_wire.h"
+#include "core/server/clients/msgpack/protocol.h"
 #include "core/server/clients/service.h"
-#include "core/server/clients/zookeeper/zookeeper_wire.h"
+#include "core/server/clients/zookeeper/protocol.h"
 #include "core/server/crash_report.h"
-#include "core/server/home/datadir.h"
-#include "core/server/home/version.h"
+#include "core/server/setup/datadir.h"
+#include "core/server/setup/version.h"
 #include "core/server/loop/driver.h"
-#include "core/server/rescue.h"
+#include "core/server/state_repair.h"
 
 /* Each step of stopping ends when its work is done, after so long at the latest. */
 enum {

@@ -7,7 +7,7 @@
 #ifndef CORE_SERVER_SERVE_H
 #define CORE_SERVER_SERVE_H
 
-#include "core/server/home/config.h"
+#include "core/server/setup/config.h"
 #include "core/server/stopper.h"
 
 struct serve_host {

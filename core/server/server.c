@@ -9,7 +9,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/log.h"
-#include "core/server/home/anew.h"
+#include "core/server/setup/bootstrap.h"
 #include "core/server/serve.h"
 #include "core/server/signals.h"
 #include "core/state/state.h"
@@ -56,7 +56,7 @@ static void keep_memory(void)
 static struct stopper stopper; /* the signals' thread has it to the end */
 
 /* A state that is damaged is left at once, by whichever thread has met that, and the next start
- * gets another one (rescue.h). */
+ * gets another one (state_repair.h). */
 static void end_process(int status)
 {
     if (status == STATE_EXIT_DAMAGED && !stopper_was_asked(&stopper)) anew_start();

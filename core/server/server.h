@@ -7,8 +7,8 @@
 #ifndef CORE_SERVER_SERVER_H
 #define CORE_SERVER_SERVER_H
 
-#include "core/server/home/config.h"
-#include "core/server/home/exits.h"
+#include "core/server/setup/config.h"
+#include "core/server/setup/exit_codes.h"
 
 /* Runs until it is stopped; the exit status: 0, SERVER_EXIT_FOR_NOW, or 1 when somebody has to do
  * something first, each after one line that says why. */

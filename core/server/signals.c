@@ -50,7 +50,7 @@ static _Noreturn void limit_is_over(void)
     log_line(LOG_ERROR, "server",
              "msg=\"shutdown timed out, possibly because a disk is not responding; "
              "exiting. No acknowledged write is lost\"");
-    /* One that was not told to stop may be started again: cli/tidelockd.service.in */
+    /* One that was not told to stop may be started again: cli/tidelockd/tidelockd.service.in */
     log_exit(told_us != 0 ? EXIT_FAILURE : SERVER_EXIT_BROKEN);
 }
 

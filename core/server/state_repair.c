@@ -1,4 +1,4 @@
-#include "core/server/rescue.h"
+#include "core/server/state_repair.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* rescue.h -- a start whose state cannot be used: the state of another server takes its
+/* state_repair.h -- a start whose state cannot be used: the state of another server takes its
  * place, before this one takes part in anything.
  *
  * The log is whole, and with it every promise and vote: it stays as it is. So nothing has
@@ -11,10 +11,10 @@
  *
  * When the log still has every slot from the first on, it gives the state back alone, and
  * nobody is asked. */
-#ifndef CORE_SERVER_RESCUE_H
-#define CORE_SERVER_RESCUE_H
+#ifndef CORE_SERVER_STATE_REPAIR_H
+#define CORE_SERVER_STATE_REPAIR_H
 
-#include "core/server/home/datadir.h"
+#include "core/server/setup/datadir.h"
 #include "core/server/stopper.h"
 
 /* `why` says what is wrong with the state. 0: the server can be started again.

@@ -1,7 +1,7 @@
 /* expiry.h -- when sessions end: deadlines that live on the leader only.
  *
  * A new leader gives every session its full timeout, less the time for which the log says that
- * it has been silent (core/machine/silences.h).
+ * it has been silent (core/machine/idle_sessions.h).
  * What is due is only a proposal: a session ends when its close is applied from the log.
  * Pure: time comes in. Invariants: E1 a renewed session's deadline never moves back. E2 a
  * leader that was not run for STALL_MS gives the lost time back to all (expiry_stalled). */

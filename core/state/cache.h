@@ -3,7 +3,7 @@
  * Internal to core/state. Keys come with their hashes. Not a view: state.c asks it first and
  * RocksDB after. Cells come in when they are read; they go when they change, and in
  * cache_trim(), so that values may be borrowed until then (R2). A few keys that are not there
- * are known, too (absent.h), and of a kind of which there are few, all (rare.h).
+ * are known, too (absent.h), and of a kind of which there are few, all (quota_filter.h).
  * The order of going is second chance (CLOCK): a cell that was asked for since it was last
  * looked at stays for another round.
  *
@@ -14,7 +14,7 @@
 #include "core/base/bytes.h"
 #include "core/base/list.h"
 #include "core/state/absent.h"
-#include "core/state/rare.h"
+#include "core/state/quota_filter.h"
 
 struct cache_cell;
 

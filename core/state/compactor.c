@@ -1,4 +1,4 @@
-#include "core/state/tidy.h"
+#include "core/state/compactor.h"
 
 #include <rocksdb/c.h>
 

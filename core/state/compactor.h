@@ -1,4 +1,4 @@
-/* tidy.h -- a thread that has RocksDB forget what was deleted.
+/* compactor.h -- a thread that has RocksDB forget what was deleted.
  *
  * Internal to core/state. A deleted cell leaves a mark, and a seek passes all marks on its
  * way to the next key: a directory in which a million nodes stood costs the loop 0.4 s,
@@ -13,8 +13,8 @@
  * so each mark costs some cells that are written again, and no more. Nothing depends on it
  * but time. The thread also runs the compaction of reclaim.h. All calls come from the loop.
  */
-#ifndef CORE_STATE_TIDY_H
-#define CORE_STATE_TIDY_H
+#ifndef CORE_STATE_COMPACTOR_H
+#define CORE_STATE_COMPACTOR_H
 
 #include <pthread.h>
 

@@ -1,4 +1,4 @@
-#include "core/state/rare.h"
+#include "core/state/quota_filter.h"
 
 #include "core/base/hash.h"
 

@@ -1,4 +1,4 @@
-/* rare.h -- which cells may be there, of a kind of which there are few: quotas.
+/* quota_filter.h -- which cells may be there, of a kind of which there are few: quotas.
  *
  * Internal to core/state. While there is any quota, each node that comes or goes has every
  * ancestor asked for one, and itself. Mostly none of them has: with a thousand nodes to be
@@ -9,8 +9,8 @@
  *
  * Invariant F1: whatever RocksDB holds of these cells is marked, or hidden by the layer
  * that is being written behind; rare_note() comes before that layer goes. */
-#ifndef CORE_STATE_RARE_H
-#define CORE_STATE_RARE_H
+#ifndef CORE_STATE_QUOTA_FILTER_H
+#define CORE_STATE_QUOTA_FILTER_H
 
 #include "core/state/rocks.h"
 

@@ -117,7 +117,7 @@ void reclaim_finish(struct reclaim *c)
     atomic_store(&c->phase, RECLAIM_IDLE);
 }
 
-/* Ordinary compactions run at the lowest CPU priority (tidy.c), which can take minutes on a
+/* Ordinary compactions run at the lowest CPU priority (compactor.c), which can take minutes on a
  * busy machine while writes fail. With this thread, those that produce the last level run
  * at normal priority. It is never removed, because a compaction may already be queued for
  * it. */

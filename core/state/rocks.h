@@ -40,7 +40,7 @@
 #include <stdatomic.h>
 
 #include "core/kv/kv.h"
-#include "core/state/audit.h"
+#include "core/state/scrub.h"
 #include "core/state/reclaim.h"
 #include "core/state/reserve.h"
 #include "core/state/sorted.h"
@@ -74,7 +74,7 @@ struct rocks {
     atomic_int phase;    /* enum rocks_phase */
     atomic_bool full;    /* a write waits for space */
     atomic_bool scarce;  /* the reserve is not whole: nothing should grow */
-    atomic_bool differs; /* it is not what was written: audit.h */
+    atomic_bool differs; /* it is not what was written: scrub.h */
     atomic_bool closing; /* then it waits no longer */
     atomic_bool gave_up; /* one did not happen: no other may, ever */
     atomic_bool tidy_stops;
@@ -119,7 +119,7 @@ void rocks_mend(struct rocks *r);
  * on disk is what was there before, and the log has the rest. */
 void rocks_close_soon(struct rocks *r);
 
-/* --- marks of deletions, on a thread beside the others: marks.c --- */
+/* --- marks of deletions, on a thread beside the others: rocks_tombstones.c --- */
 
 /* How many there are; a deletion leaves one, which goes when RocksDB merges its file. */
 uint64_t rocks_marks(const struct rocks *r);

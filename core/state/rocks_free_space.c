@@ -1,4 +1,4 @@
-/* rocks_room.c -- room on the disk: whether a write may be tried, and the reserve. */
+/* rocks_free_space.c -- room on the disk: whether a write may be tried, and the reserve. */
 #include "core/state/rocks_inside.h"
 
 #include <fcntl.h>

@@ -3,10 +3,10 @@
  *     rocks_open.c   options, opening, opening anew, closing
  *     rocks.c        reading
  *     rocks_write.c  writing behind, filling a new state
- *     rocks_room.c   room on the disk
- *     rocks_audit.c  whether it is what was written
+ *     rocks_free_space.c   room on the disk
+ *     rocks_scrub.c  whether it is what was written
  *     rocks_copy.c   a copy for a peer
- *     marks.c        marks of deletions
+ *     rocks_tombstones.c        marks of deletions
  *     reclaim.c      compaction on a full disk
  *     rocks_error.c  what an error means */
 #ifndef CORE_STATE_ROCKS_INSIDE_H

@@ -11,7 +11,7 @@
 
 #include "core/base/check.h"
 #include "core/base/log.h"
-#include "core/state/memory.h"
+#include "core/state/rocks_out_of_memory.h"
 
 enum {
     BLOCK_CACHE_BYTES = 4 << 20,  /* small: the cells in use are in our own cache */

@@ -1,4 +1,4 @@
-#include "core/state/memory.h"
+#include "core/state/rocks_out_of_memory.h"
 
 #include <dlfcn.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-/* rocks_audit.c -- what is written, and what is read in the background, for audit.h. */
+/* rocks_scrub.c -- what is written, and what is read in the background, for scrub.h. */
 #include "core/base/os_time.h"
 #include "core/state/rocks_inside.h"
 

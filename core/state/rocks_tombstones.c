@@ -1,4 +1,4 @@
-/* marks.c -- where RocksDB keeps many marks of deletions, and how they go: rocks_tidy(). */
+/* rocks_tombstones.c -- where RocksDB keeps many marks of deletions, and how they go: rocks_tidy(). */
 #include <rocksdb/c.h>
 
 #include "core/base/check.h"

@@ -1,4 +1,4 @@
-#include "core/state/audit.h"
+#include "core/state/scrub.h"
 
 #include <fcntl.h>
 #include <stdlib.h>

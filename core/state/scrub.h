@@ -1,4 +1,4 @@
-/* audit.h -- the state at rest is read in the background, all of it within a period, and
+/* scrub.h -- the state at rest is read in the background, all of it within a period, and
  * compared with the sum of what was written.
  *
  * Internal to core/state. RocksDB's checksums show that a block rotted; they do not show
@@ -24,8 +24,8 @@
  * since, the first reading finds the sum anew. The writing thread calls all of this.
  *
  * Invariant: A1 a state that is what was written is never found to differ. */
-#ifndef CORE_STATE_AUDIT_H
-#define CORE_STATE_AUDIT_H
+#ifndef CORE_STATE_SCRUB_H
+#define CORE_STATE_SCRUB_H
 
 #include "core/base/bytes.h"
 

@@ -1,4 +1,4 @@
-#include "core/state/copier.h"
+#include "core/state/snapshot_reader.h"
 
 #include "core/base/check.h"
 

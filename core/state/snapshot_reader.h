@@ -1,4 +1,4 @@
-/* copier.h -- reads a copy of the state for a peer, one chunk ahead of the loop.
+/* snapshot_reader.h -- reads a copy of the state for a peer, one chunk ahead of the loop.
  *
  * Internal to core/state. A peer that lacks much gets all that is there, most of it from
  * the disk: the loop would wait for it at each chunk, and everybody with it. So a thread
@@ -7,8 +7,8 @@
  *
  * All functions are the loop's. The thread uses the copy only between copier_ready() and
  * the end of that chunk; whoever needs the copy meanwhile waits for that. */
-#ifndef CORE_STATE_COPIER_H
-#define CORE_STATE_COPIER_H
+#ifndef CORE_STATE_SNAPSHOT_READER_H
+#define CORE_STATE_SNAPSHOT_READER_H
 
 #include <pthread.h>
 

@@ -11,7 +11,7 @@
  *     [ a part        ] [ a part                  ] [ a part ]
  *
  * So are many deleted children of one parent: what has to be merged to be rid of their marks is
- * as small as can be then (tidy.h). New results are no such stretch: they are deleted soon, and that is best met early.
+ * as small as can be then (compactor.h). New results are no such stretch: they are deleted soon, and that is best met early.
  *
  * Invariant: F1 the parts together are all cells, each once, in key order. */
 #ifndef CORE_STATE_SORTED_H

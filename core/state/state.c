@@ -13,11 +13,11 @@
 #include "core/base/os_time.h"
 #include "core/state/ahead.h"
 #include "core/state/behind.h"
-#include "core/state/copier.h"
+#include "core/state/snapshot_reader.h"
 #include "core/state/dirs.h"
 #include "core/state/rocks.h"
 #include "core/state/stage.h"
-#include "core/state/tidy.h"
+#include "core/state/compactor.h"
 
 enum {
     /* A written layer renews the cache in so many turns or somewhat more; in fewer when the

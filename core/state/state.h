@@ -62,9 +62,9 @@ bool state_spent(const struct state *s);
  * frees the space of deleted and overwritten values (reclaim.h). True: the reserve is released
  * for a compaction, and nothing else should allocate disk space. */
 bool state_reclaim(struct state *s, bool log_is_full);
-/* What is at rest is not what was written there (audit.h): it must not be served. */
+/* What is at rest is not what was written there (scrub.h): it must not be served. */
 bool state_differs(const struct state *s);
-/* How many deletions the disk still knows of: what a seek may have to pass (tidy.h). */
+/* How many deletions the disk still knows of: what a seek may have to pass (compactor.h). */
 uint64_t state_marks(const struct state *s);
 /* The slot up to which everything is on disk. */
 uint64_t state_flushed(const struct state *s);

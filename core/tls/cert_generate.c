@@ -1,4 +1,4 @@
-#include "core/seal/make.h"
+#include "core/tls/cert_generate.h"
 
 #include <openssl/err.h>
 #include <openssl/pem.h>
@@ -6,7 +6,7 @@
 #include <openssl/x509v3.h>
 
 #include "core/base/check.h"
-#include "core/seal/keys.h"
+#include "core/tls/keys.h"
 
 enum { SERIAL_BYTES = 16 };
 

@@ -1,9 +1,9 @@
-/* make.h -- makes a CA, and certificates of servers by it.
+/* cert_generate.h -- makes a CA, and certificates of servers by it.
  *
  * The keys are of the curve P-256. Nothing ends unless it is asked to, and nothing has a
  * date that a machine with a dead clock would not have reached. */
-#ifndef CORE_SEAL_MAKE_H
-#define CORE_SEAL_MAKE_H
+#ifndef CORE_TLS_CERT_GENERATE_H
+#define CORE_TLS_CERT_GENERATE_H
 
 #include <stdint.h>
 

@@ -1,4 +1,4 @@
-#include "core/seal/digest.h"
+#include "core/tls/digest.h"
 
 #include <openssl/evp.h>
 

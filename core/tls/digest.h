@@ -1,6 +1,6 @@
 /* digest.h -- SHA-256, for what must not be guessed from what is stored. */
-#ifndef CORE_SEAL_DIGEST_H
-#define CORE_SEAL_DIGEST_H
+#ifndef CORE_TLS_DIGEST_H
+#define CORE_TLS_DIGEST_H
 
 #include "core/base/bytes.h"
 

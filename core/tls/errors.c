@@ -1,8 +1,8 @@
-/* words.c -- why a handshake has failed, for the person who has to mend it. */
+/* errors.c -- why a handshake has failed, for the person who has to mend it. */
 #include <openssl/err.h>
 #include <stdio.h>
 
-#include "core/seal/inside.h"
+#include "core/tls/inside.h"
 
 const char *words_of_other(enum seal_kind kind)
 {

@@ -1,4 +1,4 @@
-#include "core/seal/functions.h"
+#include "core/tls/functions.h"
 
 static struct seal_keys *read_for_client(const char *files, char why[SEAL_WHY_MAX])
 {

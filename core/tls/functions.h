@@ -1,11 +1,11 @@
-/* functions.h -- core/seal as a table, for libtidelock: it loads this part when TLS is
+/* functions.h -- core/tls as a table, for libtidelock: it loads this part when TLS is
  * asked for, so that programs without it need no OpenSSL.
  *
  * It only grows at its end: the two may be of different releases. */
-#ifndef CORE_SEAL_FUNCTIONS_H
-#define CORE_SEAL_FUNCTIONS_H
+#ifndef CORE_TLS_FUNCTIONS_H
+#define CORE_TLS_FUNCTIONS_H
 
-#include "core/seal/seal.h"
+#include "core/tls/tls.h"
 
 #define SEAL_LIBRARY "libtidelock-tls.so.0"
 

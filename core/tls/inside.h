@@ -1,11 +1,11 @@
-/* inside.h -- what the files of core/seal share. Internal to them. */
-#ifndef CORE_SEAL_INSIDE_H
-#define CORE_SEAL_INSIDE_H
+/* inside.h -- what the files of core/tls share. Internal to them. */
+#ifndef CORE_TLS_INSIDE_H
+#define CORE_TLS_INSIDE_H
 
 #include <openssl/ssl.h>
 #include <stdatomic.h>
 
-#include "core/seal/seal.h"
+#include "core/tls/tls.h"
 
 enum { TEXT_MAX = 300 }; /* a part of what seal_why() says */
 
@@ -30,7 +30,7 @@ struct seal {
     char why[SEAL_WHY_MAX];
 };
 
-/* --- judge.c: who the other side is, and what is wrong with certificates --- */
+/* --- verify.c: who the other side is, and what is wrong with certificates --- */
 
 /* For SSL_CTX_set_cert_verify_callback(): chain, dates and role. */
 int judge_certificate(X509_STORE_CTX *store, void *unused);
@@ -39,7 +39,7 @@ void judge_explain(int error, X509 *certificate, const char *whose, char text[TE
 /* "" where it names none; at most SEAL_CLUSTER_MAX bytes of it. */
 void judge_cluster(X509 *certificate, char cluster[SEAL_CLUSTER_MAX + 1]);
 
-/* --- words.c --- */
+/* --- errors.c --- */
 
 /* Why the handshake has failed, as far as OpenSSL's queue of errors says. */
 void words_of_failure(const struct seal *s, char why[SEAL_WHY_MAX]);

@@ -1,4 +1,4 @@
-#include "core/seal/keys.h"
+#include "core/tls/keys.h"
 
 #include <errno.h>
 #include <openssl/err.h>
@@ -13,7 +13,7 @@
 #include "core/base/hash.h"
 #include "core/base/os_file.h"
 #include "core/base/os_input.h"
-#include "core/seal/inside.h"
+#include "core/tls/inside.h"
 
 enum { DAY_S = 86400, PATH_MAX_SHOWN = 200, CHAIN_BYTES_MAX = 32 << 10 };
 enum { PEM_BYTES_MAX = 16 << 20 }; /* a system's bundle of authorities has about 200 kB */

@@ -7,8 +7,8 @@
  * file serves all servers of a cluster, and nobody looks up the name of an address. A
  * certificate of another issuer names no such role: there `peers` says which names servers
  * have, and clients compare the host that they dialled. */
-#ifndef CORE_SEAL_KEYS_H
-#define CORE_SEAL_KEYS_H
+#ifndef CORE_TLS_KEYS_H
+#define CORE_TLS_KEYS_H
 
 #include <stdbool.h>
 #include <stdint.h>

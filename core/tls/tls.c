@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "core/base/check.h"
-#include "core/seal/inside.h"
+#include "core/tls/inside.h"
 
 enum { RECORD_BYTES = 16384 }; /* what one record says, at most */
 

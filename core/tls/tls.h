@@ -1,4 +1,4 @@
-/* seal.h -- TLS 1.3 as bytes in, bytes out: one connection, without its socket.
+/* tls.h -- TLS 1.3 as bytes in, bytes out: one connection, without its socket.
  *
  * Feed it what was received, and send what it gives back:
  *
@@ -8,16 +8,16 @@
  * Records leave in the order in which they were made, or the connection is lost. A
  * handshake is the work of seal_open(), some tenths of a millisecond of it, and touches
  * nothing but its seal: any thread may do it, one at a time. No session is resumed, and
- * nothing is sent before the handshake is done, so whoever is shut out stays out. core/seal
+ * nothing is sent before the handshake is done, so whoever is shut out stays out. core/tls
  * is all that knows of OpenSSL.
  *
  * Invariants: S1 nothing is opened before the other side has shown the certificate that its
  * kind must have. S2 after an error no byte is opened or made any more. */
-#ifndef CORE_SEAL_SEAL_H
-#define CORE_SEAL_SEAL_H
+#ifndef CORE_TLS_TLS_H
+#define CORE_TLS_TLS_H
 
 #include "core/base/bytes.h"
-#include "core/seal/keys.h"
+#include "core/tls/keys.h"
 
 enum seal_kind {
     SEAL_PEER_DIALS = 1, /* both sides are servers of one cluster, and show that */

@@ -1,10 +1,10 @@
-/* judge.c -- who the other side is: its chain, its dates, its role. */
+/* verify.c -- who the other side is: its chain, its dates, its role. */
 #include <openssl/x509v3.h>
 #include <stdio.h>
 #include <strings.h>
 
-#include "core/base/visible.h"
-#include "core/seal/inside.h"
+#include "core/base/escape.h"
+#include "core/tls/inside.h"
 
 /* --- names of a certificate --- */
 

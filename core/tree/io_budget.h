@@ -1,4 +1,4 @@
-/* patience.h -- how long one try at a transaction or a query may wait for the disk.
+/* io_budget.h -- how long one try at a transaction or a query may wait for the disk.
  *
  * Nobody knows beforehand what a function will read, and everybody waits while it reads. So
  * a try that has waited for some milliseconds GIVES WAY before its next read: it is
@@ -7,8 +7,8 @@
  * time ends.
  *
  * Pure: the lowest layer of the view does the measuring (kv.h). */
-#ifndef CORE_TREE_PATIENCE_H
-#define CORE_TREE_PATIENCE_H
+#ifndef CORE_TREE_IO_BUDGET_H
+#define CORE_TREE_IO_BUDGET_H
 
 #include "core/kv/kv.h"
 

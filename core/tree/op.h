@@ -16,7 +16,7 @@
  *                                           check is scheduled (transient.h)
  *     QUOTA          path nodes_max bytes_max nodes bytes   used now; all 0: no quota more
  *     SESSION_END    id                     over, though not all of its nodes are gone yet
- *     LEVEL          level bytes            (core/machine/level.h); from level 2 on
+ *     LEVEL          level bytes            (core/machine/format_version.h); from level 2 on
  *     SESSION_ACK    id seq exceptions      (core/session/session.h); from level 3 on
  *     CREATE (32)    path data owner life u8 life_ms        of a node with a life (node.h)
  *     TOUCH (33)     path                   makes a transient node persistent; from level 3 on

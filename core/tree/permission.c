@@ -1,4 +1,4 @@
-#include "core/tree/right.h"
+#include "core/tree/permission.h"
 
 bool right_ask(struct asked_for *who, unsigned right, struct bytes path)
 {

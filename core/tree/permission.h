@@ -1,9 +1,9 @@
-/* right.h -- what somebody wants to do at a path, as those ask who read and write for them.
+/* permission.h -- what somebody wants to do at a path, as those ask who read and write for them.
  *
  * Who may what is core/access's matter. Here stands only how a transaction asks it, so that
  * the tree needs to know nothing of users. Pure. */
-#ifndef CORE_TREE_RIGHT_H
-#define CORE_TREE_RIGHT_H
+#ifndef CORE_TREE_PERMISSION_H
+#define CORE_TREE_PERMISSION_H
 
 #include "core/base/bytes.h"
 

@@ -1,4 +1,4 @@
-#include "core/tree/survey.h"
+#include "core/tree/subtree_prefetch.h"
 
 #include <stdlib.h>
 

@@ -1,4 +1,4 @@
-/* survey.h -- reads a whole subtree some nodes at a time, before a transaction needs it.
+/* subtree_prefetch.h -- reads a whole subtree some nodes at a time, before a transaction needs it.
  *
  * A delete, a copy or a new quota may be about thousands of nodes that are not in memory,
  * and a transaction cannot stop half way. So one that meets many asks for a survey and is
@@ -13,8 +13,8 @@
  *
  * Nodes are read in the order of their keys, in which parents come before their children.
  * Pure. */
-#ifndef CORE_TREE_SURVEY_H
-#define CORE_TREE_SURVEY_H
+#ifndef CORE_TREE_SUBTREE_PREFETCH_H
+#define CORE_TREE_SUBTREE_PREFETCH_H
 
 #include "core/base/list.h"
 #include "core/tree/node.h"
@@ -37,7 +37,7 @@ struct survey {
     bool too_large; /* it ended early: more than one transaction takes */
     bool used;      /* by the transaction at hand */
     uint32_t idle;  /* turns since it is done */
-    int part;       /* of the keys: see survey.c */
+    int part;       /* of the keys: see subtree_prefetch.c */
     struct buf prefix[2];
     struct buf at; /* the key that was read last in this part; empty: none yet */
 };

@@ -34,7 +34,7 @@ enum {
 bool node_is_transient(const struct node *n);
 
 /* Handles a node whose 't' cell is due: deletes it, or reschedules the check if it is a
- * transient node in use. May give way (patience.h). */
+ * transient node in use. May give way (io_budget.h). */
 void tx_expire(struct tx *t, struct bytes path);
 
 /* Deletes a subtree without waiting for its timers. Returns ERR_NOT_EMPTY, and changes

@@ -5,7 +5,7 @@
  * resolved op. On an error the caller drops the whole transaction (tx_fini); on success the
  * overlay goes into the leader's pending state and `ops` into the batch. Pure.
  *
- * Whoever asks for the transaction needs a right for all that it reads and writes (right.h): the
+ * Whoever asks for the transaction needs a right for all that it reads and writes (permission.h): the
  * functions ask for it before they look at anything, and a read that is denied finds nothing.
  *
  * Invariants: X1 a failed change leaves the transaction as it was. X2 replaying `ops` with
@@ -20,9 +20,9 @@
 #include "core/kv/kv.h"
 #include "core/tree/node.h"
 #include "core/tree/op.h"
-#include "core/tree/patience.h"
-#include "core/tree/right.h"
-#include "core/tree/survey.h"
+#include "core/tree/io_budget.h"
+#include "core/tree/permission.h"
+#include "core/tree/subtree_prefetch.h"
 #include "core/tree/tree.h"
 
 enum tx_create_flags {
@@ -97,7 +97,7 @@ void tx_fini(struct tx *t);
  * caller had set is zero again, `reserved_allowed` and `session` above all. */
 void tx_reset(struct tx *t);
 
-/* It is to be dropped and tried again: it asked for a survey, or gave way (patience.h). */
+/* It is to be dropped and tried again: it asked for a survey, or gave way (io_budget.h). */
 bool tx_is_put_off(const struct tx *t);
 /* The same, to be asked before it reads on: here it gives way. */
 bool tx_gives_way(struct tx *t);
@@ -155,7 +155,7 @@ int tx_touch(struct tx *t, struct bytes path);
 /* The node and all below it, ephemeral ones too. More than SUBTREE_NODES_MAX, or than a
  * transaction can hold: ERR_TOO_LARGE, nothing deleted; but with `partly` as many as
  * STEP_NODES_MAX lets it read, leaves first, so that the rest is a tree: repeat it while
- * *more. ERR_PENDING, here and in the two functions below: see survey.h. */
+ * *more. ERR_PENDING, here and in the two functions below: see subtree_prefetch.h. */
 struct tx_deleted {
     uint64_t nodes;
     bool more;

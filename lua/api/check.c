@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "core/tree/path.h"
-#include "lua/fault.h"
-#include "lua/keys.h"
-#include "lua/sandbox.h"
-#include "lua/tx.h"
+#include "lua/sandbox/fault.h"
+#include "lua/sandbox/keys.h"
+#include "lua/sandbox/sandbox.h"
+#include "lua/api/tx.h"
 
 #define OTHERS "..." /* among the kinds: other arguments may be given, too */
 

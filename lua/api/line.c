@@ -15,9 +15,9 @@
 
 #include "core/base/errors.h"
 #include "core/tree/path.h"
-#include "lua/fault.h"
-#include "lua/text.h"
-#include "lua/tx_inside.h"
+#include "lua/sandbox/fault.h"
+#include "lua/sandbox/text.h"
+#include "lua/api/tx_inside.h"
 
 enum { AT_PATH = 2, AT_DATA }; /* on the stack of each function here */
 enum { PLACE_DIGITS = 10 };

@@ -10,9 +10,9 @@
 
 #include "core/tree/path.h"
 #include "core/tree/transient.h"
-#include "lua/fault.h"
-#include "lua/text.h"
-#include "lua/tx_inside.h"
+#include "lua/sandbox/fault.h"
+#include "lua/sandbox/text.h"
+#include "lua/api/tx_inside.h"
 
 enum { AT_PATH = 2, AT_FIRST_NAME }; /* on the stack */
 

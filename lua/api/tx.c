@@ -1,13 +1,13 @@
-#include "lua/text.h"
-#include "lua/tx_inside.h"
+#include "lua/sandbox/text.h"
+#include "lua/api/tx_inside.h"
 
 #include <lauxlib.h>
 
 #include "core/base/errors.h"
 #include "core/base/limits.h"
 #include "core/tree/path.h"
-#include "lua/fault.h"
-#include "lua/sandbox.h"
+#include "lua/sandbox/fault.h"
+#include "lua/sandbox/sandbox.h"
 
 #define TX_OBJECT "tidelock.tx"
 

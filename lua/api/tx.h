@@ -71,15 +71,15 @@
  *
  * Data is a string, or nil for null. A refusal of the tree (no_node, node_exists, ...) is
  * raised as a fault (fault.h) and the transaction stays as it was before that operation. */
-#ifndef LUA_TX_H
-#define LUA_TX_H
+#ifndef LUA_API_TX_H
+#define LUA_API_TX_H
 
 #include <assert.h>
 #include <lua.h>
 #include <stdbool.h>
 
 #include "core/machine/script.h"
-#include "lua/sandbox.h"
+#include "lua/sandbox/sandbox.h"
 
 /* One is near 10 ns of the leader's loop. */
 enum {

@@ -1,10 +1,10 @@
 /* tx_inside.h -- what tx.c and line.c share of the functions of `tx`; nobody else includes
  * it. All raise faults, so no caller may own memory. */
-#ifndef LUA_TX_INSIDE_H
-#define LUA_TX_INSIDE_H
+#ifndef LUA_API_TX_INSIDE_H
+#define LUA_API_TX_INSIDE_H
 
 #include "core/kv/kv.h"
-#include "lua/tx.h"
+#include "lua/api/tx.h"
 
 struct tx_run *tx_run_of(lua_State *L); /* of the object at 1 */
 struct bytes tx_path_at(lua_State *L, int index);
@@ -30,8 +30,8 @@ int tx_object_waiters(lua_State *L);
 int tx_object_waiting(lua_State *L);
 
 int tx_object_reserve(lua_State *L); /* in nesting.c */
-int tx_object_delay(lua_State *L);   /* in grant.c */
-int tx_object_granted(lua_State *L); /* in grant.c */
-int tx_object_page(lua_State *L);    /* in page.c */
+int tx_object_delay(lua_State *L);   /* in tx_granted.c */
+int tx_object_granted(lua_State *L); /* in tx_granted.c */
+int tx_object_page(lua_State *L);    /* in tx_page.c */
 
 #endif

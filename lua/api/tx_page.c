@@ -5,10 +5,10 @@
 
 #include "core/base/limits.h"
 #include "core/tree/path.h"
-#include "lua/fault.h"
-#include "lua/text.h"
-#include "lua/tx_inside.h"
-#include "lua/value.h"
+#include "lua/sandbox/fault.h"
+#include "lua/sandbox/text.h"
+#include "lua/api/tx_inside.h"
+#include "lua/sandbox/value.h"
 
 enum {
     PAGE_NODES_MAX = 1000,

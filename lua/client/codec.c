@@ -1,4 +1,4 @@
-/* Lua values as MessagePack and back, by the rules of the recipes (lua/value.h), so that a
+/* Lua values as MessagePack and back, by the rules of the recipes (lua/sandbox/value.h), so that a
  * value looks the same on both sides: null keeps a nil's place in an array; array{} marks
  * an empty table as an array; a table with the keys 1..n is an array, any other a map.
  *

@@ -5,7 +5,7 @@
 #include <lauxlib.h>
 #include <stdlib.h>
 
-#include "lua/shipped.h"
+#include "lua/host/shipped.h"
 
 #define SCRATCH "tidelock.scratch"
 #define FAILURE "tidelock.error"

@@ -24,9 +24,9 @@ endfunction()
 
 if(TIDELOCK_LUA_INCLUDE) # for LuaRocks: one file, with TLS in it
   pkg_check_modules(OPENSSL REQUIRED IMPORTED_TARGET openssl>=3.0)
-  tidelock_layer(seal core/seal tl_base PkgConfig::OPENSSL Threads::Threads)
+  tidelock_layer(tls core/tls tl_base PkgConfig::OPENSSL Threads::Threads)
   tidelock_lua_module(tidelock-lua lua ${TIDELOCK_LUA_INCLUDE})
-  target_link_libraries(tidelock-lua PRIVATE tl_seal)
+  target_link_libraries(tidelock-lua PRIVATE tl_tls)
   target_link_options(tidelock-lua PRIVATE -Wl,-u,tl_seal_functions)
   return()
 endif()

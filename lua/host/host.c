@@ -1,4 +1,4 @@
-#include "lua/host.h"
+#include "lua/host/host.h"
 
 #include <lauxlib.h>
 #include <stdio.h>
@@ -7,8 +7,8 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/os_time.h"
-#include "lua/fault.h"
-#include "lua/host_inside.h"
+#include "lua/sandbox/fault.h"
+#include "lua/host/host_inside.h"
 
 /* --- names --- */
 

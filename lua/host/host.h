@@ -44,13 +44,13 @@
  * whatever the runs before it did, and however they ended. H3 a state is used only for the
  * very bytes that were loaded into it: a zxid would not do, since one that was never
  * chosen can be given out again. */
-#ifndef LUA_HOST_H
-#define LUA_HOST_H
+#ifndef LUA_HOST_HOST_H
+#define LUA_HOST_HOST_H
 
 #include <stdbool.h>
 
 #include "core/machine/script.h"
-#include "lua/sandbox.h"
+#include "lua/sandbox/sandbox.h"
 
 enum {
     HOST_STATES_MAX = 32,    /* recipes kept loaded; the one longest unused makes room */

@@ -8,9 +8,9 @@
 #include "core/base/errors.h"
 #include "core/base/limits.h"
 #include "core/tree/path.h"
-#include "lua/fault.h"
-#include "lua/host_inside.h"
-#include "lua/value.h"
+#include "lua/sandbox/fault.h"
+#include "lua/host/host_inside.h"
+#include "lua/sandbox/value.h"
 
 /* --- what it is bound to --- */
 

@@ -2,19 +2,19 @@
  *
  *     host.c          the public functions; names
  *     host_sources.c  which source a call runs: the newest, or the one that it began with
- *     host_libraries.c  code that recipes share: require()
+ *     host_require.c  code that recipes share: require()
  *     host_states.c   loaded recipes, each in a Lua state
  *     host_runs.c     one run, its outcome, and runs inside of runs
  *     host_check.c    before a source is stored: it loads, and what it is bound to
  *     host_migrations.c  calls wait while their recipe's tree goes to a new version
  *     host_log.c      what they say: tx:log(), errors with their stack, steps
  *     host_records.c  what every function did; who goes over the budget too often rests */
-#ifndef LUA_HOST_INSIDE_H
-#define LUA_HOST_INSIDE_H
+#ifndef LUA_HOST_HOST_INSIDE_H
+#define LUA_HOST_HOST_INSIDE_H
 
-#include "lua/host.h"
-#include "lua/profile.h"
-#include "lua/tx.h"
+#include "lua/host/host.h"
+#include "lua/sandbox/profile.h"
+#include "lua/api/tx.h"
 
 enum {
     HOST_MESSAGE_BYTES_MAX = 4096,
@@ -132,7 +132,7 @@ bool recipe_state_is_ready(struct lua_host *h, struct bytes name, struct bytes s
 /* Pushes the recipe's table of functions. */
 void recipe_state_push_module(lua_State *L);
 
-/* host_libraries.c */
+/* host_require.c */
 /* What the state required is what it would get now. */
 bool libraries_hold(struct lua_host *h, const struct recipe_state *s);
 /* Pushes an environment in which there is require(). */

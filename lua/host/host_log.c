@@ -5,10 +5,10 @@
 #include <stdio.h>
 
 #include "core/base/errors.h"
-#include "lua/fault.h"
-#include "lua/host_inside.h"
-#include "lua/json.h"
-#include "lua/value.h"
+#include "lua/sandbox/fault.h"
+#include "lua/host/host_inside.h"
+#include "lua/sandbox/json.h"
+#include "lua/sandbox/value.h"
 
 static int append(void *ctx, const char *ptr, size_t len)
 {

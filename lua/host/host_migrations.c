@@ -1,11 +1,11 @@
-/* While a recipe's tree is brought to a new version (core/machine/migrations.h), its calls
+/* While a recipe's tree is brought to a new version (core/machine/resolver/recipe_migrations.h), its calls
  * wait: none runs on a tree that is half of each. Only recipes that say how to come to a
  * version are asked about, so that others pay nothing. */
 #include <string.h>
 
-#include "core/machine/migrations.h"
+#include "core/machine/resolver/recipe_migrations.h"
 #include "core/tree/path.h"
-#include "lua/host_inside.h"
+#include "lua/host/host_inside.h"
 
 bool host_has_migrations(lua_State *L)
 {

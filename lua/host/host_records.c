@@ -7,7 +7,7 @@
 #include "core/base/errors.h"
 #include "core/base/hash.h"
 #include "core/base/utf8.h"
-#include "lua/host_inside.h"
+#include "lua/host/host_inside.h"
 
 /* Of one function and one user, so that no user can throttle a function for other users. */
 struct throttle {

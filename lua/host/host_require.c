@@ -9,8 +9,8 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "lua/fault.h"
-#include "lua/host_inside.h"
+#include "lua/sandbox/fault.h"
+#include "lua/host/host_inside.h"
 
 enum { LIBRARIES_MAX = 16 };
 

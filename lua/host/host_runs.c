@@ -4,11 +4,11 @@
 #include "core/base/errors.h"
 #include "core/base/limits.h"
 #include "core/tree/op.h"
-#include "lua/fault.h"
-#include "lua/host_inside.h"
-#include "lua/keys.h"
-#include "lua/text.h"
-#include "lua/value.h"
+#include "lua/sandbox/fault.h"
+#include "lua/host/host_inside.h"
+#include "lua/sandbox/keys.h"
+#include "lua/sandbox/text.h"
+#include "lua/sandbox/value.h"
 
 /* One call on its way through the protected functions. */
 struct host_call {

@@ -2,8 +2,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lua/host_inside.h"
-#include "lua/shipped.h"
+#include "lua/host/host_inside.h"
+#include "lua/host/shipped.h"
 
 static bool find_shipped(const struct script_call *call, struct recipe_source *source)
 {

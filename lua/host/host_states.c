@@ -2,8 +2,8 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "lua/fault.h"
-#include "lua/host_inside.h"
+#include "lua/sandbox/fault.h"
+#include "lua/host/host_inside.h"
 
 static const char MODULE; /* its address is the registry's name for what the recipe returned */
 

@@ -1,4 +1,4 @@
-#include "lua/lint.h"
+#include "lua/host/lint.h"
 
 #include <ctype.h>
 #include <lauxlib.h>
@@ -7,8 +7,8 @@
 
 #include "core/base/check.h"
 #include "core/base/limits.h"
-#include "lua/host_inside.h"
-#include "lua/tx.h"
+#include "lua/host/host_inside.h"
+#include "lua/api/tx.h"
 
 /* --- tokens --- */
 

@@ -4,11 +4,11 @@
  * something: a global name that is none of the sandbox's, a function of `tx` or of a library
  * that does not exist, a global that is assigned. It does not follow scopes: a name that is
  * local anywhere is taken for known everywhere. */
-#ifndef LUA_LINT_H
-#define LUA_LINT_H
+#ifndef LUA_HOST_LINT_H
+#define LUA_HOST_LINT_H
 
 #include "core/base/bytes.h"
-#include "lua/host.h"
+#include "lua/host/host.h"
 
 /* What the servers would say when it is put, with the recipes that it requires `beside`: false, and a line of why is appended. */
 bool lint_loads(struct bytes name, struct bytes source, struct host_beside beside,

@@ -1,4 +1,4 @@
-#include "lua/shipped.h"
+#include "lua/host/shipped.h"
 
 #include "core/base/level.h"
 

@@ -1,6 +1,6 @@
 /* shipped.h -- Lua sources that come with the programs; made by recipes/embed.sh. */
-#ifndef LUA_SHIPPED_H
-#define LUA_SHIPPED_H
+#ifndef LUA_HOST_SHIPPED_H
+#define LUA_HOST_SHIPPED_H
 
 #include <stddef.h>
 

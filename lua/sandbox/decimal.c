@@ -1,4 +1,4 @@
-#include "lua/decimal.h"
+#include "lua/sandbox/decimal.h"
 
 #include <math.h>
 #include <stdio.h>

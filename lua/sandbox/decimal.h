@@ -4,8 +4,8 @@
  * time for those that people write: 15 to 17 digits, without an exponent. The C library
  * does the rest. Integers of 128 bits hold all that is compared, so nothing is rounded on
  * the way and every machine agrees. */
-#ifndef LUA_DECIMAL_H
-#define LUA_DECIMAL_H
+#ifndef LUA_SANDBOX_DECIMAL_H
+#define LUA_SANDBOX_DECIMAL_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-#include "lua/fault.h"
+#include "lua/sandbox/fault.h"
 
 #include <lauxlib.h>
 #include <stdarg.h>
@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "core/base/check.h"
-#include "lua/json.h"
-#include "lua/sandbox.h"
+#include "lua/sandbox/json.h"
+#include "lua/sandbox/sandbox.h"
 
 #define FAULT_TYPE "tidelock.fault"
 

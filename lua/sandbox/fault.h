@@ -3,8 +3,8 @@
  * A fault is a Lua table {code, name, message} with a metatable of its own, so a recipe may
  * catch it with pcall and ask for err.name == "no_node". One that nobody catches ends the
  * call with its code. Any other error value ends it with ERR_SCRIPT_FAILED. */
-#ifndef LUA_FAULT_H
-#define LUA_FAULT_H
+#ifndef LUA_SANDBOX_FAULT_H
+#define LUA_SANDBOX_FAULT_H
 
 #include <lua.h>
 

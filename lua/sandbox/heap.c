@@ -1,4 +1,4 @@
-#include "lua/heap.h"
+#include "lua/sandbox/heap.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -16,8 +16,8 @@
  *
  * Invariant E1  After heap_restore() every byte that was in use at heap_keep() is as it was
  *               then, at the same address, and no other block is in use. */
-#ifndef LUA_HEAP_H
-#define LUA_HEAP_H
+#ifndef LUA_SANDBOX_HEAP_H
+#define LUA_SANDBOX_HEAP_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -9,8 +9,8 @@
  * Written here because the values are made in the sandbox's memory and paid for with its
  * fuel, and a Lua error may leave any of these functions: no library of Debian's bears
  * that. */
-#ifndef LUA_JSON_H
-#define LUA_JSON_H
+#ifndef LUA_SANDBOX_JSON_H
+#define LUA_SANDBOX_JSON_H
 
 #include <lua.h>
 

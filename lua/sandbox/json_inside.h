@@ -1,12 +1,12 @@
 /* json_inside.h -- what json_read.c, json_scan.c and json_write.c share; nobody else
  * includes it. */
-#ifndef LUA_JSON_INSIDE_H
-#define LUA_JSON_INSIDE_H
+#ifndef LUA_SANDBOX_JSON_INSIDE_H
+#define LUA_SANDBOX_JSON_INSIDE_H
 
 #include <stdbool.h>
 
-#include "lua/json.h"
-#include "lua/known.h"
+#include "lua/sandbox/json.h"
+#include "lua/sandbox/string_cache.h"
 
 enum {
     ITEM_FUEL = 4,   /* a value, beside the memory that it takes */

@@ -3,10 +3,10 @@
 #include <string.h>
 
 #include "core/base/limits.h"
-#include "lua/fault.h"
-#include "lua/json_inside.h"
-#include "lua/sandbox.h"
-#include "lua/value.h"
+#include "lua/sandbox/fault.h"
+#include "lua/sandbox/json_inside.h"
+#include "lua/sandbox/sandbox.h"
+#include "lua/sandbox/value.h"
 
 static void push_value(struct json_reader *r);
 

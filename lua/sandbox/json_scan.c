@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "core/base/utf8.h"
-#include "lua/decimal.h"
-#include "lua/json_inside.h"
+#include "lua/sandbox/decimal.h"
+#include "lua/sandbox/json_inside.h"
 
 enum {
     NUMBER_BYTES_MAX = 64, /* of one that is no integer: more digits mean nothing */

@@ -6,12 +6,12 @@
 
 #include "core/base/limits.h"
 #include "core/base/utf8.h"
-#include "lua/decimal.h"
-#include "lua/fault.h"
-#include "lua/json_inside.h"
-#include "lua/keys.h"
-#include "lua/sandbox.h"
-#include "lua/value.h"
+#include "lua/sandbox/decimal.h"
+#include "lua/sandbox/fault.h"
+#include "lua/sandbox/json_inside.h"
+#include "lua/sandbox/keys.h"
+#include "lua/sandbox/sandbox.h"
+#include "lua/sandbox/value.h"
 
 struct json_writer {
     lua_State *L;

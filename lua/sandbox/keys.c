@@ -1,11 +1,11 @@
-#include "lua/keys.h"
+#include "lua/sandbox/keys.h"
 
 #include <lauxlib.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "lua/fault.h"
-#include "lua/sandbox.h"
+#include "lua/sandbox/fault.h"
+#include "lua/sandbox/sandbox.h"
 
 #define SWAP(a, b)                                                                         \
     do {                                                                                   \

@@ -2,8 +2,8 @@
  * first, then strings, each ascending. For `pairs` and for maps in MessagePack.
  *
  * Called inside sandbox_call() only; pays its fuel itself. */
-#ifndef LUA_KEYS_H
-#define LUA_KEYS_H
+#ifndef LUA_SANDBOX_KEYS_H
+#define LUA_SANDBOX_KEYS_H
 
 #include <lua.h>
 #include <stdbool.h>

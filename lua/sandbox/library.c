@@ -1,18 +1,18 @@
-#include "lua/library.h"
+#include "lua/sandbox/library.h"
 
 #include <lauxlib.h>
 #include <lualib.h>
 #include <string.h>
 
 #include "core/base/check.h"
-#include "lua/fault.h"
-#include "lua/json.h"
-#include "lua/keys.h"
-#include "lua/sandbox.h"
-#include "lua/strings.h"
-#include "lua/text.h"
-#include "lua/tx.h"
-#include "lua/value.h"
+#include "lua/sandbox/fault.h"
+#include "lua/sandbox/json.h"
+#include "lua/sandbox/keys.h"
+#include "lua/sandbox/sandbox.h"
+#include "lua/sandbox/strings.h"
+#include "lua/sandbox/text.h"
+#include "lua/api/tx.h"
+#include "lua/sandbox/value.h"
 
 /* What a function of Lua's own library costs beyond what it allocates. */
 enum price {

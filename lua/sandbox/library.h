@@ -9,15 +9,15 @@
  *     json    decode encode
  *     msgpack decode encode
  *
- * At the top of a recipe there is also require (host_libraries.c).
+ * At the top of a recipe there is also require (host_require.c).
  *
- * They are Lua's, but for this: patterns are matched by lua/pattern.h, which counts each step.
+ * They are Lua's, but for this: patterns are matched by lua/sandbox/pattern.h, which counts each step.
  * `pairs` goes in the order of keys.h and only over integer and string keys; what is added
  * while it runs is not visited. `tostring` and %s show no addresses. `array`, `map` and
  * `binary` mark what a value shall be in MessagePack (value.h). There are no coroutines, no
  * metatables, no raw access, no loading of code, no clock, no randomness. */
-#ifndef LUA_LIBRARY_H
-#define LUA_LIBRARY_H
+#ifndef LUA_SANDBOX_LIBRARY_H
+#define LUA_SANDBOX_LIBRARY_H
 
 #include <lua.h>
 

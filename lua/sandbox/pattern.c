@@ -1,10 +1,10 @@
-#include "lua/pattern.h"
+#include "lua/sandbox/pattern.h"
 
 #include <ctype.h>
 #include <lauxlib.h>
 #include <string.h>
 
-#include "lua/sandbox.h"
+#include "lua/sandbox/sandbox.h"
 
 enum { CAPTURE_OPEN = -1, CAPTURE_PLACE = -2 }; /* in place of a length */
 enum { STEPS_PAID_AT_ONCE = 64, BEGIN_FUEL = 8 };

@@ -6,8 +6,8 @@
  *
  * Called inside sandbox_call() only: it raises on a malformed pattern and when the fuel
  * does not last. Owns no memory. */
-#ifndef LUA_PATTERN_H
-#define LUA_PATTERN_H
+#ifndef LUA_SANDBOX_PATTERN_H
+#define LUA_SANDBOX_PATTERN_H
 
 #include <lua.h>
 #include <stdbool.h>

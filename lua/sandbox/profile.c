@@ -1,10 +1,10 @@
-#include "lua/profile.h"
+#include "lua/sandbox/profile.h"
 
 #include <stdio.h>
 
 #include "core/base/hash.h"
 #include "core/base/os_time.h"
-#include "lua/sandbox.h"
+#include "lua/sandbox/sandbox.h"
 
 static struct script_line *line_at(const struct profile *p, uint16_t index)
 {

@@ -7,8 +7,8 @@
  *
  * Time is what passed, less what the shortest of all lines took: that is mostly the hook.
  */
-#ifndef LUA_PROFILE_H
-#define LUA_PROFILE_H
+#ifndef LUA_SANDBOX_PROFILE_H
+#define LUA_SANDBOX_PROFILE_H
 
 #include <lua.h>
 

@@ -1,14 +1,14 @@
-#include "lua/sandbox.h"
+#include "lua/sandbox/sandbox.h"
 
 #include <lauxlib.h>
 #include <stdio.h>
 
 #include "core/base/check.h"
 #include "core/base/os_time.h"
-#include "lua/fault.h"
-#include "lua/library.h"
-#include "lua/profile.h"
-#include "lua/value.h"
+#include "lua/sandbox/fault.h"
+#include "lua/sandbox/library.h"
+#include "lua/sandbox/profile.h"
+#include "lua/sandbox/value.h"
 
 #define ENVIRONMENT "tidelock.environment" /* the metatable of every run's environment */
 

@@ -16,15 +16,15 @@
  *       state's memory is the same, byte for byte (heap.h).
  *
  * The caller's duty: every Lua call stands inside sandbox_call(), conversions included. */
-#ifndef LUA_SANDBOX_H
-#define LUA_SANDBOX_H
+#ifndef LUA_SANDBOX_SANDBOX_H
+#define LUA_SANDBOX_SANDBOX_H
 
 #include <lua.h>
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "core/base/bytes.h"
-#include "lua/heap.h"
+#include "lua/sandbox/heap.h"
 
 enum {
     SANDBOX_HOOK_COUNT = 1000, /* instructions */

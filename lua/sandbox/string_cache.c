@@ -1,4 +1,4 @@
-#include "lua/known.h"
+#include "lua/sandbox/string_cache.h"
 
 #include <assert.h>
 #include <lauxlib.h>

@@ -1,10 +1,10 @@
-/* known.h -- short strings that came before in a text that is read.
+/* string_cache.h -- short strings that came before in a text that is read.
  *
  * Lua has one copy of each short string, and looks for it by a hash of all its bytes. Most
  * of structured data are names that came a moment ago: here these stand on Lua's stack, and
  * are found by two comparisons. It is worth its room for texts of some hundred bytes. */
-#ifndef LUA_KNOWN_H
-#define LUA_KNOWN_H
+#ifndef LUA_SANDBOX_STRING_CACHE_H
+#define LUA_SANDBOX_STRING_CACHE_H
 
 #include <lua.h>
 

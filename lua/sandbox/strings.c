@@ -1,4 +1,4 @@
-#include "lua/strings.h"
+#include "lua/sandbox/strings.h"
 
 #include <ctype.h>
 #include <lauxlib.h>
@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "core/base/check.h"
-#include "lua/fault.h"
-#include "lua/pattern.h"
-#include "lua/sandbox.h"
-#include "lua/text.h"
+#include "lua/sandbox/fault.h"
+#include "lua/sandbox/pattern.h"
+#include "lua/sandbox/sandbox.h"
+#include "lua/sandbox/text.h"
 
 /* --- find and match --- */
 

@@ -1,8 +1,8 @@
 /* strings.h -- the functions of `string` that are our own: find, match, gmatch, gsub, on
- * lua/pattern.h, and rep and format, which Lua's own would do without a bound or with
+ * lua/sandbox/pattern.h, and rep and format, which Lua's own would do without a bound or with
  * addresses. */
-#ifndef LUA_STRINGS_H
-#define LUA_STRINGS_H
+#ifndef LUA_SANDBOX_STRINGS_H
+#define LUA_SANDBOX_STRINGS_H
 
 #include <lua.h>
 

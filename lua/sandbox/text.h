@@ -1,6 +1,6 @@
 /* text.h -- strings of Lua as bytes, which live as long as the string does; and back. */
-#ifndef LUA_TEXT_H
-#define LUA_TEXT_H
+#ifndef LUA_SANDBOX_TEXT_H
+#define LUA_SANDBOX_TEXT_H
 
 #include <lauxlib.h>
 

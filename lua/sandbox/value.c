@@ -1,4 +1,4 @@
-#include "lua/value.h"
+#include "lua/sandbox/value.h"
 
 #include <lauxlib.h>
 

@@ -12,8 +12,8 @@
  *
  * The bytes are not trusted, whoever scanned them before: sizes, depth and counts are
  * checked here too, before anything is allocated for them. */
-#ifndef LUA_VALUE_H
-#define LUA_VALUE_H
+#ifndef LUA_SANDBOX_VALUE_H
+#define LUA_SANDBOX_VALUE_H
 
 #include <lua.h>
 #include <stdbool.h>

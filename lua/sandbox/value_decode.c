@@ -2,10 +2,10 @@
 #include <lauxlib.h>
 
 #include "core/base/limits.h"
-#include "lua/fault.h"
-#include "lua/known.h"
-#include "lua/sandbox.h"
-#include "lua/value.h"
+#include "lua/sandbox/fault.h"
+#include "lua/sandbox/string_cache.h"
+#include "lua/sandbox/sandbox.h"
+#include "lua/sandbox/value.h"
 
 enum {
     ITEM_FUEL = 2,   /* a value, beside the memory that it takes */

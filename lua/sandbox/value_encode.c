@@ -5,10 +5,10 @@
 
 #include "core/base/limits.h"
 #include "core/base/utf8.h"
-#include "lua/fault.h"
-#include "lua/keys.h"
-#include "lua/sandbox.h"
-#include "lua/value.h"
+#include "lua/sandbox/fault.h"
+#include "lua/sandbox/keys.h"
+#include "lua/sandbox/sandbox.h"
+#include "lua/sandbox/value.h"
 
 /* The library's packers once more, as put_nil() and so on: they put their few bytes into
  * the buffer themselves, where the others call a function for each. */

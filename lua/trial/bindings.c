@@ -4,9 +4,9 @@
 
 #include "core/base/errors.h"
 #include "core/base/limits.h"
-#include "lua/text.h"
-#include "lua/tx.h"
-#include "lua/value.h"
+#include "lua/sandbox/text.h"
+#include "lua/api/tx.h"
+#include "lua/sandbox/value.h"
 
 #define BINDINGS "tidelock.trial"
 

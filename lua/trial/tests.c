@@ -7,9 +7,9 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/limits.h"
-#include "lua/fault.h"
-#include "lua/sandbox.h"
-#include "lua/shipped.h"
+#include "lua/sandbox/fault.h"
+#include "lua/sandbox/sandbox.h"
+#include "lua/host/shipped.h"
 #include "lua/trial/bindings.h"
 
 #define TESTS "tidelock.tests" /* the registry's name for what trial.lua returns */

@@ -6,7 +6,7 @@
 #define LUA_TRIAL_TESTS_H
 
 #include "core/base/bytes.h"
-#include "lua/host.h"
+#include "lua/host/host.h"
 
 struct trial_recipe {
     struct bytes name, source;

@@ -11,8 +11,8 @@
 
 #include "core/machine/query.h"
 #include "core/machine/request.h"
-#include "core/machine/resolver.h"
-#include "lua/host.h"
+#include "core/machine/resolver/resolver.h"
+#include "lua/host/host.h"
 
 struct trial_call {
     uint64_t session, seq;

@@ -4,8 +4,8 @@ happens in a service's life, one thing after the other: large trees come and go,
 of logs stop, servers move, one loses its volume, a backup is restored beside them.
 
     export TIDELOCK_BUILD=...
-    python3 tests/bench/together.py                     one minute
-    python3 tests/bench/together.py --seconds 600       as every night
+    python3 tests/bench/mixed_load.py                     one minute
+    python3 tests/bench/mixed_load.py --seconds 600       as every night
 
 It fails when an acknowledged write is lost or was done twice, when a server ends that was not told
 to, or when a client waits longer than `--limit-ms` (300). A majority is there all the time. What

@@ -3,10 +3,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/report.h"
+#include "cli/common/report.h"
 #include "core/base/errors.h"
 #include "core/client/protocol/inside.h"
-#include "core/server/home/config_keys.h"
+#include "core/server/setup/config_keys.h"
 
 /* Fields: name, older name, accepted values, help text. */
 static void print_keys(void)

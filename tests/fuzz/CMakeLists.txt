@@ -7,8 +7,8 @@ endif()
 # Every constant in these headers whose name contains _MAX or _MIN is a boundary value.
 set(limit_headers core/base/limits.h core/access/key.h core/access/rule.h core/machine/result.h
                   core/machine/roster.h core/machine/script.h core/tree/quota.h
-                  core/server/clients/service.h core/server/clients/zookeeper/memory.h
-                  lua/host.h lua/json.h lua/tx.h lua/value.h)
+                  core/server/clients/service.h core/server/clients/zookeeper/conn_state.h
+                  lua/host/host.h lua/sandbox/json.h lua/api/tx.h lua/sandbox/value.h)
 set(limit_includes "")
 set(limit_names "")
 foreach(header ${limit_headers})

@@ -19,7 +19,7 @@
 #include "core/base/os_time.h"
 #include "core/base/rng.h"
 #include "core/tree/tree.h"
-#include "lua/shipped.h"
+#include "lua/host/shipped.h"
 #include "tests/lib/recipe_bench.h"
 
 enum {

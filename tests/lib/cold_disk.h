@@ -2,7 +2,7 @@
  *
  * It is a view of another one. The first read of each cell since cold_disk_chill() counts
  * as a wait (struct kv_far), whether the cell is there or not; later ones find it in
- * memory. Only a quota that is not there costs nothing, as with core/state/rare.h. Nothing
+ * memory. Only a quota that is not there costs nothing, as with core/state/quota_filter.h. Nothing
  * really waits. */
 #ifndef TESTS_LIB_COLD_DISK_H
 #define TESTS_LIB_COLD_DISK_H

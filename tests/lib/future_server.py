@@ -1,4 +1,4 @@
-"""growing.py -- a server as a later version may be: it says more than its clients know.
+"""future_server.py -- a server as a later version may be: it says more than its clients know.
 
 It stands in front of the servers of a cluster and adds to what they say, within the rules of
 "Compatibility" (`tidelockd --print-protocol`): members of maps, elements at the end of arrays,

@@ -1,4 +1,4 @@
-"""founders.py -- three servers that a test starts one by one, with flags of its own, and whose
+"""initial_members.py -- three servers that a test starts one by one, with flags of its own, and whose
 addresses and directories it may change meanwhile. Importing it chooses those."""
 import os
 import signal

@@ -1,12 +1,12 @@
-#include "tests/lib/line_wire.h"
+#include "tests/lib/line_protocol.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "core/base/errors.h"
-#include "core/server/clients/named.h"
-#include "core/server/clients/asks.h"
+#include "core/server/clients/authenticate.h"
+#include "core/server/clients/job_builders.h"
 #include "core/server/clients/dispatch.h"
 #include "core/tree/node.h"
 #include "core/tree/tx.h"

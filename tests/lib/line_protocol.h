@@ -1,4 +1,4 @@
-/* line_wire.h -- a wire as small as one can be (core/server/clients/wire.h): a request is a
+/* line_protocol.h -- a wire as small as one can be (core/server/clients/protocol.h): a request is a
  * line, and so is its answer. Its answers carry no number, so they leave in the order of
  * the requests; its first request opens the session that all others belong to; and some
  * failures are told by the end of the connection, as other protocols have it.
@@ -17,10 +17,10 @@
  *     end                ok                  so does the session
  *
  * A refusal is the line `no NAME`, of core/base/errors.h. */
-#ifndef TESTS_LIB_LINE_WIRE_H
-#define TESTS_LIB_LINE_WIRE_H
+#ifndef TESTS_LIB_LINE_PROTOCOL_H
+#define TESTS_LIB_LINE_PROTOCOL_H
 
-#include "core/server/clients/wire.h"
+#include "core/server/clients/protocol.h"
 
 extern const struct client_wire LINE_WIRE;
 

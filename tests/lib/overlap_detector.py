@@ -1,6 +1,6 @@
 """at_work.py -- a job that notices when another one is at work at the same time.
 
-    python3 at_work.py FOLDER NAME KIND SECONDS
+    python3 overlap_detector.py FOLDER NAME KIND SECONDS
 
 Each of its processes holds a lock on a file of its own, which the kernel lets go with its last
 breath, and then looks for files of other names that are held. Of two processes that ever run at

@@ -10,7 +10,7 @@
 #include "core/tree/op.h"
 #include "core/tree/path.h"
 #include "core/tree/tree.h"
-#include "lua/value.h"
+#include "lua/sandbox/value.h"
 
 void bench_init(struct recipe_bench *b, struct sandbox_budget budget)
 {

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "core/base/check.h"
-#include "core/machine/inside.h"
+#include "core/machine/resolver/inside.h"
 #include "core/tree/node.h"
 
 static void reign_begin(struct rig *g)

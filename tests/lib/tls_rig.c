@@ -1,4 +1,4 @@
-#include "tests/lib/seal_rig.h"
+#include "tests/lib/tls_rig.h"
 
 #include <stdio.h>
 #include <stdlib.h>

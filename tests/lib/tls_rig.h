@@ -1,12 +1,12 @@
-/* seal_rig.h -- certificates in files of a test's own, and two sides of one connection.
+/* tls_rig.h -- certificates in files of a test's own, and two sides of one connection.
  *
  * What one side sends lies in `wire` until the test gives it to the other one, so that it
  * can be cut, bent and added to. */
-#ifndef TESTS_LIB_SEAL_RIG_H
-#define TESTS_LIB_SEAL_RIG_H
+#ifndef TESTS_LIB_TLS_RIG_H
+#define TESTS_LIB_TLS_RIG_H
 
-#include "core/seal/make.h"
-#include "core/seal/seal.h"
+#include "core/tls/cert_generate.h"
+#include "core/tls/tls.h"
 
 enum { SEAL_RIG_PATH_MAX = 300 };
 

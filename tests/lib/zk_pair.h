@@ -4,7 +4,7 @@
 #define TESTS_LIB_ZK_PAIR_H
 
 #include "tests/lib/tap.h"
-#include "tests/lib/zk_guest.h"
+#include "tests/lib/zk_sim_client.h"
 
 static struct world *world;
 static struct zk_guest one, other;

@@ -1,11 +1,11 @@
-#include "tests/lib/zk_guest.h"
+#include "tests/lib/zk_sim_client.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "core/base/check.h"
-#include "core/server/clients/zookeeper/zookeeper_wire.h"
+#include "core/server/clients/zookeeper/protocol.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/front.h"
 #include "tests/sim/guests.h"

@@ -1,12 +1,12 @@
-/* zk_guest.h -- a client that speaks ZooKeeper's protocol to a server of the simulator, and
+/* zk_sim_client.h -- a client that speaks ZooKeeper's protocol to a server of the simulator, and
  * what it was told as text.
  *
  * Requests are given by the types of their fields: s string, d buffer, n null, i int, l
  * long, w bool, v a list with one string, o an empty list, a the access list that is open
  * to all. What comes back reads "XID:ERROR" for a reply and "TYPE PATH" for an event, with
  * blanks between them; "expired" and "session" for the answer to a connect request. */
-#ifndef TESTS_LIB_ZK_GUEST_H
-#define TESTS_LIB_ZK_GUEST_H
+#ifndef TESTS_LIB_ZK_SIM_CLIENT_H
+#define TESTS_LIB_ZK_SIM_CLIENT_H
 
 #include "core/jute/ops.h"
 #include "tests/sim/sockets.h"

@@ -37,9 +37,9 @@ named() {
     result $? "$3 documents $1" "$dir/out"
 }
 
-grep -o '"[a-z_]*", tx_object_' lua/tx.c | cut -d '"' -f 2 > "$dir/names"
+grep -o '"[a-z_]*", tx_object_' lua/api/tx.c | cut -d '"' -f 2 > "$dir/names"
 named "every method of tx" "tx:" recipe-api.md
-sed -n 's/^ \*     \(array\|math\|string\|table\|utf8\) *\(.*\)/\2/p' lua/library.h |
+sed -n 's/^ \*     \(array\|math\|string\|table\|utf8\) *\(.*\)/\2/p' lua/sandbox/library.h |
     tr ' ' '\n' | grep -E '^[a-z]+$' > "$dir/names"
 named "every function of the sandbox" "" recipe-api.md
 sed -n 's/^function \([a-z]*\.[a-z][a-z_]*\)(tx, args.*/\1/p' recipes/*.lua |

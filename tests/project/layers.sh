@@ -22,31 +22,31 @@ core/replica" ;;
     core/state) echo "core/base core/kv core/state" ;;
     core/rpc) echo "core/base core/rpc" ;;
     core/jute) echo "core/base core/jute" ;;
-    core/seal) echo "core/base core/seal" ;;
+    core/tls) echo "core/base core/tls" ;;
     core/client/protocol) echo "core/base core/rpc core/client/protocol" ;;
-    core/client) echo "core/base core/rpc core/seal core/client/protocol core/client" ;;
+    core/client) echo "core/base core/rpc core/tls core/client/protocol core/client" ;;
     lua) echo "core/base core/kv core/tree core/session core/access core/machine lua" ;;
     lua/trial) echo "core/base core/kv core/tree core/session core/machine core/paxos lua lua/trial" ;;
     lua/client) echo "$(allowed core/client) lua lua/client" ;;
-    core/server/net) echo "core/base core/replica core/seal core/server/net" ;;
-    core/server/home) echo "$(allowed core/client) core/access core/machine core/paxos core/server/net \
-core/server/home" ;;
-    core/server/peers) echo "core/base core/seal core/paxos core/replica core/server/net core/server/home \
+    core/server/net) echo "core/base core/replica core/tls core/server/net" ;;
+    core/server/setup) echo "$(allowed core/client) core/access core/machine core/paxos core/server/net \
+core/server/setup" ;;
+    core/server/peers) echo "core/base core/tls core/paxos core/replica core/server/net core/server/setup \
 core/server/peers" ;;
     core/server/loop) echo "core/base core/tree core/access core/machine core/replica core/log core/state lua \
-core/server/net core/server/home core/server/peers core/server/loop" ;;
-    core/server/clients) echo "core/base core/kv core/tree core/session core/access core/machine core/watch core/seal \
-core/state lua core/server/net core/server/home core/server/loop core/server/clients" ;;
+core/server/net core/server/setup core/server/peers core/server/loop" ;;
+    core/server/clients) echo "core/base core/kv core/tree core/session core/access core/machine core/watch core/tls \
+core/state lua core/server/net core/server/setup core/server/loop core/server/clients" ;;
     core/server/clients/msgpack) echo "$(allowed core/server/clients) core/rpc \
 core/backup core/server/clients/msgpack" ;;
     core/server/clients/zookeeper) echo "$(allowed core/server/clients) core/jute \
 core/server/clients/zookeeper" ;;
-    core/server/admin) echo "core/base core/kv core/tree core/access core/machine lua core/server/net core/server/home \
+    core/server/admin) echo "core/base core/kv core/tree core/access core/machine lua core/server/net core/server/setup \
 core/server/peers core/server/loop core/server/clients core/server/admin" ;;
     core/server) echo "$(allowed core/server/clients/zookeeper) $(allowed core/server/clients/msgpack) $(allowed core/server/loop) \
 core/server/admin core/server" ;;
-    core/local) echo "core/base core/client core/server/home core/server core/local" ;;
-    cli) echo "$(allowed core/client) core/jute core/seal core/log core/access core/machine core/server/home \
+    core/local) echo "core/base core/client core/server/setup core/server core/local" ;;
+    cli) echo "$(allowed core/client) core/jute core/tls core/log core/access core/machine core/server/setup \
 core/server/admin core/server core/backup lua lua/trial cli" ;;
     cli/bench) echo "$(allowed core/client) cli cli/bench" ;;
     *) echo "" ;;
@@ -59,8 +59,8 @@ pure="$pure core/jute"
 . tests/lib/tap.sh
 
 for layer in core/base core/paxos core/kv core/tree core/session core/access core/machine core/backup core/watch core/replica \
-    core/log core/state core/rpc core/jute core/seal core/client/protocol core/client lua lua/trial lua/client \
-    core/server/net core/server/home core/server/peers core/server/loop core/server/clients \
+    core/log core/state core/rpc core/jute core/tls core/client/protocol core/client lua lua/trial lua/client \
+    core/server/net core/server/setup core/server/peers core/server/loop core/server/clients \
     core/server/clients/msgpack core/server/clients/zookeeper core/server/admin core/server core/local cli cli/bench; do
     bad=""
     for file in "$layer"/*.c "$layer"/*.h; do
@@ -86,8 +86,8 @@ finds_nothing "no pure layer names a library that does I/O" \
 finds_nothing "no pure layer asks for the time or for randomness" \
     "$(grep -nE '\b(time|clock_gettime|gettimeofday|rand|random|getrandom)\(' -r $pure \
         --include='*.c' | grep -v '^core/base/\(log\|os_\)')"
-finds_nothing "only core/seal names OpenSSL" \
-    "$(grep -n '#include <openssl' -r core lua cli --include='*.[ch]' | grep -v '^core/seal/')"
+finds_nothing "only core/tls names OpenSSL" \
+    "$(grep -n '#include <openssl' -r core lua cli --include='*.[ch]' | grep -v '^core/tls/')"
 finds_nothing "order, shares and watches of clients know of no wire's library" \
     "$(grep -n '#include <msgpack' core/server/clients/*.[ch])"
 finds_nothing "machine takes from paxos only its words and the run rule" \

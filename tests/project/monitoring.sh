@@ -3,7 +3,7 @@
 # about, they name metrics that there are, and the docs' table is the program's.
 cd "$(dirname "$0")/../.." || exit 1
 build=${TIDELOCK_BUILD:-$PWD/build}
-rules=cli/install/monitoring/alerts.yml
+rules=cli/packaging/monitoring/alerts.yml
 . tests/lib/tap.sh
 
 promtool=$(sh .ci/promtool "$build/promtool" 2>"$dir/out")
@@ -12,13 +12,13 @@ result $? "promtool is there"
 "$promtool" check rules "$rules" >"$dir/out" 2>&1
 result $? "the alerts are sound"
 
-"$promtool" test rules tests/unit/monitoring/alerts_test.yml >"$dir/out" 2>&1
+"$promtool" test rules tests/project/monitoring/alerts_test.yml >"$dir/out" 2>&1
 result $? "each alert fires for what it is about, and for nothing else"
 
 # Each question of the dashboard as a rule of its own, since promtool reads no dashboards.
 python3 - "$dir/rules.yml" <<'PYTHON' >"$dir/out" 2>&1
 import json, sys
-panels = json.load(open("cli/install/monitoring/dashboard.json", encoding="utf-8"))["panels"]
+panels = json.load(open("cli/packaging/monitoring/dashboard.json", encoding="utf-8"))["panels"]
 asked = [t["expr"].replace("$job", "tidelock") for p in panels for t in p.get("targets", [])]
 rules = [{"record": "asked:%d" % i, "expr": expr} for i, expr in enumerate(asked)]
 json.dump({"groups": [{"name": "dashboard", "rules": rules}]}, open(sys.argv[1], "w", encoding="utf-8"))
@@ -27,7 +27,7 @@ PYTHON
 result $? "what the dashboard asks is sound"
 
 "$build/bin/tidelockd" --print-metrics >"$dir/metrics"
-grep -oh 'tidelock_[a-z_]*' "$rules" cli/install/monitoring/dashboard.json | sed 's/_bucket$//' |
+grep -oh 'tidelock_[a-z_]*' "$rules" cli/packaging/monitoring/dashboard.json | sed 's/_bucket$//' |
     sort -u | while read -r name; do
     grep -q "^| \`$name\` " "$dir/metrics" || echo "$name is no metric"
 done >"$dir/out"

@@ -21,7 +21,7 @@
 #include "tests/sim/admin.h"
 #include "tests/sim/checks.h"
 #include "tests/sim/faults.h"
-#include "tests/sim/people.h"
+#include "tests/sim/auth_workload.h"
 #include "tests/sim/world.h"
 
 enum {

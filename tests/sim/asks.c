@@ -9,7 +9,7 @@
 #include "tests/sim/client.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/pauses.h"
-#include "tests/sim/people.h"
+#include "tests/sim/auth_workload.h"
 #include "tests/sim/values.h"
 #include "tests/sim/world.h"
 

@@ -1,16 +1,16 @@
-#include "tests/sim/people.h"
+#include "tests/sim/auth_workload.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "core/access/rights.h"
+#include "core/access/permissions.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/machine/request.h"
 #include "core/machine/result.h"
-#include "core/machine/shares.h"
+#include "core/machine/resolver/shares.h"
 #include "core/session/session.h"
-#include "tests/sim/book.h"
+#include "tests/sim/permission_model.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/world.h"
 

@@ -1,6 +1,6 @@
-/* people.h -- users with names, whose rules and keys change all the while, and an
+/* auth_workload.h -- users with names, whose rules and keys change all the while, and an
  * administrator who changes them. They live in clusters that judge (`access = closed`),
- * beside clients that may do all. Judged by book.h:
+ * beside clients that may do all. Judged by permission_model.h:
  *
  *     R1  what took effect was allowed by the rules of the state on which it was resolved,
  *         each op of it; what was refused for want of a right was not (access.md: A1)
@@ -8,9 +8,9 @@
  *         that state say (A2)
  *     R3  what nobody asks for goes on: tenure.h judges ends of sessions here too (A3)
  *     R4  no user has more sessions than its share, and the leader's ledger agrees with its
- *         state (core/machine/shares.h) */
-#ifndef TESTS_SIM_PEOPLE_H
-#define TESTS_SIM_PEOPLE_H
+ *         state (core/machine/resolver/shares.h) */
+#ifndef TESTS_SIM_AUTH_WORKLOAD_H
+#define TESTS_SIM_AUTH_WORKLOAD_H
 
 #include "core/base/bytes.h"
 #include "core/tree/op.h"

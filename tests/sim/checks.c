@@ -20,7 +20,7 @@
 #include "tests/sim/checks.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/hearing.h"
-#include "tests/sim/people.h"
+#include "tests/sim/auth_workload.h"
 #include "tests/sim/lifetimes.h"
 #include "tests/sim/tenure.h"
 #include "tests/sim/world.h"

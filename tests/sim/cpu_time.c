@@ -1,4 +1,4 @@
-#include "tests/sim/work.h"
+#include "tests/sim/cpu_time.h"
 
 #include "core/base/check.h"
 #include "tests/sim/world.h"

@@ -1,4 +1,4 @@
-/* work.h -- what a server's loop does takes time, in which nothing else happens there.
+/* cpu_time.h -- what a server's loop does takes time, in which nothing else happens there.
  *
  * The time is counted here, by what can be seen from outside: transactions and their ops,
  * fuel that functions use, and reads of a cold disk. None of the budgets of the product is
@@ -8,8 +8,8 @@
  *
  * What frames of peers need has been read ahead of the loop, as core/server/loop/held.h
  * sees to; so has what a server reads when it starts, or what only a judge reads. */
-#ifndef TESTS_SIM_WORK_H
-#define TESTS_SIM_WORK_H
+#ifndef TESTS_SIM_CPU_TIME_H
+#define TESTS_SIM_CPU_TIME_H
 
 #include "core/machine/batch.h"
 #include "core/machine/script.h"

@@ -6,13 +6,13 @@
 #include "tests/sim/checks.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/effects.h"
-#include "tests/sim/errands.h"
+#include "tests/sim/scenario_requests.h"
 #include "tests/sim/front.h"
 #include "tests/sim/network.h"
 #include "tests/sim/streams.h"
 #include "tests/sim/upgrades.h"
-#include "tests/sim/people.h"
-#include "tests/sim/woods.h"
+#include "tests/sim/auth_workload.h"
+#include "tests/sim/subtree_workload.h"
 #include "tests/sim/world.h"
 
 enum { GATHERS_ONE_IN = 8 };

@@ -5,7 +5,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/server/clients/msgpack/msgpack_wire.h"
+#include "core/server/clients/msgpack/protocol.h"
 #include "core/state/state.h"
 #include "tests/sim/effects.h"
 #include "tests/sim/front.h"

@@ -10,7 +10,7 @@
 #include "core/client/protocol/inside.h"
 #include "tests/sim/guests.h"
 #include "tests/sim/hearing.h"
-#include "tests/sim/turns.h"
+#include "tests/sim/request_order.h"
 
 enum {
     EARS = 6,

@@ -13,7 +13,7 @@
  *     G5  who was told that it lost a session to another connection gets nothing done
  *         with it
  *     G6  on one connection reads and writes are answered in the order in which they were asked:
- *         turns.h */
+ *         request_order.h */
 #ifndef TESTS_SIM_GUESTS_H
 #define TESTS_SIM_GUESTS_H
 

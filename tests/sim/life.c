@@ -15,11 +15,11 @@
 #include "tests/sim/faults.h"
 #include "tests/sim/guests.h"
 #include "tests/sim/life.h"
-#include "tests/sim/people.h"
+#include "tests/sim/auth_workload.h"
 #include "tests/sim/tenure.h"
 #include "tests/sim/upgrades.h"
 #include "tests/sim/uses.h"
-#include "tests/sim/woods.h"
+#include "tests/sim/subtree_workload.h"
 #include "tests/sim/world.h"
 
 enum {

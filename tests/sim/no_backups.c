@@ -1,6 +1,6 @@
 /* no_backups.c -- nobody takes a backup in the simulator: one asks nothing of the replica.
  */
-#include "core/server/loop/lent.h"
+#include "core/server/loop/backup_snapshot.h"
 
 #include "core/base/errors.h"
 

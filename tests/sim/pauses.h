@@ -9,7 +9,7 @@ struct server;
 
 void node_freeze(struct server *n);
 void node_thaw(struct server *n);
-/* True: this is kept until it wakes, or its loop is free again (work.h). */
+/* True: this is kept until it wakes, or its loop is free again (cpu_time.h). */
 bool node_defers(struct server *n, happen_fn run, void *ctx);
 /* How long it slept since then, in pauses that cost nobody his session (STALL_MS). */
 uint64_t node_slept_us(const struct server *n, uint64_t since_us);

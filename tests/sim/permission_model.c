@@ -1,4 +1,4 @@
-#include "tests/sim/book.h"
+#include "tests/sim/permission_model.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,11 +1,11 @@
-/* book.h -- a rule book of the simulator's own: who might do what at which zxid.
+/* permission_model.h -- a rule book of the simulator's own: who might do what at which zxid.
  *
  * It draws the rules that an administrator writes, so it needs to read none of their text:
  * each text begins with its number. Who has which rules, and whose a key is, it notes from
  * the history. What they say is judged here line by line; nothing of core/access is used.
  */
-#ifndef TESTS_SIM_BOOK_H
-#define TESTS_SIM_BOOK_H
+#ifndef TESTS_SIM_PERMISSION_MODEL_H
+#define TESTS_SIM_PERMISSION_MODEL_H
 
 #include "core/base/bytes.h"
 #include "core/base/rng.h"

@@ -1,4 +1,4 @@
-#include "tests/sim/turns.h"
+#include "tests/sim/request_order.h"
 
 #include <msgpack.h>
 #include <string.h>

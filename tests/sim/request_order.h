@@ -1,11 +1,11 @@
-/* turns.h -- whether a connection keeps the order of what is asked on it.
+/* request_order.h -- whether a connection keeps the order of what is asked on it.
  *
  * Reads behind writes, and writes behind reads: each is answered after all of the other
  * kind that were asked before it (G6). It reads the bytes of one connection in both
  * directions, so it knows what a client that asks again does not tell. Reads among
  * themselves, and writes, are judged elsewhere. */
-#ifndef TESTS_SIM_TURNS_H
-#define TESTS_SIM_TURNS_H
+#ifndef TESTS_SIM_REQUEST_ORDER_H
+#define TESTS_SIM_REQUEST_ORDER_H
 
 #include "core/base/bytes.h"
 #include "tests/sim/base.h"

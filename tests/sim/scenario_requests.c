@@ -1,4 +1,4 @@
-#include "tests/sim/errands.h"
+#include "tests/sim/scenario_requests.h"
 
 #include "core/base/check.h"
 #include "core/base/errors.h"

@@ -1,7 +1,7 @@
-/* errands.h -- requests that a scenario makes itself, beside the clients, and their
+/* scenario_requests.h -- requests that a scenario makes itself, beside the clients, and their
  * answers. */
-#ifndef TESTS_SIM_ERRANDS_H
-#define TESTS_SIM_ERRANDS_H
+#ifndef TESTS_SIM_SCENARIO_REQUESTS_H
+#define TESTS_SIM_SCENARIO_REQUESTS_H
 
 #include "core/machine/request.h"
 #include "tests/sim/base.h"

@@ -8,7 +8,7 @@
 #include "tests/lib/memory_store.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/events.h"
-#include "tests/sim/work.h"
+#include "tests/sim/cpu_time.h"
 
 struct driver;
 struct lua_host;

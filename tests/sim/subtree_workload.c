@@ -1,14 +1,14 @@
-/* woods.c -- a forester beside the clients: he plants a wood of some hundred nodes, bounds
+/* subtree_workload.c -- a forester beside the clients: he plants a wood of some hundred nodes, bounds
  * the whole tree by a quota while all others write into it, copies the wood, and fells
  * both, one at once and one in steps. Each of these is more than a leader does in one turn
- * (core/tree/survey.h). He does one thing at a time, at any server, until he is told how it
+ * (core/tree/subtree_prefetch.h). He does one thing at a time, at any server, until he is told how it
  * ended. Each wood has a name of its own, since what he asked twice may be done late.
  * Rules:
  *
  *     W1  what is copied, or deleted at once, is the whole wood
  *     W2  a refusal has its reason in what he asked himself, before
  *     T6  the counts of a quota are those of its subtree: machine_check() */
-#include "tests/sim/woods.h"
+#include "tests/sim/subtree_workload.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,7 +18,7 @@
 #include "core/machine/request.h"
 #include "core/machine/result.h"
 #include "tests/sim/faults.h"
-#include "tests/sim/people.h"
+#include "tests/sim/auth_workload.h"
 #include "tests/sim/world.h"
 
 enum {

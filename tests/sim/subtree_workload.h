@@ -1,7 +1,7 @@
-/* woods.h -- somebody who plants, counts, copies and fells trees that are too large for a
+/* subtree_workload.h -- somebody who plants, counts, copies and fells trees that are too large for a
  * turn. */
-#ifndef TESTS_SIM_WOODS_H
-#define TESTS_SIM_WOODS_H
+#ifndef TESTS_SIM_SUBTREE_WORKLOAD_H
+#define TESTS_SIM_SUBTREE_WORKLOAD_H
 
 #include "core/base/bytes.h"
 #include "tests/sim/base.h"

@@ -4,7 +4,7 @@
 #include "core/base/check.h"
 #include "core/machine/script.h"
 #include "core/rpc/rpc.h"
-#include "lua/shipped.h"
+#include "lua/host/shipped.h"
 #include "tests/sim/client.h"
 #include "tests/sim/world.h"
 

@@ -1,7 +1,7 @@
 /* values.c -- what recipes answer with, and a query that reads a register. */
 #include "core/base/check.h"
 #include "tests/sim/base.h"
-#include "tests/sim/people.h"
+#include "tests/sim/auth_workload.h"
 #include "tests/sim/server.h"
 #include "tests/sim/values.h"
 

@@ -5,13 +5,13 @@
 
 #include "tests/sim/admin.h"
 #include "tests/sim/checks.h"
-#include "tests/sim/errands.h"
+#include "tests/sim/scenario_requests.h"
 #include "tests/sim/hearing.h"
 #include "tests/sim/network.h"
-#include "tests/sim/people.h"
+#include "tests/sim/auth_workload.h"
 #include "tests/sim/streams.h"
 #include "tests/sim/tenure.h"
-#include "tests/sim/woods.h"
+#include "tests/sim/subtree_workload.h"
 #include "tests/sim/world.h"
 
 static void bury(struct world *w)

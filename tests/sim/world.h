@@ -47,7 +47,7 @@ struct world {
     struct tenure *tenure;
     struct woods *woods;
     struct people *people; /* NULL: nobody has a name */
-    struct buf errands;    /* of a scenario: errands.h */
+    struct buf errands;    /* of a scenario: scenario_requests.h */
     struct stats stats;
 };
 

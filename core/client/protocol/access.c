@@ -2,8 +2,8 @@
 
 #include <stdio.h>
 
-#include "core/base/nearest.h"
-#include "core/base/visible.h"
+#include "core/base/suggest.h"
+#include "core/base/escape.h"
 
 struct access_parser {
     struct access *a;

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "core/base/errors.h"
-#include "core/base/visible.h"
+#include "core/base/escape.h"
 
 static bool port_is_good(const char *port, size_t len)
 {

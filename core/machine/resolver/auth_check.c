@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "core/base/errors.h"
-#include "core/machine/inside.h"
+#include "core/machine/resolver/inside.h"
 
 void txn_ask(struct resolver *r, const struct asker *a, struct bytes recipe)
 {

@@ -1,8 +1,8 @@
 /* What a write of a user's rules brings with it: they are checked before, so that nobody is
  * shut out by a slip of the pen, and what they replace is kept. */
-#include "core/access/rights.h"
+#include "core/access/permissions.h"
 #include "core/base/errors.h"
-#include "core/machine/inside.h"
+#include "core/machine/resolver/inside.h"
 #include "core/tree/path.h"
 
 /* The user whose rules stand at this path; null bytes: nobody's do. */

@@ -1,4 +1,4 @@
-/* users.c -- users and their keys: nodes below /tidelock/access, made and deleted whole.
+/* auth_users.c -- users and their keys: nodes below /tidelock/access, made and deleted whole.
  *
  * The secret of a key is drawn by the server that was asked, which sends its hash alone. An
  * answer may be lost, and the request come again by another server, with another secret:
@@ -6,10 +6,10 @@
  * has the others. */
 #include <stdio.h>
 
-#include "core/access/who.h"
+#include "core/access/principal.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/machine/inside.h"
+#include "core/machine/resolver/inside.h"
 #include "core/session/session.h"
 
 enum {

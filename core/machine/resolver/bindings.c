@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "core/base/hash.h"
-#include "core/machine/inside.h"
+#include "core/machine/resolver/inside.h"
 #include "core/tree/path.h"
 
 /* --- patterns --- */

@@ -1,8 +1,8 @@
-/* caller.h -- the permission check that precedes a recipe call, query or explanation. */
-#ifndef CORE_MACHINE_CALLER_H
-#define CORE_MACHINE_CALLER_H
+/* call_auth.h -- the permission check that precedes a recipe call, query or explanation. */
+#ifndef CORE_MACHINE_RESOLVER_CALL_AUTH_H
+#define CORE_MACHINE_RESOLVER_CALL_AUTH_H
 
-#include "core/access/rights.h"
+#include "core/access/permissions.h"
 #include "core/machine/script.h"
 
 /* Runs the function, unless the caller has no rule that could allow it anything. Such a

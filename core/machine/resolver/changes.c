@@ -1,6 +1,6 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/machine/inside.h"
+#include "core/machine/resolver/inside.h"
 #include "core/machine/roster.h"
 
 /* Answers with the roster and the id that it was about. */

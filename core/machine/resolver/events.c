@@ -2,7 +2,7 @@
  * written there in the same transaction.
  *
  * What somebody asks for is refused when one of them fails. The end of a session and of a
- * TTL cannot be refused: follow.c.
+ * TTL cannot be refused: trigger_on_expiry.c.
  *
  * A write that is only proposed (tx_judge()) is judged like one that was made, and followed by
  * nobody. */
@@ -10,8 +10,8 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/machine/inside.h"
-#include "core/machine/shares.h"
+#include "core/machine/resolver/inside.h"
+#include "core/machine/resolver/shares.h"
 #include "core/tree/path.h"
 
 enum { MANY_RUNS = 64 }; /* from here on it is not one function that spent the budget */

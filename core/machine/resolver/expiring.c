@@ -1,7 +1,7 @@
 /* Nodes that expire: the 't' cells are their order, and expires_first of the tally says when to
  * look, so that a leader keeps nothing of them in memory and looks for none in vain. */
 #include "core/base/check.h"
-#include "core/machine/inside.h"
+#include "core/machine/resolver/inside.h"
 #include "core/tree/transient.h"
 
 static const struct asker nobody = { 0 };

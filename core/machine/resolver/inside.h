@@ -5,35 +5,35 @@
  *     open_batch.c  the transaction at hand and the batch it goes into
  *     writes.c      wants -> tx
  *     events.c      functions that are bound to paths: their runs
- *     follow.c      ... at the end of a session or a TTL, which nobody can refuse
- *     before.c      ... and what a path held before a write
+ *     trigger_on_expiry.c      ... at the end of a session or a TTL, which nobody can refuse
+ *     trigger_old_value.c      ... and what a path held before a write
  *     bindings.c    ... and what they are bound to
- *     times.c       functions that run when it is time
- *     migrations.c  functions that bring a recipe's tree to a new version
+ *     trigger_schedule.c       functions that run when it is time
+ *     recipe_migrations.c  functions that bring a recipe's tree to a new version
  *     recipes.c     the source of a recipe: checked, and kept when it is replaced
  *     leases.c      sessions: opened, closed, expired
- *     renewals.c    ... their deadlines, and which of them are silent
+ *     session_renewals.c    ... their deadlines, and which of them are silent
  *     stored_results.c  limits on stored results; selective acknowledgement
  *     lanes.c       what one session has here: calls that wait, requests held at a gap
  *     calls.c       recipe calls: run, wait, end
  *     watches.c     which calls a changed path wakes
  *     inspect.c     which calls wait, and what one would do: for people
  *     expiring.c    nodes that expire
- *     rulebook.c    the rules of users: checked, and kept when they are replaced
- *     judged.c      what the one who asks may do
+ *     auth_rules.c    the rules of users: checked, and kept when they are replaced
+ *     auth_check.c      what the one who asks may do
  *     shares.c      what each user holds of its shares
  *     changes.c     changes of the members
  *     upgrade.c     changes of the level
- *     users.c       users and their keys */
-#ifndef CORE_MACHINE_INSIDE_H
-#define CORE_MACHINE_INSIDE_H
+ *     auth_users.c       users and their keys */
+#ifndef CORE_MACHINE_RESOLVER_INSIDE_H
+#define CORE_MACHINE_RESOLVER_INSIDE_H
 
-#include "core/access/rights.h"
+#include "core/access/permissions.h"
 #include "core/base/deadlines.h"
 #include "core/base/list.h"
 #include "core/base/table.h"
 #include "core/machine/request.h"
-#include "core/machine/resolver.h"
+#include "core/machine/resolver/resolver.h"
 #include "core/machine/result.h"
 #include "core/session/expiry.h"
 
@@ -72,7 +72,7 @@ struct asker {
     uint32_t origin;
     uint64_t tag;
     uint64_t session, seq, ack;
-    uint64_t by;    /* core/access/who.h */
+    uint64_t by;    /* core/access/principal.h */
     uint64_t began; /* zxid of the first commit of a call that waited before; else 0 */
 };
 
@@ -187,7 +187,7 @@ struct resolver {
     size_t own_ops; /* bytes of tx.ops that the call's own run wrote; events follow */
     struct binding *bindings[EVENT_BUCKETS + 1]; /* the last: any first part */
     size_t bindings_count;
-    struct timer *timers; /* of times.c */
+    struct timer *timers; /* of trigger_schedule.c */
     bool events_changed; /* the bindings in the tree: load them before the next write */
 
     struct table lanes, watch_paths;
@@ -260,7 +260,7 @@ int request_resolve(struct resolver *r, const struct asker *a, const struct requ
 int result_admit(struct resolver *r, const struct asker *a, size_t len, char why[SHARE_WHY_MAX]);
 void ack_resolve(struct resolver *r, const struct asker *a, const struct request *q);
 
-/* judged.c */
+/* auth_check.c */
 /* The transaction at hand is made for this one from now on; `recipe`: by a function of it. */
 void txn_ask(struct resolver *r, const struct asker *a, struct bytes recipe);
 /* All that it read and wrote was allowed: asked again, for each of its ops, when nothing but the
@@ -295,14 +295,14 @@ int recipe_keep(struct resolver *r, const struct want *w);
 int version_keep(struct resolver *r, const char *directory, struct bytes name,
                  const struct want *w);
 
-/* rulebook.c */
+/* auth_rules.c */
 /* The rules of a user are stored only when they can be read, whoever writes them: 0, or a code
  * with r->out's message. */
 int rules_stored_check(struct resolver *r, const struct want *w);
 /* Before the want is resolved: what it replaces. */
 int rules_keep(struct resolver *r, const struct want *w);
 
-/* before.c */
+/* trigger_old_value.c */
 struct before {
     const struct tx *tx;
     struct kv_overlay writes; /* by path: where in tx->ops its newest op stands */
@@ -342,13 +342,13 @@ void script_undone(struct resolver *r, struct bytes recipe, struct bytes functio
  * the one that refused it, in r->out: then the transaction is to be refused by
  * txn_refuse_script(). */
 int events_run(struct resolver *r, const struct asker *a);
-/* follow.c */
+/* trigger_on_expiry.c */
 /* The same for the transaction at hand when it is an end that nobody can refuse: functions
  * that follow run, those that judge do not. SIZE_MAX: all of them. Else their budget was
  * spent after so many nodes: do the same anew with fewer, or leave the others unheard. */
 size_t events_follow(struct resolver *r, enum script_cause cause, struct bytes user);
 
-/* times.c */
+/* trigger_schedule.c */
 /* False: that binding is none of a time. */
 bool timer_add(struct resolver *r, struct bytes recipe, const struct script_binding *from);
 void timers_clear(struct resolver *r);
@@ -379,12 +379,12 @@ void nodes_expire_due(struct resolver *r);
 /* upgrade.c */
 void level_resolve(struct resolver *r, const struct asker *a, const struct request *q);
 
-/* users.c */
+/* auth_users.c */
 void user_resolve(struct resolver *r, const struct asker *a, const struct request *q);
 /* A key whose answer was lost, perhaps, asked for again. False: this is something else. */
 bool user_repeat(struct resolver *r, const struct asker *a, const struct request *q);
 
-/* renewals.c */
+/* session_renewals.c */
 void renewals_start(struct resolver *r);
 void renewals_tick(struct resolver *r);
 void renewals_clear(struct resolver *r);

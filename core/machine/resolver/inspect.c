@@ -1,19 +1,19 @@
-#include "core/machine/inspect.h"
+#include "core/machine/resolver/inspect.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/machine/caller.h"
-#include "core/machine/inside.h"
-#include "core/machine/shares.h"
+#include "core/machine/resolver/call_auth.h"
+#include "core/machine/resolver/inside.h"
+#include "core/machine/resolver/shares.h"
 #include "core/session/session.h"
 #include "core/tree/path.h"
 
 /* --- calls that wait --- */
 
-/* The version in force when the call began, as lua/host_sources.c finds it. */
+/* The version in force when the call began, as lua/host/host_sources.c finds it. */
 static void find_version(struct resolver *r, struct waiting_call *w, uint64_t began)
 {
     struct buf path = { 0 }, name = { 0 };

@@ -1,10 +1,10 @@
 /* inspect.h -- the resolver looked into: which calls wait, and what a call would do.
  * Changes nothing, and is asked between two requests. */
-#ifndef CORE_MACHINE_INSPECT_H
-#define CORE_MACHINE_INSPECT_H
+#ifndef CORE_MACHINE_RESOLVER_INSPECT_H
+#define CORE_MACHINE_RESOLVER_INSPECT_H
 
 #include "core/machine/query.h"
-#include "core/machine/resolver.h"
+#include "core/machine/resolver/resolver.h"
 
 /* A call that waits at this leader. Borrowed for the call of `each`. */
 struct waiting_call {

@@ -4,8 +4,8 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/hash.h"
-#include "core/machine/inside.h"
-#include "core/machine/shares.h"
+#include "core/machine/resolver/inside.h"
+#include "core/machine/resolver/shares.h"
 #include "core/session/session.h"
 
 static struct held_request *held_of_lane(struct list *l)

@@ -2,8 +2,8 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/machine/inside.h"
-#include "core/machine/shares.h"
+#include "core/machine/resolver/inside.h"
+#include "core/machine/resolver/shares.h"
 #include "core/session/session.h"
 
 enum {
@@ -62,7 +62,7 @@ void lease_open(struct resolver *r, const struct asker *a, const struct request 
 
 /* A session that is over, while some of its nodes are left. They go a part at a time, and those
  * of several such sessions in turns, so that a giant holds up nobody. A next leader finds it by
- * its cell, and goes on where it stands: ends.h. */
+ * its cell, and goes on where it stands: session_teardown.h. */
 struct ending {
     struct list link;
     struct asker asker; /* hears of the last part; its session is the one that ends */

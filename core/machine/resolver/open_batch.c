@@ -1,7 +1,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/machine/inside.h"
-#include "core/machine/passed.h"
+#include "core/machine/resolver/inside.h"
+#include "core/machine/resolver/rejected_request.h"
 
 /* See machine.h. A clock that stood still, as for a stall, is not set back. */
 void batch_times_set(struct resolver *r)

@@ -1,8 +1,8 @@
-/* heard.h -- which members have answered a leader lately: messages pass both ways. */
-#ifndef CORE_MACHINE_HEARD_H
-#define CORE_MACHINE_HEARD_H
+/* reachable_members.h -- which members have answered a leader lately: messages pass both ways. */
+#ifndef CORE_MACHINE_RESOLVER_REACHABLE_MEMBERS_H
+#define CORE_MACHINE_RESOLVER_REACHABLE_MEMBERS_H
 
-#include "core/machine/resolver.h"
+#include "core/machine/resolver/resolver.h"
 
 /* The leader itself among them; of no use elsewhere. */
 nodes_set resolver_heard(const struct resolver *r);

@@ -1,4 +1,4 @@
-#include "core/machine/migrations.h"
+#include "core/machine/resolver/recipe_migrations.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -6,8 +6,8 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/limits.h"
-#include "core/machine/inside.h"
-#include "core/machine/undo.h"
+#include "core/machine/resolver/inside.h"
+#include "core/machine/resolver/undo.h"
 #include "core/tree/path.h"
 
 enum {

@@ -1,9 +1,9 @@
-/* migrations.h -- functions of a recipe that bring its tree from one version to the next.
+/* recipe_migrations.h -- functions of a recipe that bring its tree from one version to the next.
  *
  * A recipe's field `on` says which version of its tree it is written for, and by which
  * function one comes there: { version = 2, migrate = "_to_2" }. When such a source takes
  * the place of an older one, the leader runs these functions, slice by slice, each a
- * transaction; calls of the recipe wait meanwhile (lua/host.c). What is under way stands in
+ * transaction; calls of the recipe wait meanwhile (lua/host/host.c). What is under way stands in
  * the tree, so the next leader goes on:
  *
  *     /tidelock/versions/<name>            of its tree, as text; none: 1
@@ -14,8 +14,8 @@
  * Invariant: when a function fails, all slices are undone, the newest first, and the source
  * from before stands there again. Then, or when all is done, every call that waits runs
  * anew. */
-#ifndef CORE_MACHINE_MIGRATIONS_H
-#define CORE_MACHINE_MIGRATIONS_H
+#ifndef CORE_MACHINE_RESOLVER_RECIPE_MIGRATIONS_H
+#define CORE_MACHINE_RESOLVER_RECIPE_MIGRATIONS_H
 
 #include "core/machine/script.h"
 

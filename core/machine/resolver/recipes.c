@@ -4,8 +4,8 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/machine/inside.h"
-#include "core/machine/migrations.h"
+#include "core/machine/resolver/inside.h"
+#include "core/machine/resolver/recipe_migrations.h"
 
 /* The name of the recipe whose node this is; null bytes: of none. */
 static struct bytes recipe_of(struct bytes path)

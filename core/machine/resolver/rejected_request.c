@@ -1,6 +1,6 @@
-#include "core/machine/passed.h"
+#include "core/machine/resolver/rejected_request.h"
 
-#include "core/machine/inside.h"
+#include "core/machine/resolver/inside.h"
 #include "core/session/session.h"
 
 void passed_encode(struct buf *out, uint64_t session, uint64_t seq, uint64_t ack)

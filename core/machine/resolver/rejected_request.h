@@ -1,4 +1,4 @@
-/* passed.h -- a request that is refused before it did anything must not cost its session
+/* rejected_request.h -- a request that is refused before it did anything must not cost its session
  * the requests behind it, which wait for its seq.
  *
  * Its seq is *passed*: noted as seen, without a result, as that of a call that waits. The
@@ -10,8 +10,8 @@
  * does nothing but that: a multi of one check, that nothing stands at the empty path. A
  * leader that does not know the meaning refuses it for good, which passes the seq as well.
  * Pure. */
-#ifndef CORE_MACHINE_PASSED_H
-#define CORE_MACHINE_PASSED_H
+#ifndef CORE_MACHINE_RESOLVER_REJECTED_REQUEST_H
+#define CORE_MACHINE_RESOLVER_REJECTED_REQUEST_H
 
 #include "core/machine/request.h"
 

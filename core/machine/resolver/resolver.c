@@ -1,11 +1,11 @@
-#include "core/machine/resolver.h"
+#include "core/machine/resolver/resolver.h"
 
 #include <stdlib.h>
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/machine/inside.h"
-#include "core/machine/passed.h"
+#include "core/machine/resolver/inside.h"
+#include "core/machine/resolver/rejected_request.h"
 #include "core/session/session.h"
 
 struct resolver *resolver_new(const struct resolver_config *config, struct machine *m)

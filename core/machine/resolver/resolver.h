@@ -13,11 +13,11 @@
  * once. V3 a call's own writes never wake it. V4 after resolver_stop() nothing of the reign
  * is left. V5 an expiry is resolved once, and nothing of that session after it. V6 a try that
  * is put off leaves nothing. */
-#ifndef CORE_MACHINE_RESOLVER_H
-#define CORE_MACHINE_RESOLVER_H
+#ifndef CORE_MACHINE_RESOLVER_RESOLVER_H
+#define CORE_MACHINE_RESOLVER_RESOLVER_H
 
 #include "core/access/user_shares.h"
-#include "core/access/who.h"
+#include "core/access/principal.h"
 #include "core/machine/machine.h"
 #include "core/machine/quarantine.h"
 #include "core/machine/roster.h"
@@ -62,8 +62,8 @@ int resolver_submit(struct resolver *r, const struct resolver_request *request,
                     struct resolver_time time);
 
 /* The same, for who can wait: ERR_PENDING is no refusal, but says that the request is about a
- * large subtree, which is read first, some nodes at a time (core/tree/survey.h), or has waited for
- * the disk as long as it may (core/tree/patience.h). It is to come again, before all others of
+ * large subtree, which is read first, some nodes at a time (core/tree/subtree_prefetch.h), or has waited for
+ * the disk as long as it may (core/tree/io_budget.h). It is to come again, before all others of
  * its client, once resolver_survey() was true. */
 int resolver_try(struct resolver *r, const struct resolver_request *request,
                  struct resolver_time time);
@@ -115,7 +115,7 @@ uint32_t resolver_answers(const struct resolver *r);
 void resolver_tick(struct resolver *r, struct resolver_time time);
 
 /* The client of this session was heard of. False: it is over, its end is resolved, or a mark
- * has to be lifted (silences.h). The answer must then wait until resolver_lifts_marks() is false,
+ * has to be lifted (idle_sessions.h). The answer must then wait until resolver_lifts_marks() is false,
  * and all that is resolved by then is applied. */
 bool resolver_renew(struct resolver *r, uint64_t session, uint64_t now_ms);
 void resolver_lift_marks(struct resolver *r); /* as far as there is room */

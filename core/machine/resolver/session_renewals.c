@@ -1,8 +1,8 @@
 /* The deadlines of sessions: what a new leader gives them, what renews them, and the marks
- * by which the log tells the next leader of those that are silent (silences.h). */
+ * by which the log tells the next leader of those that are silent (idle_sessions.h). */
 #include "core/base/check.h"
-#include "core/machine/inside.h"
-#include "core/machine/shares.h"
+#include "core/machine/resolver/inside.h"
+#include "core/machine/resolver/shares.h"
 #include "core/session/session.h"
 
 enum { LEASES_STEP = 1000 }; /* sessions that a new leader looks at in one turn */

@@ -3,10 +3,10 @@
  * Invariants: U1 once a leader has taken over all sessions, a user's SHARE_SESSIONS is the
  * number of its live sessions in the pending state. U2 its SHARE_WAITING_CALLS and
  * SHARE_WAITING_BYTES cover exactly its waiting calls and held requests. */
-#ifndef CORE_MACHINE_SHARES_H
-#define CORE_MACHINE_SHARES_H
+#ifndef CORE_MACHINE_RESOLVER_SHARES_H
+#define CORE_MACHINE_RESOLVER_SHARES_H
 
-#include "core/machine/inside.h"
+#include "core/machine/resolver/inside.h"
 
 /* False: a new leader has not reached this session yet, and counts it when it does. */
 bool session_counted(const struct resolver *r, uint64_t id);
@@ -34,7 +34,7 @@ struct bytes usage_name(const struct user_usage *u);
 /* U1 and U2, by counting everything again. For tests. */
 void shares_check(struct resolver *r);
 
-/* renewals.c: takes over the next few sessions. */
+/* session_renewals.c: takes over the next few sessions. */
 void renewals_load_some(struct resolver *r);
 
 #endif

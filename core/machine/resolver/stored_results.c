@@ -1,7 +1,7 @@
 /* stored_results.c -- the leader's decisions about stored results: whether a session may
  * store one more, and selective acknowledgements. */
 #include "core/base/errors.h"
-#include "core/machine/inside.h"
+#include "core/machine/resolver/inside.h"
 #include "core/session/session.h"
 
 /* The result of a delete, a release or a cancellation fits in this many bytes. */

@@ -2,7 +2,7 @@
  * ops before, else what stood below the transaction. Most have one op, and cost nothing
  * here. */
 #include "core/base/check.h"
-#include "core/machine/inside.h"
+#include "core/machine/resolver/inside.h"
 
 void before_begin(struct before *b, const struct tx *t)
 {

@@ -6,7 +6,7 @@
  * that wake each other without end lose all of it. */
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/machine/inside.h"
+#include "core/machine/resolver/inside.h"
 
 /* All that the functions of one end write together, so that it fits beside the end itself.
  */

@@ -12,8 +12,8 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/machine/inside.h"
-#include "core/machine/migrations.h"
+#include "core/machine/resolver/inside.h"
+#include "core/machine/resolver/recipe_migrations.h"
 
 static const struct asker nobody = { 0 };
 

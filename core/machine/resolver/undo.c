@@ -1,9 +1,9 @@
-#include "core/machine/undo.h"
+#include "core/machine/resolver/undo.h"
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/limits.h"
-#include "core/machine/inside.h"
+#include "core/machine/resolver/inside.h"
 
 static int refuse(struct resolver *r, int code, const char *why)
 {

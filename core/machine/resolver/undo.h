@@ -3,8 +3,8 @@
  *
  *     change = kind u8 | path | data before, null for none | whether it was a container u8
  */
-#ifndef CORE_MACHINE_UNDO_H
-#define CORE_MACHINE_UNDO_H
+#ifndef CORE_MACHINE_RESOLVER_UNDO_H
+#define CORE_MACHINE_RESOLVER_UNDO_H
 
 #include "core/base/bytes.h"
 

@@ -3,8 +3,8 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/machine/heard.h"
-#include "core/machine/inside.h"
+#include "core/machine/resolver/reachable_members.h"
+#include "core/machine/resolver/inside.h"
 
 enum { REASON_BYTES_MAX = 1024 };
 

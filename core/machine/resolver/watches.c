@@ -2,8 +2,8 @@
 
 #include "core/base/check.h"
 #include "core/base/hash.h"
-#include "core/machine/inside.h"
-#include "core/machine/shares.h"
+#include "core/machine/resolver/inside.h"
+#include "core/machine/resolver/shares.h"
 #include "core/tree/node.h"
 #include "core/tree/op.h"
 #include "core/tree/path.h"

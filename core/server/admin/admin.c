@@ -8,10 +8,10 @@
 #include "core/server/admin/api.h"
 #include "core/server/admin/metrics.h"
 #include "core/server/admin/page.h"
-#include "core/server/admin/visitor.h"
-#include "core/server/loop/seen.h"
-#include "core/server/net/meters.h"
-#include "core/server/peers/seen.h"
+#include "core/server/admin/http_conn.h"
+#include "core/server/loop/stats.h"
+#include "core/server/net/counters.h"
+#include "core/server/peers/stats.h"
 
 enum {
     LOOK_MS = 20,          /* while there are visitors: a strong read takes about so long */

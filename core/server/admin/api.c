@@ -4,20 +4,20 @@
 #include <stdio.h>
 
 #include "core/base/check.h"
-#include "core/machine/inspect.h"
+#include "core/machine/resolver/inspect.h"
 #include "core/machine/script.h"
-#include "core/server/admin/api_care.h"
+#include "core/server/admin/api_maintenance.h"
 #include "core/server/admin/api_fields.h"
-#include "core/server/admin/holds.h"
-#include "core/server/clients/wire.h"
-#include "core/server/home/version.h"
-#include "core/server/loop/seen.h"
+#include "core/server/admin/lock_holders.h"
+#include "core/server/clients/protocol.h"
+#include "core/server/setup/version.h"
+#include "core/server/loop/stats.h"
 #include "core/server/net/clock.h"
-#include "core/server/peers/seen.h"
+#include "core/server/peers/stats.h"
 #include "core/tree/node.h"
 #include "core/tree/path.h"
 #include "core/tree/quota.h"
-#include "lua/host.h"
+#include "lua/host/host.h"
 
 enum { CHILDREN_PAGE = 200, CALLS_MAX = 200, CLIENTS_MAX = 500, DATA_SHOWN_MAX = 4096 };
 

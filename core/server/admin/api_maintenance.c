@@ -1,11 +1,11 @@
-#include "core/server/admin/api_care.h"
+#include "core/server/admin/api_maintenance.h"
 
 #include "core/base/errors.h"
 #include "core/base/log_recent.h"
 #include "core/server/admin/api_fields.h"
-#include "core/server/home/config_told.h"
-#include "core/server/loop/seen.h"
-#include "core/server/net/meters.h"
+#include "core/server/setup/config_dump.h"
+#include "core/server/loop/stats.h"
+#include "core/server/net/counters.h"
 #include "core/tree/node.h"
 
 /* --- /api/care --- */

@@ -1,7 +1,7 @@
-/* api_care.h -- /api/care: what those who run a server look at now and then; and /api/busy:
+/* api_maintenance.h -- /api/care: what those who run a server look at now and then; and /api/busy:
  * what it is asked for. */
-#ifndef CORE_SERVER_ADMIN_API_CARE_H
-#define CORE_SERVER_ADMIN_API_CARE_H
+#ifndef CORE_SERVER_ADMIN_API_MAINTENANCE_H
+#define CORE_SERVER_ADMIN_API_MAINTENANCE_H
 
 #include "core/server/admin/admin.h"
 

@@ -1,4 +1,4 @@
-#include "core/server/admin/visitor.h"
+#include "core/server/admin/http_conn.h"
 
 #include <netinet/in.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
-/* visitor.h -- one connection to the admin port: a request at a time, and its answer. */
-#ifndef CORE_SERVER_ADMIN_VISITOR_H
-#define CORE_SERVER_ADMIN_VISITOR_H
+/* http_conn.h -- one connection to the admin port: a request at a time, and its answer. */
+#ifndef CORE_SERVER_ADMIN_HTTP_CONN_H
+#define CORE_SERVER_ADMIN_HTTP_CONN_H
 
 #include "core/server/admin/admin.h"
 #include "core/server/admin/http.h"

@@ -1,4 +1,4 @@
-#include "core/server/admin/holds.h"
+#include "core/server/admin/lock_holders.h"
 
 #include "core/tree/node.h"
 #include "core/tree/path.h"

@@ -1,7 +1,7 @@
-/* holds.h -- who holds what: the ephemeral nodes that shipped recipes make, as people call
+/* lock_holders.h -- who holds what: the ephemeral nodes that shipped recipes make, as people call
  * them. */
-#ifndef CORE_SERVER_ADMIN_HOLDS_H
-#define CORE_SERVER_ADMIN_HOLDS_H
+#ifndef CORE_SERVER_ADMIN_LOCK_HOLDERS_H
+#define CORE_SERVER_ADMIN_LOCK_HOLDERS_H
 
 #include "core/kv/kv.h"
 

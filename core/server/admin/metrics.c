@@ -3,7 +3,7 @@
 #include <math.h>
 #include <stdio.h>
 
-#include "core/server/net/meters.h"
+#include "core/server/net/counters.h"
 
 enum type { TYPE_INFO, TYPE_GAUGE, TYPE_COUNTER, TYPE_HISTOGRAM };
 

@@ -7,14 +7,14 @@
 #include "core/base/level.h"
 #include "core/server/admin/admin.h"
 #include "core/server/admin/metrics.h"
-#include "core/server/home/version.h"
-#include "core/server/loop/seen.h"
+#include "core/server/setup/version.h"
+#include "core/server/loop/stats.h"
 #include "core/server/net/clock.h"
-#include "core/server/net/meters.h"
-#include "core/server/peers/seen.h"
+#include "core/server/net/counters.h"
+#include "core/server/peers/stats.h"
 #include "core/tree/node.h"
 #include "core/tree/quota.h"
-#include "lua/host.h"
+#include "lua/host/host.h"
 
 enum {
     FOLLOWS_SLOTS =

@@ -4,7 +4,7 @@
 #include <sys/random.h>
 
 #include "core/base/check.h"
-#include "lua/shipped.h"
+#include "lua/host/shipped.h"
 
 extern const struct recipe_shipped ADMIN_PAGE[];
 

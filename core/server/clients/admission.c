@@ -7,9 +7,9 @@
 #include "core/base/errors.h"
 #include "core/base/hash.h"
 #include "core/base/log.h"
-#include "core/server/clients/asker.h"
+#include "core/server/clients/read_auth.h"
 #include "core/server/net/address.h"
-#include "core/server/net/meters.h"
+#include "core/server/net/counters.h"
 
 enum {
     LOG_EVERY_MS = 10000,

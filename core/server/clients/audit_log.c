@@ -1,10 +1,10 @@
-#include "core/server/clients/trail.h"
+#include "core/server/clients/audit_log.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <time.h>
 
-#include "core/access/who.h"
+#include "core/access/principal.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/server/clients/conn.h"

@@ -1,4 +1,4 @@
-/* trail.h -- who did what, in lines that an auditor reads: DATA/audit at each server.
+/* audit_log.h -- who did what, in lines that an auditor reads: DATA/audit at each server.
  *
  *     time=... zxid=812 user=web key=42 server=2 do=set path=/apps/web/colour result=ok
  *
@@ -12,12 +12,12 @@
  * room, or was lost with the process, is made anew out of the log. Invariant A5: a
  * transaction has its lines, or lies within a line `missing from=ZXID to=ZXID`, since the
  * log was cut. */
-#ifndef CORE_SERVER_CLIENTS_TRAIL_H
-#define CORE_SERVER_CLIENTS_TRAIL_H
+#ifndef CORE_SERVER_CLIENTS_AUDIT_LOG_H
+#define CORE_SERVER_CLIENTS_AUDIT_LOG_H
 
-#include "core/access/refusals.h"
+#include "core/access/denials.h"
 #include "core/machine/batch.h"
-#include "core/server/home/audit_files.h"
+#include "core/server/setup/audit_files.h"
 
 struct conn;
 struct service;

@@ -1,4 +1,4 @@
-#include "core/server/clients/named.h"
+#include "core/server/clients/authenticate.h"
 
 #include <sys/socket.h>
 #include <unistd.h>
@@ -7,7 +7,7 @@
 #include "core/base/errors.h"
 #include "core/base/hash.h"
 #include "core/base/log.h"
-#include "core/seal/digest.h"
+#include "core/tls/digest.h"
 #include "core/server/clients/conn.h"
 #include "core/server/loop/flow.h"
 #include "core/session/session.h"

@@ -1,4 +1,4 @@
-/* named.h -- who is at the other end of a connection.
+/* authenticate.h -- who is at the other end of a connection.
  *
  * One name, by the first of these that it has:
  *
@@ -14,8 +14,8 @@
  * stays where it is and nothing else is taken from that connection.
  *
  * Invariant K1: until named_greet() says who a connection is, it is nobody. */
-#ifndef CORE_SERVER_CLIENTS_NAMED_H
-#define CORE_SERVER_CLIENTS_NAMED_H
+#ifndef CORE_SERVER_CLIENTS_AUTHENTICATE_H
+#define CORE_SERVER_CLIENTS_AUTHENTICATE_H
 
 #include "core/base/bytes.h"
 

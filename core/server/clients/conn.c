@@ -6,8 +6,8 @@
 #include "core/base/check.h"
 #include "core/base/log.h"
 #include "core/server/clients/dispatch.h"
-#include "core/server/clients/named.h"
-#include "core/server/net/meters.h"
+#include "core/server/clients/authenticate.h"
+#include "core/server/net/counters.h"
 
 /* --- the end --- */
 

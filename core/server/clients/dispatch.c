@@ -7,13 +7,13 @@
 #include "core/base/errors.h"
 #include "core/base/log.h"
 #include "core/base/utf8.h"
-#include "core/server/clients/job_ahead.h"
-#include "core/server/clients/named.h"
+#include "core/server/clients/job_prefetch.h"
+#include "core/server/clients/authenticate.h"
 #include "core/server/clients/query_queue.h"
-#include "core/server/clients/refusal.h"
+#include "core/server/clients/early_error.h"
 #include "core/server/clients/replies.h"
 #include "core/server/net/address.h"
-#include "core/server/net/meters.h"
+#include "core/server/net/counters.h"
 #include "core/session/session.h"
 
 enum { LARGE_ANSWER_BYTES = 1024 }; /* a smaller one costs no more than its request */

@@ -4,7 +4,7 @@
 
 #include "core/server/clients/conn.h"
 
-/* For a wire: a place for a request, to be filled (asks.h) and given to dispatch_come()
+/* For a wire: a place for a request, to be filled (job_builders.h) and given to dispatch_come()
  * before anything else. NULL: too many are under way, so it is to be refused as ERR_BUSY.
  */
 struct job *dispatch_job(struct conn *c);

@@ -1,10 +1,10 @@
-#include "core/server/clients/refusal.h"
+#include "core/server/clients/early_error.h"
 
 #include <stdio.h>
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/machine/passed.h"
+#include "core/machine/resolver/rejected_request.h"
 
 void refusal_take(struct job *j, const struct request *r, int code, const char *why)
 {

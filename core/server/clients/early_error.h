@@ -1,12 +1,12 @@
-/* refusal.h -- a write of a session that this server refuses by itself: an unknown option,
+/* early_error.h -- a write of a session that this server refuses by itself: an unknown option,
  * a value of a wrong type. No leader hears of it, and its session's next write would wait
  * for it.
  *
- * So it stays a job, which passes its seq (core/machine/passed.h) in its turn, and is
+ * So it stays a job, which passes its seq (core/machine/resolver/rejected_request.h) in its turn, and is
  * answered then, with what was wrong. When that is not possible now (no quorum, say), it is
  * answered so: the client sends it again, as it would a sound one. */
-#ifndef CORE_SERVER_CLIENTS_REFUSAL_H
-#define CORE_SERVER_CLIENTS_REFUSAL_H
+#ifndef CORE_SERVER_CLIENTS_EARLY_ERROR_H
+#define CORE_SERVER_CLIENTS_EARLY_ERROR_H
 
 #include "core/machine/request.h"
 #include "core/server/clients/job.h"

@@ -1,4 +1,4 @@
-#include "core/server/clients/busy.h"
+#include "core/server/clients/hot_paths.h"
 
 #include <string.h>
 

@@ -1,12 +1,12 @@
-/* busy.h -- which parts of the tree are asked about most.
+/* hot_paths.h -- which parts of the tree are asked about most.
  *
  * One request in BUSY_SAMPLE is looked at. What it is about, a path's first three parts,
  * has one of BUSY_PLACES; when all are taken the least asked one makes room, and the
  * newcomer goes on from its count: so whatever is asked often is there, and counted too
  * high at most by what stood in its place. Counting begins anew every BUSY_WINDOW_MS; what
  * is told is the last whole window. */
-#ifndef CORE_SERVER_CLIENTS_BUSY_H
-#define CORE_SERVER_CLIENTS_BUSY_H
+#ifndef CORE_SERVER_CLIENTS_HOT_PATHS_H
+#define CORE_SERVER_CLIENTS_HOT_PATHS_H
 
 #include "core/base/bytes.h"
 

@@ -62,7 +62,7 @@ struct job {
     uint64_t number;          /* of its connection's requests, from 1 */
     uint64_t came_us;         /* as service_now_us() has it, */
     uint64_t started_us;      /* and when the replica got it; 0: it did not */
-    uint32_t leaders, stalls; /* as counted when it came: slowest.h */
+    uint32_t leaders, stalls; /* as counted when it came: slow_log.h */
     int code;                 /* of its answer */
     bool express; /* waits for no turn: it keeps sessions alive, or administers the service
                    */
@@ -73,10 +73,10 @@ struct job {
     uint64_t lag_ms_max; /* BOUNDED: the state must be no older */
     uint64_t age_ms;     /* LOCAL: how long the server has been without a leader */
     bool ends;      /* its answer is the last that the connection hears: the wire says so */
-    bool abandons;  /* WRITE, CALL: it only uses up its seq (core/machine/passed.h) */
+    bool abandons;  /* WRITE, CALL: it only uses up its seq (core/machine/resolver/rejected_request.h) */
     bool explains;  /* QUERIES: what a call would do */
     uint64_t renew; /* READ: the session that it renews; 0 = none */
-    enum job_ahead ahead; /* job_ahead.h */
+    enum job_ahead ahead; /* job_prefetch.h */
     uint32_t tries;       /* QUERIES: that gave way */
     uint32_t guards;      /* how many wants before the request's own are its guards */
     uint64_t timeout_ms;  /* OPENS; of the session, when ATTACHES or RENEWS is answered: */
@@ -84,10 +84,10 @@ struct job {
     uint32_t node;        /* HANDS_OVER: to that one; 0: any */
     uint8_t secret[SESSION_SECRET_BYTES]; /* OPENS, ATTACHES */
     uint8_t drawn[KEY_SECRET_BYTES];      /* of a new user's key; 0: of none */
-    struct refusal *refusal;              /* refusal.h; mostly NULL */
+    struct refusal *refusal;              /* early_error.h; mostly NULL */
     size_t held; /* of the body, here or at the replica, as jobs.bytes counts it */
     struct buf
-        body; /* WRITE, CALL: request.h; else asks.h, or the wire's; at last its answer */
+        body; /* WRITE, CALL: request.h; else job_builders.h, or the wire's; at last its answer */
     uint32_t about_len;
     uint8_t about[JOB_ABOUT_BYTES]; /* the path or function that it names first, cut */
 };

@@ -1,10 +1,10 @@
-#include "core/server/clients/asks.h"
+#include "core/server/clients/job_builders.h"
 
 #include <sys/random.h>
 
 #include "core/base/check.h"
 #include "core/server/clients/conn.h"
-#include "core/server/clients/named.h"
+#include "core/server/clients/authenticate.h"
 
 /* --- sessions --- */
 

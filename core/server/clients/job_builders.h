@@ -1,10 +1,10 @@
-/* asks.h -- what a client can ask for, as jobs: what every wire says in its own way, and
+/* job_builders.h -- what a client can ask for, as jobs: what every wire says in its own way, and
  * what the service has to understand.
  *
  * Each fills a job of dispatch_job(). Reads of the tree are the wire's own: it sets the
  * class, keeps what it needs in the body, and answers them itself (client_wire.read). */
-#ifndef CORE_SERVER_CLIENTS_ASKS_H
-#define CORE_SERVER_CLIENTS_ASKS_H
+#ifndef CORE_SERVER_CLIENTS_JOB_BUILDERS_H
+#define CORE_SERVER_CLIENTS_JOB_BUILDERS_H
 
 #include "core/machine/query.h"
 #include "core/machine/request.h"

@@ -1,4 +1,4 @@
-#include "core/server/clients/job_ahead.h"
+#include "core/server/clients/job_prefetch.h"
 
 #include <stdlib.h>
 

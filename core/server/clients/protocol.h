@@ -1,10 +1,10 @@
-/* wire.h -- how one kind of clients speaks: its bytes, and no more. Order, waiting, shares,
+/* protocol.h -- how one kind of clients speaks: its bytes, and no more. Order, waiting, shares,
  * bounds, sessions, watches and the hand-over are the same for all (service.h).
  *
  * A wire cuts messages off a connection's input and makes jobs of them (dispatch.h,
- * asks.h); the service starts each when its turn has come, and has the wire put into bytes
+ * job_builders.h); the service starts each when its turn has come, and has the wire put into bytes
  * what came of it. A connection speaks the wire of the listener that it came by.
- * MessagePack-RPC is the one in msgpack/; tests/unit/t_second_wire.c has the smallest that
+ * MessagePack-RPC is the one in msgpack/; tests/unit/server/t_client_protocol.c has the smallest that
  * there can be.
  *
  * What is told of a job goes into the `out` that is given. Everything else goes into
@@ -13,8 +13,8 @@
  * What it asked before that is answered, and what it asked behind it is not begun any more.
  *
  * Functions that are marked (opt) may be NULL. */
-#ifndef CORE_SERVER_CLIENTS_WIRE_H
-#define CORE_SERVER_CLIENTS_WIRE_H
+#ifndef CORE_SERVER_CLIENTS_PROTOCOL_H
+#define CORE_SERVER_CLIENTS_PROTOCOL_H
 
 #include "core/base/bytes.h"
 #include "core/machine/result.h"

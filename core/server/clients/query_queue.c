@@ -2,7 +2,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/server/clients/asks.h"
+#include "core/server/clients/job_builders.h"
 #include "core/server/clients/dispatch.h"
 #include "core/server/clients/replies.h"
 

@@ -1,4 +1,4 @@
-#include "core/server/clients/asker.h"
+#include "core/server/clients/read_auth.h"
 
 static struct queries *queries_of(const struct conn *c)
 {

@@ -1,12 +1,12 @@
-/* asker.h -- what the client of a connection may do, by the state that this server has
+/* read_auth.h -- what the client of a connection may do, by the state that this server has
  * applied: the one from which it answers.
  *
  * Writes and calls are judged by the leader. Here is what never gets there: reads, queries,
  * watches, and what a server tells of itself. */
-#ifndef CORE_SERVER_CLIENTS_ASKER_H
-#define CORE_SERVER_CLIENTS_ASKER_H
+#ifndef CORE_SERVER_CLIENTS_READ_AUTH_H
+#define CORE_SERVER_CLIENTS_READ_AUTH_H
 
-#include "core/access/rights.h"
+#include "core/access/permissions.h"
 #include "core/base/limits.h"
 #include "core/server/clients/conn.h"
 

@@ -8,7 +8,7 @@
 #include "core/base/log.h"
 #include "core/server/clients/conn.h"
 #include "core/server/clients/dispatch.h"
-#include "core/server/clients/named.h"
+#include "core/server/clients/authenticate.h"
 #include "core/server/clients/query_queue.h"
 #include "core/server/net/clock.h"
 #include "core/server/net/listener.h"

@@ -1,6 +1,6 @@
 /* service.h -- the clients' side of a server: listener, connections, and what they share.
  *
- * How a request passes: conn.c reads bytes; the connection's wire (wire.h) cuts them into
+ * How a request passes: conn.c reads bytes; the connection's wire (protocol.h) cuts them into
  * messages and makes a job of each; dispatch.c starts it when its turn has come; the
  * replica answers by tag, the wire puts that into bytes, and the turn's flush writes them
  * (out.c).
@@ -18,20 +18,20 @@
 #ifndef CORE_SERVER_CLIENTS_SERVICE_H
 #define CORE_SERVER_CLIENTS_SERVICE_H
 
-#include "core/access/who.h"
+#include "core/access/principal.h"
 #include "core/server/clients/admission.h"
 #include "core/server/clients/attached.h"
-#include "core/server/clients/trail.h"
-#include "core/server/clients/busy.h"
+#include "core/server/clients/audit_log.h"
+#include "core/server/clients/hot_paths.h"
 #include "core/server/clients/handover.h"
 #include "core/server/clients/job.h"
 #include "core/server/clients/share.h"
-#include "core/server/clients/slowest.h"
+#include "core/server/clients/slow_log.h"
 #include "core/server/clients/user_load.h"
 #include "core/server/clients/watches.h"
-#include "core/server/clients/wire.h"
+#include "core/server/clients/protocol.h"
 #include "core/server/loop/driver.h"
-#include "core/server/net/gate.h"
+#include "core/server/net/tls_accept.h"
 
 enum {
     SERVICE_READ_BYTES = 256 << 10,
@@ -112,7 +112,7 @@ struct conn {
     struct conn_load load;
     size_t job_bytes;      /* of its jobs, as jobs.bytes has them */
     uint64_t number;       /* from 1: its flow (core/replica/fair.h) */
-    struct access_who who; /* named.h, */
+    struct access_who who; /* authenticate.h, */
     uint64_t doubted_ms;   /* since when its key is in doubt; 0: it is not */
     bool was_doubted;
     uint64_t reviewed_zxid; /* of the rights by which its watches were judged last */
@@ -145,7 +145,7 @@ struct service {
     uint32_t entrances_count; /* open */
     uv_timer_t sweep;
     uint64_t quarantine_log_ms; /* no rejection of a quarantined request is logged before */
-    bool names_travel;          /* with requests: named.h */
+    bool names_travel;          /* with requests: authenticate.h */
     uint64_t keys_changed;      /* the zxid at which keys were made or deleted last */
     struct refusals refusals;
     struct user_shares user_shares;
@@ -188,7 +188,7 @@ int service_open(struct service *s, const struct client_wire *wire, struct addre
 int service_open_path(struct service *s, const struct client_wire *wire, char *why,
                       size_t why_size);
 /* On FOLDER/admin.sock, which root and the server's own user alone may open: the first way
- * in, and the last (named.h). A server that cannot have it says so and goes on. */
+ * in, and the last (authenticate.h). A server that cannot have it says so and goes on. */
 void service_open_admin(struct service *s, const struct client_wire *wire,
                         const char *folder);
 /* Read once a turn: for what is only counted. */

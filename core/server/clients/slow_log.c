@@ -1,11 +1,11 @@
-#include "core/server/clients/slowest.h"
+#include "core/server/clients/slow_log.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #include "core/server/clients/service.h"
 #include "core/server/net/address.h"
-#include "core/server/net/meters.h"
+#include "core/server/net/counters.h"
 
 static bool is_old(const struct slow_request *r, uint64_t now_ms)
 {

@@ -1,10 +1,10 @@
-/* slowest.h -- the requests that took longest lately, with what went on meanwhile: the
+/* slow_log.h -- the requests that took longest lately, with what went on meanwhile: the
  * answer to "why was it slow".
  *
  * Calls of recipes may wait for others because they are meant to; so they have places of
  * their own, and never push out the rest. */
-#ifndef CORE_SERVER_CLIENTS_SLOWEST_H
-#define CORE_SERVER_CLIENTS_SLOWEST_H
+#ifndef CORE_SERVER_CLIENTS_SLOW_LOG_H
+#define CORE_SERVER_CLIENTS_SLOW_LOG_H
 
 #include "core/server/clients/job.h"
 

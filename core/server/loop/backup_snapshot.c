@@ -1,4 +1,4 @@
-#include "core/server/loop/lent.h"
+#include "core/server/loop/backup_snapshot.h"
 
 #include "core/base/errors.h"
 #include "core/server/loop/driver_inside.h"

@@ -1,10 +1,10 @@
-/* lent.h -- the copy of the state (core/state/state.h), lent to a backup while no peer
+/* backup_snapshot.h -- the copy of the state (core/state/state.h), lent to a backup while no peer
  * needs it.
  *
  * A peer that lags comes first and takes it away: lent_is_open() tells. All of it may also
  * be asked once the driver is closed; then nothing is lent. */
-#ifndef CORE_SERVER_LOOP_LENT_H
-#define CORE_SERVER_LOOP_LENT_H
+#ifndef CORE_SERVER_LOOP_BACKUP_SNAPSHOT_H
+#define CORE_SERVER_LOOP_BACKUP_SNAPSHOT_H
 
 #include "core/server/loop/driver.h"
 

@@ -1,4 +1,4 @@
-/* level.c -- the way back: what is stored here becomes readable for the version before.
+/* downgrade.c -- the way back: what is stored here becomes readable for the version before.
  *
  * Once the cluster stands at a lower level again, nothing of the higher one is written any
  * more. What was written stands in the log, which is kept for peers and watches, and is let

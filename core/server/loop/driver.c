@@ -6,15 +6,15 @@
 #include "core/base/errors.h"
 #include "core/base/log.h"
 #include "core/base/os_time.h"
-#include "core/replica/due.h"
+#include "core/replica/next_tick.h"
 #include "core/server/loop/driver_inside.h"
 #include "core/server/loop/say.h"
 #include "core/server/net/clock.h"
-#include "core/server/net/meters.h"
+#include "core/server/net/counters.h"
 #include "core/server/peers/membership.h"
 #include "core/server/peers/peer_context.h"
-#include "core/server/peers/seen.h"
-#include "lua/host.h"
+#include "core/server/peers/stats.h"
+#include "lua/host/host.h"
 
 enum {
     FLUSH_EVERY_MS = 10000, /* bounds what a restart must apply again */

@@ -3,7 +3,7 @@
  *
  * A TURN (uv_prepare, so it sees what timers, sockets and wake-ups of this turn brought,
  * and runs right before the loop may sleep): what was read ahead goes on (held.h,
- * job_ahead.h) -> what became durable or flushed is told -> clients' requests start
+ * job_prefetch.h) -> what became durable or flushed is told -> clients' requests start
  *     -> replica_turn(), which asks whether what is ready waits for more (gather.h)
  *     -> log_submit() -> peers' and clients' output leaves, one write a connection
  *     -> state_turn()
@@ -15,8 +15,8 @@
 #define CORE_SERVER_LOOP_DRIVER_H
 
 #include "core/replica/replica.h"
-#include "core/server/home/config.h"
-#include "core/server/home/datadir.h"
+#include "core/server/setup/config.h"
+#include "core/server/setup/datadir.h"
 #include "core/server/peers/peers.h"
 
 struct driver;
@@ -53,7 +53,7 @@ struct driver_config {
     struct datadir *datadir;     /* borrowed */
     const struct address *advertise;
     struct driver_clients clients;
-    struct refusals *refusals; /* borrowed: core/access/refusals.h */
+    struct refusals *refusals; /* borrowed: core/access/denials.h */
     struct user_shares *shares; /* borrowed: core/access/user_shares.h */
     /* This server is no member any more: it is to stop, and need not hurry. */
     void (*ended)(void *ctx);
@@ -86,7 +86,7 @@ bool driver_read_ahead(struct driver *d, const struct will_read *w,
                        struct state_ahead *ahead);
 void driver_ahead(struct driver *d, struct state_ahead *ahead); /* the same, as asked */
 struct replica_status driver_status(const struct driver *d);
-/* What is on its disk is not what was written there: core/state/audit.h. */
+/* What is on its disk is not what was written there: core/state/scrub.h. */
 bool driver_differs(const struct driver *d);
 uint64_t driver_zxid(const struct driver *d); /* the newest applied */
 /* How old what is applied here may be. */
@@ -105,7 +105,7 @@ const struct tree_tally *driver_tally(const struct driver *d); /* of the applied
 int driver_read_log(struct driver *d, uint64_t slot, struct proposal *p);
 /* Refilled at the start of each turn. */
 struct queries *driver_queries(struct driver *d);
-struct resolver *driver_resolver(struct driver *d); /* to look into: core/machine/inspect.h */
+struct resolver *driver_resolver(struct driver *d); /* to look into: core/machine/resolver/inspect.h */
 uint64_t driver_boot(const struct driver *d);
 const struct lua_host *driver_host(const struct driver *d);
 struct peers *driver_peers(struct driver *d);

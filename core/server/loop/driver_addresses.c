@@ -1,5 +1,5 @@
-/* driver_places.c -- what the peers' connections have found out, for the replica. */
-#include "core/replica/moved.h"
+/* driver_addresses.c -- what the peers' connections have found out, for the replica. */
+#include "core/replica/address_change.h"
 #include "core/server/loop/driver_inside.h"
 #include "core/server/net/clock.h"
 #include "core/server/peers/peers_inside.h"

@@ -1,4 +1,4 @@
-/* driver_inside.h -- what driver.c, driver_io.c and driver_ahead.c share; nobody else
+/* driver_inside.h -- what driver.c, driver_io.c and driver_prefetch.c share; nobody else
  * includes it. */
 #ifndef CORE_SERVER_LOOP_DRIVER_INSIDE_H
 #define CORE_SERVER_LOOP_DRIVER_INSIDE_H
@@ -7,9 +7,9 @@
 #include "core/server/loop/driver.h"
 #include "core/server/loop/gather.h"
 #include "core/server/loop/held.h"
-#include "core/server/loop/leaders.h"
+#include "core/server/loop/leader_history.h"
 #include "core/server/loop/store.h"
-#include "core/server/loop/syncs.h"
+#include "core/server/loop/sync_latency.h"
 #include "core/server/net/waker.h"
 #include "core/state/state.h"
 
@@ -37,7 +37,7 @@ struct driver {
     bool members_changed;
     bool outdated;        /* the others store a level that this program does not speak */
     bool level_changed;   /* of what is stored here */
-    uint64_t parted_slot; /* up to there the log was told to let go: level.c */
+    uint64_t parted_slot; /* up to there the log was told to let go: downgrade.c */
     struct syncs syncs;   /* of the log */
     uint64_t appended; /* the last record since the last log_submit(); 0: there is none */
     struct leaders leaders;
@@ -47,13 +47,13 @@ struct driver {
     uint64_t levels_due_ms; /* end of LEVELS_WAIT_MS; 0 = not waiting */
     uint64_t begins_ms;     /* takes no part before: FOUND_ALONE_MS */
     bool begun;
-    uint64_t seen_slot;    /* the first of the log, when seen.c looked at it last, */
+    uint64_t seen_slot;    /* the first of the log, when stats.c looked at it last, */
     int64_t seen_since_ms; /* and its time */
     bool removed;          /* this server was, and has not left yet */
     bool parts;            /* ... and clients are being told to go elsewhere */
 };
 
-/* At each tick: level.c, and driver_places.c, where what this leader has found is asked
+/* At each tick: downgrade.c, and driver_addresses.c, where what this leader has found is asked
  * for. */
 void driver_lower_level(struct driver *d, uint64_t now_ms);
 void driver_follow_places(struct driver *d);

@@ -6,7 +6,7 @@
 #include "core/base/log.h"
 #include "core/server/loop/driver_inside.h"
 #include "core/server/net/clock.h"
-#include "core/server/home/exits.h"
+#include "core/server/setup/exit_codes.h"
 
 static void io_send(void *ctx, nodes_set to, uint64_t after, struct bytes frame)
 {

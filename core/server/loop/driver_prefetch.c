@@ -1,4 +1,4 @@
-/* driver_ahead.c -- what is read ahead of the loop while the disk is cold. */
+/* driver_prefetch.c -- what is read ahead of the loop while the disk is cold. */
 #include "core/server/loop/cells.h"
 #include "core/server/loop/driver_inside.h"
 

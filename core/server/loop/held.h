@@ -5,7 +5,7 @@
  * ahead. Those that are kept go on in the order in which they came, even when a later one is
  * ready sooner: a gap among forwarded requests costs more than a wait. All others pass them
  * by, heartbeats above all. The replica stands that: frames may be late and overtaken.
- * A call finds out what it reads when its turn comes (core/tree/patience.h). */
+ * A call finds out what it reads when its turn comes (core/tree/io_budget.h). */
 #ifndef CORE_SERVER_LOOP_HELD_H
 #define CORE_SERVER_LOOP_HELD_H
 

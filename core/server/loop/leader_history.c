@@ -1,4 +1,4 @@
-#include "core/server/loop/leaders.h"
+#include "core/server/loop/leader_history.h"
 
 uint32_t leaders_newest(const struct leaders *l)
 {

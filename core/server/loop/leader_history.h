@@ -1,6 +1,6 @@
-/* leaders.h -- who led lately, as this server saw it, and how the one before went. */
-#ifndef CORE_SERVER_LOOP_LEADERS_H
-#define CORE_SERVER_LOOP_LEADERS_H
+/* leader_history.h -- who led lately, as this server saw it, and how the one before went. */
+#ifndef CORE_SERVER_LOOP_LEADER_HISTORY_H
+#define CORE_SERVER_LOOP_LEADER_HISTORY_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,4 +1,4 @@
-#include "core/server/loop/seen.h"
+#include "core/server/loop/stats.h"
 
 #include "core/machine/batch.h"
 #include "core/server/loop/driver_inside.h"

@@ -1,9 +1,9 @@
-/* seen.h -- what can be seen of log and state, for those who look. */
-#ifndef CORE_SERVER_LOOP_SEEN_H
-#define CORE_SERVER_LOOP_SEEN_H
+/* stats.h -- what can be seen of log and state, for those who look. */
+#ifndef CORE_SERVER_LOOP_STATS_H
+#define CORE_SERVER_LOOP_STATS_H
 
 #include "core/server/loop/driver.h"
-#include "core/server/loop/leaders.h"
+#include "core/server/loop/leader_history.h"
 
 struct driver_seen {
     uint64_t log_bytes;

@@ -1,6 +1,6 @@
-#include "core/server/loop/syncs.h"
+#include "core/server/loop/sync_latency.h"
 
-#include "core/server/net/meters.h"
+#include "core/server/net/counters.h"
 
 void syncs_begin(struct syncs *s, uint64_t seq, uint64_t now_us)
 {

@@ -1,11 +1,11 @@
-/* syncs.h -- how long the log takes to have something on disk.
+/* sync_latency.h -- how long the log takes to have something on disk.
  *
  * It is measured where it happens, beside the loop: a loop that has much to do hears of it
  * late, and the disk is not to blame. One write is watched at a time, as a sync covers
  * many. Pure: times are inputs. syncs_durable() is for the log's thread, the others are for
  * the loop. */
-#ifndef CORE_SERVER_LOOP_SYNCS_H
-#define CORE_SERVER_LOOP_SYNCS_H
+#ifndef CORE_SERVER_LOOP_SYNC_LATENCY_H
+#define CORE_SERVER_LOOP_SYNC_LATENCY_H
 
 #include <stdatomic.h>
 #include <stdbool.h>

@@ -6,7 +6,7 @@
  *
  * THE WALL CLOCK. What a leader writes down as the time never goes back. So one clock that
  * is a year ahead would stop the service's time for a year. Servers tell each other theirs
- * (places.h), and one whose clock is seconds away from the others' goes by theirs: by the
+ * (addresses.h), and one whose clock is seconds away from the others' goes by theirs: by the
  * middle one, of two by the earlier one, as time can still be caught up then. If the
  * service's time is ahead all the same it goes on at half speed until the clocks have
  * caught up with it. Both are told in the log and in `status`. One per thread that runs a

@@ -1,4 +1,4 @@
-#include "core/server/net/meters.h"
+#include "core/server/net/counters.h"
 
 _Thread_local struct meters meters;
 

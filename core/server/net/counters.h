@@ -1,10 +1,10 @@
-/* meters.h -- what the loop counts for /metrics: plain integers, written where the thing
+/* counters.h -- what the loop counts for /metrics: plain integers, written where the thing
  * happens.
  *
  * What can be asked for when somebody looks is not here but in
  * core/server/admin/metrics_values.c. One set for each thread that runs a server. */
-#ifndef CORE_SERVER_NET_METERS_H
-#define CORE_SERVER_NET_METERS_H
+#ifndef CORE_SERVER_NET_COUNTERS_H
+#define CORE_SERVER_NET_COUNTERS_H
 
 #include <stddef.h>
 #include <stdint.h>

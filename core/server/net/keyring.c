@@ -5,7 +5,7 @@
 
 #include "core/base/check.h"
 #include "core/base/log.h"
-#include "core/server/net/gate.h"
+#include "core/server/net/tls_accept.h"
 
 enum {
     STAT_EVERY_MS = 1000,

@@ -9,8 +9,8 @@
 
 #include <uv.h>
 
-#include "core/seal/seal.h"
-#include "core/server/net/shaker.h"
+#include "core/tls/tls.h"
+#include "core/server/net/tls_handshake_thread.h"
 
 struct keyring_config {
     const char *files; /* `tls`: with commas between them */

@@ -17,7 +17,7 @@
 
 #include "core/base/bytes.h"
 #include "core/base/list.h"
-#include "core/seal/seal.h"
+#include "core/tls/tls.h"
 
 struct out {
     uv_stream_t *stream;  /* borrowed */

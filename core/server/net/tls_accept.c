@@ -1,4 +1,4 @@
-#include "core/server/net/gate.h"
+#include "core/server/net/tls_accept.h"
 
 #include <netinet/in.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* gate.h -- what was received on a connection that somebody else has dialled, as it was
+/* tls_accept.h -- what was received on a connection that somebody else has dialled, as it was
  * meant.
  *
  * One port takes plain connections and TLS: only TLS begins with byte 0x16, which no
@@ -7,11 +7,11 @@
  *
  *     FRESH   -> PLAIN [take]     the first byte is none of TLS, or there are no keys
  *     FRESH   -> SHAKING [take]
- *     SHAKING -> OPEN [on_shaken] the thread's last step is done (shaker.h). While it has
+ *     SHAKING -> OPEN [on_shaken] the thread's last step is done (tls_handshake_thread.h). While it has
  * one nothing is read, so that what comes stays in the kernel any     -> CLOSED
  * [gate_close] */
-#ifndef CORE_SERVER_NET_GATE_H
-#define CORE_SERVER_NET_GATE_H
+#ifndef CORE_SERVER_NET_TLS_ACCEPT_H
+#define CORE_SERVER_NET_TLS_ACCEPT_H
 
 #include "core/server/net/keyring.h"
 #include "core/server/net/out.h"

@@ -1,4 +1,4 @@
-#include "core/server/net/shaker.h"
+#include "core/server/net/tls_handshake_thread.h"
 
 #include <errno.h>
 #include <pthread.h>

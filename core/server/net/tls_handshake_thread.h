@@ -1,16 +1,16 @@
-/* shaker.h -- a thread that shakes hands, so that the event loop need not.
+/* tls_handshake_thread.h -- a thread that shakes hands, so that the event loop need not.
  *
  * A handshake costs as much as a hundred requests. One thread does one step at a time,
  * below the loop in priority: whoever is connected is served first, however many come.
  * Those that wait take turns by where they come from, so one address with thousands of them
  * holds up its own. The thread starts with the first handshake. */
-#ifndef CORE_SERVER_NET_SHAKER_H
-#define CORE_SERVER_NET_SHAKER_H
+#ifndef CORE_SERVER_NET_TLS_HANDSHAKE_THREAD_H
+#define CORE_SERVER_NET_TLS_HANDSHAKE_THREAD_H
 
 #include <uv.h>
 
 #include "core/base/list.h"
-#include "core/seal/seal.h"
+#include "core/tls/tls.h"
 
 /* A step of a handshake: seal_open() with what has come. Nobody else touches it, nor its
  * seal, until it is done. */

@@ -1,4 +1,4 @@
-#include "core/server/peers/places.h"
+#include "core/server/peers/addresses.h"
 
 #include <netinet/in.h>
 

@@ -1,4 +1,4 @@
-/* places.h -- servers move: where each member is found now.
+/* addresses.h -- servers move: where each member is found now.
  *
  * The roster has an address for each (core/machine/roster.h). A server whose address
  * changed still finds those that did not move, and tells each of them where it is:
@@ -11,8 +11,8 @@
  *
  * The leader writes down in the roster where it has reached a member, when the roster's
  * address did not answer. So servers hear of it that were away, and those that join. */
-#ifndef CORE_SERVER_PEERS_PLACES_H
-#define CORE_SERVER_PEERS_PLACES_H
+#ifndef CORE_SERVER_PEERS_ADDRESSES_H
+#define CORE_SERVER_PEERS_ADDRESSES_H
 
 #include "core/server/peers/peers.h"
 

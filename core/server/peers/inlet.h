@@ -7,7 +7,7 @@
 #ifndef CORE_SERVER_PEERS_INLET_H
 #define CORE_SERVER_PEERS_INLET_H
 
-#include "core/server/net/gate.h"
+#include "core/server/net/tls_accept.h"
 #include "core/server/peers/peer_context.h"
 #include "core/server/peers/pieces.h"
 

@@ -3,7 +3,7 @@
 #ifndef CORE_SERVER_PEERS_MEMBERSHIP_H
 #define CORE_SERVER_PEERS_MEMBERSHIP_H
 
-#include "core/server/home/identity.h"
+#include "core/server/setup/identity.h"
 
 /* Those the cluster was founded with, for the replica; number 0 when this server joined
  * later and learns who they are. Where clients find this server only it knows. */

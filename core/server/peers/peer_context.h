@@ -5,7 +5,7 @@
 
 #include "core/base/list.h"
 #include "core/base/rng.h"
-#include "core/server/home/identity.h"
+#include "core/server/setup/identity.h"
 #include "core/server/net/keyring.h"
 #include "core/server/peers/wire.h"
 
@@ -59,7 +59,7 @@ struct peer_context {
     void (*active)(void *peers, struct peer_id peer); /* see peers_events */
     /* How that server has connected last. */
     void (*speaks_tls)(void *peers, uint32_t node, bool does);
-    /* Where members are: places.h. */
+    /* Where members are: addresses.h. */
     bool (*next_place)(void *peers, uint32_t node, unsigned tries, bool last,
                        struct address *out);
     void (*own_place)(void *peers, struct wire_place *own);

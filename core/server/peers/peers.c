@@ -7,8 +7,8 @@
 #include "core/base/errors.h"
 #include "core/base/level.h"
 #include "core/base/log.h"
-#include "core/server/home/anew.h"
-#include "core/server/home/exits.h"
+#include "core/server/setup/bootstrap.h"
+#include "core/server/setup/exit_codes.h"
 #include "core/server/net/listener.h"
 #include "core/server/peers/membership.h"
 #include "core/server/peers/peers_inside.h"
@@ -475,7 +475,7 @@ static void on_sweep(uv_timer_t *timer)
 /* --- who belongs --- */
 
 /* A reserved place is dialled too: its server may have joined by a roster we do not know. Where:
- * places.h. */
+ * addresses.h. */
 static void follow_one(struct peers *p, uint32_t id)
 {
     const bool wanted = id != p->context.self && roster_find(&p->roster, id) != NULL;

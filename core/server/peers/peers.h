@@ -16,7 +16,7 @@
 
 #include "core/base/limits.h"
 #include "core/paxos/types.h"
-#include "core/server/home/identity.h"
+#include "core/server/setup/identity.h"
 #include "core/server/peers/peer_context.h"
 
 struct peers;

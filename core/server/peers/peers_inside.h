@@ -1,4 +1,4 @@
-/* peers_inside.h -- what peers.c and places.c share: the connections of this server.
+/* peers_inside.h -- what peers.c and addresses.c share: the connections of this server.
  * Internal to these two. */
 #ifndef CORE_SERVER_PEERS_PEERS_INSIDE_H
 #define CORE_SERVER_PEERS_PEERS_INSIDE_H
@@ -6,7 +6,7 @@
 #include "core/server/peers/inlet.h"
 #include "core/server/peers/link.h"
 #include "core/server/peers/peers.h"
-#include "core/server/peers/places.h"
+#include "core/server/peers/addresses.h"
 
 struct peers {
     struct peers_config config;

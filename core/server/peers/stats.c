@@ -1,4 +1,4 @@
-#include "core/server/peers/seen.h"
+#include "core/server/peers/stats.h"
 
 #include <stdio.h>
 

@@ -1,6 +1,6 @@
-/* seen.h -- what can be seen of the connections between servers, for those who look. */
-#ifndef CORE_SERVER_PEERS_SEEN_H
-#define CORE_SERVER_PEERS_SEEN_H
+/* stats.h -- what can be seen of the connections between servers, for those who look. */
+#ifndef CORE_SERVER_PEERS_STATS_H
+#define CORE_SERVER_PEERS_STATS_H
 
 #include "core/server/peers/peers.h"
 

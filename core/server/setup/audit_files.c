@@ -1,4 +1,4 @@
-#include "core/server/home/audit_files.h"
+#include "core/server/setup/audit_files.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -5,8 +5,8 @@
  * keeps what finds none, or makes it anew later. A full disk is tried again each second.
  * What was taken is written whole and in its order; a process that dies may lose the last
  * of it. */
-#ifndef CORE_SERVER_HOME_AUDIT_FILES_H
-#define CORE_SERVER_HOME_AUDIT_FILES_H
+#ifndef CORE_SERVER_SETUP_AUDIT_FILES_H
+#define CORE_SERVER_SETUP_AUDIT_FILES_H
 
 #include "core/base/bytes.h"
 #include "core/base/limits.h"

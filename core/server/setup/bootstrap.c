@@ -1,12 +1,12 @@
-#include "core/server/home/anew.h"
+#include "core/server/setup/bootstrap.h"
 
 #include <fcntl.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "core/base/log.h"
-#include "core/server/home/config_keys.h"
-#include "core/server/home/exits.h"
+#include "core/server/setup/config_keys.h"
+#include "core/server/setup/exit_codes.h"
 
 /* "host:port,..." of the cluster that was found; behind a '!' when the directory belongs to
  * a cluster of one that was founded a moment ago, and is set aside. */

@@ -1,4 +1,4 @@
-/* anew.h -- `found-or-join`: an empty directory with the flags of a founder.
+/* bootstrap.h -- `found-or-join`: an empty directory with the flags of a founder.
  *
  * It starts as a founder, and a cluster is founded when all members say that they are new,
  * as ever (README.md). If one of them belongs to a cluster already and refuses this server,
@@ -7,10 +7,10 @@
  *
  * The new start is the same program with the same arguments and an environment variable:
  * nothing of what was opened for the first one is left. */
-#ifndef CORE_SERVER_HOME_ANEW_H
-#define CORE_SERVER_HOME_ANEW_H
+#ifndef CORE_SERVER_SETUP_BOOTSTRAP_H
+#define CORE_SERVER_SETUP_BOOTSTRAP_H
 
-#include "core/server/home/identity.h"
+#include "core/server/setup/identity.h"
 
 /* Clients' addresses of that cluster, "host:port,...". Returns when that is not possible.
  */

@@ -1,4 +1,4 @@
-#include "core/server/home/config.h"
+#include "core/server/setup/config.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -9,12 +9,12 @@
 #include "core/base/errors.h"
 #include "core/base/os_input.h"
 #include "core/base/hash.h"
-#include "core/base/nearest.h"
-#include "core/base/visible.h"
-#include "core/server/home/anew.h"
-#include "core/server/home/config_keys.h"
-#include "core/server/home/config_line.h"
-#include "core/server/home/config_told.h"
+#include "core/base/suggest.h"
+#include "core/base/escape.h"
+#include "core/server/setup/bootstrap.h"
+#include "core/server/setup/config_keys.h"
+#include "core/server/setup/config_line.h"
+#include "core/server/setup/config_dump.h"
 
 static const struct address alone = { "alone", 1 };
 

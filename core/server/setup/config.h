@@ -12,11 +12,11 @@
  *
  * config_line.h has the rules for comments and quotes. Where an address has no port,
  * clients' is 7400 and servers' 7401; `client` must name one. */
-#ifndef CORE_SERVER_HOME_CONFIG_H
-#define CORE_SERVER_HOME_CONFIG_H
+#ifndef CORE_SERVER_SETUP_CONFIG_H
+#define CORE_SERVER_SETUP_CONFIG_H
 
 #include "core/access/user_shares.h"
-#include "core/access/who.h"
+#include "core/access/principal.h"
 #include "core/base/bytes.h"
 #include "core/base/limits.h"
 #include "core/base/log.h"
@@ -56,7 +56,7 @@ struct config {
     struct address
         advertise_peer; /* where other servers find this one; as `peer` unless given */
     char join[CONFIG_PATH_MAX]; /* client addresses of a cluster to join; or empty */
-    bool found_or_join;         /* an empty directory: whichever is right (anew.h) */
+    bool found_or_join;         /* an empty directory: whichever is right (bootstrap.h) */
     uint32_t id_found;          /* ... then the id that it had as a founder */
     bool learner;               /* with join: for good, never a voter */
     bool rejoin;                /* with join: what the directory holds is set aside first */
@@ -75,7 +75,7 @@ struct config {
     bool audit_writes; /* the audit tells of every transaction */
     bool is_watching; /* plain connections are taken, too, while the cluster moves to TLS */
     enum log_level log_level;
-    uint64_t by_file, by_flag; /* which keys were given; config_told.h */
+    uint64_t by_file, by_flag; /* which keys were given; config_dump.h */
     char told[4096];
     uint32_t told_len;
     bool (*stops)(

@@ -1,4 +1,4 @@
-#include "core/server/home/config_told.h"
+#include "core/server/setup/config_dump.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,8 +1,8 @@
-/* config_told.h -- the configuration in force: each key, its value, and who said so. */
-#ifndef CORE_SERVER_HOME_CONFIG_TOLD_H
-#define CORE_SERVER_HOME_CONFIG_TOLD_H
+/* config_dump.h -- the configuration in force: each key, its value, and who said so. */
+#ifndef CORE_SERVER_SETUP_CONFIG_DUMP_H
+#define CORE_SERVER_SETUP_CONFIG_DUMP_H
 
-#include "core/server/home/config_keys.h"
+#include "core/server/setup/config_keys.h"
 
 /* Notes a value that was taken; `file` NULL: from a flag. */
 void config_tell(struct config *c, const struct config_key *k, const char *file,

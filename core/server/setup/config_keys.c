@@ -1,4 +1,4 @@
-#include "core/server/home/config_keys.h"
+#include "core/server/setup/config_keys.h"
 
 #include <errno.h>
 #include <stddef.h>
@@ -7,8 +7,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "core/base/nearest.h"
-#include "core/base/visible.h"
+#include "core/base/suggest.h"
+#include "core/base/escape.h"
 
 enum { CONFIG_WORD_MAX = ADDRESS_TEXT_MAX + 8 }; /* "16=host:port" */
 

@@ -3,10 +3,10 @@
  *
  * Internal to core/server: config.c reads flags and files by this table, and --help prints
  * it. The bounds of a number stand here only, so a refusal and the check cannot differ. */
-#ifndef CORE_SERVER_HOME_CONFIG_KEYS_H
-#define CORE_SERVER_HOME_CONFIG_KEYS_H
+#ifndef CORE_SERVER_SETUP_CONFIG_KEYS_H
+#define CORE_SERVER_SETUP_CONFIG_KEYS_H
 
-#include "core/server/home/config.h"
+#include "core/server/setup/config.h"
 
 enum { CONFIG_EXPECTED_MAX = 400 };
 

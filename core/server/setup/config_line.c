@@ -1,11 +1,11 @@
-#include "core/server/home/config_line.h"
+#include "core/server/setup/config_line.h"
 
 #include <ctype.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "core/server/home/config_keys.h"
+#include "core/server/setup/config_keys.h"
 
 static void key_fold(char *key)
 {

@@ -6,8 +6,8 @@
  * Letters of a key may be large, and _ may stand for -. Releases up to 0.1.0 took
  * everything behind the equals sign as the value: `literal` is what they read, so that a
  * directory of that name is not left behind unnoticed. Internal to core/server. */
-#ifndef CORE_SERVER_HOME_CONFIG_LINE_H
-#define CORE_SERVER_HOME_CONFIG_LINE_H
+#ifndef CORE_SERVER_SETUP_CONFIG_LINE_H
+#define CORE_SERVER_SETUP_CONFIG_LINE_H
 
 #include <stdbool.h>
 

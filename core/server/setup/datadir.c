@@ -1,4 +1,4 @@
-#include "core/server/home/datadir.h"
+#include "core/server/setup/datadir.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -13,7 +13,7 @@
 #include "core/base/errors.h"
 #include "core/base/log.h"
 #include "core/base/os_file.h"
-#include "core/server/home/join.h"
+#include "core/server/setup/join.h"
 
 static void path_of(const struct datadir *d, const char *name, char *out, size_t size)
 {

@@ -6,16 +6,16 @@
  *     state/     core/state; beside it, for a time, state.tmp, state.new, state.old
  *
  *     aside-DATE-TIME/   what --rejoin found here and moved out of the way, or a
- *                        state that could not be used (rescue.h)
+ *                        state that could not be used (state_repair.h)
  *
  * The identity guards against a directory that is given to another server: votes made under
  * one name must never be counted under another. A directory without one gets it here: as a
  * founder of the cluster that the configuration names, or, with `join`, from the cluster
  * that is asked (join.h). */
-#ifndef CORE_SERVER_HOME_DATADIR_H
-#define CORE_SERVER_HOME_DATADIR_H
+#ifndef CORE_SERVER_SETUP_DATADIR_H
+#define CORE_SERVER_SETUP_DATADIR_H
 
-#include "core/server/home/identity.h"
+#include "core/server/setup/identity.h"
 
 struct datadir {
     char path[CONFIG_PATH_MAX];

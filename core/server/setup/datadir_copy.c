@@ -1,4 +1,4 @@
-#include "core/server/home/restore.h"
+#include "core/server/setup/datadir_copy.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -12,7 +12,7 @@
 
 #include "core/base/errors.h"
 #include "core/base/os_file.h"
-#include "core/server/home/datadir.h"
+#include "core/server/setup/datadir.h"
 
 enum { PIECE_BYTES = 1 << 20, PATH_ROOM = 2 * CONFIG_PATH_MAX + 300, FILES_OPEN_MAX = 16 };
 

@@ -1,12 +1,12 @@
-/* restore.h -- the files of a copy of a data directory, for recover.h: in their place, and
+/* datadir_copy.h -- the files of a copy of a data directory, for recover.h: in their place, and
  * of the right owner.
  *
  * What the directory holds is set aside, and nothing is deleted. The identity comes last:
  * after a crash in between the directory is not started, and the copy is taken again. */
-#ifndef CORE_SERVER_HOME_RESTORE_H
-#define CORE_SERVER_HOME_RESTORE_H
+#ifndef CORE_SERVER_SETUP_DATADIR_COPY_H
+#define CORE_SERVER_SETUP_DATADIR_COPY_H
 
-#include "core/server/home/config.h"
+#include "core/server/setup/config.h"
 
 /* Whether a directory within this one is a data directory itself, as `cp -a` leaves it
  * where it copies into one that is there. ERR_CONFIG then, with one line in `why`. */

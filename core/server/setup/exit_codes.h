@@ -1,10 +1,10 @@
-/* exits.h -- the statuses with which a server ends when it was not told to. */
-#ifndef CORE_SERVER_HOME_EXITS_H
-#define CORE_SERVER_HOME_EXITS_H
+/* exit_codes.h -- the statuses with which a server ends when it was not told to. */
+#ifndef CORE_SERVER_SETUP_EXIT_CODES_H
+#define CORE_SERVER_SETUP_EXIT_CODES_H
 
 /* What a start ends with that may succeed later as it is: a port is taken, an address or a
  * disk is not there yet, a disk is full. (EX_TEMPFAIL of sysexits.h;
- * cli/tidelockd.service.in) BROKEN: what runs cannot be trusted, or its disk failed. */
+ * cli/tidelockd/tidelockd.service.in) BROKEN: what runs cannot be trusted, or its disk failed. */
 enum { SERVER_EXIT_FOR_NOW = 75, SERVER_EXIT_BROKEN = 70 };
 
 #endif

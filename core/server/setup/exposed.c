@@ -1,7 +1,7 @@
 /* exposed.c -- whether a server is open to others than this machine: see config.h. */
 #include <strings.h>
 
-#include "core/server/home/config.h"
+#include "core/server/setup/config.h"
 
 static bool is_reachable(const struct address *a)
 {

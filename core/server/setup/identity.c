@@ -1,4 +1,4 @@
-#include "core/server/home/identity.h"
+#include "core/server/setup/identity.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -294,7 +294,7 @@ static bool fits(const struct config *c, nodes_set configured)
     return c->found_or_join ? (founders & ~configured) == 0 : founders == configured;
 }
 
-/* Servers move: where they are now is for the configuration to say, and for themselves (places.c).
+/* Servers move: where they are now is for the configuration to say, and for themselves (addresses.c).
  * Who they are stays as it was, once they have joined; before, nobody has promised anything. */
 static int members_compare(struct identity *i, struct config *c, const char *known, char *why)
 {

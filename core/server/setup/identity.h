@@ -30,12 +30,12 @@
  * never changes. I3 once joined, for ever joined; only a joined server votes. I4 what this
  * struct says is durable. I5 once removed, this directory takes part never again. Why that
  * keeps forgetful servers out of quorums: README.md. */
-#ifndef CORE_SERVER_HOME_IDENTITY_H
-#define CORE_SERVER_HOME_IDENTITY_H
+#ifndef CORE_SERVER_SETUP_IDENTITY_H
+#define CORE_SERVER_SETUP_IDENTITY_H
 
 #include "core/machine/roster.h"
 #include "core/paxos/types.h"
-#include "core/server/home/config.h"
+#include "core/server/setup/config.h"
 
 enum {
     IDENTITY_FORMAT_LEVEL_1 = 3,

@@ -1,4 +1,4 @@
-#include "core/server/home/join.h"
+#include "core/server/setup/join.h"
 
 #include <poll.h>
 #include <stdio.h>

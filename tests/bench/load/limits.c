@@ -11,7 +11,7 @@
 #include <uv.h>
 
 #include "cli/bench/histogram.h"
-#include "cli/clock.h"
+#include "cli/common/clock.h"
 #include "core/base/bytes.h"
 #include "core/base/check.h"
 

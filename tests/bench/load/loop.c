@@ -5,7 +5,7 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
-#include "cli/clock.h"
+#include "cli/common/clock.h"
 #include "core/base/check.h"
 #include "tests/bench/load/load.h"
 

@@ -18,7 +18,7 @@ import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (TIDELOCK, TIDELOCKD, Closed, Cluster, Connection, Refused, Server,
                       Session, begin, copy_data, free_port, is_alive, make_folder, memory_kb, pack,
                       refusal, rule, run, same, wait_for)
@@ -162,7 +162,7 @@ def a_port_in_use_is_named():
 @rule
 def the_unit_starts_again_what_may_succeed_later():
     unit = os.path.join(os.path.dirname(os.path.abspath(__file__)),
-                        "../../cli/tidelockd.service.in")
+                        "../../../cli/tidelockd/tidelockd.service.in")
     with open(unit) as file:
         lines = dict(line.rstrip().split("=", 1) for line in file if re.match(r"\w+=", line))
     same((lines["Restart"], lines["RestartPreventExitStatus"].split()),

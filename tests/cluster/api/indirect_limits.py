@@ -7,7 +7,7 @@ import os
 import sys
 from typing import Any, Callable, Dict
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import Cluster, Connection, Refused, begin, refusal, rule, run, same  # noqa: E402
 
 NODES, BYTES = 20, 2000

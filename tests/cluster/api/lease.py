@@ -14,7 +14,7 @@ import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from relay import Cut, Relay
 from tidelock import (Closed, Connection, Refused, Server, begin, free_port, make_folder, rule, run,
                       same, wait_for)

@@ -9,7 +9,7 @@ import os
 import select
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (Closed, Cluster, Connection, Refused, Server, begin, free_port,
                       make_folder, memory_kb, pack, refusal, rule, run, same, wait_for)
 

@@ -12,7 +12,7 @@ from typing import Any
 import msgpack
 from pynvim.msgpack_rpc import tcp_session
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import Cluster, begin, rule, run, same, wait_for  # noqa: E402
 
 begin(60)

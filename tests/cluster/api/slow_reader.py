@@ -10,7 +10,7 @@ import sys
 import urllib.request
 from typing import List
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (Connection, Server, begin, free_port, make_folder, rule,  # noqa: E402
                       run, same)
 

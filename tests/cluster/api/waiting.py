@@ -7,7 +7,7 @@ import os
 import sys
 from typing import Dict, List, Tuple
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (Cluster, Refused, Session, begin, rule, run, same,  # noqa: E402
                       wait_for)
 

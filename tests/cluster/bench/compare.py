@@ -1,6 +1,6 @@
 """compare.py -- tests/bench/compare.sh from its start to its files, with our own servers
 only, for a second a row. It judges no figure: the machine may be slow. That the peers'
-wires are spoken as their protocols say is in tests/unit/t_load_wires.c."""
+wires are spoken as their protocols say is in tests/unit/bench/t_load_wires.c."""
 import json
 import os
 import signal
@@ -9,11 +9,11 @@ import sys
 import xml.dom.minidom
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "../lib"))
+sys.path.insert(0, os.path.join(HERE, "../../lib"))
 from tidelock import adopt, begin, is_alive, make_folder, rule, run, same, wait_for
 
 begin(240)
-COMPARE = os.path.join(HERE, "../bench/compare.sh")
+COMPARE = os.path.join(HERE, "../../bench/compare.sh")
 out, work = make_folder(), make_folder()
 
 

@@ -2,13 +2,13 @@
 second, and what it says of them.
 
 It judges no figure: the machine may be slow. What is wrong on the command line alone is in
-tests/unit/cli.sh, the arithmetic in tests/unit/t_bench.c.
+tests/unit/cli/cli.sh, the arithmetic in tests/unit/cli/t_bench.c.
 """
 import json
 import os
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import Cluster, begin, rule, run, same
 from command import FAILED, OK, answers, cli
 

@@ -3,7 +3,7 @@
 Method: `tidelock lock`, `watch --exec`, `config watch --exec` and `call` are used and ended as by
 shells, cron, service managers and containers, against one server. A shell command that is "at
 work" appends to a file every few milliseconds, so that its last moment is known.
-tests/unit/t_guardian.c has the guardians alone; one_holder.py has many holders in a row.
+tests/unit/cli/t_guardian.c has the guardians alone; mutual_exclusion.py has many holders in a row.
 """
 import fcntl
 import os
@@ -16,7 +16,7 @@ import time
 from typing import Any
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "../lib"))
+sys.path.insert(0, os.path.join(HERE, "../../lib"))
 from command import CONFLICT, OK, answers, cli, prints  # noqa: E402
 from tidelock import (TIDELOCK, Cluster, adopt, begin, is_alive, make_folder,  # noqa: E402
                       rule, run, same, wait_for)

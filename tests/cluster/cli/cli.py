@@ -1,7 +1,7 @@
 """cli.py -- the command line against a real cluster: what it prints, its exit statuses,
 `tidelock lock` with its guardian, and the life of a cluster under `tidelock dev`.
 
-What needs no server is in tests/unit/cli.sh; status 7 is in minority.py. The commands that
+What needs no server is in tests/unit/cli/cli.sh; status 7 is in minority.py. The commands that
 run under a lock note the time (CLOCK_MONOTONIC, one for all processes) every few
 milliseconds, so that the end of one and the start of the next can be compared.
 """
@@ -12,7 +12,7 @@ import subprocess
 import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (TIDELOCK, Cluster, Connection, adopt, begin, is_alive, make_folder,
                       rule, run, same, wait_for)
 from command import (CONFLICT, FAILED, NOT_FOUND, NOT_PERMITTED, OK, UNREACHABLE, USAGE,

@@ -1,6 +1,6 @@
 """cli_recipes.py -- `tidelock recipe`, `config`, `elect` and `tree` against a real cluster.
 
-What needs no server is in tests/unit/cli.sh. Commands that go on until they are interrupted
+What needs no server is in tests/unit/cli/cli.sh. Commands that go on until they are interrupted
 are read line by line, and ended by a signal.
 """
 import json
@@ -10,7 +10,7 @@ import subprocess
 import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (TIDELOCK, Cluster, Connection, adopt, begin, make_folder, rule,
                       run, same, wait_for)
 from command import CONFLICT, FAILED, NOT_FOUND, OK, USAGE, answers, cli, fails, prints
@@ -45,7 +45,7 @@ def source(name, text):
     return path
 
 
-RECIPES = os.path.join(os.path.dirname(__file__), "..", "..", "recipes")
+RECIPES = os.path.join(os.path.dirname(__file__), "..", "..", "..", "recipes")
 SHIPPED = sorted(file[:-len(".lua")] for file in os.listdir(RECIPES)
                  if file.endswith(".lua") and not file.endswith("_test.lua"))
 ECHO = "return { echo = function(tx, args) return args end }\n"

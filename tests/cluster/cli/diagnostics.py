@@ -10,7 +10,7 @@ import sys
 import threading
 from typing import Any, List
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (TIDELOCK, Cluster, Connection, Refused, Session, begin,  # noqa: E402
                       refusal, rule, run, same, wait_for)
 

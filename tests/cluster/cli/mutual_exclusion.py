@@ -5,7 +5,7 @@ one ends: by a TERM, because no server answers for longer than its session lives
 some of its three processes are killed, holder, standby and supervisor, alone or in pairs. Its
 command makes process groups, sessions and daemons, by itself or by everyday tools, and may
 ignore SIGTERM; as root here its holder runs as another user whose command becomes root, so that
-nobody may stop it. tests/lib/at_work.py notices two that run at the same time.
+nobody may stop it. tests/lib/overlap_detector.py notices two that run at the same time.
 
 TIDELOCK_ROUNDS says how many follow each other in all (default 20, so that each way to end comes
 twice); SEED what they are drawn from.
@@ -19,14 +19,14 @@ import sys
 from typing import Dict, List
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "../lib"))
+sys.path.insert(0, os.path.join(HERE, "../../lib"))
 from tidelock import (TIDELOCK, Cluster, adopt, begin, make_folder, rule, run, same,  # noqa: E402
                       wait_for)
 
 ROUNDS = int(os.environ.get("TIDELOCK_ROUNDS", "20"))
 SEED = int(os.environ.get("SEED", "1"))
 NOBODY = 65534
-WORK = os.path.join(HERE, "../lib/at_work.py")
+WORK = os.path.join(HERE, "../../lib/overlap_detector.py")
 ENDS = ("term", "lost", "term twice", "holder", "standby", "supervisor", "holder standby",
         "holder supervisor", "standby supervisor")
 GRANTS = {"lock": ["lock", "/lock", "--delay", "0"], "office": ["elect", "/office"],
@@ -55,7 +55,7 @@ def root_python() -> str:
 
 
 class Holder:
-    """`tidelock lock` or `elect` around at_work.py."""
+    """`tidelock lock` or `elect` around overlap_detector.py."""
 
     def __init__(self, grant: str, number: int, kind: str, interpreter: str) -> None:
         self.name, self.kind = "%d" % number, kind

@@ -13,7 +13,7 @@ import sys
 import time
 from collections.abc import Callable
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (BIN, TIDELOCK, Cluster, begin, make_folder, rule, run, same,  # noqa: E402
                       wait_for)
 

@@ -7,7 +7,7 @@ import json
 import os
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from command import cli, fails, prints  # noqa: E402
 from tidelock import Cluster, Session, begin, make_folder, rule, run, same  # noqa: E402
 

@@ -2,7 +2,7 @@
 # clients.sh -- the client libraries do what tests/clients/story.py says, all at the same
 # time, on one cluster whose leader is killed.
 set -eu
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/../../.."
 made=$TIDELOCK_BUILD/clients # compiled once; nothing is written elsewhere
 mkdir -p "$made/java"
 

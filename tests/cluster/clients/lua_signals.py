@@ -9,7 +9,7 @@ import subprocess
 import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "../lib"))
+sys.path.insert(0, os.path.join(HERE, "../../lib"))
 from lua_process import environment  # noqa: E402
 from tidelock import Cluster, adopt, begin, rule, run, same, wait_for  # noqa: E402
 
@@ -135,7 +135,7 @@ def a_program_without_a_server_is_ended_too() -> None:
 
 @rule
 def a_child_of_fork_is_told_and_its_parent_goes_on() -> None:
-    program = os.path.join(HERE, "../lib/lua_fork.py")
+    program = os.path.join(HERE, "../../lib/lua_fork.py")
     done = subprocess.run([sys.executable, "-B", program], timeout=30, check=False,
                           capture_output=True,
                           env=environment(TIDELOCK_SERVERS=cluster.servers))

@@ -10,7 +10,7 @@ import subprocess
 import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "../lib"))
+sys.path.insert(0, os.path.join(HERE, "../../lib"))
 from lua_process import environment  # noqa: E402
 from tidelock import Cluster, begin, rule, run  # noqa: E402
 
@@ -46,7 +46,7 @@ def rules_of(program: str, folder: str) -> None:
     def loop() -> None:
         said = run_in(program, folder, os.path.join(HERE, "lua_loop.lua"))
         assert said in ("", "all is well\n"), said
-        said = run_in(program, folder, HERE + "/../../examples/luv_worker.lua", "w", "3")
+        said = run_in(program, folder, HERE + "/../../../examples/lua/luv_worker.lua", "w", "3")
         assert said == "" or "w sees" in said, said
 
     name = program.replace(".", "_")

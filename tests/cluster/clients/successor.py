@@ -10,7 +10,7 @@ import stat
 import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from lua_process import Lua
 from tidelock import Cluster, Connection, begin, make_folder, rule, run, same, wait_for
 

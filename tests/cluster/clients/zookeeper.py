@@ -14,7 +14,7 @@ import sys
 import threading
 from typing import Any, List
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (TIDELOCK, Cluster, Server, begin, make_folder, rule, run,  # noqa: E402
                       same, wait_for)
 import zk_client as zk  # noqa: E402

@@ -12,7 +12,7 @@ import subprocess
 import sys
 from typing import List
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (TIDELOCK, Cluster, Connection, begin, make_folder, rule, run,  # noqa: E402
                       same)
 import zk_client as zk  # noqa: E402

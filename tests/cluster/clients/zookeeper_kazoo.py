@@ -10,7 +10,7 @@ import sys
 import threading
 from typing import Any, List
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import Cluster, begin, rule, run, same, wait_for  # noqa: E402
 try:
     from kazoo.client import KazooClient  # type: ignore[import]

@@ -10,11 +10,11 @@ import subprocess
 import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "../lib"))
+sys.path.insert(0, os.path.join(HERE, "../../lib"))
 from tidelock import BIN, TIDELOCK, Cluster, begin, rule, run, same, wait_for
 
 BUILD = os.environ["TIDELOCK_BUILD"]
-EXAMPLES = os.path.join(HERE, "../../examples")
+EXAMPLES = os.path.join(HERE, "../../../examples")
 LIMIT = 40
 
 begin(150)

@@ -9,11 +9,11 @@ from collections import Counter
 from typing import List
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "../lib"))
+sys.path.insert(0, os.path.join(HERE, "../../lib"))
 from tidelock import (BIN, TIDELOCK, Cluster, Connection, begin,  # noqa: E402
                       rule, run, same, wait_for)
 
-EXAMPLES = os.path.join(HERE, "../../examples")
+EXAMPLES = os.path.join(HERE, "../../../examples")
 LIMIT = 20
 
 begin(60)

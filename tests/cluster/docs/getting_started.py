@@ -11,12 +11,12 @@ import subprocess
 import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "../lib"))
+sys.path.insert(0, os.path.join(HERE, "../../lib"))
 from console import check_page  # noqa: E402
 from lua_process import environment, sanitizer  # noqa: E402
 from tidelock import BIN, TIDELOCK, Cluster, begin, make_folder, rule, run, same  # noqa: E402
 
-ROOT = os.path.realpath(os.path.join(HERE, "../.."))
+ROOT = os.path.realpath(os.path.join(HERE, "../../.."))
 BUILD = os.environ["TIDELOCK_BUILD"]
 CLIENTS = os.path.join(ROOT, "clients")
 MSGPACK = "-lmsgpack-c" if subprocess.call(["pkg-config", "--exists", "msgpack-c"]) == 0 \
@@ -59,7 +59,7 @@ def prepare(language: str) -> None:
         shutil.copytree(CLIENTS + "/go", folder + "/go")
         for page in pages:
             write("go/first-%s/main.go" % page, blocks(page, "go")[0])
-        made = os.path.join(BUILD, "clients")  # where tests/cluster/clients.sh has its own
+        made = os.path.join(BUILD, "clients")  # where tests/cluster/clients/clients.sh has its own
         execute("go", "build", "-o", folder + "/", "./first-...", cwd=folder + "/go", GOPROXY="off",
                 GOFLAGS="-mod=mod", GOCACHE=made + "/cache", GOPATH=made + "/path")
     elif language == "java":

@@ -2,7 +2,7 @@
 
 Method: the commands of these pages run against a local cluster. The alerts and log messages that
 the pages explain are compared with the packaged rules and with the server binary. Procedures that
-need several machines are run by access_page.py and restore.py.
+need several machines are run by security_page.py and restore.py.
 """
 import glob
 import os
@@ -11,11 +11,11 @@ import subprocess
 import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "../lib"))
+sys.path.insert(0, os.path.join(HERE, "../../lib"))
 from console import check_page  # noqa: E402
 from tidelock import BIN, TIDELOCKD, Cluster, begin, make_folder, rule, run, same  # noqa: E402
 
-ROOT = os.path.realpath(os.path.join(HERE, "../.."))
+ROOT = os.path.realpath(os.path.join(HERE, "../../.."))
 
 begin(60)
 cluster = Cluster(3)
@@ -59,7 +59,7 @@ def the_capacity_commands_work() -> None:
 @rule
 def each_alert_has_an_entry_with_its_severity() -> None:
     packaged = re.findall(r"alert: (\w+).*?severity: (\w+)",
-                          text_of("cli/install/monitoring/alerts.yml"), re.S)
+                          text_of("cli/packaging/monitoring/alerts.yml"), re.S)
     explained = re.findall(r"^### (Tidelock\w+)\n\n\*(\w+)\.\*",
                            text_of("docs/operations/monitoring.md"), re.M)
     assert packaged

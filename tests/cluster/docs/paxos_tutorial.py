@@ -7,11 +7,11 @@ import subprocess
 import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "../lib"))
+sys.path.insert(0, os.path.join(HERE, "../../lib"))
 from console import check_page, matches  # noqa: E402
 from tidelock import BIN, TIDELOCK, begin, make_folder, rule, run  # noqa: E402
 
-PAGE = os.path.join(HERE, "../../docs/concepts/paxos-tutorial.md")
+PAGE = os.path.join(HERE, "../../../docs/concepts/paxos-tutorial.md")
 
 begin(120)
 

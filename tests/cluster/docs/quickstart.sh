@@ -4,7 +4,7 @@
 # Method: it is run with the programs that were built, from a path with a space and with a
 # temporary folder of its own, in which every server's data, and so its command line, lies.
 set -u
-cd "$(dirname "$0")/../.." || exit 1
+cd "$(dirname "$0")/../../.." || exit 1
 TIDELOCK_BUILD=${TIDELOCK_BUILD:?set it to the build directory}
 export TIDELOCK_BUILD TIDELOCK_PREBUILT=1
 room=$(mktemp -d "${TMPDIR:-/tmp}/tidelock quickstart.XXXXXX") || exit 1

@@ -3,7 +3,7 @@
 Method: all blocks marked `sh` of a page are one script, all marked `lua` one program, and each
 marked `c` is a program of its own. What cannot be run here (other machines, systemd, a watch
 that goes on for ever) is marked `console`. The recipes of
-docs/recipes/ are run by tests/unit/guide.sh.
+docs/recipes/ are run by tests/project/guide.sh.
 """
 import os
 import re
@@ -11,11 +11,11 @@ import subprocess
 import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "../lib"))
+sys.path.insert(0, os.path.join(HERE, "../../lib"))
 from lua_process import environment, sanitizer
 from tidelock import BIN, Cluster, begin, make_folder, rule, run, same
 
-ROOT = os.path.realpath(os.path.join(HERE, "../.."))
+ROOT = os.path.realpath(os.path.join(HERE, "../../.."))
 BUILD = os.environ["TIDELOCK_BUILD"]
 MSGPACK = "-lmsgpack-c" if subprocess.call(["pkg-config", "--exists", "msgpack-c"]) == 0 \
     else "-lmsgpackc"  # the library was renamed in version 6

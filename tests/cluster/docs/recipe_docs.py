@@ -1,6 +1,6 @@
 """recipe_docs.py -- the commands on the recipe pages work on a real cluster.
 
-The `sh` blocks of a page run as one script. tests/unit/guide.sh runs the recipes' own tests.
+The `sh` blocks of a page run as one script. tests/project/guide.sh runs the recipes' own tests.
 """
 import glob
 import os
@@ -10,11 +10,11 @@ import sys
 from typing import List
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "../lib"))
+sys.path.insert(0, os.path.join(HERE, "../../lib"))
 from lua_process import environment  # noqa: E402
 from tidelock import BIN, Cluster, begin, make_folder, rule, run, same  # noqa: E402
 
-DOCS = os.path.join(HERE, "../../docs")
+DOCS = os.path.join(HERE, "../../../docs")
 BUILT_IN = os.path.join(DOCS, "reference/built-in-recipes.md")
 
 begin(120)
@@ -49,7 +49,7 @@ def every_built_in_recipe_has_an_example_that_works() -> None:
     script = "".join(blocks(BUILT_IN, "sh"))
     same(shell(script).splitlines()[0], '{"value":2}', "the first result")
     names = [os.path.basename(path)[:-len(".lua")]
-             for path in glob.glob(os.path.join(HERE, "../../recipes/*.lua"))
+             for path in glob.glob(os.path.join(HERE, "../../../recipes/*.lua"))
              if not path.endswith("_test.lua")]
     assert names
     same([name for name in names if "call %s." % name not in script], [], "without an example")

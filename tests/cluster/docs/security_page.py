@@ -12,7 +12,7 @@ import sys
 from typing import Dict, List
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "../lib"))
+sys.path.insert(0, os.path.join(HERE, "../../lib"))
 import machines  # noqa: E402
 from tidelock import BIN, begin, make_folder, rule, run, same, wait_for  # noqa: E402
 
@@ -28,7 +28,7 @@ OWN, EACH, ANY = ("on your own machine", "on each server, as root", "on any serv
 def read_page() -> Dict[str, List[str]]:
     """The commands of the first block, by where they are typed."""
     commands: Dict[str, List[str]] = {}
-    with open(os.path.join(HERE, "../../docs/operations/security.md"), encoding="utf-8") as page:
+    with open(os.path.join(HERE, "../../../docs/operations/security.md"), encoding="utf-8") as page:
         block = page.read().split("```console\n", 1)[1].split("```", 1)[0]
     for line in block.splitlines():
         if line.startswith("# "):
@@ -40,7 +40,7 @@ def read_page() -> Dict[str, List[str]]:
 
 def block(page_name: str, language: str, word: str) -> str:
     """The first code block of an operations page that contains `word`."""
-    with open(os.path.join(HERE, "../../docs/operations", page_name), encoding="utf-8") as file:
+    with open(os.path.join(HERE, "../../../docs/operations", page_name), encoding="utf-8") as file:
         found = re.findall(r"```%s\n(.*?)```" % language, file.read(), re.S)
     return next(text for text in found if word in text)
 

@@ -14,7 +14,7 @@ import subprocess
 import sys
 import threading
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (BIN, TIDELOCK, Cluster, adopt, begin, rule, run, same, wait_for)
 
 SETTINGS, WORK = "/uv/settings", "/uv"

@@ -13,7 +13,7 @@ import sys
 import threading
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "../lib"))
+sys.path.insert(0, os.path.join(HERE, "../../lib"))
 from tidelock import Cluster, Session, begin, rule, run, same, wait_for
 
 KILLS = int(os.environ.get("KILLS", "50"))

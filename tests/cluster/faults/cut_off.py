@@ -10,7 +10,7 @@ import subprocess
 import sys
 from typing import Any, Tuple
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from relay import Cut, Relay  # noqa: E402
 from tidelock import (TIDELOCK, Server, begin, free_port, make_folder,  # noqa: E402
                       rule, run, same, wait_for)

@@ -10,7 +10,7 @@ import os
 import sys
 import threading
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (AGAIN, Closed, Cluster, Connection, Refused, Session, begin, pack, rule,
                       run, same)
 

@@ -15,7 +15,7 @@ import sys
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "../lib"))
+sys.path.insert(0, os.path.join(HERE, "../../lib"))
 from tidelock import (BIN, Cluster, adopt, begin, make_folder, rule, run, same, wait_for)
 
 KILLS = int(os.environ.get("KILLS", "50"))
@@ -107,7 +107,7 @@ def kill_the_leader(leader):
 with cluster.connect(cluster.leader()) as setup:
     setup.call("create", "/tidelock/recipes/till", TILL, parents=True)
 programs = [Program("c", os.path.join(BIN, "example-worker")),
-            Program("lua", "lua5.4", os.path.join(HERE, "../../examples/quickstart/worker.lua"))]
+            Program("lua", "lua5.4", os.path.join(HERE, "../../../examples/quickstart/worker.lua"))]
 
 
 @rule

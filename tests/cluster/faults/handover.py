@@ -13,7 +13,7 @@ import signal
 import subprocess
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (TIDELOCK, Cluster, Refused, Session, adopt, begin, is_alive, refusal, rule,
                       run, same, wait_for)
 from writers import Writer, get_on, stop_all

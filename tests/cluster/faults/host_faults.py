@@ -12,7 +12,7 @@ import subprocess
 import sys
 from typing import List
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (TIDELOCKD, Closed, Connection, Refused, Server, adopt, begin,  # noqa: E402
                       free_port, make_folder, rule, run, same, wait_for)
 

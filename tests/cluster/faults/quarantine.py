@@ -8,7 +8,7 @@ import resource
 import subprocess
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (TIDELOCK, Closed, Connection, Refused, Server, Session,  # noqa: E402
                       begin, free_port, make_folder, refusal, rule, run, same, wait_for)
 

@@ -13,7 +13,7 @@ import sys
 import threading
 from typing import Any, Dict, List
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from slow_relay import Shape, SlowRelay  # noqa: E402
 from tidelock import (TIDELOCK, Closed, Connection, Refused, Server, begin,  # noqa: E402
                       free_port, make_folder, rule, run, same, wait_for)

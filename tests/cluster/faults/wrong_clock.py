@@ -11,9 +11,9 @@ import sys
 import time
 from typing import Any  # noqa: E402
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
-import founders  # noqa: E402
-from founders import IDS, clients, folder, members, servers, tails  # noqa: E402
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
+import initial_members  # noqa: E402
+from initial_members import IDS, clients, folder, members, servers, tails  # noqa: E402
 from tidelock import (TIDELOCK, Closed, Connection, Refused, Session, begin,  # noqa: E402
                       free_port, refusal, rule, run, same, wait_for)
 
@@ -35,7 +35,7 @@ def set_clock(node: int, wrong_s: int) -> None:
 
 def start(node: int, *flags: str) -> None:
     os.environ.update(LD_PRELOAD=shim, WRONG_CLOCK=os.path.join(folder, "clock-%d" % node))
-    founders.start(node, *flags)
+    initial_members.start(node, *flags)
     del os.environ["LD_PRELOAD"], os.environ["WRONG_CLOCK"]
 
 
@@ -102,7 +102,7 @@ def time_that_is_ahead_already_goes_on_and_is_told() -> None:
         servers.pop(node).end()
     clients.clear()
     clients[1] = "127.0.0.1:%d" % free_port()
-    os.rename(founders.data_of(1), os.path.join(folder, "left"))
+    os.rename(initial_members.data_of(1), os.path.join(folder, "left"))
     set_clock(1, YEAR_S)  # nobody else is there to ask
     start(1)
     servers[1].wait_serving(clients[1])

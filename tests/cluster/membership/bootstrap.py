@@ -9,9 +9,9 @@ import shutil
 import signal
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
-import founders  # noqa: E402
-from founders import (IDS, check_has_all, clients, data_of, folder, members, peers,  # noqa: E402
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
+import initial_members  # noqa: E402
+from initial_members import (IDS, check_has_all, clients, data_of, folder, members, peers,  # noqa: E402
                       servers, tails, told, write)
 from tidelock import Connection, begin, free_port, refusal, rule, run, same, wait_for  # noqa: E402
 
@@ -19,7 +19,7 @@ begin(80)
 
 
 def start(node: int, named: str = "") -> None:
-    founders.start(node, "--members", named or members(), "--found-or-join", "yes")
+    initial_members.start(node, "--members", named or members(), "--found-or-join", "yes")
 
 
 def text_of(path: str) -> str:

@@ -7,8 +7,8 @@ while the hello that it wrote before is still on its way to the leader.
 import os
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
-from founders import IDS, clients, log_of, peers, start, tails, told  # noqa: E402
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
+from initial_members import IDS, clients, log_of, peers, start, tails, told  # noqa: E402
 from relay import Cut, Relay  # noqa: E402
 from tidelock import Connection, begin, refusal, rule, run, same, wait_for  # noqa: E402
 

@@ -9,7 +9,7 @@ import subprocess
 import sys
 from typing import Tuple
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (TIDELOCK, TIDELOCKD, Cluster, Connection, begin, refusal,  # noqa: E402
                       rule, run, same, wait_for)
 

@@ -13,7 +13,7 @@ import signal
 import subprocess
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (TIDELOCK, TIDELOCKD, Closed, Cluster, Connection, Refused, Session,
                       begin, copy_data, is_alive, make_folder, refusal, rule, run, same, wait_for)
 

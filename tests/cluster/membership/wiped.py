@@ -12,9 +12,9 @@ import signal
 import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
-import founders
-from founders import (IDS, acknowledged, clients, data_of, folder, log_of, members, servers,
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
+import initial_members
+from initial_members import (IDS, acknowledged, clients, data_of, folder, log_of, members, servers,
                       tails, write)
 from tidelock import Cluster, Connection, begin, copy_data, refusal, rule, run, same, wait_for
 
@@ -24,7 +24,7 @@ begin(60)
 
 
 def start(node):
-    founders.start(node, "--members", members())
+    initial_members.start(node, "--members", members())
 
 
 def kill(node):

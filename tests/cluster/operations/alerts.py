@@ -3,7 +3,7 @@ none fires while they do their work.
 
 Method: three servers are made to fail, one way after the other; what /metrics tells before and
 during that is continued for an hour (counters go on at the same pace), and promtool says which
-alerts of cli/install/monitoring/alerts.yml that fires.
+alerts of cli/packaging/monitoring/alerts.yml that fires.
 """
 import json
 import os
@@ -16,11 +16,11 @@ import time
 import urllib.request
 from typing import Dict, Optional, Set, Tuple
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (TIDELOCK, Refused, Server, Session, begin, free_port,  # noqa: E402
                       make_folder, rule, run, wait_for)
 
-RULES = os.path.abspath("cli/install/monitoring/alerts.yml")
+RULES = os.path.abspath("cli/packaging/monitoring/alerts.yml")
 IDS = (1, 2, 3)
 SAMPLE = re.compile(r"^(\w+)(\{.*\})? (\S+)$", re.M)
 SLOW_MACHINE = {"TidelockStalls", "TidelockDiskIsSlow"}  # they are right, where this one is slow

@@ -10,7 +10,7 @@ import socket
 import sys
 from typing import List, Tuple
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import Server, begin, free_port, make_folder, rule, run, same, wait_for  # noqa: E402
 
 NEVER, NOT_NOW = (1, 2), (75,)
@@ -85,7 +85,7 @@ def a_configuration_that_cannot_be_read_now_is_no_mistake_in_it() -> None:
 @rule
 def the_unit_goes_on_for_ever_with_not_now_and_stops_at_never() -> None:
     unit = os.path.join(os.path.dirname(os.path.abspath(__file__)),
-                        "../../cli/tidelockd.service.in")
+                        "../../../cli/tidelockd/tidelockd.service.in")
     with open(unit) as file:
         lines = dict(line.rstrip().split("=", 1) for line in file if re.match(r"\w+=", line))
     same(lines["Restart"], "on-failure", "Restart")

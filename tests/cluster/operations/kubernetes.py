@@ -17,12 +17,12 @@ from typing import Any, Dict, List
 
 import yaml  # type: ignore
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (TIDELOCK, TIDELOCKD, adopt, begin, make_folder, rule, run,  # noqa: E402
                       same, wait_for)
 
 MANIFEST = os.path.join(os.path.dirname(os.path.abspath(__file__)),
-                        "../../examples/kubernetes/tidelock.yaml")
+                        "../../../examples/kubernetes/tidelock.yaml")
 NAMESPACE = "shop"
 # In a view of its own: /etc with the pod's files before the machine's, /var/lib with its volume.
 ENTER = """set -e

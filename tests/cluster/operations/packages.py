@@ -12,11 +12,11 @@ import sys
 import threading
 from typing import Dict, List
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 import tidelock as lib  # noqa: E402
 from tidelock import begin, make_folder, rule, run, same, wait_for  # noqa: E402
 
-CHECKOUT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../..")
+CHECKOUT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
 NAMES = ["libtidelock-dev", "libtidelock-local0", "libtidelock0", "lua-tidelock",
          "python3-tidelock", "tidelock", "tidelock-server"]
 PROGRAM = r"""
@@ -81,7 +81,7 @@ def found(pattern: str) -> str:
     return next(iter(glob.glob(inside(pattern), recursive=True)))
 
 
-tell("sh", CHECKOUT + "/cli/install/packages.sh", made, DEB_BUILD_OPTIONS="noautodbgsym",
+tell("sh", CHECKOUT + "/cli/packaging/packages.sh", made, DEB_BUILD_OPTIONS="noautodbgsym",
      DPKG_DEB_COMPRESSOR_TYPE="none")
 packages = sorted(glob.glob(made + "/*.deb"))
 installed = dpkg("--install", *packages)

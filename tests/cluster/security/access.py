@@ -10,7 +10,7 @@ import subprocess
 import sys
 from typing import Dict
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (TIDELOCK, TIDELOCKD, Cluster, begin, make_folder, rule,  # noqa: E402
                       run, same, wait_for)
 

@@ -9,7 +9,7 @@ import shutil
 import subprocess
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 import machines  # noqa: E402
 from tidelock import (TIDELOCK, adopt, begin, make_folder, rule, run, same,  # noqa: E402
                       wait_for)

@@ -11,7 +11,7 @@ import stat
 import sys
 from typing import Dict, List, Set
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (Closed, Cluster, Connection, Refused, begin, rule, run,  # noqa: E402
                       same, wait_for)
 

@@ -13,7 +13,7 @@ import sys
 import time
 from typing import List
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (TIDELOCK, Closed, Cluster, Connection, Refused, begin,  # noqa: E402
                       make_folder, refusal, rule, run, same, wait_for)
 

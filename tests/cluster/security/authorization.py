@@ -10,7 +10,7 @@ import subprocess
 import sys
 from typing import Any, Dict, List, Tuple
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (TIDELOCK, TIDELOCKD, Cluster, Connection, Refused, begin,  # noqa: E402
                       make_folder, refusal, rule, run, same)
 

@@ -9,7 +9,7 @@ import socket
 import sys
 from typing import List
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from secured import Client, Secured  # noqa: E402
 from tidelock import Refused, begin, rule, run, same, wait_for  # noqa: E402
 

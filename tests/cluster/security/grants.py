@@ -10,7 +10,7 @@ import subprocess
 import sys
 from typing import Any, Callable, Dict
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (TIDELOCK, Cluster, Connection, begin, make_folder, refusal,  # noqa: E402
                       rule, run, same, wait_for)
 import zk_client as zk  # noqa: E402

@@ -7,7 +7,7 @@ inside `multi`, whose result is stored, and never raises `ack`.
 import os
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from secured import Secured  # noqa: E402
 from tidelock import Refused, begin, refusal, rule, run, same, wait_for  # noqa: E402
 

@@ -14,7 +14,7 @@ import threading
 import time
 from typing import Dict, List, Optional
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (TIDELOCK, Cluster, Connection, Refused, Server, begin,  # noqa: E402
                       free_port, make_folder, rule, run, same, wait_for)
 

@@ -13,7 +13,7 @@ import sys
 import threading
 from typing import Dict, List, Optional
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 import tidelock  # noqa: E402
 from tidelock import (TIDELOCK, Cluster, Connection, Server, Session, begin,  # noqa: E402
                       free_port, make_folder, rule, run, same, wait_for)

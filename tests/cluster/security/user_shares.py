@@ -1,7 +1,7 @@
 """user_shares.py -- a user at a limit is rejected or slowed down, and other users are not.
 
 Method: three closed servers with small shares. User `a` reaches each limit, and user `b` must
-still be served. tests/unit/t_user_shares.c tests the leader's ledger in detail.
+still be served. tests/unit/machine/t_user_shares.c tests the leader's ledger in detail.
 """
 import json
 import os
@@ -9,7 +9,7 @@ import sys
 import time
 from typing import Any, Callable, List
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from secured import Client, Secured  # noqa: E402
 from tidelock import Closed, Refused, begin, refusal, rule, run, same, wait_for  # noqa: E402
 import zk_client as zk  # noqa: E402

@@ -11,7 +11,7 @@ import subprocess
 import sys
 from typing import List, Tuple
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (TIDELOCK, TIDELOCKD, Connection, Server, begin, free_port,  # noqa: E402
                       make_folder, rule, run, same, wait_for)
 

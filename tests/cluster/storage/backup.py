@@ -11,7 +11,7 @@ import sys
 import threading
 from typing import Dict, List
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (TIDELOCK, TIDELOCKD, Cluster, Connection, Server, Session,  # noqa: E402
                       begin, free_port, make_folder, refusal, rule, run, same, wait_for)
 

@@ -8,7 +8,7 @@ import subprocess
 import sys
 from typing import Any
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (TIDELOCK, TIDELOCKD, Server, Session, begin, free_port,  # noqa: E402
                       make_folder, rule, run, same, wait_for)
 

@@ -14,7 +14,7 @@ import subprocess
 import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from lua_process import Lua  # noqa: E402
 from tidelock import (TIDELOCK, Closed, Connection, Server, begin, free_port,  # noqa: E402
                       make_folder, refusal, rule, run, same, wait_for)

@@ -11,7 +11,7 @@ import sys
 import time
 from collections.abc import Iterator
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (Connection, Server, begin, free_port, make_folder, refusal,  # noqa: E402
                       rule, run, same, wait_for)
 

@@ -10,7 +10,7 @@ import sys
 import time
 from typing import Any, Dict
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (Cluster, Connection, Session, begin, rule, run, same)  # noqa: E402
 
 NODES = 100

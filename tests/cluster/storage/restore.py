@@ -12,11 +12,11 @@ import sys
 import time
 from typing import Dict, List, Set
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (TIDELOCK, TIDELOCKD, Connection, Server, Session, begin,  # noqa: E402
                       free_port, make_folder, rule, run, same, wait_for)
 
-TOP = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../..")
+TOP = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
 IDS = (1, 2, 3)
 
 begin(80)
@@ -38,7 +38,7 @@ def machine(node: int) -> str:
 def configure() -> None:
     """All get new addresses."""
     peers = {i: "127.0.0.1:%d" % free_port() for i in IDS}
-    sample = text_of(TOP, "cli/tidelockd.conf")
+    sample = text_of(TOP, "cli/tidelockd/tidelockd.conf")
     for node in IDS:
         clients[node] = "127.0.0.1:%d" % free_port()
         lines = {"id": node, "client": clients[node], "peer": peers[node],

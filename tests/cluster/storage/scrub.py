@@ -8,11 +8,11 @@ import os
 import subprocess
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (TIDELOCK, Closed, Connection, Refused, Server, begin, free_port,  # noqa: E402
                       make_folder, refusal, rule, run, same, wait_for)
 
-CHANGE = os.path.join(os.environ["TIDELOCK_BUILD"], "tests", "t_state_audit")
+CHANGE = os.path.join(os.environ["TIDELOCK_BUILD"], "tests", "t_state_scrub")
 IDS = (1, 2, 3)
 
 begin(60)

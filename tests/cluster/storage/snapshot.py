@@ -12,7 +12,7 @@ import signal
 import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (Closed, Cluster, Connection, Refused, Session, begin, rule, run, same,
                       wait_for)
 from writers import Writer, get_on, stop_all

@@ -10,7 +10,7 @@ import subprocess
 import sys
 from typing import Callable
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (TIDELOCKD, Closed, Connection, Refused, Server, begin,  # noqa: E402
                       free_port, make_folder, refusal, rule, run, same, wait_for)
 

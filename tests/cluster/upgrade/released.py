@@ -10,14 +10,14 @@ import subprocess
 import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "../lib"))
-from growing import grow  # noqa: E402
+sys.path.insert(0, os.path.join(HERE, "../../lib"))
+from future_server import grow  # noqa: E402
 from mixed import Mixed, released  # noqa: E402
 from tidelock import (BIN, Cluster, Server, begin, free_port, make_folder, rule,  # noqa: E402
                       run, same)
 
-TOP = os.path.join(HERE, "../..")
-PROGRAMS = os.path.join(HERE, "../released")
+TOP = os.path.join(HERE, "../../..")
+PROGRAMS = os.path.join(HERE, "../../released")
 SOURCE = os.environ.get("TIDELOCK_SOURCE", TOP)
 BUILD = os.path.abspath(os.environ["TIDELOCK_BUILD"])
 C_PROGRAMS = ("ledger", "inventory", "leader", "nodes", "strange")

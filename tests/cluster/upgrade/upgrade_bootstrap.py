@@ -4,7 +4,7 @@ import os
 import subprocess
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from mixed import NEW, Mixed, Node, released  # noqa: E402
 from tidelock import (Closed, Cluster, Connection, Refused, Server, begin,  # noqa: E402
                       free_port, make_folder, refusal, rule, run, same, wait_for)

@@ -10,15 +10,15 @@ import subprocess
 import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "../lib"))
+sys.path.insert(0, os.path.join(HERE, "../../lib"))
 from mixed import NEW, Mixed, released  # noqa: E402
 from tidelock import begin, make_folder, rule, run, same  # noqa: E402
 
 begin(600)
 OLD = released("0.2.0")
 OLD_SOURCE = os.path.join(OLD, "../../source")
-NEW_SOURCE = os.path.join(HERE, "../..")
-PROGRAMS = os.path.join(HERE, "../released")
+NEW_SOURCE = os.path.join(HERE, "../../..")
+PROGRAMS = os.path.join(HERE, "../../released")
 C_PROGRAMS = ("ledger", "inventory", "leader", "nodes", "strange")
 
 
@@ -95,7 +95,7 @@ def the_released_one_file_clients_work_with_new_servers() -> None:
     os.makedirs(go_cache, exist_ok=True)
     os.mkdir(os.path.join(build, "clients"))
     os.symlink(go_cache, os.path.join(build, "clients/cache"))
-    output = check("sh", os.path.join(OLD_SOURCE, "tests/cluster/clients.sh"), TIDELOCK_BUILD=build)
+    output = check("sh", os.path.join(OLD_SOURCE, "tests/cluster/clients/clients.sh"), TIDELOCK_BUILD=build)
     print("".join(line for line in output.splitlines(True) if "left out" in line), end="")
 
 

@@ -11,7 +11,7 @@ import subprocess
 import sys
 from typing import Dict, List, Tuple
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from mixed import NEW, Mixed, released  # noqa: E402
 from tidelock import (BIN, Connection, Server, Session, adopt, begin, make_folder,  # noqa: E402
                       rule, run, same, wait_for)

@@ -12,7 +12,7 @@ import signal
 import sys
 from typing import List
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from mixed import NEW, Load, Mixed, released  # noqa: E402
 from tidelock import begin, rule, run  # noqa: E402
 

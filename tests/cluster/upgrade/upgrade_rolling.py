@@ -10,7 +10,7 @@ import os
 import sys
 from typing import Iterator, List
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from mixed import NEW, Load, Mixed, released  # noqa: E402
 from tidelock import begin, rule, run, same, wait_for  # noqa: E402
 

@@ -6,7 +6,7 @@
 #ifndef TESTS_FUZZ_REQUESTS_CLUSTER_H
 #define TESTS_FUZZ_REQUESTS_CLUSTER_H
 
-#include "core/access/who.h"
+#include "core/access/principal.h"
 #include "tests/sim/sockets.h"
 
 struct client_wire;

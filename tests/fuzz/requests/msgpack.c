@@ -4,7 +4,7 @@
 #include "core/base/check.h"
 #include "core/machine/script.h"
 #include "core/rpc/spec.h"
-#include "core/server/clients/msgpack/msgpack_wire.h"
+#include "core/server/clients/msgpack/protocol.h"
 #include "core/session/session.h"
 #include "tests/fuzz/requests/choices.h"
 #include "tests/fuzz/requests/client.h"

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "core/base/check.h"
-#include "lua/tx.h"
+#include "lua/api/tx.h"
 #include "tests/fuzz/requests/choices.h"
 #include "tests/fuzz/requests/values.h"
 

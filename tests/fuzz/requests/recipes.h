@@ -8,7 +8,7 @@
 #define TESTS_FUZZ_REQUESTS_RECIPES_H
 
 #include "core/base/bytes.h"
-#include "lua/shipped.h"
+#include "lua/host/shipped.h"
 
 extern const struct recipe_shipped PROBE_RECIPES[]; /* the Lua files of this directory */
 enum { PROBE_PROBE, PROBE_TRIGGERS, PROBE_VERSIONED, PROBE_COUNT };

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "core/base/check.h"
-#include "core/jute/kept.h"
+#include "core/jute/stored_acl.h"
 #include "core/tree/node.h"
 #include "core/tree/path.h"
 #include "limit_values.h"

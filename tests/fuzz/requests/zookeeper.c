@@ -3,7 +3,7 @@
 
 #include "core/base/check.h"
 #include "core/jute/ops.h"
-#include "core/server/clients/zookeeper/zookeeper_wire.h"
+#include "core/server/clients/zookeeper/protocol.h"
 #include "tests/fuzz/requests/choices.h"
 #include "tests/fuzz/requests/client.h"
 #include "tests/fuzz/requests/values.h"

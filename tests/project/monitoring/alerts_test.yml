@@ -1,6 +1,6 @@
-# For `promtool test rules`: what each alert of cli/install/monitoring/alerts.yml fires for. The last
+# For `promtool test rules`: what each alert of cli/packaging/monitoring/alerts.yml fires for. The last
 # test is an ordinary day, on which none may.
-rule_files: [../../../cli/install/monitoring/alerts.yml]
+rule_files: [../../../cli/packaging/monitoring/alerts.yml]
 evaluation_interval: 15s
 tests:
   - name: nobody leads

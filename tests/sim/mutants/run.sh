@@ -2,7 +2,7 @@
 # Plants the bugs of this folder one after another in a copy of the tree, and prints how
 # many seeds the simulator takes to catch each, and by which rule. What it does not meet in the
 # first tenth of them, its scenarios may, the unit test that the patch names ("Else: t_x"), the
-# exhaustive search (tests/unit/t_exhaust.c), or one of the other seeds.
+# exhaustive search (tests/unit/paxos/t_exhaust.c), or one of the other seeds.
 #
 #   sh tests/sim/mutants/run.sh             all of them
 #   sh tests/sim/mutants/run.sh 07 21       these

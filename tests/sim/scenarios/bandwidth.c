@@ -6,7 +6,7 @@
 #include "core/base/errors.h"
 #include "tests/sim/client.h"
 #include "tests/sim/clients.h"
-#include "tests/sim/errands.h"
+#include "tests/sim/scenario_requests.h"
 #include "tests/sim/pauses.h"
 #include "tests/sim/scenarios/scenarios.h"
 #include "tests/sim/streams.h"

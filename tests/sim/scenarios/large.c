@@ -1,10 +1,10 @@
 /* large.c -- scenarios 50 to 53: much work of one client, on cold disks and while leaders
- * change. Each turn is judged by W3 of work.h meanwhile, and all other clients work on. */
+ * change. Each turn is judged by W3 of cpu_time.h meanwhile, and all other clients work on. */
 #include <stdio.h>
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "tests/sim/errands.h"
+#include "tests/sim/scenario_requests.h"
 #include "tests/sim/scenarios/scenarios.h"
 #include "tests/sim/tenure.h"
 

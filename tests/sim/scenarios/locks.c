@@ -1,7 +1,7 @@
 #include "tests/sim/scenarios/locks.h"
 
 #include "core/base/errors.h"
-#include "tests/sim/errands.h"
+#include "tests/sim/scenario_requests.h"
 #include "tests/sim/scenarios/scenarios.h"
 #include "tests/sim/tenure.h"
 

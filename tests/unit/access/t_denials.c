@@ -1,7 +1,7 @@
-/* t_refusals.c -- who was refused what: counted, bounded, the newest first. */
+/* t_denials.c -- who was refused what: counted, bounded, the newest first. */
 #include <stdio.h>
 
-#include "core/access/refusals.h"
+#include "core/access/denials.h"
 #include "tests/lib/tap.h"
 
 static struct refusals r;

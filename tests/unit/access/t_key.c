@@ -4,7 +4,7 @@
  * from memory of exactly their size, so that a sanitizer sees a step beyond it. */
 #include <stdlib.h>
 
-#include "core/access/who.h"
+#include "core/access/principal.h"
 #include "core/base/rng.h"
 #include "core/tree/tree.h"
 #include "tests/lib/tap.h"

@@ -3,9 +3,9 @@
  *
  * The one who asks has no name and is `anybody`; its rules are written while the cluster is
  * open, which the rig's resolver is told by hand. */
-#include "core/access/rights.h"
+#include "core/access/permissions.h"
 #include "core/base/errors.h"
-#include "core/machine/inside.h"
+#include "core/machine/resolver/inside.h"
 #include "tests/lib/resolver_rig.h"
 #include "tests/lib/tap.h"
 

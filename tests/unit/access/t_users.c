@@ -4,7 +4,7 @@
  * must come to the same state. */
 #include <stdio.h>
 
-#include "core/access/who.h"
+#include "core/access/principal.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/session/session.h"

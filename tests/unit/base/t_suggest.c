@@ -1,7 +1,7 @@
-/* t_words.c -- what somebody typed: the word that was probably meant (nearest.h), and how a
- * message shows it (visible.h). */
-#include "core/base/nearest.h"
-#include "core/base/visible.h"
+/* t_suggest.c -- what somebody typed: the word that was probably meant (suggest.h), and how a
+ * message shows it (escape.h). */
+#include "core/base/suggest.h"
+#include "core/base/escape.h"
 #include "tests/lib/tap.h"
 
 static const char *const known[] = { "create", "get", "set", "delete", "members", "id" };

@@ -6,8 +6,8 @@ import sys
 import xml.dom.minidom
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "../lib"))
-sys.path.insert(0, os.path.join(HERE, "../bench/compare"))
+sys.path.insert(0, os.path.join(HERE, "../../lib"))
+sys.path.insert(0, os.path.join(HERE, "../../bench/compare"))
 import chart
 import document
 import figures
@@ -123,7 +123,7 @@ def a_document_keeps_all_that_is_not_ours():
 
 @rule
 def the_benchmark_page_shows_the_recorded_run():
-    page = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../docs/internals/benchmarks")
+    page = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../docs/internals/benchmarks")
     with open(page + ".json", encoding="utf-8") as data, open(page + ".md", encoding="utf-8") as text:
         assert document.tables(json.load(data), figures.markdown, targets=False) in text.read()
 

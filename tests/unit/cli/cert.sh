@@ -4,7 +4,7 @@
 set -u
 tidelock=${TIDELOCK_BUILD:?set it to the build directory}/bin/tidelock
 # shellcheck source=tests/lib/tap.sh
-. "$(dirname "$0")/../lib/tap.sh"
+. "$(dirname "$0")/../../lib/tap.sh"
 cd "$dir" || exit 1
 
 modes() { # FILE WANTED

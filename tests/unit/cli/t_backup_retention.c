@@ -1,5 +1,5 @@
-/* t_backup_keep.c -- which backups a schedule keeps. */
-#include "cli/backup_keep.h"
+/* t_backup_retention.c -- which backups a schedule keeps. */
+#include "cli/backup/retention.h"
 #include "tests/lib/tap.h"
 
 enum { HOUR = 3600, DAY = 24 * HOUR };

@@ -2,7 +2,7 @@
  *
  * Method: examples, then random lists (SEED) in random widths, in which each name must
  * stand once and no line be too long. */
-#include "cli/columns.h"
+#include "cli/common/columns.h"
 #include "core/base/rng.h"
 #include "tests/lib/tap.h"
 

@@ -18,10 +18,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cli/clock.h"
-#include "cli/descendants.h"
-#include "cli/guardian_page.h"
-#include "cli/notes.h"
+#include "cli/common/clock.h"
+#include "cli/exec/descendants.h"
+#include "cli/exec/guardian_shared.h"
+#include "cli/common/stderr_queue.h"
 #include "tests/lib/tap.h"
 
 enum { LEASE_MS = 2000, SLOW_MS = 8000, PIDS_MAX = 8, SAID = 9 };

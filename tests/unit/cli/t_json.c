@@ -5,7 +5,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "cli/json.h"
+#include "cli/common/json.h"
 #include "core/base/rng.h"
 #include "tests/lib/tap.h"
 

@@ -4,8 +4,8 @@
  * Method: examples; then a good file with random bytes changed, left out and doubled
  * (SEED). Each is refused with a reason or gives nodes in order. The sanitizers see what is
  * read outside. */
-#include "cli/json_tree.h"
-#include "cli/nodes_walk.h"
+#include "cli/import_export/json_tree.h"
+#include "cli/common/nodes_walk.h"
 #include "core/base/rng.h"
 #include "tests/lib/tap.h"
 

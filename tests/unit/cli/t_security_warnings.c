@@ -1,5 +1,5 @@
-/* t_doors.c -- what `tidelock status` and `doctor` say of who may come in. */
-#include "cli/doors.h"
+/* t_security_warnings.c -- what `tidelock status` and `doctor` say of who may come in. */
+#include "cli/cluster/security_warnings.h"
 #include "tests/lib/tap.h"
 
 static void an_open_server_is_told_of_when_others_can_reach_it(void)

@@ -2,8 +2,8 @@
  *
  * Method: examples for each rule, then random words (SEED) that must survive being written
  * and read. */
-#include "cli/shell_path.h"
-#include "cli/shell_words.h"
+#include "cli/shell/path.h"
+#include "cli/common/tokenize.h"
 #include "core/base/rng.h"
 #include "tests/lib/tap.h"
 

@@ -1,5 +1,5 @@
 /* t_user_rules.c -- how `tidelock user allow` changes the text of a user's rules. */
-#include "cli/user_rules.h"
+#include "cli/auth/user_rules.h"
 #include "tests/lib/tap.h"
 
 static bool change(const char *text, const char *rule, bool removes, const char *wanted)

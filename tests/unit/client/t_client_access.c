@@ -12,7 +12,7 @@
 #include "core/client/access_file.h"
 #include "core/client/tidelock.h"
 #include "tests/lib/fake_server.h"
-#include "tests/lib/seal_rig.h"
+#include "tests/lib/tls_rig.h"
 #include "tests/lib/tap.h"
 
 #define SECRET "QUJDREVGR0hJSktMTU5PUFFSU1RVVldYWVphYmNkZWY"

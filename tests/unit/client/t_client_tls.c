@@ -1,12 +1,12 @@
 /* t_client_tls.c -- the option tls of a client, and $TIDELOCK_TLS.
  *
- * Method: a server that speaks no TLS; those that do are in tests/cluster/tls_clients.py.
+ * Method: a server that speaks no TLS; those that do are in tests/cluster/security/tls_clients.py.
  */
 #include <stdlib.h>
 
 #include "core/client/tidelock.h"
 #include "tests/lib/fake_server.h"
-#include "tests/lib/seal_rig.h"
+#include "tests/lib/tls_rig.h"
 #include "tests/lib/tap.h"
 
 static char address[64];

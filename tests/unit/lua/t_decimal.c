@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "core/base/rng.h"
-#include "lua/decimal.h"
+#include "lua/sandbox/decimal.h"
 #include "tests/lib/tap.h"
 
 enum { ROUNDS = 100000 };

@@ -4,7 +4,7 @@
  * Method: a seeded storm of blocks, each filled with a number of its own, which is read again
  * before the block moves or goes. Replay a failing storm with: SEED=<n> ./t_heap */
 #include "core/base/rng.h"
-#include "lua/heap.h"
+#include "lua/sandbox/heap.h"
 #include "tests/lib/tap.h"
 
 enum { BLOCKS = 400, SIZE_MAX_ = 3000, STEPS = 5000, ROUNDS = 20 };

@@ -1,4 +1,4 @@
-/* t_side_doors.c -- what recipes may not do, they may not do by way of others either.
+/* t_indirect_limits.c -- what recipes may not do, they may not do by way of others either.
  *
  * Method: lua/trial/trial.h, a whole server in memory. */
 #include <stdio.h>

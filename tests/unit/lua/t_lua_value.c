@@ -7,7 +7,7 @@
 #include "core/base/errors.h"
 #include "core/base/limits.h"
 #include "core/base/rng.h"
-#include "lua/value.h"
+#include "lua/sandbox/value.h"
 #include "tests/lib/recipe_bench.h"
 #include "tests/lib/tap.h"
 

@@ -9,7 +9,7 @@
 #include "core/base/check.h"
 #include "core/base/limits.h"
 #include "core/base/rng.h"
-#include "lua/sandbox.h"
+#include "lua/sandbox/sandbox.h"
 #include "tests/lib/tap.h"
 
 static const char PROGRAM[] =

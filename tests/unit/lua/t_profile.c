@@ -1,7 +1,7 @@
 /* t_profile.c -- what is told of each line of a call: how often it ran, and what it spent.
  *
  * Method: calls are explained on a server in memory, and nothing of them happens. */
-#include "core/machine/inspect.h"
+#include "core/machine/resolver/inspect.h"
 #include "tests/lib/trial_one.h"
 
 static struct explained told;

@@ -1,6 +1,6 @@
 /* t_recipe_log.c -- the arguments of a failed call cannot make recipe.log unreadable. */
 #include "core/rpc/rpc.h"
-#include "lua/value.h"
+#include "lua/sandbox/value.h"
 #include "tests/lib/recipe_one.h"
 
 static void call_with_nesting(unsigned depth)

@@ -3,7 +3,7 @@
  * Method: two lists of recipes of the test's own, since none of ours changed its tree so
  * far. */
 #include "core/base/level.h"
-#include "lua/shipped.h"
+#include "lua/host/shipped.h"
 #include "tests/lib/tap.h"
 
 #define TEXT(text) (const unsigned char *) text, sizeof text - 1

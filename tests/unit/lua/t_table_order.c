@@ -1,7 +1,7 @@
 /* t_table_order.c -- a table is encoded by what it holds, whatever its size and however it
  * grew.
  *
- * Method: tables of many sizes, also around each limit within lua/keys.c, are made forwards
+ * Method: tables of many sizes, also around each limit within lua/sandbox/keys.c, are made forwards
  * and in a scattered order, and compared with a text that is made without tables' keys. */
 #include "core/base/limits.h"
 #include "tests/lib/recipe_bench.h"

@@ -1,4 +1,4 @@
-/* t_level.c -- the level of all formats: when it rises, who is told to wait for whom, and
+/* t_format_version.c -- the level of all formats: when it rises, who is told to wait for whom, and
  * what the log and the state hold at each.
  *
  * Method: the leader's machine with a follower's beside it (resolver_rig.h), and a roster

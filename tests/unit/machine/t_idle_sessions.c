@@ -1,4 +1,4 @@
-/* t_silences.c -- a dead session ends though leaders keep changing, and a live one never
+/* t_idle_sessions.c -- a dead session ends though leaders keep changing, and a live one never
  * early.
  *
  * Method: the rig of tests/lib/replica_rig.h. A reign is a fifth of the session's time. */

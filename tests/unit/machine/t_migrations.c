@@ -3,9 +3,9 @@
  *
  * Method: each slice takes most of what a turn of the leader may, and the leader gets one
  * turn after each request. So there is time to ask, and to change leaders, in between. */
-#include "core/machine/inspect.h"
+#include "core/machine/resolver/inspect.h"
 #include "core/tree/node.h"
-#include "core/machine/inside.h"
+#include "core/machine/resolver/inside.h"
 #include "tests/lib/trial_one.h"
 
 enum { SLICES = 12 };

@@ -6,7 +6,7 @@
 #include "core/base/limits.h"
 #include "core/machine/query.h"
 #include "core/rpc/rpc.h"
-#include "lua/host.h"
+#include "lua/host/host.h"
 #include "tests/lib/resolver_rig.h"
 #include "tests/lib/tap.h"
 

@@ -7,7 +7,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/machine/passed.h"
+#include "core/machine/resolver/rejected_request.h"
 #include "core/session/session.h"
 #include "tests/lib/resolver_one.h"
 

@@ -4,8 +4,8 @@
  * Replay the random test with: SEED=<n> ./t_session_ack */
 #include "core/base/errors.h"
 #include "core/base/rng.h"
-#include "core/machine/inside.h"
-#include "core/machine/passed.h"
+#include "core/machine/resolver/inside.h"
+#include "core/machine/resolver/rejected_request.h"
 #include "core/session/session.h"
 #include "tests/lib/resolver_one.h"
 

@@ -1,7 +1,7 @@
-/* t_ends.c -- what a replica remembers of the ends of large sessions.
+/* t_session_teardown.c -- what a replica remembers of the ends of large sessions.
  *
  * Method: steps are made by hand, as a leader would. */
-#include "core/machine/ends.h"
+#include "core/machine/session_teardown.h"
 #include "core/tree/op.h"
 #include "tests/lib/tap.h"
 

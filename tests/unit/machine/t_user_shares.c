@@ -3,7 +3,7 @@
  * Method: the resolver's rig, closed by hand, with the users `anybody` and `other`. Every
  * test ends by counting everything again (shares_check()). */
 #include "core/base/errors.h"
-#include "core/machine/shares.h"
+#include "core/machine/resolver/shares.h"
 #include "tests/lib/resolver_rig.h"
 #include "tests/lib/tap.h"
 

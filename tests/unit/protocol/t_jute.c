@@ -6,7 +6,7 @@
 
 #include "core/base/hash.h"
 #include "core/jute/digest.h"
-#include "core/jute/kept.h"
+#include "core/jute/stored_acl.h"
 #include "core/jute/ops.h"
 #include "tests/lib/tap.h"
 

@@ -1,10 +1,10 @@
-/* t_seal.c -- TLS without sockets: who may talk to whom, and what each failure says.
+/* t_tls.c -- TLS without sockets: who may talk to whom, and what each failure says.
  *
  * Method: both sides in one process, with certificates made for the test. */
 #include <time.h>
 #include <unistd.h>
 
-#include "tests/lib/seal_rig.h"
+#include "tests/lib/tls_rig.h"
 #include "tests/lib/tap.h"
 
 static struct seal_rig_ca prod, test;

@@ -1,4 +1,4 @@
-/* t_seal_keys.c -- key, certificate and CAs from files, as people and other programs write
+/* t_tls_keys.c -- key, certificate and CAs from files, as people and other programs write
  * them.
  *
  * Method: files put together from what was made for the test, in every order, and broken.
@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "tests/lib/seal_rig.h"
+#include "tests/lib/tls_rig.h"
 #include "tests/lib/tap.h"
 
 static struct seal_rig_ca ca, other;

@@ -1,11 +1,11 @@
-/* t_seal_storm.c -- whatever bytes arrive cost their own connection, and nothing else.
+/* t_tls_storm.c -- whatever bytes arrive cost their own connection, and nothing else.
  *
  * Method: a handshake and some messages, with bytes that are changed, left out or put in at
  * random places, cut at random. Nothing may be heard but what was said, in order. The judge
  * besides is the sanitizers' build. Reproduce with SEED=N. */
 #include "core/base/check.h"
 #include "core/base/rng.h"
-#include "tests/lib/seal_rig.h"
+#include "tests/lib/tls_rig.h"
 #include "tests/lib/tap.h"
 
 enum { ROUNDS = 250, TURNS = 12 };

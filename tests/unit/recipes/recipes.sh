@@ -1,7 +1,7 @@
 #!/bin/sh
 # The tests of every shipped recipe, by `tidelock recipe test`; and that this command tells
 # a good recipe from a bad one.
-cd "$(dirname "$0")/../.." || exit 1
+cd "$(dirname "$0")/../../.." || exit 1
 tidelock=${TIDELOCK_BUILD:-$PWD/build}/bin/tidelock
 . tests/lib/tap.sh
 

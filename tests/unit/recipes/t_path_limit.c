@@ -9,8 +9,8 @@
 #include "core/base/errors.h"
 #include "core/tree/node.h"
 #include "core/tree/quota.h"
-#include "lua/shipped.h"
-#include "lua/tx.h"
+#include "lua/host/shipped.h"
+#include "lua/api/tx.h"
 #include "tests/lib/recipe_one.h"
 
 #include <lauxlib.h>

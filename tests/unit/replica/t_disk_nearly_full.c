@@ -1,4 +1,4 @@
-/* t_scarce.c -- disks that are nearly full: what makes the tree larger is refused, all else
+/* t_disk_nearly_full.c -- disks that are nearly full: what makes the tree larger is refused, all else
  * goes on, and nobody waits for an answer that cannot come.
  *
  * Method: the rig of tests/lib/replica_rig.h, told how its disks stand. Server 1 leads. */

@@ -1,5 +1,5 @@
 /* t_quarantine.c -- how servers share quarantined requests, and when an entry expires.
- * tests/cluster/quarantine.py has the real crashes.
+ * tests/cluster/faults/quarantine.py has the real crashes.
  *
  * Method: the rig of tests/lib/replica_rig.h. Server 1 leads. */
 #include "core/base/errors.h"

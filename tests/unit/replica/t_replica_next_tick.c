@@ -1,8 +1,8 @@
-/* t_replica_due.c -- ticks that are left out are missed by nobody.
+/* t_replica_next_tick.c -- ticks that are left out are missed by nobody.
  *
  * Method: the rig of tests/lib/replica_rig.h, whose time goes on by milliseconds; a server
  * is ticked only when it says that one is due. */
-#include "core/replica/due.h"
+#include "core/replica/next_tick.h"
 #include "tests/lib/replica_one.h"
 
 enum { SERVERS = 3 };

@@ -3,7 +3,7 @@
  * Method: answers to visitors from this machine and from elsewhere. What is refused is
  * refused before the server is looked at, so there is none. */
 #include "core/server/admin/admin.h"
-#include "core/server/admin/visitor.h"
+#include "core/server/admin/http_conn.h"
 #include "tests/lib/tap.h"
 
 static struct config config;

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "core/base/check.h"
-#include "core/server/home/audit_files.h"
+#include "core/server/setup/audit_files.h"
 #include "tests/lib/tap.h"
 
 static char folder[64];

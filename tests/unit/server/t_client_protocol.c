@@ -1,13 +1,13 @@
-/* t_second_wire.c -- order, waiting, bounds, sessions and watches are the same for every
+/* t_client_protocol.c -- order, waiting, bounds, sessions and watches are the same for every
  * kind of clients, whatever they speak, one rule a test.
  *
  * Method: the simulator's cluster (tests/sim), whose servers run the service as it is, and
- * clients that speak a wire of a few lines: tests/lib/line_wire.h. */
+ * clients that speak a wire of a few lines: tests/lib/line_protocol.h. */
 #include <stdlib.h>
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "tests/lib/line_wire.h"
+#include "tests/lib/line_protocol.h"
 #include "tests/lib/tap.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/front.h"

@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "core/base/errors.h"
-#include "core/server/home/config.h"
-#include "core/server/home/config_keys.h"
+#include "core/server/setup/config.h"
+#include "core/server/setup/config_keys.h"
 #include "tests/lib/tap.h"
 
 static struct config c;

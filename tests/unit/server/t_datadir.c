@@ -8,7 +8,7 @@
 
 #include "core/base/errors.h"
 #include "core/base/level.h"
-#include "core/server/home/datadir.h"
+#include "core/server/setup/datadir.h"
 #include "tests/lib/tap.h"
 
 static char top[] = "/tmp/t_datadir.XXXXXX";

@@ -1,4 +1,4 @@
-/* t_held.c -- what peers send waits until its cells are in memory, in order, and copies of
+/* t_deferred_frames.c -- what peers send waits until its cells are in memory, in order, and copies of
  * it cost nothing.
  *
  * Method: the disk is taken for cold, and threads read as they get to it. */

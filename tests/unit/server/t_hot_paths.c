@@ -1,9 +1,9 @@
-/* t_busy.c -- what is asked about often is told, whatever else is asked about. */
+/* t_hot_paths.c -- what is asked about often is told, whatever else is asked about. */
 #include <stdio.h>
 #include <string.h>
 
 #include "core/base/rng.h"
-#include "core/server/clients/busy.h"
+#include "core/server/clients/hot_paths.h"
 #include "tests/lib/tap.h"
 
 static struct busy busy;

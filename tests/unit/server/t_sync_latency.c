@@ -1,6 +1,6 @@
-/* t_syncs.c -- how long the log takes is measured from when it is given something until its
+/* t_sync_latency.c -- how long the log takes is measured from when it is given something until its
  * thread has that on disk, whenever the loop looks. */
-#include "core/server/loop/syncs.h"
+#include "core/server/loop/sync_latency.h"
 #include "tests/lib/tap.h"
 
 static void a_late_loop_makes_no_disk_slow(void)

@@ -1,4 +1,4 @@
-/* t_gate.c -- connections that others dial, through gate, keyring and the threads that
+/* t_tls_accept.c -- connections that others dial, through gate, keyring and the threads that
  * shake hands, to who reads and back.
  *
  * Method: a listener on the loopback whose connections say back what they hear, and a
@@ -11,8 +11,8 @@
 #include <unistd.h>
 
 #include "core/base/check.h"
-#include "core/server/net/gate.h"
-#include "tests/lib/seal_rig.h"
+#include "core/server/net/tls_accept.h"
+#include "tests/lib/tls_rig.h"
 #include "tests/lib/tap.h"
 
 struct guest {

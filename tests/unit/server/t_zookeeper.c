@@ -1,7 +1,7 @@
 /* t_zookeeper.c -- what ZooKeeper's clients rely on, one rule a test.
  *
  * Method: the simulator's cluster (tests/sim), whose servers run the service as it is, and
- * clients of tests/lib/zk_guest.h. */
+ * clients of tests/lib/zk_sim_client.h. */
 #include "core/base/check.h"
 #include "core/base/hash.h"
 #include "core/server/clients/service.h"

@@ -1,4 +1,4 @@
-/* t_zookeeper_rights.c -- access lists of ZooKeeper's clients, one rule a test.
+/* t_zookeeper_acl.c -- access lists of ZooKeeper's clients, one rule a test.
  *
  * Method: three simulated servers; `one` is ann, who makes nodes that are hers, and `other`
  * is nobody, at another server. */

@@ -9,7 +9,7 @@
 #include "core/base/rng.h"
 #include "core/server/clients/service.h"
 #include "tests/lib/tap.h"
-#include "tests/lib/zk_guest.h"
+#include "tests/lib/zk_sim_client.h"
 #include "tests/sim/scenarios/scenarios.h"
 #include "tests/sim/tenure.h"
 

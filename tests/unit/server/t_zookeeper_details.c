@@ -3,7 +3,7 @@
  *
  * Method: as t_zookeeper.c. */
 #include "tests/lib/tap.h"
-#include "tests/lib/zk_guest.h"
+#include "tests/lib/zk_sim_client.h"
 #include "tests/sim/port.h"
 
 static struct world *world;

@@ -10,7 +10,7 @@
 
 #include "core/base/check.h"
 #include "core/base/rng.h"
-#include "core/server/clients/zookeeper/listing.h"
+#include "core/server/clients/zookeeper/large_listing.h"
 #include "tests/lib/zk_pair.h"
 #include "tests/sim/scenarios/scenarios.h"
 

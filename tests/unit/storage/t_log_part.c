@@ -17,7 +17,7 @@ static void write_votes(uint64_t first)
     log_rig_settle();
 }
 
-/* As the server does at each tick: core/server/loop/level.c. The state at rest holds
+/* As the server does at each tick: core/server/loop/downgrade.c. The state at rest holds
  * everything.
  */
 static bool parts(void)

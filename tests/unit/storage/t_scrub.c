@@ -1,4 +1,4 @@
-/* t_audit.c -- the sum of a state, and reading it in parts while it changes (audit.h).
+/* t_scrub.c -- the sum of a state, and reading it in parts while it changes (scrub.h).
  *
  * Method: a state of numbered cells in memory; between any two cells that are read some
  * change. Replay: SEED=<n> ./t_audit */
@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "core/base/rng.h"
-#include "core/state/audit.h"
+#include "core/state/scrub.h"
 #include "tests/lib/scratch.h"
 #include "tests/lib/tap.h"
 

@@ -1,4 +1,4 @@
-/* t_state_rare.c -- cells of which there are few, quotas: those that are not there cost the
+/* t_state_quota_filter.c -- cells of which there are few, quotas: those that are not there cost the
  * disk no question, and those that are there are found.
  *
  * Method: a state whose cache holds next to nothing, beside a model. Seeded. */

@@ -1,7 +1,7 @@
 /* t_state_reclaim.c -- on a full disk, deleted and overwritten values free their space.
  *
  * Method: the test reports the log as full and measures the state's table files.
- * tests/cluster/full_disk_reclaim.py covers file systems that are really full. */
+ * tests/cluster/storage/full_disk_reclaim.py covers file systems that are really full. */
 #include <glob.h>
 #include <stdio.h>
 #include <sys/stat.h>

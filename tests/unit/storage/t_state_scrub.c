@@ -1,4 +1,4 @@
-/* t_state_audit.c -- the state at rest is read in the background, and is found to differ
+/* t_state_scrub.c -- the state at rest is read in the background, and is found to differ
  * when it is not what was written: then only.
  *
  * Method: small states that are read all the time. Between two starts a cell is changed
@@ -201,7 +201,7 @@ static void what_an_older_program_wrote_is_taken_as_it_is(void)
     state_close(s);
 }
 
-/* For tests/cluster/audit.py: changes the last byte of each cell that holds this text. */
+/* For tests/cluster/storage/scrub.py: changes the last byte of each cell that holds this text. */
 static int change_cells(const char *state, const char *text)
 {
     rocksdb_options_t *options = rocksdb_options_create();

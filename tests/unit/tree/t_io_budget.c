@@ -1,14 +1,14 @@
-/* t_patience.c -- on a cold disk work gives way to others, and comes to the same end.
+/* t_io_budget.c -- on a cold disk work gives way to others, and comes to the same end.
  *
  * Method: the rig of tests/lib/resolver_rig.h with real recipes. Each read takes as long as
  * a try may wait, so work gives way wherever it can. What it leaves is compared with what
  * the same work leaves on a state in memory. */
 #include "core/base/errors.h"
-#include "core/machine/inspect.h"
+#include "core/machine/resolver/inspect.h"
 #include "core/machine/query.h"
 #include "core/rpc/rpc.h"
 #include "core/session/session.h"
-#include "lua/host.h"
+#include "lua/host/host.h"
 #include "tests/lib/resolver_rig.h"
 #include "tests/lib/tap.h"
 

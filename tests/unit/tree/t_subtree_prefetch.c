@@ -1,4 +1,4 @@
-/* t_survey.c -- large subtrees that are read in steps before a transaction needs them,
+/* t_subtree_prefetch.c -- large subtrees that are read in steps before a transaction needs them,
  * while the tree goes on changing. Method: hand-made trees, and a storm of changes between
  * the steps, whose count is compared with a walk. */
 #include "core/base/check.h"

@@ -3,7 +3,7 @@
  *
  * Method: the rig of tests/lib/resolver_rig.h with a small bound. */
 #include "core/base/errors.h"
-#include "core/machine/inside.h"
+#include "core/machine/resolver/inside.h"
 #include "tests/lib/resolver_one.h"
 
 static int code_of(uint64_t tag)

@@ -4,7 +4,7 @@
 #include "core/base/errors.h"
 #include "core/machine/request.h"
 #include "core/server/clients/msgpack/fields.h"
-#include "core/server/clients/msgpack/memory.h"
+#include "core/server/clients/msgpack/conn_state.h"
 #include "core/server/clients/msgpack/users.h"
 
 void answer_put_stat(struct buf *out, const struct stat_view *s)

@@ -1,9 +1,9 @@
 /* answers_reads.c -- what is answered from the state as it is: see answers.h. */
 #include "core/base/check.h"
-#include "core/server/clients/asker.h"
+#include "core/server/clients/read_auth.h"
 #include "core/server/clients/msgpack/answers.h"
 #include "core/server/clients/msgpack/fields.h"
-#include "core/server/clients/msgpack/memory.h"
+#include "core/server/clients/msgpack/conn_state.h"
 #include "core/server/clients/msgpack/rules.h"
 #include "core/server/clients/msgpack/users.h"
 #include "core/tree/path.h"

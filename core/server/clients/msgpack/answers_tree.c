@@ -1,6 +1,6 @@
 /* answers_tree.c -- what spans many nodes: a page of a subtree, and the quotas. */
 #include "core/base/check.h"
-#include "core/server/clients/asker.h"
+#include "core/server/clients/read_auth.h"
 #include "core/server/clients/conn.h"
 #include "core/server/clients/msgpack/answers.h"
 #include "core/server/clients/msgpack/fields.h"

@@ -2,9 +2,9 @@
 
 #include "core/backup/backup.h"
 #include "core/server/clients/conn.h"
-#include "core/server/clients/msgpack/memory.h"
-#include "core/server/home/version.h"
-#include "core/server/loop/lent.h"
+#include "core/server/clients/msgpack/conn_state.h"
+#include "core/server/setup/version.h"
+#include "core/server/loop/backup_snapshot.h"
 
 static void end(struct service *s, struct backups *b)
 {

@@ -5,7 +5,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/server/clients/msgpack/fields.h"
-#include "core/server/clients/wire.h"
+#include "core/server/clients/protocol.h"
 #include "core/server/net/address.h"
 #include "core/session/session.h"
 

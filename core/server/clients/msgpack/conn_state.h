@@ -1,6 +1,6 @@
-/* memory.h -- what the wire keeps: of each connection, and of all at one server. */
-#ifndef CORE_SERVER_CLIENTS_MSGPACK_MEMORY_H
-#define CORE_SERVER_CLIENTS_MSGPACK_MEMORY_H
+/* conn_state.h -- what the wire keeps: of each connection, and of all at one server. */
+#ifndef CORE_SERVER_CLIENTS_MSGPACK_CONN_STATE_H
+#define CORE_SERVER_CLIENTS_MSGPACK_CONN_STATE_H
 
 #include "core/server/clients/conn.h"
 #include "core/server/clients/msgpack/backups.h"

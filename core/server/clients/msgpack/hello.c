@@ -1,19 +1,19 @@
-#include "core/server/clients/msgpack/greet.h"
+#include "core/server/clients/msgpack/hello.h"
 
 #include <stdio.h>
 #include <unistd.h>
 
 #include "core/base/check.h"
-#include "core/machine/heard.h"
-#include "core/server/clients/named.h"
+#include "core/machine/resolver/reachable_members.h"
+#include "core/server/clients/authenticate.h"
 #include "core/server/clients/msgpack/fields.h"
 #include "core/server/clients/msgpack/limits_reached.h"
-#include "core/server/clients/msgpack/memory.h"
-#include "core/server/clients/msgpack/msgpack_wire.h"
-#include "core/server/home/version.h"
+#include "core/server/clients/msgpack/conn_state.h"
+#include "core/server/clients/msgpack/protocol.h"
+#include "core/server/setup/version.h"
 #include "core/server/net/clock.h"
-#include "lua/host.h"
-#include "lua/shipped.h"
+#include "lua/host/host.h"
+#include "lua/host/shipped.h"
 
 /* --- hello --- */
 
@@ -59,7 +59,7 @@ static void put_features(struct buf *out)
     for (unsigned i = 0; i < COUNT; i++) pack_cstr(out, names[i]);
 }
 
-/* The first level has no lineage: see core/machine/level.h. */
+/* The first level has no lineage: see core/machine/format_version.h. */
 enum { LINEAGE_FIELDS = 2 };
 
 static void put_level(const struct level *level, struct buf *out)

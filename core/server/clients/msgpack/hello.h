@@ -1,7 +1,7 @@
-/* greet.h -- what a server says of itself and of its cluster: the answers to hello and
+/* hello.h -- what a server says of itself and of its cluster: the answers to hello and
  * status, and the notification of members, to those that asked for it in hello. */
-#ifndef CORE_SERVER_CLIENTS_MSGPACK_GREET_H
-#define CORE_SERVER_CLIENTS_MSGPACK_GREET_H
+#ifndef CORE_SERVER_CLIENTS_MSGPACK_HELLO_H
+#define CORE_SERVER_CLIENTS_MSGPACK_HELLO_H
 
 #include "core/rpc/rpc.h"
 #include "core/server/clients/service.h"

@@ -4,15 +4,15 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/machine/inspect.h"
+#include "core/machine/resolver/inspect.h"
 #include "core/rpc/rpc.h"
-#include "core/server/clients/asks.h"
+#include "core/server/clients/job_builders.h"
 #include "core/server/clients/conn.h"
 #include "core/server/clients/msgpack/fields.h"
 #include "core/server/loop/driver.h"
 #include "core/tree/op.h"
-#include "lua/host.h"
-#include "lua/value.h"
+#include "lua/host/host.h"
+#include "lua/sandbox/value.h"
 
 enum { WAITING_TOLD_MAX = 1000, PATHS_TOLD_MAX = 8, WRITES_TOLD_MAX = 1000 };
 

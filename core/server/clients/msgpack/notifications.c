@@ -1,6 +1,6 @@
-#include "core/server/clients/msgpack/notices.h"
+#include "core/server/clients/msgpack/notifications.h"
 
-#include "core/server/clients/msgpack/memory.h"
+#include "core/server/clients/msgpack/conn_state.h"
 
 static struct buf *begin(struct conn *c, const char *name, uint32_t params)
 {

@@ -1,8 +1,8 @@
-/* notices.h -- what a connection is told that it did not ask for: see client_wire. */
-#ifndef CORE_SERVER_CLIENTS_MSGPACK_NOTICES_H
-#define CORE_SERVER_CLIENTS_MSGPACK_NOTICES_H
+/* notifications.h -- what a connection is told that it did not ask for: see client_wire. */
+#ifndef CORE_SERVER_CLIENTS_MSGPACK_NOTIFICATIONS_H
+#define CORE_SERVER_CLIENTS_MSGPACK_NOTIFICATIONS_H
 
-#include "core/server/clients/wire.h"
+#include "core/server/clients/protocol.h"
 
 void notice_events(struct conn *c, uint64_t zxid, const struct changes *changes,
                    const struct watch_firing *firings, size_t count);

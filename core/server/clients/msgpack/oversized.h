@@ -1,7 +1,7 @@
 /* oversized.h -- a request that is too large costs a session neither its connection nor the
  * requests behind it: its data is skipped as it comes, and what is left is a small message
  * with the same msgid, session and seq, which is refused like any other. A connection
- * without a session has nothing to lose, and is closed (msgpack_wire.c). */
+ * without a session has nothing to lose, and is closed (protocol.c). */
 #ifndef CORE_SERVER_CLIENTS_MSGPACK_OVERSIZED_H
 #define CORE_SERVER_CLIENTS_MSGPACK_OVERSIZED_H
 

@@ -1,23 +1,23 @@
-#include "core/server/clients/msgpack/msgpack_wire.h"
+#include "core/server/clients/msgpack/protocol.h"
 
 #include <stdio.h>
 
 #include "core/base/check.h"
 #include "core/base/log.h"
-#include "core/server/clients/asker.h"
+#include "core/server/clients/read_auth.h"
 #include "core/server/clients/dispatch.h"
 #include "core/server/clients/msgpack/answers.h"
 #include "core/server/clients/msgpack/clients.h"
 #include "core/server/clients/msgpack/grants.h"
-#include "core/server/clients/msgpack/greet.h"
+#include "core/server/clients/msgpack/hello.h"
 #include "core/server/clients/msgpack/inspect.h"
-#include "core/server/clients/msgpack/memory.h"
-#include "core/server/clients/msgpack/notices.h"
+#include "core/server/clients/msgpack/conn_state.h"
+#include "core/server/clients/msgpack/notifications.h"
 #include "core/server/clients/msgpack/oversized.h"
 #include "core/server/clients/msgpack/users.h"
 #include "core/server/clients/msgpack/traffic.h"
-#include "core/server/clients/named.h"
-#include "core/server/clients/refusal.h"
+#include "core/server/clients/authenticate.h"
+#include "core/server/clients/early_error.h"
 
 enum { ZONE_BYTES = 16 << 10 };
 

@@ -9,7 +9,7 @@
 #define CORE_SERVER_CLIENTS_MSGPACK_REQUESTS_H
 
 #include "core/rpc/rpc.h"
-#include "core/server/clients/asks.h"
+#include "core/server/clients/job_builders.h"
 #include "core/server/loop/cells.h"
 
 struct requests { /* work space, zeroed */
@@ -17,7 +17,7 @@ struct requests { /* work space, zeroed */
 };
 void requests_fini(struct requests *q);
 
-/* Fills `j`, whose method is set and is not answered at once (msgpack_wire.c).
+/* Fills `j`, whose method is set and is not answered at once (protocol.c).
  * ERR_BAD_PARAMS, ERR_BAD_OPTION, ERR_TOO_LARGE, ERR_OTHER_LEVEL with values->why. */
 int request_to_job(struct requests *q, struct rpc_values *values, struct job *j);
 

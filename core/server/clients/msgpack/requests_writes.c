@@ -1,5 +1,5 @@
 /* requests_writes.c -- what is common to all writes, and the writes with one op. */
-#include "core/machine/passed.h"
+#include "core/machine/resolver/rejected_request.h"
 #include "core/server/clients/msgpack/requests_inside.h"
 #include "core/tree/tx.h"
 

@@ -1,6 +1,6 @@
 #include "core/server/clients/msgpack/rules.h"
 
-#include "core/server/clients/asker.h"
+#include "core/server/clients/read_auth.h"
 #include "core/server/clients/msgpack/fields.h"
 #include "core/server/clients/msgpack/requests_inside.h"
 #include "core/tree/node.h"

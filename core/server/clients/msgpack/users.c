@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
-#include "core/access/who.h"
+#include "core/access/principal.h"
 #include "core/base/check.h"
-#include "core/seal/digest.h"
+#include "core/tls/digest.h"
 #include "core/server/clients/conn.h"
 #include "core/server/clients/msgpack/fields.h"
 #include "core/server/clients/msgpack/requests_inside.h"

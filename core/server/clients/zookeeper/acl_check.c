@@ -1,4 +1,4 @@
-#include "core/server/clients/zookeeper/rights.h"
+#include "core/server/clients/zookeeper/acl_check.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>

@@ -1,9 +1,9 @@
-/* rights.h -- who asks, and what an access list lets them do. A list is kept as jute has
+/* acl_check.h -- who asks, and what an access list lets them do. A list is kept as jute has
  * it: a count, and its entries. No list means that everybody may do everything. */
-#ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_RIGHTS_H
-#define CORE_SERVER_CLIENTS_ZOOKEEPER_RIGHTS_H
+#ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_ACL_CHECK_H
+#define CORE_SERVER_CLIENTS_ZOOKEEPER_ACL_CHECK_H
 
-#include "core/server/clients/zookeeper/memory.h"
+#include "core/server/clients/zookeeper/conn_state.h"
 
 enum zk_right {
     ZK_READ = 1,

@@ -1,4 +1,4 @@
-#include "core/server/clients/zookeeper/lists.h"
+#include "core/server/clients/zookeeper/acl_store.h"
 
 #include <inttypes.h>
 #include <stdio.h>

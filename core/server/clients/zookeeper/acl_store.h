@@ -1,6 +1,6 @@
-/* lists.h -- which node has which access list.
+/* acl_store.h -- which node has which access list.
  *
- * Lists are nodes below LISTS_NODE, as old clusters can hold them: core/jute/kept.h. Each
+ * Lists are nodes below LISTS_NODE, as old clusters can hold them: core/jute/stored_acl.h. Each
  * knows its node by czxid, also where the server has numbered the name. So a node that
  * somebody else deletes and makes anew has no list.
  *
@@ -12,12 +12,12 @@
  * with those that were judged: where they have changed since, nothing is done and the
  * connection ends. While there are no lists that is one look at one node, for this server
  * and for the leader. */
-#ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_LISTS_H
-#define CORE_SERVER_CLIENTS_ZOOKEEPER_LISTS_H
+#ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_ACL_STORE_H
+#define CORE_SERVER_CLIENTS_ZOOKEEPER_ACL_STORE_H
 
 #include "core/base/table.h"
-#include "core/jute/kept.h"
-#include "core/server/clients/zookeeper/memory.h"
+#include "core/jute/stored_acl.h"
+#include "core/server/clients/zookeeper/conn_state.h"
 #include "core/tree/node.h"
 
 #define LISTS_NODE KEPT_LISTS

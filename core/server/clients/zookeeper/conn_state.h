@@ -1,7 +1,7 @@
-/* memory.h -- what the wire keeps of each connection, and of all at one server; and the
+/* conn_state.h -- what the wire keeps of each connection, and of all at one server; and the
  * head of every reply. */
-#ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_MEMORY_H
-#define CORE_SERVER_CLIENTS_ZOOKEEPER_MEMORY_H
+#ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_CONN_STATE_H
+#define CORE_SERVER_CLIENTS_ZOOKEEPER_CONN_STATE_H
 
 #include "core/base/table.h"
 #include "core/jute/ops.h"
@@ -38,17 +38,17 @@ struct zk_conn {
     uint32_t ids_count;
     bool is_super;    /* may do everything */
     bool asked_sasl;  /* and was told that there is none */
-    struct buf notes; /* what an answer needs of a request under way: notes.h */
-    /* For who looks after it: words.h. One request at a time is timed. */
+    struct buf notes; /* what an answer needs of a request under way: reply_context.h */
+    /* For who looks after it: four_letter.h. One request at a time is timed. */
     uint64_t received, sent, since_ms, told_ms, timeout_ms;
     uint64_t timed, timed_ms; /* the number of that request, and when it came */
     int32_t last_type, last_xid;
     struct zk_times times;
-    struct zk_ahead *ahead; /* listing.c: what it waits for, */
+    struct zk_ahead *ahead; /* large_listing.c: what it waits for, */
     bool has_read;          /* ... and that it has come */
 };
 
-struct zk_lists { /* lists.h */
+struct zk_lists { /* acl_store.h */
     uint64_t seed;
     struct table by_czxid, by_path;
     struct list all;
@@ -67,7 +67,7 @@ struct zk_all {
     struct zk_times times;
     struct zk_lists lists;
     struct buf scratch;
-    struct list listings; /* listing.h */
+    struct list listings; /* large_listing.h */
     uint32_t listings_count;
 };
 

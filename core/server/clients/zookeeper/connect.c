@@ -1,15 +1,15 @@
-#include "core/server/clients/zookeeper/greet.h"
+#include "core/server/clients/zookeeper/connect.h"
 
 #include <time.h>
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/log.h"
-#include "core/server/clients/asks.h"
+#include "core/server/clients/job_builders.h"
 #include "core/server/clients/dispatch.h"
-#include "core/server/clients/named.h"
-#include "core/server/clients/zookeeper/judge.h"
-#include "core/server/clients/zookeeper/listing.h"
+#include "core/server/clients/authenticate.h"
+#include "core/server/clients/zookeeper/write_builder.h"
+#include "core/server/clients/zookeeper/large_listing.h"
 #include "core/session/session.h"
 
 enum {

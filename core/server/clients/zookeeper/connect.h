@@ -1,13 +1,13 @@
-/* greet.h -- the connect request, which opens a session or takes one over, and the life of
+/* connect.h -- the connect request, which opens a session or takes one over, and the life of
  * sessions.
  *
  * "Expired" ends a client for good, so it is said only when a majority has confirmed it; a
  * server that does not know closes the connection, and the client tries another one.
  * Whatever a client sends renews its session, which the leader is told once a second. */
-#ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_GREET_H
-#define CORE_SERVER_CLIENTS_ZOOKEEPER_GREET_H
+#ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_CONNECT_H
+#define CORE_SERVER_CLIENTS_ZOOKEEPER_CONNECT_H
 
-#include "core/server/clients/zookeeper/memory.h"
+#include "core/server/clients/zookeeper/conn_state.h"
 
 /* False: it is no connect request. */
 bool zk_greet(struct conn *c, struct bytes message);

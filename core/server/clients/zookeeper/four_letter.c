@@ -1,4 +1,4 @@
-#include "core/server/clients/zookeeper/words.h"
+#include "core/server/clients/zookeeper/four_letter.h"
 
 #include <dirent.h>
 #include <inttypes.h>
@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "core/base/check.h"
-#include "core/server/clients/named.h"
-#include "core/server/clients/zookeeper/watched.h"
+#include "core/server/clients/authenticate.h"
+#include "core/server/clients/zookeeper/watch_report.h"
 #include "core/tree/node.h"
 
 /* Programs read version and date out of it. A build has no date, so that it can be

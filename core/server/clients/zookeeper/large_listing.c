@@ -1,13 +1,13 @@
-#include "core/server/clients/zookeeper/listing.h"
+#include "core/server/clients/zookeeper/large_listing.h"
 
 #include <stdlib.h>
 
 #include "core/base/check.h"
 #include "core/server/clients/conn.h"
-#include "core/server/clients/zookeeper/marks.h"
-#include "core/server/clients/zookeeper/names.h"
+#include "core/server/clients/zookeeper/watches.h"
+#include "core/server/clients/zookeeper/sorted_names.h"
 #include "core/server/clients/zookeeper/reserved.h"
-#include "core/server/clients/zookeeper/rights.h"
+#include "core/server/clients/zookeeper/acl_check.h"
 #include "core/tree/path.h"
 
 enum {

@@ -1,4 +1,4 @@
-/* listing.h -- the names of very many children, for one reply.
+/* large_listing.h -- the names of very many children, for one reply.
  *
  * The request waits in its connection's input while each turn reads some of them. What
  * comes and goes meanwhile is told by a watch, and is put in or taken out: so in the end
@@ -7,10 +7,10 @@
  *
  * A listing belongs to the connection that began it, by whose watch it lives. There are
  * ZK_LISTINGS_MAX at a time; who comes when there is no room for another one waits. */
-#ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_LISTING_H
-#define CORE_SERVER_CLIENTS_ZOOKEEPER_LISTING_H
+#ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_LARGE_LISTING_H
+#define CORE_SERVER_CLIENTS_ZOOKEEPER_LARGE_LISTING_H
 
-#include "core/server/clients/zookeeper/memory.h"
+#include "core/server/clients/zookeeper/conn_state.h"
 
 enum {
     ZK_NAMES_AT_ONCE = LIMIT(2000, 50), /* more are gathered: near 5 ms */

@@ -1,5 +1,5 @@
 #include "core/base/check.h"
-#include "core/server/clients/zookeeper/notes.h"
+#include "core/server/clients/zookeeper/reply_context.h"
 #include "core/server/clients/zookeeper/reads.h"
 #include "core/server/clients/zookeeper/reserved.h"
 #include "core/server/clients/zookeeper/writes.h"

@@ -1,10 +1,10 @@
-/* zookeeper_wire.h -- ZooKeeper's client protocol: core/jute as bytes, and what its servers
+/* protocol.h -- ZooKeeper's client protocol: core/jute as bytes, and what its servers
  * do for clients that know no other way out, which is to close the connection.
  * docs/clients/zookeeper.md has what differs from them. */
-#ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_ZOOKEEPER_WIRE_H
-#define CORE_SERVER_CLIENTS_ZOOKEEPER_ZOOKEEPER_WIRE_H
+#ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_PROTOCOL_H
+#define CORE_SERVER_CLIENTS_ZOOKEEPER_PROTOCOL_H
 
-#include "core/server/clients/wire.h"
+#include "core/server/clients/protocol.h"
 
 extern const struct client_wire ZOOKEEPER_WIRE;
 

@@ -1,11 +1,11 @@
 #include "core/server/clients/zookeeper/reads.h"
 
-#include "core/server/clients/asker.h"
-#include "core/server/clients/zookeeper/greet.h"
-#include "core/server/clients/zookeeper/listing.h"
-#include "core/server/clients/zookeeper/marks.h"
+#include "core/server/clients/read_auth.h"
+#include "core/server/clients/zookeeper/connect.h"
+#include "core/server/clients/zookeeper/large_listing.h"
+#include "core/server/clients/zookeeper/watches.h"
 #include "core/server/clients/zookeeper/reserved.h"
-#include "core/server/clients/zookeeper/rights.h"
+#include "core/server/clients/zookeeper/acl_check.h"
 #include "core/tree/path.h"
 
 /* --- asking --- */

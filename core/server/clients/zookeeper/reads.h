@@ -4,7 +4,7 @@
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_READS_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_READS_H
 
-#include "core/server/clients/zookeeper/memory.h"
+#include "core/server/clients/zookeeper/conn_state.h"
 
 /* `body`: what stands behind the head. */
 void zk_read_ask(struct job *j, int32_t type, struct bytes body);

@@ -1,5 +1,5 @@
 #include "core/base/errors.h"
-#include "core/server/clients/zookeeper/lists.h"
+#include "core/server/clients/zookeeper/acl_store.h"
 
 /* --- counting --- */
 

@@ -1,4 +1,4 @@
-#include "core/server/clients/zookeeper/notes.h"
+#include "core/server/clients/zookeeper/reply_context.h"
 
 void zk_note_put(struct conn *c, const struct zk_note *note, struct bytes items)
 {

@@ -1,11 +1,11 @@
-/* notes.h -- what the answer to a write has to know of its request, which the log's result
+/* reply_context.h -- what the answer to a write has to know of its request, which the log's result
  * does not tell: of a multi, which operations there were; of a create that has a seq, which
  * path. Notes are kept in the order of requests, so the one that is asked for is mostly the
  * first. */
-#ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_NOTES_H
-#define CORE_SERVER_CLIENTS_ZOOKEEPER_NOTES_H
+#ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_REPLY_CONTEXT_H
+#define CORE_SERVER_CLIENTS_ZOOKEEPER_REPLY_CONTEXT_H
 
-#include "core/server/clients/zookeeper/memory.h"
+#include "core/server/clients/zookeeper/conn_state.h"
 
 struct zk_note {
     uint64_t number;  /* of the job */

@@ -4,12 +4,12 @@
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_RESERVED_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_RESERVED_H
 
-#include "core/server/clients/zookeeper/lists.h"
+#include "core/server/clients/zookeeper/acl_store.h"
 #include "core/tree/node.h"
 
 struct zk_node {
     struct stat_view stat;
-    struct bytes data, acl;     /* rights.h */
+    struct bytes data, acl;     /* acl_check.h */
     const struct zk_list *list; /* or NULL */
     bool given; /* clients know it as one that was always there: zk_node_put_stat() */
 };

@@ -1,4 +1,4 @@
-#include "core/server/clients/zookeeper/names.h"
+#include "core/server/clients/zookeeper/sorted_names.h"
 
 #include <stdlib.h>
 

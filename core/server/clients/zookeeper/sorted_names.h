@@ -1,7 +1,7 @@
-/* names.h -- very many names in byte order, as jute has a list of them: one more or less
+/* sorted_names.h -- very many names in byte order, as jute has a list of them: one more or less
  * moves some kilobytes, and all together are copied into a reply. Pure. */
-#ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_NAMES_H
-#define CORE_SERVER_CLIENTS_ZOOKEEPER_NAMES_H
+#ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_SORTED_NAMES_H
+#define CORE_SERVER_CLIENTS_ZOOKEEPER_SORTED_NAMES_H
 
 #include "core/jute/jute.h"
 

@@ -1,4 +1,4 @@
-#include "core/server/clients/zookeeper/watched.h"
+#include "core/server/clients/zookeeper/watch_report.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

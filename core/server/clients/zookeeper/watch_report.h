@@ -1,8 +1,8 @@
-/* watched.h -- who watches what, for the words wchc and wchp. */
-#ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_WATCHED_H
-#define CORE_SERVER_CLIENTS_ZOOKEEPER_WATCHED_H
+/* watch_report.h -- who watches what, for the words wchc and wchp. */
+#ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_WATCH_REPORT_H
+#define CORE_SERVER_CLIENTS_ZOOKEEPER_WATCH_REPORT_H
 
-#include "core/server/clients/zookeeper/memory.h"
+#include "core/server/clients/zookeeper/conn_state.h"
 
 /* Sorted, each pair once: sessions with the paths that they watch, or the other way round.
  */

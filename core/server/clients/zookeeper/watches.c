@@ -1,10 +1,10 @@
-#include "core/server/clients/zookeeper/marks.h"
+#include "core/server/clients/zookeeper/watches.h"
 
 #include "core/base/errors.h"
-#include "core/server/clients/asker.h"
-#include "core/server/clients/zookeeper/listing.h"
+#include "core/server/clients/read_auth.h"
+#include "core/server/clients/zookeeper/large_listing.h"
 #include "core/server/clients/zookeeper/reserved.h"
-#include "core/server/clients/zookeeper/rights.h"
+#include "core/server/clients/zookeeper/acl_check.h"
 
 enum event_type { CREATED = 1, DELETED, DATA_CHANGED, CHILDREN_CHANGED };
 enum { CONNECTED = 3, EVENT_XID = -1, NO_ZXID = -1 };

@@ -1,14 +1,14 @@
-/* marks.h -- watches, as ZooKeeper's clients have them: by path and kind, without a number.
+/* watches.h -- watches, as ZooKeeper's clients have them: by path and kind, without a number.
  *
  * The id of each is made of both, so asking twice is one watch, and nothing has to be
  * remembered of them here. A one-shot watch and a lasting one on a path are two. */
-#ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_MARKS_H
-#define CORE_SERVER_CLIENTS_ZOOKEEPER_MARKS_H
+#ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_WATCHES_H
+#define CORE_SERVER_CLIENTS_ZOOKEEPER_WATCHES_H
 
-#include "core/server/clients/zookeeper/memory.h"
+#include "core/server/clients/zookeeper/conn_state.h"
 
 enum zk_mark {
-    ZK_MARK_LISTING, /* the server's own: listing.h */
+    ZK_MARK_LISTING, /* the server's own: large_listing.h */
     ZK_MARK_CHILDREN,
     ZK_MARK_DATA,
     ZK_MARK_LASTING,   /* the node and its children, again and again */

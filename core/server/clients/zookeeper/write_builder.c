@@ -1,11 +1,11 @@
-#include "core/server/clients/zookeeper/judge.h"
+#include "core/server/clients/zookeeper/write_builder.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "core/server/clients/asks.h"
+#include "core/server/clients/job_builders.h"
 #include "core/server/clients/dispatch.h"
-#include "core/server/clients/zookeeper/lists.h"
+#include "core/server/clients/zookeeper/acl_store.h"
 #include "core/server/clients/zookeeper/reserved.h"
 #include "core/tree/path.h"
 #include "core/tree/tx.h"

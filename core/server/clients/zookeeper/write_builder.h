@@ -1,14 +1,14 @@
-/* judge.h -- a write in the making: what is wanted, what has to hold for it, and what it
+/* write_builder.h -- a write in the making: what is wanted, what has to hold for it, and what it
  * leaves behind; and whether its client may do it.
  *
  * Guards stand in front: the session lives, no access list was replaced since this server
  * looked, and the nodes that were judged are still those. What goes with the write stands
  * behind it: the lists of new nodes, and the end of those that go. */
-#ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_JUDGE_H
-#define CORE_SERVER_CLIENTS_ZOOKEEPER_JUDGE_H
+#ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_WRITE_BUILDER_H
+#define CORE_SERVER_CLIENTS_ZOOKEEPER_WRITE_BUILDER_H
 
 #include "core/machine/request.h"
-#include "core/server/clients/zookeeper/rights.h"
+#include "core/server/clients/zookeeper/acl_check.h"
 
 struct zk_part {
     struct buf wants;
@@ -35,7 +35,7 @@ int zk_judge_node(struct conn *c, struct zk_wants *wants, struct bytes path,
 int zk_judge_acl(struct conn *c, struct zk_wants *wants, const struct jute_ask *ask,
                  struct bytes acl);
 
-/* Once in the life of a cluster, mostly: makes the mark of lists.h, if it is not there. */
+/* Once in the life of a cluster, mostly: makes the mark of acl_store.h, if it is not there. */
 void zk_found(struct conn *c);
 /* True: it has to wait until what was asked before is answered, since that may make the
  * node whose list it needs. */

@@ -2,9 +2,9 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/server/clients/asks.h"
-#include "core/server/clients/zookeeper/lists.h"
-#include "core/server/clients/zookeeper/notes.h"
+#include "core/server/clients/job_builders.h"
+#include "core/server/clients/zookeeper/acl_store.h"
+#include "core/server/clients/zookeeper/reply_context.h"
 #include "core/server/clients/zookeeper/reads.h"
 #include "core/server/clients/zookeeper/reserved.h"
 #include "core/tree/path.h"

@@ -8,7 +8,7 @@
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_WRITES_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_WRITES_H
 
-#include "core/server/clients/zookeeper/judge.h"
+#include "core/server/clients/zookeeper/write_builder.h"
 
 /* A request of this type; `body` is what stands behind the head. */
 void zk_write_ask(struct job *j, int32_t type, struct bytes body);
