@@ -574,13 +574,13 @@ int main(int argc, char **argv)
     struct options options;
     int status;
 
-    standard_open();
+    std_fds_open();
     if (argc == 0) return CLI_USAGE;
     signal(SIGPIPE, SIG_IGN); /* a reader that went away is an error of write() */
-    argv = title_take(argv);
+    argv = proctitle_take(argv);
     status = options_parse(&table, argv, &options, &command);
     if (status < 0) {
-        access_take(&options);
+        credentials_take(&options);
         status = command->run(&options);
     }
     if (interrupt_came() != 0) interrupt_end();

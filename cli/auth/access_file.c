@@ -21,7 +21,8 @@ static void give_to_caller(int fd)
     (void) !fchown(fd, (uid_t) uid, (gid_t) gid); /* else it stays root's */
 }
 
-int user_file_make(const struct options *o, const char *name, struct user_file *f)
+int user_access_file_make(const struct options *o, const char *name,
+                          struct user_access_file *f)
 {
     const char *to = options_text(o, FLAG_ACCESS_TO, NULL);
 
@@ -48,7 +49,7 @@ int user_file_make(const struct options *o, const char *name, struct user_file *
     return CLI_CONFLICT;
 }
 
-void user_file_drop(struct user_file *f)
+void user_access_file_drop(struct user_access_file *f)
 {
     if (f->fd < 0) return;
     close(f->fd);
@@ -97,8 +98,8 @@ static const char *write_all(int fd, struct bytes content)
     return os_write_all(fd, content) && fsync(fd) == 0 ? NULL : strerror(errno);
 }
 
-int user_file_fill(const struct options *o, struct user_file *f,
-                   const struct user_access *a)
+int user_access_file_fill(const struct options *o, struct user_access_file *f,
+                          const struct user_access *a)
 {
     struct buf text = { 0 };
     int status = CLI_OK;
@@ -111,7 +112,7 @@ int user_file_fill(const struct options *o, struct user_file *f,
 
         if (wrong != NULL) {
             report_note(o->command, "%s: %s", f->path, wrong);
-            user_file_drop(f);
+            user_access_file_drop(f);
             status = CLI_FAILED;
         } else {
             close(f->fd);

@@ -8,7 +8,7 @@
 #include "cli/common/options.h"
 #include "core/client/protocol/servers.h"
 
-struct user_file {
+struct user_access_file {
     char path[PATH_MAX]; /* "-": standard output */
     int fd;
 };
@@ -22,10 +22,11 @@ struct user_access {
 
 /* Makes it, empty, before there is a key that could be lost: --to, or NAME.access here. The
  * exit status; an error was told. */
-int user_file_make(const struct options *o, const char *name, struct user_file *f);
+int user_access_file_make(const struct options *o, const char *name,
+                          struct user_access_file *f);
 /* Fills it, or takes it away when it cannot. The exit status. */
-int user_file_fill(const struct options *o, struct user_file *f,
-                   const struct user_access *a);
-void user_file_drop(struct user_file *f); /* there is no key for it */
+int user_access_file_fill(const struct options *o, struct user_access_file *f,
+                          const struct user_access *a);
+void user_access_file_drop(struct user_access_file *f); /* there is no key for it */
 
 #endif

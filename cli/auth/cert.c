@@ -69,12 +69,12 @@ static bool is_name(const char *cluster)
     for (const char *at = cluster; *at != '\0'; at++) {
         if (*at <= ' ' || *at > '~') return false;
     }
-    return *cluster != '\0' && strlen(cluster) <= SEAL_CLUSTER_MAX;
+    return *cluster != '\0' && strlen(cluster) <= TLS_CLUSTER_MAX;
 }
 
 int cert_make(const struct options *o, const char *folder, const char *cluster)
 {
-    const struct seal_order order = { .cluster = cluster };
+    const struct tls_cert_request order = { .cluster = cluster };
     struct output files[FILES] = { { CERT_CA_KEY, SECRET, { 0 } },
                                    { CERT_SERVER, SECRET, { 0 } },
                                    { CERT_CA, PUBLIC, { 0 } } };
@@ -85,17 +85,17 @@ int cert_make(const struct options *o, const char *folder, const char *cluster)
         return report_usage(o->command,
                             "a cluster name must be 1 to %d printable characters without "
                             "spaces, not '%s'",
-                            SEAL_CLUSTER_MAX, cluster);
+                            TLS_CLUSTER_MAX, cluster);
     }
-    seal_make_ca(cluster, key, ca);
+    tls_make_ca(cluster, key, ca);
     int status = CLI_FAILED;
 
-    if (seal_make_server(&order, buf_bytes(key), buf_bytes(ca), server)) {
+    if (tls_make_server(&order, buf_bytes(key), buf_bytes(ca), server)) {
         buf_put_bytes_raw(key, buf_bytes(ca));
         buf_put_bytes_raw(server, buf_bytes(ca));
         status = write_files(o, folder, files);
     }
-    for (int i = 0; i < FILES; i++) seal_wipe(&files[i].content);
+    for (int i = 0; i < FILES; i++) tls_wipe(&files[i].content);
     return status;
 }
 

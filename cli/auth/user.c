@@ -122,8 +122,8 @@ static int tell_added(const struct options *o, const char *path, uint64_t number
     return status;
 }
 
-static int write_file(const struct options *o, struct remote *remote, struct user_file *f,
-                      const struct added *added)
+static int write_file(const struct options *o, struct remote *remote,
+                      struct user_access_file *f, const struct added *added)
 {
     struct servers servers;
     const struct user_access access = { .name = bytes_str(o->words[0]),
@@ -134,7 +134,7 @@ static int write_file(const struct options *o, struct remote *remote, struct use
                                         .servers = &servers };
 
     find_servers(&remote->connection.dial, &servers);
-    const int status = user_file_fill(o, f, &access);
+    const int status = user_access_file_fill(o, f, &access);
 
     if (status != CLI_OK) {
         take_back(o, remote, added->number);
@@ -207,7 +207,7 @@ static int send_add(const struct options *o, struct remote *remote, struct added
     return code;
 }
 
-static int add(const struct options *o, struct user_file *f)
+static int add(const struct options *o, struct user_access_file *f)
 {
     struct added added = { 0 };
     struct remote remote;
@@ -229,7 +229,7 @@ static int add(const struct options *o, struct user_file *f)
 
 int command_user_add(const struct options *o)
 {
-    struct user_file f;
+    struct user_access_file f;
 
     if (!access_name_fits(bytes_str(o->words[0]))) {
         return report_usage(
@@ -237,11 +237,11 @@ int command_user_add(const struct options *o)
             ACCESS_NAME_MAX, o->words[0]);
     }
     if (options_given(o, FLAG_CERT)) return add(o, NULL); /* there is no key */
-    int status = user_file_make(o, o->words[0], &f);
+    int status = user_access_file_make(o, o->words[0], &f);
 
     if (status != CLI_OK) return status;
     status = add(o, &f);
-    user_file_drop(&f); /* unless it was filled */
+    user_access_file_drop(&f); /* unless it was filled */
     return status;
 }
 

@@ -78,9 +78,9 @@ static int tell(const struct options *o, const struct verdict *v)
 static void judge(const struct rules *rules, const char *word, struct bytes path,
                   struct verdict *v)
 {
-    const enum right asked = right_of(bytes_str(word));
+    const enum permission asked = right_of(bytes_str(word));
     const uint64_t recipe = asked != 0 ? 0 : rules_recipe(rules, bytes_str(word));
-    const enum right right = asked != 0 ? asked : RIGHT_WRITE;
+    const enum permission right = asked != 0 ? asked : PERMISSION_WRITE;
     const bool is_named = asked != 0 || recipe != 0;
 
     v->can = is_named && rules_may(rules, recipe, right, path);

@@ -11,7 +11,7 @@
 #include "cli/common/json.h"
 #include "cli/common/report.h"
 
-enum { REFUSALS_MAX = 10000 };
+enum { DENIALS_MAX = 10000 };
 
 struct refused_row {
     struct buf
@@ -34,7 +34,7 @@ static struct refused_row *find(struct refused_list *all, const struct buf *what
     for (size_t i = 0; i < all->count; i++) {
         if (bytes_equal(buf_bytes(&all->at[i].what), buf_bytes(what))) return &all->at[i];
     }
-    if (all->count == REFUSALS_MAX) return NULL;
+    if (all->count == DENIALS_MAX) return NULL;
     all->at = mem_grow(all->at, (all->count + 1) * sizeof *all->at);
     all->at[all->count] = (struct refused_row){ .time_ms = 0 };
     buf_put_bytes_raw(&all->at[all->count].what, buf_bytes(what));
@@ -114,7 +114,7 @@ int command_user_refused(const struct options *o)
 {
     struct refused_list all = { .user = o->words_count > 0 ? o->words[0] : NULL };
     struct buf text = { 0 };
-    int status = everyone_ask(o, METHOD_USER_REFUSED, on_refused, &all);
+    int status = broadcast_request(o, METHOD_USER_REFUSED, on_refused, &all);
 
     if (o->json) buf_printf(&text, "{\"refused\":[");
     if (all.count > 0) qsort(all.at, all.count, sizeof *all.at, newest_first);

@@ -102,7 +102,7 @@ static void line_tidy(struct buf *out, struct bytes line)
 /* The text without the lines that say the same as `rule`; whether there was one. */
 static bool lines_without(struct bytes text, struct bytes rule, struct buf *out)
 {
-    struct buf tidy = { 0 };
+    struct buf compactor = { 0 };
     bool found = false;
 
     while (text.len > 0) {
@@ -110,14 +110,14 @@ static bool lines_without(struct bytes text, struct bytes rule, struct buf *out)
         const size_t len = end == NULL ? text.len : (size_t) (end + 1 - text.ptr);
         const size_t shown = end == NULL ? len : len - 1;
 
-        line_tidy(&tidy, bytes_of(text.ptr, shown));
-        const bool is_that = bytes_equal(buf_bytes(&tidy), rule);
+        line_tidy(&compactor, bytes_of(text.ptr, shown));
+        const bool is_that = bytes_equal(buf_bytes(&compactor), rule);
 
         found |= is_that;
         if (!is_that) buf_put(out, text.ptr, len);
         text = bytes_of(text.ptr + len, text.len - len);
     }
-    buf_fini(&tidy);
+    buf_fini(&compactor);
     return found;
 }
 

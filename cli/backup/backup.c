@@ -92,13 +92,13 @@ static int tell_saved(const struct options *o, const struct buf *bytes)
 
 static int save_to(const struct options *o, const char *name)
 {
-    struct backup_target target;
+    struct backup_output target;
     struct buf head = { 0 };
-    int status = backup_target_open(&target, o, name);
+    int status = backup_output_open(&target, o, name);
 
     if (status == 0) status = backup_save(o, &target, &head);
-    if (status == 0) status = backup_target_keep(&target);
-    backup_target_drop(&target);
+    if (status == 0) status = backup_output_keep(&target);
+    backup_output_drop(&target);
     if (status == 0 && o->json && strcmp(name, "-") != 0) status = tell_saved(o, &head);
     buf_fini(&head);
     return status;

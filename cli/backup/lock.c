@@ -8,7 +8,7 @@
 #include "cli/common/report.h"
 #include "core/base/errors.h"
 
-static int create(struct backup_turn *t, const char *path, const char *text, bool ephemeral)
+static int create(struct backup_lock *t, const char *path, const char *text, bool ephemeral)
 {
     struct ask a;
 
@@ -23,7 +23,7 @@ static int create(struct backup_turn *t, const char *path, const char *text, boo
     return code;
 }
 
-static int set(struct backup_turn *t, const char *path, const char *text)
+static int set(struct backup_lock *t, const char *path, const char *text)
 {
     struct ask a;
 
@@ -38,11 +38,11 @@ static int set(struct backup_turn *t, const char *path, const char *text)
 
 /* Nobody renews the session while the backup is taken: it has the longest timeout that
  * there is, and a taker that dies is in the others' way for so long. */
-int backup_turn_take(struct backup_turn *t, const struct options *o, bool *taken)
+int backup_lock_take(struct backup_lock *t, const struct options *o, bool *taken)
 {
     char host[256] = "";
 
-    *t = (struct backup_turn){ .o = o };
+    *t = (struct backup_lock){ .o = o };
     *taken = false;
     (void) gethostname(host, sizeof host - 1);
     int code = remote_open(&t->remote, o, SESSION_TIMEOUT_MAX_MS);
@@ -60,7 +60,7 @@ int backup_turn_take(struct backup_turn *t, const struct options *o, bool *taken
     return status;
 }
 
-void backup_turn_end(struct backup_turn *t, const char *text)
+void backup_lock_end(struct backup_lock *t, const char *text)
 {
     int code = 0;
 

@@ -10,9 +10,9 @@ static uint32_t period_of(char letter)
     return letter == 'h' ? HOUR : letter == 'd' ? DAY : letter == 'w' ? WEEK : 0;
 }
 
-bool keep_parse(const char *text, struct keep_rules *rules)
+bool retention_parse(const char *text, struct retention_rules *rules)
 {
-    *rules = (struct keep_rules){ 0 };
+    *rules = (struct retention_rules){ 0 };
     for (;; text++) {
         char *end;
         const size_t digits = strspn(text, "0123456789");
@@ -20,7 +20,7 @@ bool keep_parse(const char *text, struct keep_rules *rules)
 
         if (digits == 0 || count == 0 || count > COUNT_MAX || period_of(*end) == 0)
             return false;
-        if (rules->count == KEEP_RULES_MAX) return false;
+        if (rules->count == RETENTION_RULES_MAX) return false;
         rules->at[rules->count].count = (uint32_t) count;
         rules->at[rules->count++].seconds = period_of(*end);
         text = end + 1;
@@ -35,8 +35,8 @@ static int64_t period_at(int64_t time, uint32_t seconds)
     return (seconds == WEEK ? time + 3 * DAY : time) / seconds;
 }
 
-void keep_choose(const struct keep_rules *rules, const int64_t *times, size_t count,
-                 bool *kept)
+void retention_choose(const struct retention_rules *rules, const int64_t *times,
+                      size_t count, bool *kept)
 {
     memset(kept, 0, count * sizeof *kept);
     for (size_t rule = 0; rule < rules->count; rule++) {

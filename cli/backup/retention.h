@@ -8,20 +8,20 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { KEEP_RULES_MAX = 8 };
+enum { RETENTION_RULES_MAX = 8 };
 
-struct keep_rules {
+struct retention_rules {
     struct {
         uint32_t count;
         uint32_t seconds; /* of a period */
-    } at[KEEP_RULES_MAX];
+    } at[RETENTION_RULES_MAX];
     size_t count;
 };
 
 /* h, d and w; false: the text names no rules. */
-bool keep_parse(const char *text, struct keep_rules *rules);
+bool retention_parse(const char *text, struct retention_rules *rules);
 /* `times`: seconds of UTC, the newest first. */
-void keep_choose(const struct keep_rules *rules, const int64_t *times, size_t count,
-                 bool *kept);
+void retention_choose(const struct retention_rules *rules, const int64_t *times,
+                      size_t count, bool *kept);
 
 #endif

@@ -26,7 +26,7 @@ enum {
 
 struct saving {
     const struct options *o;
-    struct backup_target *target;
+    struct backup_output *target;
     struct remote remote;
     struct backup_out out;
     struct buf *head, bytes, after;
@@ -134,7 +134,7 @@ static int ask(struct saving *s, struct client_request *request, remote_result_f
         options_given(s->o, FLAG_TIMEOUT) ? s->o->timeout_ms : (uint64_t) ASK_MS;
 
     s->code = 0;
-    s->remote.hurried = !options_given(s->o, FLAG_TIMEOUT);
+    s->remote.fail_fast = !options_given(s->o, FLAG_TIMEOUT);
     const int code = remote_ask(&s->remote, request, limit, fn, s);
     return code == 0 ? s->code : code;
 }
@@ -190,14 +190,14 @@ static int save_once(struct saving *s, int *status)
     for (s->more = true; s->more;) {
         code = ask_cells(s);
         if (code != 0) return code;
-        *status = backup_target_write(s->target, buf_bytes(&s->bytes));
+        *status = backup_output_write(s->target, buf_bytes(&s->bytes));
         if (*status != 0) return 0;
         buf_clear(&s->bytes);
         progress_tell(&s->progress, s->out.cells, s->nodes, s->out.bytes);
         keep_speed(s);
     }
     backup_end(&s->out, &s->bytes);
-    *status = backup_target_write(s->target, buf_bytes(&s->bytes));
+    *status = backup_output_write(s->target, buf_bytes(&s->bytes));
     return 0;
 }
 
@@ -219,7 +219,7 @@ static int told(const struct saving *s, int code)
     return report_error(s->o->command, code, s->remote.message);
 }
 
-int backup_save(const struct options *o, struct backup_target *target, struct buf *head)
+int backup_save(const struct options *o, struct backup_output *target, struct buf *head)
 {
     struct saving *s = mem_zalloc(sizeof *s);
     int status = 0;
@@ -234,7 +234,7 @@ int backup_save(const struct options *o, struct backup_target *target, struct bu
         const int code = save_once(s, &status);
         progress_end(&s->progress);
         const bool again = status == 0 && may_pass(code) && tries + 1 < TRIES_MAX &&
-                           backup_target_again(target);
+                           backup_output_restart(target);
         if (!again && code != 0) status = told(s, code);
         if (again) report_note(o->command, "%s; restarting the backup", s->remote.message);
         remote_close(&s->remote);

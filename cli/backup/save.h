@@ -6,6 +6,6 @@
 
 /* From the server that can best spare it, into an open target. Returns 0, with what it is a
  * backup of (core/backup/backup.h) in `head`, or the exit status of what was told. */
-int backup_save(const struct options *o, struct backup_target *target, struct buf *head);
+int backup_save(const struct options *o, struct backup_output *target, struct buf *head);
 
 #endif

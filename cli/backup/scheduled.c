@@ -65,12 +65,12 @@ static int remove_archived(const struct options *o, const char *folder, uint64_t
 {
     DIR *dir = opendir(folder);
     uint64_t first, last;
-    int status = dir == NULL ? backup_told(o, folder, "read it") : 0;
+    int status = dir == NULL ? backup_print_summary(o, folder, "read it") : 0;
 
     for (const struct dirent *e; status == 0 && (e = readdir(dir)) != NULL;) {
         if (!archived_read(e->d_name, founding, &first, &last) || last > slot) continue;
         if (unlinkat(dirfd(dir), e->d_name, 0) != 0 && errno != ENOENT)
-            status = backup_told(o, folder, "remove an old file from it");
+            status = backup_print_summary(o, folder, "remove an old file from it");
     }
     if (dir != NULL) closedir(dir);
     return status;
@@ -90,7 +90,7 @@ static int prune_archive(const struct options *o, const char *oldest)
     return status;
 }
 
-static int remove_old(const struct options *o, const struct keep_rules *rules,
+static int remove_old(const struct options *o, const struct retention_rules *rules,
                       const char *cluster)
 {
     const char *folder = o->text[FLAG_BACKUP_DIR];
@@ -102,12 +102,12 @@ static int remove_old(const struct options *o, const struct keep_rules *rules,
     int status = 0;
 
     for (size_t i = 0; i < count; i++) times[i] = all[i].time;
-    keep_choose(rules, times, count, kept);
+    retention_choose(rules, times, count, kept);
     for (size_t i = 0; i < count && status == 0; i++) {
         snprintf(kept[i] ? oldest : path, PATH_ROOM, "%s/%s", folder, all[i].name);
         if (kept[i]) continue;
         if (unlink(path) != 0 && errno != ENOENT)
-            status = backup_told(o, path, "remove it");
+            status = backup_print_summary(o, path, "remove it");
     }
     free(all);
     free(times);
@@ -121,7 +121,7 @@ static int save_named(const struct options *o, char path[PATH_ROOM], char *clust
                       char *note)
 {
     const char *folder = o->text[FLAG_BACKUP_DIR];
-    struct backup_target target;
+    struct backup_output target;
     struct buf head = { 0 };
     char name[BACKUP_FILE_NAME_MAX], part[PATH_ROOM];
     const int64_t now = (int64_t) time(NULL);
@@ -130,35 +130,35 @@ static int save_named(const struct options *o, char path[PATH_ROOM], char *clust
         PATH_ROOM - BACKUP_FILE_NAME_MAX) {
         return report_usage(o->command, "the path given to --dir is too long");
     }
-    int status = backup_target_open(&target, o, part);
+    int status = backup_output_open(&target, o, part);
     if (status == 0) status = backup_save(o, &target, &head);
     if (status == 0) {
         backup_cluster_of(buf_bytes(&head), cluster);
         backup_name_write(name, cluster, now);
         snprintf(path, PATH_ROOM, "%s/%s", folder, name);
         target.name = path;
-        status = backup_target_keep(&target);
+        status = backup_output_keep(&target);
         snprintf(note, PATH_ROOM,
                  "{\"time_ms\":%" PRId64 ",\"bytes\":%" PRIu64 ",\"file\":\"%s\"}",
                  now * 1000, target.bytes, name);
     }
-    backup_target_drop(&target);
+    backup_output_drop(&target);
     buf_fini(&head);
     return status;
 }
 
-static int save_in_turn(const struct options *o, const struct keep_rules *rules)
+static int save_in_turn(const struct options *o, const struct retention_rules *rules)
 {
     char path[PATH_ROOM] = "", cluster[BACKUP_FILE_NAME_MAX] = "", note[PATH_ROOM] = "";
-    struct backup_turn *turn = mem_zalloc(sizeof *turn);
+    struct backup_lock *turn = mem_zalloc(sizeof *turn);
     bool taken;
-    int status = backup_turn_take(turn, o, &taken);
+    int status = backup_lock_take(turn, o, &taken);
 
     if (status == 0 && taken) {
         report_note(o->command, "skipped: another machine is saving a backup right now");
     } else if (status == 0) {
         status = save_named(o, path, cluster, note);
-        backup_turn_end(turn, status == 0 ? note : NULL);
+        backup_lock_end(turn, status == 0 ? note : NULL);
         if (status == 0 && rules->count > 0) status = remove_old(o, rules, cluster);
         if (status == 0) status = report_write(o->command, bytes_str(strcat(path, "\n")));
     }
@@ -169,15 +169,15 @@ static int save_in_turn(const struct options *o, const struct keep_rules *rules)
 int backup_save_in_folder(const struct options *o)
 {
     const char *folder = o->text[FLAG_BACKUP_DIR], *keep = o->text[FLAG_BACKUP_KEEP];
-    struct keep_rules rules = { 0 };
+    struct retention_rules rules = { 0 };
 
-    if (keep != NULL && !keep_parse(keep, &rules)) {
+    if (keep != NULL && !retention_parse(keep, &rules)) {
         return report_usage(o->command,
                             "--keep must list how many hourly, daily and weekly backups to "
                             "keep, such as 24h,14d,8w, not '%s'",
                             keep);
     }
     if (mkdir(folder, 0700) != 0 && errno != EEXIST)
-        return backup_told(o, folder, "create it");
+        return backup_print_summary(o, folder, "create it");
     return save_in_turn(o, &rules);
 }

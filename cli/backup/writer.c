@@ -13,7 +13,7 @@
 
 enum { SYNC_BYTES = 1 << 20 };
 
-int backup_told(const struct options *o, const char *name, const char *what)
+int backup_print_summary(const struct options *o, const char *name, const char *what)
 {
     char detail[4600];
     const int code = os_fail(detail, sizeof detail, name, what);
@@ -28,12 +28,12 @@ static bool is_ordinary(const char *name)
     return stat(name, &s) != 0 || S_ISREG(s.st_mode);
 }
 
-static int open_part(struct backup_target *t)
+static int open_part(struct backup_output *t)
 {
     if (snprintf(t->part, sizeof t->part, "%s.part", t->name) >= (int) sizeof t->part) {
         t->part[0] = '\0';
         errno = ENAMETOOLONG;
-        return backup_told(t->o, t->name, "create it");
+        return backup_print_summary(t->o, t->name, "create it");
     }
     t->fd = open(t->part, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     if (t->fd >= 0 && flock(t->fd, LOCK_EX | LOCK_NB) != 0) {
@@ -42,12 +42,12 @@ static int open_part(struct backup_target *t)
         return report_error(t->o->command, ERR_IN_USE, t->part);
     }
     if (t->fd >= 0 && ftruncate(t->fd, 0) == 0) return 0;
-    return backup_told(t->o, t->part, "create it");
+    return backup_print_summary(t->o, t->part, "create it");
 }
 
-int backup_target_open(struct backup_target *t, const struct options *o, const char *name)
+int backup_output_open(struct backup_output *t, const struct options *o, const char *name)
 {
-    *t = (struct backup_target){ .o = o, .name = name, .fd = -1 };
+    *t = (struct backup_output){ .o = o, .name = name, .fd = -1 };
     if (strcmp(name, "-") == 0) {
         t->name = "standard output";
         if (isatty(STDOUT_FILENO) == 1) {
@@ -61,13 +61,13 @@ int backup_target_open(struct backup_target *t, const struct options *o, const c
     }
     if (is_ordinary(name)) return open_part(t);
     t->fd = open(name, O_WRONLY | O_CLOEXEC);
-    return t->fd < 0 ? backup_told(o, name, "open it") : 0;
+    return t->fd < 0 ? backup_print_summary(o, name, "open it") : 0;
 }
 
 /* What was written goes to the disk little by little: all at once, at the end, it would
  * make the logs of servers wait that have the same disk. Where it cannot be done nothing is
  * lost. */
-static void sync_some(struct backup_target *t)
+static void sync_some(struct backup_output *t)
 {
     if (t->part[0] == '\0' || t->bytes - t->synced < SYNC_BYTES) return;
     (void) sync_file_range(t->fd, (off_t) t->synced, (off_t) (t->bytes - t->synced),
@@ -76,14 +76,14 @@ static void sync_some(struct backup_target *t)
     t->synced = t->bytes;
 }
 
-int backup_target_write(struct backup_target *t, struct bytes bytes)
+int backup_output_write(struct backup_output *t, struct bytes bytes)
 {
     sync_some(t);
     t->bytes += bytes.len;
-    return os_write_all(t->fd, bytes) ? 0 : backup_told(t->o, t->name, "write it");
+    return os_write_all(t->fd, bytes) ? 0 : backup_print_summary(t->o, t->name, "write it");
 }
 
-bool backup_target_again(struct backup_target *t)
+bool backup_output_restart(struct backup_output *t)
 {
     if (t->bytes == 0) return true;
     if (t->part[0] == '\0') return false;
@@ -91,19 +91,20 @@ bool backup_target_again(struct backup_target *t)
     return ftruncate(t->fd, 0) == 0 && lseek(t->fd, 0, SEEK_SET) == 0;
 }
 
-int backup_target_keep(struct backup_target *t)
+int backup_output_keep(struct backup_output *t)
 {
     if (t->part[0] == '\0') return 0;
-    if (fsync(t->fd) != 0) return backup_told(t->o, t->part, "sync it");
+    if (fsync(t->fd) != 0) return backup_print_summary(t->o, t->part, "sync it");
     if (rename(t->part, t->name) != 0)
-        return backup_told(t->o, t->name, "rename the temporary file to it");
-    const int status =
-        os_sync_folder_of(t->part) ? 0 : backup_told(t->o, t->name, "sync its directory");
+        return backup_print_summary(t->o, t->name, "rename the temporary file to it");
+    const int status = os_sync_folder_of(t->part)
+                           ? 0
+                           : backup_print_summary(t->o, t->name, "sync its directory");
     t->part[0] = '\0';
     return status;
 }
 
-void backup_target_drop(struct backup_target *t)
+void backup_output_drop(struct backup_output *t)
 {
     if (t->part[0] != '\0' && t->fd >= 0) (void) unlink(t->part);
     if (t->fd > STDERR_FILENO) close(t->fd);

@@ -9,9 +9,9 @@
 #include "cli/common/options.h"
 
 /* `cannot WHAT`, by errno: the exit status. */
-int backup_told(const struct options *o, const char *name, const char *what);
+int backup_print_summary(const struct options *o, const char *name, const char *what);
 
-struct backup_target {
+struct backup_output {
     const struct options *o;
     const char *name;
     char part[4096]; /* "": it is written at once */
@@ -20,11 +20,11 @@ struct backup_target {
     uint64_t synced; /* of them, on the disk already */
 };
 
-int backup_target_open(struct backup_target *t, const struct options *o, const char *name);
-int backup_target_write(struct backup_target *t, struct bytes bytes);
+int backup_output_open(struct backup_output *t, const struct options *o, const char *name);
+int backup_output_write(struct backup_output *t, struct bytes bytes);
 /* Forgets what was written; false: it is out already. */
-bool backup_target_again(struct backup_target *t);
-int backup_target_keep(struct backup_target *t);
-void backup_target_drop(struct backup_target *t); /* the part goes; also after a failure */
+bool backup_output_restart(struct backup_output *t);
+int backup_output_keep(struct backup_output *t);
+void backup_output_drop(struct backup_output *t); /* the part goes; also after a failure */
 
 #endif

@@ -32,7 +32,7 @@ extern char **environ;
 
 static struct servers servers;
 static struct probe probes[SERVERS_MAX];
-static struct accounts accounts;
+static struct status_checks accounts;
 
 struct restart {
     const struct options *o;
@@ -74,7 +74,7 @@ static int ask_all(struct restart *r)
                  probes[0].why);
         return report_error(r->o->command, ERR_UNREACHABLE, why);
     }
-    accounts_ask(&accounts, probes, &servers, PROBE_MS);
+    status_checks_collect(&accounts, probes, &servers, PROBE_MS);
     return 0;
 }
 
@@ -154,11 +154,11 @@ static bool await_others(struct restart *r)
 {
     const uint64_t until_ms = clock_now_ms() + r->o->timeout_ms;
 
-    while (accounts.leader < 0 || accounts_tolerates(&accounts) < 1) {
+    while (accounts.leader < 0 || status_checks_tolerates(&accounts) < 1) {
         if (clock_now_ms() >= until_ms || interrupt_came() != 0) return false;
         usleep(LOOK_MS * 1000);
         if (probe_all(probes, &servers, PROBE_MS) == 0) return false;
-        accounts_ask(&accounts, probes, &servers, PROBE_MS);
+        status_checks_collect(&accounts, probes, &servers, PROBE_MS);
     }
     return true;
 }

@@ -2,9 +2,9 @@
 
 #include <stdio.h>
 
-bool door_is_open(const struct probe *p, struct door *d)
+bool security_warning_open(const struct probe *p, struct server_security *d)
 {
-    *d = (struct door){ 0 };
+    *d = (struct server_security){ 0 };
     if (p->node == 0 || !p->exposed) return false;
     snprintf(d->what, sizeof d->what,
              "server %u is open: any client that can connect can read and write all data",
@@ -14,10 +14,10 @@ bool door_is_open(const struct probe *p, struct door *d)
     return true;
 }
 
-bool door_ends(const struct probe *p, struct door *d)
+bool security_warning_expiry(const struct probe *p, struct server_security *d)
 {
-    *d = (struct door){ .bad = p->tls_days <= 3 };
-    if (p->node == 0 || !p->tls_ends || p->tls_days > DOORS_DAYS) return false;
+    *d = (struct server_security){ .bad = p->tls_days <= 3 };
+    if (p->node == 0 || !p->tls_ends || p->tls_days > CERT_WARNING_DAYS) return false;
     snprintf(d->what, sizeof d->what, "the certificate of server %u expires in %u days",
              (unsigned) p->node, (unsigned) p->tls_days);
     d->to_do = "replace the files in its `tls` setting; the server reloads them "

@@ -7,15 +7,15 @@
 
 #include "cli/common/probe.h"
 
-enum { DOORS_TEXT_MAX = 200, DOORS_DAYS = 30 };
+enum { SECURITY_WARNING_TEXT_MAX = 200, CERT_WARNING_DAYS = 30 };
 
 /* False: there is nothing to say. `bad`: it must be seen to. */
-struct door {
-    char what[DOORS_TEXT_MAX];
+struct server_security {
+    char what[SECURITY_WARNING_TEXT_MAX];
     const char *to_do;
     bool bad;
 };
-bool door_is_open(const struct probe *p, struct door *d);
-bool door_ends(const struct probe *p, struct door *d);
+bool security_warning_open(const struct probe *p, struct server_security *d);
+bool security_warning_expiry(const struct probe *p, struct server_security *d);
 
 #endif

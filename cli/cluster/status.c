@@ -15,7 +15,7 @@
 /* What was asked: probes[i] is the answer of servers.at[i]. */
 static struct servers servers;
 static struct probe probes[SERVERS_MAX];
-static struct accounts accounts;
+static struct status_checks accounts;
 
 enum { LOOK_AGAIN_MS = 1500, LOOK_US = 100000 };
 
@@ -24,10 +24,10 @@ static void ask_each_other(uint64_t limit_ms)
 {
     const uint64_t until_ms = clock_now_ms() + LOOK_AGAIN_MS;
 
-    accounts_ask(&accounts, probes, &servers, limit_ms);
-    while (!accounts_is_whole(&accounts) && clock_now_ms() < until_ms) {
+    status_checks_collect(&accounts, probes, &servers, limit_ms);
+    while (!status_checks_are_complete(&accounts) && clock_now_ms() < until_ms) {
         usleep(LOOK_US);
-        accounts_ask(&accounts, probes, &servers, limit_ms);
+        status_checks_collect(&accounts, probes, &servers, limit_ms);
     }
 }
 
@@ -97,7 +97,7 @@ static void put_json(struct buf *text)
     buf_put_u8(text, ']');
     if (accounts.leader >= 0)
         buf_printf(text, ",\"leader\":%u,\"tolerates\":%d", probes[accounts.leader].node,
-                   accounts_tolerates(&accounts));
+                   status_checks_tolerates(&accounts));
     buf_put_bytes_raw(text, BYTES_LIT("}\n"));
 }
 
@@ -128,7 +128,7 @@ static void put_plain(struct buf *text)
 /* False: the next failure is an outage. Says nothing else, for cron sends what is said. */
 static bool bears_a_failure(const char *command)
 {
-    if (accounts_tolerates(&accounts) > 0) return true;
+    if (status_checks_tolerates(&accounts) > 0) return true;
     report_note(command, "one more server failure will cause an outage; start the servers "
                          "that are down, or add servers");
     return false;
@@ -136,11 +136,11 @@ static bool bears_a_failure(const char *command)
 
 static void tell_of_doors(const char *command)
 {
-    struct door d;
+    struct server_security d;
 
     for (size_t i = 0; i < servers.count; i++) {
-        if (door_is_open(&probes[i], &d)) report_note(command, "%s; %s", d.what, d.to_do);
-        if (door_ends(&probes[i], &d)) report_note(command, "%s; %s", d.what, d.to_do);
+        if (security_warning_open(&probes[i], &d)) report_note(command, "%s; %s", d.what, d.to_do);
+        if (security_warning_expiry(&probes[i], &d)) report_note(command, "%s; %s", d.what, d.to_do);
     }
 }
 
@@ -175,9 +175,9 @@ int command_status(const struct options *o)
     if (status != CLI_OK) return status;
     if (accounts.leader < 0)
         return report_error(o->command, ERR_NO_QUORUM, "the cluster has no leader");
-    accounts_tell(&accounts, o->command);
+    status_checks_print(&accounts, o->command);
     tell_of_doors(o->command);
     const bool bears = !options_given(o, FLAG_CHECK) || bears_a_failure(o->command);
-    const bool good = accounts_is_whole(&accounts) && accounts_is_sound(&accounts);
+    const bool good = status_checks_are_complete(&accounts) && status_checks_are_consistent(&accounts);
     return good && bears ? CLI_OK : CLI_FAILED;
 }

@@ -31,7 +31,8 @@ static bool is_voter(const msgpack_object *member)
     return kind != NULL && bytes_equal(rpc_bytes(kind), BYTES_LIT("voter"));
 }
 
-static void take_members(struct account *a, const msgpack_object *members, uint64_t chosen)
+static void take_members(struct server_status *a, const msgpack_object *members,
+                         uint64_t chosen)
 {
     if (members == NULL || members->type != MSGPACK_OBJECT_MAP) return;
     for (uint32_t i = 0; i < members->via.map.size; i++) {
@@ -57,12 +58,12 @@ static void take_text(char *out, size_t size, const msgpack_object *map, const c
              text.len > 0 ? (const char *) text.ptr : "");
 }
 
-static void take_limits(struct account *a, const msgpack_object *limits)
+static void take_limits(struct server_status *a, const msgpack_object *limits)
 {
     if (limits == NULL || limits->type != MSGPACK_OBJECT_ARRAY) return;
-    for (uint32_t i = 0; i < limits->via.array.size && i < ACCOUNT_LIMITS_MAX; i++) {
+    for (uint32_t i = 0; i < limits->via.array.size && i < SERVER_STATUS_LIMITS_MAX; i++) {
         const msgpack_object *from = &limits->via.array.ptr[i];
-        struct account_limit *l = &a->limits[i];
+        struct server_status_limit *l = &a->limits[i];
 
         take_text(l->name, sizeof l->name, from, "limit");
         take_text(l->user, sizeof l->user, from, "user");
@@ -74,7 +75,7 @@ static void take_limits(struct account *a, const msgpack_object *limits)
 
 static void take_status(void *ctx, const msgpack_object *result)
 {
-    struct account *a = ctx;
+    struct server_status *a = ctx;
 
     a->node = (uint32_t) rpc_uint(rpc_member(result, "node"), 0);
     a->leader = (uint32_t) rpc_uint(rpc_member(result, "leader"), 0);
@@ -92,7 +93,7 @@ static void take_status(void *ctx, const msgpack_object *result)
                  rpc_uint(rpc_member(result, "chosen"), 0));
 }
 
-static void ask_one(struct account *a, const struct server *server, uint64_t limit_ms)
+static void ask_one(struct server_status *a, const struct server *server, uint64_t limit_ms)
 {
     struct client_request request = { .method = METHOD_STATUS };
     struct remote remote;
@@ -105,23 +106,23 @@ static void ask_one(struct account *a, const struct server *server, uint64_t lim
 /* --- comparing --- */
 
 /* Two servers of different clusters: both have one, and not the same. */
-static bool are_strangers(const struct account *a, const struct account *b)
+static bool are_strangers(const struct server_status *a, const struct server_status *b)
 {
     return a->joined && b->joined && a->cluster != b->cluster;
 }
 
 /* It follows nobody though somebody leads, or does not answer the leader. */
-static bool is_cut_off(const struct account *one, const struct account *leader)
+static bool is_cut_off(const struct server_status *one, const struct server_status *leader)
 {
     return one->leader == 0 || (leader->silent & node_bit(one->node)) != 0;
 }
 
-void accounts_judge(struct accounts *a, const struct probe *probes)
+void status_checks_evaluate(struct status_checks *a, const struct probe *probes)
 {
     a->leader = probe_find_leader(probes, a->count);
     for (size_t i = 0; i < a->count; i++) {
-        const struct account *one = &a->at[i],
-                             *leader = a->leader < 0 ? NULL : &a->at[a->leader];
+        const struct server_status *one = &a->at[i],
+                                   *leader = a->leader < 0 ? NULL : &a->at[a->leader];
 
         a->foreign[i] = a->cut_off[i] = false;
         a->differs[i] = one->differs;
@@ -132,18 +133,18 @@ void accounts_judge(struct accounts *a, const struct probe *probes)
     }
 }
 
-void accounts_ask(struct accounts *a, const struct probe *probes,
-                  const struct servers *servers, uint64_t limit_ms)
+void status_checks_collect(struct status_checks *a, const struct probe *probes,
+                           const struct servers *servers, uint64_t limit_ms)
 {
     a->count = servers->count;
     for (size_t i = 0; i < a->count; i++) {
-        a->at[i] = (struct account){ 0 };
+        a->at[i] = (struct server_status){ 0 };
         if (probes[i].node != 0) ask_one(&a->at[i], &servers->at[i], limit_ms);
     }
-    accounts_judge(a, probes);
+    status_checks_evaluate(a, probes);
 }
 
-bool accounts_is_whole(const struct accounts *a)
+bool status_checks_are_complete(const struct status_checks *a)
 {
     for (size_t i = 0; i < a->count; i++) {
         if (a->cut_off[i] || a->foreign[i]) return false;
@@ -151,9 +152,9 @@ bool accounts_is_whole(const struct accounts *a)
     return true;
 }
 
-int accounts_tolerates(const struct accounts *a)
+int status_checks_tolerates(const struct status_checks *a)
 {
-    const struct account *leader = &a->at[a->leader];
+    const struct server_status *leader = &a->at[a->leader];
     const uint32_t self = node_bit(leader->node);
     const uint32_t good = (leader->voters & ~leader->silent & ~leader->late) | self;
 
@@ -161,7 +162,7 @@ int accounts_tolerates(const struct accounts *a)
            (__builtin_popcount(leader->voters) / 2 + 1);
 }
 
-bool accounts_is_sound(const struct accounts *a)
+bool status_checks_are_consistent(const struct status_checks *a)
 {
     for (size_t i = 0; i < a->count; i++) {
         if (a->differs[i]) return false;
@@ -172,7 +173,7 @@ bool accounts_is_sound(const struct accounts *a)
 /* --- telling --- */
 
 /* "server 2", "servers 2, 3"; false: there is none. */
-static bool name(const struct accounts *a, const bool *which, char *out, size_t size)
+static bool name(const struct status_checks *a, const bool *which, char *out, size_t size)
 {
     size_t count = 0, len = 0;
 
@@ -193,7 +194,7 @@ static bool is_one(const char *names)
 }
 
 /* They serve, so the command does not fail. */
-static void tell_clocks(const struct accounts *a, const char *command)
+static void tell_clocks(const struct status_checks *a, const char *command)
 {
     uint64_t ahead_s = 0;
 
@@ -217,10 +218,10 @@ static void tell_clocks(const struct accounts *a, const char *command)
 }
 
 /* One that is alone has nobody to get another state from. */
-static void tell_differing(const struct accounts *a, const char *command)
+static void tell_differing(const struct status_checks *a, const char *command)
 {
     for (size_t i = 0; i < a->count; i++) {
-        const struct account *one = &a->at[i];
+        const struct server_status *one = &a->at[i];
         const bool alone = (one->members & ~node_bit(one->node)) == 0;
 
         if (!a->differs[i]) continue;
@@ -233,7 +234,7 @@ static void tell_differing(const struct accounts *a, const char *command)
     }
 }
 
-void accounts_tell(const struct accounts *a, const char *command)
+void status_checks_print(const struct status_checks *a, const char *command)
 {
     char names[256];
 

@@ -5,19 +5,19 @@
 
 #include "cli/common/probe.h"
 
-enum { ACCOUNT_LIMITS_MAX = 16 };
+enum { SERVER_STATUS_LIMITS_MAX = 16 };
 
-struct account_limit {       /* that was reached recently */
+struct server_status_limit { /* that was reached recently */
     char name[48], user[72]; /* user: "" if there is none, or the caller may not know */
     uint64_t ago_ms;
     bool paces; /* it only paces bulk loads */
 };
 
-struct account {     /* of one server */
-    uint32_t node;   /* 0: no answer */
-    uint32_t leader; /* that it follows; 0: none */
-    bool joined;     /* its cluster has begun */
-    bool differs;    /* its state on the disk, from what was written there */
+struct server_status { /* of one server */
+    uint32_t node;     /* 0: no answer */
+    uint32_t leader;   /* that it follows; 0: none */
+    bool joined;       /* its cluster has begun */
+    bool differs;      /* its state on the disk, from what was written there */
     bool disk_full;
     bool quarantines; /* it rejects a request that crashed a server */
     uint32_t disk_us; /* for a write */
@@ -27,12 +27,12 @@ struct account {     /* of one server */
     /* Sets of ids, 1 << (id - 1) each. */
     uint32_t members, silent; /* silent: they do not answer it, a leader */
     uint32_t voters, late; /* late: so far behind that they do not help when others fail */
-    struct account_limit limits[ACCOUNT_LIMITS_MAX];
+    struct server_status_limit limits[SERVER_STATUS_LIMITS_MAX];
     size_t limits_count;
 };
 
-struct accounts {
-    struct account at[SERVERS_MAX]; /* as the probes */
+struct status_checks {
+    struct server_status at[SERVERS_MAX]; /* as the probes */
     size_t count;
     int leader; /* the index of the one that counts; -1: nobody leads */
     bool cut_off[SERVERS_MAX];
@@ -41,15 +41,17 @@ struct accounts {
 };
 
 /* Asks each server that has answered its probe, and compares. */
-void accounts_ask(struct accounts *a, const struct probe *probes,
-                  const struct servers *servers, uint64_t limit_ms);
+void status_checks_collect(struct status_checks *a, const struct probe *probes,
+                           const struct servers *servers, uint64_t limit_ms);
 /* The same of what is in a->at. */
-void accounts_judge(struct accounts *a, const struct probe *probes);
-bool accounts_is_whole(const struct accounts *a); /* one cluster, and nobody is cut off */
-bool accounts_is_sound(const struct accounts *a); /* every state is what was written */
+void status_checks_evaluate(struct status_checks *a, const struct probe *probes);
+bool status_checks_are_complete(
+    const struct status_checks *a); /* one cluster, and nobody is cut off */
+bool status_checks_are_consistent(
+    const struct status_checks *a); /* every state is what was written */
 /* How many more voters may fail, as the leader has it (CHECK: somebody leads). */
-int accounts_tolerates(const struct accounts *a);
+int status_checks_tolerates(const struct status_checks *a);
 /* A line for each thing that is wrong, with what to do. */
-void accounts_tell(const struct accounts *a, const char *command);
+void status_checks_print(const struct status_checks *a, const char *command);
 
 #endif

@@ -86,7 +86,7 @@ int ask_send(struct ask *a, struct remote *remote, remote_result_fn fn, void *ct
         .write = a->write,
     };
 
-    remote->hurried = !options_given(a->o, FLAG_TIMEOUT);
+    remote->fail_fast = !options_given(a->o, FLAG_TIMEOUT);
     return remote_ask(remote, &request, a->limit_ms, fn, ctx);
 }
 

@@ -75,8 +75,8 @@ static int hear(struct cluster *c, const struct options *o, enum method method,
     return answered;
 }
 
-int everyone_ask(const struct options *o, enum method method, remote_result_fn fn,
-                 void *ctx)
+int broadcast_request(const struct options *o, enum method method, remote_result_fn fn,
+                      void *ctx)
 {
     static struct cluster c;
     const int status = read_servers(o, &c);
@@ -87,8 +87,8 @@ int everyone_ask(const struct options *o, enum method method, remote_result_fn f
                : report_error(o->command, ERR_UNREACHABLE, o->servers);
 }
 
-int everyone_hear(const struct options *o, enum method method, remote_result_fn fn,
-                  void *ctx)
+int broadcast_receive(const struct options *o, enum method method, remote_result_fn fn,
+                      void *ctx)
 {
     static struct cluster c;
     char why[300];
@@ -97,7 +97,7 @@ int everyone_hear(const struct options *o, enum method method, remote_result_fn 
     return hear(&c, o, method, fn, ctx);
 }
 
-int everyone_open_leader(const struct options *o, struct remote *remote)
+int broadcast_open_leader(const struct options *o, struct remote *remote)
 {
     static struct cluster c;
     size_t answered = 0;

@@ -27,10 +27,10 @@ bool columns_coloured(void)
 
 void columns_put_visible(struct buf *out, struct bytes text)
 {
-    char step[VISIBLE_STEP_MAX];
+    char step[ESCAPE_STEP_MAX];
 
     while (text.len > 0) {
-        const size_t len = visible_step(text, step);
+        const size_t len = escape_step(text, step);
 
         buf_put_bytes_raw(out, bytes_str(step));
         text = bytes_of(text.ptr + len, text.len - len);

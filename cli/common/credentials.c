@@ -101,7 +101,7 @@ static void take_socket(struct options *o)
     take_certificate();
 }
 
-void access_take(struct options *o)
+void credentials_take(struct options *o)
 {
     const char *env = getenv("TIDELOCK_SERVERS");
     const bool is_flag = options_given(o, FLAG_ACCESS);
@@ -115,7 +115,7 @@ void access_take(struct options *o)
     else if (wants_servers) take_socket(o);
 }
 
-bool access_check(char *why, size_t size)
+bool credentials_check(char *why, size_t size)
 {
     const char *path = access_file_path(NULL);
     char mistake[ACCESS_FILE_WHY_MAX];

@@ -10,10 +10,10 @@
 
 #include "cli/common/options.h"
 
-/* Before a command runs. A file that is of no use is told of by access_check() only: not
+/* Before a command runs. A file that is of no use is told of by credentials_check() only: not
  * every command needs it. */
-void access_take(struct options *o);
+void credentials_take(struct options *o);
 /* False: servers cannot be asked, with one line in `why`. */
-bool access_check(char *why, size_t size);
+bool credentials_check(char *why, size_t size);
 
 #endif

@@ -9,7 +9,7 @@
 #include "cli/common/clock.h"
 #include "core/base/check.h"
 
-enum { PATIENCE_S = 2, ECHO_MS = 100, FDS_MAX = 4 };
+enum { TIMEOUT_S = 2, ECHO_MS = 100, FDS_MAX = 4 };
 
 static const int ends_us[] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT };
 enum { COUNT = sizeof ends_us / sizeof ends_us[0] };
@@ -46,7 +46,7 @@ static void on_signal(int signo)
     if (came != 0) end_by(signo);
     came_ms = clock_now_ms();
     came = signo;
-    alarm(PATIENCE_S);
+    alarm(TIMEOUT_S);
 }
 
 static void set_handlers(void (*from)(int), void (*to)(int))

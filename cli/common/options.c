@@ -220,10 +220,10 @@ static const char *flag_nearest(const struct parser *p, const char *word)
 
     word += strspn(word, "-");
     snprintf(name, sizeof name, "%.*s", (int) strcspn(word, "="), word);
-    struct nearest n = nearest_of(name);
+    struct suggest n = suggest_of(name);
 
     for (unsigned i = 0; i < FLAG_COUNT; i++) {
-        if ((allowed & ((flag_bits) 1 << i)) != 0) nearest_try(&n, rows[i].name);
+        if ((allowed & ((flag_bits) 1 << i)) != 0) suggest_try(&n, rows[i].name);
     }
     return n.word;
 }
@@ -337,12 +337,12 @@ static const char *translated(const char *word)
 static int unknown_command(const struct parser *p, const char *word)
 {
     const char *group = p->group == NULL ? "" : p->group, *blank = p->group == NULL ? "" : " ";
-    struct nearest n = nearest_of(p->group == NULL ? translated(word) : word);
+    struct suggest n = suggest_of(p->group == NULL ? translated(word) : word);
 
     for (size_t i = 0; i < p->table->count; i++) {
         const struct command *c = &p->table->commands[i];
 
-        if (is_in_group(c, p->group)) nearest_try(&n, c->name + strlen(group) + strlen(blank));
+        if (is_in_group(c, p->group)) suggest_try(&n, c->name + strlen(group) + strlen(blank));
     }
     if (n.word != NULL) {
         return report_usage(p->group, "unknown command '%s'; did you mean tidelock%s%s %s?", word,

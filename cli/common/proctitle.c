@@ -9,7 +9,7 @@ static char *shown; /* the words stand behind each other, each with its zero */
 static size_t room;
 static char **copy; /* for good */
 
-char **title_take(char **argv)
+char **proctitle_take(char **argv)
 {
     size_t count = 0;
 
@@ -26,7 +26,7 @@ char **title_take(char **argv)
     return copy;
 }
 
-void title_set(const char *name)
+void proctitle_set(const char *name)
 {
     const size_t len = strlen(name);
 

@@ -8,8 +8,8 @@
 
 /* First thing in main(): a copy of argv to work with, for as long as the process lives,
  * since the words are shown from where they stand. */
-char **title_take(char **argv);
-/* Shows `name` alone; nothing happens without title_take(). */
-void title_set(const char *name);
+char **proctitle_take(char **argv);
+/* Shows `name` alone; nothing happens without proctitle_take(). */
+void proctitle_set(const char *name);
 
 #endif

@@ -21,7 +21,7 @@ int remote_servers(const char *text, struct servers *servers, char *why, size_t 
 {
     char mistake[SERVERS_WHY_MAX];
 
-    if (!access_check(why, why_size)) return ERR_CONFIG;
+    if (!credentials_check(why, why_size)) return ERR_CONFIG;
     const int code = servers_parse_why(text, servers, mistake);
 
     if (code != 0) snprintf(why, why_size, "%s", mistake);
@@ -32,7 +32,7 @@ static void begin(struct remote *r, const struct servers *servers, uint32_t time
                   const struct client_core_config *config)
 {
     r->timeout_ms = timeout_ms;
-    r->hurried = false;
+    r->fail_fast = false;
     r->message[0] = '\0';
     connection_open(&r->connection, servers, config);
     r->connection.access = access_file_path(NULL);
@@ -225,7 +225,7 @@ static int explain(struct remote *r, bool write)
 /* A write that may be on its way has an outcome to wait for. */
 static bool lacks_quorum(const struct remote_question *q, uint64_t now, bool ready)
 {
-    return q->remote->hurried && !(q->write && ready) &&
+    return q->remote->fail_fast && !(q->write && ready) &&
            connection_trouble(&q->remote->connection, now) == ERR_NO_QUORUM;
 }
 

@@ -12,7 +12,7 @@
 struct remote {
     struct connection connection;
     uint32_t timeout_ms;
-    bool hurried; /* nobody asked to wait for a majority: ask_send() sets it */
+    bool fail_fast; /* nobody asked to wait for a majority: ask_send() sets it */
     char message[4096]; /* of the last error, its details as JSON behind it */
 };
 

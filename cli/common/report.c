@@ -57,10 +57,10 @@ enum cli_exit report_exit_of(int code)
 static void print_on_one_line(const char *text)
 {
     const size_t len = strlen(text);
-    char step[VISIBLE_STEP_MAX];
+    char step[ESCAPE_STEP_MAX];
 
     for (size_t at = 0; at < len;) {
-        at += visible_step(bytes_of(text + at, len - at), step);
+        at += escape_step(bytes_of(text + at, len - at), step);
         fputs(step, stderr);
     }
 }

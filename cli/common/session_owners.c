@@ -13,7 +13,7 @@ struct owner {
 static void take_sessions(void *ctx, const msgpack_object *result)
 {
     const msgpack_object *list = rpc_member(result, "sessions");
-    struct who *w = ctx;
+    struct session_owners *w = ctx;
 
     if (list == NULL || list->type != MSGPACK_OBJECT_ARRAY) return;
     for (uint32_t i = 0; i < list->via.array.size; i++) {
@@ -29,17 +29,17 @@ static void take_sessions(void *ctx, const msgpack_object *result)
     }
 }
 
-void who_ask(struct who *w, const struct options *o)
+void session_owners_fetch(struct session_owners *w, const struct options *o)
 {
-    (void) everyone_hear(o, METHOD_SESSION_LIST, take_sessions, w);
+    (void) broadcast_receive(o, METHOD_SESSION_LIST, take_sessions, w);
 }
 
-void who_fini(struct who *w)
+void session_owners_fini(struct session_owners *w)
 {
     buf_fini(&w->list);
 }
 
-void who_put(const struct who *w, uint64_t session, struct buf *out)
+void session_owners_put(const struct session_owners *w, uint64_t session, struct buf *out)
 {
     const struct owner *at = (const struct owner *) (const void *) w->list.ptr;
 

@@ -5,15 +5,15 @@
 #include "cli/common/options.h"
 #include "core/base/bytes.h"
 
-struct who {
+struct session_owners {
     struct buf list; /* of struct owner in session_owners.c */
 };
 
-void who_ask(
-    struct who *w,
+void session_owners_fetch(
+    struct session_owners *w,
     const struct options *o); /* zeroed before; servers that are away say nothing */
-void who_fini(struct who *w);
+void session_owners_fini(struct session_owners *w);
 /* " (etl@host-9:812 at 10.0.3.9:50112)"; nothing when it is not known. */
-void who_put(const struct who *w, uint64_t session, struct buf *out);
+void session_owners_put(const struct session_owners *w, uint64_t session, struct buf *out);
 
 #endif

@@ -51,7 +51,7 @@ void shipped_nearest(const struct options *o, struct remote *remote, const char 
     (void) shipped_ask(o, remote, &names);
     (void) children_ask(o, remote, BYTES_LIT(RECIPES_DIRECTORY), &names);
 
-    struct nearest n = nearest_of(given);
+    struct suggest n = suggest_of(given);
     struct reader r = reader_of(buf_bytes(&names));
 
     while (reader_left(&r) > 0) {
@@ -60,7 +60,7 @@ void shipped_nearest(const struct options *o, struct remote *remote, const char 
         const unsigned slips = n.word == NULL ? UINT_MAX : n.slips;
 
         snprintf(word, sizeof word, "%.*s", (int) one.len, (const char *) one.ptr);
-        nearest_try(&n, word);
+        suggest_try(&n, word);
         if (n.word != NULL && n.slips < slips) n.word = strcpy(meant, word);
     }
     snprintf(remote->message, sizeof remote->message, "%.3000s%s%s%s", message,

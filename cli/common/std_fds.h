@@ -12,7 +12,7 @@
 /* First thing in main(). What is missing becomes a /dev/null that refuses what it was meant
  * for: reads of standard input and writes to standard output fail. What is said on standard
  * error is lost. */
-static inline void standard_open(void)
+static inline void std_fds_open(void)
 {
     static const int modes[] = { O_WRONLY, O_RDONLY, O_RDWR };
 

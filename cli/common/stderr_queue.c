@@ -99,7 +99,7 @@ static void write_now(const char *command, const char *format, va_list arguments
         (void) os_write_all(STDERR_FILENO, bytes_of(line, strlen(line)));
 }
 
-void notes_put(const char *command, const char *format, ...)
+void stderr_queue_put(const char *command, const char *format, ...)
 {
     va_list arguments;
 
@@ -123,7 +123,7 @@ void notes_put(const char *command, const char *format, ...)
     pthread_mutex_unlock(&notes.lock);
 }
 
-void notes_flush(unsigned limit_ms)
+void stderr_queue_flush(unsigned limit_ms)
 {
     const struct timespec until = os_after_ms(CLOCK_REALTIME, limit_ms);
     int code = 0;

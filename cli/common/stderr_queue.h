@@ -8,10 +8,10 @@
 #define CLI_COMMON_STDERR_QUEUE_H
 
 /* The line `tidelock: <command>: <text>`, cut where it is too long. */
-void notes_put(const char *command, const char *format, ...)
+void stderr_queue_put(const char *command, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
 /* Waits until all lines are written, for so long at most. */
-void notes_flush(unsigned limit_ms);
+void stderr_queue_flush(unsigned limit_ms);
 
 #endif

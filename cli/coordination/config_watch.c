@@ -91,7 +91,7 @@ static int run_command(const struct options *o, struct reader *r)
     setenv("TIDELOCK_CONFIG_PATH", o->words[0], 1);
     setenv("TIDELOCK_CONFIG_VERSION", name_of(version, number), 1);
     setenv("TIDELOCK_SERVERS", o->servers, 1);
-    const int status = handler_run(o, input);
+    const int status = event_handler_run(o, input);
     close(input);
     return status;
 }

@@ -202,7 +202,7 @@ static void give_back(struct holding *h)
     request.params = buf_bytes(&params);
     code = remote_ask(&h->remote, &request, GIVE_BACK_MS_MAX, NULL, NULL);
     if (code != 0) {
-        notes_put(h->o->command,
+        stderr_queue_put(h->o->command,
                   "%s: %s could not be released; it becomes free when the session expires",
                   error_name(code), h->kind->name);
     }
@@ -266,7 +266,7 @@ static void keep(struct holding *h)
             ended = true;
             first_ended(g);
         }
-        wait_for_anything(h, clock_now_ms() + guardian_patience_ms(g));
+        wait_for_anything(h, clock_now_ms() + guardian_timeout_ms(g));
     }
 }
 
@@ -296,7 +296,7 @@ static int run_guarded(struct holding *h)
         return guardian_status(&h->guardian);
     }
     if (guardian_error(&h->guardian) == 0) {
-        notes_put(h->o->command,
+        stderr_queue_put(h->o->command,
                   "the command was stopped because %s could no longer be held",
                   h->kind->name);
     }
@@ -391,7 +391,7 @@ int hold_run(const struct options *o, const struct hold_kind *kind)
     }
     status = run_with_session(&h);
     close(h.signals);
-    notes_flush(LAST_WORDS_MS);
+    stderr_queue_flush(LAST_WORDS_MS);
     if (h.interrupted)
         interrupt_note(SIGINT); /* a shell ends its loop only when we end so, too */
     return status;

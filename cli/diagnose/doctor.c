@@ -13,7 +13,7 @@ enum { BAD = 2, SLOW_DISK_US = 20000, CLOCK_S = 5 };
 
 static struct servers servers;
 static struct probe probes[SERVERS_MAX];
-static struct accounts accounts;
+static struct status_checks accounts;
 
 struct findings {
     struct buf text;
@@ -55,7 +55,7 @@ static void look_at_margin(struct findings *f)
              "start the servers that are down, until a majority of the voters is running");
         return;
     }
-    const int tolerates = accounts_tolerates(&accounts);
+    const int tolerates = status_checks_tolerates(&accounts);
     const int voters = __builtin_popcount(accounts.at[accounts.leader].voters);
     if (tolerates > 0) {
         snprintf(what, sizeof what, "%d of %d voting servers can fail without an outage",
@@ -98,7 +98,7 @@ static void look_at_versions(struct findings *f)
 /* --- each server --- */
 
 /* Whether there was nothing to find. */
-static bool look_at_disk(struct findings *f, const struct account *a)
+static bool look_at_disk(struct findings *f, const struct server_status *a)
 {
     char what[160];
 
@@ -124,7 +124,7 @@ static bool look_at_disk(struct findings *f, const struct account *a)
     return !a->differs && !a->disk_full && a->disk_us <= SLOW_DISK_US;
 }
 
-static bool look_at_quarantine(struct findings *f, const struct account *a)
+static bool look_at_quarantine(struct findings *f, const struct server_status *a)
 {
     char what[160];
 
@@ -137,7 +137,7 @@ static bool look_at_quarantine(struct findings *f, const struct account *a)
     return false;
 }
 
-static bool look_at_clock(struct findings *f, const struct account *a)
+static bool look_at_clock(struct findings *f, const struct server_status *a)
 {
     char what[128];
 
@@ -149,7 +149,7 @@ static bool look_at_clock(struct findings *f, const struct account *a)
     return false;
 }
 
-static bool look_at_limits(struct findings *f, const struct account *a)
+static bool look_at_limits(struct findings *f, const struct server_status *a)
 {
     static const char to_do[] =
         "find the client with `tidelock top` and `tidelock session list`, "
@@ -158,7 +158,7 @@ static bool look_at_limits(struct findings *f, const struct account *a)
     bool good = true;
 
     for (size_t i = 0; i < a->limits_count; i++) {
-        const struct account_limit *l = &a->limits[i];
+        const struct server_status_limit *l = &a->limits[i];
 
         snprintf(what, sizeof what, "server %u: the limit on %s was reached %llu s ago%s%s",
                  (unsigned) a->node, l->name, (unsigned long long) (l->ago_ms / 1000),
@@ -213,11 +213,13 @@ static void look_at_servers(struct findings *f)
 
 static void look_at_doors(struct findings *f)
 {
-    struct door d;
+    struct server_security d;
 
     for (size_t i = 0; i < servers.count; i++) {
-        if (door_is_open(&probes[i], &d)) find(f, d.bad ? BAD : 1, d.what, d.to_do);
-        if (door_ends(&probes[i], &d)) find(f, d.bad ? BAD : 1, d.what, d.to_do);
+        if (security_warning_open(&probes[i], &d))
+            find(f, d.bad ? BAD : 1, d.what, d.to_do);
+        if (security_warning_expiry(&probes[i], &d))
+            find(f, d.bad ? BAD : 1, d.what, d.to_do);
     }
 }
 
@@ -231,7 +233,7 @@ int command_doctor(const struct options *o)
         return report_error(o->command, ERR_CONFIG, why);
     if (probe_all(probes, &servers, limit_ms) == 0)
         return report_error(o->command, ERR_UNREACHABLE, probes[0].why);
-    accounts_ask(&accounts, probes, &servers, limit_ms);
+    status_checks_collect(&accounts, probes, &servers, limit_ms);
     if (f.json) buf_put_u8(&f.text, '[');
     look_at_margin(&f);
     look_at_servers(&f);

@@ -142,7 +142,7 @@ int command_session_list(const struct options *o)
 
     buf_printf(&p.text, p.json ? "{\"sessions\":[" : "%-20s %-7s %-22s %-16s %s\n",
                "session", "server", "address", "user", "client");
-    int status = everyone_ask(o, METHOD_SESSION_LIST, on_attached, &p);
+    int status = broadcast_request(o, METHOD_SESSION_LIST, on_attached, &p);
     if (status == 0) status = put_detached(o, &p);
     if (p.json) buf_printf(&p.text, "]}\n");
     if (status == 0) status = report_write(o->command, buf_bytes(&p.text));

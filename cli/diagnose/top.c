@@ -144,7 +144,7 @@ static void put_json(struct buf *out, const struct look *l)
 static int look(const struct options *o, struct look *l)
 {
     buf_clear(&l->clients);
-    const int status = everyone_ask(o, METHOD_CLIENT_LIST, on_clients, l);
+    const int status = broadcast_request(o, METHOD_CLIENT_LIST, on_clients, l);
     l->at_ms = clock_now_ms();
     if (count_of(l) > 0)
         qsort(l->clients.ptr, count_of(l), sizeof(struct busy_client), by_place);
@@ -180,10 +180,10 @@ static int by_watches(const void *a, const void *b)
 
 /* --- paths and recipes --- */
 
-static void put_parts(struct buf *out, const struct top_parts *p, bool json, bool recipes)
+static void put_parts(struct buf *out, const struct top_groups *p, bool json, bool recipes)
 {
     const char *kind = recipes ? "recipes" : "paths", *name = recipes ? "function" : "path";
-    const struct part *at = (const void *) p->list.ptr;
+    const struct top_group *at = (const void *) p->list.ptr;
     const size_t count = p->list.len / sizeof *at;
 
     if (json) buf_printf(out, "{\"%s\":[", kind);
@@ -206,12 +206,12 @@ static void put_parts(struct buf *out, const struct top_parts *p, bool json, boo
 
 static int top_parts(const struct options *o, bool screen, bool recipes)
 {
-    struct top_parts p = { 0 };
+    struct top_groups p = { 0 };
     struct buf text = { 0 };
     int status;
 
     do {
-        status = (recipes ? parts_recipes : parts_paths)(o, &p);
+        status = (recipes ? top_groups_recipes : top_groups_paths)(o, &p);
         if (status != 0) break;
         buf_clear(&text);
         if (screen) buf_printf(&text, "\033[H\033[2J");
@@ -219,7 +219,7 @@ static int top_parts(const struct options *o, bool screen, bool recipes)
         status = report_write(o->command, buf_bytes(&text));
         if (screen && !recipes) usleep(LOOK_US);
     } while (screen && status == 0);
-    parts_fini(&p);
+    top_groups_fini(&p);
     buf_fini(&text);
     return status;
 }

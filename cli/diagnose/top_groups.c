@@ -13,21 +13,21 @@ enum { PARTS_MAX = 4096, LOOK_US = 1000000 };
 
 static size_t count_of(const struct buf *list)
 {
-    return list->len / sizeof(struct part);
+    return list->len / sizeof(struct top_group);
 }
 
-static struct part *at(const struct buf *list, size_t i)
+static struct top_group *at(const struct buf *list, size_t i)
 {
-    return (struct part *) (void *) list->ptr + i;
+    return (struct top_group *) (void *) list->ptr + i;
 }
 
 /* The row of that name, or a new one; NULL: there are too many. */
-static struct part *part_of(struct buf *list, struct bytes name)
+static struct top_group *part_of(struct buf *list, struct bytes name)
 {
-    struct part made = { 0 };
+    struct top_group made = { 0 };
 
     snprintf(made.name, sizeof made.name, "%.*s", (int) sizeof made.name - 1,
-             visible_of(name).text);
+             escape_text(name).text);
     for (size_t i = 0; i < count_of(list); i++) {
         if (strcmp(at(list, i)->name, made.name) == 0) return at(list, i);
     }
@@ -38,7 +38,7 @@ static struct part *part_of(struct buf *list, struct bytes name)
 
 static int by_asked(const void *a, const void *b)
 {
-    const struct part *x = a, *y = b;
+    const struct top_group *x = a, *y = b;
 
     if (x->work_us_s != y->work_us_s) return x->work_us_s < y->work_us_s ? 1 : -1;
     if (x->asked_s != y->asked_s) return x->asked_s < y->asked_s ? 1 : -1;
@@ -47,7 +47,7 @@ static int by_asked(const void *a, const void *b)
 
 static void sort(struct buf *list)
 {
-    if (list->len > 0) qsort(list->ptr, count_of(list), sizeof(struct part), by_asked);
+    if (list->len > 0) qsort(list->ptr, count_of(list), sizeof(struct top_group), by_asked);
 }
 
 /* Members of one server's answer. */
@@ -63,40 +63,40 @@ static const msgpack_object *list_of(const msgpack_object *result, const char *n
 static void on_paths(void *ctx, const msgpack_object *result)
 {
     const uint64_t ms = rpc_uint(rpc_member(result, "within_ms"), 0);
-    struct top_parts *p = ctx;
+    struct top_groups *p = ctx;
     uint32_t count;
     const msgpack_object *from = list_of(result, "paths", &count);
 
     for (uint32_t i = 0; i < count; i++) {
-        struct part *part = part_of(&p->list, rpc_bytes(rpc_member(&from[i], "path")));
+        struct top_group *part = part_of(&p->list, rpc_bytes(rpc_member(&from[i], "path")));
         const uint64_t asked = rpc_uint(rpc_member(&from[i], "requests"), 0);
         if (part != NULL) part->asked_s += asked * 1000 / (ms > 0 ? ms : 1);
     }
 }
 
-int parts_paths(const struct options *o, struct top_parts *p)
+int top_groups_paths(const struct options *o, struct top_groups *p)
 {
     buf_clear(&p->list);
-    const int status = everyone_ask(o, METHOD_TOP, on_paths, p);
+    const int status = broadcast_request(o, METHOD_TOP, on_paths, p);
     sort(&p->list);
     return status;
 }
 
 static void on_recipes(void *ctx, const msgpack_object *result)
 {
-    struct top_parts *p = ctx;
+    struct top_groups *p = ctx;
     uint32_t count;
     const msgpack_object *from = list_of(result, "functions", &count);
 
     for (uint32_t i = 0; i < count; i++) {
-        struct part *part = part_of(&p->list, rpc_bytes(rpc_member(&from[i], "name")));
+        struct top_group *part = part_of(&p->list, rpc_bytes(rpc_member(&from[i], "name")));
         if (part == NULL) continue;
         part->asked_s += rpc_uint(rpc_member(&from[i], "calls"), 0);
         part->work_us_s += rpc_uint(rpc_member(&from[i], "time_us"), 0);
     }
 }
 
-static int look(const struct options *o, struct top_parts *p)
+static int look(const struct options *o, struct top_groups *p)
 {
     const struct buf before = p->before;
 
@@ -104,7 +104,7 @@ static int look(const struct options *o, struct top_parts *p)
     p->list = before;
     buf_clear(&p->list);
     p->at_ms = clock_now_ms();
-    return everyone_ask(o, METHOD_RECIPE_STATS, on_recipes, p);
+    return broadcast_request(o, METHOD_RECIPE_STATS, on_recipes, p);
 }
 
 /* A server that began anew meanwhile counts from 0 again. */
@@ -113,7 +113,7 @@ static uint64_t rate(uint64_t now, uint64_t before, uint64_t ms)
     return now > before ? (now - before) * 1000 / ms : 0;
 }
 
-int parts_recipes(const struct options *o, struct top_parts *p)
+int top_groups_recipes(const struct options *o, struct top_groups *p)
 {
     int status = look(o, p);
     const uint64_t since_ms = p->at_ms;
@@ -123,8 +123,8 @@ int parts_recipes(const struct options *o, struct top_parts *p)
     status = look(o, p);
     const uint64_t ms = p->at_ms > since_ms ? p->at_ms - since_ms : 1;
     for (size_t i = 0; i < count_of(&p->list); i++) {
-        struct part *now = at(&p->list, i);
-        const struct part *before = part_of(&p->before, bytes_str(now->name));
+        struct top_group *now = at(&p->list, i);
+        const struct top_group *before = part_of(&p->before, bytes_str(now->name));
         now->asked_s = rate(now->asked_s, before == NULL ? 0 : before->asked_s, ms);
         now->work_us_s = rate(now->work_us_s, before == NULL ? 0 : before->work_us_s, ms);
     }
@@ -132,7 +132,7 @@ int parts_recipes(const struct options *o, struct top_parts *p)
     return status;
 }
 
-void parts_fini(struct top_parts *p)
+void top_groups_fini(struct top_groups *p)
 {
     buf_fini(&p->list);
     buf_fini(&p->before);

@@ -5,21 +5,21 @@
 #include "cli/common/options.h"
 #include "core/base/bytes.h"
 
-struct part {
+struct top_group {
     char name[140];
     uint64_t asked_s;
     uint64_t work_us_s; /* recipes: of the leader's time */
 };
 
-struct top_parts {
-    struct buf list;   /* of struct part, the most asked first */
+struct top_groups {
+    struct buf list;   /* of struct top_group, the most asked first */
     struct buf before; /* recipes: what they had done at the last look, */
     uint64_t at_ms;    /* which was then */
 };
 
 /* Takes a second for recipes. Returns 0, or the exit status, and it was told. */
-int parts_paths(const struct options *o, struct top_parts *p);
-int parts_recipes(const struct options *o, struct top_parts *p);
-void parts_fini(struct top_parts *p);
+int top_groups_paths(const struct options *o, struct top_groups *p);
+int top_groups_recipes(const struct options *o, struct top_groups *p);
+void top_groups_fini(struct top_groups *p);
 
 #endif

@@ -43,7 +43,7 @@ struct names { /* of the first children */
 struct why {
     const struct options *o;
     struct remote remote;
-    struct who who; /* which client has which session */
+    struct session_owners who; /* which client has which session */
     struct buf text;
     uint64_t now_ms;
     int code; /* of the last question that failed for another reason than a missing node */
@@ -139,7 +139,7 @@ static void put_holder(struct why *w, const struct layout *l, const struct node_
         return;
     }
     buf_printf(out, " by session %llu", (unsigned long long) n->owner);
-    who_put(&w->who, n->owner, out);
+    session_owners_put(&w->who, n->owner, out);
     buf_printf(out, ", token %llu\n", (unsigned long long) n->token);
 }
 
@@ -163,7 +163,7 @@ static void put_queue(struct why *w, const char *path)
             buf_printf(&w->text, ", the first in line for ");
             put_age(&w->text, age_of(w, next.since_ms));
             buf_printf(&w->text, ", session %llu", (unsigned long long) next.owner);
-            who_put(&w->who, next.owner, &w->text);
+            session_owners_put(&w->who, next.owner, &w->text);
         }
     }
     buf_put_u8(&w->text, '\n');
@@ -196,7 +196,7 @@ static void put_node(struct why *w, const struct node_stat *n)
     buf_printf(&w->text, " ago by transaction %llu\n", (unsigned long long) n->changed_by);
     if (n->owner == 0) return;
     buf_printf(&w->text, "ephemeral, owned by session %llu", (unsigned long long) n->owner);
-    who_put(&w->who, n->owner, &w->text);
+    session_owners_put(&w->who, n->owner, &w->text);
     buf_put_u8(&w->text, '\n');
 }
 
@@ -222,17 +222,17 @@ static int tell(struct why *w, const char *path)
 
 int command_why(const struct options *o)
 {
-    if (strcmp(o->words[0], "slow") == 0) return slow_tell(o);
+    if (strcmp(o->words[0], "slow") == 0) return why_slow_print(o);
 
     struct why w = { .o = o, .now_ms = clock_utc_ms() };
 
     if (remote_open(&w.remote, o, 0) != 0) return ask_fail(o, ERR_CONFIG, w.remote.message);
-    who_ask(&w.who, o);
+    session_owners_fetch(&w.who, o);
     const int code = tell(&w, o->words[0]);
     const int status = code != 0 ? ask_fail(o, code, w.remote.message)
                                  : report_write(o->command, buf_bytes(&w.text));
     remote_close(&w.remote);
-    who_fini(&w.who);
+    session_owners_fini(&w.who);
     buf_fini(&w.text);
     return status;
 }

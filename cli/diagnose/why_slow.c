@@ -20,7 +20,7 @@ static void copy(char *to, size_t size, const msgpack_object *from, const char *
 {
     const struct bytes s = rpc_bytes(rpc_member(from, name));
 
-    snprintf(to, size, "%.*s", (int) size - 1, visible_of(s).text);
+    snprintf(to, size, "%.*s", (int) size - 1, escape_text(s).text);
 }
 
 static uint64_t number(const msgpack_object *from, const char *name)
@@ -141,10 +141,10 @@ static void put_json(struct buf *out, const struct slow *all, size_t count)
     buf_printf(out, "]}\n");
 }
 
-int slow_tell(const struct options *o)
+int why_slow_print(const struct options *o)
 {
     struct buf all = { 0 }, text = { 0 };
-    int status = everyone_ask(o, METHOD_SLOW, on_slow, &all);
+    int status = broadcast_request(o, METHOD_SLOW, on_slow, &all);
     const size_t count = all.len / sizeof(struct slow);
 
     if (status == 0) {

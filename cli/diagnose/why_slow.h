@@ -5,7 +5,7 @@
 
 #include "cli/common/options.h"
 
-int slow_tell(
+int why_slow_print(
     const struct options *o); /* returns the exit status, and has told of errors */
 
 #endif

@@ -41,7 +41,7 @@ static int await_end(struct guardian *g, int signals)
 
     while (!guardian_ended(g, clock_now_ms())) {
         fds[1].fd = g->link;
-        (void) poll(fds, 2, (int) guardian_patience_ms(g));
+        (void) poll(fds, 2, (int) guardian_timeout_ms(g));
         while (read(signals, &info, sizeof info) == (ssize_t) sizeof info) {
             if (info.ssi_signo == SIGCHLD) continue;
             came = (int) info.ssi_signo;
@@ -51,7 +51,7 @@ static int await_end(struct guardian *g, int signals)
     return came;
 }
 
-int handler_run(const struct options *o, int input)
+int event_handler_run(const struct options *o, int input)
 {
     static const char shell[] = "/bin/sh";
     char *const argv[] = { (char *) shell, (char *) "-c", (char *) o->text[FLAG_EXEC],
@@ -79,7 +79,7 @@ int handler_run(const struct options *o, int input)
     const int error = guardian_error(&g);
     guardian_finish(&g);
     close(signals);
-    notes_flush(LAST_WORDS_MS);
+    stderr_queue_flush(LAST_WORDS_MS);
     sigprocmask(SIG_SETMASK, &old, NULL);
     if (error != 0) return report_error(o->command, ERR_IO, strerror(error));
     return came == 0 ? 0 : 128 + came;

@@ -10,6 +10,6 @@
 /* Runs `sh -c CMD` of --exec with our environment. `input` is its standard input, -1: ours.
  * Returns 0, or the exit status that ends us, when a signal ended the command, or came for
  * us. */
-int handler_run(const struct options *o, int input);
+int event_handler_run(const struct options *o, int input);
 
 #endif

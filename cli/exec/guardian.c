@@ -45,7 +45,7 @@ void guardian_null(int fd)
 }
 
 /* When the session is over the supervisor gets a moment to notice. */
-bool guardian_is_late(const struct guardian_page *page, uint32_t lease_ms, uint64_t now_ms)
+bool guardian_is_late(const struct guardian_shared *page, uint32_t lease_ms, uint64_t now_ms)
 {
     if (lease_ms == 0 || page->first == 0 || page->killing) return false;
     if (page->over) return now_ms >= page->deadline_ms + OVER_MS;
@@ -58,7 +58,7 @@ bool guardian_is_late(const struct guardian_page *page, uint32_t lease_ms, uint6
  * stay in its session, or the command could not have the terminal. */
 _Noreturn static void run_guardians(const struct guardian *g, struct guardian_ends *ends)
 {
-    struct guardian_page *page = g->page;
+    struct guardian_shared *page = g->page;
     sigset_t all;
 
     setpgid(0, 0);
@@ -77,9 +77,9 @@ _Noreturn static void run_guardians(const struct guardian *g, struct guardian_en
     standby_main(&g->config, page, ends);
 }
 
-static struct guardian_page *page_new(void)
+static struct guardian_shared *page_new(void)
 {
-    struct guardian_page *page =
+    struct guardian_shared *page =
         mmap(NULL, sizeof *page, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 
     if (page == MAP_FAILED) return NULL;
@@ -123,7 +123,7 @@ static void wake(const struct guardian *g)
 
 void guardian_session(struct guardian *g, const struct client_session *session)
 {
-    struct guardian_page *page = g->page;
+    struct guardian_shared *page = g->page;
 
     if (page->session != 0 || session->id == 0) return;
     if (session->secret.len > sizeof page->secret) return; /* then it expires */
@@ -153,7 +153,7 @@ void guardian_revoked(struct guardian *g)
 
 bool guardian_variable(struct guardian *g, const char *name, const char *value)
 {
-    struct guardian_page *page = g->page;
+    struct guardian_shared *page = g->page;
     const size_t room = sizeof page->variables - page->variables_len;
     const int len =
         snprintf(page->variables + page->variables_len, room, "%s=%s", name, value);
@@ -231,9 +231,9 @@ bool guardian_ended(struct guardian *g, uint64_t now_ms)
     return g->page->ended;
 }
 
-uint64_t guardian_patience_ms(const struct guardian *g)
+uint64_t guardian_timeout_ms(const struct guardian *g)
 {
-    if (g->link < 0) return GUARDIAN_LOOK_MS;
+    if (g->link < 0) return GUARDIAN_POLL_MS;
     return g->config.lease_ms > 0 ? g->config.lease_ms / 10 : 1000;
 }
 

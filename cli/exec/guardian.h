@@ -59,7 +59,7 @@ struct guardian_config {
 
 struct guardian {
     struct guardian_config config;
-    struct guardian_page *page;
+    struct guardian_shared *page;
     pid_t standby;    /* 0: it has died */
     int link;         /* to the supervisor; -1: it has ended */
     uint64_t started; /* what began before is not the command's */
@@ -91,10 +91,10 @@ void guardian_give_terminal(struct guardian *g);
 void guardian_take_terminal(const struct guardian *g);
 
 /* True when nothing of the command runs any more, or ever will. To be asked whenever `link`
- * is readable or SIGCHLD came, and after guardian_patience_ms(): it stands in for guardians
+ * is readable or SIGCHLD came, and after guardian_timeout_ms(): it stands in for guardians
  * that are gone. */
 bool guardian_ended(struct guardian *g, uint64_t now_ms);
-uint64_t guardian_patience_ms(const struct guardian *g);
+uint64_t guardian_timeout_ms(const struct guardian *g);
 /* The first process's exit status, 128 + a signal's number. */
 int guardian_status(const struct guardian *g);
 /* The signal that ended the first process; 0: none did. */

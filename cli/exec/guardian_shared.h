@@ -11,10 +11,10 @@
 
 enum {
     GUARDIAN_VARIABLES_BYTES = 32768, /* a list of servers has up to 64 * 272 */
-    GUARDIAN_LOOK_MS = 20,            /* between two rounds of SIGKILL */
+    GUARDIAN_POLL_MS = 20,            /* between two rounds of SIGKILL */
 };
 
-struct guardian_page {
+struct guardian_shared {
     /* Written by the holder, or by the standby in its place. */
     _Atomic uint64_t deadline_ms; /* UINT64_MAX: none */
     _Atomic bool over;            /* the session ended then: stop the command now */
@@ -44,7 +44,8 @@ bool guardian_kill_all(uint64_t since);
 /* Whoever reads or writes at the other end shall not wait for us. */
 void guardian_null(int fd);
 /* The supervisor is not doing it, and there is hardly time left. */
-bool guardian_is_late(const struct guardian_page *page, uint32_t lease_ms, uint64_t now_ms);
+bool guardian_is_late(const struct guardian_shared *page, uint32_t lease_ms,
+                      uint64_t now_ms);
 
 struct guardian_ends {
     int link; /* the supervisor's end; it closes when the holder dies */
@@ -54,9 +55,9 @@ struct guardian_ends {
 };
 
 _Noreturn void supervisor_main(const struct guardian_config *config,
-                               struct guardian_page *page,
+                               struct guardian_shared *page,
                                const struct guardian_ends *ends);
 _Noreturn void standby_main(const struct guardian_config *config,
-                            struct guardian_page *page, const struct guardian_ends *ends);
+                            struct guardian_shared *page, const struct guardian_ends *ends);
 
 #endif

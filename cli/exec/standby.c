@@ -19,7 +19,7 @@ enum { HOLDER_DIED = SIGUSR1, WAIT_MS_MAX = 1000 };
 
 struct guardian_standby {
     const struct guardian_config *config;
-    struct guardian_page *page;
+    struct guardian_shared *page;
     int signals;
     bool alone; /* the supervisor is dead, and nothing of the command lives */
 };
@@ -48,7 +48,7 @@ static int look_after_command(struct guardian_standby *s)
         guardian_kill_all(0);
         reap(s);
         if (s->alone) s->page->ended = true;
-        return GUARDIAN_LOOK_MS;
+        return GUARDIAN_POLL_MS;
     }
     if (s->page->first == 0 || s->config->lease_ms == 0 || s->page->killing)
         return WAIT_MS_MAX;
@@ -66,7 +66,7 @@ bool guardian_stand_by(struct guardian_standby *s, uint64_t deadline_ms)
 static void take_over(struct guardian_standby *s)
 {
     const struct guardian_config *c = s->config;
-    const struct guardian_page *page = s->page;
+    const struct guardian_shared *page = s->page;
     const struct client_session session = {
         .id = page->session,
         .secret = bytes_of(page->secret, page->secret_len),
@@ -83,7 +83,7 @@ static void take_over(struct guardian_standby *s)
 }
 
 _Noreturn void standby_main(const struct guardian_config *config,
-                            struct guardian_page *page, const struct guardian_ends *ends)
+                            struct guardian_shared *page, const struct guardian_ends *ends)
 {
     struct guardian_standby s = { .config = config, .page = page };
     sigset_t signals;
@@ -94,7 +94,7 @@ _Noreturn void standby_main(const struct guardian_config *config,
     s.signals = signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
     CHECK(s.signals >= 0);
     prctl(PR_SET_NAME, "tl-standby");
-    title_set("tl-standby");
+    proctitle_set("tl-standby");
     prctl(PR_SET_CHILD_SUBREAPER, 1);
     prctl(PR_SET_PDEATHSIG, HOLDER_DIED); /* wakes us; what counts is who our parent is */
     while (getppid() == ends->holder) {

@@ -29,7 +29,7 @@ enum { FORK_TICKS_MAX = 10 }; /* a process has begun so long before others can s
 
 struct supervisor {
     const struct guardian_config *config;
-    struct guardian_page *page;
+    struct guardian_shared *page;
     const struct guardian_ends *ends;
     int signals, timer;
     bool orphan;         /* the holder is dead */
@@ -53,26 +53,26 @@ static void say_refused(struct supervisor *s, const struct descendant *d)
     if (d->pid == 0 || d->pid == s->refused) return;
     s->refused = d->pid;
     if (clock_now_ms() < s->page->deadline_ms) {
-        notes_put(c->command,
-                  "process %d (%s) belongs to another user and cannot be stopped by "
-                  "tidelock; stop it with `sudo kill %d`. Until then, %s",
-                  (int) d->pid, d->name, (int) d->pid, c->meanwhile);
+        stderr_queue_put(c->command,
+                         "process %d (%s) belongs to another user and cannot be stopped by "
+                         "tidelock; stop it with `sudo kill %d`. Until then, %s",
+                         (int) d->pid, d->name, (int) d->pid, c->meanwhile);
     } else {
-        notes_put(c->command,
-                  "process %d (%s) belongs to another user and cannot be stopped by "
-                  "tidelock. The session has expired, so another client may acquire "
-                  "%s while the process runs; stop it with `sudo kill %d`",
-                  (int) d->pid, d->name, c->what, (int) d->pid);
+        stderr_queue_put(c->command,
+                         "process %d (%s) belongs to another user and cannot be stopped by "
+                         "tidelock. The session has expired, so another client may acquire "
+                         "%s while the process runs; stop it with `sudo kill %d`",
+                         (int) d->pid, d->name, c->what, (int) d->pid);
     }
 }
 
 /* Without /proc, or where it hides other users' processes. */
 static void say_unseen(const struct supervisor *s)
 {
-    notes_put(s->config->command,
-              "a process started by the command is still running but is not "
-              "visible in /proc; until it exits, %s",
-              s->config->meanwhile);
+    stderr_queue_put(s->config->command,
+                     "a process started by the command is still running but is not "
+                     "visible in /proc; until it exits, %s",
+                     s->config->meanwhile);
 }
 
 static void say_who_is_left(struct supervisor *s)
@@ -85,17 +85,17 @@ static void say_who_is_left(struct supervisor *s)
         if (!s->empty) say_unseen(s);
         return;
     }
-    notes_put(s->config->command,
-              "the command has exited, but its process %d (%s) is still running; "
-              "until that process exits, %s",
-              (int) d->pid, d->name, s->config->meanwhile);
+    stderr_queue_put(s->config->command,
+                     "the command has exited, but its process %d (%s) is still running; "
+                     "until that process exits, %s",
+                     (int) d->pid, d->name, s->config->meanwhile);
 }
 
 static void say_stopped(const struct supervisor *s, int signo)
 {
-    notes_put(s->config->command,
-              "the command is suspended by SIG%s; until it resumes and exits, %s",
-              sigabbrev_np(signo), s->config->meanwhile);
+    stderr_queue_put(s->config->command,
+                     "the command is suspended by SIG%s; until it resumes and exits, %s",
+                     sigabbrev_np(signo), s->config->meanwhile);
 }
 
 /* --- the command --- */
@@ -112,7 +112,7 @@ static void take_terminal(const struct supervisor *s)
 _Noreturn static void run_command(const struct supervisor *s)
 {
     const struct guardian_config *c = s->config;
-    struct guardian_page *page = s->page;
+    struct guardian_shared *page = s->page;
 
     prctl(PR_SET_PDEATHSIG, SIGKILL); /* in case that no guardian is left to stop it */
     if (c->job) {
@@ -171,8 +171,9 @@ static void first_stands_still(const struct supervisor *s, int signo)
 {
     if (!s->config->job) return;
     if (signo == SIGTSTP) {
-        notes_put(s->config->command, "a command cannot be suspended while it holds %s",
-                  s->config->what);
+        stderr_queue_put(s->config->command,
+                         "a command cannot be suspended while it holds %s",
+                         s->config->what);
         kill(-s->page->first, SIGCONT);
     } else {
         say_stopped(s, signo);
@@ -266,13 +267,14 @@ static void stop(struct supervisor *s, const char *why)
     kill_by(s, last);
     kill_by(s, clock_now_ms() + STOP_MS_MAX);
     tell_all(s, SIGTERM);
-    notes_put(s->config->command, "%s: stopping the command", why);
+    stderr_queue_put(s->config->command, "%s: stopping the command", why);
 }
 
 static void kill_all(struct supervisor *s)
 {
     if (!s->page->killing && !s->stopping) {
-        notes_put(s->config->command, "the command did not exit in time: killing it");
+        stderr_queue_put(s->config->command,
+                         "the command did not exit in time: killing it");
     }
     s->page->killing = true;
     for (int i = 0; i < QUICK_ROUNDS && children_kill() > 0; i++) reap(s);
@@ -284,7 +286,7 @@ static void kill_all(struct supervisor *s)
     }
     const bool in_vain = left.refused.pid != 0 || s->unseen >= UNSEEN_ROUNDS;
     s->kill_at_ms = clock_now_ms() +
-                    (left.reached.pid == 0 && in_vain ? REFUSED_LOOK_MS : GUARDIAN_LOOK_MS);
+                    (left.reached.pid == 0 && in_vain ? REFUSED_LOOK_MS : GUARDIAN_POLL_MS);
 }
 
 /* --- the loop --- */
@@ -328,7 +330,7 @@ static uint64_t earlier(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-static const char *why_lease_ends(const struct guardian_page *page)
+static const char *why_lease_ends(const struct guardian_shared *page)
 {
     if (page->revoked) return "another client deleted the grant";
     return page->over ? "the session has expired" : "the session could not be renewed";
@@ -366,7 +368,8 @@ static bool open_descriptors(struct supervisor *s)
 }
 
 _Noreturn void supervisor_main(const struct guardian_config *config,
-                               struct guardian_page *page, const struct guardian_ends *ends)
+                               struct guardian_shared *page,
+                               const struct guardian_ends *ends)
 {
     struct supervisor s = { .config = config,
                             .page = page,
@@ -375,7 +378,7 @@ _Noreturn void supervisor_main(const struct guardian_config *config,
                             .remind_ms = NEVER };
 
     prctl(PR_SET_NAME, "tl-supervisor");
-    title_set("tl-supervisor");
+    proctitle_set("tl-supervisor");
     prctl(PR_SET_CHILD_SUBREAPER, 1);
     const bool able = open_descriptors(&s);
     while (able && page->first == 0 && !s.orphan) {
@@ -389,6 +392,6 @@ _Noreturn void supervisor_main(const struct guardian_config *config,
     }
     page->ended = true;
     shutdown(ends->link, SHUT_RDWR);
-    notes_flush(500);
+    stderr_queue_flush(500);
     _exit(0);
 }

@@ -12,19 +12,19 @@ struct copy_list {
     struct table_link by_czxid;
     struct list member;
     uint64_t czxid, number;
-    struct jute_kept is; /* borrows from bytes */
+    struct jute_stored_acl is; /* borrows from bytes */
     uint8_t bytes[];
 };
 
 /* --- those that there are --- */
 
-void copy_lists_init(struct copy_lists *l)
+void copy_acls_init(struct copy_acls *l)
 {
-    *l = (struct copy_lists){ 0 };
+    *l = (struct copy_acls){ 0 };
     list_init(&l->all);
 }
 
-void copy_lists_fini(struct copy_lists *l)
+void copy_acls_fini(struct copy_acls *l)
 {
     while (!list_empty(&l->all)) {
         struct copy_list *e = LIST_FIRST(&l->all, struct copy_list, member);
@@ -37,13 +37,13 @@ void copy_lists_fini(struct copy_lists *l)
     free(l->last);
 }
 
-static void add(struct copy_lists *l, const tl_node *n)
+static void add(struct copy_acls *l, const tl_node *n)
 {
     struct copy_list *e = mem_alloc(sizeof *e + n->len + 1);
 
     *e = (struct copy_list){ .czxid = n->stat.czxid };
     if (n->len > 0) memcpy(e->bytes, n->data, n->len);
-    if (!jute_kept_read(bytes_of(e->bytes, n->len), &e->is)) {
+    if (!jute_stored_acl_read(bytes_of(e->bytes, n->len), &e->is)) {
         free(e); /* the node above them; or made by hand */
         return;
     }
@@ -54,11 +54,11 @@ static void add(struct copy_lists *l, const tl_node *n)
     table_add(&l->by_czxid, &e->by_czxid, hash_u64(e->czxid, 0));
 }
 
-int copy_lists_read(struct copy_lists *l, tl_client *client)
+int copy_acls_read(struct copy_acls *l, tl_client *client)
 {
     tl_stat stat;
     bool more = true;
-    int code = tl_get_stat(client, KEPT_LISTS, &stat);
+    int code = tl_get_stat(client, STORED_ACL_ROOT, &stat);
 
     if (code == TL_NO_NODE) return 0;
     const uint64_t made = ((uint64_t) (uint32_t) stat.cversion + stat.num_children) / 2;
@@ -66,7 +66,7 @@ int copy_lists_read(struct copy_lists *l, tl_client *client)
     while (code == 0 && more) {
         tl_nodes *page = NULL;
 
-        code = tl_tree(client, KEPT_LISTS, l->last, 0, true, &page, &more);
+        code = tl_tree(client, STORED_ACL_ROOT, l->last, 0, true, &page, &more);
         for (size_t i = 0; code == 0 && i < page->count; i++) add(l, tl_nodes_at(page, i));
         if (code == 0 && page->count > 0) {
             free(l->last);
@@ -78,20 +78,21 @@ int copy_lists_read(struct copy_lists *l, tl_client *client)
     return code;
 }
 
-static const struct copy_list *find(const struct copy_lists *l, const struct copy_node *n)
+static const struct copy_list *find(const struct copy_acls *l, const struct copy_node *n)
 {
     const struct table_link *at = table_chain(&l->by_czxid, hash_u64(n->czxid, 0));
     const struct copy_list *newest = NULL;
 
     for (; at != NULL; at = at->next) {
         const struct copy_list *e = CONTAINER_OF(at, struct copy_list, by_czxid);
-        if (e->czxid != n->czxid || !jute_kept_is_of(&e->is, bytes_str(n->path))) continue;
+        if (e->czxid != n->czxid || !jute_stored_acl_is_of(&e->is, bytes_str(n->path)))
+            continue;
         if (newest == NULL || e->number > newest->number) newest = e;
     }
     return newest;
 }
 
-void copy_lists_look_up(const struct copy_lists *l, struct copy_node *n)
+void copy_acls_look_up(const struct copy_acls *l, struct copy_node *n)
 {
     const struct copy_list *e = find(l, n);
 
@@ -156,32 +157,32 @@ static void renew_mark(struct copy_ops *ops)
 {
     if (ops->marks) return;
     ops->marks = true;
-    drop(ops, KEPT_MARK);
-    copy_ops_add(ops, &(tl_op){ .kind = TL_OP_CREATE, .path = KEPT_MARK });
+    drop(ops, STORED_ACL_MARKER);
+    copy_ops_add(ops, &(tl_op){ .kind = TL_OP_CREATE, .path = STORED_ACL_MARKER });
 }
 
-void copy_lists_write(const struct copy_lists *l, const struct copy_change *change,
-                      struct copy_ops *ops)
+void copy_acls_write(const struct copy_acls *l, const struct copy_change *change,
+                     struct copy_ops *ops)
 {
     const struct copy_node *to = change->to;
     const struct copy_list *old = to->exists ? find(l, to) : NULL;
-    const struct jute_kept list = { .later = to->exists,
-                                    .czxid = to->exists ? to->czxid : 0,
-                                    .aversion = to->exists ? to->aversion + 1 : 0,
-                                    .path = bytes_str(to->path),
-                                    .acl = buf_bytes(&change->from->acl) };
+    const struct jute_stored_acl list = { .later = to->exists,
+                                          .czxid = to->exists ? to->czxid : 0,
+                                          .aversion = to->exists ? to->aversion + 1 : 0,
+                                          .path = bytes_str(to->path),
+                                          .acl = buf_bytes(&change->from->acl) };
     struct buf data = { 0 };
     char path[64];
 
-    jute_kept_encode(&data, &list);
+    jute_stored_acl_encode(&data, &list);
     copy_ops_add(ops, &(tl_op){ .kind = TL_OP_CREATE,
-                                .path = KEPT_LISTS "/",
+                                .path = STORED_ACL_ROOT "/",
                                 .data = keep(ops, buf_bytes(&data)),
                                 .len = data.len,
                                 .flags = TL_SEQUENTIAL | TL_PARENTS });
     buf_fini(&data);
     if (to->exists || l->made == 0) renew_mark(ops);
     if (old == NULL) return;
-    snprintf(path, sizeof path, KEPT_LISTS "/%010" PRIu64, old->number);
+    snprintf(path, sizeof path, STORED_ACL_ROOT "/%010" PRIu64, old->number);
     drop(ops, keep(ops, bytes_str(path)));
 }

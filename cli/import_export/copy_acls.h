@@ -8,19 +8,19 @@
 #include "core/base/table.h"
 #include "core/client/tidelock.h"
 
-struct copy_lists {
+struct copy_acls {
     struct table by_czxid;
     struct list all;
     uint64_t made; /* how many lists there ever were, when they were read */
     char *last;    /* path of the newest; NULL: there was none */
 };
 
-void copy_lists_init(struct copy_lists *l);
-void copy_lists_fini(struct copy_lists *l);
+void copy_acls_init(struct copy_acls *l);
+void copy_acls_fini(struct copy_acls *l);
 /* Those that came since the last time. 0, or what went wrong. */
-int copy_lists_read(struct copy_lists *l, tl_client *client);
+int copy_acls_read(struct copy_acls *l, tl_client *client);
 /* Fills in n->acl and n->aversion, by path and czxid. */
-void copy_lists_look_up(const struct copy_lists *l, struct copy_node *n);
+void copy_acls_look_up(const struct copy_acls *l, struct copy_node *n);
 
 /* A transaction in the making. */
 struct copy_ops {
@@ -34,7 +34,7 @@ void copy_ops_fini(struct copy_ops *ops);
 void copy_ops_add(struct copy_ops *ops, const tl_op *op);
 
 /* Behind the op that makes the node, or at any place if it is there already. */
-void copy_lists_write(const struct copy_lists *l, const struct copy_change *change,
-                      struct copy_ops *ops);
+void copy_acls_write(const struct copy_acls *l, const struct copy_change *change,
+                     struct copy_ops *ops);
 
 #endif

@@ -114,9 +114,9 @@ static bool read_nodes(struct copy_side *side, struct copy_node *some, size_t co
         side->status = report_error(s->o->command, round.code, round.message);
         return false;
     }
-    if (!is_fine(s, copy_lists_read(&s->lists, s->client))) return false;
+    if (!is_fine(s, copy_acls_read(&s->lists, s->client))) return false;
     for (size_t i = 0; i < count; i++) {
-        if (some[i].exists) copy_lists_look_up(&s->lists, &some[i]);
+        if (some[i].exists) copy_acls_look_up(&s->lists, &some[i]);
     }
     return true;
 }
@@ -142,7 +142,8 @@ static tl_op op_of(const struct copy_change *change)
 static bool make_mark(struct copy_cluster *s)
 {
     if (s->is_marked) return true;
-    const int code = tl_create(s->client, KEPT_MARK, NULL, 0, TL_PARENTS, NULL, NULL, NULL);
+    const int code =
+        tl_create(s->client, STORED_ACL_MARKER, NULL, 0, TL_PARENTS, NULL, NULL, NULL);
     s->is_marked = code == TL_NODE_EXISTS || is_fine(s, code);
     return s->is_marked;
 }
@@ -161,7 +162,7 @@ static bool write_changes(struct copy_side *side, const struct copy_change *chan
     for (size_t i = 0; i < count; i++) {
         const tl_op op = op_of(&changes[i]);
         if (changes[i].data) copy_ops_add(&ops, &op);
-        if (changes[i].acl) copy_lists_write(&s->lists, &changes[i], &ops);
+        if (changes[i].acl) copy_acls_write(&s->lists, &changes[i], &ops);
     }
     const int code = tl_multi(s->client, ops.at, ops.count, NULL, NULL, &failed);
     if (code != 0 && failed >= 0 && s->side.status == 0) {
@@ -215,12 +216,12 @@ bool copy_cluster_open(struct copy_cluster *s, const struct options *o)
                                           .drop = drop,
                                           .path_max = PATH_BYTES_MAX },
                                 .o = o };
-    copy_lists_init(&s->lists);
+    copy_acls_init(&s->lists);
     return is_fine(s, tl_connect(&options, &s->client));
 }
 
 void copy_cluster_close(struct copy_cluster *s)
 {
     tl_close(s->client);
-    copy_lists_fini(&s->lists);
+    copy_acls_fini(&s->lists);
 }

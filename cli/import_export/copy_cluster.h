@@ -8,7 +8,7 @@ struct copy_cluster {
     struct copy_side side; /* the first member */
     const struct options *o;
     tl_client *client;
-    struct copy_lists lists;
+    struct copy_acls lists;
     bool is_marked;
 };
 

@@ -7,7 +7,7 @@
 #include "core/client/tidelock.h"
 
 enum {
-    ALL_RIGHTS = 31,
+    ALL_PERMISSIONS = 31,
     REQUEST_BYTES =
         0xfffff, /* that a server takes, unless jute.maxbuffer is raised there */
 };
@@ -70,8 +70,8 @@ static bool names(struct copy_side *side, const char *folder, struct buf *all)
     struct bytes name;
     int error;
 
-    jute_client_ask_path(&s->client, JUTE_GET_CHILDREN, bytes_str(folder));
-    if (!jute_client_answer(&s->client, &error, &r)) return lost(s);
+    zookeeper_client_send_path(&s->client, JUTE_GET_CHILDREN, bytes_str(folder));
+    if (!zookeeper_client_receive(&s->client, &error, &r)) return lost(s);
     if (error == JUTE_NO_NODE) return true; /* it went meanwhile */
     if (error != JUTE_OK) return failed(s, folder, error);
     struct jute_list list = jute_strings(&r);
@@ -114,7 +114,8 @@ static void take_list(struct copy_node *n, struct reader *r)
         n->closed |= bytes_equal(a.scheme, BYTES_LIT("digest")) && a.id.len > 2 &&
                      memcmp(a.id.ptr + a.id.len - 2, ":x", 2) == 0;
     }
-    if (alone && bytes_equal(a.scheme, BYTES_LIT("world")) && a.rights == ALL_RIGHTS)
+    if (alone && bytes_equal(a.scheme, BYTES_LIT("world")) &&
+        a.permissions == ALL_PERMISSIONS)
         buf_clear(&n->acl);
 }
 
@@ -123,7 +124,7 @@ static bool take_node(struct copy_ensemble *s, struct copy_node *n)
     struct reader r;
     int error;
 
-    if (!jute_client_answer(&s->client, &error, &r)) return lost(s);
+    if (!zookeeper_client_receive(&s->client, &error, &r)) return lost(s);
     n->closed = error == JUTE_NO_AUTH;
     n->exists = error == JUTE_OK;
     if (n->exists) {
@@ -132,7 +133,7 @@ static bool take_node(struct copy_ensemble *s, struct copy_node *n)
         buf_put_bytes_raw(&n->data, data);
         take_stat(n, &r);
     }
-    if (!jute_client_answer(&s->client, &error, &r)) return lost(s);
+    if (!zookeeper_client_receive(&s->client, &error, &r)) return lost(s);
     if (error == JUTE_OK) take_list(n, &r);
     if (error == JUTE_NO_NODE) n->exists = false; /* it has just gone */
     return true;
@@ -143,8 +144,8 @@ static bool read_nodes(struct copy_side *side, struct copy_node *some, size_t co
     struct copy_ensemble *s = self_of(side);
 
     for (size_t i = 0; i < count; i++) {
-        jute_client_ask_path(&s->client, JUTE_GET_DATA, bytes_str(some[i].path));
-        jute_client_ask_path(&s->client, JUTE_GET_ACL, bytes_str(some[i].path));
+        zookeeper_client_send_path(&s->client, JUTE_GET_DATA, bytes_str(some[i].path));
+        zookeeper_client_send_path(&s->client, JUTE_GET_ACL, bytes_str(some[i].path));
     }
     for (size_t i = 0; i < count; i++) {
         if (!take_node(s, &some[i])) return false;
@@ -161,7 +162,7 @@ static void put_list(struct buf *body, const struct copy_node *n)
         return;
     }
     jute_put_int(body, 1);
-    jute_put_int(body, ALL_RIGHTS);
+    jute_put_int(body, ALL_PERMISSIONS);
     jute_put_bytes(body, BYTES_LIT("world"));
     jute_put_bytes(body, BYTES_LIT("anyone"));
 }
@@ -191,7 +192,7 @@ static bool ask(struct copy_ensemble *s, int32_t op, const struct copy_node *n)
     if (op != JUTE_SET_DATA) put_list(&body, n);
     jute_put_int(&body, number_of(op));
     const bool fits = body.len + 8 <= REQUEST_BYTES;
-    if (fits) jute_client_ask(&s->client, op, buf_bytes(&body));
+    if (fits) zookeeper_client_send(&s->client, op, buf_bytes(&body));
     buf_fini(&body);
     return fits ||
            refused(s, n->path, CLI_FAILED,
@@ -224,7 +225,7 @@ static bool write_changes(struct copy_side *side, const struct copy_change *chan
         const int answers = c->to->exists ? c->data + c->acl : 1;
 
         for (int k = 0; k < answers; k++) {
-            if (!jute_client_answer(&s->client, &error, &r)) return lost(s);
+            if (!zookeeper_client_receive(&s->client, &error, &r)) return lost(s);
             if (error != JUTE_OK) return failed(s, c->from->path, error);
         }
     }
@@ -237,7 +238,7 @@ static void ask_delete(struct copy_ensemble *s, const char *path)
 
     jute_put_bytes(&body, bytes_str(path));
     jute_put_int(&body, -1);
-    jute_client_ask(&s->client, JUTE_DELETE, buf_bytes(&body));
+    zookeeper_client_send(&s->client, JUTE_DELETE, buf_bytes(&body));
     buf_fini(&body);
 }
 
@@ -256,7 +257,7 @@ static bool count_on(struct copy_side *side, const char *folder, size_t count)
     }
     for (size_t i = 0; i < 2 * count && fine; i++) {
         int error;
-        fine = jute_client_answer(&s->client, &error, &r) || lost(s);
+        fine = zookeeper_client_receive(&s->client, &error, &r) || lost(s);
         if (fine && error != JUTE_OK) fine = failed(s, n.path, error);
     }
     free(n.path);
@@ -300,7 +301,7 @@ static bool drop(struct copy_side *side, const char *path, uint64_t *deleted)
         while (begin > 0 && all.ptr[begin - 1] != '\0') begin--;
         const char *one = (const char *) all.ptr + begin;
         ask_delete(s, one);
-        fine = jute_client_answer(&s->client, &error, &r) || lost(s);
+        fine = zookeeper_client_receive(&s->client, &error, &r) || lost(s);
         if (fine && error != JUTE_OK && error != JUTE_NO_NODE) fine = failed(s, one, error);
         *deleted += fine && error == JUTE_OK;
         end = begin;
@@ -321,10 +322,10 @@ bool copy_ensemble_open(struct copy_ensemble *s, const struct options *o,
                                            .drop = drop,
                                            .path_max = REQUEST_BYTES / 2 },
                                  .o = o };
-    return jute_client_open(&s->client, servers) || lost(s);
+    return zookeeper_client_open(&s->client, servers) || lost(s);
 }
 
 void copy_ensemble_close(struct copy_ensemble *s)
 {
-    jute_client_close(&s->client);
+    zookeeper_client_close(&s->client);
 }

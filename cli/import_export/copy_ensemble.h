@@ -8,10 +8,10 @@
 struct copy_ensemble {
     struct copy_side side; /* the first member */
     const struct options *o;
-    struct jute_client client;
+    struct zookeeper_client client;
 };
 
-/* `servers`: as jute_client_open() wants them. False: s->side.status is how the command
+/* `servers`: as zookeeper_client_open() wants them. False: s->side.status is how the command
  * ends. */
 bool copy_ensemble_open(struct copy_ensemble *s, const struct options *o,
                         const char *servers);

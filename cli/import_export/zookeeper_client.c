@@ -19,14 +19,14 @@ enum {
 
 /* --- bytes --- */
 
-static bool lose(struct jute_client *c, const char *what)
+static bool lose(struct zookeeper_client *c, const char *what)
 {
     snprintf(c->why, sizeof c->why, "%s: %s", what,
              errno != 0 ? strerror(errno) : "the server closed the connection");
     return false;
 }
 
-static bool send_all(struct jute_client *c)
+static bool send_all(struct zookeeper_client *c)
 {
     for (size_t sent = 0; sent < c->out.len;) {
         const ssize_t n = send(c->fd, c->out.ptr + sent, c->out.len - sent, MSG_NOSIGNAL);
@@ -38,7 +38,7 @@ static bool send_all(struct jute_client *c)
 }
 
 /* One whole message, of which `in` may have a part or more. */
-static bool receive(struct jute_client *c, struct bytes *message)
+static bool receive(struct zookeeper_client *c, struct bytes *message)
 {
     buf_drop(&c->in, c->read);
     c->read = 0;
@@ -65,7 +65,7 @@ static bool receive(struct jute_client *c, struct bytes *message)
 
 /* --- connecting --- */
 
-static bool greet(struct jute_client *c)
+static bool greet(struct zookeeper_client *c)
 {
     static const uint8_t nothing[SECRET_BYTES];
     struct buf b = { 0 };
@@ -82,7 +82,7 @@ static bool greet(struct jute_client *c)
     return send_all(c) && receive(c, &answer);
 }
 
-static bool identify(struct jute_client *c)
+static bool identify(struct zookeeper_client *c)
 {
     const char *who = getenv("TIDELOCK_ZOOKEEPER_AUTH");
     struct buf body = { 0 };
@@ -93,16 +93,16 @@ static bool identify(struct jute_client *c)
     jute_put_int(&body, 0);
     jute_put_bytes(&body, BYTES_LIT("digest"));
     jute_put_bytes(&body, bytes_str(who));
-    jute_client_ask(c, JUTE_AUTH, buf_bytes(&body));
+    zookeeper_client_send(c, JUTE_AUTH, buf_bytes(&body));
     buf_fini(&body);
-    if (!jute_client_answer(c, &error, &answer)) return false;
+    if (!zookeeper_client_receive(c, &error, &answer)) return false;
     if (error == JUTE_OK) return true;
     snprintf(c->why, sizeof c->why,
              "the server rejected the credentials in TIDELOCK_ZOOKEEPER_AUTH");
     return false;
 }
 
-static bool dial(struct jute_client *c, const struct addrinfo *to)
+static bool dial(struct zookeeper_client *c, const struct addrinfo *to)
 {
     const struct timeval limit = { .tv_sec = TIMEOUT_S };
 
@@ -117,7 +117,7 @@ static bool dial(struct jute_client *c, const struct addrinfo *to)
     return false;
 }
 
-static bool try_server(struct jute_client *c, char *server)
+static bool try_server(struct zookeeper_client *c, char *server)
 {
     const struct addrinfo wish = { .ai_socktype = SOCK_STREAM };
     struct addrinfo *found = NULL;
@@ -141,23 +141,23 @@ static bool try_server(struct jute_client *c, char *server)
     return done;
 }
 
-bool jute_client_open(struct jute_client *c, const char *servers)
+bool zookeeper_client_open(struct zookeeper_client *c, const char *servers)
 {
     char text[1024], *rest = text;
 
-    *c = (struct jute_client){ .fd = -1 };
+    *c = (struct zookeeper_client){ .fd = -1 };
     snprintf(text, sizeof text, "%s", servers);
     while (rest != NULL) {
         if (try_server(c, strsep(&rest, ","))) return true;
     }
-    jute_client_close(c);
+    zookeeper_client_close(c);
     return false;
 }
 
-void jute_client_close(struct jute_client *c)
+void zookeeper_client_close(struct zookeeper_client *c)
 {
     if (c->fd >= 0) {
-        jute_client_ask(c, JUTE_CLOSE_SESSION, (struct bytes){ 0 });
+        zookeeper_client_send(c, JUTE_CLOSE_SESSION, (struct bytes){ 0 });
         (void) send_all(c);
         close(c->fd);
     }
@@ -168,7 +168,7 @@ void jute_client_close(struct jute_client *c)
 
 /* --- asking --- */
 
-void jute_client_ask(struct jute_client *c, int32_t op, struct bytes body)
+void zookeeper_client_send(struct zookeeper_client *c, int32_t op, struct bytes body)
 {
     jute_put_int(&c->out, (int32_t) body.len + 8);
     jute_put_int(&c->out, 1); /* answers come in order, so a number would say nothing */
@@ -176,17 +176,18 @@ void jute_client_ask(struct jute_client *c, int32_t op, struct bytes body)
     buf_put_bytes_raw(&c->out, body);
 }
 
-void jute_client_ask_path(struct jute_client *c, enum jute_op op, struct bytes path)
+void zookeeper_client_send_path(struct zookeeper_client *c, enum jute_op op,
+                                struct bytes path)
 {
     struct buf body = { 0 };
 
     jute_put_bytes(&body, path);
     jute_put_bool(&body, false); /* no watch */
-    jute_client_ask(c, op, buf_bytes(&body));
+    zookeeper_client_send(c, op, buf_bytes(&body));
     buf_fini(&body);
 }
 
-bool jute_client_answer(struct jute_client *c, int *error, struct reader *body)
+bool zookeeper_client_receive(struct zookeeper_client *c, int *error, struct reader *body)
 {
     struct bytes message;
 

@@ -5,7 +5,7 @@
 
 #include "core/jute/ops.h"
 
-struct jute_client {
+struct zookeeper_client {
     int fd;
     struct buf out, in;
     size_t read; /* of `in`: the answers before are over */
@@ -14,15 +14,16 @@ struct jute_client {
 
 /* `servers` as "host:port,...", tried in turn. False: `why` says what went wrong. Who we
  * are is NAME:PASSWORD in $TIDELOCK_ZOOKEEPER_AUTH, if that is set. */
-bool jute_client_open(struct jute_client *c, const char *servers);
-void jute_client_close(struct jute_client *c);
+bool zookeeper_client_open(struct zookeeper_client *c, const char *servers);
+void zookeeper_client_close(struct zookeeper_client *c);
 
-/* Requests leave together, with the first jute_client_answer(). `body`: what stands behind
+/* Requests leave together, with the first zookeeper_client_receive(). `body`: what stands behind
  * the head. */
-void jute_client_ask(struct jute_client *c, int32_t op, struct bytes body);
-void jute_client_ask_path(struct jute_client *c, enum jute_op op, struct bytes path);
+void zookeeper_client_send(struct zookeeper_client *c, int32_t op, struct bytes body);
+void zookeeper_client_send_path(struct zookeeper_client *c, enum jute_op op,
+                                struct bytes path);
 /* The answer to the oldest request that has none yet; `body` is borrowed until the next
  * call. False: the connection is lost. */
-bool jute_client_answer(struct jute_client *c, int *error, struct reader *body);
+bool zookeeper_client_receive(struct zookeeper_client *c, int *error, struct reader *body);
 
 #endif

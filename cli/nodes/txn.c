@@ -134,9 +134,9 @@ static const struct command *find(const struct txn_ops *t, const char *name)
 
 static int unknown(const struct txn_ops *t, const char *name)
 {
-    struct nearest near = nearest_of(name);
+    struct suggest near = suggest_of(name);
 
-    for (const char *const *n = names; *n != NULL; n++) nearest_try(&near, *n);
+    for (const char *const *n = names; *n != NULL; n++) suggest_try(&near, *n);
     return report_usage(t->o->command,
                         "operation %u: unknown operation '%s'%s%s%s; valid operations are "
                         "check, absent, create, set, delete, touch, copy, get and stat",

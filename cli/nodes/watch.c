@@ -115,7 +115,7 @@ static int run_command(const struct options *o, struct reader *r)
     setenv("TIDELOCK_EVENT_ZXID", zxid, 1);
     set_variable("TIDELOCK_EVENT_KIND", read_bytes(r, PATH_BYTES_MAX));
     set_variable("TIDELOCK_EVENT_PATH", read_bytes(r, PATH_BYTES_MAX));
-    return handler_run(o, -1);
+    return event_handler_run(o, -1);
 }
 
 /* Who reads there is told what is wrong with the path. */

@@ -10,7 +10,7 @@
 #include "cli/common/input.h"
 #include "cli/common/report.h"
 
-bool folder_is(const char *path)
+bool bundle_is(const char *path)
 {
     struct stat s;
 
@@ -50,17 +50,17 @@ static bool requires(const struct buf *source, const char *name)
     return false;
 }
 
-static int read_one(struct folder *f, const char *file)
+static int read_one(struct bundle *f, const char *file)
 {
-    struct folder_recipe *r = &f->read[f->count];
+    struct bundle_recipe *r = &f->read[f->count];
     const struct bytes name = recipe_name_of_file(file);
     const size_t room = strlen(f->path) + strlen(file) + 2;
 
-    if (f->count == FOLDER_RECIPES_MAX) {
+    if (f->count == BUNDLE_RECIPES_MAX) {
         return report_usage(
             f->o->command,
             "%s has more than %d recipes; split them into several directories", f->path,
-            FOLDER_RECIPES_MAX);
+            BUNDLE_RECIPES_MAX);
     }
     f->count++;
     r->file = malloc(room);
@@ -79,7 +79,7 @@ static int read_one(struct folder *f, const char *file)
     if (status == 0 && requires(&r->source, "tidelock")) { /* a client's program */
         free(r->file);
         buf_fini(&r->source);
-        *r = (struct folder_recipe){ 0 };
+        *r = (struct bundle_recipe){ 0 };
         f->count--;
     }
     return status;
@@ -87,10 +87,10 @@ static int read_one(struct folder *f, const char *file)
 
 /* --- order --- */
 
-static bool may_be_placed(const struct folder *f, const struct folder_recipe *r)
+static bool may_be_placed(const struct bundle *f, const struct bundle_recipe *r)
 {
     for (size_t i = 0; i < f->count; i++) {
-        const struct folder_recipe *other = &f->read[i];
+        const struct bundle_recipe *other = &f->read[i];
 
         if (other != r && !other->placed && requires(&r->source, other->name)) return false;
     }
@@ -98,13 +98,13 @@ static bool may_be_placed(const struct folder *f, const struct folder_recipe *r)
 }
 
 /* Those in a circle come last, and are refused like any such recipe. */
-static void place_all(struct folder *f)
+static void place_all(struct bundle *f)
 {
     for (size_t placed = 0; placed < f->count; placed++) {
-        struct folder_recipe *next = NULL;
+        struct bundle_recipe *next = NULL;
 
         for (size_t i = 0; i < f->count && next == NULL; i++) {
-            struct folder_recipe *r = &f->read[i];
+            struct bundle_recipe *r = &f->read[i];
 
             if (!r->placed && may_be_placed(f, r)) next = r;
         }
@@ -117,12 +117,12 @@ static void place_all(struct folder *f)
     }
 }
 
-int folder_open(const struct options *o, const char *path, struct folder *f)
+int bundle_open(const struct options *o, const char *path, struct bundle *f)
 {
     struct dirent **entries;
     int status = 0;
 
-    *f = (struct folder){ .o = o, .path = path };
+    *f = (struct bundle){ .o = o, .path = path };
     const int count = scandir(path, &entries, is_recipe, alphasort);
 
     if (count < 0) {
@@ -141,7 +141,7 @@ int folder_open(const struct options *o, const char *path, struct folder *f)
     return status;
 }
 
-void folder_close(struct folder *f)
+void bundle_close(struct bundle *f)
 {
     for (size_t i = 0; i < f->count; i++) {
         free(f->read[i].file);
@@ -152,7 +152,7 @@ void folder_close(struct folder *f)
 
 /* --- tests --- */
 
-static int test_one(struct folder *f, const struct folder_recipe *r,
+static int test_one(struct bundle *f, const struct bundle_recipe *r,
                     struct trial_report *report)
 {
     struct buf tests = { 0 };
@@ -177,7 +177,7 @@ static int test_one(struct folder *f, const struct folder_recipe *r,
     return status;
 }
 
-int folder_test(struct folder *f, struct trial_report *report)
+int bundle_test(struct bundle *f, struct trial_report *report)
 {
     int status = 0;
 

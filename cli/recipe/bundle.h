@@ -7,28 +7,28 @@
 #include "cli/recipe/recipe.h"
 #include "lua/trial/tests.h"
 
-enum { FOLDER_RECIPES_MAX = 100 };
+enum { BUNDLE_RECIPES_MAX = 100 };
 
-struct folder {
+struct bundle {
     const struct options *o;
     const char *path;
-    struct folder_recipe {
+    struct bundle_recipe {
         char name[RECIPE_NAME_BYTES_MAX + 1];
         char *file;
         struct buf source;
         bool placed;
-    } read[FOLDER_RECIPES_MAX];                 /* by name */
-    struct trial_recipe at[FOLDER_RECIPES_MAX]; /* what others require comes before them */
+    } read[BUNDLE_RECIPES_MAX];                 /* by name */
+    struct trial_recipe at[BUNDLE_RECIPES_MAX]; /* what others require comes before them */
     size_t count;
 };
 
-bool folder_is(const char *path);
+bool bundle_is(const char *path);
 
-/* Returns 0, or the exit status of what was told. folder_close() is due in any case. */
-int folder_open(const struct options *o, const char *path, struct folder *f);
-void folder_close(struct folder *f);
+/* Returns 0, or the exit status of what was told. bundle_close() is due in any case. */
+int bundle_open(const struct options *o, const char *path, struct bundle *f);
+void bundle_close(struct bundle *f);
 
 /* Runs the tests of all recipes, each with all of them, and appends to `report`. */
-int folder_test(struct folder *f, struct trial_report *report);
+int bundle_test(struct bundle *f, struct trial_report *report);
 
 #endif

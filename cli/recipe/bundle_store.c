@@ -28,10 +28,10 @@ struct folder_standing {
 
 struct folder_store {
     const struct options *o;
-    const struct folder *f;
+    const struct bundle *f;
     struct remote remote;
-    struct folder_standing stand[FOLDER_RECIPES_MAX];
-    const char *done[FOLDER_RECIPES_MAX]; /* what becomes of it; NULL: nothing */
+    struct folder_standing stand[BUNDLE_RECIPES_MAX];
+    const char *done[BUNDLE_RECIPES_MAX]; /* what becomes of it; NULL: nothing */
     struct buf ops;
     uint32_t ops_count;
     uint64_t zxid;
@@ -68,7 +68,7 @@ static int read_node(struct folder_store *s, const char *path, struct folder_sta
     return code == ERR_NO_NODE ? 0 : code;
 }
 
-static struct path recipe_path(const struct folder *f, size_t i)
+static struct path recipe_path(const struct bundle *f, size_t i)
 {
     struct path path;
 
@@ -77,7 +77,7 @@ static struct path recipe_path(const struct folder *f, size_t i)
     return path;
 }
 
-static struct path history_path(const struct folder *f, size_t i)
+static struct path history_path(const struct bundle *f, size_t i)
 {
     struct path path;
 
@@ -183,7 +183,7 @@ static int tell(const struct folder_store *s)
     if (s->o->json) buf_printf(&text, "{\"zxid\":%" PRIu64 ",\"recipes\":[", s->zxid);
     for (size_t i = 0; i < s->f->count; i++) {
         const char *name =
-            (const char *) s->f->at[i].name.ptr; /* of a struct folder_recipe */
+            (const char *) s->f->at[i].name.ptr; /* of a struct bundle_recipe */
 
         if (s->o->json) {
             buf_printf(&text, "%s{\"name\":\"%s\",\"changed\":%s}", i > 0 ? "," : "", name,
@@ -234,7 +234,7 @@ static int finish(struct folder_store *s, int code)
 }
 
 /* NULL: *status, and it was told. */
-static struct folder_store *begin(const struct options *o, const struct folder *f,
+static struct folder_store *begin(const struct options *o, const struct bundle *f,
                                   int *status)
 {
     struct folder_store *s = calloc(1, sizeof *s);
@@ -263,7 +263,7 @@ static bool is_shipped(struct bytes name)
     return r->name != NULL;
 }
 
-int folder_put(const struct options *o, const struct folder *f)
+int bundle_put(const struct options *o, const struct bundle *f)
 {
     int status = 0, code;
     struct folder_store *s = begin(o, f, &status);
@@ -291,7 +291,7 @@ int folder_put(const struct options *o, const struct folder *f)
 /* --- rollback --- */
 
 /* What stood there before the newest change of any of them, of all that changed then. */
-int folder_rollback(const struct options *o, const struct folder *f)
+int bundle_rollback(const struct options *o, const struct bundle *f)
 {
     int status = 0, code;
     struct folder_store *s = begin(o, f, &status);

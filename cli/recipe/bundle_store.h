@@ -5,10 +5,10 @@
 #include "cli/recipe/bundle.h"
 
 /* Those that the tree has already as they are stay so. Returns the exit status. */
-int folder_put(const struct options *o, const struct folder *f);
+int bundle_put(const struct options *o, const struct bundle *f);
 
 /* Each recipe that changed when the newest of them did is again what it was before: a
  * second time undoes the first. Returns the exit status. */
-int folder_rollback(const struct options *o, const struct folder *f);
+int bundle_rollback(const struct options *o, const struct bundle *f);
 
 #endif

@@ -118,7 +118,7 @@ int explain_run(struct ask *a)
     struct buf text = { 0 };
     struct printer p = { .o = a->o, .text = &text };
     struct remote remote;
-    int code, status = a->mistake != 0 ? a->mistake : everyone_open_leader(a->o, &remote);
+    int code, status = a->mistake != 0 ? a->mistake : broadcast_open_leader(a->o, &remote);
 
     if (status != 0) return status;
     code = explain_ask(a, &remote, print_explained, &p);

@@ -209,14 +209,14 @@ static int check_shipped(const struct options *o, struct bytes name, const char 
 static int put_folder(const struct options *o)
 {
     struct trial_report report = { 0 };
-    struct folder *f = calloc(1, sizeof *f);
-    int status = f == NULL ? CLI_FAILED : folder_open(o, o->words[0], f);
+    struct bundle *f = calloc(1, sizeof *f);
+    int status = f == NULL ? CLI_FAILED : bundle_open(o, o->words[0], f);
 
     for (size_t i = 0; status == 0 && i < f->count && !options_given(o, FLAG_UNTESTED); i++) {
         status = recipe_own_check(o, f->read[i].file, bytes_str(f->read[i].name),
                                   buf_bytes(&f->read[i].source));
     }
-    if (status == 0 && !options_given(o, FLAG_UNTESTED)) status = folder_test(f, &report);
+    if (status == 0 && !options_given(o, FLAG_UNTESTED)) status = bundle_test(f, &report);
     if (status == 0 && report.failed > 0) {
         recipe_tell_failures(o, buf_bytes(&report.text));
         report_note(o->command,
@@ -225,8 +225,8 @@ static int put_folder(const struct options *o)
                     report.failed, report.run);
         status = CLI_FAILED;
     }
-    if (status == 0) status = folder_put(o, f);
-    if (f != NULL) folder_close(f);
+    if (status == 0) status = bundle_put(o, f);
+    if (f != NULL) bundle_close(f);
     free(f);
     buf_fini(&report.text);
     return status;
@@ -235,7 +235,7 @@ static int put_folder(const struct options *o)
 int command_recipe_put(const struct options *o)
 {
     const char *file = o->words[0];
-    if (folder_is(file) && o->words_count == 1) return put_folder(o);
+    if (bundle_is(file) && o->words_count == 1) return put_folder(o);
     const struct bytes name =
         o->words_count > 1 ? bytes_str(o->words[1]) : recipe_name_of_file(file);
     struct buf source = { 0 };

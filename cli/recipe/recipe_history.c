@@ -238,11 +238,11 @@ static int rollback(const struct options *o, struct remote *remote, const char *
 
 static int rollback_folder(const struct options *o)
 {
-    struct folder *f = calloc(1, sizeof *f);
-    int status = f == NULL ? CLI_FAILED : folder_open(o, o->words[0], f);
+    struct bundle *f = calloc(1, sizeof *f);
+    int status = f == NULL ? CLI_FAILED : bundle_open(o, o->words[0], f);
 
-    if (status == 0) status = folder_rollback(o, f);
-    if (f != NULL) folder_close(f);
+    if (status == 0) status = bundle_rollback(o, f);
+    if (f != NULL) bundle_close(f);
     free(f);
     return status;
 }

@@ -142,7 +142,7 @@ static int print_all(const struct options *o, enum method method, remote_result_
 {
     struct log_lines l = { .o = o };
     struct buf text = { 0 };
-    int status = everyone_ask(o, method, fn, &l);
+    int status = broadcast_request(o, method, fn, &l);
 
     if (o->json) buf_printf(&text, "{\"%s\":[", name);
     lines_end(&l, &text, o->json ? "," : "");
@@ -169,7 +169,7 @@ int explain_run_logged(struct ask *a, remote_result_fn fn, void *ctx, struct buf
     if (code != 0) return ask_fail(a->o, code, remote.message);
     code = ask_send(a, &remote, fn, ctx);
     l.session = client_core_session(remote.connection.core);
-    if (l.session != 0) (void) everyone_ask(a->o, METHOD_RECIPE_LOG, on_runs, &l);
+    if (l.session != 0) (void) broadcast_request(a->o, METHOD_RECIPE_LOG, on_runs, &l);
     lines_end(&l, &said, "");
     if (said.len > 0) fwrite(said.ptr, 1, said.len, stderr);
     buf_fini(&said);

@@ -135,14 +135,14 @@ static unsigned check_one(const char *file, struct bytes name, struct bytes sour
 
 static int check_folder(const struct options *o, unsigned *count, struct buf *findings)
 {
-    struct folder *f = calloc(1, sizeof *f);
-    const int status = f == NULL ? CLI_FAILED : folder_open(o, o->words[0], f);
+    struct bundle *f = calloc(1, sizeof *f);
+    const int status = f == NULL ? CLI_FAILED : bundle_open(o, o->words[0], f);
 
     for (size_t i = 0; status == 0 && i < f->count; i++) {
         *count += check_one(f->read[i].file, bytes_str(f->read[i].name),
                             buf_bytes(&f->read[i].source), findings);
     }
-    if (f != NULL) folder_close(f);
+    if (f != NULL) bundle_close(f);
     free(f);
     return status;
 }
@@ -156,7 +156,7 @@ int command_recipe_check(const struct options *o)
     unsigned count = 0;
     int status;
 
-    if (folder_is(file)) {
+    if (bundle_is(file)) {
         status = check_folder(o, &count, &findings);
     } else {
         status = input_read(o, file, &source);

@@ -217,7 +217,7 @@ static int tell(const struct profile_of *p)
 static int profile(struct profile_of *p, struct ask *a)
 {
     struct remote remote;
-    int code, status = a->mistake != 0 ? a->mistake : everyone_open_leader(p->o, &remote);
+    int code, status = a->mistake != 0 ? a->mistake : broadcast_open_leader(p->o, &remote);
 
     if (status != 0) return status;
     code = explain_ask(a, &remote, on_explained, p);

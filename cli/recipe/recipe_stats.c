@@ -137,7 +137,7 @@ int command_recipe_stats(const struct options *o)
     int status;
 
     if (s.at == NULL) return CLI_FAILED;
-    status = everyone_ask(o, METHOD_RECIPE_STATS, on_stats, &s);
+    status = broadcast_request(o, METHOD_RECIPE_STATS, on_stats, &s);
     if (status == 0) {
         qsort(s.at, s.count, sizeof *s.at, compare);
         put_all(&s, &text);

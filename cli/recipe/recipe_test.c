@@ -118,16 +118,16 @@ int recipe_own_tests(const struct options *o, const char *file, struct bytes nam
 static int test_folder(const struct options *o)
 {
     struct trial_report report = { 0 };
-    struct folder *f = calloc(1, sizeof *f);
-    int status = f == NULL ? CLI_FAILED : folder_open(o, o->words[0], f);
+    struct bundle *f = calloc(1, sizeof *f);
+    int status = f == NULL ? CLI_FAILED : bundle_open(o, o->words[0], f);
 
-    if (status == 0) status = folder_test(f, &report);
+    if (status == 0) status = bundle_test(f, &report);
     if (status == 0) status = report_write(o->command, buf_bytes(&report.text));
     if (status == 0 && report.run == 0) {
         status = report_usage(o->command, "there is no test in %s", o->words[0]);
     }
     if (status == 0 && report.failed > 0) status = CLI_FAILED;
-    if (f != NULL) folder_close(f);
+    if (f != NULL) bundle_close(f);
     free(f);
     buf_fini(&report.text);
     return status;
@@ -135,7 +135,7 @@ static int test_folder(const struct options *o)
 
 int command_recipe_test(const struct options *o)
 {
-    if (folder_is(o->words[0]) && o->words_count == 1) return test_folder(o);
+    if (bundle_is(o->words[0]) && o->words_count == 1) return test_folder(o);
 
     struct buf recipe = { 0 }, tests = { 0 };
     char tests_name[4096];

@@ -2,28 +2,28 @@
 
 #include <ctype.h>
 
-struct line_state line_of(const struct command_table *table)
+struct command_line_state line_of(const struct command_table *table)
 {
-    return (struct line_state){ .table = table, .behind = -1, .flag = -1 };
+    return (struct command_line_state){ .table = table, .behind = -1, .flag = -1 };
 }
 
 /* --- names of arguments --- */
 
 static const struct {
     const char *name;
-    enum line_kind kind;
+    enum command_line_kind kind;
 } kinds[] = {
-    { "PATH", LINE_PATH },
-    { "PATH:TOKEN", LINE_PATH },
-    { "FILE", LINE_FILE },
-    { "F", LINE_FILE },
-    { "D", LINE_FILE },
-    { "TESTS", LINE_FILE },
-    { "RECIPE.FUNCTION", LINE_FUNCTION },
-    { "NAME.FUNCTION", LINE_FUNCTION },
+    { "PATH", COMMAND_LINE_PATH },
+    { "PATH:TOKEN", COMMAND_LINE_PATH },
+    { "FILE", COMMAND_LINE_FILE },
+    { "F", COMMAND_LINE_FILE },
+    { "D", COMMAND_LINE_FILE },
+    { "TESTS", COMMAND_LINE_FILE },
+    { "RECIPE.FUNCTION", COMMAND_LINE_FUNCTION },
+    { "NAME.FUNCTION", COMMAND_LINE_FUNCTION },
 };
 
-bool line_choice(struct bytes *names, struct bytes *choice)
+bool command_line_choice(struct bytes *names, struct bytes *choice)
 {
     while (names->len > 0) {
         *choice = bytes_cut(names, '|');
@@ -32,7 +32,7 @@ bool line_choice(struct bytes *names, struct bytes *choice)
     return false;
 }
 
-static enum line_kind kind_of(struct bytes name)
+static enum command_line_kind kind_of(struct bytes name)
 {
     struct bytes rest = name, choice;
     const struct bytes first = bytes_cut(&rest, '|');
@@ -41,43 +41,45 @@ static enum line_kind kind_of(struct bytes name)
         if (bytes_equal(first, bytes_str(kinds[i].name))) return kinds[i].kind;
     }
     rest = name;
-    return line_choice(&rest, &choice) ? LINE_CHOICE : LINE_OTHER;
+    return command_line_choice(&rest, &choice) ? COMMAND_LINE_CHOICE : COMMAND_LINE_OTHER;
 }
 
 /* Words that mean something else where they stand. */
-static enum line_kind kind_in(const struct command *c, struct bytes name)
+static enum command_line_kind kind_in(const struct command *c, struct bytes name)
 {
     const bool recipe =
         strncmp(c->name, "recipe ", 7) == 0 && strcmp(c->name, "recipe new") != 0;
     struct bytes rest = name;
 
     if (strcmp(c->arguments, "FROM TO") == 0)
-        return LINE_PATH; /* of `config diff`: versions */
-    if (strcmp(c->name, "backup diff") == 0 && name.len == 1) return LINE_FILE; /* A B */
-    if (recipe && bytes_equal(bytes_cut(&rest, '|'), BYTES_LIT("NAME"))) return LINE_RECIPE;
+        return COMMAND_LINE_PATH; /* of `config diff`: versions */
+    if (strcmp(c->name, "backup diff") == 0 && name.len == 1)
+        return COMMAND_LINE_FILE; /* A B */
+    if (recipe && bytes_equal(bytes_cut(&rest, '|'), BYTES_LIT("NAME")))
+        return COMMAND_LINE_RECIPE;
     return kind_of(name);
 }
 
-static struct line_word argument(const struct command *c, size_t at)
+static struct command_line_word argument(const struct command *c, size_t at)
 {
     struct bytes rest = bytes_str(c->arguments), name = { 0 };
 
-    if (at >= c->words_max) return (struct line_word){ .kind = LINE_NONE };
+    if (at >= c->words_max) return (struct command_line_word){ .kind = COMMAND_LINE_NONE };
     for (size_t i = 0; i <= at; i++) name = bytes_cut(&rest, ' ');
     while (name.len > 0 && name.ptr[0] == '[') name = bytes_of(name.ptr + 1, name.len - 1);
     while (name.len > 0 && name.ptr[name.len - 1] == ']') name.len--;
-    return (struct line_word){ .kind = kind_in(c, name), .name = name };
+    return (struct command_line_word){ .kind = kind_in(c, name), .name = name };
 }
 
 /* --- flags --- */
 
-flag_bits line_flags(const struct line_state *l)
+flag_bits command_line_flags(const struct command_line_state *l)
 {
     return GLOBAL_FLAGS | (l->command == NULL ? 0 : l->command->flags);
 }
 
 /* That of "--name" or "--name=value"; -1: there is none here. */
-static int find_flag(const struct line_state *l, const char *word)
+static int find_flag(const struct command_line_state *l, const char *word)
 {
     const char *name = word + strspn(word, "-");
     const size_t len = strcspn(name, "=");
@@ -86,45 +88,48 @@ static int find_flag(const struct line_state *l, const char *word)
     for (int i = 0; i < FLAG_COUNT; i++) {
         const char *one = options_flag((enum flag) i).name;
 
-        if ((line_flags(l) & ((flag_bits) 1 << i)) == 0) continue;
+        if ((command_line_flags(l) & ((flag_bits) 1 << i)) == 0) continue;
         if (strlen(one) == len && memcmp(one, name, len) == 0) return i;
     }
     return -1;
 }
 
-static struct line_word value_of(int flag, size_t front)
+static struct command_line_word value_of(int flag, size_t front)
 {
     const char *value = flag < 0 ? NULL : options_flag((enum flag) flag).value;
 
-    if (value == NULL) return (struct line_word){ .kind = LINE_NONE };
-    return (struct line_word){ kind_of(bytes_str(value)), bytes_str(value), front };
+    if (value == NULL) return (struct command_line_word){ .kind = COMMAND_LINE_NONE };
+    return (struct command_line_word){ kind_of(bytes_str(value)), bytes_str(value), front };
 }
 
 /* --- words --- */
 
-struct line_word line_next(const struct line_state *l, const char *word)
+struct command_line_word command_line_next(const struct command_line_state *l,
+                                           const char *word)
 {
     if (l->behind >= 0) {
         /* Others than those that run a command take flags for another program there. */
         const bool runs = strstr(l->command->arguments, "COMMAND") != NULL;
-        const enum line_kind kind = l->behind == 0 ? LINE_PROGRAM : LINE_FILE;
+        const enum command_line_kind kind =
+            l->behind == 0 ? COMMAND_LINE_PROGRAM : COMMAND_LINE_FILE;
 
-        return (struct line_word){ .kind = runs ? kind : LINE_OTHER };
+        return (struct command_line_word){ .kind = runs ? kind : COMMAND_LINE_OTHER };
     }
     if (l->flag >= 0) return value_of(l->flag, 0);
     if (!l->flags_end && word[0] == '-') {
         const char *equals = strchr(word, '=');
 
-        if (equals == NULL) return (struct line_word){ .kind = LINE_FLAG };
+        if (equals == NULL) return (struct command_line_word){ .kind = COMMAND_LINE_FLAG };
         return value_of(find_flag(l, word), (size_t) (equals - word) + 1);
     }
-    if (l->command == NULL) return (struct line_word){ .kind = LINE_COMMAND };
+    if (l->command == NULL)
+        return (struct command_line_word){ .kind = COMMAND_LINE_COMMAND };
     return argument(l->command, l->position);
 }
 
 /* "help" and words that no command has stand for nothing, so that what follows has a
  * meaning. */
-static void take_name(struct line_state *l, const char *word)
+static void take_name(struct command_line_state *l, const char *word)
 {
     const size_t group = l->group == NULL ? 0 : strlen(l->group), len = strlen(word);
 
@@ -147,7 +152,7 @@ static void take_name(struct line_state *l, const char *word)
     }
 }
 
-void line_take(struct line_state *l, const char *word)
+void command_line_take(struct command_line_state *l, const char *word)
 {
     if (l->behind >= 0) {
         l->behind++;

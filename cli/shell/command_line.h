@@ -9,26 +9,26 @@
 
 #include "cli/common/options.h"
 
-enum line_kind {
-    LINE_NONE,     /* no word belongs here */
-    LINE_OTHER,    /* data, numbers, addresses: nobody can guess them */
-    LINE_COMMAND,  /* a command's name, or its second half */
-    LINE_FLAG,     /* a flag without its value */
-    LINE_PATH,     /* a node's path */
-    LINE_FILE,     /* a file or folder of this machine */
-    LINE_RECIPE,   /* a recipe's name */
-    LINE_FUNCTION, /* RECIPE.FUNCTION */
-    LINE_CHOICE,   /* one of the words in lower case that `name` lists: "json|plain" */
-    LINE_PROGRAM,  /* a program of this machine, behind -- */
+enum command_line_kind {
+    COMMAND_LINE_NONE,     /* no word belongs here */
+    COMMAND_LINE_OTHER,    /* data, numbers, addresses: nobody can guess them */
+    COMMAND_LINE_COMMAND,  /* a command's name, or its second half */
+    COMMAND_LINE_FLAG,     /* a flag without its value */
+    COMMAND_LINE_PATH,     /* a node's path */
+    COMMAND_LINE_FILE,     /* a file or folder of this machine */
+    COMMAND_LINE_RECIPE,   /* a recipe's name */
+    COMMAND_LINE_FUNCTION, /* RECIPE.FUNCTION */
+    COMMAND_LINE_CHOICE, /* one of the words in lower case that `name` lists: "json|plain" */
+    COMMAND_LINE_PROGRAM, /* a program of this machine, behind -- */
 };
 
-struct line_word {
-    enum line_kind kind;
+struct command_line_word {
+    enum command_line_kind kind;
     struct bytes name; /* what help calls it: "json|plain" */
     size_t front;      /* bytes of the word before what is meant: of "--guard=/a" 8 */
 };
 
-struct line_state {
+struct command_line_state {
     const struct command_table *table;
     const struct command *command; /* NULL: not named yet */
     const char *group;             /* the first half of a command's name */
@@ -39,16 +39,17 @@ struct line_state {
     flag_bits given;
 };
 
-struct line_state line_of(const struct command_table *table);
+struct command_line_state line_of(const struct command_table *table);
 /* What this word would be if it came next. */
-struct line_word line_next(const struct line_state *l, const char *word);
-void line_take(struct line_state *l, const char *word);
+struct command_line_word command_line_next(const struct command_line_state *l,
+                                           const char *word);
+void command_line_take(struct command_line_state *l, const char *word);
 
 /* Those that may stand here, GLOBAL_FLAGS too. */
-flag_bits line_flags(const struct line_state *l);
+flag_bits command_line_flags(const struct command_line_state *l);
 
 /* Takes the next word of "json|plain" off `names`; false: none is left. What stands for
  * something ("N" of "N|leader") is passed over. */
-bool line_choice(struct bytes *names, struct bytes *choice);
+bool command_line_choice(struct bytes *names, struct bytes *choice);
 
 #endif

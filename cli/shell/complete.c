@@ -23,13 +23,14 @@ void complete_add(struct complete *c, struct bytes given, struct bytes word,
 
 /* --- from the table --- */
 
-static void add_flags(struct complete *c, const struct line_state *l, struct bytes given)
+static void add_flags(struct complete *c, const struct command_line_state *l,
+                      struct bytes given)
 {
     for (int i = 0; i < FLAG_COUNT; i++) {
         const struct options_flag_text f = options_flag((enum flag) i);
         char word[48] = "--";
 
-        if ((line_flags(l) & ~l->given & ((flag_bits) 1 << i)) == 0) continue;
+        if ((command_line_flags(l) & ~l->given & ((flag_bits) 1 << i)) == 0) continue;
         strncat(word, f.name, sizeof word - 3);
         complete_add(c, given, bytes_str(word), f.help);
     }
@@ -45,7 +46,8 @@ static bool is_new_group(const struct complete *c, size_t at, size_t len)
     return true;
 }
 
-static void add_commands(struct complete *c, const struct line_state *l, struct bytes given)
+static void add_commands(struct complete *c, const struct command_line_state *l,
+                         struct bytes given)
 {
     for (size_t i = 0; i < c->table->count; i++) {
         const struct command *one = &c->table->commands[i];
@@ -67,7 +69,7 @@ static void add_choices(struct complete *c, struct bytes names, struct bytes giv
 {
     struct bytes choice;
 
-    while (line_choice(&names, &choice)) {
+    while (command_line_choice(&names, &choice)) {
         struct buf word = { 0 };
 
         buf_put_bytes_raw(&word, bytes_of(given.ptr, front));
@@ -83,7 +85,7 @@ static void add_choices(struct complete *c, struct bytes names, struct bytes giv
 static bool read_options(const struct complete *c, char *const *words, struct options *o)
 {
     char *argv[GLOBALS_MAX + 8] = { "tidelock" };
-    struct line_state l = line_of(c->table);
+    struct command_line_state l = line_of(c->table);
     const struct command *command;
     size_t count = 1;
 
@@ -91,7 +93,7 @@ static bool read_options(const struct complete *c, char *const *words, struct op
         const flag_bits before = l.given;
         const bool value = l.flag >= 0 && (GLOBAL_FLAGS & ((flag_bits) 1 << l.flag)) != 0;
 
-        line_take(&l, *words);
+        command_line_take(&l, *words);
         if (count + 2 > GLOBALS_MAX) return false;
         if (value || (GLOBAL_FLAGS & (l.given & ~before)) != 0) argv[count++] = *words;
     }
@@ -100,11 +102,11 @@ static bool read_options(const struct complete *c, char *const *words, struct op
     argv[count++] = "--any";
     argv[count] = "/";
     if (options_parse(c->table, argv, o, &command) >= 0) return false;
-    access_take(o);
+    credentials_take(o);
     return true;
 }
 
-static void ask_cluster(struct complete *c, char *const *words, enum line_kind kind,
+static void ask_cluster(struct complete *c, char *const *words, enum command_line_kind kind,
                         struct bytes front, struct bytes given)
 {
     struct options o;
@@ -116,44 +118,44 @@ static void ask_cluster(struct complete *c, char *const *words, enum line_kind k
     } else if (!read_options(c, words, &o)) {
         return;
     }
-    if (kind == LINE_PATH) complete_path(c, &o, front, given);
-    if (kind == LINE_RECIPE) complete_recipe(c, &o, given);
-    if (kind == LINE_FUNCTION) complete_function(c, &o, given);
+    if (kind == COMMAND_LINE_PATH) complete_path(c, &o, front, given);
+    if (kind == COMMAND_LINE_RECIPE) complete_recipe(c, &o, given);
+    if (kind == COMMAND_LINE_FUNCTION) complete_function(c, &o, given);
 }
 
 void complete_line(struct complete *c, char *const *words)
 {
-    struct line_state l = line_of(c->table);
+    struct command_line_state l = line_of(c->table);
     char *const *last = words;
 
     c->mode = COMPLETE_WORDS;
     if (*words == NULL) return;
-    for (; last[1] != NULL; last++) line_take(&l, *last);
-    const struct line_word w = line_next(&l, *last);
+    for (; last[1] != NULL; last++) command_line_take(&l, *last);
+    const struct command_line_word w = command_line_next(&l, *last);
     const struct bytes given = bytes_str(*last), front = bytes_of(*last, w.front);
 
     switch (w.kind) {
-    case LINE_NONE:
-    case LINE_OTHER:
+    case COMMAND_LINE_NONE:
+    case COMMAND_LINE_OTHER:
         return;
-    case LINE_COMMAND:
+    case COMMAND_LINE_COMMAND:
         add_commands(c, &l, given);
         return;
-    case LINE_FLAG:
+    case COMMAND_LINE_FLAG:
         add_flags(c, &l, given);
         return;
-    case LINE_CHOICE:
+    case COMMAND_LINE_CHOICE:
         add_choices(c, w.name, given, w.front);
         return;
-    case LINE_FILE:
+    case COMMAND_LINE_FILE:
         c->mode = COMPLETE_FILES;
         return;
-    case LINE_PROGRAM:
+    case COMMAND_LINE_PROGRAM:
         c->mode = COMPLETE_PROGRAMS;
         return;
-    case LINE_PATH:
-    case LINE_RECIPE:
-    case LINE_FUNCTION:
+    case COMMAND_LINE_PATH:
+    case COMMAND_LINE_RECIPE:
+    case COMMAND_LINE_FUNCTION:
         ask_cluster(c, words, w.kind, front, bytes_str(*last + w.front));
         return;
     }

@@ -25,15 +25,16 @@ static bool is_one_of(const char *word, const char *const *words)
 /* Below where one stands; NULL: it stays as it is. create --sequential means something by a
  * slash at the end. What is too long is passed on, for the command tells what the limit is.
  */
-static char *absolute(const char *folder, const struct line_state *l, const char *word)
+static char *absolute(const char *folder, const struct command_line_state *l,
+                      const char *word)
 {
-    const struct line_word w = line_next(l, word);
+    const struct command_line_word w = command_line_next(l, word);
     const char *path = word + w.front;
     const size_t len = strlen(path);
     char whole[SHELL_PATH_MAX];
     struct buf text = { 0 };
 
-    if (w.kind != LINE_PATH || len == 0) return NULL;
+    if (w.kind != COMMAND_LINE_PATH || len == 0) return NULL;
     buf_put(&text, word, w.front);
     if (shell_path(folder, bytes_str(path), whole)) {
         buf_put_bytes_raw(&text, bytes_str(whole));
@@ -50,7 +51,7 @@ static char *absolute(const char *folder, const struct line_state *l, const char
 /* Words of `txn` are commands in turn. Its check and absent take what delete takes. */
 static char *absolute_op(const struct options *o, const char *folder, const char *op)
 {
-    struct line_state l = line_of(o->table);
+    struct command_line_state l = line_of(o->table);
     struct buf text = { 0 };
     struct shell_words w;
     const bool good = shell_words_split(&w, op) == NULL;
@@ -61,7 +62,7 @@ static char *absolute_op(const struct options *o, const char *folder, const char
 
         shell_words_quote(&text, bytes_str(whole != NULL ? whole : w.at[i]));
         buf_put_u8(&text, i + 1 < w.count ? ' ' : '\0');
-        line_take(&l, i == 0 && asks ? "delete" : w.at[i]);
+        command_line_take(&l, i == 0 && asks ? "delete" : w.at[i]);
         free(whole);
     }
     shell_words_free(&w);
@@ -133,19 +134,19 @@ int shell_run(const struct options *o, const char *folder, char **words, size_t 
     char **argv = mem_zalloc((count + GLOBALS_MAX + 3) * sizeof *argv);
     char **owned = mem_zalloc((count + GLOBALS_MAX) * sizeof *owned);
     const size_t globals = put_globals(o, owned);
-    struct line_state l = line_of(o->table);
+    struct command_line_state l = line_of(o->table);
     size_t n = 0;
 
     argv[n++] = "tidelock";
     for (size_t i = 0; i < globals; i++) argv[n++] = owned[i];
     for (size_t i = 0; i < count; i++) {
         const bool op = l.command != NULL && strcmp(l.command->name, "txn") == 0 &&
-                        line_next(&l, words[i]).kind == LINE_OTHER;
+                        command_line_next(&l, words[i]).kind == COMMAND_LINE_OTHER;
         char *word = op ? absolute_op(o, folder, words[i]) : absolute(folder, &l, words[i]);
 
         owned[globals + i] = word;
         argv[n++] = word != NULL ? word : words[i];
-        line_take(&l, words[i]);
+        command_line_take(&l, words[i]);
     }
     if (l.command != NULL && l.position == 0 && l.flag < 0 &&
         is_one_of(l.command->name, looks) && (l.given & FLAG_BIT(HELP)) == 0) {

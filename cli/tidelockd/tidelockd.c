@@ -199,7 +199,7 @@ static int serve(int argc, char **argv)
     struct config *config = mem_zalloc(sizeof *config);
     char why[CONFIG_WHY_MAX] = "";
     const int code = config_read(config, argc, argv, why);
-    int status = code == ERR_BUSY ? SERVER_EXIT_FOR_NOW : EXIT_USAGE;
+    int status = code == ERR_BUSY ? SERVER_EXIT_TEMPORARY : EXIT_USAGE;
 
     if (code != 0) {
         fprintf(stderr, "tidelockd: %s\n", why);
@@ -214,7 +214,7 @@ int main(int argc, char **argv)
 {
     const char *first = argc > 1 ? argv[1] : "";
 
-    standard_open();
+    std_fds_open();
     if (strcmp(first, "log") == 0) return log_command(argc, argv);
     if (strcmp(first, "recover") == 0) return recover_command(argc, argv);
     if (strcmp(first, "restore") == 0) return restore_command(argc, argv);

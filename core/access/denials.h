@@ -1,6 +1,6 @@
 /* denials.h -- who was refused what, newest first: for administrators who give rights.
  *
- * Equal refusals are one row with a count. There are REFUSALS_MAX rows; a new one takes the
+ * Equal refusals are one row with a count. There are DENIALS_MAX rows; a new one takes the
  * place of that which was seen last the longest ago. Where a server only watches, these are
  * what it would refuse. Pure. */
 #ifndef CORE_ACCESS_DENIALS_H
@@ -9,11 +9,11 @@
 #include "core/base/bytes.h"
 #include "core/base/limits.h"
 
-enum { REFUSALS_MAX = LIMIT(1024, 16), REFUSAL_WORD_MAX = 32 };
+enum { DENIALS_MAX = LIMIT(1024, 16), DENIAL_WORD_MAX = 32 };
 
-struct refusal_row {
+struct denial_row {
     uint64_t by; /* core/access/principal.h */
-    char right[REFUSAL_WORD_MAX];
+    char right[DENIAL_WORD_MAX];
     struct buf path;
     int64_t time_ms; /* UTC, of the last time */
     uint64_t count;
@@ -22,19 +22,18 @@ struct refusal_row {
     uint64_t order;
 };
 
-struct refusals {            /* zeroed */
-    int64_t now_ms;          /* UTC: the owner sets it */
-    uint64_t orders;         /* given out */
-    struct refusal_row *row; /* REFUSALS_MAX, once there is one */
+struct denials {            /* zeroed */
+    int64_t now_ms;         /* UTC: the owner sets it */
+    uint64_t orders;        /* given out */
+    struct denial_row *row; /* DENIALS_MAX, once there is one */
 };
 
-void refusals_fini(struct refusals *r);
+void denials_fini(struct denials *r);
 
 /* `r` NULL: nobody wants to know. */
-void refusals_add(struct refusals *r, uint64_t by, const char *right, struct bytes path);
+void denials_add(struct denials *r, uint64_t by, const char *right, struct bytes path);
 
 /* The next older one; `after` NULL: the newest. NULL at the end. */
-struct refusal_row *refusals_next(const struct refusals *r,
-                                  const struct refusal_row *after);
+struct denial_row *denials_next(const struct denials *r, const struct denial_row *after);
 
 #endif

@@ -7,10 +7,10 @@
 #include "core/tree/path.h"
 
 enum {
-    KNOWN_MAX = 1 << 14
+    STRING_CACHE_MAX = 1 << 14
 }; /* then all are forgotten, and those who ask on are read anew */
 
-struct rights_of {
+struct permissions_of {
     bool there; /* else the place is free */
     bool admin;
     bool administers; /* its rules allow `admin` at "/" */
@@ -20,12 +20,12 @@ struct rights_of {
     struct rules *rules; /* NULL: it may nothing */
 };
 
-void rights_init(struct rights *r, struct kv_view *state, enum access_mode mode)
+void permissions_init(struct permissions *r, struct kv_view *state, enum access_mode mode)
 {
-    *r = (struct rights){ .state = state, .mode = mode };
+    *r = (struct permissions){ .state = state, .mode = mode };
 }
 
-void rights_forget(struct rights *r)
+void permissions_forget(struct permissions *r)
 {
     for (uint32_t i = 0; i < r->size; i++) rules_free(r->known[i].rules);
     free(r->known);
@@ -34,16 +34,16 @@ void rights_forget(struct rights *r)
     r->asker.of = NULL;
 }
 
-void rights_fini(struct rights *r)
+void permissions_fini(struct permissions *r)
 {
-    rights_forget(r);
+    permissions_forget(r);
     buf_fini(&r->asker.ask.denied_at);
     buf_fini(&r->scratch);
 }
 
 /* --- reading --- */
 
-static bool read_user(struct rights *r, struct bytes name, struct node *n)
+static bool read_user(struct permissions *r, struct bytes name, struct node *n)
 {
     buf_clear(&r->scratch);
     buf_put_bytes_raw(&r->scratch, BYTES_LIT(ACCESS_USERS "/"));
@@ -52,7 +52,7 @@ static bool read_user(struct rights *r, struct bytes name, struct node *n)
 }
 
 struct reading {
-    struct rights *r;
+    struct permissions *r;
     uint64_t since;
 };
 
@@ -68,14 +68,14 @@ static bool text_of(void *ctx, struct bytes user, struct bytes *text)
 }
 
 /* A user that went, or came back, is a child that its parent lost or got. */
-static uint64_t users_changed(struct rights *r)
+static uint64_t users_changed(struct permissions *r)
 {
     struct node n;
 
     return node_find(r->state, BYTES_LIT(ACCESS_USERS), &n) ? n.pzxid : 0;
 }
 
-static struct rules *read_rules(struct rights *r, struct bytes name, uint64_t *since)
+static struct rules *read_rules(struct permissions *r, struct bytes name, uint64_t *since)
 {
     struct reading reading = { .r = r };
     const struct rules_source source = { .ctx = &reading, .text_of = text_of };
@@ -90,7 +90,7 @@ static struct rules *read_rules(struct rights *r, struct bytes name, uint64_t *s
     return rules;
 }
 
-static struct rights_of *place_of(struct rights *r, uint64_t by)
+static struct permissions_of *place_of(struct permissions *r, uint64_t by)
 {
     uint32_t at = (uint32_t) (by * UINT64_C(0x9e3779b97f4a7c15) >> 40) & (r->size - 1);
 
@@ -98,13 +98,13 @@ static struct rights_of *place_of(struct rights *r, uint64_t by)
     return &r->known[at];
 }
 
-static void make_room(struct rights *r)
+static void make_room(struct permissions *r)
 {
-    const struct rights before = *r;
+    const struct permissions before = *r;
 
     if (2 * r->count < r->size) return;
-    if (r->count >= KNOWN_MAX) {
-        rights_forget(r);
+    if (r->count >= STRING_CACHE_MAX) {
+        permissions_forget(r);
         make_room(r);
         return;
     }
@@ -116,57 +116,57 @@ static void make_room(struct rights *r)
     free(before.known);
 }
 
-static const struct rights_of *find(struct rights *r, uint64_t changed, uint64_t by)
+static const struct permissions_of *find(struct permissions *r, uint64_t changed,
+                                         uint64_t by)
 {
-    struct access_who who;
+    struct access_principal who;
 
-    if (by == 0) by = WHO_ANYBODY; /* it came from where nobody asks for names */
-    if (r->changed != changed) rights_forget(r); /* R1 */
+    if (by == 0) by = PRINCIPAL_ANYBODY; /* it came from where nobody asks for names */
+    if (r->changed != changed) permissions_forget(r); /* R1 */
     r->changed = changed;
     if (r->size > 0 && place_of(r, by)->there) return place_of(r, by);
     make_room(r);
-    struct rights_of *of = place_of(r, by);
-    *of = (struct rights_of){ .there = true, .by = by };
+    struct permissions_of *of = place_of(r, by);
+    *of = (struct permissions_of){ .there = true, .by = by };
     r->count++;
-    if (!who_find(r->state, by, &who)) return of;
+    if (!principal_find(r->state, by, &who)) return of;
     of->admin = who.admin;
     memcpy(of->name, who.name, sizeof of->name);
     if (!who.admin) of->rules = read_rules(r, bytes_str(who.name), &of->since);
     of->administers =
-        of->rules != NULL && rules_may(of->rules, 0, RIGHT_ADMIN, BYTES_LIT("/"));
+        of->rules != NULL && rules_may(of->rules, 0, PERMISSION_ADMIN, BYTES_LIT("/"));
     return of;
 }
 
 /* --- asking --- */
 
-static bool may(const struct asked_for *ask, unsigned right, struct bytes path)
+static bool may(const struct permission_request *ask, unsigned right, struct bytes path)
 {
-    const struct rights_asker *a = (const struct rights_asker *) ask;
-    const uint64_t recipe = (right & RIGHT_ALONE) != 0 ? 0 : a->recipe;
-    const enum right one = (enum right)(right & ~(unsigned) RIGHT_ALONE);
+    const struct permissions_checker *a = (const struct permissions_checker *) ask;
+    const uint64_t recipe = (right & PERMISSION_ALONE) != 0 ? 0 : a->recipe;
+    const enum permission one = (enum permission)(right & ~(unsigned) PERMISSION_ALONE);
 
     return a->of->rules != NULL && rules_may(a->of->rules, recipe, one, path);
 }
 
-static void refused(const struct asked_for *ask)
+static void refused(const struct permission_request *ask)
 {
-    const struct rights_asker *a = (const struct rights_asker *) ask;
+    const struct permissions_checker *a = (const struct permissions_checker *) ask;
 
-    refusals_add(a->refusals, a->of->by, right_name(ask->denied),
-                 buf_bytes(&ask->denied_at));
+    denials_add(a->denials, a->of->by, right_name(ask->denied), buf_bytes(&ask->denied_at));
 }
 
-static bool hides(const struct asked_for *ask, struct bytes path)
+static bool hides(const struct permission_request *ask, struct bytes path)
 {
-    const struct rights_asker *a = (const struct rights_asker *) ask;
+    const struct permissions_checker *a = (const struct permissions_checker *) ask;
 
     return a->of->rules == NULL || rules_hide(a->of->rules, a->recipe, path);
 }
 
-struct asked_for *rights_ask(struct rights *r, uint64_t changed, uint64_t by,
-                             struct bytes recipe)
+struct permission_request *permissions_check(struct permissions *r, uint64_t changed,
+                                             uint64_t by, struct bytes recipe)
 {
-    struct rights_asker *a = &r->asker;
+    struct permissions_checker *a = &r->asker;
 
     if (r->mode == ACCESS_OPEN) return NULL;
     a->of = find(r, changed, by);
@@ -177,45 +177,45 @@ struct asked_for *rights_ask(struct rights *r, uint64_t changed, uint64_t by,
     a->ask.may = may;
     a->ask.hides = hides;
     a->ask.refused = refused;
-    a->refusals = r->refusals;
+    a->denials = r->denials;
     a->ask.denied = 0;
     a->ask.only_notes = r->mode == ACCESS_WATCH;
     return &a->ask;
 }
 
-bool rights_may_call(const struct rights *r)
+bool permissions_may_call(const struct permissions *r)
 {
-    const struct rights_asker *a = &r->asker;
+    const struct permissions_checker *a = &r->asker;
 
     if (r->mode != ACCESS_CLOSED) return true;
     return a->of->rules != NULL && rules_allow_some(a->of->rules, a->recipe);
 }
 
-void rights_note_denied_call(struct rights *r, struct bytes recipe)
+void permissions_note_denied_call(struct permissions *r, struct bytes recipe)
 {
-    char word[REFUSAL_WORD_MAX];
+    char word[DENIAL_WORD_MAX];
 
     snprintf(word, sizeof word, "%.*s", (int) recipe.len, (const char *) recipe.ptr);
-    refusals_add(r->refusals, r->asker.of->by, word, BYTES_LIT("/"));
+    denials_add(r->denials, r->asker.of->by, word, BYTES_LIT("/"));
 }
 
-bool rights_known(struct rights *r, uint64_t changed, uint64_t by)
+bool permissions_known(struct permissions *r, uint64_t changed, uint64_t by)
 {
-    const struct rights_of *of = find(r, changed, by);
+    const struct permissions_of *of = find(r, changed, by);
 
     return of->admin ||
-           (of->rules != NULL && (by != WHO_ANYBODY || !rules_are_empty(of->rules)));
+           (of->rules != NULL && (by != PRINCIPAL_ANYBODY || !rules_are_empty(of->rules)));
 }
 
-struct bytes rights_limited_user(struct rights *r, uint64_t changed, uint64_t by)
+struct bytes permissions_limited_user(struct permissions *r, uint64_t changed, uint64_t by)
 {
     if (r->mode != ACCESS_CLOSED) return BYTES_LIT("");
-    const struct rights_of *of = find(r, changed, by);
+    const struct permissions_of *of = find(r, changed, by);
 
     return of->admin || of->administers ? BYTES_LIT("") : bytes_str(of->name);
 }
 
-uint64_t rights_since(struct rights *r, uint64_t changed, uint64_t by)
+uint64_t permissions_since(struct permissions *r, uint64_t changed, uint64_t by)
 {
     return r->mode != ACCESS_CLOSED ? 0 : find(r, changed, by)->since;
 }
@@ -231,33 +231,36 @@ static void put_needed(struct buf *out, struct bytes word, struct bytes path)
 }
 
 /* The first of the rights that is not there; else 0. */
-static enum right missing(const struct rules *rules, uint64_t recipe, unsigned rights,
-                          struct bytes path)
+static enum permission missing(const struct rules *rules, uint64_t recipe,
+                               unsigned permissions, struct bytes path)
 {
-    for (unsigned right = 1; right <= RIGHT_ADMIN; right *= 2) {
-        if ((rights & right) != 0 && !rules_may(rules, recipe, right, path)) return right;
+    for (unsigned right = 1; right <= PERMISSION_ADMIN; right *= 2) {
+        if ((permissions & right) != 0 && !rules_may(rules, recipe, right, path))
+            return right;
     }
     return 0;
 }
 
-void rights_explain(struct rights *r, struct bytes user, struct bytes word,
-                    struct bytes path, struct rights_verdict *v)
+void permissions_explain(struct permissions *r, struct bytes user, struct bytes word,
+                         struct bytes path, struct permissions_verdict *v)
 {
-    const unsigned recipes = RIGHT_READ | RIGHT_CREATE | RIGHT_WRITE | RIGHT_DELETE;
-    const unsigned rights = right_of(word) != 0 ? right_of(word) : recipes;
+    const unsigned recipes =
+        PERMISSION_READ | PERMISSION_CREATE | PERMISSION_WRITE | PERMISSION_DELETE;
+    const unsigned permissions = right_of(word) != 0 ? right_of(word) : recipes;
     uint64_t since;
     struct rules *rules = read_rules(r, user, &since);
 
     buf_clear(&v->rule);
     buf_clear(&v->needs);
-    v->can = bytes_equal(user, BYTES_LIT(WHO_ADMIN_NAME));
+    v->can = bytes_equal(user, BYTES_LIT(PRINCIPAL_ADMIN_NAME));
     if (rules != NULL && !v->can) {
-        const uint64_t recipe = rights == recipes ? rules_recipe(rules, word) : 0;
-        const enum right lacks = missing(rules, recipe, rights, path);
+        const uint64_t recipe = permissions == recipes ? rules_recipe(rules, word) : 0;
+        const enum permission lacks = missing(rules, recipe, permissions, path);
 
         v->can = lacks == 0;
         buf_put_bytes_raw(
-            &v->rule, rules_why(rules, recipe, v->can ? rights & -rights : lacks, path));
+            &v->rule,
+            rules_why(rules, recipe, v->can ? permissions & -permissions : lacks, path));
     }
     if (!v->can && v->rule.len == 0) put_needed(&v->needs, word, path);
     rules_free(rules);

@@ -13,59 +13,59 @@
 #include "core/access/rules.h"
 #include "core/access/principal.h"
 
-struct rights_of; /* one who asked before */
+struct permissions_of; /* one who asked before */
 
-struct rights {
+struct permissions {
     struct kv_view *state;
     enum access_mode mode;
-    struct refusals *refusals; /* the caller's to set; NULL: nobody wants to know */
-    uint64_t changed;          /* of rights_at(), when these were read */
-    struct rights_of *known;
+    struct denials *denials; /* the caller's to set; NULL: nobody wants to know */
+    uint64_t changed;        /* of rights_at(), when these were read */
+    struct permissions_of *known;
     uint32_t count, size;
-    struct rights_asker {
-        struct asked_for ask; /* first: its functions have nothing else */
-        const struct rights_of *of;
+    struct permissions_checker {
+        struct permission_request ask; /* first: its functions have nothing else */
+        const struct permissions_of *of;
         uint64_t recipe;
-        struct refusals *refusals;
+        struct denials *denials;
     } asker;
     struct buf scratch;
 };
 
-void rights_init(struct rights *r, struct kv_view *state, enum access_mode mode);
-void rights_fini(struct rights *r);
-void rights_forget(struct rights *r);
+void permissions_init(struct permissions *r, struct kv_view *state, enum access_mode mode);
+void permissions_fini(struct permissions *r);
+void permissions_forget(struct permissions *r);
 
 /* For one transaction, or one read, of `by`; `recipe`: whose function is called, null for
  * none. `changed`: struct tree_tally's, of that state. NULL: everything is allowed.
  * Borrowed until the next call of any of these. */
-struct asked_for *rights_ask(struct rights *r, uint64_t changed, uint64_t by,
-                             struct bytes recipe);
+struct permission_request *permissions_check(struct permissions *r, uint64_t changed,
+                                             uint64_t by, struct bytes recipe);
 
-/* These two are about the latest rights_ask(), which did not return NULL. False: the server
+/* These two are about the latest permissions_check(), which did not return NULL. False: the server
  * is closed, and no rule of the caller could allow the recipe's functions anything. */
-bool rights_may_call(const struct rights *r);
-void rights_note_denied_call(struct rights *r, struct bytes recipe);
+bool permissions_may_call(const struct permissions *r);
+void permissions_note_denied_call(struct permissions *r, struct bytes recipe);
 
 /* It has a name; or it has none, and rules say what such may do. */
-bool rights_known(struct rights *r, uint64_t changed, uint64_t by);
+bool permissions_known(struct permissions *r, uint64_t changed, uint64_t by);
 
 /* The name of the user whose shares (user_shares.h) a request of `by` draws on. Empty if
  * none apply: the server is not closed, the user administers "/", or the key was deleted.
- * Borrowed like the result of rights_ask(). */
-struct bytes rights_limited_user(struct rights *r, uint64_t changed, uint64_t by);
+ * Borrowed like the result of permissions_check(). */
+struct bytes permissions_limited_user(struct permissions *r, uint64_t changed, uint64_t by);
 
 /* The transaction since which these rights are what they are; 0: as long as anybody can
  * tell. */
-uint64_t rights_since(struct rights *r, uint64_t changed, uint64_t by);
+uint64_t permissions_since(struct permissions *r, uint64_t changed, uint64_t by);
 
 /* For a person: of a user, by name. */
-struct rights_verdict {
+struct permissions_verdict {
     bool can;
     struct buf rule;  /* which allowed or denied it; empty: none did */
     struct buf needs; /* ... and the rule that would allow it */
 };
 /* `word`: a right; or a recipe, which wants to read, create, write and delete. */
-void rights_explain(struct rights *r, struct bytes user, struct bytes word,
-                    struct bytes path, struct rights_verdict *v);
+void permissions_explain(struct permissions *r, struct bytes user, struct bytes word,
+                         struct bytes path, struct permissions_verdict *v);
 
 #endif

@@ -12,30 +12,30 @@ const char *access_mode_name(enum access_mode mode)
     return names[mode];
 }
 
-static void name_set(struct access_who *who, struct bytes name)
+static void name_set(struct access_principal *who, struct bytes name)
 {
     memcpy(who->name, name.ptr, name.len);
     who->name[name.len] = '\0';
 }
 
-bool who_find(struct kv_view *v, uint64_t key, struct access_who *who)
+bool principal_find(struct kv_view *v, uint64_t key, struct access_principal *who)
 {
     struct key_record r;
 
-    *who = (struct access_who){ .key = key, .admin = key <= WHO_ADMIN };
-    if (key == WHO_UNASKED) return true;
-    if (key == WHO_ANYBODY) {
-        name_set(who, BYTES_LIT(WHO_ANYBODY_NAME));
-    } else if (key == WHO_ADMIN) {
-        name_set(who, BYTES_LIT(WHO_ADMIN_NAME));
+    *who = (struct access_principal){ .key = key, .admin = key <= PRINCIPAL_ADMIN };
+    if (key == PRINCIPAL_UNCHECKED) return true;
+    if (key == PRINCIPAL_ANYBODY) {
+        name_set(who, BYTES_LIT(PRINCIPAL_ANYBODY_NAME));
+    } else if (key == PRINCIPAL_ADMIN) {
+        name_set(who, BYTES_LIT(PRINCIPAL_ADMIN_NAME));
     } else {
-        if (!who_key_read(v, key, &r)) return false;
+        if (!principal_key_read(v, key, &r)) return false;
         name_set(who, r.user);
     }
     return true;
 }
 
-void who_key_path(struct buf *out, uint64_t number)
+void principal_key_path(struct buf *out, uint64_t number)
 {
     char path[sizeof ACCESS_KEYS + 24];
 
@@ -44,20 +44,20 @@ void who_key_path(struct buf *out, uint64_t number)
     buf_put_bytes_raw(out, bytes_str(path));
 }
 
-bool who_key_read(struct kv_view *v, uint64_t number, struct key_record *r)
+bool principal_key_read(struct kv_view *v, uint64_t number, struct key_record *r)
 {
     struct buf path = { 0 };
     struct node n;
     bool found;
 
-    who_key_path(&path, number);
+    principal_key_path(&path, number);
     found = node_find(v, buf_bytes(&path), &n);
     buf_fini(&path);
     return found && key_record_read(n.data, r);
 }
 
 /* A slash ends a part of a path; what stands for it must not stand for itself. */
-bool who_cert_path(struct buf *out, struct bytes cert)
+bool principal_cert_path(struct buf *out, struct bytes cert)
 {
     buf_clear(out);
     buf_put_bytes_raw(out, BYTES_LIT(ACCESS_CERTS "/"));
@@ -73,13 +73,13 @@ bool who_cert_path(struct buf *out, struct bytes cert)
     return cert.len > 0 && cert.len <= KEY_CERT_MAX && path_check(buf_bytes(out)) == 0;
 }
 
-uint64_t who_cert_find(struct kv_view *v, struct bytes cert)
+uint64_t principal_cert_find(struct kv_view *v, struct bytes cert)
 {
     struct buf path = { 0 };
     struct node n;
     uint64_t number = 0;
 
-    if (who_cert_path(&path, cert) && node_find(v, buf_bytes(&path), &n)) {
+    if (principal_cert_path(&path, cert) && node_find(v, buf_bytes(&path), &n)) {
         for (size_t i = 0; i < n.data.len && n.data.ptr[i] >= '0' && n.data.ptr[i] <= '9';
              i++) {
             number = number * 10 + (uint64_t) (n.data.ptr[i] - '0');

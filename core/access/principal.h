@@ -22,10 +22,15 @@
 #define ACCESS_USERS ACCESS_TOP "/users"
 #define ACCESS_CERTS ACCESS_TOP "/certs"
 
-#define WHO_ADMIN_NAME   "admin"
-#define WHO_ANYBODY_NAME "anybody"
+#define PRINCIPAL_ADMIN_NAME   "admin"
+#define PRINCIPAL_ANYBODY_NAME "anybody"
 
-enum { WHO_UNASKED = 0, WHO_ADMIN = 1, WHO_ANYBODY = 2, WHO_KEYS_FIRST = 3 };
+enum {
+    PRINCIPAL_UNCHECKED = 0,
+    PRINCIPAL_ADMIN = 1,
+    PRINCIPAL_ANYBODY = 2,
+    PRINCIPAL_KEYS_FIRST = 3
+};
 
 /* How a server treats those who come; the leader judges by its own. */
 enum access_mode {
@@ -36,7 +41,7 @@ enum access_mode {
 
 const char *access_mode_name(enum access_mode mode); /* "open" */
 
-struct access_who {
+struct access_principal {
     uint64_t key; /* as it travels: `by` */
     char name[ACCESS_NAME_MAX + 1];
     bool admin; /* UNASKED, ADMIN: may do everything, whatever the rules say */
@@ -44,16 +49,16 @@ struct access_who {
 
 /* Who that number is in this state. False: its key is gone, and it may do nothing at all;
  * the name is "" then. */
-bool who_find(struct kv_view *v, uint64_t key, struct access_who *who);
+bool principal_find(struct kv_view *v, uint64_t key, struct access_principal *who);
 
 /* Of a key's node; the path is put into `out` (cleared first). */
-void who_key_path(struct buf *out, uint64_t number);
-bool who_key_read(struct kv_view *v, uint64_t number, struct key_record *r);
+void principal_key_path(struct buf *out, uint64_t number);
+bool principal_key_read(struct kv_view *v, uint64_t number, struct key_record *r);
 
 /* Of the node that leads from a certificate's name to its key's number. False: no node can
  * be called so. */
-bool who_cert_path(struct buf *out, struct bytes cert);
+bool principal_cert_path(struct buf *out, struct bytes cert);
 /* 0: nobody has that name. */
-uint64_t who_cert_find(struct kv_view *v, struct bytes cert);
+uint64_t principal_cert_find(struct kv_view *v, struct bytes cert);
 
 #endif

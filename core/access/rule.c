@@ -8,11 +8,11 @@
 
 /* --- words --- */
 
-enum right right_of(struct bytes word)
+enum permission right_of(struct bytes word)
 {
 #define F(name, bit, text)                                                                 \
-    if (bytes_equal(word, BYTES_LIT(text))) return RIGHT_##name;
-    RIGHTS(F)
+    if (bytes_equal(word, BYTES_LIT(text))) return PERMISSION_##name;
+    PERMISSIONS(F)
 #undef F
     return 0;
 }
@@ -20,8 +20,8 @@ enum right right_of(struct bytes word)
 const char *right_name(unsigned right)
 {
 #define F(name, bit, text)                                                                 \
-    if ((right & RIGHT_##name) != 0) return text;
-    RIGHTS(F)
+    if ((right & PERMISSION_##name) != 0) return text;
+    PERMISSIONS(F)
 #undef F
     return "";
 }

@@ -52,7 +52,7 @@ bool rules_edit(struct bytes text, struct bytes line, bool removes, struct buf *
 /* Takes the next word off `words`; false when there is none. */
 bool rule_word(struct bytes *words, struct bytes *word);
 /* The right of that name, or 0. */
-enum right right_of(struct bytes word);
+enum permission right_of(struct bytes word);
 /* Its word; of the first, when there are several. */
 const char *right_name(unsigned right);
 /* The path as a rule has it, in quotes where it needs them. */

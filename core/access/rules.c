@@ -8,7 +8,7 @@
 #include "core/base/hash.h"
 #include "core/tree/path.h"
 
-enum { RECIPES_MAX = 64 - RIGHTS_COUNT };
+enum { RECIPES_MAX = 64 - PERMISSIONS_COUNT };
 
 /* One part of the path of some rules, and what they say. */
 struct rule_place {
@@ -182,22 +182,24 @@ static struct said say(const struct rules *r, struct bytes path)
 }
 
 /* What is asked for in truth: the words of which one has to be allowed, and none denied. */
-static uint64_t asked(uint64_t recipe, enum right right, struct bytes path)
+static uint64_t asked(uint64_t recipe, enum permission right, struct bytes path)
 {
-    return path_is_reserved(path) || right == RIGHT_ADMIN ? RIGHT_ADMIN : right | recipe;
+    return path_is_reserved(path) || right == PERMISSION_ADMIN ? PERMISSION_ADMIN
+                                                               : right | recipe;
 }
 
-bool rules_may(const struct rules *r, uint64_t recipe, enum right right, struct bytes path)
+bool rules_may(const struct rules *r, uint64_t recipe, enum permission right,
+               struct bytes path)
 {
     const struct said s = say(r, path);
     const uint64_t words = asked(recipe, right, path);
 
-    return (s.allowed & (words | RIGHT_ADMIN)) != 0 && (s.denied & words) == 0;
+    return (s.allowed & (words | PERMISSION_ADMIN)) != 0 && (s.denied & words) == 0;
 }
 
 bool rules_hide(const struct rules *r, uint64_t recipe, struct bytes path)
 {
-    return (say(r, path).denied & asked(recipe, RIGHT_READ, path)) != 0;
+    return (say(r, path).denied & asked(recipe, PERMISSION_READ, path)) != 0;
 }
 
 bool rules_are_empty(const struct rules *r)
@@ -210,7 +212,7 @@ bool rules_are_empty(const struct rules *r)
 
 bool rules_allow_some(const struct rules *r, uint64_t recipe)
 {
-    const uint64_t words = recipe | ((1u << RIGHTS_COUNT) - 1);
+    const uint64_t words = recipe | ((1u << PERMISSIONS_COUNT) - 1);
 
     for (uint32_t i = 0; i < r->lines_count; i++) {
         if (!r->lines[i].denies && (r->lines[i].words & words) != 0) return true;
@@ -221,7 +223,7 @@ bool rules_allow_some(const struct rules *r, uint64_t recipe)
 uint64_t rules_recipe(const struct rules *r, struct bytes name)
 {
     for (uint32_t i = 0; i < r->recipes_count; i++) {
-        if (bytes_equal(r->recipes[i], name)) return UINT64_C(1) << (RIGHTS_COUNT + i);
+        if (bytes_equal(r->recipes[i], name)) return UINT64_C(1) << (PERMISSIONS_COUNT + i);
     }
     return 0;
 }
@@ -252,13 +254,14 @@ static struct bytes first_line(const struct rules *r, bool denies, uint64_t word
     return (struct bytes){ 0 };
 }
 
-struct bytes rules_why(const struct rules *r, uint64_t recipe, enum right right,
+struct bytes rules_why(const struct rules *r, uint64_t recipe, enum permission right,
                        struct bytes path)
 {
     const uint64_t words = asked(recipe, right, path);
     const struct bytes denied = first_line(r, true, words, path);
 
-    return denied.ptr != NULL ? denied : first_line(r, false, words | RIGHT_ADMIN, path);
+    return denied.ptr != NULL ? denied
+                              : first_line(r, false, words | PERMISSION_ADMIN, path);
 }
 
 /* --- reading the text --- */
@@ -271,7 +274,7 @@ static uint64_t recipe_word(struct rules *r, struct bytes name)
     if (known != 0) return known;
     if (r->recipes_count == RECIPES_MAX) return 0;
     r->recipes[r->recipes_count++] = name;
-    return UINT64_C(1) << (RIGHTS_COUNT + r->recipes_count - 1);
+    return UINT64_C(1) << (PERMISSIONS_COUNT + r->recipes_count - 1);
 }
 
 static void tell(const struct rule_reader *reader, struct buf *why, const char *text,
@@ -291,7 +294,7 @@ static bool words_read(struct rules *r, const struct rule_reader *reader,
     struct bytes words = reader->rule.words, word;
 
     while (rule_word(&words, &word)) {
-        const enum right right = right_of(word);
+        const enum permission right = right_of(word);
         const bool known =
             right != 0 || source->is_recipe == NULL || source->is_recipe(source->ctx, word);
 
@@ -317,7 +320,7 @@ static bool words_read(struct rules *r, const struct rule_reader *reader,
 static bool fits_reserved(const struct rule_reader *reader, const struct line *l,
                           struct buf *why)
 {
-    if (!path_is_reserved(l->path) || l->words == RIGHT_ADMIN) return true;
+    if (!path_is_reserved(l->path) || l->words == PERMISSION_ADMIN) return true;
     tell(reader, why,
          "is reserved for the servers: only the admin permission applies there", l->path);
     return false;

@@ -43,13 +43,14 @@ uint64_t rules_recipe(const struct rules *r, struct bytes name);
 bool rules_allow_some(const struct rules *r, uint64_t recipe);
 
 /* `recipe`: as rules_recipe() said, 0 for what the user asks for by itself. */
-bool rules_may(const struct rules *r, uint64_t recipe, enum right right, struct bytes path);
+bool rules_may(const struct rules *r, uint64_t recipe, enum permission right,
+               struct bytes path);
 /* A rule denies to read it. */
 bool rules_hide(const struct rules *r, uint64_t recipe, struct bytes path);
 
 /* The rule that allowed it, or that denied it, as it stands in the text: null bytes, when
  * none allows it. Slow: it reads all rules. */
-struct bytes rules_why(const struct rules *r, uint64_t recipe, enum right right,
+struct bytes rules_why(const struct rules *r, uint64_t recipe, enum permission right,
                        struct bytes path);
 
 #endif

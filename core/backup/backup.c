@@ -6,7 +6,8 @@
 #include "core/base/errors.h"
 
 static const char WHAT[] = "backup";
-static const struct bytes level_key = BYTES_LIT("mlevel"); /* core/machine/format_version.h */
+static const struct bytes level_key =
+    BYTES_LIT("mlevel"); /* core/machine/format_version.h */
 
 /* --- the head --- */
 

@@ -33,7 +33,7 @@ struct backup_head {
     int64_t time_ms; /* of the newest change */
     uint64_t clock_ms, digest;
     struct tree_tally tally;
-    struct level level;
+    struct format_version level;
     struct roster roster;
 };
 

@@ -13,7 +13,7 @@ static const struct {
     { "\xef\xbb\xbf", "\\ufeff" },
 };
 
-size_t visible_step(struct bytes text, char out[VISIBLE_STEP_MAX])
+size_t escape_step(struct bytes text, char out[ESCAPE_STEP_MAX])
 {
     static const char letters[] = "\nn\rr\tt";
     const uint8_t byte = text.ptr[0];
@@ -27,22 +27,22 @@ size_t visible_step(struct bytes text, char out[VISIBLE_STEP_MAX])
         return len;
     }
     if (byte >= 0x20 && byte != 0x7f) {
-        snprintf(out, VISIBLE_STEP_MAX, "%c", byte);
+        snprintf(out, ESCAPE_STEP_MAX, "%c", byte);
     } else if (letter != NULL) {
-        snprintf(out, VISIBLE_STEP_MAX, "\\%c", letter[1]);
+        snprintf(out, ESCAPE_STEP_MAX, "\\%c", letter[1]);
     } else {
-        snprintf(out, VISIBLE_STEP_MAX, "\\x%02x", byte);
+        snprintf(out, ESCAPE_STEP_MAX, "\\x%02x", byte);
     }
     return 1;
 }
 
-struct visible visible_of(struct bytes text)
+struct escaped_text escape_text(struct bytes text)
 {
-    struct visible v = { { 0 } };
+    struct escaped_text v = { { 0 } };
     size_t len = 0, at = 0;
 
-    while (at < text.len && len + VISIBLE_STEP_MAX + sizeof CUT <= sizeof v.text) {
-        at += visible_step(bytes_of(text.ptr + at, text.len - at), v.text + len);
+    while (at < text.len && len + ESCAPE_STEP_MAX + sizeof CUT <= sizeof v.text) {
+        at += escape_step(bytes_of(text.ptr + at, text.len - at), v.text + len);
         len += strlen(v.text + len);
     }
     if (at == text.len) return v;

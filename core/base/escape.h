@@ -6,16 +6,16 @@
 
 #include "core/base/bytes.h"
 
-enum { VISIBLE_MAX = 256, VISIBLE_STEP_MAX = 8 };
+enum { ESCAPE_MAX = 256, ESCAPE_STEP_MAX = 8 };
 
 /* "a\n" is `a\n`, an escape character `\x1b`; "..." behind what is cut. */
-struct visible {
-    char text[VISIBLE_MAX];
+struct escaped_text {
+    char text[ESCAPE_MAX];
 };
-struct visible visible_of(struct bytes text);
+struct escaped_text escape_text(struct bytes text);
 
 /* The next byte or character of `text`, which is not empty, with a zero behind it; how many
  * bytes of `text` that was. */
-size_t visible_step(struct bytes text, char out[VISIBLE_STEP_MAX]);
+size_t escape_step(struct bytes text, char out[ESCAPE_STEP_MAX]);
 
 #endif

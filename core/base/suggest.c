@@ -7,9 +7,9 @@
 
 enum { WORD_MAX = 40 };
 
-struct nearest nearest_of(const char *given)
+struct suggest suggest_of(const char *given)
 {
-    return (struct nearest){ .given = given };
+    return (struct suggest){ .given = given };
 }
 
 static unsigned least(unsigned a, unsigned b)
@@ -49,7 +49,7 @@ static unsigned distance(const char *a, size_t a_len, const char *b, size_t b_le
 
 /* One slip in a short word, two in one of six letters or more; the start of a word will do.
  */
-void nearest_try(struct nearest *n, const char *word)
+void suggest_try(struct suggest *n, const char *word)
 {
     const size_t given_len = strlen(n->given), word_len = strlen(word);
 

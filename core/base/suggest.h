@@ -2,14 +2,14 @@
 #ifndef CORE_BASE_SUGGEST_H
 #define CORE_BASE_SUGGEST_H
 
-struct nearest {
+struct suggest {
     const char *given;
     const char *word; /* the nearest so far; NULL: none is near */
     unsigned
         slips; /* letters that are missing, too many, wrong, or swapped with the next */
 };
 
-struct nearest nearest_of(const char *given);
-void nearest_try(struct nearest *n, const char *word); /* borrowed */
+struct suggest suggest_of(const char *given);
+void suggest_try(struct suggest *n, const char *word); /* borrowed */
 
 #endif

@@ -337,7 +337,7 @@ static tl_client *client_new(const tl_options *o)
     c->max_lag_ms = o->max_lag_ms;
     c->prefix = text_dup(o->prefix == NULL ? "" : o->prefix);
     if (o->tls != NULL) c->tls = text_dup(o->tls);
-    if (way_access(o) != NULL) c->access = text_dup(way_access(o));
+    if (endpoints_access(o) != NULL) c->access = text_dup(endpoints_access(o));
     c->on_session = o->on_session;
     c->on_session_event = o->on_session_event;
     c->session_ctx = o->session_ctx;
@@ -410,7 +410,7 @@ int tl_open(const tl_options *options, tl_client **client)
 
     *client = NULL;
     if (wrong != NULL) return client_fail(ERR_CONFIG, wrong);
-    int code = way_find(options, &local, &servers);
+    int code = endpoints_find(options, &local, &servers);
 
     if (code == 0) code = open_with(options, &local, &servers, client);
     if (code != 0) local_end(&local);

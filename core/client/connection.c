@@ -61,7 +61,7 @@ void connection_open(struct connection *c, const struct servers *servers,
 void connection_close(struct connection *c)
 {
     client_core_free(c->core);
-    secure_free(c->secure);
+    client_tls_free(c->secure);
     dial_fini(&c->dial);
 }
 
@@ -85,7 +85,7 @@ int connection_trouble(const struct connection *c, uint64_t now_ms)
 
 static bool is_shaking(const struct connection *c)
 {
-    return c->secure != NULL && !secure_is_ready(c->secure);
+    return c->secure != NULL && !client_tls_is_ready(c->secure);
 }
 
 /* The core comes last: it tells of requests that are lost, and whoever hears of it may
@@ -94,7 +94,7 @@ static void connection_lost(struct connection *c, uint64_t now_ms, const char *w
 {
     c->next_ms = 0;
     dial_drop(&c->dial, now_ms, client_core_served(c->core), why);
-    secure_free(c->secure);
+    client_tls_free(c->secure);
     c->secure = NULL;
     client_core_disconnected(c->core, now_ms);
 }
@@ -113,13 +113,14 @@ static const struct server *server_of(const struct dial *d)
 
 /* With an access file the connection is encrypted, or fails: `why` is not empty then. */
 static void secure_with_access(struct connection *c, const struct server *server,
-                               char why[SECURE_WHY_MAX])
+                               char why[CLIENT_TLS_WHY_MAX])
 {
     struct access_file f;
 
     if (access_file_read(&f, c->access, why)) {
         if (!server_is_path(server)) {
-            c->secure = secure_new_with(&f.access, c->access, c->tls, server->host, why);
+            c->secure =
+                client_tls_new_with(&f.access, c->access, c->tls, server->host, why);
         }
         if (why[0] == '\0') {
             client_core_set_key(c->core, f.access.key[0] == '\0' ? NULL : f.access.key);
@@ -132,13 +133,13 @@ static void secure_with_access(struct connection *c, const struct server *server
 static void connection_made(struct connection *c, uint64_t now_ms)
 {
     const struct server *server = server_of(&c->dial);
-    char why[SECURE_WHY_MAX] = "";
+    char why[CLIENT_TLS_WHY_MAX] = "";
 
     client_core_set_key(c->core, NULL);
     if (c->access != NULL) {
         secure_with_access(c, server, why);
     } else if (!server_is_path(server)) {
-        c->secure = secure_new(c->tls, server->host, why);
+        c->secure = client_tls_new(c->tls, server->host, why);
     }
     c->shake_until_ms = now_ms + SHAKE_MS;
     if (why[0] != '\0') {
@@ -171,14 +172,14 @@ static void core_input(struct connection *c, uint64_t now_ms, struct bytes said)
                     is_shut_out ? client_core_parted(c->core) : error_text(code));
 }
 
-static void open_sealed(struct connection *c, uint64_t now_ms, struct bytes received)
+static void open_encrypted(struct connection *c, uint64_t now_ms, struct bytes received)
 {
     const bool was_shaking = is_shaking(c);
-    char why[SECURE_WHY_MAX];
+    char why[CLIENT_TLS_WHY_MAX];
     struct bytes said;
 
-    if (!secure_take(c->secure, received, &said)) {
-        snprintf(why, sizeof why, "%s", secure_why(c->secure));
+    if (!client_tls_take(c->secure, received, &said)) {
+        snprintf(why, sizeof why, "%s", client_tls_error(c->secure));
         connection_lost(c, now_ms, why);
         return;
     }
@@ -204,7 +205,7 @@ static void receive(struct connection *c, uint64_t now_ms)
     if (n <= 0) {
         connection_lost(c, now_ms, why_ended(c, n < 0 ? errno : 0));
     } else if (c->secure != NULL) {
-        open_sealed(c, now_ms, bytes_of(room, (size_t) n));
+        open_encrypted(c, now_ms, bytes_of(room, (size_t) n));
     } else {
         core_input(c, now_ms, bytes_of(room, (size_t) n));
     }
@@ -216,7 +217,7 @@ static struct buf *output(const struct connection *c)
     struct buf *out = client_core_output(c->core);
 
     if (c->secure == NULL) return out;
-    struct buf *wire = secure_wire(c->secure);
+    struct buf *wire = client_tls_wire(c->secure);
 
     return wire->len > 0 || is_shaking(c) ? wire : out;
 }
@@ -273,7 +274,7 @@ void connection_flush(struct connection *c)
 {
     if (!is_up(c)) return;
     if (c->secure != NULL && !is_shaking(c)) {
-        secure_put(c->secure, client_core_output(c->core));
+        client_tls_put(c->secure, client_core_output(c->core));
     }
     struct buf *out = output(c);
 

@@ -24,7 +24,7 @@
 struct connection {
     struct dial dial;
     struct client_core *core;
-    const char *tls;         /* as secure_new() takes it; borrowed */
+    const char *tls;         /* as client_tls_new() takes it; borrowed */
     const char *access;      /* an access file; NULL: none; borrowed */
     struct secure *secure;   /* NULL: the connection is plain, or there is none */
     uint64_t shake_until_ms; /* the handshake's limit */

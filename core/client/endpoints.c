@@ -11,7 +11,7 @@ static bool is_named(const char *text)
     return text != NULL && text[0] != '\0';
 }
 
-const char *way_access(const tl_options *o)
+const char *endpoints_access(const tl_options *o)
 {
     const bool is_local = o->servers != NULL && strncmp(o->servers, "local:", 6) == 0;
 
@@ -48,11 +48,11 @@ static void tell_of_readers(const struct access_file *f, const char *path)
 static int check_access(const tl_options *o, const struct access_file *f, const char *path,
                         const struct servers *servers)
 {
-    char why[SECURE_WHY_MAX] = "";
+    char why[CLIENT_TLS_WHY_MAX] = "";
 
     tell_of_readers(f, path);
     if (any_address(servers))
-        secure_free(secure_new_with(&f->access, path, o->tls, "", why));
+        client_tls_free(client_tls_new_with(&f->access, path, o->tls, "", why));
     return why[0] == '\0' ? 0 : client_fail(ERR_CONFIG, why);
 }
 
@@ -80,12 +80,12 @@ static int find_with(const tl_options *o, const char *path, struct local *local,
     return code;
 }
 
-int way_find(const tl_options *o, struct local *local, struct servers *servers)
+int endpoints_find(const tl_options *o, struct local *local, struct servers *servers)
 {
-    const char *path = way_access(o);
-    char why[SECURE_WHY_MAX];
+    const char *path = endpoints_access(o);
+    char why[CLIENT_TLS_WHY_MAX];
 
     if (path != NULL) return find_with(o, path, local, servers);
-    secure_free(secure_new(o->tls, "", why));
+    client_tls_free(client_tls_new(o->tls, "", why));
     return why[0] == '\0' ? find_named(o, local, servers) : client_fail(ERR_CONFIG, why);
 }

@@ -8,9 +8,9 @@
 #include "core/client/tidelock.h"
 
 /* The access file that counts; NULL: none. A server within the program needs none. */
-const char *way_access(const tl_options *o);
+const char *endpoints_access(const tl_options *o);
 /* A local server is running then. ERR_CONFIG, with the message set: files that are of no
  * use now may be later, but the first connection would fail. */
-int way_find(const tl_options *o, struct local *local, struct servers *servers);
+int endpoints_find(const tl_options *o, struct local *local, struct servers *servers);
 
 #endif

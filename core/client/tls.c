@@ -12,33 +12,33 @@
 
 enum { WIRE_AIM = 1 << 20 }; /* what is sealed cannot be taken back */
 
-static_assert((int) SECURE_WHY_MAX == (int) SEAL_WHY_MAX, "one is given for the other");
+static_assert((int) CLIENT_TLS_WHY_MAX == (int) TLS_WHY_MAX, "one is given for the other");
 
 struct secure {
-    struct seal *seal;
+    struct tls_conn *tls_conn;
     struct buf wire, said;
 };
 
 /* --- what all connections of the process share, under the lock --- */
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static const struct seal_functions *f; /* NULL: not loaded yet */
-static struct seal_keys *keys;         /* read last */
-static uint64_t keys_print;            /* of their files */
+static const struct tls_functions *f; /* NULL: not loaded yet */
+static struct tls_keys *keys;         /* read last */
+static uint64_t keys_print;           /* of their files */
 
 /* Programs that have it in them need no library. */
 #pragma weak tl_seal_functions
 
-static bool load(char why[SECURE_WHY_MAX])
+static bool load(char why[CLIENT_TLS_WHY_MAX])
 {
     if (f == NULL) f = &tl_seal_functions;
     if (f != NULL) return true;
-    void *library = dlopen(SEAL_LIBRARY, RTLD_NOW | RTLD_LOCAL);
+    void *library = dlopen(TLS_LIBRARY, RTLD_NOW | RTLD_LOCAL);
 
     if (library != NULL) f = dlsym(library, "tl_seal_functions");
     if (f != NULL) return true;
-    snprintf(why, SECURE_WHY_MAX,
-             "TLS needs " SEAL_LIBRARY ", which is installed with tidelock: %s", dlerror());
+    snprintf(why, CLIENT_TLS_WHY_MAX,
+             "TLS needs " TLS_LIBRARY ", which is installed with tidelock: %s", dlerror());
     return false;
 }
 
@@ -46,7 +46,7 @@ static bool load(char why[SECURE_WHY_MAX])
 static uint64_t print_of(const char *files)
 {
     uint64_t print = hash_bytes(bytes_str(files), 0);
-    char path[SEAL_PATH_MAX];
+    char path[TLS_PATH_MAX];
     struct stat s;
 
     while (f->file_next(&files, path)) {
@@ -61,7 +61,7 @@ static uint64_t print_of(const char *files)
 }
 
 /* Takes what was read in place of what stands there. */
-static void keys_keep(struct seal_keys *read, uint64_t print)
+static void keys_keep(struct tls_keys *read, uint64_t print)
 {
     f->keys_drop(keys);
     keys = read;
@@ -69,8 +69,8 @@ static void keys_keep(struct seal_keys *read, uint64_t print)
 }
 
 /* `a` is an access file of this name, or NULL. */
-static struct seal_keys *keys_of(const struct access *a, const char *files,
-                                 char why[SECURE_WHY_MAX])
+static struct tls_keys *keys_of(const struct access *a, const char *files,
+                                char why[CLIENT_TLS_WHY_MAX])
 {
     const bool has_text = a != NULL && a->pem.len > 0;
     const uint64_t print = has_text ? hash_bytes(a->pem, 1) : print_of(files);
@@ -100,9 +100,9 @@ static const char *last_part(const char *path)
 }
 
 static struct secure *secure_begin(const struct access *a, const char *files,
-                                   const char *host, char why[SECURE_WHY_MAX])
+                                   const char *host, char why[CLIENT_TLS_WHY_MAX])
 {
-    struct seal_keys *own = NULL;
+    struct tls_keys *own = NULL;
 
     pthread_mutex_lock(&lock);
     if (load(why)) own = keys_of(a, files, why);
@@ -111,70 +111,72 @@ static struct secure *secure_begin(const struct access *a, const char *files,
 
     struct secure *s = mem_zalloc(sizeof *s);
 
-    s->seal = f->create(own, SEAL_CLIENT, host);
+    s->tls_conn = f->create(own, TLS_CLIENT, host);
     f->keys_drop(own);
-    if (a != NULL) f->expect(s->seal, a->cluster, last_part(files));
-    (void) f->begin(s->seal, &s->wire); /* nothing was received that could be wrong */
+    if (a != NULL) f->expect(s->tls_conn, a->cluster, last_part(files));
+    (void) f->begin(s->tls_conn, &s->wire); /* nothing was received that could be wrong */
     return s;
 }
 
-struct secure *secure_new(const char *files, const char *host, char why[SECURE_WHY_MAX])
+struct secure *client_tls_new(const char *files, const char *host,
+                              char why[CLIENT_TLS_WHY_MAX])
 {
     why[0] = '\0';
     files = files_of(files);
     return files == NULL ? NULL : secure_begin(NULL, files, host, why);
 }
 
-struct secure *secure_new_with(const struct access *a, const char *path, const char *files,
-                               const char *host, char why[SECURE_WHY_MAX])
+struct secure *client_tls_new_with(const struct access *a, const char *path,
+                                   const char *files, const char *host,
+                                   char why[CLIENT_TLS_WHY_MAX])
 {
     why[0] = '\0';
     files = a->pem.len > 0 ? path : files_of(files);
     if (files != NULL) return secure_begin(a, files, host, why);
-    snprintf(why, SECURE_WHY_MAX,
+    snprintf(why, CLIENT_TLS_WHY_MAX,
              "%.200s: the CA certificate is missing, and the key is never sent without "
              "TLS: append the ca.pem that `tidelock cert new` wrote to this file",
              path);
     return NULL;
 }
 
-void secure_free(struct secure *s)
+void client_tls_free(struct secure *s)
 {
     if (s == NULL) return;
-    f->free(s->seal);
+    f->free(s->tls_conn);
     buf_fini(&s->wire);
     buf_fini(&s->said);
     free(s);
 }
 
-struct buf *secure_wire(struct secure *s)
+struct buf *client_tls_wire(struct secure *s)
 {
     return &s->wire;
 }
 
-bool secure_is_ready(const struct secure *s)
+bool client_tls_is_ready(const struct secure *s)
 {
-    return f->is_ready(s->seal);
+    return f->is_ready(s->tls_conn);
 }
 
-bool secure_take(struct secure *s, struct bytes received, struct bytes *said)
+bool client_tls_take(struct secure *s, struct bytes received, struct bytes *said)
 {
     buf_clear(&s->said);
-    const bool works = f->open(s->seal, received, &s->said, &s->wire);
+    const bool works = f->open(s->tls_conn, received, &s->said, &s->wire);
 
     *said = buf_bytes(&s->said);
     return works;
 }
 
 /* If it fails, reading finds out why. */
-void secure_put(struct secure *s, struct buf *out)
+void client_tls_put(struct secure *s, struct buf *out)
 {
     if (out->len == 0 || s->wire.len > WIRE_AIM) return;
-    (void) f->put(s->seal, buf_bytes(out), &s->wire);
+    (void) f->put(s->tls_conn, buf_bytes(out), &s->wire);
     buf_clear(out);
 }
 
-const char *secure_why(const struct secure *s)
+const char *client_tls_error(const struct secure *s)
 {
-    return f->why(s->seal);
+    return f->why(s->tls_conn);
 }

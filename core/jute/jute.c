@@ -28,7 +28,7 @@ struct bytes jute_bytes(struct reader *r)
 
 static struct jute_acl acl_read(struct reader *r)
 {
-    struct jute_acl a = { .rights = jute_int(r) };
+    struct jute_acl a = { .permissions = jute_int(r) };
 
     a.scheme = jute_bytes(r);
     a.id = jute_bytes(r);

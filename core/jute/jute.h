@@ -20,7 +20,7 @@ struct jute_list {
     struct reader items;
 };
 struct jute_acl {
-    int32_t rights;
+    int32_t permissions;
     struct bytes scheme, id;
 };
 

@@ -4,7 +4,7 @@
 
 enum { VERSION = 1, DIGITS = 10 };
 
-void jute_kept_encode(struct buf *out, const struct jute_kept *k)
+void jute_stored_acl_encode(struct buf *out, const struct jute_stored_acl *k)
 {
     buf_put_u8(out, VERSION);
     buf_put_u8(out, k->later);
@@ -15,7 +15,7 @@ void jute_kept_encode(struct buf *out, const struct jute_kept *k)
     buf_put_bytes(out, k->acl);
 }
 
-bool jute_kept_read(struct bytes data, struct jute_kept *k)
+bool jute_stored_acl_read(struct bytes data, struct jute_stored_acl *k)
 {
     struct reader r = reader_of(data);
     const uint8_t version = read_u8(&r);
@@ -29,7 +29,7 @@ bool jute_kept_read(struct bytes data, struct jute_kept *k)
     return version == VERSION && reader_done(&r);
 }
 
-bool jute_kept_is_of(const struct jute_kept *k, struct bytes path)
+bool jute_stored_acl_is_of(const struct jute_stored_acl *k, struct bytes path)
 {
     if (!k->sequential) return bytes_equal(k->path, path);
     if (path.len < k->path.len + DIGITS ||

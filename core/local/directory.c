@@ -38,10 +38,11 @@ static void remove_left(const char *base)
 
     if (dir == NULL) return;
     for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
-        char path[ROOM_PATH_MAX];
+        char path[LOCAL_DIRECTORY_PATH_MAX];
 
         if (strncmp(e->d_name, ROOM_NAME, strlen(ROOM_NAME)) != 0) continue;
-        if (snprintf(path, sizeof path, "%s/%s", base, e->d_name) >= ROOM_PATH_MAX)
+        if (snprintf(path, sizeof path, "%s/%s", base, e->d_name) >=
+            LOCAL_DIRECTORY_PATH_MAX)
             continue;
         const int fd = lock_of(path);
         if (fd < 0) continue;
@@ -53,13 +54,13 @@ static void remove_left(const char *base)
 
 /* Whoever tidies up between the two steps may take a new one for a left one: then another.
  */
-static int make_in(struct room *r, const char *base)
+static int make_in(struct local_directory *r, const char *base)
 {
     enum { TRIES_MAX = 10 };
 
     for (int tries = 0; tries < TRIES_MAX; tries++) {
         if (snprintf(r->path, sizeof r->path, "%s/" ROOM_NAME "XXXXXX", base) >=
-            ROOM_PATH_MAX) {
+            LOCAL_DIRECTORY_PATH_MAX) {
             errno = ENAMETOOLONG;
             return -1;
         }
@@ -71,7 +72,7 @@ static int make_in(struct room *r, const char *base)
     return -1;
 }
 
-int room_make(struct room *r, char *why, size_t why_size)
+int local_directory_make(struct local_directory *r, char *why, size_t why_size)
 {
     const char *tmp = getenv("TMPDIR");
     const char *bases[] = { "/dev/shm", tmp != NULL && tmp[0] == '/' ? tmp : "/tmp" };
@@ -86,7 +87,7 @@ int room_make(struct room *r, char *why, size_t why_size)
     return ERR_IO;
 }
 
-void room_remove(struct room *r)
+void local_directory_remove(struct local_directory *r)
 {
     os_remove_tree(r->path);
     close(r->lock);

@@ -6,15 +6,15 @@
 
 #include <stddef.h>
 
-enum { ROOM_PATH_MAX = 80 }; /* a socket's path has 107 characters at most */
+enum { LOCAL_DIRECTORY_PATH_MAX = 80 }; /* a socket's path has 107 characters at most */
 
-struct room {
-    char path[ROOM_PATH_MAX];
+struct local_directory {
+    char path[LOCAL_DIRECTORY_PATH_MAX];
     int lock; /* descriptor */
 };
 
 /* 0; or a code, and one line in `why`. */
-int room_make(struct room *r, char *why, size_t why_size);
-void room_remove(struct room *r);
+int local_directory_make(struct local_directory *r, char *why, size_t why_size);
+void local_directory_remove(struct local_directory *r);
 
 #endif

@@ -22,7 +22,7 @@ struct tl_local {
     struct list link;
     unsigned users;
     char place[CONFIG_PATH_MAX];
-    struct room room;
+    struct local_directory room;
     struct config config;
     struct stopper stopper;
     pthread_t thread;
@@ -86,7 +86,7 @@ static void *run(void *arg)
 
 static int configure(struct tl_local *l, char *why)
 {
-    char client[ROOM_PATH_MAX + 32], data[CONFIG_PATH_MAX + 16];
+    char client[LOCAL_DIRECTORY_PATH_MAX + 32], data[CONFIG_PATH_MAX + 16];
     char *args[] = { "local", "--dev", client, data, "--log-level=error", NULL };
 
     snprintf(client, sizeof client, "--client=unix:%s/socket", l->room.path);
@@ -161,7 +161,7 @@ static struct tl_local *find(const char *place)
 static void discard(struct tl_local *l)
 {
     if (l->has_thread && !l->ended) return;
-    if (l->room.path[0] != '\0') room_remove(&l->room);
+    if (l->room.path[0] != '\0') local_directory_remove(&l->room);
     free(l);
 }
 
@@ -171,7 +171,7 @@ static int open_new(const char *place, struct tl_local **local, char *why)
 
     stopper_init(&l->stopper);
     snprintf(l->place, sizeof l->place, "%s", place);
-    int code = room_make(&l->room, why, LOCAL_WHY_MAX);
+    int code = local_directory_make(&l->room, why, LOCAL_WHY_MAX);
     if (code == 0) {
         code = configure(l, why);
         if (code == 0) code = start(l, why);

@@ -89,7 +89,7 @@ struct log {
     pthread_t thread;
     _Atomic uint64_t durable;
     _Atomic uint64_t bytes;
-    atomic_bool scarce;    /* there is no room for the next segment */
+    atomic_bool nearly_full;    /* there is no room for the next segment */
     atomic_bool spare_deferred;
     _Atomic uint64_t left; /* in the segment in use */
 };

@@ -269,7 +269,7 @@ void log_forget_doubtful(struct log *l, const struct log_recovered *recovered,
 
 bool log_full(const struct log *l)
 {
-    return atomic_load(&l->scarce);
+    return atomic_load(&l->nearly_full);
 }
 
 void log_defer_spare(struct log *l, bool defer)

@@ -30,11 +30,11 @@ static bool is_due(const struct timespec *t)
     return now.tv_sec > t->tv_sec || (now.tv_sec == t->tv_sec && now.tv_nsec >= t->tv_nsec);
 }
 
-static void set_scarce(struct log *l, bool scarce)
+static void set_nearly_full(struct log *l, bool nearly_full)
 {
-    if (scarce) l->chore_due = os_after_ms(CLOCK_MONOTONIC, LOG_FULL_RETRY_MS);
-    if (atomic_exchange(&l->scarce, scarce) == scarce) return;
-    if (scarce) {
+    if (nearly_full) l->chore_due = os_after_ms(CLOCK_MONOTONIC, LOG_FULL_RETRY_MS);
+    if (atomic_exchange(&l->nearly_full, nearly_full) == nearly_full) return;
+    if (nearly_full) {
         log_line(LOG_ERROR, "log",
                  "msg=\"no space for the next segment of the log; writes that add data are "
                  "rejected until space is freed\" dir=\"%s\" bytes=%llu",
@@ -81,7 +81,7 @@ static bool recycle_one(struct log *l, bool end)
     pthread_mutex_lock(&l->lock);
     l->recycling = false;
     pthread_mutex_unlock(&l->lock);
-    if (l->spare.fd >= 0) set_scarce(l, false);
+    if (l->spare.fd >= 0) set_nearly_full(l, false);
     return true;
 }
 
@@ -92,7 +92,7 @@ static void prepare_spare(struct log *l)
     if (l->spare.fd < 0) {
         err = log_spare_begin(&l->spare, &l->files, l->config.segment_bytes);
         if (err == ERR_DISK_FULL) {
-            set_scarce(l, true);
+            set_nearly_full(l, true);
             return;
         }
         if (err == 0) l->bytes += l->spare.bytes;
@@ -101,23 +101,23 @@ static void prepare_spare(struct log *l)
     if (err != 0 && err != ERR_DISK_FULL) {
         stop_process(l, "the next segment could not be prepared", err);
     }
-    set_scarce(l, err != 0); /* what is made of it stays, and goes on from there */
+    set_nearly_full(l, err != 0); /* what is made of it stays, and goes on from there */
 }
 
 static void do_chore(struct log *l)
 {
     if (recycle_one(l, false) || l->spare.ready) return;
-    if (atomic_load(&l->scarce) && atomic_load(&l->spare_deferred)) {
-        set_scarce(l, true); /* schedules the next attempt */
+    if (atomic_load(&l->nearly_full) && atomic_load(&l->spare_deferred)) {
+        set_nearly_full(l, true); /* schedules the next attempt */
         return;
     }
     prepare_spare(l);
 }
 
 /* Until there may be room again; false: the log is closed meanwhile. */
-static bool wait_while_scarce(struct log *l)
+static bool wait_while_nearly_full(struct log *l)
 {
-    set_scarce(l, true);
+    set_nearly_full(l, true);
     atomic_store(&l->left, 0); /* for the group that waits; the next write tells what is left */
     pthread_mutex_lock(&l->lock);
     if (!l->stopping) pthread_cond_timedwait(&l->wake, &l->lock, &l->chore_due);
@@ -134,8 +134,8 @@ static bool wait_for_room(struct log *l, uint64_t bytes)
         int err = log_tail_make_room(l, bytes);
         if (err == 0) return true;
         if (err != ERR_DISK_FULL) stop_process(l, "a segment could not be created", err);
-        set_scarce(l, true);
-        if (!recycle_one(l, false) && !wait_while_scarce(l)) return false;
+        set_nearly_full(l, true);
+        if (!recycle_one(l, false) && !wait_while_nearly_full(l)) return false;
     }
 }
 
@@ -148,9 +148,9 @@ static bool write_in_time(struct log *l, struct log_queue *group)
         const int err = log_tail_write(l, group);
         if (err == 0) break;
         if (err != ERR_DISK_FULL) stop_process(l, "a write or sync failed", err);
-        if (!wait_while_scarce(l)) return false;
+        if (!wait_while_nearly_full(l)) return false;
     }
-    if (l->spare.ready) set_scarce(l, false);
+    if (l->spare.ready) set_nearly_full(l, false);
     return true;
 }
 
@@ -175,7 +175,7 @@ static void write_group(struct log *l, struct log_queue *group)
 
     if (++l->groups_since_chore < LOG_GROUPS_PER_CHORE) return;
     l->groups_since_chore = 0;
-    if (!atomic_load(&l->scarce) || is_due(&l->chore_due)) do_chore(l);
+    if (!atomic_load(&l->nearly_full) || is_due(&l->chore_due)) do_chore(l);
 }
 
 /* A mark that finds no room is left out: it only makes recovery's judgement sharper. */
@@ -184,7 +184,7 @@ static void write_mark(struct log *l)
     int err = log_tail_mark(l);
 
     if (err == ERR_DISK_FULL) {
-        if (!l->spare.ready) set_scarce(l, true);
+        if (!l->spare.ready) set_nearly_full(l, true);
         l->tail.marked = true;
     } else if (err != 0) {
         stop_process(l, "a mark could not be written", err);
@@ -198,7 +198,7 @@ static void part(struct log *l)
     const int err = log_tail_begin_segment(l);
 
     if (err == ERR_DISK_FULL) {
-        (void)wait_while_scarce(l); /* then it is tried again */
+        (void)wait_while_nearly_full(l); /* then it is tried again */
         return;
     }
     if (err != 0) stop_process(l, "a segment could not be created", err);
@@ -229,7 +229,7 @@ static enum work next_work(struct log *l, struct log_queue *group)
 {
     for (;;) {
         bool wants_spare = !l->spare.ready;
-        bool scarce = atomic_load(&l->scarce);
+        bool nearly_full = atomic_load(&l->nearly_full);
 
         if (l->parts && !wants_spare) return WORK_PART;
         if (l->submitted.first != NULL) {
@@ -239,7 +239,7 @@ static enum work next_work(struct log *l, struct log_queue *group)
         if (l->stopping) return WORK_STOP;
         if (!l->tail.marked && is_due(&l->mark_due)) return WORK_MARK;
         if (wants_recycling(l)) return WORK_CHORE;
-        if (wants_spare && (!scarce || is_due(&l->chore_due))) return WORK_CHORE;
+        if (wants_spare && (!nearly_full || is_due(&l->chore_due))) return WORK_CHORE;
         if (!l->tail.marked) {
             pthread_cond_timedwait(&l->wake, &l->lock, &l->mark_due);
         } else if (wants_spare) {

@@ -76,9 +76,9 @@ uint32_t batch_level(struct bytes bytes)
 /* What level 1 does not know stands in no batch of that level. */
 static bool level_fits(const struct batch *b, const struct op *op)
 {
-    struct level level;
+    struct format_version level;
 
-    return b->level > LEVEL_FIRST && level_decode(op->data, &level) == 0;
+    return b->level > LEVEL_FIRST && format_version_decode(op->data, &level) == 0;
 }
 
 static bool ack_fits(const struct batch *b, const struct op *op)
@@ -196,9 +196,9 @@ static void text_roster(struct text *t, struct bytes bytes)
 
 static void text_level(struct text *t, struct bytes bytes)
 {
-    struct level level;
+    struct format_version level;
 
-    (void)level_decode(bytes, &level);
+    (void)format_version_decode(bytes, &level);
     text_number(t, "number=", level.number);
 }
 

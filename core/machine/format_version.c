@@ -6,19 +6,19 @@
 
 static const struct bytes cell_key = BYTES_LIT("mlevel");
 
-void level_encode(struct buf *out, const struct level *l)
+void format_version_encode(struct buf *out, const struct format_version *l)
 {
     buf_put_uint(out, l->number);
     buf_put_u64(out, l->founding);
     buf_put_uint(out, l->recoveries);
 }
 
-int level_decode(struct bytes bytes, struct level *l)
+int format_version_decode(struct bytes bytes, struct format_version *l)
 {
     struct reader r = reader_of(bytes);
     const uint64_t number = read_uint(&r);
 
-    *l = (struct level){ 0 };
+    *l = (struct format_version){ 0 };
     if (r.bad || number < LEVEL_FIRST || number > UINT32_MAX) return ERR_BAD_MESSAGE;
     l->number = (uint32_t) number;
     if (number > LEVEL_NEWEST) return ERR_OTHER_VERSION;
@@ -28,21 +28,21 @@ int level_decode(struct bytes bytes, struct level *l)
     return reader_done(&r) && recoveries <= UINT32_MAX ? 0 : ERR_BAD_MESSAGE;
 }
 
-int level_read(struct kv_view *v, struct level *l)
+int format_version_read(struct kv_view *v, struct format_version *l)
 {
     struct bytes cell;
 
-    *l = (struct level){ .number = LEVEL_FIRST };
+    *l = (struct format_version){ .number = LEVEL_FIRST };
     if (!kv_get(v, cell_key, &cell)) return 0;
-    const int code = level_decode(cell, l);
+    const int code = format_version_decode(cell, l);
     return code == ERR_BAD_MESSAGE ? ERR_DAMAGED : code;
 }
 
-void level_apply(struct kv_overlay *o, uint64_t zxid, struct bytes bytes)
+void format_version_apply(struct kv_overlay *o, uint64_t zxid, struct bytes bytes)
 {
-    struct level level;
+    struct format_version level;
 
-    CHECK(level_decode(bytes, &level) == 0);
+    CHECK(format_version_decode(bytes, &level) == 0);
     if (level.number == LEVEL_FIRST) {
         (void) kv_take(o, cell_key, zxid);
     } else {
@@ -50,32 +50,33 @@ void level_apply(struct kv_overlay *o, uint64_t zxid, struct bytes bytes)
     }
 }
 
-void level_preset(struct kv_overlay *o, uint32_t number)
+void format_version_preset(struct kv_overlay *o, uint32_t number)
 {
     struct buf bytes = { 0 };
 
     if (number == LEVEL_FIRST) return;
-    level_encode(&bytes, &(struct level){ .number = number, .founding = 1 });
-    level_apply(o, 0, buf_bytes(&bytes));
+    format_version_encode(&bytes,
+                          &(struct format_version){ .number = number, .founding = 1 });
+    format_version_apply(o, 0, buf_bytes(&bytes));
     buf_fini(&bytes);
 }
 
-void level_put(struct tx *t, const struct level *l)
+void format_version_put(struct tx *t, const struct format_version *l)
 {
     struct buf bytes = { 0 };
 
-    level_encode(&bytes, l);
+    format_version_encode(&bytes, l);
     op_encode(&t->ops, &(struct op){ .kind = OP_LEVEL, .data = buf_bytes(&bytes) });
     t->ops_count++;
-    level_apply(&t->over, t->zxid, buf_bytes(&bytes));
+    format_version_apply(&t->over, t->zxid, buf_bytes(&bytes));
     buf_fini(&bytes);
 }
 
-uint32_t level_peek(struct bytes key, struct bytes value)
+uint32_t format_version_peek(struct bytes key, struct bytes value)
 {
-    struct level level;
+    struct format_version level;
 
     if (!bytes_equal(key, cell_key)) return 0;
-    (void) level_decode(value, &level);
+    (void) format_version_decode(value, &level);
     return level.number;
 }

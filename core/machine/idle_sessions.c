@@ -17,7 +17,7 @@ static uint64_t hash_of(uint64_t session)
     return hash_u64(session, 0);
 }
 
-static struct silence *find(const struct silences *s, uint64_t session)
+static struct silence *find(const struct idle_sessions *s, uint64_t session)
 {
     struct table_link *at = table_chain(&s->marks, hash_of(session));
 
@@ -29,31 +29,31 @@ static struct silence *find(const struct silences *s, uint64_t session)
     return NULL;
 }
 
-static void lift(struct silences *s, struct silence *mark)
+static void lift(struct idle_sessions *s, struct silence *mark)
 {
     table_remove(&s->marks, &mark->link);
     list_remove(&mark->in_all);
     free(mark);
 }
 
-static void lift_all(struct silences *s)
+static void lift_all(struct idle_sessions *s)
 {
     while (s->marks.count > 0) lift(s, LIST_FIRST(&s->all, struct silence, in_all));
     table_fini(&s->marks);
 }
 
-void silences_init(struct silences *s)
+void idle_sessions_init(struct idle_sessions *s)
 {
-    *s = (struct silences){ 0 };
+    *s = (struct idle_sessions){ 0 };
     list_init(&s->all);
 }
 
-void silences_fini(struct silences *s)
+void idle_sessions_fini(struct idle_sessions *s)
 {
     lift_all(s);
 }
 
-void silences_move(struct silences *from, struct silences *to)
+void idle_sessions_move(struct idle_sessions *from, struct idle_sessions *to)
 {
     CHECK(list_empty(&to->all));
     to->marks = from->marks;
@@ -63,14 +63,14 @@ void silences_move(struct silences *from, struct silences *to)
     to->reign_ms = from->reign_ms;
 }
 
-void silences_reign(struct silences *s, uint64_t clock_ms)
+void idle_sessions_new_term(struct idle_sessions *s, uint64_t clock_ms)
 {
     lift_all(s); /* N2 */
     s->saw_reign = true;
     s->reign_ms = clock_ms;
 }
 
-void silences_txn(struct silences *s, const struct txn *t)
+void idle_sessions_txn(struct idle_sessions *s, const struct txn *t)
 {
     struct silence *mark = find(s, t->session);
 
@@ -83,7 +83,8 @@ void silences_txn(struct silences *s, const struct txn *t)
     list_push(&s->all, &mark->in_all);
 }
 
-bool silences_since(const struct silences *s, uint64_t session, uint64_t *since_ms)
+bool idle_sessions_since(const struct idle_sessions *s, uint64_t session,
+                         uint64_t *since_ms)
 {
     const struct silence *mark = find(s, session);
 

@@ -24,24 +24,25 @@
 #include "core/base/table.h"
 #include "core/machine/batch.h"
 
-struct silences {
+struct idle_sessions {
     struct table marks; /* of the newest reign, by session */
     struct list all;
     bool saw_reign;    /* begin, */
     uint64_t reign_ms; /* ... at this time of the service's clock */
 };
 
-void silences_init(struct silences *s);
-void silences_fini(struct silences *s);
+void idle_sessions_init(struct idle_sessions *s);
+void idle_sessions_fini(struct idle_sessions *s);
 /* `to` was just initialized, and gets the marks; `from` has none afterwards. */
-void silences_move(struct silences *from, struct silences *to);
+void idle_sessions_move(struct idle_sessions *from, struct idle_sessions *to);
 
 /* As they are applied. */
-void silences_reign(struct silences *s, uint64_t clock_ms);
-void silences_txn(struct silences *s,
-                  const struct txn *t); /* of a session, without a seq */
+void idle_sessions_new_term(struct idle_sessions *s, uint64_t clock_ms);
+void idle_sessions_txn(struct idle_sessions *s,
+                       const struct txn *t); /* of a session, without a seq */
 
 /* False: it has no mark. */
-bool silences_since(const struct silences *s, uint64_t session, uint64_t *since_ms);
+bool idle_sessions_since(const struct idle_sessions *s, uint64_t session,
+                         uint64_t *since_ms);
 
 #endif

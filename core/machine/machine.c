@@ -79,10 +79,10 @@ int machine_init(struct machine *m, struct kv_overlay *applied)
     struct bytes cell;
 
     *m = (struct machine){ .applied = applied };
-    silences_init(&m->silences);
+    idle_sessions_init(&m->idle_sessions);
     applied->settled = true; /* nobody but apply changes it, or what it is written to */
     kv_overlay_remember(applied);
-    const int code = level_read(&applied->view, &m->level);
+    const int code = format_version_read(&applied->view, &m->level);
     if (code != 0) return code;
     if (kv_get(&applied->view, applied_key, &cell)) return read_place(m, cell);
 
@@ -99,8 +99,8 @@ void machine_fini(struct machine *m)
 {
     buf_fini(&m->scratch);
     buf_fini(&m->deleted);
-    ends_fini(&m->ends);
-    silences_fini(&m->silences);
+    session_teardown_fini(&m->ends);
+    idle_sessions_fini(&m->idle_sessions);
 }
 
 uint64_t machine_slot(const struct machine *m)
@@ -119,8 +119,8 @@ static void count_recovery(struct machine *m, struct buf *bytes)
     if (m->level.number == LEVEL_FIRST) return;
     m->level.recoveries++;
     buf_clear(bytes);
-    level_encode(bytes, &m->level);
-    level_apply(m->applied, m->zxid, buf_bytes(bytes));
+    format_version_encode(bytes, &m->level);
+    format_version_apply(m->applied, m->zxid, buf_bytes(bytes));
 }
 
 void machine_refound(struct machine *m, const struct roster *roster, uint64_t zxid)
@@ -158,10 +158,10 @@ bool machine_place_peek(struct bytes key, struct bytes value, uint64_t *slot)
 /* A session belongs to the name that opened it: a key may go, and its user get another. */
 static void record_user(struct kv_overlay *o, const struct txn *t, uint64_t zxid)
 {
-    struct access_who who;
+    struct access_principal who;
 
     if (t->by == 0 || t->ops.len == 0 || t->ops.ptr[0] != OP_SESSION_OPEN) return;
-    if (who_find(&o->view, t->by, &who)) session_own(o, zxid, zxid, bytes_str(who.name));
+    if (principal_find(&o->view, t->by, &who)) session_own(o, zxid, zxid, bytes_str(who.name));
 }
 
 void machine_record(struct kv_overlay *o, const struct txn *t, uint64_t zxid)
@@ -210,8 +210,8 @@ static void apply_ops(struct machine *m, struct tree_context *c, struct bytes op
             roster_apply(m->applied, c->zxid, op.data);
             break;
         case OP_LEVEL:
-            level_apply(m->applied, c->zxid, op.data);
-            CHECK(level_decode(op.data, &m->level) == 0);
+            format_version_apply(m->applied, c->zxid, op.data);
+            CHECK(format_version_decode(op.data, &m->level) == 0);
             c->level = m->level.number;
             break;
         }
@@ -235,9 +235,9 @@ static struct bytes stored_result(struct machine *m, const struct txn *t, uint64
 static void follow_end(struct machine *m, const struct txn *t)
 {
     if (session_is_ending(&m->applied->view, t->session)) {
-        ends_step(&m->ends, t->session, t->ops);
+        session_teardown_step(&m->ends, t->session, t->ops);
     } else {
-        ends_over(&m->ends, t->session);
+        session_teardown_over(&m->ends, t->session);
     }
 }
 
@@ -250,7 +250,7 @@ static void apply_txn(struct machine *m, struct tree_context *c, const struct tx
     apply_ops(m, c, t->ops);
     if (t->session != 0 && t->seq == 0) {
         follow_end(m, t);
-        silences_txn(&m->silences, t);
+        idle_sessions_txn(&m->idle_sessions, t);
     }
     machine_record(m->applied, t, c->zxid);
     if ((t->flags & TXN_REPEATED) != 0) result = stored_result(m, t, c->zxid);
@@ -354,7 +354,7 @@ int machine_apply(struct machine *m, const struct proposal *p, machine_txn_fn ea
         if (batch_decode(blob_bytes(p->batch), &b) != 0) return ERR_DAMAGED;
         if (!batch_fits(m, &b) || !members_fit(m, p, &b)) return ERR_DAMAGED;
         compare_digest(m, &b);
-        if (p->reign_first == run.slot) silences_reign(&m->silences, b.clock_ms);
+        if (p->reign_first == run.slot) idle_sessions_new_term(&m->idle_sessions, b.clock_ms);
         apply_batch(m, &b, each, ctx);
     }
     m->run = run;

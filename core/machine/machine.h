@@ -40,13 +40,13 @@ struct machine {
     int64_t time_ms;
     uint64_t clock_ms;
     struct service_clock clock; /* what passed since; the caller steps it */
-    struct level level; /* that the state stands at */
+    struct format_version level; /* that the state stands at */
     struct tree_tally tally;
     uint64_t digests[MACHINE_DIGESTS]; /* of slot s at s % MACHINE_DIGESTS */
     uint64_t digests_first;            /* none is known below: what the state was loaded at */
     uint64_t differs_slot; /* where the digest in the batch applied last is not ours; 0 */
-    struct ends ends;      /* of large sessions */
-    struct silences silences;
+    struct session_teardown ends;      /* of large sessions */
+    struct idle_sessions idle_sessions;
     struct buf deleted; /* during machine_txn_fn: the transaction's struct deleted_ephemeral */
     struct buf scratch;
 };

@@ -10,13 +10,13 @@ void queries_init(struct queries *q, struct scripts *scripts, struct machine *ma
 {
     *q = (struct queries){ .scripts = scripts, .machine = machine };
     tx_init(&q->tx, &machine->applied->view, seed);
-    rights_init(&q->rights, &machine->applied->view, ACCESS_OPEN);
+    permissions_init(&q->permissions, &machine->applied->view, ACCESS_OPEN);
 }
 
 void queries_fini(struct queries *q)
 {
     tx_fini(&q->tx);
-    rights_fini(&q->rights);
+    permissions_fini(&q->permissions);
     buf_fini(&q->out.value);
     buf_fini(&q->out.message);
     buf_fini(&q->out.paths);
@@ -41,31 +41,31 @@ static void refuse(struct queries *q, struct result *result, int code, struct by
     result->message = buf_bytes(&q->message);
 }
 
-struct asked_for *queries_ask(struct queries *q, uint64_t by, struct bytes recipe)
+struct permission_request *queries_ask(struct queries *q, uint64_t by, struct bytes recipe)
 {
-    return rights_ask(&q->rights, q->machine->tally.access_zxid, by, recipe);
+    return permissions_check(&q->permissions, q->machine->tally.access_zxid, by, recipe);
 }
 
 static void run_script(struct queries *q, const struct query *query)
 {
     const struct machine *m = q->machine;
-    struct asked_for *who = queries_ask(q, query->by, query->recipe); /* NULL: it may read all */
+    struct permission_request *who = queries_ask(q, query->by, query->recipe); /* NULL: it may read all */
     const struct script_call call = { .recipe = query->recipe,
                                       .function = query->function,
                                       .args = query->args,
                                       .level = m->level.number };
 
-    q->patience = patience_of(&m->applied->view, query->tries);
+    q->io_budget = io_budget_of(&m->applied->view, query->tries);
     tx_reset(&q->tx);
     q->tx.read_only = true;
-    q->tx.patience = &q->patience;
+    q->tx.io_budget = &q->io_budget;
     q->tx.who = who;
     q->tx.zxid = m->zxid;
     q->tx.time_ms = m->time_ms > m->clock.wall_ms ? m->time_ms : m->clock.wall_ms;
     q->tx.clock_ms = service_clock_ms(&m->clock, m->clock_ms);
     script_result_clear(&q->out);
-    caller_run(q->scripts, &q->rights, &call, &q->tx, &q->out);
-    q->fuel += q->out.fuel + patience_cost_us(&q->patience) * FUEL_OF_A_US;
+    call_auth_run(q->scripts, &q->permissions, &call, &q->tx, &q->out);
+    q->fuel += q->out.fuel + io_budget_cost_us(&q->io_budget) * FUEL_OF_A_US;
     CHECK(q->tx.ops_count == 0 && q->tx.over.count == 0); /* Q1 */
     if (who != NULL && who->denied != 0 && !who->only_notes) script_result_deny(&q->out, who);
 }
@@ -96,7 +96,7 @@ bool queries_run(struct queries *q, const struct query *query, struct result *re
         return true;
     }
     run_script(q, query);
-    if (q->patience.gave_way) return false;
+    if (q->io_budget.gave_way) return false;
     take_result(q, result);
     return true;
 }

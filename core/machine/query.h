@@ -29,8 +29,8 @@ struct query {
 struct queries {             /* work space, and what this turn has spent */
     struct scripts *scripts; /* borrowed; NULL: every query is refused */
     struct machine *machine; /* borrowed */
-    struct patience patience; /* of the run at hand */
-    struct rights rights; /* of the applied state; its mode is the caller's to set */
+    struct io_budget io_budget; /* of the run at hand */
+    struct permissions permissions; /* of the applied state; its mode is the caller's to set */
     struct tx tx;
     struct script_result out;
     struct buf message;
@@ -42,7 +42,7 @@ void queries_init(struct queries *q, struct scripts *scripts, struct machine *ma
 void queries_fini(struct queries *q);
 
 /* For one read of the applied state, by whatever way it is read: permissions.h. */
-struct asked_for *queries_ask(struct queries *q, uint64_t by, struct bytes recipe);
+struct permission_request *queries_ask(struct queries *q, uint64_t by, struct bytes recipe);
 
 /* Runs it now. `result` is as for a call (value, or code, message and details), its zxid
  * the newest that the query could see; borrowed until the next run. False: it gave way to

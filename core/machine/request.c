@@ -289,11 +289,11 @@ static int read_member(struct reader *reader, struct member_ask *m)
 }
 
 /* Whether the cluster may stand there is the leader's to say. */
-static int read_level(struct reader *reader, struct level *l)
+static int read_level(struct reader *reader, struct format_version *l)
 {
     const uint64_t number = read_uint(reader);
 
-    *l = (struct level){ .number = (uint32_t)number, .founding = read_u64(reader) };
+    *l = (struct format_version){ .number = (uint32_t)number, .founding = read_u64(reader) };
     return number < LEVEL_FIRST || number > UINT32_MAX ? ERR_BAD_MESSAGE : 0;
 }
 

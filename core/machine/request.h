@@ -103,7 +103,7 @@ struct request {
     struct bytes except;                 /* ACK */
     struct bytes secret;                 /* SESSION_OPEN */
     struct member_ask member;            /* MEMBER */
-    struct level level;                  /* LEVEL: what the cluster is to stand at */
+    struct format_version level;                  /* LEVEL: what the cluster is to stand at */
     struct user_ask user;                /* USER */
 };
 

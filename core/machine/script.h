@@ -138,7 +138,7 @@ static inline void script_result_clear(struct script_result *out)
 }
 
 /* It touched what the one who asks may not. */
-void script_result_deny(struct script_result *out, const struct asked_for *who);
+void script_result_deny(struct script_result *out, const struct permission_request *who);
 
 struct scripts {
     /* `tx` is fresh; of a call track_reads is set, of a query read_only; `out` is empty.

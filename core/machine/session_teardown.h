@@ -13,21 +13,22 @@
 
 #include "core/base/bytes.h"
 
-enum { ENDS_MAX = 16 }; /* at a time; of more, the oldest are forgotten */
+enum { SESSION_TEARDOWN_MAX = 16 }; /* at a time; of more, the oldest are forgotten */
 
-struct ends {
-    struct end {
+struct session_teardown {
+    struct teardown_entry {
         uint64_t session; /* 0: free */
         struct buf path;
-    } at[ENDS_MAX];
+    } at[SESSION_TEARDOWN_MAX];
     unsigned next;
 };
 
-void ends_fini(struct ends *e);
+void session_teardown_fini(struct session_teardown *e);
 /* A step with these ops was applied, of a session that is over and not gone. */
-void ends_step(struct ends *e, uint64_t session, struct bytes ops);
-void ends_over(struct ends *e, uint64_t session); /* also when nothing is known of it */
+void session_teardown_step(struct session_teardown *e, uint64_t session, struct bytes ops);
+void session_teardown_over(struct session_teardown *e,
+                           uint64_t session); /* also when nothing is known of it */
 /* No node of that session is left before this path; empty: nobody knows. Borrowed. */
-struct bytes ends_path(const struct ends *e, uint64_t session);
+struct bytes session_teardown_path(const struct session_teardown *e, uint64_t session);
 
 #endif

@@ -6,11 +6,11 @@
 #include "core/replica/replica.h"
 
 /* A leader changes the roster; others do nothing. Asked again, it does no harm. */
-void replica_moved(struct replica *r, struct replica_peer peer, const char *address,
-                   const char *client);
+void replica_address_changed(struct replica *r, struct replica_peer peer,
+                             const char *address, const char *client);
 
 /* The cluster went on from a survivor without this server: it does nothing any more, and
  * what is asked is refused, as without a majority. */
-void replica_outlived(struct replica *r);
+void replica_superseded(struct replica *r);
 
 #endif

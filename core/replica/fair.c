@@ -15,7 +15,7 @@ void fair_init(struct fair *f)
 {
     *f = (struct fair){ 0 };
     list_init(&f->ring);
-    list_init(&f->hurried);
+    list_init(&f->fail_fast);
     list_init(&f->spare);
     list_init(&f->resting);
 }
@@ -154,7 +154,7 @@ void fair_hurry(struct fair *f, struct fair_item *item)
     struct fair_flow *flow = item->flow;
 
     if (flow->items.next != &item->link || flow->crowd->count > 1) return;
-    list_push(&f->hurried, &flow->crowd->in_hurry);
+    list_push(&f->fail_fast, &flow->crowd->in_hurry);
 }
 
 struct fair_item *fair_first(const struct fair *f)
@@ -186,9 +186,9 @@ static void turn_round(struct list *ring)
 /* Between two turns. They keep their order. */
 static void let_ahead(struct fair *f)
 {
-    while (!list_empty(&f->hurried)) {
+    while (!list_empty(&f->fail_fast)) {
         struct fair_crowd *last =
-            CONTAINER_OF(f->hurried.prev, struct fair_crowd, in_hurry);
+            CONTAINER_OF(f->fail_fast.prev, struct fair_crowd, in_hurry);
 
         list_remove(&last->in_hurry);
         list_remove(&last->in_ring);

@@ -52,7 +52,7 @@ enum { FAIR_TURN = 32 }; /* what a flow may cost before it is another one's turn
 struct fair {
     struct table flows, crowds;
     struct list ring; /* of crowds */
-    struct list hurried; /* ... that go ahead behind the next dear thing */
+    struct list fail_fast; /* ... that go ahead behind the next dear thing */
     struct list spare;
     struct list resting; /* flows that are passed over */
     size_t count; /* items */

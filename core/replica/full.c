@@ -23,7 +23,7 @@ enum {
 
 static bool is_short(const struct replica *r)
 {
-    return r->full.self || r->full.scarce;
+    return r->full.self || r->full.nearly_full;
 }
 
 static nodes_set full_nodes(const struct replica *r)
@@ -122,9 +122,9 @@ void replica_full(struct replica *r, bool full)
     set(r, &r->full.self, full);
 }
 
-void replica_scarce(struct replica *r, bool scarce)
+void replica_nearly_full(struct replica *r, bool nearly_full)
 {
-    set(r, &r->full.scarce, scarce);
+    set(r, &r->full.nearly_full, nearly_full);
 }
 
 /* Whether anything is chosen while others are full. */

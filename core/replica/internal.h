@@ -26,7 +26,7 @@
 enum {
     /* Nothing is refused while a normal election may still be going on. */
     HOPELESS_MS = 2 * ELECTION_MAX_MS,
-    HOPELESS_TRIPS = 4, /* round trips of such an election, which come on top */
+    GIVE_UP_TRIPS = 4, /* round trips of such an election, which come on top */
     /* After so long without a sign of receipt a forward or an ask is sent again. */
     RESEND_MS = 100,
     FORWARD_BYTES_AIM = 256 << 10, /* one frame of forwarded requests, one at least */
@@ -145,7 +145,7 @@ struct digests { /* the case at hand; slot 0 = there is none */
 /* --- full disks --- */
 
 struct full {
-    bool self, scarce;
+    bool self, nearly_full;
     uint64_t slot, slot_ms; /* the last slot that was applied, and since when it is */
     bool stuck; /* what others were given to store is not chosen */
     uint64_t until_ms[NODES_MAX]; /* by id - 1: full as far as known, until then */
@@ -246,7 +246,7 @@ void levels_use(struct replica *r, uint64_t slot, uint32_t level); /* before it 
 void levels_use_batch(struct replica *r, uint64_t slot, const struct proposal *p);
 bool levels_is_deaf(const struct replica *r, uint32_t id);
 nodes_set levels_deaf(const struct replica *r);
-struct level levels_initial(const struct replica *r); /* of a new cluster */
+struct format_version levels_initial(const struct replica *r); /* of a new cluster */
 void levels_turn(struct replica *r); /* leader */
 
 bool full_refuses(const struct replica *r, struct bytes request); /* it could not be taken */
@@ -265,7 +265,7 @@ void writes_fini(struct replica *r);
 void writes_turn(struct replica *r); /* forward what is at hand */
 void writes_turn_begin(struct replica *r);
 bool writes_resolve(struct replica *r);      /* leader: true when some were resolved */
-void writes_survey(struct replica *r);       /* leader: reads for those that were put off */
+void writes_prefetch_subtrees(struct replica *r);       /* leader: reads for those that were put off */
 bool writes_again(const struct replica *r);  /* some are left that might be resolved */
 bool writes_member_next(const struct replica *r, struct resolver_request *q);
 void writes_member_taken(struct replica *r); /* that one is resolved */

@@ -101,12 +101,12 @@ bool replica_awaits_levels(const struct replica *r)
 }
 
 /* A member that has not reported its level may run the first release. */
-struct level levels_initial(const struct replica *r)
+struct format_version levels_initial(const struct replica *r)
 {
     const uint32_t common = common_level(r);
 
-    if (common <= LEVEL_FIRST) return (struct level){ .number = LEVEL_FIRST };
-    return (struct level){ .number = common, .founding = r->config.founding };
+    if (common <= LEVEL_FIRST) return (struct format_version){ .number = LEVEL_FIRST };
+    return (struct format_version){ .number = common, .founding = r->config.founding };
 }
 
 /* Before the leader resolves: who could follow it to the next level. */

@@ -86,7 +86,7 @@ void replica_leave(struct replica *r)
     paxos_leave(r->paxos);
 }
 
-void replica_outlived(struct replica *r)
+void replica_superseded(struct replica *r)
 {
     if (r->stopped) return;
     paxos_alien(r->paxos, true);
@@ -165,7 +165,7 @@ void membership_reign_ended(struct replica *r)
     memset(m->caught_up_ms, 0, sizeof m->caught_up_ms);
 }
 
-void replica_moved(struct replica *r, struct replica_peer peer, const char *address,
+void replica_address_changed(struct replica *r, struct replica_peer peer, const char *address,
                    const char *client)
 {
     struct membership *m = &r->membership;
@@ -210,7 +210,7 @@ static bool may_go(struct replica *r, const struct member_ask *ask)
 static void seat_request(const struct replica *r, struct buf *out)
 {
     const struct request q = { .kind = REQUEST_MEMBER,
-                               .by = WHO_ADMIN, /* nobody asks: the cluster does by itself */
+                               .by = PRINCIPAL_ADMIN, /* nobody asks: the cluster does by itself */
                                .member = { .action = MEMBER_SEAT,
                                            .id = r->membership.seat.id,
                                            .incarnation = r->membership.seat.incarnation } };
@@ -222,7 +222,7 @@ static void move_request(const struct replica *r, struct buf *out)
 {
     const struct membership *m = &r->membership;
     const struct request q = { .kind = REQUEST_MEMBER,
-                               .by = WHO_ADMIN, /* nobody asks: the cluster does by itself */
+                               .by = PRINCIPAL_ADMIN, /* nobody asks: the cluster does by itself */
                                .member = { .action = MEMBER_SEAT,
                                            .id = m->moved.id,
                                            .incarnation = m->moved.incarnation,

@@ -73,7 +73,7 @@ static void take_opening(struct replica *r)
         resolver_take_opening(r->resolver, resolver_now(r), &r->batch);
         return;
     }
-    const struct level level = levels_initial(r);
+    const struct format_version level = levels_initial(r);
 
     resolver_found(r->resolver, &r->config.founders, &level, resolver_now(r));
     CHECK(resolver_take(r->resolver, &r->batch, &origins));
@@ -187,7 +187,7 @@ bool replica_hopeless(const struct replica *r)
 {
     if (r->membership.removed) return true;
     return r->leaderless_ms != 0 && r->time.now_ms - r->leaderless_ms >
-                                        HOPELESS_MS + HOPELESS_TRIPS * links_rtt_ms_max(r);
+                                        HOPELESS_MS + GIVE_UP_TRIPS * links_rtt_ms_max(r);
 }
 
 /* --- inputs --- */
@@ -411,7 +411,7 @@ void replica_turn(struct replica *r, struct replica_time time)
     if (resolves(r)) {
         resolver_turn(r->resolver);
         levels_turn(r);
-        writes_survey(r);
+        writes_prefetch_subtrees(r);
         do {
             do {
                 if (!links_hold_requests(r)) writes_resolve(r);
@@ -428,7 +428,7 @@ bool replica_again(const struct replica *r)
     if (r->stopped) return false;
     if (snapshots_again(&r->snapshots) || catch_up_again(r)) return true;
     return resolves(r) && (resolver_is_tired(r->resolver) || writes_again(r) ||
-                           resolver_surveys(r->resolver));
+                           resolver_prefetch_subtrees(r->resolver));
 }
 
 /* --- life --- */
@@ -465,14 +465,14 @@ int replica_load(struct replica *r)
 {
     const struct resolver_config resolver = { r->config.scripts, r->config.seed,
                                               r->config.limits, r->config.access,
-                                              r->config.refusals, r->config.shares,
+                                              r->config.denials, r->config.shares,
                                               &r->quarantine };
     int code = machine_init(&r->machine, r->config.applied);
 
     r->resolver = resolver_new(&resolver, &r->machine); /* on what machine_init() loaded */
     queries_init(&r->queries, r->config.scripts, &r->machine, r->config.seed);
-    r->queries.rights.mode = r->config.access;
-    r->queries.rights.refusals = r->config.refusals;
+    r->queries.permissions.mode = r->config.access;
+    r->queries.permissions.denials = r->config.denials;
     return code;
 }
 

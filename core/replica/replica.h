@@ -119,7 +119,7 @@ struct replica_config {
     struct scripts *scripts;      /* may be NULL */
     struct tx_limits limits;      /* of the whole tree, when it leads; 0 = none */
     enum access_mode access;      /* whether those who ask here, or of whom it leads, are judged */
-    struct refusals *refusals;    /* where those who were refused are noted; may be NULL */
+    struct denials *denials;    /* where those who were refused are noted; may be NULL */
     struct user_shares *shares;   /* of each user, when it leads; NULL: no limits */
     struct kv_overlay *applied;   /* the state, borrowed */
     uint64_t boot;                /* this start's number: the log counts them */
@@ -224,7 +224,7 @@ void replica_listens(struct replica *r, bool listens);
 void replica_full(struct replica *r, bool full);
 /* This server's disk is nearly full: what would make the tree larger is refused, as above, and all
  * else goes on. */
-void replica_scarce(struct replica *r, bool scarce);
+void replica_nearly_full(struct replica *r, bool nearly_full);
 /* No majority of voters has free space, so a change of server or leader would not help. */
 bool replica_cluster_full(const struct replica *r);
 
@@ -255,7 +255,7 @@ struct replica_status {
     uint32_t disk_us;       /* how long own log writes take, smoothed */
     uint64_t pending_writes, pending_reads, sessions_leased, waiting_calls;
     uint64_t rounds_spared; /* read rounds whose place a lease took */
-    struct level level;     /* that the cluster stands at, by what is applied here */
+    struct format_version level;     /* that the cluster stands at, by what is applied here */
     uint32_t level_newest, level_used; /* as the configuration has them, by now */
 };
 struct replica_status replica_status(const struct replica *r);

@@ -293,7 +293,7 @@ static bool cells_are_good(struct snapshots *s, struct bytes cells, struct bytes
     *key = before;
     for (; next_cell(&r, key, &value); before = *key) {
         if (before.len > 0 && bytes_cmp(*key, before) <= 0) return false;
-        if (level_peek(*key, value) > s->level) s->level = level_peek(*key, value);
+        if (format_version_peek(*key, value) > s->level) s->level = format_version_peek(*key, value);
         if (!machine_place_peek(*key, value, &slot)) continue;
         if (slot != s->slot) return false;
         s->place_seen = true;

@@ -180,7 +180,7 @@ void writes_probe(struct replica *r)
     struct buf request = { 0 };
 
     if (w->probe != NULL || w->slots_free_count == 0 || r->stopped) return;
-    passed_encode(&request, 0, 0, 0);
+    rejected_request_encode(&request, 0, 0, 0);
     pending_add(r, 0, 0, buf_bytes(&request));
     w->probe = pending_of(w->all.prev);
     buf_fini(&request);
@@ -629,9 +629,9 @@ bool writes_resolve(struct replica *r)
     return some;
 }
 
-void writes_survey(struct replica *r)
+void writes_prefetch_subtrees(struct replica *r)
 {
-    if (resolver_survey(r->resolver)) fair_wake(&r->writes.queue);
+    if (resolver_prefetch_subtree(r->resolver)) fair_wake(&r->writes.queue);
 }
 
 bool writes_member_next(const struct replica *r, struct resolver_request *q)

@@ -64,7 +64,7 @@ static void forget(struct archive *a)
     buf_fini(&a->bytes);
     a->first = 0;
     a->ended = false;
-    meters.archive_since_ms = 0;
+    counters.archive_since_ms = 0;
 }
 
 /* After a start it goes on where the folder ends; a new archive begins with what comes now.
@@ -74,7 +74,7 @@ static void on_looked(struct archive *a)
     const uint64_t applied = driver_status(a->driver).applied;
 
     a->next = a->there > 0 && a->there <= applied ? a->there + 1 : applied + 1;
-    meters.archive_since_ms = 0;
+    counters.archive_since_ms = 0;
 }
 
 static void on_worked(uv_work_t *work, int status)
@@ -89,7 +89,7 @@ static void on_worked(uv_work_t *work, int status)
                  "msg=\"the archive cannot be written\" in=%s why=\"%s\"", a->folder,
                  strerror(a->error));
         a->begun_ms = uv_now(a->timer.loop); /* the same again, after the usual time */
-        if (meters.archive_since_ms == 0) meters.archive_since_ms = a->begun_ms;
+        if (counters.archive_since_ms == 0) counters.archive_since_ms = a->begun_ms;
     } else if (a->from == 0) {
         on_looked(a);
     } else {
@@ -114,7 +114,7 @@ static void begin_file(struct archive *a, uint64_t slot)
     slots_begin(&a->out, &a->bytes, &head);
     a->first = slot;
     a->begun_ms = uv_now(a->timer.loop);
-    meters.archive_since_ms = a->begun_ms;
+    counters.archive_since_ms = a->begun_ms;
 }
 
 /* What is there goes out, and the next file begins behind it. */

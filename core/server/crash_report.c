@@ -90,9 +90,9 @@ static void file_load(void)
 /* --- the report --- */
 
 /* A double quote would end the value in the log line. */
-static struct visible quotable(struct bytes text)
+static struct escaped_text quotable(struct bytes text)
 {
-    struct visible v = visible_of(text);
+    struct escaped_text v = escape_text(text);
 
     for (char *at = v.text; (at = strchr(at, '"')) != NULL;) *at = '\'';
     return v;

@@ -173,7 +173,7 @@ static uint64_t next_zxid(uint64_t zxid, int64_t time_ms)
 }
 
 /* Of two that come of one backup the later one counts; machine_refound() adds one. */
-static void date_lineage(struct level *level, int64_t time_ms)
+static void date_lineage(struct format_version *level, int64_t time_ms)
 {
     const int64_t seconds = (time_ms - RECOVER_EPOCH_MS) / 1000;
 
@@ -309,8 +309,8 @@ static int fill(const char *data, const char *from, char *why)
 {
     struct stat s;
 
-    if (from != NULL) return restore_copy(from, data, why);
-    return stat(data, &s) == 0 ? restore_expect_whole(data, why) : 0;
+    if (from != NULL) return datadir_copy(from, data, why);
+    return stat(data, &s) == 0 ? datadir_copy_expect_whole(data, why) : 0;
 }
 
 int recover_run(const struct recover_ask *ask, struct buf *say, char *why, size_t why_size)
@@ -329,7 +329,7 @@ int recover_run(const struct recover_ask *ask, struct buf *say, char *why, size_
         if (code == 0) tell(r, say);
         machine_fini(&r->machine);
         if (r->state != NULL) state_close(r->state);
-        if (code == 0) code = restore_owner(ask->data, why);
+        if (code == 0) code = datadir_copy_owner(ask->data, why);
         datadir_close(&r->dir);
     }
     free(r);

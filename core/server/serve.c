@@ -165,15 +165,17 @@ static int listen_for_clients(struct serving *s, char *why)
 
     s->client = s->config->client;
     if (address_given(&s->client)) {
-        code = service_open(&s->service, &MSGPACK_WIRE, &s->client, why, CONFIG_WHY_MAX);
+        code =
+            service_open(&s->service, &MSGPACK_PROTOCOL, &s->client, why, CONFIG_WHY_MAX);
     }
     if (code == 0 && s->config->client_path[0] != '\0') {
-        code = service_open_path(&s->service, &MSGPACK_WIRE, why, CONFIG_WHY_MAX);
+        code = service_open_path(&s->service, &MSGPACK_PROTOCOL, why, CONFIG_WHY_MAX);
     }
-    if (code == 0) service_open_admin(&s->service, &MSGPACK_WIRE, s->datadir.path);
+    if (code == 0) service_open_admin(&s->service, &MSGPACK_PROTOCOL, s->datadir.path);
     s->zookeeper = s->config->zookeeper;
     if (code != 0 || !address_given(&s->zookeeper)) return code;
-    return service_open(&s->service, &ZOOKEEPER_WIRE, &s->zookeeper, why, CONFIG_WHY_MAX);
+    return service_open(&s->service, &ZOOKEEPER_PROTOCOL, &s->zookeeper, why,
+                        CONFIG_WHY_MAX);
 }
 
 /* A Unix socket is of no use to clients elsewhere, so nobody is told of it. */
@@ -188,7 +190,7 @@ static int parts_open(struct serving *s, char *why)
                                           .datadir = &s->datadir,
                                           .advertise = &s->advertise,
                                           .clients = service_clients(&s->service),
-                                          .refusals = &s->service.refusals,
+                                          .denials = &s->service.denials,
                                           .shares = &s->service.user_shares,
                                           .ended = on_ended,
                                           .ctx = s };
@@ -197,7 +199,7 @@ static int parts_open(struct serving *s, char *why)
     s->service.keyring = peers_keyring(driver_peers(s->driver));
     if (s->host->reports_crashes) crash_report_start(s->driver, s->datadir.path);
     service_start(&s->service, s->driver);
-    trail_open(&s->service, s->datadir.path);
+    audit_log_open(&s->service, s->datadir.path);
     admin_start(&s->admin, s->driver, s->datadir.path, s->datadir.state);
     archive_start(&s->archive, &s->loop, s->config, s->driver);
     return 0;
@@ -239,7 +241,7 @@ static void parts_close(struct serving *s)
     archive_close(&s->archive);
     stopper_close(s->host->stopper);
     uv_close((uv_handle_t *) &s->stop, NULL);
-    trail_close(&s->service);
+    audit_log_close(&s->service);
     if (s->driver != NULL) driver_close(s->driver);
     uv_run(&s->loop, UV_RUN_DEFAULT); /* the close callbacks */
     service_fini(&s->service);
@@ -271,7 +273,7 @@ static int run_rescued(struct serving *s, char *why)
 
     if (strstr(why, REPLICA_OTHER_LEVEL) != NULL) return ERR_DAMAGED;
     host_limit(s, 0); /* what closing what had failed might take */
-    const int code = rescue_state(d, s->config, &s->advertise, s->host->stopper, why);
+    const int code = state_repair(d, s->config, &s->advertise, s->host->stopper, why);
     if (code == ERR_STOPPING) return 0;
     s->driver = NULL;
     return code == 0 ? run(s, why) : code;

@@ -25,7 +25,7 @@ static int status_of(int code)
     case ERR_NO_QUORUM:
     case ERR_BUSY:
     case ERR_STOPPING:
-        return SERVER_EXIT_FOR_NOW;
+        return SERVER_EXIT_TEMPORARY;
     }
     return EXIT_FAILURE;
 }
@@ -59,7 +59,7 @@ static struct stopper stopper; /* the signals' thread has it to the end */
  * gets another one (state_repair.h). */
 static void end_process(int status)
 {
-    if (status == STATE_EXIT_DAMAGED && !stopper_was_asked(&stopper)) anew_start();
+    if (status == STATE_EXIT_DAMAGED && !stopper_was_asked(&stopper)) bootstrap_start();
     _exit(status == STATE_EXIT_DAMAGED ? SERVER_EXIT_BROKEN : status);
 }
 

@@ -10,7 +10,7 @@
 #include "core/server/setup/config.h"
 #include "core/server/setup/exit_codes.h"
 
-/* Runs until it is stopped; the exit status: 0, SERVER_EXIT_FOR_NOW, or 1 when somebody has to do
+/* Runs until it is stopped; the exit status: 0, SERVER_EXIT_TEMPORARY, or 1 when somebody has to do
  * something first, each after one line that says why. */
 int server_run(struct config *config);
 

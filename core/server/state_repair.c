@@ -316,7 +316,7 @@ static int fetch_whole(struct rescue *r, const struct config *c,
     return code;
 }
 
-int rescue_state(struct datadir *d, const struct config *c, const struct address *advertise,
+int state_repair(struct datadir *d, const struct config *c, const struct address *advertise,
                  struct stopper *stopper, char why[CONFIG_WHY_MAX])
 {
     struct log_recovered *log = mem_zalloc(sizeof *log);

@@ -19,7 +19,7 @@
 
 /* `why` says what is wrong with the state. 0: the server can be started again.
  * ERR_STOPPING: it was told to stop. Else another code, and `why` says what to do. */
-int rescue_state(struct datadir *d, const struct config *c, const struct address *advertise,
+int state_repair(struct datadir *d, const struct config *c, const struct address *advertise,
                  struct stopper *stopper, char why[CONFIG_WHY_MAX]);
 
 #endif

@@ -26,7 +26,7 @@ struct cache {
     size_t table_size; /* a power of 2, fixed */
     struct list clock; /* the next to be looked at first */
     struct absent absent;
-    struct rare rare;
+    struct quota_filter quota_filter;
 };
 
 void cache_init(struct cache *c, size_t bytes_max);

@@ -6,7 +6,7 @@
 
 static void *run(void *arg)
 {
-    struct tidy *t = arg;
+    struct compactor *t = arg;
 
     pthread_mutex_lock(&t->lock);
     while (!t->stopping) {
@@ -17,7 +17,7 @@ static void *run(void *arg)
         t->asked = false;
         pthread_mutex_unlock(&t->lock);
         reclaim_run(t->rocks);
-        rocks_tidy(t->rocks, TIDY_MARKS_MIN, TIDY_SHARE);
+        rocks_compactor(t->rocks, COMPACTOR_TOMBSTONES_MIN, COMPACTOR_SHARE);
         pthread_mutex_lock(&t->lock);
     }
     pthread_mutex_unlock(&t->lock);
@@ -34,16 +34,16 @@ static void lower_priority(void)
     rocksdb_env_destroy(env);
 }
 
-void tidy_begin(struct tidy *t, struct rocks *rocks)
+void compactor_begin(struct compactor *t, struct rocks *rocks)
 {
     lower_priority();
-    *t = (struct tidy){ .rocks = rocks, .asked = true };
+    *t = (struct compactor){ .rocks = rocks, .asked = true };
     CHECK(pthread_mutex_init(&t->lock, NULL) == 0);
     CHECK(pthread_cond_init(&t->wake, NULL) == 0);
     CHECK(pthread_create(&t->thread, NULL, run, t) == 0);
 }
 
-static void signal_thread(struct tidy *t, bool stop)
+static void signal_thread(struct compactor *t, bool stop)
 {
     pthread_mutex_lock(&t->lock);
     t->asked = true;
@@ -52,15 +52,15 @@ static void signal_thread(struct tidy *t, bool stop)
     pthread_mutex_unlock(&t->lock);
 }
 
-void tidy_look(struct tidy *t)
+void compactor_check(struct compactor *t)
 {
     signal_thread(t, false);
 }
 
-void tidy_end(struct tidy *t)
+void compactor_end(struct compactor *t)
 {
     signal_thread(t, true);
-    rocks_tidy_stop(t->rocks);
+    rocks_compactor_stop(t->rocks);
     CHECK(pthread_join(t->thread, NULL) == 0);
     pthread_cond_destroy(&t->wake);
     pthread_mutex_destroy(&t->lock);

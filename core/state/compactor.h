@@ -7,7 +7,7 @@
  * that are mostly marks, and has the stretch of keys that they cover merged, when that is
  * worth it:
  *
- *     marks in the stretch >= TIDY_MARKS_MIN, and at least one in TIDY_SHARE of all its
+ *     marks in the stretch >= COMPACTOR_TOMBSTONES_MIN, and at least one in COMPACTOR_SHARE of all its
  * cells
  *
  * so each mark costs some cells that are written again, and no more. Nothing depends on it
@@ -21,9 +21,9 @@
 #include "core/base/limits.h"
 #include "core/state/rocks.h"
 
-enum { TIDY_MARKS_MIN = LIMIT(5000, 100), TIDY_SHARE = 16 };
+enum { COMPACTOR_TOMBSTONES_MIN = LIMIT(5000, 100), COMPACTOR_SHARE = 16 };
 
-struct tidy {
+struct compactor {
     struct rocks *rocks;
     pthread_t thread;
     pthread_mutex_t lock;
@@ -32,9 +32,9 @@ struct tidy {
 };
 
 /* Looks at once. */
-void tidy_begin(struct tidy *t, struct rocks *rocks);
-void tidy_look(struct tidy *t); /* something was written */
+void compactor_begin(struct compactor *t, struct rocks *rocks);
+void compactor_check(struct compactor *t); /* something was written */
 /* Ends what is under way, which is safe at any time: then RocksDB may be closed. */
-void tidy_end(struct tidy *t);
+void compactor_end(struct compactor *t);
 
 #endif

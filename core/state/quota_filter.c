@@ -7,12 +7,12 @@ static bool is_rare(struct bytes key)
     return key.len > 0 && key.ptr[0] == 'q';
 }
 
-static void mark(struct rare *r, uint64_t hash)
+static void mark(struct quota_filter *r, uint64_t hash)
 {
-    r->marks[hash % RARE_MARKS / 8] |= (uint8_t) (1u << hash % 8);
+    r->marks[hash % QUOTA_FILTER_BITS / 8] |= (uint8_t) (1u << hash % 8);
 }
 
-static void load(struct rare *r, struct rocks *rocks, uint64_t seed)
+static void load(struct quota_filter *r, struct rocks *rocks, uint64_t seed)
 {
     const struct bytes prefix = BYTES_LIT("q");
     struct buf at = { 0 }, next = { 0 };
@@ -28,15 +28,15 @@ static void load(struct rare *r, struct rocks *rocks, uint64_t seed)
     r->loaded = true;
 }
 
-bool rare_may_have(struct rare *r, struct rocks *rocks, struct bytes key, uint64_t seed,
-                   uint64_t hash)
+bool quota_filter_may_have(struct quota_filter *r, struct rocks *rocks, struct bytes key,
+                           uint64_t seed, uint64_t hash)
 {
     if (!is_rare(key)) return true;
     if (!r->loaded) load(r, rocks, seed);
-    return (r->marks[hash % RARE_MARKS / 8] >> hash % 8 & 1) != 0;
+    return (r->marks[hash % QUOTA_FILTER_BITS / 8] >> hash % 8 & 1) != 0;
 }
 
-void rare_note(struct rare *r, struct bytes key, uint64_t hash)
+void quota_filter_note(struct quota_filter *r, struct bytes key, uint64_t hash)
 {
     if (is_rare(key)) mark(r, hash);
 }

@@ -8,23 +8,23 @@
  * Marks are never taken away: paths that had quotas once cost a question again.
  *
  * Invariant F1: whatever RocksDB holds of these cells is marked, or hidden by the layer
- * that is being written behind; rare_note() comes before that layer goes. */
+ * that is being written behind; quota_filter_note() comes before that layer goes. */
 #ifndef CORE_STATE_QUOTA_FILTER_H
 #define CORE_STATE_QUOTA_FILTER_H
 
 #include "core/state/rocks.h"
 
-enum { RARE_MARKS = 8192 }; /* QUOTAS_MAX leaves seven of eight free */
+enum { QUOTA_FILTER_BITS = 8192 }; /* QUOTAS_MAX leaves seven of eight free */
 
-struct rare {
+struct quota_filter {
     bool loaded;
-    uint8_t marks[RARE_MARKS / 8];
+    uint8_t marks[QUOTA_FILTER_BITS / 8];
 };
 
 /* False: RocksDB holds no such cell. The first question reads those that there are. */
-bool rare_may_have(struct rare *r, struct rocks *rocks, struct bytes key, uint64_t seed,
-                   uint64_t hash);
+bool quota_filter_may_have(struct quota_filter *r, struct rocks *rocks, struct bytes key,
+                           uint64_t seed, uint64_t hash);
 /* A change of this key is on its way to RocksDB. */
-void rare_note(struct rare *r, struct bytes key, uint64_t hash);
+void quota_filter_note(struct quota_filter *r, struct bytes key, uint64_t hash);
 
 #endif

@@ -141,7 +141,7 @@ static bool compact_range(struct rocks *r, struct bytes first, struct bytes last
                               (const char *) last.ptr, last.len);
     rocksdb_compactoptions_destroy(how);
     return rocksdb_property_int(r->db, "rocksdb.background-errors", &errors) == 0 &&
-           errors == 0 && !atomic_load(&r->tidy_stops);
+           errors == 0 && !atomic_load(&r->compactor_stops);
 }
 
 static int compare_keys(const void *a, const void *b)
@@ -183,7 +183,7 @@ void reclaim_run(struct rocks *r)
         add_normal_priority_thread();
         const bool done = compact_all(r);
 
-        if (!atomic_load(&r->tidy_stops)) next = done ? RECLAIM_DONE : RECLAIM_FAILED;
+        if (!atomic_load(&r->compactor_stops)) next = done ? RECLAIM_DONE : RECLAIM_FAILED;
     }
     atomic_store(&r->reclaim.phase, next);
 }

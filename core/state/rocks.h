@@ -14,7 +14,7 @@
  *     DIR/MANIFEST-...     ... before this names it: then it is a part of the state
  *
  * One thread reads (rocks_get, rocks_seek, rocks_refresh, rocks_copy_*), one writes
- * (rocks_gather, rocks_write), one tidies (rocks_tidy), and some read ahead (rocks_touch*),
+ * (rocks_gather, rocks_write), one tidies (rocks_compactor), and some read ahead (rocks_touch*),
  * all at the same time.
  *
  * A FULL DISK, a quota and a limit on the size of files are one: a write waits until there
@@ -67,17 +67,17 @@ struct rocks {
     unsigned looks; /* the writer's: for room, while there is little */
     size_t largest;         /* the writer's: of what it has gathered so far */
     struct reserve reserve; /* the writer's */
-    struct audit audit;     /* the writer's */
+    struct scrub audit;     /* the writer's */
     struct reclaim reclaim;
     char *dir;
     int dir_fd;
     atomic_int phase;    /* enum rocks_phase */
     atomic_bool full;    /* a write waits for space */
-    atomic_bool scarce;  /* the reserve is not whole: nothing should grow */
+    atomic_bool nearly_full;  /* the reserve is not whole: nothing should grow */
     atomic_bool differs; /* it is not what was written: scrub.h */
     atomic_bool closing; /* then it waits no longer */
     atomic_bool gave_up; /* one did not happen: no other may, ever */
-    atomic_bool tidy_stops;
+    atomic_bool compactor_stops;
 };
 
 /* The directory exists. 0, or a code and one line in `why`; then `r` is empty. On a full
@@ -125,10 +125,10 @@ void rocks_close_soon(struct rocks *r);
 uint64_t rocks_marks(const struct rocks *r);
 /* Merges each stretch of keys in which there are so many, and one in `share` cells is one.
  */
-void rocks_tidy(struct rocks *r, uint64_t marks_min, uint64_t share);
+void rocks_compactor(struct rocks *r, uint64_t marks_min, uint64_t share);
 /* One that is under way ends soon, and from now on there is none, until it is opened anew.
  */
-void rocks_tidy_stop(struct rocks *r);
+void rocks_compactor_stop(struct rocks *r);
 
 /* --- a copy for a peer: all cells as they were at one moment --- */
 

@@ -23,13 +23,14 @@ void rocks_set_full(struct rocks *r, bool full)
                   : "space on the disk again");
 }
 
-static void set_scarce(struct rocks *r, bool scarce)
+static void set_nearly_full(struct rocks *r, bool nearly_full)
 {
-    if (atomic_exchange(&r->scarce, scarce) == scarce) return;
-    log_line(scarce ? LOG_WARN : LOG_INFO, "state", "msg=\"%s\" reserve=%llu",
-             scarce ? "the disk is nearly full: writes that add data are rejected until "
-                      "space is freed; deletes and sessions still work"
-                    : "the disk has enough free space again",
+    if (atomic_exchange(&r->nearly_full, nearly_full) == nearly_full) return;
+    log_line(nearly_full ? LOG_WARN : LOG_INFO, "state", "msg=\"%s\" reserve=%llu",
+             nearly_full
+                 ? "the disk is nearly full: writes that add data are rejected until "
+                   "space is freed; deletes and sessions still work"
+                 : "the disk has enough free space again",
              (unsigned long long) r->reserve.bytes);
 }
 
@@ -161,10 +162,10 @@ void rocks_look(struct rocks *r)
     reclaim_step(r, room);
     if (room) room = keep_reserve(r);
     if (settled) reclaim_finish(&r->reclaim);
-    set_scarce(r, !room || rocks_space(r) < SPACE_BYTES_MIN);
+    set_nearly_full(r, !room || rocks_space(r) < SPACE_BYTES_MIN);
 }
 
 bool rocks_is_short(const struct rocks *r)
 {
-    return atomic_load(&r->scarce) || atomic_load(&r->full);
+    return atomic_load(&r->nearly_full) || atomic_load(&r->full);
 }

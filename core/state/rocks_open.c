@@ -117,7 +117,7 @@ static void destroy_options(struct rocks *r)
     buf_fini(&r->prefix);
     buf_fini(&r->prefix_end);
     sorted_fini(&r->gathered);
-    audit_fini(&r->audit);
+    scrub_fini(&r->audit);
     free(r->dir);
     *r = (struct rocks){ 0 };
 }
@@ -269,7 +269,7 @@ int rocks_open(struct rocks *r, const char *dir, char *why, size_t why_size)
 {
     char *error = NULL;
 
-    memory_watch();
+    rocks_out_of_memory_watch();
     block_signal_of_limit();
     *r = (struct rocks){ .dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC) };
     set_options(r);
@@ -300,7 +300,7 @@ void rocks_mend(struct rocks *r)
         rocks_stop_if_failed(r->dir_fd, "the state could not be reopened",
                              "Corruption: the state changed while it was closed");
     }
-    atomic_store(&r->tidy_stops, false);
+    atomic_store(&r->compactor_stops, false);
 }
 
 void rocks_close(struct rocks *r)

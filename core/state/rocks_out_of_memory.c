@@ -37,7 +37,7 @@ static void set_handler(const char *function, new_handler handler)
     (void) set(handler);
 }
 
-void memory_watch(void)
+void rocks_out_of_memory_watch(void)
 {
     set_handler("_ZSt15set_new_handlerPFvvE", stop);
     set_handler("_ZSt13set_terminatePFvvE", stop_too);

@@ -6,6 +6,6 @@
 #ifndef CORE_STATE_ROCKS_OUT_OF_MEMORY_H
 #define CORE_STATE_ROCKS_OUT_OF_MEMORY_H
 
-void memory_watch(void); /* once or more often, before RocksDB is used */
+void rocks_out_of_memory_watch(void); /* once or more often, before RocksDB is used */
 
 #endif

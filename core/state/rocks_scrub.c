@@ -63,7 +63,7 @@ static struct bytes value_at(const rocksdb_iterator_t *it)
 /* This is the only place that reads the value that a write replaces. */
 static void replace(struct rocks *r, const struct kv_change *c, struct bytes old)
 {
-    audit_change(&r->audit, c->key, old, c->value);
+    scrub_change(&r->audit, c->key, old, c->value);
     if (old.ptr != NULL) reclaim_count_garbage(&r->reclaim, c->key.len + old.len);
 }
 
@@ -120,7 +120,7 @@ void rocks_audit_write(struct rocks *r)
 {
     struct bytes first = { 0 };
 
-    audit_begin(&r->audit);
+    scrub_begin(&r->audit);
     for (size_t i = 0; i < r->gathered.count; i++) {
         const struct kv_change *c = &r->gathered.cells[i];
         const size_t deleted = deleted_from(&r->gathered, i);
@@ -135,17 +135,17 @@ void rocks_audit_write(struct rocks *r)
         first = c->key;
         r->audit.next.mark = hash_bytes(c->value, 0);
     }
-    audit_store(&r->audit, r->dir_fd);
+    scrub_store(&r->audit, r->dir_fd);
 }
 
 void rocks_audit_put(struct rocks *r, struct bytes key, struct bytes value)
 {
-    audit_begin(&r->audit);
-    audit_change(&r->audit, key, (struct bytes){ 0 }, value);
+    scrub_begin(&r->audit);
+    scrub_change(&r->audit, key, (struct bytes){ 0 }, value);
     if (r->audit.next.mark == 0 && key.ptr[0] == 'm') {
         r->audit.next.mark = hash_bytes(value, 0);
     }
-    audit_end(&r->audit);
+    scrub_end(&r->audit);
 }
 
 /* Of the cell on disk that names the slot; 0: there is none. */
@@ -178,7 +178,7 @@ void rocks_audit_open(struct rocks *r)
     bool is_new;
     const uint64_t mark = mark_at_rest(r, &is_new);
 
-    audit_load(&r->audit, r->dir_fd, mark, is_new);
+    scrub_load(&r->audit, r->dir_fd, mark, is_new);
     if (r->audit.wrong) set_differs(r, "detected during an earlier run");
 }
 
@@ -193,7 +193,7 @@ static bool read_chunk(struct rocks *r, uint64_t *bytes)
         rocksdb_iter_next(it);
     }
     for (; rocksdb_iter_valid(it) && *bytes < AUDIT_CHUNK_BYTES; rocksdb_iter_next(it)) {
-        audit_read(&r->audit, key_at(it), value_at(it));
+        scrub_read(&r->audit, key_at(it), value_at(it));
         *bytes += key_at(it).len + value_at(it).len;
     }
     const bool ended = !rocksdb_iter_valid(it);
@@ -214,10 +214,10 @@ uint64_t rocks_audit(struct rocks *r, uint64_t period_ms)
     if (atomic_load(&r->closing))
         return period_ms; /* a write may have been given up half way */
     if (read_chunk(r, &bytes)) {
-        if (!audit_is_right(&r->audit))
+        if (!scrub_matches(&r->audit))
             set_differs(r, "the entries do not match the stored checksum");
     }
-    audit_store(&r->audit, r->dir_fd);
+    scrub_store(&r->audit, r->dir_fd);
     if (rocksdb_property_int(r->db, "rocksdb.total-sst-files-size", &all) != 0) all = 0;
     const uint64_t pause = bytes < all ? period_ms / (all / bytes) : period_ms;
     r->audit.due_ms = now + pause;

@@ -1,4 +1,4 @@
-/* rocks_tombstones.c -- where RocksDB keeps many marks of deletions, and how they go: rocks_tidy(). */
+/* rocks_tombstones.c -- where RocksDB keeps many marks of deletions, and how they go: rocks_compactor(). */
 #include <rocksdb/c.h>
 
 #include "core/base/check.h"
@@ -70,7 +70,7 @@ static void merge(struct rocks *r, const struct marks_stretch *s)
 }
 
 /* Merges one stretch that is worth it; false: there is none. */
-static bool tidy_one(struct rocks *r, uint64_t marks_min, uint64_t share)
+static bool compact_one(struct rocks *r, uint64_t marks_min, uint64_t share)
 {
     const rocksdb_livefiles_t *files = rocksdb_livefiles(r->db);
     bool found = false;
@@ -89,19 +89,19 @@ static bool tidy_one(struct rocks *r, uint64_t marks_min, uint64_t share)
 
 /* A copy for a peer keeps what it shows, marks too: then it is for another time. A disk
  * without room has none for this either: there a reclaim removes the marks. */
-void rocks_tidy(struct rocks *r, uint64_t marks_min, uint64_t share)
+void rocks_compactor(struct rocks *r, uint64_t marks_min, uint64_t share)
 {
     uint64_t before = UINT64_MAX, now = rocks_marks(r);
 
-    while (now < before && !atomic_load(&r->tidy_stops) && !rocks_is_short(r) &&
-           atomic_load(&r->phase) == ROCKS_SOUND && tidy_one(r, marks_min, share)) {
+    while (now < before && !atomic_load(&r->compactor_stops) && !rocks_is_short(r) &&
+           atomic_load(&r->phase) == ROCKS_SOUND && compact_one(r, marks_min, share)) {
         before = now;
         now = rocks_marks(r);
     }
 }
 
-void rocks_tidy_stop(struct rocks *r)
+void rocks_compactor_stop(struct rocks *r)
 {
-    atomic_store(&r->tidy_stops, true);
+    atomic_store(&r->compactor_stops, true);
     rocksdb_disable_manual_compaction(r->db);
 }

@@ -149,7 +149,7 @@ bool rocks_write(struct rocks *r)
         written = r->gathered.count == 0 || (begin_parts(r) && write_gathered(r));
     }
     if (written && r->gathered.count > 0) {
-        audit_end(&r->audit);
+        scrub_end(&r->audit);
         reclaim_count_write(&r->reclaim);
     }
     if (r->gathered.bytes > r->largest) r->largest = r->gathered.bytes;
@@ -212,7 +212,7 @@ int rocks_try_flush(struct rocks *r, char *why, size_t why_size)
 {
     char *error = NULL;
 
-    audit_store(&r->audit, r->dir_fd);
+    scrub_store(&r->audit, r->dir_fd);
     rocksdb_flush(r->db, r->flushing, &error);
     return code_and_why(error, why, why_size);
 }

@@ -19,17 +19,17 @@ static uint64_t cell_hash(struct bytes key, struct bytes value)
     return value.ptr == NULL ? 0 : hash_bytes(value, hash_bytes(key, seed));
 }
 
-void audit_fini(struct audit *a)
+void scrub_fini(struct scrub *a)
 {
     buf_fini(&a->cursor);
 }
 
-void audit_begin(struct audit *a)
+void scrub_begin(struct scrub *a)
 {
     a->next = a->now;
 }
 
-void audit_change(struct audit *a, struct bytes key, struct bytes old, struct bytes value)
+void scrub_change(struct scrub *a, struct bytes key, struct bytes old, struct bytes value)
 {
     const uint64_t by = cell_hash(key, value) - cell_hash(key, old);
 
@@ -37,12 +37,12 @@ void audit_change(struct audit *a, struct bytes key, struct bytes old, struct by
     if (a->cursor.len > 0 && bytes_cmp(key, buf_bytes(&a->cursor)) <= 0) a->next.part += by;
 }
 
-void audit_end(struct audit *a)
+void scrub_end(struct scrub *a)
 {
     a->now = a->next;
 }
 
-void audit_read(struct audit *a, struct bytes key, struct bytes value)
+void scrub_read(struct scrub *a, struct bytes key, struct bytes value)
 {
     a->now.part += cell_hash(key, value);
     a->next = a->now;
@@ -50,7 +50,7 @@ void audit_read(struct audit *a, struct bytes key, struct bytes value)
     buf_put_bytes_raw(&a->cursor, key);
 }
 
-bool audit_is_right(struct audit *a)
+bool scrub_matches(struct scrub *a)
 {
     if (!a->known) a->now.sum = a->now.part;
     a->known = true;
@@ -64,16 +64,16 @@ bool audit_is_right(struct audit *a)
 
 /* --- between starts --- */
 
-static void put_sums(struct buf *out, const struct audit_sums *s)
+static void put_sums(struct buf *out, const struct scrub_sums *s)
 {
     buf_put_u64(out, s->mark);
     buf_put_u64(out, s->sum);
     buf_put_u64(out, s->part);
 }
 
-static struct audit_sums read_sums(struct reader *r)
+static struct scrub_sums read_sums(struct reader *r)
 {
-    struct audit_sums s;
+    struct scrub_sums s;
 
     s.mark = read_u64(r);
     s.sum = read_u64(r);
@@ -82,13 +82,13 @@ static struct audit_sums read_sums(struct reader *r)
 }
 
 /* Takes over what fits the state. */
-static void take(struct audit *a, struct bytes stored, uint64_t mark)
+static void take(struct scrub *a, struct bytes stored, uint64_t mark)
 {
     struct reader r = reader_of(stored);
     const uint64_t check = read_u64(&r);
     const struct bytes rest = { stored.ptr + 8, stored.len < 8 ? 0 : stored.len - 8 };
     const uint8_t flags = read_u8(&r);
-    struct audit_sums s[2];
+    struct scrub_sums s[2];
 
     s[0] = read_sums(&r);
     s[1] = read_sums(&r);
@@ -104,12 +104,12 @@ static void take(struct audit *a, struct bytes stored, uint64_t mark)
     buf_put_bytes_raw(&a->cursor, cursor);
 }
 
-void audit_load(struct audit *a, int dir_fd, uint64_t mark, bool is_new)
+void scrub_load(struct scrub *a, int dir_fd, uint64_t mark, bool is_new)
 {
     uint8_t *stored = mem_alloc(STORED_BYTES_MAX);
     const int fd = openat(dir_fd, name, O_RDONLY | O_CLOEXEC);
 
-    a->now = a->next = (struct audit_sums){ .mark = mark };
+    a->now = a->next = (struct scrub_sums){ .mark = mark };
     a->known = is_new;
     a->wrong = false;
     buf_clear(&a->cursor);
@@ -121,7 +121,7 @@ void audit_load(struct audit *a, int dir_fd, uint64_t mark, bool is_new)
 
 /* In place, and not synced: what a crash of the machine leaves of it fits no state or no
  * checksum, and then the sum is found anew. */
-void audit_store(const struct audit *a, int dir_fd)
+void scrub_store(const struct scrub *a, int dir_fd)
 {
     struct buf rest = { 0 }, all = { 0 };
 

@@ -29,39 +29,39 @@
 
 #include "core/base/bytes.h"
 
-struct audit_sums {
+struct scrub_sums {
     uint64_t mark, sum, part;
 };
 
-struct audit {
-    struct audit_sums now, next; /* next: when what is being written is on disk */
+struct scrub {
+    struct scrub_sums now, next; /* next: when what is being written is on disk */
     bool known;                  /* the sum is: else it becomes the part at the last key */
     bool wrong;        /* it was found to differ, by this start or an earlier one */
     struct buf cursor; /* empty: at the beginning */
     uint64_t due_ms;   /* when the next chunk is read */
 };
 
-void audit_fini(struct audit *a);
+void scrub_fini(struct scrub *a);
 
 /* --- for each write, in this order --- */
 
-void audit_begin(struct audit *a);
+void scrub_begin(struct scrub *a);
 /* `old` is what stands there: ptr NULL: nothing; as `value` when it is deleted. */
-void audit_change(struct audit *a, struct bytes key, struct bytes old, struct bytes value);
-void audit_end(struct audit *a); /* it is on disk */
+void scrub_change(struct scrub *a, struct bytes key, struct bytes old, struct bytes value);
+void scrub_end(struct scrub *a); /* it is on disk */
 
 /* --- reading --- */
 
 /* The next cell, behind the cursor. */
-void audit_read(struct audit *a, struct bytes key, struct bytes value);
+void scrub_read(struct scrub *a, struct bytes key, struct bytes value);
 /* All cells were read: false: the state differs, and will after the next start. It begins
  * anew. */
-bool audit_is_right(struct audit *a);
+bool scrub_matches(struct scrub *a);
 
 /* --- between starts --- */
 
 /* `mark` is that of the state that was opened; `is_new`: it has no cells. */
-void audit_load(struct audit *a, int dir_fd, uint64_t mark, bool is_new);
-void audit_store(const struct audit *a, int dir_fd);
+void scrub_load(struct scrub *a, int dir_fd, uint64_t mark, bool is_new);
+void scrub_store(const struct scrub *a, int dir_fd);
 
 #endif

@@ -26,9 +26,9 @@ static bool read_chunk(struct rocks_copy *copy, struct bytes after, size_t bytes
 
 /* --- the thread --- */
 
-static void *copier_run(void *arg)
+static void *snapshot_reader_run(void *arg)
 {
-    struct copier *c = arg;
+    struct snapshot_reader *c = arg;
 
     pthread_mutex_lock(&c->lock);
     while (!c->stopping) {
@@ -52,30 +52,30 @@ static void *copier_run(void *arg)
 
 /* --- the loop --- */
 
-void copier_init(struct copier *c)
+void snapshot_reader_init(struct snapshot_reader *c)
 {
-    *c = (struct copier){ 0 };
+    *c = (struct snapshot_reader){ 0 };
     CHECK(pthread_mutex_init(&c->lock, NULL) == 0);
     CHECK(pthread_cond_init(&c->wake, NULL) == 0);
 }
 
-static void wait_for_thread(struct copier *c)
+static void wait_for_thread(struct snapshot_reader *c)
 {
     pthread_mutex_lock(&c->lock);
     while (c->reading) pthread_cond_wait(&c->wake, &c->lock);
     pthread_mutex_unlock(&c->lock);
 }
 
-static void forget(struct copier *c)
+static void forget(struct snapshot_reader *c)
 {
     c->there = false;
     buf_fini(&c->after);
     buf_fini(&c->cells);
 }
 
-void copier_fini(struct copier *c)
+void snapshot_reader_fini(struct snapshot_reader *c)
 {
-    copier_close(c);
+    snapshot_reader_close(c);
     if (c->started) {
         pthread_mutex_lock(&c->lock);
         c->stopping = true;
@@ -87,27 +87,27 @@ void copier_fini(struct copier *c)
     pthread_mutex_destroy(&c->lock);
 }
 
-void copier_open(struct copier *c, struct rocks *rocks)
+void snapshot_reader_open(struct snapshot_reader *c, struct rocks *rocks)
 {
-    CHECK(!copier_is_open(c));
+    CHECK(!snapshot_reader_is_open(c));
     rocks_copy_open(rocks, &c->copy);
 }
 
-void copier_close(struct copier *c)
+void snapshot_reader_close(struct snapshot_reader *c)
 {
-    if (!copier_is_open(c)) return;
+    if (!snapshot_reader_is_open(c)) return;
     wait_for_thread(c);
     forget(c);
     rocks_copy_close(&c->copy);
 }
 
-bool copier_get(struct copier *c, struct bytes key, struct buf *value)
+bool snapshot_reader_get(struct snapshot_reader *c, struct bytes key, struct buf *value)
 {
     wait_for_thread(c);
     return rocks_copy_get(&c->copy, key, value);
 }
 
-static bool is_reading(struct copier *c)
+static bool is_reading(struct snapshot_reader *c)
 {
     pthread_mutex_lock(&c->lock);
     const bool reading = c->reading;
@@ -115,15 +115,15 @@ static bool is_reading(struct copier *c)
     return reading;
 }
 
-static bool has(const struct copier *c, struct bytes after, size_t bytes_aim)
+static bool has(const struct snapshot_reader *c, struct bytes after, size_t bytes_aim)
 {
     return c->there && c->bytes_aim == bytes_aim &&
            bytes_equal(buf_bytes(&c->after), after);
 }
 
-bool copier_ready(struct copier *c, struct bytes after, size_t bytes_aim)
+bool snapshot_reader_ready(struct snapshot_reader *c, struct bytes after, size_t bytes_aim)
 {
-    CHECK(copier_is_open(c));
+    CHECK(snapshot_reader_is_open(c));
     if (is_reading(c)) return false;
     if (has(c, after, bytes_aim)) return true;
     c->there = false;
@@ -131,7 +131,7 @@ bool copier_ready(struct copier *c, struct bytes after, size_t bytes_aim)
     buf_clear(&c->cells);
     buf_clear(&c->after);
     buf_put_bytes_raw(&c->after, after);
-    if (!c->started) CHECK(pthread_create(&c->thread, NULL, copier_run, c) == 0);
+    if (!c->started) CHECK(pthread_create(&c->thread, NULL, snapshot_reader_run, c) == 0);
     c->started = true;
     pthread_mutex_lock(&c->lock);
     c->reading = true;
@@ -140,9 +140,10 @@ bool copier_ready(struct copier *c, struct bytes after, size_t bytes_aim)
     return false;
 }
 
-bool copier_read(struct copier *c, struct bytes after, size_t bytes_aim, struct buf *cells)
+bool snapshot_reader_read(struct snapshot_reader *c, struct bytes after, size_t bytes_aim,
+                          struct buf *cells)
 {
-    CHECK(copier_is_open(c));
+    CHECK(snapshot_reader_is_open(c));
     wait_for_thread(c);
     if (!has(c, after, bytes_aim)) return read_chunk(&c->copy, after, bytes_aim, cells);
     buf_put_bytes_raw(cells, buf_bytes(&c->cells));

@@ -5,7 +5,7 @@
  * reads the next chunk, and the loop takes it when it is there. Who does not ask before
  * gets it too, and waits.
  *
- * All functions are the loop's. The thread uses the copy only between copier_ready() and
+ * All functions are the loop's. The thread uses the copy only between snapshot_reader_ready() and
  * the end of that chunk; whoever needs the copy meanwhile waits for that. */
 #ifndef CORE_STATE_SNAPSHOT_READER_H
 #define CORE_STATE_SNAPSHOT_READER_H
@@ -14,7 +14,7 @@
 
 #include "core/state/rocks.h"
 
-struct copier {
+struct snapshot_reader {
     void (*on_read)(void *ctx); /* on its thread: a chunk is there */
     void *ctx;
 
@@ -31,23 +31,24 @@ struct copier {
     struct buf after, cells;
 };
 
-void copier_init(struct copier *c);
-void copier_fini(struct copier *c);
+void snapshot_reader_init(struct snapshot_reader *c);
+void snapshot_reader_fini(struct snapshot_reader *c);
 
-void copier_open(struct copier *c, struct rocks *rocks);
-void copier_close(struct copier *c); /* also when none is open */
-static inline bool copier_is_open(const struct copier *c)
+void snapshot_reader_open(struct snapshot_reader *c, struct rocks *rocks);
+void snapshot_reader_close(struct snapshot_reader *c); /* also when none is open */
+static inline bool snapshot_reader_is_open(const struct snapshot_reader *c)
 {
     return c->copy.iterator != NULL;
 }
 
-bool copier_get(struct copier *c, struct bytes key, struct buf *value);
-/* True: copier_read() of the same will not wait. Otherwise that is read now, or once what
+bool snapshot_reader_get(struct snapshot_reader *c, struct bytes key, struct buf *value);
+/* True: snapshot_reader_read() of the same will not wait. Otherwise that is read now, or once what
  * is being read is there: ask again after on_read(). What was read for another place is
  * forgotten. */
-bool copier_ready(struct copier *c, struct bytes after, size_t bytes_aim);
+bool snapshot_reader_ready(struct snapshot_reader *c, struct bytes after, size_t bytes_aim);
 /* Appends the cells behind `after`, up to `bytes_aim` and one at least. True: there are no
  * more. */
-bool copier_read(struct copier *c, struct bytes after, size_t bytes_aim, struct buf *cells);
+bool snapshot_reader_read(struct snapshot_reader *c, struct bytes after, size_t bytes_aim,
+                          struct buf *cells);
 
 #endif

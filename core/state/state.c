@@ -45,11 +45,11 @@ struct state {
     size_t sorted;           /* so many of its cells are in key order, at least */
     struct cache cache;
     struct rocks rocks;
-    struct tidy tidy;
+    struct compactor compactor;
     uint64_t tidied;        /* what was written when it last looked */
     struct ahead ahead;     /* of the loop's reads, on `rocks` */
-    struct copier copier;   /* for a peer, or */
-    bool lent;              /* ... for a backup */
+    struct snapshot_reader snapshot_reader;   /* for a peer, or */
+    bool backup_snapshot;              /* ... for a backup */
     struct stage stage;     /* from a peer */
     struct state_dirs dirs;
     uint64_t slot;          /* the last that a turn named */
@@ -62,7 +62,7 @@ static bool clean_get(struct kv_view *v, struct bytes key, uint64_t hash,
 {
     struct state *s = CONTAINER_OF(v, struct state, clean);
 
-    if (!rare_may_have(&s->cache.rare, &s->rocks, key, v->seed, hash)) return false;
+    if (!quota_filter_may_have(&s->cache.quota_filter, &s->rocks, key, v->seed, hash)) return false;
     if (cache_get(&s->cache, key, hash, value)) return true;
     *value = (struct bytes){ 0 };
     if (absent_has(&s->cache.absent, key, hash)) return false;
@@ -131,7 +131,7 @@ static int open_layers(struct state *s, char *why, size_t why_size)
     behind_init(&s->behind, &s->rocks, &s->clean, s->config.seed, s->config.audit_ms);
     s->behind.on_flushed = s->config.on_flushed;
     s->behind.ctx = s->config.ctx;
-    tidy_begin(&s->tidy, &s->rocks);
+    compactor_begin(&s->compactor, &s->rocks);
     s->slot = s->tidied = 0;
     s->flush_wanted = false;
     return 0;
@@ -141,7 +141,7 @@ static void close_layers(struct state *s)
 {
     state_copy_close(s);
     behind_fini(&s->behind);
-    tidy_end(&s->tidy);
+    compactor_end(&s->compactor);
     rocks_close(&s->rocks);
     cache_fini(&s->cache);
 }
@@ -168,9 +168,9 @@ int state_open(const struct state_config *config, struct state **state, char *wh
     s->ahead.always = config->cold;
     s->ahead.on_done = config->on_flushed;
     s->ahead.ctx = config->ctx;
-    copier_init(&s->copier);
-    s->copier.on_read = config->on_flushed;
-    s->copier.ctx = config->ctx;
+    snapshot_reader_init(&s->snapshot_reader);
+    s->snapshot_reader.on_read = config->on_flushed;
+    s->snapshot_reader.ctx = config->ctx;
     stage_init(&s->stage, &s->dirs);
     s->stage.on_done = config->on_flushed;
     s->stage.ctx = config->ctx;
@@ -220,31 +220,31 @@ static void sort_when_numerous(struct state *s)
 static void mend(struct state *s)
 {
     ahead_pause(&s->ahead);
-    tidy_end(&s->tidy);
+    compactor_end(&s->compactor);
     rocks_mend(&s->rocks);
-    tidy_begin(&s->tidy, &s->rocks);
+    compactor_begin(&s->compactor, &s->rocks);
     ahead_go_on(&s->ahead);
 }
 
-static void tidy_when_written(struct state *s)
+static void compact_when_written(struct state *s)
 {
     const uint64_t flushed = state_flushed(s);
 
     if (flushed == s->tidied) return;
     s->tidied = flushed;
-    tidy_look(&s->tidy);
+    compactor_check(&s->compactor);
 }
 
 void state_turn(struct state *s, uint64_t slot)
 {
     CHECK(slot >= s->slot);
     s->slot = slot;
-    if (rocks_asks(&s->rocks) && !copier_is_open(&s->copier)) mend(s);
+    if (rocks_asks(&s->rocks) && !snapshot_reader_is_open(&s->snapshot_reader)) mend(s);
     behind_settle(&s->behind, &s->cache,
                   (s->config.dirty_bytes + s->dirty.bytes) / SETTLE_TURNS);
     write_behind_when_due(s);
     sort_when_numerous(s);
-    tidy_when_written(s);
+    compact_when_written(s);
     cache_trim(&s->cache);
 }
 
@@ -255,14 +255,14 @@ bool state_reclaim(struct state *s, bool log_is_full)
     struct reclaim *reclaim = &s->rocks.reclaim;
     const bool full = log_is_full || state_full(s);
 
-    if (full && !copier_is_open(&s->copier)) reclaim_request(reclaim);
+    if (full && !snapshot_reader_is_open(&s->snapshot_reader)) reclaim_request(reclaim);
     if (full && os_ms(CLOCK_MONOTONIC) >= s->full_tick_ms) {
         s->full_tick_ms = os_ms(CLOCK_MONOTONIC) + FULL_FLUSH_MS;
         s->flush_wanted = true;
         behind_wake(&s->behind);
     }
     if (reclaim_phase(reclaim) == RECLAIM_IDLE) return false;
-    if (reclaim_phase(reclaim) == RECLAIM_RUNNING) tidy_look(&s->tidy);
+    if (reclaim_phase(reclaim) == RECLAIM_RUNNING) compactor_check(&s->compactor);
     rocks_refresh(&s->rocks);
     return true;
 }
@@ -306,7 +306,7 @@ void state_close(struct state *s)
     empty_behind(s);
     freeze(s);
     stage_fini(&s->stage);
-    copier_fini(&s->copier);
+    snapshot_reader_fini(&s->snapshot_reader);
     close_layers(s);
     kv_overlay_fini(&s->dirty);
     free(s);
@@ -334,7 +334,7 @@ void state_ahead_get(struct state *s, struct buf *cells, struct bytes key)
     if (kv_overlay_changes(&s->dirty, key, hash)) return;
     if (kv_overlay_changes(&s->behind.frozen, key, hash)) return;
     if (absent_has(&s->cache.absent, key, hash)) return;
-    if (!rare_may_have(&s->cache.rare, &s->rocks, key, s->config.seed, hash)) return;
+    if (!quota_filter_may_have(&s->cache.quota_filter, &s->rocks, key, s->config.seed, hash)) return;
     if (!cache_get(&s->cache, key, hash, &value)) put_cells(cells, 0, 0, key);
 }
 
@@ -358,43 +358,43 @@ void state_ahead_turn(struct state *s)
 
 void state_copy_open(struct state *s)
 {
-    if (s->lent) state_copy_close(s);
-    copier_open(&s->copier, &s->rocks);
+    if (s->backup_snapshot) state_copy_close(s);
+    snapshot_reader_open(&s->snapshot_reader, &s->rocks);
 }
 
 bool state_copy_get(struct state *s, struct bytes key, struct buf *value)
 {
-    return copier_get(&s->copier, key, value);
+    return snapshot_reader_get(&s->snapshot_reader, key, value);
 }
 
 bool state_copy_ready(struct state *s, struct bytes after, size_t bytes_aim)
 {
-    return copier_ready(&s->copier, after, bytes_aim);
+    return snapshot_reader_ready(&s->snapshot_reader, after, bytes_aim);
 }
 
 bool state_copy_read(struct state *s, struct bytes after, size_t bytes_aim,
                      struct buf *cells)
 {
-    return copier_read(&s->copier, after, bytes_aim, cells);
+    return snapshot_reader_read(&s->snapshot_reader, after, bytes_aim, cells);
 }
 
 void state_copy_close(struct state *s)
 {
-    copier_close(&s->copier);
-    s->lent = false;
+    snapshot_reader_close(&s->snapshot_reader);
+    s->backup_snapshot = false;
 }
 
 bool state_copy_lend(struct state *s)
 {
-    if (copier_is_open(&s->copier)) return false;
-    copier_open(&s->copier, &s->rocks);
-    s->lent = true;
+    if (snapshot_reader_is_open(&s->snapshot_reader)) return false;
+    snapshot_reader_open(&s->snapshot_reader, &s->rocks);
+    s->backup_snapshot = true;
     return true;
 }
 
-bool state_copy_is_lent(const struct state *s)
+bool state_copy_is_borrowed(const struct state *s)
 {
-    return s->lent;
+    return s->backup_snapshot;
 }
 
 /* --- from a peer --- */

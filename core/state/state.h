@@ -115,7 +115,7 @@ void state_copy_close(struct state *s);
 /* The same one for a backup, while no peer needs it. False: it is open. A peer that needs it
  * comes first, and takes it away: look whether it is lent still before each use. */
 bool state_copy_lend(struct state *s);
-bool state_copy_is_lent(const struct state *s);
+bool state_copy_is_borrowed(const struct state *s);
 
 /* --- from a peer: a whole new state beside the old one (stage.h) --- */
 

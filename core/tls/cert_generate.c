@@ -78,14 +78,14 @@ static void name_push(GENERAL_NAMES *names, int type, struct bytes text)
     CHECK(sk_GENERAL_NAME_push(names, name) > 0);
 }
 
-static void put_names(X509 *x, const struct seal_order *order)
+static void put_names(X509 *x, const struct tls_cert_request *order)
 {
     GENERAL_NAMES *names = sk_GENERAL_NAME_new_null();
     struct buf role = { 0 };
 
     CHECK(names != NULL);
     if (order->cluster != NULL) {
-        buf_put_bytes_raw(&role, BYTES_LIT(SEAL_ROLE));
+        buf_put_bytes_raw(&role, BYTES_LIT(TLS_ROLE));
         buf_put_bytes_raw(&role, bytes_str(order->cluster));
         name_push(names, GEN_URI, buf_bytes(&role));
     }
@@ -143,7 +143,7 @@ static BIO *reading(struct bytes pem)
 
 /* --- what is ordered --- */
 
-void seal_make_ca(const char *cluster, struct buf *key_out, struct buf *certificate)
+void tls_make_ca(const char *cluster, struct buf *key_out, struct buf *certificate)
 {
     EVP_PKEY *key = EVP_EC_gen("P-256");
 
@@ -161,7 +161,7 @@ void seal_make_ca(const char *cluster, struct buf *key_out, struct buf *certific
     EVP_PKEY_free(key);
 }
 
-static void make_server(const struct seal_order *order, X509 *ca, EVP_PKEY *ca_key,
+static void make_server(const struct tls_cert_request *order, X509 *ca, EVP_PKEY *ca_key,
                         struct buf *out)
 {
     EVP_PKEY *key = EVP_EC_gen("P-256");
@@ -182,8 +182,8 @@ static void make_server(const struct seal_order *order, X509 *ca, EVP_PKEY *ca_k
     EVP_PKEY_free(key);
 }
 
-bool seal_make_server(const struct seal_order *order, struct bytes ca_key,
-                      struct bytes ca_certificate, struct buf *out)
+bool tls_make_server(const struct tls_cert_request *order, struct bytes ca_key,
+                     struct bytes ca_certificate, struct buf *out)
 {
     BIO *key_pem = reading(ca_key), *certificate_pem = reading(ca_certificate);
     EVP_PKEY *key = PEM_read_bio_PrivateKey(key_pem, NULL, NULL, "");
@@ -199,7 +199,7 @@ bool seal_make_server(const struct seal_order *order, struct bytes ca_key,
     return sound;
 }
 
-void seal_wipe(struct buf *b)
+void tls_wipe(struct buf *b)
 {
     if (b->ptr != NULL) OPENSSL_cleanse(b->ptr, b->cap);
     buf_fini(b);

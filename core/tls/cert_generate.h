@@ -9,19 +9,19 @@
 
 #include "core/base/bytes.h"
 
-struct seal_order {
+struct tls_cert_request {
     const char *cluster;     /* the role; NULL: none, as other issuers make them */
     const char *host;        /* a DNS name; NULL: none */
     int64_t from_s, until_s; /* of UTC; 0: from ever, for ever */
 };
 
-/* PEM; what holds a key is to be wiped by its owner: seal_wipe(). `cluster`: of its name.
+/* PEM; what holds a key is to be wiped by its owner: tls_wipe(). `cluster`: of its name.
  */
-void seal_make_ca(const char *cluster, struct buf *key, struct buf *certificate);
+void tls_make_ca(const char *cluster, struct buf *key, struct buf *certificate);
 /* Key and certificate, by the CA whose key and certificate these are. False: they are none.
  */
-bool seal_make_server(const struct seal_order *order, struct bytes ca_key,
-                      struct bytes ca_certificate, struct buf *out);
-void seal_wipe(struct buf *b); /* overwrites and frees */
+bool tls_make_server(const struct tls_cert_request *order, struct bytes ca_key,
+                     struct bytes ca_certificate, struct buf *out);
+void tls_wipe(struct buf *b); /* overwrites and frees */
 
 #endif

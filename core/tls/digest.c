@@ -4,10 +4,10 @@
 
 #include "core/base/check.h"
 
-void seal_digest(struct bytes s, uint8_t out[SEAL_DIGEST_BYTES])
+void tls_digest(struct bytes s, uint8_t out[TLS_DIGEST_BYTES])
 {
     unsigned len = 0;
 
     CHECK(EVP_Digest(s.ptr, s.len, out, &len, EVP_sha256(), NULL) == 1);
-    CHECK(len == SEAL_DIGEST_BYTES);
+    CHECK(len == TLS_DIGEST_BYTES);
 }

@@ -4,7 +4,7 @@
 
 #include "core/base/bytes.h"
 
-enum { SEAL_DIGEST_BYTES = 32 };
-void seal_digest(struct bytes s, uint8_t out[SEAL_DIGEST_BYTES]);
+enum { TLS_DIGEST_BYTES = 32 };
+void tls_digest(struct bytes s, uint8_t out[TLS_DIGEST_BYTES]);
 
 #endif

@@ -4,23 +4,23 @@
 
 #include "core/tls/inside.h"
 
-const char *words_of_other(enum seal_kind kind)
+const char *words_of_other(enum tls_kind kind)
 {
     switch (kind) {
-    case SEAL_PEER_DIALS:
-    case SEAL_PEER_ACCEPTS:
+    case TLS_PEER_DIALS:
+    case TLS_PEER_ACCEPTS:
         return "the other server";
-    case SEAL_CLIENT:
+    case TLS_CLIENT:
         return "the server";
-    case SEAL_SERVICE:
+    case TLS_SERVICE:
         return "the client";
     }
     return "the other side";
 }
 
-const char *words_of_this(enum seal_kind kind)
+const char *words_of_this(enum tls_kind kind)
 {
-    return kind == SEAL_CLIENT ? "this client" : "this server";
+    return kind == TLS_CLIENT ? "this client" : "this server";
 }
 
 /* What the other side's alert says of our certificate; NULL: it is about something else. */
@@ -67,7 +67,7 @@ static const char *text_of(int reason)
     return NULL;
 }
 
-void words_of_failure(const struct seal *s, char why[SEAL_WHY_MAX])
+void words_of_failure(const struct tls_conn *s, char why[TLS_WHY_MAX])
 {
     const unsigned long error = ERR_peek_error();
     const int reason = ERR_GET_REASON(error);
@@ -75,12 +75,12 @@ void words_of_failure(const struct seal *s, char why[SEAL_WHY_MAX])
     const char *text = text_of(reason), *raw = ERR_reason_error_string(error);
 
     if (complaint != NULL) {
-        snprintf(why, SEAL_WHY_MAX, "%s rejected the certificate of %s: %s", other,
+        snprintf(why, TLS_WHY_MAX, "%s rejected the certificate of %s: %s", other,
                  words_of_this(s->kind), complaint);
     } else if (text != NULL) {
-        snprintf(why, SEAL_WHY_MAX, "%s %s", other, text);
+        snprintf(why, TLS_WHY_MAX, "%s %s", other, text);
     } else {
-        snprintf(why, SEAL_WHY_MAX, "TLS with %s failed: %s", other,
+        snprintf(why, TLS_WHY_MAX, "TLS with %s failed: %s", other,
                  raw != NULL ? raw : "the connection was closed");
     }
 }

@@ -1,33 +1,33 @@
 #include "core/tls/functions.h"
 
-static struct seal_keys *read_for_client(const char *files, char why[SEAL_WHY_MAX])
+static struct tls_keys *read_for_client(const char *files, char why[TLS_WHY_MAX])
 {
-    const struct seal_source from = { .files = files, .is_client = true };
+    const struct tls_source from = { .files = files, .is_client = true };
 
-    return seal_keys_read(&from, why);
+    return tls_keys_read(&from, why);
 }
 
-static struct seal_keys *take_for_client(const char *name, struct bytes pem,
-                                         char why[SEAL_WHY_MAX])
+static struct tls_keys *take_for_client(const char *name, struct bytes pem,
+                                        char why[TLS_WHY_MAX])
 {
-    const struct seal_source from = { .files = name, .text = pem, .is_client = true };
+    const struct tls_source from = { .files = name, .text = pem, .is_client = true };
 
-    return seal_keys_read(&from, why);
+    return tls_keys_read(&from, why);
 }
 
-const struct seal_functions tl_seal_functions = {
-    .size = sizeof(struct seal_functions),
-    .file_next = seal_file_next,
+const struct tls_functions tl_seal_functions = {
+    .size = sizeof(struct tls_functions),
+    .file_next = tls_file_next,
     .keys_read = read_for_client,
-    .keys_hold = seal_keys_hold,
-    .keys_drop = seal_keys_drop,
-    .create = seal_new,
-    .free = seal_free,
-    .begin = seal_begin,
-    .open = seal_open,
-    .put = seal_put,
-    .is_ready = seal_is_ready,
-    .why = seal_why,
+    .keys_hold = tls_keys_hold,
+    .keys_drop = tls_keys_drop,
+    .create = tls_new,
+    .free = tls_free,
+    .begin = tls_begin,
+    .open = tls_open,
+    .put = tls_put,
+    .is_ready = tls_is_ready,
+    .why = tls_error,
     .keys_take = take_for_client,
-    .expect = seal_expect,
+    .expect = tls_expect,
 };

@@ -7,27 +7,27 @@
 
 #include "core/tls/tls.h"
 
-enum { TEXT_MAX = 300 }; /* a part of what seal_why() says */
+enum { TEXT_MAX = 300 }; /* a part of what tls_error() says */
 
-struct seal_keys {
+struct tls_keys {
     atomic_uint holders;
     SSL_CTX *context;
-    char cluster[SEAL_CLUSTER_MAX + 1]; /* of its own certificate */
-    char *peers;                        /* NULL: none */
-    int64_t ends_s;                     /* INT64_MAX: never */
-    uint64_t print;                     /* of what was read */
+    char cluster[TLS_CLUSTER_MAX + 1]; /* of its own certificate */
+    char *peers;                       /* NULL: none */
+    int64_t ends_s;                    /* INT64_MAX: never */
+    uint64_t print;                    /* of what was read */
 };
 
-struct seal {
+struct tls_conn {
     SSL *ssl;
-    struct seal_keys *keys;
-    enum seal_kind kind;
+    struct tls_keys *keys;
+    enum tls_kind kind;
     char *host;
-    char cluster[SEAL_CLUSTER_MAX + 1], by[TEXT_MAX / 4]; /* seal_expect(); "": any */
-    struct bytes in; /* what is at hand, within seal_open() */
+    char cluster[TLS_CLUSTER_MAX + 1], by[TEXT_MAX / 4]; /* tls_expect(); "": any */
+    struct bytes in; /* what is at hand, within tls_open() */
     struct buf *out; /* within a call */
     bool has_begun, was_heard, is_ready, rests, is_server, failed;
-    char why[SEAL_WHY_MAX];
+    char why[TLS_WHY_MAX];
 };
 
 /* --- verify.c: who the other side is, and what is wrong with certificates --- */
@@ -36,14 +36,14 @@ struct seal {
 int judge_certificate(X509_STORE_CTX *store, void *unused);
 /* What `error` of X509_verify_cert() says of `certificate`, which belongs to `whose`. */
 void judge_explain(int error, X509 *certificate, const char *whose, char text[TEXT_MAX]);
-/* "" where it names none; at most SEAL_CLUSTER_MAX bytes of it. */
-void judge_cluster(X509 *certificate, char cluster[SEAL_CLUSTER_MAX + 1]);
+/* "" where it names none; at most TLS_CLUSTER_MAX bytes of it. */
+void judge_cluster(X509 *certificate, char cluster[TLS_CLUSTER_MAX + 1]);
 
 /* --- errors.c --- */
 
 /* Why the handshake has failed, as far as OpenSSL's queue of errors says. */
-void words_of_failure(const struct seal *s, char why[SEAL_WHY_MAX]);
-const char *words_of_other(enum seal_kind kind); /* "the other server" */
-const char *words_of_this(enum seal_kind kind);  /* "this server" */
+void words_of_failure(const struct tls_conn *s, char why[TLS_WHY_MAX]);
+const char *words_of_other(enum tls_kind kind); /* "the other server" */
+const char *words_of_this(enum tls_kind kind);  /* "this server" */
 
 #endif

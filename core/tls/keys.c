@@ -21,7 +21,7 @@ static const int64_t never_s = INT64_C(200) * 365 * DAY_S; /* from now */
 
 /* What the files held. */
 struct load {
-    const struct seal_source *from;
+    const struct tls_source *from;
     char *why;
     STACK_OF(X509) * certificates;
     EVP_PKEY *key;
@@ -31,7 +31,7 @@ struct load {
 
 static bool refuse(const struct load *l, const char *file, const char *text)
 {
-    snprintf(l->why, SEAL_WHY_MAX, "%.*s%s%s", PATH_MAX_SHOWN, file,
+    snprintf(l->why, TLS_WHY_MAX, "%.*s%s%s", PATH_MAX_SHOWN, file,
              file[0] == '\0' ? "" : ": ", text);
     return false;
 }
@@ -136,14 +136,14 @@ static bool read_file(struct load *l, const char *file)
     return sound;
 }
 
-bool seal_file_next(const char **files, char path[SEAL_PATH_MAX])
+bool tls_file_next(const char **files, char path[TLS_PATH_MAX])
 {
     const char *at = *files + strspn(*files, ", \t");
     size_t len = strcspn(at, ",");
 
     *files = at + len;
     while (len > 0 && strchr(" \t", at[len - 1]) != NULL) len--;
-    snprintf(path, SEAL_PATH_MAX, "%.*s", (int) (len < SEAL_PATH_MAX ? len : SEAL_PATH_MAX),
+    snprintf(path, TLS_PATH_MAX, "%.*s", (int) (len < TLS_PATH_MAX ? len : TLS_PATH_MAX),
              at);
     return len > 0;
 }
@@ -151,11 +151,11 @@ bool seal_file_next(const char **files, char path[SEAL_PATH_MAX])
 static bool read_files(struct load *l)
 {
     const char *files = l->from->files;
-    char path[SEAL_PATH_MAX];
+    char path[TLS_PATH_MAX];
     bool any = false;
 
     if (l->from->text.ptr != NULL) return read_text(l, files, l->from->text);
-    while (seal_file_next(&files, path)) {
+    while (tls_file_next(&files, path)) {
         if (!read_file(l, path)) return false;
         any = true;
     }
@@ -231,7 +231,7 @@ static SSL_CTX *context_new(struct load *l)
 
 /* Checks this side's own certificate as others will, and sends along what stands between it
  * and its root. */
-static bool use_own(struct load *l, struct seal_keys *k)
+static bool use_own(struct load *l, struct tls_keys *k)
 {
     X509_STORE_CTX *verify = X509_STORE_CTX_new();
     char text[TEXT_MAX];
@@ -280,9 +280,9 @@ static uint64_t print_of(const struct load *l)
     return print;
 }
 
-static struct seal_keys *keys_of(struct load *l)
+static struct tls_keys *keys_of(struct load *l)
 {
-    struct seal_keys *k = mem_zalloc(sizeof *k);
+    struct tls_keys *k = mem_zalloc(sizeof *k);
     const char *peers = l->from->peers;
 
     atomic_init(&k->holders, 1);
@@ -292,14 +292,14 @@ static struct seal_keys *keys_of(struct load *l)
     if (peers != NULL && *peers != '\0')
         k->peers = strcpy(mem_alloc(strlen(peers) + 1), peers);
     if (l->own == NULL || use_own(l, k)) return k;
-    seal_keys_drop(k);
+    tls_keys_drop(k);
     return NULL;
 }
 
-struct seal_keys *seal_keys_read(const struct seal_source *from, char why[SEAL_WHY_MAX])
+struct tls_keys *tls_keys_read(const struct tls_source *from, char why[TLS_WHY_MAX])
 {
     struct load l = { .from = from, .why = why, .certificates = sk_X509_new_null() };
-    struct seal_keys *k = NULL;
+    struct tls_keys *k = NULL;
 
     CHECK(l.certificates != NULL);
     ERR_clear_error();
@@ -312,13 +312,13 @@ struct seal_keys *seal_keys_read(const struct seal_source *from, char why[SEAL_W
 
 /* --- holders --- */
 
-struct seal_keys *seal_keys_hold(struct seal_keys *k)
+struct tls_keys *tls_keys_hold(struct tls_keys *k)
 {
     atomic_fetch_add(&k->holders, 1);
     return k;
 }
 
-void seal_keys_drop(struct seal_keys *k)
+void tls_keys_drop(struct tls_keys *k)
 {
     if (k == NULL || atomic_fetch_sub(&k->holders, 1) != 1) return;
     SSL_CTX_free(k->context);
@@ -326,23 +326,23 @@ void seal_keys_drop(struct seal_keys *k)
     free(k);
 }
 
-const char *seal_keys_cluster(const struct seal_keys *k)
+const char *tls_keys_cluster(const struct tls_keys *k)
 {
     return k->cluster;
 }
 
-int32_t seal_keys_days(const struct seal_keys *k)
+int32_t tls_keys_days(const struct tls_keys *k)
 {
-    if (k->ends_s == INT64_MAX) return SEAL_DAYS_NEVER;
+    if (k->ends_s == INT64_MAX) return TLS_DAYS_NEVER;
     return (int32_t) ((k->ends_s - time(NULL)) / DAY_S);
 }
 
-int64_t seal_keys_expiry_s(const struct seal_keys *k)
+int64_t tls_keys_expiry_s(const struct tls_keys *k)
 {
     return k->ends_s;
 }
 
-void seal_keys_put_ca(const struct seal_keys *k, struct buf *pem)
+void tls_keys_put_ca(const struct tls_keys *k, struct buf *pem)
 {
     const STACK_OF(X509_OBJECT) *all =
         X509_STORE_get0_objects(SSL_CTX_get_cert_store(k->context));
@@ -361,7 +361,7 @@ void seal_keys_put_ca(const struct seal_keys *k, struct buf *pem)
     BIO_free(out);
 }
 
-bool seal_keys_equal(const struct seal_keys *a, const struct seal_keys *b)
+bool tls_keys_equal(const struct tls_keys *a, const struct tls_keys *b)
 {
     return a->print == b->print;
 }

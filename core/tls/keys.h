@@ -16,17 +16,17 @@
 #include "core/base/bytes.h"
 
 enum {
-    SEAL_WHY_MAX = 512,
-    SEAL_PATH_MAX = 1024,
-    SEAL_CLUSTER_MAX = 64,
-    SEAL_DAYS_NEVER = INT32_MAX
+    TLS_WHY_MAX = 512,
+    TLS_PATH_MAX = 1024,
+    TLS_CLUSTER_MAX = 64,
+    TLS_DAYS_NEVER = INT32_MAX
 };
 
-#define SEAL_ROLE "tidelock:server:" /* ... and the cluster's name */
+#define TLS_ROLE "tidelock:server:" /* ... and the cluster's name */
 
-struct seal_keys;
+struct tls_keys;
 
-struct seal_source {
+struct tls_source {
     const char *files; /* with commas between them */
     /* Names that servers of another issuer have, with commas: "*.tidelock.svc" stands for
      * one more part. NULL: there are none. */
@@ -36,25 +36,25 @@ struct seal_source {
 };
 
 /* The next file of such a list, without the blanks around it; false at its end. */
-bool seal_file_next(const char **files, char path[SEAL_PATH_MAX]);
+bool tls_file_next(const char **files, char path[TLS_PATH_MAX]);
 
 /* NULL, with one line in `why` that names the file: it cannot be read, holds no PEM, has no
  * key, the certificate does not fit the key, has ended, or is of no CA that is there. */
-struct seal_keys *seal_keys_read(const struct seal_source *from, char why[SEAL_WHY_MAX]);
+struct tls_keys *tls_keys_read(const struct tls_source *from, char why[TLS_WHY_MAX]);
 
 /* From any thread. The last one to let go frees them. */
-struct seal_keys *seal_keys_hold(struct seal_keys *k);
-void seal_keys_drop(struct seal_keys *k); /* NULL is fine */
+struct tls_keys *tls_keys_hold(struct tls_keys *k);
+void tls_keys_drop(struct tls_keys *k); /* NULL is fine */
 
 /* The cluster that this side's certificate is for; "": it names none. */
-const char *seal_keys_cluster(const struct seal_keys *k);
-/* Until this side's certificate, or its CA's, ends; SEAL_DAYS_NEVER. */
-int32_t seal_keys_days(const struct seal_keys *k);
+const char *tls_keys_cluster(const struct tls_keys *k);
+/* Until this side's certificate, or its CA's, ends; TLS_DAYS_NEVER. */
+int32_t tls_keys_days(const struct tls_keys *k);
 /* The same moment as a Unix timestamp, or INT64_MAX if neither expires. */
-int64_t seal_keys_expiry_s(const struct seal_keys *k);
+int64_t tls_keys_expiry_s(const struct tls_keys *k);
 /* Appends, as PEM, what this side trusts: what its clients need. */
-void seal_keys_put_ca(const struct seal_keys *k, struct buf *pem);
+void tls_keys_put_ca(const struct tls_keys *k, struct buf *pem);
 /* Whether both were read from the same certificates and key. */
-bool seal_keys_equal(const struct seal_keys *a, const struct seal_keys *b);
+bool tls_keys_equal(const struct tls_keys *a, const struct tls_keys *b);
 
 #endif

@@ -12,7 +12,7 @@ enum { RECORD_BYTES = 16384 }; /* what one record says, at most */
 
 static int wire_read(BIO *bio, char *out, size_t size, size_t *got)
 {
-    struct seal *s = BIO_get_data(bio);
+    struct tls_conn *s = BIO_get_data(bio);
 
     BIO_clear_retry_flags(bio);
     *got = s->in.len < size ? s->in.len : size;
@@ -27,7 +27,7 @@ static int wire_read(BIO *bio, char *out, size_t size, size_t *got)
 
 static int wire_write(BIO *bio, const char *data, size_t len, size_t *written)
 {
-    struct seal *s = BIO_get_data(bio);
+    struct tls_conn *s = BIO_get_data(bio);
 
     CHECK(s->out != NULL);
     BIO_clear_retry_flags(bio);
@@ -55,7 +55,7 @@ static void wire_make(void)
     CHECK(BIO_meth_set_ctrl(wire, wire_control) == 1);
 }
 
-static BIO *wire_new(struct seal *s)
+static BIO *wire_new(struct tls_conn *s)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
 
@@ -69,16 +69,16 @@ static BIO *wire_new(struct seal *s)
 
 /* --- a connection --- */
 
-static bool accepts(enum seal_kind kind)
+static bool accepts(enum tls_kind kind)
 {
-    return kind == SEAL_PEER_ACCEPTS || kind == SEAL_SERVICE;
+    return kind == TLS_PEER_ACCEPTS || kind == TLS_SERVICE;
 }
 
-struct seal *seal_new(struct seal_keys *keys, enum seal_kind kind, const char *host)
+struct tls_conn *tls_new(struct tls_keys *keys, enum tls_kind kind, const char *host)
 {
-    struct seal *s = mem_zalloc(sizeof *s);
+    struct tls_conn *s = mem_zalloc(sizeof *s);
 
-    s->keys = seal_keys_hold(keys);
+    s->keys = tls_keys_hold(keys);
     s->kind = kind;
     if (host != NULL) s->host = strcpy(mem_alloc(strlen(host) + 1), host);
     s->ssl = SSL_new(keys->context);
@@ -88,7 +88,7 @@ struct seal *seal_new(struct seal_keys *keys, enum seal_kind kind, const char *h
     SSL_set_bio(s->ssl, bio, bio);
     SSL_set_verify(s->ssl,
                    SSL_VERIFY_PEER |
-                       (kind == SEAL_SERVICE ? 0 : SSL_VERIFY_FAIL_IF_NO_PEER_CERT),
+                       (kind == TLS_SERVICE ? 0 : SSL_VERIFY_FAIL_IF_NO_PEER_CERT),
                    NULL);
     if (accepts(kind)) {
         SSL_set_accept_state(s->ssl);
@@ -98,16 +98,16 @@ struct seal *seal_new(struct seal_keys *keys, enum seal_kind kind, const char *h
     return s;
 }
 
-void seal_free(struct seal *s)
+void tls_free(struct tls_conn *s)
 {
     if (s == NULL) return;
     SSL_free(s->ssl);
-    seal_keys_drop(s->keys);
+    tls_keys_drop(s->keys);
     free(s->host);
     free(s);
 }
 
-void seal_expect(struct seal *s, const char *cluster, const char *by)
+void tls_expect(struct tls_conn *s, const char *cluster, const char *by)
 {
     snprintf(s->cluster, sizeof s->cluster, "%s", cluster);
     snprintf(s->by, sizeof s->by, "%s", by);
@@ -115,7 +115,7 @@ void seal_expect(struct seal *s, const char *cluster, const char *by)
 
 /* The queue of errors belongs to the thread, and an old one would be taken for a new one.
  */
-static void enter(struct seal *s, struct bytes in, struct buf *out)
+static void enter(struct tls_conn *s, struct bytes in, struct buf *out)
 {
     ERR_clear_error();
     s->rests = false;
@@ -123,14 +123,14 @@ static void enter(struct seal *s, struct bytes in, struct buf *out)
     s->out = out;
 }
 
-static bool leave(struct seal *s, bool works)
+static bool leave(struct tls_conn *s, bool works)
 {
     s->in = (struct bytes){ 0 };
     s->out = NULL;
     return works;
 }
 
-static bool fail(struct seal *s)
+static bool fail(struct tls_conn *s)
 {
     s->failed = true;
     if (s->why[0] == '\0') words_of_failure(s, s->why);
@@ -139,7 +139,7 @@ static bool fail(struct seal *s)
 }
 
 /* True also when more has to come. */
-static bool shake(struct seal *s)
+static bool shake(struct tls_conn *s)
 {
     const int done = SSL_do_handshake(s->ssl);
 
@@ -147,7 +147,7 @@ static bool shake(struct seal *s)
     return done == 1 || SSL_get_error(s->ssl, done) == SSL_ERROR_WANT_READ || fail(s);
 }
 
-static bool open_records(struct seal *s, struct buf *plain)
+static bool open_records(struct tls_conn *s, struct buf *plain)
 {
     size_t got;
 
@@ -166,7 +166,7 @@ static bool open_records(struct seal *s, struct buf *plain)
     }
 }
 
-bool seal_begin(struct seal *s, struct buf *out)
+bool tls_begin(struct tls_conn *s, struct buf *out)
 {
     CHECK(!accepts(s->kind));
     enter(s, (struct bytes){ 0 }, out);
@@ -177,10 +177,10 @@ static bool begins_tls(struct bytes in)
 {
     enum { ALERT = 0x15 };
 
-    return seal_is_tls(in.ptr[0]) || in.ptr[0] == ALERT;
+    return tls_is_tls(in.ptr[0]) || in.ptr[0] == ALERT;
 }
 
-bool seal_open(struct seal *s, struct bytes in, struct buf *plain, struct buf *answer)
+bool tls_open(struct tls_conn *s, struct bytes in, struct buf *plain, struct buf *answer)
 {
     if (s->failed) return false;
     if (in.len == 0) return true;
@@ -191,7 +191,7 @@ bool seal_open(struct seal *s, struct bytes in, struct buf *plain, struct buf *a
     return leave(s, !s->is_ready || open_records(s, plain));
 }
 
-bool seal_put(struct seal *s, struct bytes plain, struct buf *out)
+bool tls_put(struct tls_conn *s, struct bytes plain, struct buf *out)
 {
     size_t written;
 
@@ -204,27 +204,27 @@ bool seal_put(struct seal *s, struct bytes plain, struct buf *out)
     return leave(s, true);
 }
 
-void seal_rest(struct seal *s)
+void tls_release_buffers(struct tls_conn *s)
 {
     if (s->is_ready && !s->rests) s->rests = SSL_free_buffers(s->ssl) == 1;
 }
 
-bool seal_is_ready(const struct seal *s)
+bool tls_is_ready(const struct tls_conn *s)
 {
     return s->is_ready;
 }
 
-bool seal_was_heard(const struct seal *s)
+bool tls_has_received(const struct tls_conn *s)
 {
     return s->was_heard;
 }
 
-bool seal_is_server(const struct seal *s)
+bool tls_is_server(const struct tls_conn *s)
 {
     return s->is_ready && s->is_server;
 }
 
-const char *seal_why(const struct seal *s)
+const char *tls_error(const struct tls_conn *s)
 {
     return s->why;
 }

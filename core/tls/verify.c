@@ -36,18 +36,18 @@ struct cluster_name {
 static bool take_cluster(const void *ctx, int type, struct bytes name)
 {
     const struct cluster_name *to = ctx;
-    const size_t role = strlen(SEAL_ROLE);
+    const size_t role = strlen(TLS_ROLE);
 
-    if (type != GEN_URI || name.len <= role || name.len > role + SEAL_CLUSTER_MAX)
+    if (type != GEN_URI || name.len <= role || name.len > role + TLS_CLUSTER_MAX)
         return false;
-    if (memcmp(name.ptr, SEAL_ROLE, role) != 0) return false;
+    if (memcmp(name.ptr, TLS_ROLE, role) != 0) return false;
     if (memchr(name.ptr, '\0', name.len) != NULL) return false;
     memcpy(to->out, name.ptr + role, name.len - role);
     to->out[name.len - role] = '\0';
     return true;
 }
 
-void judge_cluster(X509 *certificate, char cluster[SEAL_CLUSTER_MAX + 1])
+void judge_cluster(X509 *certificate, char cluster[TLS_CLUSTER_MAX + 1])
 {
     const struct cluster_name to = { cluster };
 
@@ -86,24 +86,24 @@ static bool fits_any(const void *patterns, int type, struct bytes name)
 
 /* --- the role --- */
 
-static void refuse(struct seal *s, const char *text)
+static void refuse(struct tls_conn *s, const char *text)
 {
-    snprintf(s->why, SEAL_WHY_MAX, "the certificate of %s %s", words_of_other(s->kind),
+    snprintf(s->why, TLS_WHY_MAX, "the certificate of %s %s", words_of_other(s->kind),
              text);
 }
 
-static bool is_server(const struct seal_keys *k, X509 *x)
+static bool is_server(const struct tls_keys *k, X509 *x)
 {
-    char cluster[SEAL_CLUSTER_MAX + 1];
+    char cluster[TLS_CLUSTER_MAX + 1];
 
     judge_cluster(x, cluster);
     if (cluster[0] != '\0' && strcmp(cluster, k->cluster) == 0) return true;
     return k->peers != NULL && any_name(x, fits_any, k->peers);
 }
 
-static bool judge_peer(struct seal *s, X509 *x)
+static bool judge_peer(struct tls_conn *s, X509 *x)
 {
-    char cluster[SEAL_CLUSTER_MAX + 1], text[TEXT_MAX];
+    char cluster[TLS_CLUSTER_MAX + 1], text[TEXT_MAX];
 
     if (s->is_server) return true;
     judge_cluster(x, cluster);
@@ -111,7 +111,7 @@ static bool judge_peer(struct seal *s, X509 *x)
         snprintf(text, sizeof text,
                  "belongs to cluster %.64s, but this server's belongs to cluster %s: give "
                  "both servers the same file",
-                 visible_of(bytes_str(cluster)).text, s->keys->cluster);
+                 escape_text(bytes_str(cluster)).text, s->keys->cluster);
         refuse(s, text);
     } else {
         refuse(s, s->keys->peers != NULL
@@ -123,23 +123,23 @@ static bool judge_peer(struct seal *s, X509 *x)
 }
 
 /* True: it names another cluster than this client wants, and that was told. */
-static bool is_of_another(struct seal *s, X509 *x)
+static bool is_of_another(struct tls_conn *s, X509 *x)
 {
-    char cluster[SEAL_CLUSTER_MAX + 1], text[TEXT_MAX];
+    char cluster[TLS_CLUSTER_MAX + 1], text[TEXT_MAX];
 
     judge_cluster(x, cluster);
     if (s->cluster[0] == '\0' || cluster[0] == '\0' || strcmp(cluster, s->cluster) == 0) {
         return false;
     }
     snprintf(text, sizeof text, "belongs to cluster %.64s, but %s is for %s",
-             visible_of(bytes_str(cluster)).text, s->by, s->cluster);
+             escape_text(bytes_str(cluster)).text, s->by, s->cluster);
     refuse(s, text);
     return true;
 }
 
-static bool judge_server(struct seal *s, X509 *x)
+static bool judge_server(struct tls_conn *s, X509 *x)
 {
-    char cluster[SEAL_CLUSTER_MAX + 1], text[TEXT_MAX];
+    char cluster[TLS_CLUSTER_MAX + 1], text[TEXT_MAX];
 
     if (is_of_another(s, x)) return false;
     judge_cluster(x, cluster);
@@ -156,16 +156,16 @@ static bool judge_server(struct seal *s, X509 *x)
     return false;
 }
 
-static bool judge_role(struct seal *s, X509 *x)
+static bool judge_role(struct tls_conn *s, X509 *x)
 {
     switch (s->kind) {
-    case SEAL_CLIENT:
+    case TLS_CLIENT:
         return judge_server(s, x);
-    case SEAL_PEER_DIALS:
-    case SEAL_PEER_ACCEPTS:
+    case TLS_PEER_DIALS:
+    case TLS_PEER_ACCEPTS:
         s->is_server = is_server(s->keys, x);
         return judge_peer(s, x);
-    case SEAL_SERVICE:
+    case TLS_SERVICE:
         s->is_server = is_server(s->keys, x);
         return true;
     }
@@ -219,7 +219,7 @@ void judge_explain(int error, X509 *certificate, const char *whose, char text[TE
     }
 }
 
-static void explain_chain(struct seal *s, X509_STORE_CTX *store)
+static void explain_chain(struct tls_conn *s, X509_STORE_CTX *store)
 {
     char whose[64], text[TEXT_MAX];
     X509 *other = X509_STORE_CTX_get0_cert(store);
@@ -228,14 +228,14 @@ static void explain_chain(struct seal *s, X509_STORE_CTX *store)
     snprintf(whose, sizeof whose, "the certificate of %s", words_of_other(s->kind));
     judge_explain(X509_STORE_CTX_get_error(store), X509_STORE_CTX_get_current_cert(store),
                   whose, text);
-    snprintf(s->why, SEAL_WHY_MAX, "%s", text);
+    snprintf(s->why, TLS_WHY_MAX, "%s", text);
 }
 
 int judge_certificate(X509_STORE_CTX *store, void *unused)
 {
     const SSL *ssl =
         X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx());
-    struct seal *s = SSL_get_app_data(ssl);
+    struct tls_conn *s = SSL_get_app_data(ssl);
 
     (void) unused;
     if (X509_verify_cert(store) != 1) {
@@ -249,7 +249,7 @@ int judge_certificate(X509_STORE_CTX *store, void *unused)
 }
 
 struct names_told {
-    seal_name_fn fn;
+    tls_name_fn fn;
     void *ctx;
 };
 
@@ -261,7 +261,7 @@ static bool tell_name(const void *ctx, int type, struct bytes name)
     return to->fn(to->ctx, name);
 }
 
-bool seal_any_name(const struct seal *s, seal_name_fn fn, void *ctx)
+bool tls_any_name(const struct tls_conn *s, tls_name_fn fn, void *ctx)
 {
     const struct names_told to = { fn, ctx };
     const X509 *other = s->is_ready ? SSL_get0_peer_certificate(s->ssl) : NULL;

@@ -1,6 +1,6 @@
 #include "core/tree/permission.h"
 
-bool right_ask(struct asked_for *who, unsigned right, struct bytes path)
+bool permission_check(struct permission_request *who, unsigned right, struct bytes path)
 {
     if (who == NULL || who->may(who, right, path)) return true;
     if (who->denied == 0) {

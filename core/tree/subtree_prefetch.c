@@ -8,13 +8,13 @@
 #include "core/tree/walk.h"
 
 enum {
-    SURVEYS_MAX = 16,      /* at a time; others wait for their turn */
-    IDLE_TURNS_MAX = 1000, /* then nobody is left who wanted it */
+    SUBTREE_PREFETCHES_MAX = 16, /* at a time; others wait for their turn */
+    IDLE_TURNS_MAX = 1000,       /* then nobody is left who wanted it */
 };
 
 /* The keys of what is below a node: its children, then all that is deeper. Of the root all
  * lies in one part. */
-static void put_prefixes(struct survey *s, struct bytes top)
+static void put_prefixes(struct subtree_prefetch *s, struct bytes top)
 {
     buf_put_u8(&s->prefix[0], 'n');
     buf_put_bytes_raw(&s->prefix[0], top);
@@ -30,11 +30,12 @@ static bool starts_with(struct bytes key, struct bytes prefix)
            bytes_equal(bytes_of(key.ptr, prefix.len), prefix);
 }
 
-static void survey_free(struct surveys *all, struct survey *s)
+static void subtree_prefetch_free(struct subtree_prefetches *all,
+                                  struct subtree_prefetch *s)
 {
     all->freed = true;
     all->count--;
-    all->counts -= s->kind == SURVEY_COUNT;
+    all->counts -= s->kind == SUBTREE_PREFETCH_COUNT;
     all->open -= !s->done;
     list_remove(&s->link);
     buf_fini(&s->top);
@@ -46,40 +47,42 @@ static void survey_free(struct surveys *all, struct survey *s)
     free(s);
 }
 
-static struct survey *survey_of(struct list *link)
+static struct subtree_prefetch *subtree_prefetch_of(struct list *link)
 {
-    return CONTAINER_OF(link, struct survey, link);
+    return CONTAINER_OF(link, struct subtree_prefetch, link);
 }
 
-void surveys_init(struct surveys *s, struct kv_view *view)
+void subtree_prefetches_init(struct subtree_prefetches *s, struct kv_view *view)
 {
-    *s = (struct surveys){ .view = view };
+    *s = (struct subtree_prefetches){ .view = view };
     list_init(&s->all);
 }
 
-void surveys_clear(struct surveys *s)
+void subtree_prefetches_clear(struct subtree_prefetches *s)
 {
-    while (!list_empty(&s->all)) survey_free(s, survey_of(s->all.next));
+    while (!list_empty(&s->all)) subtree_prefetch_free(s, subtree_prefetch_of(s->all.next));
     s->freed = false;
 }
 
 /* --- for transactions --- */
 
-static struct survey *find(struct surveys *all, struct bytes top, enum survey_kind kind)
+static struct subtree_prefetch *find(struct subtree_prefetches *all, struct bytes top,
+                                     enum subtree_prefetch_kind kind)
 {
     LIST_EACH(at, &all->all)
     {
-        struct survey *s = survey_of(at);
+        struct subtree_prefetch *s = subtree_prefetch_of(at);
 
         if (s->kind == kind && bytes_equal(buf_bytes(&s->top), top)) return s;
     }
     return NULL;
 }
 
-const struct survey *surveys_find(struct surveys *all, struct bytes top,
-                                  enum survey_kind kind)
+const struct subtree_prefetch *subtree_prefetches_find(struct subtree_prefetches *all,
+                                                       struct bytes top,
+                                                       enum subtree_prefetch_kind kind)
 {
-    struct survey *s = find(all, top, kind);
+    struct subtree_prefetch *s = find(all, top, kind);
 
     if (s == NULL || !s->done) return NULL;
     s->used = true;
@@ -87,38 +90,38 @@ const struct survey *surveys_find(struct surveys *all, struct bytes top,
     return s;
 }
 
-int surveys_want(struct surveys *all, struct bytes top, enum survey_kind kind,
-                 uint64_t zxid)
+int subtree_prefetches_request(struct subtree_prefetches *all, struct bytes top,
+                               enum subtree_prefetch_kind kind, uint64_t zxid)
 {
     all->wanted = true;
     if (find(all, top, kind) != NULL) return ERR_PENDING;
     /* Those that are done may be kept for the very transaction that asks for one more. */
-    if (all->count >= SURVEYS_MAX && all->open > 0) return ERR_PENDING;
-    struct survey *s = mem_zalloc(sizeof *s);
+    if (all->count >= SUBTREE_PREFETCHES_MAX && all->open > 0) return ERR_PENDING;
+    struct subtree_prefetch *s = mem_zalloc(sizeof *s);
     s->kind = kind;
     s->zxid = zxid;
     buf_put_bytes_raw(&s->top, top);
     put_prefixes(s, top);
     list_push(&all->all, &s->link);
     all->count++;
-    all->counts += kind == SURVEY_COUNT;
+    all->counts += kind == SUBTREE_PREFETCH_COUNT;
     all->open++;
     return ERR_PENDING;
 }
 
-void surveys_end(struct surveys *all)
+void subtree_prefetches_end(struct subtree_prefetches *all)
 {
     LIST_EACH_SAFE(at, after, &all->all)
     {
-        struct survey *s = survey_of(at);
+        struct subtree_prefetch *s = subtree_prefetch_of(at);
 
-        if (s->used && !all->wanted) survey_free(all, s);
+        if (s->used && !all->wanted) subtree_prefetch_free(all, s);
         else s->used = false;
     }
     all->wanted = false;
 }
 
-struct bytes survey_path(const struct survey *s, uint64_t i)
+struct bytes subtree_prefetch_path(const struct subtree_prefetch *s, uint64_t i)
 {
     uint32_t place;
 
@@ -130,22 +133,22 @@ struct bytes survey_path(const struct survey *s, uint64_t i)
 
 /* --- reading --- */
 
-static void note(struct survey *s, struct bytes path, const struct node *n)
+static void note(struct subtree_prefetch *s, struct bytes path, const struct node *n)
 {
     const uint32_t place = (uint32_t) s->paths.len;
 
-    if (s->kind == SURVEY_COPY && n->owner != 0) return;
+    if (s->kind == SUBTREE_PREFETCH_COPY && n->owner != 0) return;
     s->nodes++;
     s->bytes += n->data.len;
-    if (s->kind == SURVEY_COUNT) return;
+    if (s->kind == SUBTREE_PREFETCH_COUNT) return;
     buf_put(&s->places, &place, sizeof place);
     buf_put_bytes(&s->paths, path);
     s->too_large = s->nodes > SUBTREE_NODES_MAX || s->paths.len > TX_BYTES_MAX ||
-                   (s->kind == SURVEY_COPY && s->bytes > TX_BYTES_MAX);
+                   (s->kind == SUBTREE_PREFETCH_COPY && s->bytes > TX_BYTES_MAX);
 }
 
 /* What it costs, in nodes. */
-static uint64_t read_node(struct survey *s, struct kv_view *v, struct bytes path)
+static uint64_t read_node(struct subtree_prefetch *s, struct kv_view *v, struct bytes path)
 {
     struct node n;
 
@@ -155,7 +158,7 @@ static uint64_t read_node(struct survey *s, struct kv_view *v, struct bytes path
 }
 
 /* On to the next key, into s->at. False: there is none. */
-static bool next_key(struct survey *s, struct kv_view *v)
+static bool next_key(struct subtree_prefetch *s, struct kv_view *v)
 {
     struct buf key = { 0 };
 
@@ -174,7 +177,8 @@ static bool next_key(struct survey *s, struct kv_view *v)
     return false;
 }
 
-static void survey_run(struct survey *s, struct kv_view *v, uint64_t work_max)
+static void subtree_prefetch_run(struct subtree_prefetch *s, struct kv_view *v,
+                                 uint64_t work_max)
 {
     struct buf path = { 0 };
     const uint64_t until_us = kv_waited_us(v) + work_max * WALK_WORK_US;
@@ -192,21 +196,21 @@ static void survey_run(struct survey *s, struct kv_view *v, uint64_t work_max)
     buf_fini(&path);
 }
 
-bool surveys_step(struct surveys *all, uint64_t nodes)
+bool subtree_prefetches_step(struct subtree_prefetches *all, uint64_t nodes)
 {
     bool done = false;
 
     LIST_EACH_SAFE(at, after, &all->all)
     {
-        struct survey *s = survey_of(at);
+        struct subtree_prefetch *s = subtree_prefetch_of(at);
 
-        if (s->done && s->idle++ == IDLE_TURNS_MAX) survey_free(all, s);
+        if (s->done && s->idle++ == IDLE_TURNS_MAX) subtree_prefetch_free(all, s);
     }
     if (all->open > 0) {
-        struct survey *s = survey_of(all->all.next);
+        struct subtree_prefetch *s = subtree_prefetch_of(all->all.next);
 
-        while (s->done) s = survey_of(s->link.next);
-        survey_run(s, all->view, nodes);
+        while (s->done) s = subtree_prefetch_of(s->link.next);
+        subtree_prefetch_run(s, all->view, nodes);
         list_remove(&s->link); /* they take turns */
         list_push(&all->all, &s->link);
         done = s->done;
@@ -219,7 +223,7 @@ bool surveys_step(struct surveys *all, uint64_t nodes)
 
 /* --- counting on --- */
 
-static bool has_passed(const struct survey *s, struct bytes key)
+static bool has_passed(const struct subtree_prefetch *s, struct bytes key)
 {
     for (int part = 0; part < 2; part++) {
         if (!starts_with(key, buf_bytes(&s->prefix[part]))) continue;
@@ -229,7 +233,7 @@ static bool has_passed(const struct survey *s, struct bytes key)
     return false;
 }
 
-static void add(struct survey *s, struct bytes cell, int64_t sign)
+static void add(struct subtree_prefetch *s, struct bytes cell, int64_t sign)
 {
     struct node n;
 
@@ -238,8 +242,8 @@ static void add(struct survey *s, struct bytes cell, int64_t sign)
     s->bytes += (uint64_t) (sign * (int64_t) n.data.len);
 }
 
-static void follow(struct surveys *all, struct survey *s, struct bytes top_key,
-                   const struct kv_change *c)
+static void follow(struct subtree_prefetches *all, struct subtree_prefetch *s,
+                   struct bytes top_key, const struct kv_change *c)
 {
     struct bytes before;
 
@@ -248,7 +252,8 @@ static void follow(struct surveys *all, struct survey *s, struct bytes top_key,
     if (c->value.ptr != NULL) add(s, c->value, 1);
 }
 
-void surveys_follow(struct surveys *all, const struct kv_overlay *changes)
+void subtree_prefetches_follow(struct subtree_prefetches *all,
+                               const struct kv_overlay *changes)
 {
     struct buf top_key = { 0 };
     struct kv_change c;
@@ -256,9 +261,9 @@ void surveys_follow(struct surveys *all, const struct kv_overlay *changes)
     if (all->counts == 0) return;
     LIST_EACH(at, &all->all)
     {
-        struct survey *s = survey_of(at);
+        struct subtree_prefetch *s = subtree_prefetch_of(at);
 
-        if (s->kind != SURVEY_COUNT) continue;
+        if (s->kind != SUBTREE_PREFETCH_COUNT) continue;
         node_key(&top_key, buf_bytes(&s->top));
         for (const struct list *entry = NULL; kv_overlay_step(changes, &entry, &c);) {
             if (c.key.ptr[0] == 'n') follow(all, s, buf_bytes(&top_key), &c);

@@ -19,15 +19,15 @@
 #include "core/base/list.h"
 #include "core/tree/node.h"
 
-enum survey_kind {
-    SURVEY_DELETE = 1, /* lists all nodes, SUBTREE_NODES_MAX at most */
-    SURVEY_COPY,       /* lists those that are not ephemeral */
-    SURVEY_COUNT,      /* counts nodes and bytes, however many */
+enum subtree_prefetch_kind {
+    SUBTREE_PREFETCH_DELETE = 1, /* lists all nodes, SUBTREE_NODES_MAX at most */
+    SUBTREE_PREFETCH_COPY,       /* lists those that are not ephemeral */
+    SUBTREE_PREFETCH_COUNT,      /* counts nodes and bytes, however many */
 };
 
-struct survey {
+struct subtree_prefetch {
     struct list link;
-    enum survey_kind kind;
+    enum subtree_prefetch_kind kind;
     struct buf top;
     uint64_t zxid; /* the newest transaction when it began */
     struct buf paths,
@@ -42,7 +42,7 @@ struct survey {
     struct buf at; /* the key that was read last in this part; empty: none yet */
 };
 
-struct surveys {
+struct subtree_prefetches {
     struct kv_view *view; /* borrowed */
     struct list all;
     uint32_t count, counts, open; /* of those, SURVEY_COUNTs; and those not done yet */
@@ -50,25 +50,28 @@ struct surveys {
     bool wanted; /* the transaction at hand asked for one, and must be dropped */
 };
 
-void surveys_init(struct surveys *s, struct kv_view *view);
-void surveys_clear(struct surveys *s);
+void subtree_prefetches_init(struct subtree_prefetches *s, struct kv_view *view);
+void subtree_prefetches_clear(struct subtree_prefetches *s);
 
 /* The one that is done, for the transaction at hand; NULL: there is none. Borrowed until
- * surveys_end(). */
-const struct survey *surveys_find(struct surveys *s, struct bytes top,
-                                  enum survey_kind kind);
+ * subtree_prefetches_end(). */
+const struct subtree_prefetch *subtree_prefetches_find(struct subtree_prefetches *s,
+                                                       struct bytes top,
+                                                       enum subtree_prefetch_kind kind);
 /* Asks for one; `zxid` is the newest transaction in the view. Always ERR_PENDING. */
-int surveys_want(struct surveys *s, struct bytes top, enum survey_kind kind, uint64_t zxid);
+int subtree_prefetches_request(struct subtree_prefetches *s, struct bytes top,
+                               enum subtree_prefetch_kind kind, uint64_t zxid);
 /* The transaction at hand has ended: what it used is given back, unless it must be built
  * anew. */
-void surveys_end(struct surveys *s);
+void subtree_prefetches_end(struct subtree_prefetches *s);
 
 /* Reads about so many nodes. True: one of them is done, or there is room for another. */
-bool surveys_step(struct surveys *s, uint64_t nodes);
+bool subtree_prefetches_step(struct subtree_prefetches *s, uint64_t nodes);
 /* These changes are about to go into the view. */
-void surveys_follow(struct surveys *s, const struct kv_overlay *changes);
+void subtree_prefetches_follow(struct subtree_prefetches *s,
+                               const struct kv_overlay *changes);
 
 /* The path at place `i` of the list. */
-struct bytes survey_path(const struct survey *s, uint64_t i);
+struct bytes subtree_prefetch_path(const struct subtree_prefetch *s, uint64_t i);
 
 #endif

@@ -96,7 +96,7 @@ void tx_expire(struct tx *t, struct bytes path)
 int tx_reclaim(struct tx *t, struct bytes top)
 {
     struct node n;
-    int err = tx_check_writable(t, RIGHT_DELETE, top);
+    int err = tx_check_writable(t, PERMISSION_DELETE, top);
 
     if (err == 0) err = tx_check_room(t, 1, top.len);
     if (err != 0 || !tx_find(t, top, &n)) return err;

@@ -50,23 +50,23 @@ void tx_reset(struct tx *t)
     t->limits = (struct tx_limits){ 0 };
     t->full = false;
     t->work = NULL;
-    t->surveys = NULL;
-    t->patience = NULL;
+    t->prefetches = NULL;
+    t->io_budget = NULL;
     t->who = NULL;
     t->reserved_allowed = t->read_only = t->track_reads = false;
 }
 
 bool tx_is_put_off(const struct tx *t)
 {
-    return (t->surveys != NULL && t->surveys->wanted) ||
-           (t->patience != NULL && t->patience->gave_way);
+    return (t->prefetches != NULL && t->prefetches->wanted) ||
+           (t->io_budget != NULL && t->io_budget->gave_way);
 }
 
 bool tx_gives_way(struct tx *t)
 {
-    struct patience *p = t->patience;
+    struct io_budget *p = t->io_budget;
 
-    if (p != NULL && patience_is_over(p)) p->gave_way = true;
+    if (p != NULL && io_budget_is_exhausted(p)) p->gave_way = true;
     return tx_is_put_off(t);
 }
 
@@ -80,7 +80,7 @@ static void note_read(struct tx *t, struct bytes path)
 bool tx_read(struct tx *t, struct bytes path, struct node *n)
 {
     note_read(t, path);
-    return right_ask(t->who, RIGHT_READ, path) && node_read(&t->over.view, path, n);
+    return permission_check(t->who, PERMISSION_READ, path) && node_read(&t->over.view, path, n);
 }
 
 bool tx_find(struct tx *t, struct bytes path, struct node *n)
@@ -115,7 +115,7 @@ bool tx_child_next(struct tx *t, struct bytes parent, struct bytes name,
     struct node n;
 
     note_read(t, parent);
-    if (!right_ask(t->who, RIGHT_READ, parent)) return false;
+    if (!permission_check(t->who, PERMISSION_READ, parent)) return false;
     /* Lines that recipes look into are mostly empty, which their node tells. It is at hand,
      * where a seek past all that is on disk costs ten times as much. */
     if (!node_read(&t->over.view, parent, &n) || n.children == 0) return false;
@@ -132,7 +132,7 @@ bool tx_owned_next(struct tx *t, uint64_t session, struct bytes top, struct byte
     bool found;
 
     note_read(t, top);
-    if (!right_ask(t->who, RIGHT_READ, top)) return false;
+    if (!permission_check(t->who, PERMISSION_READ, top)) return false;
     node_owner_key(&prefix, session, top);
     if (!path_is_root(top)) buf_put_u8(&prefix, '/');
     node_owner_key(&from, session, after);
@@ -204,7 +204,7 @@ int tx_check_room(struct tx *t, uint64_t count, uint64_t bytes)
     return 0;
 }
 
-int tx_check_writable(struct tx *t, enum right right, struct bytes path)
+int tx_check_writable(struct tx *t, enum permission right, struct bytes path)
 {
     buf_clear(&t->why);
     int err = t->read_only ? ERR_READ_ONLY : path_check(path);
@@ -278,20 +278,20 @@ int tx_check_quotas(struct tx *t, struct bytes path, uint64_t nodes, uint64_t by
  * has changed; only one that is alone asks for a quota, as yet. */
 static int count_used(struct tx *t, struct op *op)
 {
-    struct surveys *surveys = t->over.count == 0 ? t->surveys : NULL;
-    const struct survey *s =
-        surveys == NULL ? NULL : surveys_find(surveys, op->path, SURVEY_COUNT);
+    struct subtree_prefetches *prefetches = t->over.count == 0 ? t->prefetches : NULL;
+    const struct subtree_prefetch *s =
+        prefetches == NULL ? NULL : subtree_prefetches_find(prefetches, op->path, SUBTREE_PREFETCH_COUNT);
 
     if (s != NULL) {
         op->nodes = s->nodes;
         op->bytes = s->bytes;
         return 0;
     }
-    if (tree_count(&t->over.view, op->path, surveys != NULL ? STEP_NODES_MAX : QUOTA_COUNT_MAX,
+    if (tree_count(&t->over.view, op->path, prefetches != NULL ? STEP_NODES_MAX : QUOTA_COUNT_MAX,
                    &op->nodes, &op->bytes)) {
         return 0;
     }
-    if (surveys != NULL) return surveys_want(surveys, op->path, SURVEY_COUNT, t->zxid - 1);
+    if (prefetches != NULL) return subtree_prefetches_request(prefetches, op->path, SUBTREE_PREFETCH_COUNT, t->zxid - 1);
     tx_why(
         t,
         "a new quota cannot cover more than %d existing nodes; set it on smaller subtrees",
@@ -309,7 +309,7 @@ int tx_quota(struct tx *t, struct bytes path, uint64_t nodes_max, uint64_t bytes
     int err = t->read_only ? ERR_READ_ONLY : path_check(path);
 
     buf_clear(&t->why);
-    if (err == 0) err = tx_ask(t, RIGHT_ADMIN, path);
+    if (err == 0) err = tx_ask(t, PERMISSION_ADMIN, path);
     if (err == 0) err = tx_check_room(t, 1, path.len);
     if (err != 0) return err;
     const bool is_new = !quota_read(&t->over.view, path, &old);
@@ -341,7 +341,7 @@ static int resolve_name(struct tx *t, struct bytes path, unsigned flags,
     buf_clear(created);
     if (path.len > PATH_BYTES_MAX) return ERR_TOO_LARGE;
     buf_put_bytes_raw(created, path);
-    if ((flags & TX_SEQUENTIAL) == 0) return tx_check_writable(t, RIGHT_CREATE, path);
+    if ((flags & TX_SEQUENTIAL) == 0) return tx_check_writable(t, PERMISSION_CREATE, path);
 
     buf_put_u8(created, '0');
     err = path_check(buf_bytes(created));
@@ -350,7 +350,7 @@ static int resolve_name(struct tx *t, struct bytes path, unsigned flags,
     created->len = path.len;
     snprintf(number, sizeof number, "%010llu", (unsigned long long) parent.created);
     buf_put_bytes_raw(created, bytes_str(number));
-    return tx_check_writable(t, RIGHT_CREATE, buf_bytes(created));
+    return tx_check_writable(t, PERMISSION_CREATE, buf_bytes(created));
 }
 
 static bool session_is_alive(struct tx *t, uint64_t id)
@@ -499,7 +499,7 @@ int tx_set_as(struct tx *t, struct bytes path, struct bytes data, int64_t versio
               unsigned flags)
 {
     struct node n;
-    int err = tx_check_writable(t, RIGHT_WRITE, path);
+    int err = tx_check_writable(t, PERMISSION_WRITE, path);
 
     if (err == 0 && data.len > REQUEST_BYTES_MAX) err = ERR_TOO_LARGE;
     if (err == 0) err = read_at_version(t, path, version, &n);
@@ -517,7 +517,7 @@ int tx_set_as(struct tx *t, struct bytes path, struct bytes data, int64_t versio
 int tx_touch(struct tx *t, struct bytes path)
 {
     struct node n;
-    int err = tx_check_writable(t, RIGHT_WRITE, path);
+    int err = tx_check_writable(t, PERMISSION_WRITE, path);
 
     if (err == 0) err = read_at_version(t, path, -1, &n);
     if (err == 0) err = tx_ask_owner(t, path, &n);
@@ -531,7 +531,7 @@ int tx_touch(struct tx *t, struct bytes path)
 static int delete_node(struct tx *t, struct bytes path, int64_t version, bool delays)
 {
     struct node n;
-    int err = tx_check_writable(t, RIGHT_DELETE, path);
+    int err = tx_check_writable(t, PERMISSION_DELETE, path);
 
     if (err == 0) err = tx_check_not_root(t, path);
     if (err == 0) err = read_at_version(t, path, version, &n);
@@ -605,7 +605,7 @@ int tx_check(struct tx *t, struct bytes path, int64_t version)
     struct node n;
     int err = path_check(path);
 
-    if (err == 0) err = tx_ask(t, RIGHT_READ, path);
+    if (err == 0) err = tx_ask(t, PERMISSION_READ, path);
     return err != 0 ? err : read_at_version(t, path, version, &n);
 }
 
@@ -614,7 +614,7 @@ int tx_check_absent(struct tx *t, struct bytes path)
     struct node n;
     int err = path_check(path);
 
-    if (err == 0) err = tx_ask(t, RIGHT_READ, path);
+    if (err == 0) err = tx_ask(t, PERMISSION_READ, path);
     if (err != 0) return err;
     return tx_find(t, path, &n) ? ERR_NODE_EXISTS : 0;
 }
@@ -633,7 +633,7 @@ int tx_judge(struct tx *t, struct bytes path, struct bytes data)
 {
     int err = path_check(path);
 
-    if (err == 0) err = tx_ask(t, RIGHT_READ, path);
+    if (err == 0) err = tx_ask(t, PERMISSION_READ, path);
     if (err != 0) return err;
     if (t->read_only) return ERR_READ_ONLY;
     if (t->judged.len + path.len + data.len > TX_BYTES_MAX) return ERR_TOO_LARGE;

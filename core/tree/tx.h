@@ -64,22 +64,22 @@ struct tx {
                                 also when they are refused; NULL: nobody asks */
     struct buf emptied; /* containers that may have lost their last child, buf_put_bytes() */
     struct buf why;     /* of a refusal: what its code does not tell; else empty */
-    struct surveys *surveys; /* of what it stands on; NULL: it reads what it needs at once */
-    struct patience *patience; /* NULL: it waits for the disk however long that takes */
+    struct subtree_prefetches *prefetches; /* of what it stands on; NULL: it reads what it needs at once */
+    struct io_budget *io_budget; /* NULL: it waits for the disk however long that takes */
     uint64_t session; /* the caller's, 0 = none */
     bool reserved_allowed; /* may change /tidelock */
     bool read_only;        /* every change is refused: ERR_READ_ONLY */
     struct buf reads;   /* paths read, each as buf_put_bytes(), when `track_reads` */
     bool track_reads;
     struct buf judged; /* by tx_judge(): path, data, each as buf_put_bytes() */
-    struct asked_for *who; /* whose rights are asked first; NULL: it may do all */
+    struct permission_request *who; /* whose rights are asked first; NULL: it may do all */
     struct buf unasked; /* stretches of `ops` that the server adds by itself: tx_unasked_begin() */
 };
 
 /* What the transaction does from here to the end is the server's own matter, and takes nobody's
  * right. Between the two no other call of them. */
 struct tx_unasked {
-    struct asked_for *who;
+    struct permission_request *who;
     size_t from;
 };
 struct tx_unasked tx_unasked_begin(struct tx *t);
@@ -87,7 +87,7 @@ void tx_unasked_end(struct tx *t, struct tx_unasked u);
 
 /* 0 or ERR_NOT_PERMITTED. What was denied stays noted in t->who: a function that goes on all the
  * same does not get anything committed. */
-int tx_ask(struct tx *t, enum right right, struct bytes path);
+int tx_ask(struct tx *t, enum permission right, struct bytes path);
 /* Whether a right stands behind every op that there is; looks at nothing but the ops. */
 bool tx_is_covered(struct tx *t);
 

@@ -24,7 +24,7 @@ int tx_ask_owner(struct tx *t, struct bytes path, const struct node *n);
 /* Room for `count` more ops that hold `bytes` of paths and data. */
 int tx_check_room(struct tx *t, uint64_t count, uint64_t bytes);
 /* ... `right`: what is to be done there. */
-int tx_check_writable(struct tx *t, enum right right, struct bytes path);
+int tx_check_writable(struct tx *t, enum permission right, struct bytes path);
 int tx_check_not_root(struct tx *t, struct bytes path);
 /* ERR_OVER_QUOTA when so much more at `path` is too much somewhere; tx->why says where. */
 int tx_check_quotas(struct tx *t, struct bytes path, uint64_t nodes, uint64_t bytes);

@@ -26,12 +26,12 @@ void tx_begin_inside(struct tx *t, struct tx *around)
     t->nodes_before = around->nodes_before;
     t->bytes_before = around->bytes_before;
     t->work = around->work;
-    t->surveys = around->surveys;
+    t->prefetches = around->prefetches;
     t->session = around->session;
     t->reserved_allowed = around->reserved_allowed;
     t->read_only = around->read_only;
     t->track_reads = around->track_reads;
-    t->patience = around->patience;
+    t->io_budget = around->io_budget;
     t->who = around->who;
 }
 

@@ -5,9 +5,9 @@
 #include "core/tree/path.h"
 #include "core/tree/tx_inside.h"
 
-int tx_ask(struct tx *t, enum right right, struct bytes path)
+int tx_ask(struct tx *t, enum permission right, struct bytes path)
 {
-    return right_ask(t->who, right, path) ? 0 : ERR_NOT_PERMITTED;
+    return permission_check(t->who, right, path) ? 0 : ERR_NOT_PERMITTED;
 }
 
 /* Tokens are no secret, and a recipe may write anything at its paths, so permissions alone
@@ -21,7 +21,9 @@ int tx_ask_owner(struct tx *t, struct bytes path, const struct node *n)
     if (t->who == NULL || n->owner == 0 || n->owner == t->session) return 0;
     if (!kv_get(&t->over.view, kv_id_key(room, 'w', n->owner), &user)) return 0;
     if (bytes_equal(user, bytes_str(t->who->name))) return 0;
-    return right_ask(t->who, RIGHT_ADMIN | RIGHT_ALONE, path) ? 0 : ERR_NOT_PERMITTED;
+    return permission_check(t->who, PERMISSION_ADMIN | PERMISSION_ALONE, path)
+               ? 0
+               : ERR_NOT_PERMITTED;
 }
 
 struct tx_unasked tx_unasked_begin(struct tx *t)
@@ -41,18 +43,18 @@ void tx_unasked_end(struct tx *t, struct tx_unasked u)
 }
 
 /* 0: none is needed. */
-static enum right right_of_op(const struct op *op)
+static enum permission right_of_op(const struct op *op)
 {
     switch (op->kind) {
     case OP_CREATE:
-        return RIGHT_CREATE;
+        return PERMISSION_CREATE;
     case OP_SET:
     case OP_TOUCH:
-        return RIGHT_WRITE;
+        return PERMISSION_WRITE;
     case OP_DELETE:
-        return RIGHT_DELETE;
+        return PERMISSION_DELETE;
     case OP_QUOTA:
-        return RIGHT_ADMIN;
+        return PERMISSION_ADMIN;
     case OP_SESSION_OPEN:
     case OP_SESSION_CLOSE:
     case OP_SESSION_ACK:
@@ -60,9 +62,9 @@ static enum right right_of_op(const struct op *op)
         return 0;
     case OP_MEMBERS:
     case OP_LEVEL:
-        return RIGHT_ADMIN; /* their path is empty, which no rule allows */
+        return PERMISSION_ADMIN; /* their path is empty, which no rule allows */
     }
-    return RIGHT_ADMIN;
+    return PERMISSION_ADMIN;
 }
 
 /* Missing parents come right before what is created below them. */
@@ -98,9 +100,9 @@ bool tx_is_covered(struct tx *t)
         }
         CHECK(op_decode(&ops, &op) == 0);
         if (at >= from && at < to) continue;
-        const enum right right = right_of_op(&op);
+        const enum permission right = right_of_op(&op);
         if (right == 0 || is_parent(&op, ops) || is_consequence(&op)) continue;
-        if (!right_ask(t->who, right, op.path)) return false;
+        if (!permission_check(t->who, right, op.path)) return false;
     }
     return true;
 }

@@ -35,9 +35,9 @@ static void walk_end(struct tx *t, struct tree_walk *w)
 }
 
 /* The survey that a transaction may use: NULL, as long as there is none. */
-static const struct survey *survey_for(struct tx *t, struct bytes top, enum survey_kind kind)
+static const struct subtree_prefetch *subtree_prefetch_for(struct tx *t, struct bytes top, enum subtree_prefetch_kind kind)
 {
-    return t->surveys == NULL ? NULL : surveys_find(t->surveys, top, kind);
+    return t->prefetches == NULL ? NULL : subtree_prefetches_find(t->prefetches, top, kind);
 }
 
 /* Of a node that is to be copied. Nothing changes a source while its copy is made, so the data
@@ -50,13 +50,13 @@ struct found_node {
 
 /* Whether its list is that of the subtree as this transaction sees it. What its nodes hold goes
  * to `found`, each as a struct found_node, unless that is NULL. */
-static bool survey_holds(struct tx *t, const struct survey *s, struct buf *found)
+static bool subtree_prefetch_holds(struct tx *t, const struct subtree_prefetch *s, struct buf *found)
 {
     struct node n;
 
     for (uint64_t i = 0; i < s->nodes; i++) {
         if (tx_gives_way(t)) return false;
-        if (!node_find(&t->over.view, survey_path(s, i), &n) || n.pzxid > s->zxid) return false;
+        if (!node_find(&t->over.view, subtree_prefetch_path(s, i), &n) || n.pzxid > s->zxid) return false;
         if (found == NULL) continue;
         buf_put(found, &(struct found_node){ n.data, n.life, n.life_ms },
                 sizeof(struct found_node));
@@ -66,9 +66,9 @@ static bool survey_holds(struct tx *t, const struct survey *s, struct buf *found
 }
 
 /* How much may be read at once: what is not in memory yet is surveyed first. */
-static uint64_t work_max_of(const struct tx *t, const struct survey *s)
+static uint64_t work_max_of(const struct tx *t, const struct subtree_prefetch *s)
 {
-    return t->surveys != NULL && s == NULL ? STEP_NODES_MAX : UINT64_MAX;
+    return t->prefetches != NULL && s == NULL ? STEP_NODES_MAX : UINT64_MAX;
 }
 
 /* -- Delete --------------------------------------------------------------------------- */
@@ -76,7 +76,7 @@ static uint64_t work_max_of(const struct tx *t, const struct survey *s)
 static int ask_to_delete(struct tx *t, struct bytes path)
 {
     struct node n;
-    const int err = tx_ask(t, RIGHT_DELETE, path);
+    const int err = tx_ask(t, PERMISSION_DELETE, path);
 
     if (err != 0 || t->who == NULL) return err;
     CHECK(node_find(&t->over.view, path, &n));
@@ -136,7 +136,7 @@ static int delete_partly(struct tx *t, struct bytes path, struct tx_deleted *del
 }
 
 /* Parents come first in the list. */
-static int delete_listed(struct tx *t, const struct survey *s, struct tx_deleted *deleted)
+static int delete_listed(struct tx *t, const struct subtree_prefetch *s, struct tx_deleted *deleted)
 {
     const uint64_t bytes = s->paths.len + s->nodes * OP_HEAD_BYTES_MAX;
 
@@ -144,28 +144,28 @@ static int delete_listed(struct tx *t, const struct survey *s, struct tx_deleted
         return too_large(t, "the subtree; delete it in steps");
     }
     for (uint64_t i = 0; i < s->nodes; i++) {
-        if (ask_to_delete(t, survey_path(s, i)) != 0) return ERR_NOT_PERMITTED;
+        if (ask_to_delete(t, subtree_prefetch_path(s, i)) != 0) return ERR_NOT_PERMITTED;
     }
-    for (uint64_t i = s->nodes; i > 0; i--) delete_one(t, survey_path(s, i - 1));
+    for (uint64_t i = s->nodes; i > 0; i--) delete_one(t, subtree_prefetch_path(s, i - 1));
     deleted->nodes = s->nodes;
     return 0;
 }
 
 static int delete_whole(struct tx *t, struct bytes path, struct tx_deleted *deleted)
 {
-    const struct survey *s = survey_for(t, path, SURVEY_DELETE);
+    const struct subtree_prefetch *s = subtree_prefetch_for(t, path, SUBTREE_PREFETCH_DELETE);
     struct buf paths = { 0 };
     int err = 0;
 
     if (s != NULL && s->too_large) return too_large(t, "the subtree; delete it in steps");
-    if (s != NULL && survey_holds(t, s, NULL)) return delete_listed(t, s, deleted);
+    if (s != NULL && subtree_prefetch_holds(t, s, NULL)) return delete_listed(t, s, deleted);
     err = gather_up(t, path, work_max_of(t, s), &paths, deleted);
     if (err != 0) {
         *deleted = (struct tx_deleted){ 0 };
     } else if (!deleted->more) {
         delete_gathered(t, buf_bytes(&paths));
-    } else if (t->surveys != NULL && s == NULL) {
-        err = surveys_want(t->surveys, path, SURVEY_DELETE, t->zxid - 1);
+    } else if (t->prefetches != NULL && s == NULL) {
+        err = subtree_prefetches_request(t->prefetches, path, SUBTREE_PREFETCH_DELETE, t->zxid - 1);
     } else {
         err = too_large(t, "the subtree; delete it in steps");
     }
@@ -176,7 +176,7 @@ static int delete_whole(struct tx *t, struct bytes path, struct tx_deleted *dele
 int tx_delete_tree(struct tx *t, struct bytes path, bool partly, struct tx_deleted *deleted)
 {
     struct node n;
-    int err = tx_check_writable(t, RIGHT_DELETE, path);
+    int err = tx_check_writable(t, PERMISSION_DELETE, path);
 
     *deleted = (struct tx_deleted){ 0 };
     if (err == 0) err = tx_check_not_root(t, path);
@@ -190,7 +190,7 @@ int tx_delete_tree(struct tx *t, struct bytes path, bool partly, struct tx_delet
 struct subtree_copy {
     struct tx *t;
     struct bytes from, to;
-    const struct survey *survey; /* whose list holds; or NULL, and a walk finds the nodes */
+    const struct subtree_prefetch *prefetch; /* whose list holds; or NULL, and a walk finds the nodes */
     uint64_t work_max;
     struct buf found;    /* what its nodes hold, as struct found_node: each is read once */
     struct bytes source; /* path of the node at hand; borrowed */
@@ -211,13 +211,13 @@ static void put_target(struct subtree_copy *c, struct bytes path)
 
 typedef int (*copy_each_fn)(struct subtree_copy *c, const struct node *n);
 
-/* Of the survey's list, as below: survey_holds() has read the nodes. */
+/* Of the survey's list, as below: subtree_prefetch_holds() has read the nodes. */
 static int copy_each_listed(struct subtree_copy *c, copy_each_fn each)
 {
     int err = 0;
 
-    for (uint64_t i = 0; i < c->survey->nodes && err == 0; i++) {
-        const struct bytes path = survey_path(c->survey, i);
+    for (uint64_t i = 0; i < c->prefetch->nodes && err == 0; i++) {
+        const struct bytes path = subtree_prefetch_path(c->prefetch, i);
         struct found_node f;
 
         memcpy(&f, c->found.ptr + i * sizeof f, sizeof f);
@@ -235,12 +235,12 @@ static int copy_each(struct subtree_copy *c, copy_each_fn each)
     struct node n;
     int err = 0;
 
-    if (c->survey != NULL) return copy_each_listed(c, each);
+    if (c->prefetch != NULL) return copy_each_listed(c, each);
     tree_walk_init(&w, &c->t->over.view, c->from, BYTES_LIT(""));
     while (err == 0 && tree_walk_down(&w, true, &n)) {
-        const bool surveys = c->work_max != UINT64_MAX;
+        const bool prefetches = c->work_max != UINT64_MAX;
 
-        if (surveys ? tree_walk_work(&w) > c->work_max : tx_gives_way(c->t)) err = ERR_PENDING;
+        if (prefetches ? tree_walk_work(&w) > c->work_max : tx_gives_way(c->t)) err = ERR_PENDING;
         if (err != 0 || n.owner != 0) continue;
         put_target(c, buf_bytes(&w.path));
         err = each(c, &n);
@@ -251,7 +251,7 @@ static int copy_each(struct subtree_copy *c, copy_each_fn each)
 
 static int copy_measure(struct subtree_copy *c, const struct node *n)
 {
-    int err = tx_ask(c->t, RIGHT_READ, c->source);
+    int err = tx_ask(c->t, PERMISSION_READ, c->source);
 
     c->nodes++;
     c->data += n->data.len;
@@ -263,7 +263,7 @@ static int copy_measure(struct subtree_copy *c, const struct node *n)
     if (c->nodes > ops_left(c->t) || c->bytes > bytes_left(c->t)) {
         return too_large(c->t, "the copy");
     }
-    if (err == 0) err = tx_ask(c->t, RIGHT_CREATE, buf_bytes(&c->path));
+    if (err == 0) err = tx_ask(c->t, PERMISSION_CREATE, buf_bytes(&c->path));
     return err;
 }
 
@@ -323,10 +323,10 @@ static int check_quotas_below(const struct subtree_copy *c)
 static int check_ends(struct tx *t, struct bytes from, struct bytes to)
 {
     struct node n;
-    int err = tx_check_writable(t, RIGHT_CREATE, to);
+    int err = tx_check_writable(t, PERMISSION_CREATE, to);
 
     if (err == 0) err = path_check(from);
-    if (err == 0) err = tx_ask(t, RIGHT_READ, from);
+    if (err == 0) err = tx_ask(t, PERMISSION_READ, from);
     if (err != 0) return err;
     if (path_is_within(to, from) || path_is_within(from, to)) {
         tx_why(t, "the source and the destination must not contain each other");
@@ -347,13 +347,13 @@ int tx_copy(struct tx *t, struct bytes from, struct bytes to, uint64_t *nodes)
 
     *nodes = 0;
     if (err != 0) return err;
-    c.survey = survey_for(t, from, SURVEY_COPY);
-    c.work_max = work_max_of(t, c.survey);
-    if (c.survey != NULL && c.survey->too_large) return too_large(t, "the copy");
-    if (c.survey != NULL && !survey_holds(t, c.survey, &c.found)) c.survey = NULL;
+    c.prefetch = subtree_prefetch_for(t, from, SUBTREE_PREFETCH_COPY);
+    c.work_max = work_max_of(t, c.prefetch);
+    if (c.prefetch != NULL && c.prefetch->too_large) return too_large(t, "the copy");
+    if (c.prefetch != NULL && !subtree_prefetch_holds(t, c.prefetch, &c.found)) c.prefetch = NULL;
     err = copy_each(&c, copy_measure);
     if (err == ERR_PENDING && c.work_max != UINT64_MAX) {
-        err = surveys_want(t->surveys, from, SURVEY_COPY, t->zxid - 1);
+        err = subtree_prefetches_request(t->prefetches, from, SUBTREE_PREFETCH_COPY, t->zxid - 1);
     }
     c.work_max = UINT64_MAX; /* it has been read */
     if (err == 0) err = tx_check_quotas(t, to, c.nodes, c.data);

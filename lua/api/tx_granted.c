@@ -105,7 +105,7 @@ int tx_object_delay(lua_State *L)
     const struct bytes path = tx_path_at(L, AT_PATH);
 
     tx_charge_read(L, run, TX_READ_FUEL);
-    tx_raise_if(L, tx_ask(run->tx, RIGHT_READ, path), AT_PATH);
+    tx_raise_if(L, tx_ask(run->tx, PERMISSION_READ, path), AT_PATH);
     const uint64_t left_ms = lock_delay_left_ms(run->tx, path);
 
     if (left_ms > 0) lua_pushinteger(L, (lua_Integer) left_ms);

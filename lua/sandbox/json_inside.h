@@ -20,7 +20,7 @@ struct json_reader {
     struct buf *room;
     unsigned depth;
     unsigned items; /* that are not paid for yet */
-    struct known_names known;
+    struct string_cache known;
 };
 
 _Noreturn void json_refuse(const struct json_reader *r, const char *why);

@@ -221,10 +221,10 @@ void json_value_push(lua_State *L, struct bytes text, struct buf *room)
         .L = L, .at = start, .start = start, .end = start + text.len, .room = room
     };
 
-    known_init(&r.known, L);
+    string_cache_init(&r.known, L);
     sandbox_charge(L, text.len / BYTES_OF_FUEL);
     push_value(&r);
     sandbox_charge(L, r.items * ITEM_FUEL);
     if (skip_blank(&r) != -1) json_refuse(&r, "unexpected text after the value");
-    known_fini(&r.known, L);
+    string_cache_fini(&r.known, L);
 }

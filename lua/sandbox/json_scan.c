@@ -112,7 +112,8 @@ const char *json_push_string(struct json_reader *r)
     r->at = plain_end(r);
     if (json_peek(r) != '"') return push_escaped(r, start);
     r->at++; /* mostly: as it stands there */
-    return known_push(&r->known, r->L, bytes_of(start, left), (size_t) (r->at - 1 - start));
+    return string_cache_push(&r->known, r->L, bytes_of(start, left),
+                             (size_t) (r->at - 1 - start));
 }
 
 /* --- numbers --- */

@@ -11,27 +11,28 @@
 #include "core/base/bytes.h"
 
 enum {
-    KNOWN_MAX = 32,
-    KNOWN_BYTES_MAX = 15, /* of a string */
-    KNOWN_TEXT_MIN = 256, /* for less text there is nothing to win */
+    STRING_CACHE_MAX = 32,
+    STRING_CACHE_BYTES_MAX = 15, /* of a string */
+    STRING_CACHE_TEXT_MIN = 256, /* for less text there is nothing to win */
 };
 
-struct known_names {
+struct string_cache {
     int first; /* where the first one stands on the stack */
-    struct known_string {
+    struct cached_string {
         uint64_t low, high; /* its bytes; zeros behind them */
         size_t len;
         const char *text; /* as Lua has it; NULL: there is none */
-    } strings[KNOWN_MAX];
+    } strings[STRING_CACHE_MAX];
 };
 
-/* Takes KNOWN_MAX places on the stack; known_fini() leaves the value on top in their place.
+/* Takes STRING_CACHE_MAX places on the stack; string_cache_fini() leaves the value on top in their place.
  */
-void known_init(struct known_names *k, lua_State *L);
-void known_fini(struct known_names *k, lua_State *L);
+void string_cache_init(struct string_cache *k, lua_State *L);
+void string_cache_fini(struct string_cache *k, lua_State *L);
 
 /* Pushes the string of `len` bytes at `text.ptr`, behind which the rest of the text is.
  * Returns it as Lua has it, or NULL: it is long, and another one may be equal to it. */
-const char *known_push(struct known_names *k, lua_State *L, struct bytes text, size_t len);
+const char *string_cache_push(struct string_cache *k, lua_State *L, struct bytes text,
+                              size_t len);
 
 #endif

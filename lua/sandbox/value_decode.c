@@ -16,8 +16,8 @@ struct value_decoder {
     struct reader in;
     unsigned depth;
     unsigned integer_keys;
-    unsigned items;            /* that are not paid for yet */
-    struct known_names *known; /* NULL: the value is small */
+    unsigned items;             /* that are not paid for yet */
+    struct string_cache *known; /* NULL: the value is small */
 };
 
 static void decode_value(lua_State *L, struct value_decoder *d);
@@ -74,8 +74,8 @@ static void decode_string(lua_State *L, struct value_decoder *d, uint64_t len)
     if (len > reader_left(&d->in)) d->in.bad = true;
     check_bytes(L, d);
     if (d->known != NULL) {
-        (void) known_push(d->known, L, bytes_of(d->in.at, reader_left(&d->in)),
-                          (size_t) len);
+        (void) string_cache_push(d->known, L, bytes_of(d->in.at, reader_left(&d->in)),
+                                 (size_t) len);
     } else {
         lua_pushlstring(L, (const char *) d->in.at, (size_t) len);
     }
@@ -225,12 +225,12 @@ static void decode_value(lua_State *L, struct value_decoder *d)
 void value_push(lua_State *L, struct bytes msgpack)
 {
     struct value_decoder d = { .in = reader_of(msgpack) };
-    struct known_names known;
+    struct string_cache known;
 
     luaL_checkstack(L, 8, NULL);
     sandbox_charge(L, msgpack.len / SANDBOX_FUEL_BYTES + 1);
-    if (msgpack.len >= KNOWN_TEXT_MIN) {
-        known_init(&known, L);
+    if (msgpack.len >= STRING_CACHE_TEXT_MIN) {
+        string_cache_init(&known, L);
         d.known = &known;
     }
     decode_value(L, &d);
@@ -238,7 +238,7 @@ void value_push(lua_State *L, struct bytes msgpack)
     if (!reader_done(&d.in)) {
         fault_raise(L, ERR_BAD_PARAMS, "unexpected bytes after the value");
     }
-    if (d.known != NULL) known_fini(&known, L);
+    if (d.known != NULL) string_cache_fini(&known, L);
 }
 
 /* Reads the rest of a header. Returns how many bytes of content follow it. */

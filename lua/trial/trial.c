@@ -111,7 +111,7 @@ void trial_init(struct trial *t)
 {
     *t = (struct trial){ .now = { 1000, 1700000000000 } };
     kv_overlay_init(&t->store, NULL, 1);
-    level_preset(&t->store, LEVEL_NEWEST);
+    format_version_preset(&t->store, LEVEL_NEWEST);
     CHECK(machine_init(&t->machine, &t->store) == 0);
     t->host = host_new((struct sandbox_budget){ .memory_max = SCRIPT_MEMORY_MAX,
                                                 .fuel_max = SCRIPT_FUEL_MAX });

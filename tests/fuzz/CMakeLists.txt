@@ -44,5 +44,5 @@ target_link_options(tidelock-fuzz-requests PRIVATE LINKER:--gc-sections)
 set_source_files_properties(../sim/front.c ../sim/sockets.c PROPERTIES COMPILE_DEFINITIONS
   "driver_host=stub_driver_host;address_parse=stub_address_parse;address_of_caller=stub_address_of_caller")
 target_link_options(tidelock-fuzz-requests PRIVATE -fsanitize=fuzzer
-  LINKER:--wrap=gate_is_plain,--wrap=gate_is_server,--wrap=gate_names # requests/identity.c
+  LINKER:--wrap=tls_accept_is_plain,--wrap=tls_accept_is_server,--wrap=tls_accept_names # requests/identity.c
   LINKER:--wrap=clock_gettime,--wrap=getpid) # requests/determinism.c

@@ -29,16 +29,16 @@ static struct line_conn *own(const struct job *j)
 
 /* --- in --- */
 
-static enum cut cut(struct conn *c, struct bytes in, size_t *len)
+static enum frame_result cut(struct conn *c, struct bytes in, size_t *len)
 {
     const uint8_t *end = memchr(in.ptr, '\n', in.len);
 
     (void) c;
-    if (end == NULL) return in.len < LINE_BYTES_MAX ? CUT_MORE : CUT_BAD;
+    if (end == NULL) return in.len < LINE_BYTES_MAX ? FRAME_INCOMPLETE : FRAME_INVALID;
     *len = (size_t) (end - in.ptr) + 1;
     if (memcmp(in.ptr, "long ", 5) == 0)
         *len += strtoull((const char *) in.ptr + 5, NULL, 10);
-    return *len <= in.len ? CUT_WHOLE : CUT_MORE;
+    return *len <= in.len ? FRAME_COMPLETE : FRAME_INCOMPLETE;
 }
 
 /* What is too long becomes a short request that makes no sense, and the rest is skipped. */
@@ -60,13 +60,13 @@ static void write_one(struct job *j, const struct want *w)
 
     want_encode(&wants, w);
     l->seq++;
-    ask_write(j, &(struct request){ .kind = REQUEST_WRITE,
-                                    .session = l->session,
-                                    .seq = l->seq,
-                                    .ack = l->seq > 64 ? l->seq - 64 : 0,
-                                    .single = true,
-                                    .wants_count = 1,
-                                    .wants = buf_bytes(&wants) });
+    job_build_write(j, &(struct request){ .kind = REQUEST_WRITE,
+                                          .session = l->session,
+                                          .seq = l->seq,
+                                          .ack = l->seq > 64 ? l->seq - 64 : 0,
+                                          .single = true,
+                                          .wants_count = 1,
+                                          .wants = buf_bytes(&wants) });
     buf_fini(&wants);
 }
 
@@ -84,18 +84,18 @@ static int begin(struct job *j, const char *verb, const char *id, const char *se
     uint8_t bytes[SESSION_SECRET_BYTES];
 
     if (strcmp(verb, "open") == 0) {
-        ask_open(j, TIMEOUT_MS);
+        job_build_open(j, TIMEOUT_MS);
     } else if (strcmp(verb, "take") == 0) {
         for (size_t i = 0; i < sizeof bytes; i++)
             sscanf(secret + 2 * i, "%2hhx", &bytes[i]);
-        ask_attach(j, strtoull(id, NULL, 10), bytes_of(bytes, sizeof bytes));
+        job_build_attach(j, strtoull(id, NULL, 10), bytes_of(bytes, sizeof bytes));
     } else {
         return ERR_NO_HELLO;
     }
     const char *why;
 
     j->conn->one_by_one = true;
-    return named_greet(j->conn, (struct bytes){ 0 }, &why);
+    return auth_hello(j->conn, (struct bytes){ 0 }, &why);
 }
 
 static int request(struct job *j, const char *verb, struct bytes path, struct bytes data)
@@ -116,11 +116,11 @@ static int request(struct job *j, const char *verb, struct bytes path, struct by
         read_one(j, path, JOB_LEVEL_STRONG);
     } else if (strcmp(verb, "watch") == 0) {
         read_one(j, (struct bytes){ 0 }, JOB_LEVEL_SESSION);
-        ask_watch(j, JOB_WATCHES,
-                  &(struct watch_args){
-                      .path = path, .id = ++l->watches, .data = true, .once = true });
+        job_build_watch(j, JOB_WATCHES,
+                        &(struct watch_args){
+                            .path = path, .id = ++l->watches, .data = true, .once = true });
     } else if (strcmp(verb, "end") == 0) {
-        ask_close(j, l->session);
+        job_build_close(j, l->session);
     } else {
         return strcmp(verb, "fail") == 0 ? ERR_BUSY : ERR_BAD_PARAMS;
     }
@@ -140,10 +140,10 @@ static bool take(struct conn *c, struct bytes message)
     snprintf(line, sizeof line, "%.*s", (int) message.len, message.ptr);
     sscanf(line, "%15s %1023s %1023s", verb, path, rest);
     while (j->method > 0 && strcmp(verb, verbs[j->method]) != 0) j->method--;
-    dispatch_come(j,
-                  c->greeted ? request(j, verb, bytes_str(path), bytes_str(rest))
-                             : begin(j, verb, path, rest),
-                  NULL);
+    dispatch_request(j,
+                     c->greeted ? request(j, verb, bytes_str(path), bytes_str(rest))
+                                : begin(j, verb, path, rest),
+                     NULL);
     return true;
 }
 
@@ -239,7 +239,7 @@ static const char *method_name(uint32_t method)
     return verbs[method];
 }
 
-const struct client_wire LINE_WIRE = {
+const struct client_protocol LINE_PROTOCOL = {
     .name = "lines",
     .method_name = method_name,
     .methods_count = VERBS,

@@ -22,6 +22,6 @@
 
 #include "core/server/clients/protocol.h"
 
-extern const struct client_wire LINE_WIRE;
+extern const struct client_protocol LINE_PROTOCOL;
 
 #endif

@@ -52,8 +52,8 @@ void rig_init_at_level(struct rig *g, uint64_t seed, struct scripts *scripts, ui
     cold_disk_init(&g->disk, &g->written.view);
     kv_overlay_init(&g->store, &g->disk.view, seed);
     kv_overlay_init(&g->twin_store, NULL, seed + 1);
-    level_preset(&g->store, level);
-    level_preset(&g->twin_store, level);
+    format_version_preset(&g->store, level);
+    format_version_preset(&g->twin_store, level);
     CHECK(machine_init(&g->machine, &g->store) == 0);
     CHECK(machine_init(&g->twin, &g->twin_store) == 0);
     g->resolver = resolver_new(&config, &g->machine);

@@ -9,94 +9,94 @@
 
 static char folder[200];
 
-const char *seal_rig_path(const char *name)
+const char *tls_rig_path(const char *name)
 {
-    static char path[SEAL_RIG_PATH_MAX];
+    static char path[TLS_RIG_PATH_MAX];
 
     if (folder[0] == '\0') CHECK(scratch_make(folder, sizeof folder, "seal"));
     snprintf(path, sizeof path, "%s/%s", folder, name);
     return path;
 }
 
-void seal_rig_write(const char *name, struct bytes content)
+void tls_rig_write(const char *name, struct bytes content)
 {
-    FILE *f = fopen(seal_rig_path(name), "w");
+    FILE *f = fopen(tls_rig_path(name), "w");
 
     CHECK(f != NULL);
     if (content.len > 0) CHECK(fwrite(content.ptr, content.len, 1, f) == 1);
     CHECK(fclose(f) == 0);
 }
 
-void seal_rig_wipe(void)
+void tls_rig_wipe(void)
 {
     if (folder[0] != '\0') scratch_wipe(folder);
 }
 
-void seal_rig_ca_make(struct seal_rig_ca *ca, const char *cluster)
+void tls_rig_ca_make(struct tls_rig_ca *ca, const char *cluster)
 {
-    *ca = (struct seal_rig_ca){ 0 };
-    seal_make_ca(cluster, &ca->key, &ca->certificate);
+    *ca = (struct tls_rig_ca){ 0 };
+    tls_make_ca(cluster, &ca->key, &ca->certificate);
 }
 
-void seal_rig_ca_free(struct seal_rig_ca *ca)
+void tls_rig_ca_free(struct tls_rig_ca *ca)
 {
-    seal_wipe(&ca->key);
+    tls_wipe(&ca->key);
     buf_fini(&ca->certificate);
 }
 
-void seal_rig_server(const struct seal_rig_ca *ca, const char *name,
-                     const struct seal_order *order)
+void tls_rig_server(const struct tls_rig_ca *ca, const char *name,
+                    const struct tls_cert_request *order)
 {
     struct buf out = { 0 };
 
-    CHECK(seal_make_server(order, buf_bytes(&ca->key), buf_bytes(&ca->certificate), &out));
+    CHECK(tls_make_server(order, buf_bytes(&ca->key), buf_bytes(&ca->certificate), &out));
     buf_put_bytes_raw(&out, buf_bytes(&ca->certificate));
-    seal_rig_write(name, buf_bytes(&out));
-    seal_rig_write("ca.pem", buf_bytes(&ca->certificate));
-    seal_wipe(&out);
+    tls_rig_write(name, buf_bytes(&out));
+    tls_rig_write("ca.pem", buf_bytes(&ca->certificate));
+    tls_wipe(&out);
 }
 
-struct seal_keys *seal_rig_keys(const char *name, bool is_client)
+struct tls_keys *tls_rig_keys(const char *name, bool is_client)
 {
-    char why[SEAL_WHY_MAX] = "";
-    const struct seal_source from = { .files = seal_rig_path(name),
-                                      .is_client = is_client };
-    struct seal_keys *k = seal_keys_read(&from, why);
+    char why[TLS_WHY_MAX] = "";
+    const struct tls_source from = { .files = tls_rig_path(name), .is_client = is_client };
+    struct tls_keys *k = tls_keys_read(&from, why);
 
     STR(why, "");
     return k;
 }
 
-void seal_rig_pair_make(struct seal_rig_pair *p, struct seal_keys *dials,
-                        struct seal_keys *accepts, enum seal_kind kind, const char *host)
+void tls_rig_pair_make(struct tls_rig_pair *p, struct tls_keys *dials,
+                       struct tls_keys *accepts, enum tls_kind kind, const char *host)
 {
-    const bool is_client = kind == SEAL_CLIENT;
+    const bool is_client = kind == TLS_CLIENT;
 
-    *p = (struct seal_rig_pair){ 0 };
-    p->dials.seal = seal_new(dials, kind, host);
-    p->accepts.seal = seal_new(accepts, is_client ? SEAL_SERVICE : SEAL_PEER_ACCEPTS, NULL);
-    CHECK(seal_begin(p->dials.seal, &p->dials.wire));
+    *p = (struct tls_rig_pair){ 0 };
+    p->dials.tls_conn = tls_new(dials, kind, host);
+    p->accepts.tls_conn =
+        tls_new(accepts, is_client ? TLS_SERVICE : TLS_PEER_ACCEPTS, NULL);
+    CHECK(tls_begin(p->dials.tls_conn, &p->dials.wire));
 }
 
-static void side_free(struct seal_rig_side *s)
+static void side_free(struct tls_rig_side *s)
 {
-    seal_free(s->seal);
+    tls_free(s->tls_conn);
     buf_fini(&s->heard);
     buf_fini(&s->wire);
 }
 
-void seal_rig_pair_free(struct seal_rig_pair *p)
+void tls_rig_pair_free(struct tls_rig_pair *p)
 {
     side_free(&p->dials);
     side_free(&p->accepts);
 }
 
-void seal_rig_give(struct seal_rig_side *to, struct bytes wire)
+void tls_rig_give(struct tls_rig_side *to, struct bytes wire)
 {
-    if (!seal_open(to->seal, wire, &to->heard, &to->wire)) to->failed = true;
+    if (!tls_open(to->tls_conn, wire, &to->heard, &to->wire)) to->failed = true;
 }
 
-static void pass(struct seal_rig_side *from, struct seal_rig_side *to, size_t step)
+static void pass(struct tls_rig_side *from, struct tls_rig_side *to, size_t step)
 {
     struct buf taken = from->wire;
 
@@ -104,12 +104,12 @@ static void pass(struct seal_rig_side *from, struct seal_rig_side *to, size_t st
     for (size_t at = 0; at < taken.len; at += step) {
         const size_t len = taken.len - at < step ? taken.len - at : step;
 
-        seal_rig_give(to, bytes_of(taken.ptr + at, len));
+        tls_rig_give(to, bytes_of(taken.ptr + at, len));
     }
     buf_fini(&taken);
 }
 
-void seal_rig_run(struct seal_rig_pair *p, size_t step)
+void tls_rig_run(struct tls_rig_pair *p, size_t step)
 {
     while (p->dials.wire.len + p->accepts.wire.len > 0) {
         pass(&p->dials, &p->accepts, step);
@@ -117,12 +117,12 @@ void seal_rig_run(struct seal_rig_pair *p, size_t step)
     }
 }
 
-void seal_rig_say(struct seal_rig_side *from, struct bytes text)
+void tls_rig_send(struct tls_rig_side *from, struct bytes text)
 {
-    OK(seal_put(from->seal, text, &from->wire));
+    OK(tls_put(from->tls_conn, text, &from->wire));
 }
 
-bool seal_rig_heard(const struct seal_rig_side *by, const char *text)
+bool tls_rig_received(const struct tls_rig_side *by, const char *text)
 {
     return bytes_equal(buf_bytes(&by->heard), bytes_str(text));
 }

@@ -7,13 +7,13 @@
 #include "tests/lib/zk_sim_client.h"
 
 static struct world *world;
-static struct zk_guest one, other;
+static struct zk_sim_client one, other;
 
-static inline void join(struct zk_guest *g, uint32_t server)
+static inline void join(struct zk_sim_client *g, uint32_t server)
 {
     zk_dial(g, world, server);
     zk_connect(g, 10000, 0);
-    STR(zk_hear(g, 1), "session");
+    STR(zk_receive(g, 1), "session");
 }
 
 static inline void end(void)

@@ -30,7 +30,7 @@ struct world *zk_world_new(uint64_t seed, uint32_t loss_permille)
     struct options o = options_calm(seed);
     struct world *w = mem_zalloc(sizeof *w);
 
-    front_wire = &ZOOKEEPER_WIRE;
+    front_wire = &ZOOKEEPER_PROTOCOL;
     o.nodes = o.founders = SERVERS;
     o.clients = 0;
     o.guests = 1; /* so that servers have a service */
@@ -57,12 +57,12 @@ void zk_world_free(struct world *w)
 
 static void on_came(void *ctx, struct bytes bytes)
 {
-    buf_put_bytes_raw(&((struct zk_guest *) ctx)->in, bytes);
+    buf_put_bytes_raw(&((struct zk_sim_client *) ctx)->in, bytes);
 }
 
 static void on_ended(void *ctx)
 {
-    struct zk_guest *g = ctx;
+    struct zk_sim_client *g = ctx;
 
     wire_close(g->wire);
     g->ended = true;
@@ -74,7 +74,7 @@ static bool on_reads(void *ctx)
     return true;
 }
 
-void zk_dial(struct zk_guest *g, struct world *w, uint32_t server)
+void zk_dial(struct zk_sim_client *g, struct world *w, uint32_t server)
 {
     const struct wire_owner owner = { g, on_came, on_ended, on_reads };
 
@@ -85,21 +85,21 @@ void zk_dial(struct zk_guest *g, struct world *w, uint32_t server)
     g->wire = wire_open(w, server - 1, &owner);
 }
 
-void zk_hang_up(struct zk_guest *g)
+void zk_hang_up(struct zk_sim_client *g)
 {
     if (g->wire != NULL && !g->ended) wire_close(g->wire);
     g->wire = NULL;
 }
 
-void zk_forget(struct zk_guest *g)
+void zk_forget(struct zk_sim_client *g)
 {
     zk_hang_up(g);
     buf_fini(&g->in);
     buf_fini(&g->body);
-    *g = (struct zk_guest){ 0 };
+    *g = (struct zk_sim_client){ 0 };
 }
 
-void zk_send(struct zk_guest *g, struct bytes message)
+void zk_send(struct zk_sim_client *g, struct bytes message)
 {
     struct buf b = { 0 };
 
@@ -108,7 +108,7 @@ void zk_send(struct zk_guest *g, struct bytes message)
     buf_fini(&b);
 }
 
-void zk_connect(struct zk_guest *g, int32_t timeout, int64_t seen)
+void zk_connect(struct zk_sim_client *g, int32_t timeout, int64_t seen)
 {
     struct buf b = { 0 };
 
@@ -148,7 +148,7 @@ static void put_field(struct buf *b, char field, va_list *args)
     }
 }
 
-void zk_ask(struct zk_guest *g, int32_t type, const char *fields, ...)
+void zk_ask(struct zk_sim_client *g, int32_t type, const char *fields, ...)
 {
     struct buf b = { 0 };
     va_list args;
@@ -164,7 +164,7 @@ void zk_ask(struct zk_guest *g, int32_t type, const char *fields, ...)
 
 /* --- what comes back --- */
 
-static struct zk_heard greeting(struct zk_guest *g, struct reader *r)
+static struct zk_message greeting(struct zk_sim_client *g, struct reader *r)
 {
     (void) jute_int(r);
     g->timeout = jute_int(r);
@@ -174,15 +174,15 @@ static struct zk_heard greeting(struct zk_guest *g, struct reader *r)
     CHECK(secret.len == sizeof g->secret);
     CHECK(reader_left(r) == (g->old ? 0 : 1));
     g->greeted = true;
-    if (session == 0) return (struct zk_heard){ .kind = ZK_EXPIRED };
+    if (session == 0) return (struct zk_message){ .kind = ZK_EXPIRED };
     g->session = session;
     memcpy(g->secret, secret.ptr, secret.len);
-    return (struct zk_heard){ .kind = ZK_GREETED };
+    return (struct zk_message){ .kind = ZK_GREETED };
 }
 
-static struct zk_heard message(struct zk_guest *g, struct reader *r)
+static struct zk_message message(struct zk_sim_client *g, struct reader *r)
 {
-    struct zk_heard heard = { .kind = ZK_REPLY, .xid = jute_int(r) };
+    struct zk_message heard = { .kind = ZK_REPLY, .xid = jute_int(r) };
 
     heard.zxid = jute_long(r);
     heard.error = jute_int(r);
@@ -196,7 +196,7 @@ static struct zk_heard message(struct zk_guest *g, struct reader *r)
     return heard;
 }
 
-bool zk_poll(struct zk_guest *g, struct zk_heard *heard)
+bool zk_poll(struct zk_sim_client *g, struct zk_message *heard)
 {
     struct reader all = reader_of(bytes_of(g->in.ptr + g->read, g->in.len - g->read));
     const struct bytes one = jute_bytes(&all);
@@ -208,7 +208,7 @@ bool zk_poll(struct zk_guest *g, struct zk_heard *heard)
     return true;
 }
 
-static void tell(struct zk_guest *g, const struct zk_heard *heard)
+static void tell(struct zk_sim_client *g, const struct zk_message *heard)
 {
     const size_t len = strlen(g->told);
     char *at = g->told + len;
@@ -232,17 +232,17 @@ static void tell(struct zk_guest *g, const struct zk_heard *heard)
     }
 }
 
-static void tell_end(struct zk_guest *g, const char *word)
+static void tell_end(struct zk_sim_client *g, const char *word)
 {
     const size_t len = strlen(g->told);
 
     snprintf(g->told + len, sizeof g->told - len, "%s%s", len > 0 ? " " : "", word);
 }
 
-const char *zk_hear(struct zk_guest *g, int messages)
+const char *zk_receive(struct zk_sim_client *g, int messages)
 {
     const uint64_t until_us = g->world->now_us + WAIT_US;
-    struct zk_heard heard;
+    struct zk_message heard;
 
     g->told[0] = '\0';
     while (messages > 0) {

@@ -13,11 +13,11 @@
 
 enum { ZK_TOLD_MAX = 4096 };
 
-struct zk_guest {
+struct zk_sim_client {
     struct world *world;
     struct wire *wire;
     struct buf in;
-    size_t read; /* of `in`, by zk_hear() */
+    size_t read; /* of `in`, by zk_receive() */
     bool ended, greeted, old;
     uint64_t session;
     uint8_t secret[16];
@@ -27,9 +27,9 @@ struct zk_guest {
     char told[ZK_TOLD_MAX];
 };
 
-enum zk_heard_kind { ZK_GREETED = 1, ZK_EXPIRED, ZK_REPLY, ZK_EVENT };
-struct zk_heard {
-    enum zk_heard_kind kind;
+enum zk_message_kind { ZK_GREETED = 1, ZK_EXPIRED, ZK_REPLY, ZK_EVENT };
+struct zk_message {
+    enum zk_message_kind kind;
     int32_t xid, error; /* REPLY; its body is g->body */
     int64_t zxid;
     int32_t type; /* EVENT */
@@ -41,16 +41,17 @@ struct zk_heard {
 struct world *zk_world_new(uint64_t seed, uint32_t loss_permille);
 void zk_world_free(struct world *w); /* its guests were forgotten */
 
-void zk_dial(struct zk_guest *g, struct world *w, uint32_t server);
-void zk_hang_up(struct zk_guest *g); /* keeps session and secret */
-void zk_forget(struct zk_guest *g);  /* those, too */
+void zk_dial(struct zk_sim_client *g, struct world *w, uint32_t server);
+void zk_hang_up(struct zk_sim_client *g); /* keeps session and secret */
+void zk_forget(struct zk_sim_client *g);  /* those, too */
 /* The session that it has, or a new one. */
-void zk_connect(struct zk_guest *g, int32_t timeout, int64_t seen);
-void zk_send(struct zk_guest *g, struct bytes message); /* its length comes before it */
-void zk_ask(struct zk_guest *g, int32_t type, const char *fields, ...);
+void zk_connect(struct zk_sim_client *g, int32_t timeout, int64_t seen);
+void zk_send(struct zk_sim_client *g,
+             struct bytes message); /* its length comes before it */
+void zk_ask(struct zk_sim_client *g, int32_t type, const char *fields, ...);
 /* The next message that came; false: there is none yet. Borrowed until the next call. */
-bool zk_poll(struct zk_guest *g, struct zk_heard *heard);
+bool zk_poll(struct zk_sim_client *g, struct zk_message *heard);
 /* Waits for so many messages, or the end of the connection, which reads "end". */
-const char *zk_hear(struct zk_guest *g, int messages);
+const char *zk_receive(struct zk_sim_client *g, int messages);
 
 #endif

@@ -224,7 +224,7 @@ static void encode(const struct world *w, struct buf *out)
     if (a->action != MEMBER_ADD) q.member.incarnation = a->incarnation;
     q.member.number = a->number;
     if (a->action == MEMBER_ADD || a->action == MEMBER_JOIN) q.member.peer = bytes_str(peer);
-    q.by = people_by(w);
+    q.by = auth_workload_by(w);
     request_encode(out, &q);
 }
 

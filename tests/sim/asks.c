@@ -138,7 +138,7 @@ static void encode(struct client *c, const struct ask *a, struct buf *out)
         CHECK(false); /* these do not go through the log */
     }
     if (wants.len > 0) r.wants = buf_bytes(&wants);
-    r.by = people_by(c->world);
+    r.by = auth_workload_by(c->world);
     request_encode(out, &r);
     buf_fini(&wants);
     buf_fini(&args);

@@ -15,10 +15,10 @@
 #include "tests/sim/world.h"
 
 enum {
-    PEOPLE = 7, /* the first is the administrator */
+    AUTH_WORKLOAD = 7, /* the first is the administrator */
     ASK_AGAIN_MS = 60,
-    PEOPLE_MARK = 0xfc, /* where a client's tag has its number */
-    SESSIONS_EACH = 2,  /* a user's share */
+    AUTH_WORKLOAD_MARK = 0xfc, /* where a client's tag has its number */
+    SESSIONS_EACH = 2,         /* a user's share */
     LAND_OPS = 1 << 14,
 };
 
@@ -40,10 +40,10 @@ struct land_op {
     char path[48];
 };
 
-struct people {
-    struct book *book;
+struct auth_workload {
+    struct permission_model *permission_model;
     struct user_shares shares;
-    struct person at[PEOPLE];
+    struct person at[AUTH_WORKLOAD];
     struct land_op land[LAND_OPS]; /* the newest */
     uint64_t land_count, generation;
 };
@@ -52,46 +52,46 @@ static const char *const places[] = { "/land",     "/land/a",     "/land/b",
                                       "/land/c",   "/land/a/x",   "/land/b/x",
                                       "/land/a/y", "/land/a/x/1", "/land/c/x" };
 
-void people_init(struct world *w)
+void auth_workload_init(struct world *w)
 {
-    if (!w->options.people) return;
-    w->people = mem_zalloc(sizeof *w->people);
-    w->people->book = book_new();
-    w->people->shares.max[SHARE_SESSIONS] = SESSIONS_EACH;
+    if (!w->options.auth_workload) return;
+    w->auth_workload = mem_zalloc(sizeof *w->auth_workload);
+    w->auth_workload->permission_model = permission_model_new();
+    w->auth_workload->shares.max[SHARE_SESSIONS] = SESSIONS_EACH;
 }
 
-void people_fini(struct world *w)
+void auth_workload_fini(struct world *w)
 {
-    if (w->people == NULL) return;
-    for (int i = 0; i < PEOPLE; i++) buf_fini(&w->people->at[i].request);
-    book_free(w->people->book);
-    free(w->people);
+    if (w->auth_workload == NULL) return;
+    for (int i = 0; i < AUTH_WORKLOAD; i++) buf_fini(&w->auth_workload->at[i].request);
+    permission_model_free(w->auth_workload->permission_model);
+    free(w->auth_workload);
 }
 
-bool people_owns(uint64_t tag)
+bool auth_workload_owns(uint64_t tag)
 {
-    return (tag >> 8 & 0xff) == PEOPLE_MARK;
+    return (tag >> 8 & 0xff) == AUTH_WORKLOAD_MARK;
 }
 
-uint64_t people_by(const struct world *w)
+uint64_t auth_workload_by(const struct world *w)
 {
-    return w->people == NULL ? 0 : WHO_ADMIN;
+    return w->auth_workload == NULL ? 0 : PRINCIPAL_ADMIN;
 }
 
-struct user_shares *people_shares(const struct world *w)
+struct user_shares *auth_workload_shares(const struct world *w)
 {
-    return w->people == NULL ? NULL : &w->people->shares;
+    return w->auth_workload == NULL ? NULL : &w->auth_workload->shares;
 }
 
 /* --- the history --- */
 
-void people_op(struct world *w, uint64_t zxid, const struct op *op)
+void auth_workload_op(struct world *w, uint64_t zxid, const struct op *op)
 {
-    struct people *p = w->people;
+    struct auth_workload *p = w->auth_workload;
     struct land_op *l;
 
     if (p == NULL) return;
-    book_note(p->book, zxid, op);
+    permission_model_note(p->permission_model, zxid, op);
     l = &p->land[p->land_count % LAND_OPS];
     if (op->path.len < 5 || op->path.len >= sizeof l->path ||
         memcmp(op->path.ptr, "/land", 5) != 0) {
@@ -128,7 +128,7 @@ static void put_user(struct world *w, struct request *q, struct buf *wants,
     char path[64];
 
     snprintf(path, sizeof path, ACCESS_USERS "/p%u", user);
-    book_draw(w->people->book, &w->rng, &text);
+    permission_model_draw(w->auth_workload->permission_model, &w->rng, &text);
     put_node(q, wants, want, path, buf_bytes(&text));
     buf_fini(&text);
 }
@@ -138,8 +138,8 @@ static void put_key(struct world *w, struct request *q, struct buf *wants,
 {
     char path[64], line[32];
 
-    snprintf(path, sizeof path, ACCESS_KEYS "/%u", BOOK_KEY_FIRST + key);
-    snprintf(line, sizeof line, "user p%u", (unsigned) draw(w, BOOK_USERS));
+    snprintf(path, sizeof path, ACCESS_KEYS "/%u", PERMISSION_MODEL_KEY_FIRST + key);
+    snprintf(line, sizeof line, "user p%u", (unsigned) draw(w, PERMISSION_MODEL_USERS));
     put_node(q, wants, want, path, bytes_str(line));
 }
 
@@ -149,15 +149,18 @@ static void put_rule(struct world *w, struct request *q, struct buf *wants)
     const uint64_t kind = draw(w, 16);
     const enum want_kind want = kind == 0 ? WANT_DELETE : kind < 4 ? WANT_CREATE : WANT_SET;
 
-    if (draw(w, 3) > 0) put_user(w, q, wants, want, (unsigned) draw(w, BOOK_USERS));
-    else put_key(w, q, wants, want, (unsigned) draw(w, BOOK_KEYS));
+    if (draw(w, 3) > 0)
+        put_user(w, q, wants, want, (unsigned) draw(w, PERMISSION_MODEL_USERS));
+    else put_key(w, q, wants, want, (unsigned) draw(w, PERMISSION_MODEL_KEYS));
 }
 
 /* Everybody, and some land. */
 static void put_first(struct world *w, struct request *q, struct buf *wants)
 {
-    for (unsigned i = 0; i < BOOK_USERS; i++) put_user(w, q, wants, WANT_CREATE, i);
-    for (unsigned i = 0; i < BOOK_KEYS; i++) put_key(w, q, wants, WANT_CREATE, i);
+    for (unsigned i = 0; i < PERMISSION_MODEL_USERS; i++)
+        put_user(w, q, wants, WANT_CREATE, i);
+    for (unsigned i = 0; i < PERMISSION_MODEL_KEYS; i++)
+        put_key(w, q, wants, WANT_CREATE, i);
     for (size_t i = 0; i < sizeof places / sizeof *places; i++) {
         put_node(q, wants, WANT_CREATE, places[i], BYTES_LIT("0"));
     }
@@ -207,24 +210,25 @@ static void send(struct world *w, struct person *p)
 
     p->asked_us = w->now_us;
     if (!n->up || n->frozen) return;
-    p->tag =
-        ++w->people->generation << 16 | PEOPLE_MARK << 8 | (uint64_t) (p - w->people->at);
-    (void) replica_submit(n->replica, node_time(n), p->tag, PEOPLE_MARK,
+    p->tag = ++w->auth_workload->generation << 16 | AUTH_WORKLOAD_MARK << 8 |
+             (uint64_t) (p - w->auth_workload->at);
+    (void) replica_submit(n->replica, node_time(n), p->tag, AUTH_WORKLOAD_MARK,
                           buf_bytes(&p->request));
     node_soon(n);
 }
 
 static void begin(struct world *w, struct person *p)
 {
-    const bool admin = p == w->people->at;
+    const bool admin = p == w->auth_workload->at;
     struct request q = { .kind = REQUEST_WRITE };
     struct buf wants = { 0 }, args = { 0 };
 
-    p->deed = w->people->generation == 0 ? FIRST
-              : admin && draw(w, 3) > 0  ? RULE
-                                         : LOOK + (enum deed) draw(w, DEEDS - LOOK);
+    p->deed = w->auth_workload->generation == 0 ? FIRST
+              : admin && draw(w, 3) > 0         ? RULE
+                                                : LOOK + (enum deed) draw(w, DEEDS - LOOK);
     if (admin && p->deed == OPEN) p->deed = LOOK;
-    p->key = admin ? WHO_ADMIN : BOOK_KEY_FIRST + draw(w, BOOK_KEYS);
+    p->key = admin ? PRINCIPAL_ADMIN
+                   : PERMISSION_MODEL_KEY_FIRST + draw(w, PERMISSION_MODEL_KEYS);
     p->path = places[draw(w, sizeof places / sizeof *places)];
     p->to = places[draw(w, sizeof places / sizeof *places)];
     put_deed(w, p, &q, &wants, &args);
@@ -241,22 +245,24 @@ static void begin(struct world *w, struct person *p)
 
 static unsigned word_of(enum op_kind kind)
 {
-    return kind == OP_CREATE ? BOOK_CREATE : kind == OP_DELETE ? BOOK_DELETE : BOOK_WRITE;
+    return kind == OP_CREATE   ? PERMISSION_MODEL_CREATE
+           : kind == OP_DELETE ? PERMISSION_MODEL_DELETE
+                               : PERMISSION_MODEL_WRITE;
 }
 
 /* Each op of that transaction, but missing parents of what it made. */
 static void judge_ops(struct world *w, const struct person *p, uint64_t zxid,
                       unsigned recipe)
 {
-    const struct people *all = w->people;
+    const struct auth_workload *all = w->auth_workload;
     const uint64_t first = all->land_count > LAND_OPS ? all->land_count - LAND_OPS : 0;
 
     for (uint64_t i = first; i < all->land_count; i++) {
         const struct land_op *l = &all->land[i % LAND_OPS];
 
         if (l->zxid != zxid || (p->deed == ADD && strcmp(l->path, p->path) != 0)) continue;
-        if (book_may(all->book, zxid - 1, p->key, word_of(l->kind) | recipe,
-                     bytes_str(l->path)))
+        if (permission_model_may(all->permission_model, zxid - 1, p->key,
+                                 word_of(l->kind) | recipe, bytes_str(l->path)))
             continue;
         broken(w,
                "key %" PRIu64 " had no right for what it did at %s in transaction %" PRIu64,
@@ -267,26 +273,31 @@ static void judge_ops(struct world *w, const struct person *p, uint64_t zxid,
 /* The rights that it takes before anything is looked at. */
 static bool may_begin(const struct world *w, const struct person *p, uint64_t zxid)
 {
-    static const unsigned words[DEEDS] = { [LOOK] = BOOK_READ,
-                                           [MAKE] = BOOK_CREATE,
-                                           [CHANGE] = BOOK_WRITE,
-                                           [DROP] = BOOK_DELETE,
-                                           [FELL] = BOOK_DELETE,
-                                           [COPY] = BOOK_READ,
-                                           [ADD] = BOOK_READ | BOOK_RECIPE };
-    const struct book *b = w->people->book;
+    static const unsigned words[DEEDS] = { [LOOK] = PERMISSION_MODEL_READ,
+                                           [MAKE] = PERMISSION_MODEL_CREATE,
+                                           [CHANGE] = PERMISSION_MODEL_WRITE,
+                                           [DROP] = PERMISSION_MODEL_DELETE,
+                                           [FELL] = PERMISSION_MODEL_DELETE,
+                                           [COPY] = PERMISSION_MODEL_READ,
+                                           [ADD] = PERMISSION_MODEL_READ |
+                                                   PERMISSION_MODEL_RECIPE };
+    const struct permission_model *b = w->auth_workload->permission_model;
 
-    return book_may(b, zxid, p->key, words[p->deed], bytes_str(p->path)) &&
-           (p->deed != COPY || book_may(b, zxid, p->key, BOOK_CREATE, bytes_str(p->to)));
+    return permission_model_may(b, zxid, p->key, words[p->deed], bytes_str(p->path)) &&
+           (p->deed != COPY ||
+            permission_model_may(b, zxid, p->key, PERMISSION_MODEL_CREATE,
+                                 bytes_str(p->to)));
 }
 
 static bool may_add(const struct world *w, const struct person *p, uint64_t zxid)
 {
-    const struct book *b = w->people->book;
+    const struct permission_model *b = w->auth_workload->permission_model;
     const struct bytes path = bytes_str(p->path);
 
-    return book_may(b, zxid, p->key, BOOK_CREATE | BOOK_RECIPE, path) &&
-           book_may(b, zxid, p->key, BOOK_WRITE | BOOK_RECIPE, path);
+    return permission_model_may(b, zxid, p->key,
+                                PERMISSION_MODEL_CREATE | PERMISSION_MODEL_RECIPE, path) &&
+           permission_model_may(b, zxid, p->key,
+                                PERMISSION_MODEL_WRITE | PERMISSION_MODEL_RECIPE, path);
 }
 
 static void judge(struct world *w, const struct person *p)
@@ -303,11 +314,13 @@ static void judge(struct world *w, const struct person *p)
                    " was told of %s, without a right, in transaction %" PRIu64,
                    p->key, p->path, p->zxid);
         }
-        if (p->code == 0) judge_ops(w, p, p->zxid, p->deed == ADD ? BOOK_RECIPE : 0);
+        if (p->code == 0)
+            judge_ops(w, p, p->zxid, p->deed == ADD ? PERMISSION_MODEL_RECIPE : 0);
         return;
     }
-    if (!begins || ((p->deed == FELL || p->deed == COPY) &&
-                    book_denies(w->people->book, before, p->key))) {
+    if (!begins ||
+        ((p->deed == FELL || p->deed == COPY) &&
+         permission_model_denies(w->auth_workload->permission_model, before, p->key))) {
         return;
     }
     if (p->deed == ADD && !may_add(w, p, before)) return;
@@ -317,9 +330,9 @@ static void judge(struct world *w, const struct person *p)
 }
 
 /* Judged a little later: an answer comes before the history has its slot. */
-void people_answer(struct world *w, uint64_t tag, int code, struct bytes bytes)
+void auth_workload_answer(struct world *w, uint64_t tag, int code, struct bytes bytes)
 {
-    struct person *p = &w->people->at[tag & 0xff];
+    struct person *p = &w->auth_workload->at[tag & 0xff];
     struct result r;
 
     if (p->deed == REST || p->zxid != 0 || tag != p->tag || code != 0) return;
@@ -328,7 +341,8 @@ void people_answer(struct world *w, uint64_t tag, int code, struct bytes bytes)
     trace(w, "key %" PRIu64 " is told of deed %d at %s: %s%.*s", p->key, (int) p->deed,
           p->path, r.code == 0 ? "ok" : "", (int) r.message.len,
           (const char *) r.message.ptr);
-    if (r.code == ERR_BAD_PARAMS || (p->key == WHO_ADMIN && r.code == ERR_NOT_PERMITTED)) {
+    if (r.code == ERR_BAD_PARAMS ||
+        (p->key == PRINCIPAL_ADMIN && r.code == ERR_NOT_PERMITTED)) {
         broken(w, "the administrator is refused: %.*s", (int) r.message.len,
                (const char *) r.message.ptr);
     }
@@ -341,7 +355,7 @@ void people_answer(struct world *w, uint64_t tag, int code, struct bytes bytes)
 static void look_at_servers(struct world *w)
 {
     const char *path = places[draw(w, sizeof places / sizeof *places)];
-    const uint64_t key = BOOK_KEY_FIRST + draw(w, BOOK_KEYS);
+    const uint64_t key = PERMISSION_MODEL_KEY_FIRST + draw(w, PERMISSION_MODEL_KEYS);
     const unsigned bit = (unsigned) draw(w, 4);
 
     for (uint32_t i = 0; i < w->options.nodes; i++) {
@@ -349,10 +363,11 @@ static void look_at_servers(struct world *w)
 
         if (!n->up || n->dying || n->frozen) continue;
         struct queries *q = replica_queries(n->replica);
-        const bool says =
-            right_ask(queries_ask(q, key, (struct bytes){ 0 }), 1u << bit, bytes_str(path));
-        if (says !=
-            book_may(w->people->book, q->machine->zxid, key, 1u << bit, bytes_str(path))) {
+        const bool says = permission_check(queries_ask(q, key, (struct bytes){ 0 }),
+                                           1u << bit, bytes_str(path));
+        if (says != permission_model_may(w->auth_workload->permission_model,
+                                         q->machine->zxid, key, 1u << bit,
+                                         bytes_str(path))) {
             broken(w,
                    "node %u judges key %" PRIu64
                    " at %s by other rules than those of its state, %" PRIu64,
@@ -378,7 +393,7 @@ static void look_at_shares(struct world *w)
 {
     char user[16];
 
-    snprintf(user, sizeof user, "p%u", (unsigned) draw(w, BOOK_USERS));
+    snprintf(user, sizeof user, "p%u", (unsigned) draw(w, PERMISSION_MODEL_USERS));
     for (uint32_t i = 0; i < w->options.nodes; i++) {
         struct server *n = &w->nodes[i];
 
@@ -393,15 +408,15 @@ static void look_at_shares(struct world *w)
 
 /* --- their life --- */
 
-bool people_idle(struct world *w)
+bool auth_workload_idle(struct world *w)
 {
     bool idle = true;
 
-    for (int i = 0; w->people != NULL && i < PEOPLE; i++) {
-        struct person *p = &w->people->at[i];
+    for (int i = 0; w->auth_workload != NULL && i < AUTH_WORKLOAD; i++) {
+        struct person *p = &w->auth_workload->at[i];
 
         if (p->zxid != 0) {
-            if (p->key != WHO_ADMIN && p->deed != OPEN) judge(w, p);
+            if (p->key != PRINCIPAL_ADMIN && p->deed != OPEN) judge(w, p);
             p->deed = REST;
             p->zxid = 0;
         }
@@ -413,20 +428,20 @@ bool people_idle(struct world *w)
 
 static void live(struct world *w, void *ctx)
 {
-    const bool idle = people_idle(w);
+    const bool idle = auth_workload_idle(w);
 
     (void) ctx;
-    const int acting = w->people->at[0].deed == FIRST ? 1 : PEOPLE;
+    const int acting = w->auth_workload->at[0].deed == FIRST ? 1 : AUTH_WORKLOAD;
 
     for (int i = 0; i < acting && w->healed == 0 && !world_is_full(w); i++) {
-        if (w->people->at[i].deed == REST) begin(w, &w->people->at[i]);
+        if (w->auth_workload->at[i].deed == REST) begin(w, &w->auth_workload->at[i]);
     }
     look_at_servers(w);
     look_at_shares(w);
     if (!idle || w->healed == 0) world_at(w, 2000 + draw(w, 12000), live, NULL);
 }
 
-void people_start(struct world *w)
+void auth_workload_start(struct world *w)
 {
-    if (w->people != NULL) world_at(w, 100000, live, NULL);
+    if (w->auth_workload != NULL) world_at(w, 100000, live, NULL);
 }

@@ -16,15 +16,16 @@
 #include "core/tree/op.h"
 #include "tests/sim/base.h"
 
-void people_init(struct world *w);
-void people_fini(struct world *w);
-void people_start(struct world *w);
-bool people_idle(struct world *w);
-bool people_owns(uint64_t tag);
-void people_answer(struct world *w, uint64_t tag, int code, struct bytes result);
-void people_op(struct world *w, uint64_t zxid, const struct op *op); /* of the history */
-struct user_shares *people_shares(const struct world *w); /* for replica_config */
+void auth_workload_init(struct world *w);
+void auth_workload_fini(struct world *w);
+void auth_workload_start(struct world *w);
+bool auth_workload_idle(struct world *w);
+bool auth_workload_owns(uint64_t tag);
+void auth_workload_answer(struct world *w, uint64_t tag, int code, struct bytes result);
+void auth_workload_op(struct world *w, uint64_t zxid,
+                      const struct op *op);                      /* of the history */
+struct user_shares *auth_workload_shares(const struct world *w); /* for replica_config */
 /* With what number those ask who may do all. */
-uint64_t people_by(const struct world *w);
+uint64_t auth_workload_by(const struct world *w);
 
 #endif

@@ -236,7 +236,7 @@ static void judge_ops(struct world *w, const struct txn *t, uint64_t zxid, uint3
     while (reader_left(&ops) > 0 && op_decode(&ops, &op) == 0) {
         tenure_op(w, &op);
         lifetimes_op(w, t, clock_ms, &op);
-        people_op(w, zxid, &op);
+        auth_workload_op(w, zxid, &op);
         if (op.kind == OP_CREATE) hearing_op(w, HEARING_CREATED, op.path, op.data);
         if (op.kind == OP_SET) hearing_op(w, HEARING_CHANGED, op.path, op.data);
         if (op.kind == OP_DELETE) hearing_op(w, HEARING_DELETED, op.path, op.data);

@@ -10,7 +10,7 @@ enum { NOTICED_US = 500 }; /* less lies within the delay of any event */
 static void run(struct scripts *s, const struct script_call *call, struct tx *tx,
                 struct script_result *out)
 {
-    struct work_clock *c = (struct work_clock *) s;
+    struct cpu_time_clock *c = (struct cpu_time_clock *) s;
 
     c->counted->run(c->counted, call, tx, out);
     c->spent_us += out->fuel / FUEL_PER_US;
@@ -19,33 +19,33 @@ static void run(struct scripts *s, const struct script_call *call, struct tx *tx
 static void check(struct scripts *s, struct tx *tx, struct bytes name, struct bytes source,
                   struct script_result *out)
 {
-    struct scripts *counted = ((struct work_clock *) s)->counted;
+    struct scripts *counted = ((struct cpu_time_clock *) s)->counted;
 
     counted->check(counted, tx, name, source, out);
 }
 
 static bool has(struct scripts *s, struct tx *tx, uint32_t level, struct bytes name)
 {
-    struct scripts *counted = ((struct work_clock *) s)->counted;
+    struct scripts *counted = ((struct cpu_time_clock *) s)->counted;
 
     return counted->has(counted, tx, level, name);
 }
 
-struct scripts *work_scripts(struct server *n, struct scripts *counted)
+struct scripts *cpu_time_scripts(struct server *n, struct scripts *counted)
 {
     n->work =
-        (struct work_clock){ .scripts = { run, check, has, NULL }, .counted = counted };
+        (struct cpu_time_clock){ .scripts = { run, check, has, NULL }, .counted = counted };
     return &n->work.scripts;
 }
 
-void work_begin(struct server *n)
+void cpu_time_begin(struct server *n)
 {
     n->cold.is_ahead = false;
     n->work.began_us = n->cold.far.waited_us;
     n->work.spent_us = 0;
 }
 
-void work_end(struct server *n, const char *what)
+void cpu_time_end(struct server *n, const char *what)
 {
     struct world *w = n->world;
     const uint64_t waited_us = n->cold.far.waited_us - n->work.began_us;
@@ -53,14 +53,14 @@ void work_end(struct server *n, const char *what)
 
     n->cold.is_ahead = true;
     w->stats.waited_us += waited_us;
-    if (took_us > WORK_US_MAX) { /* W3 */
+    if (took_us > CPU_TIME_US_MAX) { /* W3 */
         broken(w, "a %s of node %u takes %" PRIu64 " ms, %" PRIu64 " of them for its disk",
                what, n->id, took_us / 1000, waited_us / 1000);
     }
     if (took_us >= NOTICED_US) n->work.until_us = w->now_us + took_us;
 }
 
-void work_applied(struct server *n, const struct txn *t)
+void cpu_time_applied(struct server *n, const struct txn *t)
 {
     struct reader ops = reader_of(t->ops);
     struct op op;
@@ -69,11 +69,11 @@ void work_applied(struct server *n, const struct txn *t)
     while (reader_left(&ops) > 0 && op_decode(&ops, &op) == 0) n->work.spent_us += OP_US;
 }
 
-void work_resolved(struct server *n, struct bytes batch)
+void cpu_time_resolved(struct server *n, struct bytes batch)
 {
     struct batch b;
     struct txn t;
 
     if (batch_decode(batch, &b) != 0) return;
-    for (uint32_t i = 0; i < b.count && txn_next(&b, &t) == 0; i++) work_applied(n, &t);
+    for (uint32_t i = 0; i < b.count && txn_next(&b, &t) == 0; i++) cpu_time_applied(n, &t);
 }

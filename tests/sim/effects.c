@@ -68,7 +68,7 @@ static void io_write(void *ctx, const struct paxos_write *write)
     if (write->kind == PAXOS_WRITE_VOTE && write->vote.ballot.node == n->id) {
         admin_ballot_acts(n, write->vote.ballot);
         checks_created(n->world, n, &write->vote);
-        work_resolved(n, blob_bytes(write->vote.proposal.batch));
+        cpu_time_resolved(n, blob_bytes(write->vote.proposal.batch));
     }
     disk_append(n, write);
 }
@@ -111,12 +111,12 @@ static void io_answer(void *ctx, uint64_t tag, int code, struct bytes result)
         front_answer(n, tag, code, result);
     } else if (admin_owns(tag)) {
         admin_answer(n->world, tag, code, result);
-    } else if (people_owns(tag)) {
-        people_answer(n->world, tag, code, result);
-    } else if (errands_own(tag)) {
-        errands_answer(n->world, tag, code, result);
-    } else if (woods_owns(tag)) {
-        woods_answer(n->world, tag, code, result);
+    } else if (auth_workload_owns(tag)) {
+        auth_workload_answer(n->world, tag, code, result);
+    } else if (scenario_requests_own(tag)) {
+        scenario_requests_answer(n->world, tag, code, result);
+    } else if (subtree_workload_owns(tag)) {
+        subtree_workload_answer(n->world, tag, code, result);
     } else if (!upgrades_own(tag)) {
         clients_answer(n, tag, code, result);
     }
@@ -130,7 +130,7 @@ static void io_txn(void *ctx, const struct txn *t, uint64_t zxid)
     CHECK(t->origin <= NODES_MAX);
     CHECK(n->zxid_told == 0 || zxid == n->zxid_told + 1);
     n->zxid_told = zxid;
-    work_applied(n, t);
+    cpu_time_applied(n, t);
     front_txn(n, t, zxid);
 }
 

@@ -13,7 +13,7 @@
 
 enum { ROUNDS_MAX = 4, OUR_MARK = 63 };
 
-const struct client_wire *front_wire = &MSGPACK_WIRE;
+const struct client_protocol *front_wire = &MSGPACK_PROTOCOL;
 
 /* Tags of the service are told from those of other clients by their highest bit. */
 static uint64_t tag_ours(uint64_t tag)

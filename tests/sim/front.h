@@ -5,11 +5,11 @@
 
 #include "core/base/bytes.h"
 
-struct client_wire;
+struct client_protocol;
 struct server;
 struct txn;
 
-extern const struct client_wire *front_wire; /* what clients speak here */
+extern const struct client_protocol *front_wire; /* what clients speak here */
 
 void front_start(struct server *n); /* before its replica: it hears what that recalls */
 void front_end(struct server *n);

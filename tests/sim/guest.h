@@ -46,7 +46,7 @@ struct guest {
     struct wire *wire;
     uint64_t asleep_until_us, dial_us;
     uint32_t wishes; /* requests under way */
-    struct turns turns; /* of `wire` */
+    struct request_order turns; /* of `wire` */
     uint64_t shown;       /* the newest zxid that it was told */
     uint64_t told[PATHS]; /* ... of a change of each node that all share */
     struct ear ears[EARS];

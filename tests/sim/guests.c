@@ -32,7 +32,7 @@ static void flush(struct guest *g)
     struct buf *out = client_core_output(g->core);
 
     if (g->wire == NULL) return;
-    turns_sent(&g->turns, buf_bytes(out));
+    request_order_sent(&g->turns, buf_bytes(out));
     wire_send(g->wire, buf_bytes(out));
     buf_clear(out);
 }
@@ -52,7 +52,7 @@ static void on_came(void *ctx, struct bytes bytes)
 {
     struct guest *g = ctx;
 
-    turns_came(&g->turns, g->world, g->id, bytes);
+    request_order_received(&g->turns, g->world, g->id, bytes);
     int code = client_core_input(g->core, guest_now_ms(g), bytes);
 
     if (code != 0) { /* G4 */
@@ -86,7 +86,7 @@ static void dial(struct guest *g)
     world_stats(g->world)->rearmed += guest_ears_armed(g);
     world_stats(g->world)->attached += client_core_session(g->core) != 0;
     g->wire = wire_open(g->world, g->server, &owner);
-    turns_begin(&g->turns);
+    request_order_begin(&g->turns);
     client_core_connected(g->core, guest_now_ms(g));
     flush(g);
 }
@@ -290,7 +290,7 @@ void guests_fini(struct world *w)
 
     for (uint32_t i = 0; i < all->count; i++) {
         if (all->at[i].core != NULL) die(&all->at[i]);
-        turns_fini(&all->at[i].turns);
+        request_order_fini(&all->at[i].turns);
     }
     free(all->at);
     free(all);

@@ -132,7 +132,7 @@ static bool at_rest(struct world *w)
 {
     const uint32_t living = w->options.clients + w->options.guests;
 
-    return clients_idle(w) && guests_idle(w) && woods_idle(w) && people_idle(w) && tenure_open(w) == living && /* T7 */
+    return clients_idle(w) && guests_idle(w) && subtree_workload_idle(w) && auth_workload_idle(w) && tenure_open(w) == living && /* T7 */
            world_leader(w) != 0 && same_everywhere(w);
 }
 
@@ -183,8 +183,8 @@ void life_run(struct world *w)
     faults_start(w);
     admin_start(w);
     upgrades_start(w);
-    woods_start(w);
-    people_start(w);
+    subtree_workload_start(w);
+    auth_workload_start(w);
     while (w->now_us < 1000 * (uint64_t)w->options.life_ms && w->stats.slots < BUSY_SLOTS)
         world_step(w);
     life_end(w);

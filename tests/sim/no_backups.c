@@ -4,31 +4,31 @@
 
 #include "core/base/errors.h"
 
-uint64_t lent_prepare(struct driver *d)
+uint64_t backup_snapshot_prepare(struct driver *d)
 {
     (void) d;
     return 0;
 }
 
-int lent_open(struct driver *d, uint64_t slot)
+int backup_snapshot_open(struct driver *d, uint64_t slot)
 {
     (void) d;
     (void) slot;
     return ERR_BUSY;
 }
 
-bool lent_is_open(struct driver *d)
+bool backup_snapshot_is_open(struct driver *d)
 {
     (void) d;
     return false;
 }
 
-void lent_close(struct driver *d)
+void backup_snapshot_close(struct driver *d)
 {
     (void) d;
 }
 
-bool lent_get(struct driver *d, struct bytes key, struct buf *value)
+bool backup_snapshot_get(struct driver *d, struct bytes key, struct buf *value)
 {
     (void) d;
     (void) key;
@@ -36,8 +36,8 @@ bool lent_get(struct driver *d, struct bytes key, struct buf *value)
     return false;
 }
 
-bool lent_read(struct driver *d, struct bytes after, size_t bytes_aim, struct buf *cells,
-               bool *last)
+bool backup_snapshot_read(struct driver *d, struct bytes after, size_t bytes_aim,
+                          struct buf *cells, bool *last)
 {
     (void) d;
     (void) after;

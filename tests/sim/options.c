@@ -57,7 +57,7 @@ void options_crowd(struct options *o)
     enum { CROWD = 24, CROWD_NAPS = 150, CROWD_GAP_US = 30000 };
 
     o->crowd = true;
-    o->people = false;
+    o->auth_workload = false;
     o->use = USE_NOTHING;
     o->guests = CROWD;
     o->clients = 2;
@@ -106,13 +106,13 @@ static void draw_upgrades(uint64_t seed, struct options *o)
 
 /* A quarter of the seeds. By a chance of its own, too. Programs of the first level know no names, and
  * guests speak to a service that asks for none. */
-static void draw_people(uint64_t seed, struct options *o)
+static void draw_auth_workload(uint64_t seed, struct options *o)
 {
     struct rng rng;
 
     rng_init(&rng, seed ^ 0x9e091e);
-    o->people = rng_below(&rng, 4) == 0 && o->upgrade_gap_ms == 0;
-    if (o->people) o->guests = 0;
+    o->auth_workload = rng_below(&rng, 4) == 0 && o->upgrade_gap_ms == 0;
+    if (o->auth_workload) o->guests = 0;
 }
 
 /* An eighth of the seeds without upgrades: older programs do not pace their links. */
@@ -155,9 +155,9 @@ struct options options_draw(uint64_t seed)
     draw_use(seed, &o);
     draw_upgrades(seed, &o);
     rng_init(&rng, seed ^ 0x300d);
-    o.woods = rng_below(&rng, 8) == 0;
-    if (rng_below(&rng, o.woods ? 2 : 4) == 0) o.cold_us = between(&rng, 50, 600);
-    draw_people(seed, &o);
+    o.subtree_workload = rng_below(&rng, 8) == 0;
+    if (rng_below(&rng, o.subtree_workload ? 2 : 4) == 0) o.cold_us = between(&rng, 50, 600);
+    draw_auth_workload(seed, &o);
     draw_bandwidth(seed, &o);
     return o;
 }
@@ -170,7 +170,7 @@ struct options options_calm(uint64_t seed)
     o.use = USE_NOTHING;
     o.admin_gap_ms = o.upgrade_gap_ms = o.cold_us = 0;
     o.link_kbit = o.own_bytes = o.distance_us = 0;
-    o.woods = o.people = false;
+    o.subtree_workload = o.auth_workload = false;
     o.client_gap_us += 10000; /* scenarios last long, and count their slots */
     o.founders = o.nodes;
     o.loss_permille = o.double_permille = o.slow_permille = o.drift_permille = 0;
@@ -196,7 +196,7 @@ void options_print(const struct options *o)
            o->life_ms, o->fault_gap_ms, o->loss_permille, o->double_permille,
            o->slow_permille, o->ordered ? "in order" : "out of order", o->flight_us,
            o->sync_us, o->cold_us, o->drift_permille, o->lease_ms, o->upgrade_gap_ms,
-           o->people ? "; users with names and rules" : "");
+           o->auth_workload ? "; users with names and rules" : "");
     for (uint32_t kind = 0; kind < FAULT_KINDS; kind++) {
         if ((o->faults >> kind & 1) != 0) printf(" %s", fault_name(kind));
     }

@@ -70,8 +70,8 @@ struct options {
     bool use_followed;     /* ... and another one reacts to all that it does */
     uint32_t founders;     /* of the nodes; the others may join */
     uint32_t admin_gap_ms; /* 0 = nobody changes who belongs */
-    bool woods;            /* somebody copies and deletes large trees: subtree_workload.c */
-    bool people;           /* users with names, in a cluster that judges: auth_workload.c */
+    bool subtree_workload;            /* somebody copies and deletes large trees: subtree_workload.c */
+    bool auth_workload;           /* users with names, in a cluster that judges: auth_workload.c */
     uint64_t faults;       /* FAULT_BITs of the kinds that may strike */
     uint32_t life_ms, fault_gap_ms, client_gap_us;
     uint32_t loss_permille, double_permille, slow_permille; /* of frames */

@@ -27,19 +27,19 @@ struct change { /* of a user's rules, or of whose a key is; -1: nothing is there
     int now;
 };
 
-struct book {
+struct permission_model {
     struct text texts[TEXTS_MAX];
     uint32_t texts_count;
     struct change changes[CHANGES_MAX];
     uint32_t changes_count;
 };
 
-struct book *book_new(void)
+struct permission_model *permission_model_new(void)
 {
-    return mem_zalloc(sizeof(struct book));
+    return mem_zalloc(sizeof(struct permission_model));
 }
 
-void book_free(struct book *b)
+void permission_model_free(struct permission_model *b)
 {
     free(b);
 }
@@ -61,7 +61,7 @@ static void put_line(struct buf *text, const struct line *l)
     buf_put_bytes_raw(text, bytes_str(path));
 }
 
-void book_draw(struct book *b, struct rng *rng, struct buf *out)
+void permission_model_draw(struct permission_model *b, struct rng *rng, struct buf *out)
 {
     static const char *const paths[] = { "/",         "/land",     "/land",
                                          "/land/a",   "/land/b",   "/land/a/x",
@@ -103,7 +103,7 @@ static int number_behind(struct bytes s, const char *before)
     return digits[0] < '0' || digits[0] > '9' ? -1 : atoi(digits);
 }
 
-void book_note(struct book *b, uint64_t zxid, const struct op *op)
+void permission_model_note(struct permission_model *b, uint64_t zxid, const struct op *op)
 {
     struct change c = { .zxid = zxid, .key = -1, .now = -1 };
 
@@ -117,7 +117,7 @@ void book_note(struct book *b, uint64_t zxid, const struct op *op)
     b->changes[b->changes_count++] = c;
 }
 
-static int state_of(const struct book *b, uint64_t zxid, int user, int key)
+static int state_of(const struct permission_model *b, uint64_t zxid, int user, int key)
 {
     for (uint32_t i = b->changes_count; i > 0; i--) {
         const struct change *c = &b->changes[i - 1];
@@ -127,7 +127,8 @@ static int state_of(const struct book *b, uint64_t zxid, int user, int key)
     return -1;
 }
 
-static const struct text *text_of(const struct book *b, uint64_t zxid, uint64_t key)
+static const struct text *text_of(const struct permission_model *b, uint64_t zxid,
+                                  uint64_t key)
 {
     const int user = state_of(b, zxid, -1, (int) key);
     const int text = user < 0 ? -1 : state_of(b, zxid, user, -1);
@@ -156,8 +157,8 @@ static bool holds(const struct line *l, const char *path)
     return !l->only || *path == '\0';
 }
 
-bool book_may(const struct book *b, uint64_t zxid, uint64_t key, unsigned words,
-              struct bytes path)
+bool permission_model_may(const struct permission_model *b, uint64_t zxid, uint64_t key,
+                          unsigned words, struct bytes path)
 {
     const struct text *t = text_of(b, zxid, key);
     bool allowed = false;
@@ -176,7 +177,7 @@ bool book_may(const struct book *b, uint64_t zxid, uint64_t key, unsigned words,
     return allowed;
 }
 
-bool book_denies(const struct book *b, uint64_t zxid, uint64_t key)
+bool permission_model_denies(const struct permission_model *b, uint64_t zxid, uint64_t key)
 {
     const struct text *t = text_of(b, zxid, key);
 

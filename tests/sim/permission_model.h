@@ -11,28 +11,33 @@
 #include "core/base/rng.h"
 #include "core/tree/op.h"
 
-enum { BOOK_USERS = 3, BOOK_KEYS = 6, BOOK_KEY_FIRST = 100 };
-
-enum book_word {
-    BOOK_READ = 1,
-    BOOK_CREATE = 2,
-    BOOK_WRITE = 4,
-    BOOK_DELETE = 8,
-    BOOK_RECIPE = 16, /* a call of `counter` asks: goes with one of the others */
+enum {
+    PERMISSION_MODEL_USERS = 3,
+    PERMISSION_MODEL_KEYS = 6,
+    PERMISSION_MODEL_KEY_FIRST = 100
 };
 
-struct book;
+enum permission_model_word {
+    PERMISSION_MODEL_READ = 1,
+    PERMISSION_MODEL_CREATE = 2,
+    PERMISSION_MODEL_WRITE = 4,
+    PERMISSION_MODEL_DELETE = 8,
+    PERMISSION_MODEL_RECIPE =
+        16, /* a call of `counter` asks: goes with one of the others */
+};
 
-struct book *book_new(void);
-void book_free(struct book *b);
+struct permission_model;
+
+struct permission_model *permission_model_new(void);
+void permission_model_free(struct permission_model *b);
 
 /* Rules that nobody had before, as text. */
-void book_draw(struct book *b, struct rng *rng, struct buf *text);
-void book_note(struct book *b, uint64_t zxid, const struct op *op);
+void permission_model_draw(struct permission_model *b, struct rng *rng, struct buf *text);
+void permission_model_note(struct permission_model *b, uint64_t zxid, const struct op *op);
 /* In the state that this transaction left. */
-bool book_may(const struct book *b, uint64_t zxid, uint64_t key, unsigned words,
-              struct bytes path);
+bool permission_model_may(const struct permission_model *b, uint64_t zxid, uint64_t key,
+                          unsigned words, struct bytes path);
 /* Some rule of his denies something: then a subtree may be refused for what is in it. */
-bool book_denies(const struct book *b, uint64_t zxid, uint64_t key);
+bool permission_model_denies(const struct permission_model *b, uint64_t zxid, uint64_t key);
 
 #endif

@@ -3,13 +3,13 @@
 #include <msgpack.h>
 #include <string.h>
 
-void turns_begin(struct turns *t)
+void request_order_begin(struct request_order *t)
 {
     t->count = 0;
     buf_clear(&t->in);
 }
 
-void turns_fini(struct turns *t)
+void request_order_fini(struct request_order *t)
 {
     buf_fini(&t->in);
 }
@@ -26,7 +26,7 @@ static bool is_one_of(const msgpack_object *method, const char *const names[])
     return false;
 }
 
-static void request_sent(struct turns *t, const msgpack_object *m)
+static void request_sent(struct request_order *t, const msgpack_object *m)
 {
     static const char *const reads[] = { "get", "stat", "children", NULL };
     static const char *const writes[] = { "set", "create", "delete", "multi", NULL };
@@ -34,11 +34,11 @@ static void request_sent(struct turns *t, const msgpack_object *m)
     const bool is_read = is_one_of(method, reads);
 
     if (!is_read && !is_one_of(method, writes)) return;
-    if (t->count == TURNS_MAX) return;
+    if (t->count == REQUEST_ORDER_MAX) return;
     t->asked[t->count++] = (struct turn){ (uint32_t) m->via.array.ptr[1].via.u64, is_read };
 }
 
-static void answer_came(struct turns *t, struct world *w, uint32_t guest,
+static void answer_came(struct request_order *t, struct world *w, uint32_t guest,
                         const msgpack_object *m)
 {
     const uint32_t msgid = (uint32_t) m->via.array.ptr[1].via.u64;
@@ -65,7 +65,7 @@ static bool next(struct bytes bytes, size_t *at, msgpack_unpacked *m)
            m->data.type == MSGPACK_OBJECT_ARRAY && m->data.via.array.size >= 3;
 }
 
-void turns_sent(struct turns *t, struct bytes messages)
+void request_order_sent(struct request_order *t, struct bytes messages)
 {
     msgpack_unpacked m;
 
@@ -76,7 +76,8 @@ void turns_sent(struct turns *t, struct bytes messages)
     msgpack_unpacked_destroy(&m);
 }
 
-void turns_came(struct turns *t, struct world *w, uint32_t guest, struct bytes bytes)
+void request_order_received(struct request_order *t, struct world *w, uint32_t guest,
+                            struct bytes bytes)
 {
     msgpack_unpacked m;
     size_t at = 0, used = 0;

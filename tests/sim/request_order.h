@@ -10,20 +10,21 @@
 #include "core/base/bytes.h"
 #include "tests/sim/base.h"
 
-enum { TURNS_MAX = 256 }; /* requests that are watched at once */
+enum { REQUEST_ORDER_MAX = 256 }; /* requests that are watched at once */
 
-struct turns {
+struct request_order {
     struct buf in; /* what is no whole message yet */
     uint32_t count;
     struct turn {
         uint32_t msgid;
         bool reads;
-    } asked[TURNS_MAX];
+    } asked[REQUEST_ORDER_MAX];
 };
 
-void turns_begin(struct turns *t); /* a new connection */
-void turns_fini(struct turns *t);
-void turns_sent(struct turns *t, struct bytes messages); /* whole ones */
-void turns_came(struct turns *t, struct world *w, uint32_t guest, struct bytes bytes);
+void request_order_begin(struct request_order *t); /* a new connection */
+void request_order_fini(struct request_order *t);
+void request_order_sent(struct request_order *t, struct bytes messages); /* whole ones */
+void request_order_received(struct request_order *t, struct world *w, uint32_t guest,
+                            struct bytes bytes);
 
 #endif

@@ -5,64 +5,69 @@
 #include "core/machine/result.h"
 #include "tests/sim/world.h"
 
-enum { ERRANDS_MARK = 0xfb /* where a client's tag has its number */, AWAIT_MS = 30000 };
+enum {
+    SCENARIO_REQUESTS_MARK = 0xfb /* where a client's tag has its number */,
+    AWAIT_MS = 30000
+};
 
-static struct errand *at(const struct world *w, uint64_t number)
+static struct scenario_request *at(const struct world *w, uint64_t number)
 {
-    CHECK(number < w->errands.len / sizeof(struct errand));
-    return (struct errand *) (void *) w->errands.ptr + number;
+    CHECK(number < w->scenario_requests.len / sizeof(struct scenario_request));
+    return (struct scenario_request *) (void *) w->scenario_requests.ptr + number;
 }
 
-void errands_fini(struct world *w)
+void scenario_requests_fini(struct world *w)
 {
-    buf_fini(&w->errands);
+    buf_fini(&w->scenario_requests);
 }
 
-bool errands_own(uint64_t tag)
+bool scenario_requests_own(uint64_t tag)
 {
-    return (tag >> 8 & 0xff) == ERRANDS_MARK;
+    return (tag >> 8 & 0xff) == SCENARIO_REQUESTS_MARK;
 }
 
-void errands_answer(struct world *w, uint64_t tag, int code, struct bytes bytes)
+void scenario_requests_answer(struct world *w, uint64_t tag, int code, struct bytes bytes)
 {
-    struct errand *e = at(w, tag >> 16);
+    struct scenario_request *e = at(w, tag >> 16);
     struct result result = { .code = code };
     struct result_part part = { 0 };
 
-    if (e->code != ERRAND_OPEN) broken(w, "an errand is answered twice");
+    if (e->code != SCENARIO_REQUEST_OPEN) broken(w, "an errand is answered twice");
     if (code == 0) CHECK(result_decode(bytes, &result) == 0);
     struct result_parts parts = result_parts_of(&result);
     if (result.parts_count > 0) CHECK(result_part_next(&parts, &part) == 0);
-    *e = (struct errand){ result.code, part.id, w->now_us };
+    *e = (struct scenario_request){ result.code, part.id, w->now_us };
 }
 
-uint64_t errand_send(struct world *w, uint32_t id, const struct request *q)
+uint64_t scenario_request_send(struct world *w, uint32_t id, const struct request *q)
 {
-    const uint64_t number = w->errands.len / sizeof(struct errand);
+    const uint64_t number = w->scenario_requests.len / sizeof(struct scenario_request);
     struct server *n = &w->nodes[id - 1];
     struct buf request = { 0 };
 
-    buf_put(&w->errands, &(struct errand){ .code = ERRAND_OPEN }, sizeof(struct errand));
+    buf_put(&w->scenario_requests,
+            &(struct scenario_request){ .code = SCENARIO_REQUEST_OPEN },
+            sizeof(struct scenario_request));
     request_encode(&request, q);
     const int code =
-        replica_submit(n->replica, node_time(n), number << 16 | ERRANDS_MARK << 8,
-                       ERRANDS_MARK, buf_bytes(&request));
+        replica_submit(n->replica, node_time(n), number << 16 | SCENARIO_REQUESTS_MARK << 8,
+                       SCENARIO_REQUESTS_MARK, buf_bytes(&request));
     if (code != 0) broken(w, "node %u does not take an errand: %s", id, error_name(code));
     buf_fini(&request);
     node_soon(n);
     return number;
 }
 
-struct errand errand_of(const struct world *w, uint64_t number)
+struct scenario_request scenario_request_of(const struct world *w, uint64_t number)
 {
     return *at(w, number);
 }
 
-struct errand errand_await(struct world *w, uint64_t number)
+struct scenario_request scenario_request_await(struct world *w, uint64_t number)
 {
     const uint64_t limit_us = w->now_us + 1000 * (uint64_t) AWAIT_MS;
 
-    while (at(w, number)->code == ERRAND_OPEN) {
+    while (at(w, number)->code == SCENARIO_REQUEST_OPEN) {
         world_step(w);
         if (w->now_us > limit_us) broken(w, "errand %" PRIu64 " is not answered", number);
     }

@@ -6,22 +6,22 @@
 #include "core/machine/request.h"
 #include "tests/sim/base.h"
 
-enum { ERRAND_OPEN = 1 }; /* the code of one that has no answer yet */
+enum { SCENARIO_REQUEST_OPEN = 1 }; /* the code of one that has no answer yet */
 
-struct errand {
+struct scenario_request {
     int code;
     uint64_t id;    /* of the session that it opened */
     uint64_t at_us; /* when it was answered */
 };
 
-void errands_fini(struct world *w);
-bool errands_own(uint64_t tag);
-void errands_answer(struct world *w, uint64_t tag, int code, struct bytes result);
+void scenario_requests_fini(struct world *w);
+bool scenario_requests_own(uint64_t tag);
+void scenario_requests_answer(struct world *w, uint64_t tag, int code, struct bytes result);
 
 /* Asks this server, in a flow of its own kind; returns the errand's number, from 0 on. */
-uint64_t errand_send(struct world *w, uint32_t id, const struct request *q);
-struct errand errand_of(const struct world *w, uint64_t number);
+uint64_t scenario_request_send(struct world *w, uint32_t id, const struct request *q);
+struct scenario_request scenario_request_of(const struct world *w, uint64_t number);
 /* Runs the world until it is answered. */
-struct errand errand_await(struct world *w, uint64_t number);
+struct scenario_request scenario_request_await(struct world *w, uint64_t number);
 
 #endif

@@ -65,9 +65,9 @@ static void tick_if_due(struct server *n)
 
     if (now_ms < n->ticked_ms + replica_tick_within_ms(n->replica)) return;
     n->ticked_ms = now_ms;
-    work_begin(n);
+    cpu_time_begin(n);
     replica_tick(n->replica, node_time(n));
-    work_end(n, "tick");
+    cpu_time_end(n, "tick");
 }
 
 static void tick(struct world *w, void *ctx)
@@ -97,9 +97,9 @@ static void turn(struct world *w, void *ctx)
     if (node_defers(e->node, turn, e)) return;
     if (alive(e)) {
         e->node->turning = false;
-        work_begin(e->node);
+        cpu_time_begin(e->node);
         front_turn(e->node);
-        work_end(e->node, "turn");
+        cpu_time_end(e->node, "turn");
         replica_check(e->node->replica);
         if (replica_again(e->node->replica)) node_soon(e->node);
     }
@@ -181,9 +181,9 @@ static struct replica_config config_of(struct server *n, uint64_t boot)
         .level_used = n->level_stored,
         .io = effects_of(n),
         .store = sim_store(n),
-        .scripts = work_scripts(n, host_scripts(n->host)),
-        .access = w->options.people ? ACCESS_CLOSED : ACCESS_OPEN,
-        .shares = people_shares(w),
+        .scripts = cpu_time_scripts(n, host_scripts(n->host)),
+        .access = w->options.auth_workload ? ACCESS_CLOSED : ACCESS_OPEN,
+        .shares = auth_workload_shares(w),
         .applied = &n->applied,
         .boot = boot,
         .process = hash_u64(n->life, n->incarnation),

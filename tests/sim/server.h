@@ -48,7 +48,7 @@ struct server {
     struct replica *replica;
     struct driver *front; /* NULL: there are no guests */
     struct lua_host *host;
-    struct work_clock work;
+    struct cpu_time_clock work;
     uint64_t zxid_told; /* of the last transaction told of in this life; 0 = none yet */
     bool told_full;     /* its replica was told that the disk is */
     uint64_t greeted[SIM_NODES_MAX]; /* by id - 1: the life of who greeted it last, + 1 */

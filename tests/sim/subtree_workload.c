@@ -23,35 +23,35 @@
 
 enum {
     ASK_AGAIN_MS = 400,
-    WOODS_MARK = 0xfd, /* where a client's tag has its number */
+    SUBTREE_WORKLOAD_MARK = 0xfd, /* where a client's tag has its number */
     TREES_MIN = STEP_NODES_MAX + 10,
     TREES_MAX = 2 * STEP_NODES_MAX,
 };
 
 enum work { REST = 0, PLANT, BOUND, COPY, FELL_COPY, FELL, UNBOUND, WORKS };
 
-struct woods {
+struct subtree_workload {
     enum work work;
     uint32_t trees;
     char wood[24], copse[24];
-    uint32_t woods; /* so far */
-    uint32_t asked; /* how often this one was */
+    uint32_t subtree_workload; /* so far */
+    uint32_t asked;            /* how often this one was */
     uint64_t tag, generation, asked_us;
 };
 
-void woods_init(struct world *w)
+void subtree_workload_init(struct world *w)
 {
-    w->woods = mem_zalloc(sizeof *w->woods);
+    w->subtree_workload = mem_zalloc(sizeof *w->subtree_workload);
 }
 
-void woods_fini(struct world *w)
+void subtree_workload_fini(struct world *w)
 {
-    free(w->woods);
+    free(w->subtree_workload);
 }
 
-bool woods_owns(uint64_t tag)
+bool subtree_workload_owns(uint64_t tag)
 {
-    return (tag >> 8 & 0xff) == WOODS_MARK;
+    return (tag >> 8 & 0xff) == SUBTREE_WORKLOAD_MARK;
 }
 
 /* --- asking --- */
@@ -63,7 +63,8 @@ static void put_want(struct request *q, struct buf *wants, struct want want)
     q->wants_count++;
 }
 
-static void put_trees(const struct woods *f, struct request *q, struct buf *wants)
+static void put_trees(const struct subtree_workload *f, struct request *q,
+                      struct buf *wants)
 {
     char path[64];
 
@@ -78,7 +79,7 @@ static void put_trees(const struct woods *f, struct request *q, struct buf *want
     }
 }
 
-static void put_work(const struct woods *f, struct request *q, struct buf *wants)
+static void put_work(const struct subtree_workload *f, struct request *q, struct buf *wants)
 {
     const struct bytes wood = bytes_str(f->wood), copse = bytes_str(f->copse);
 
@@ -111,7 +112,7 @@ static void put_work(const struct woods *f, struct request *q, struct buf *wants
 
 static void ask(struct world *w)
 {
-    struct woods *f = w->woods;
+    struct subtree_workload *f = w->subtree_workload;
     struct server *n = some_node(w);
     struct request q = { .kind = REQUEST_WRITE };
     struct buf request = { 0 }, wants = { 0 };
@@ -120,13 +121,13 @@ static void ask(struct world *w)
     if (!n->up || n->frozen) return;
     f->asked_us = w->now_us;
     f->asked++;
-    f->tag = ++f->generation << 16 | WOODS_MARK << 8;
+    f->tag = ++f->generation << 16 | SUBTREE_WORKLOAD_MARK << 8;
     put_work(f, &q, &wants);
     q.wants = buf_bytes(&wants);
-    q.by = people_by(w);
+    q.by = auth_workload_by(w);
     request_encode(&request, &q);
     trace(w, "the forester asks node %u for work %d", n->id, (int) f->work);
-    (void) replica_submit(n->replica, node_time(n), f->tag, WOODS_MARK,
+    (void) replica_submit(n->replica, node_time(n), f->tag, SUBTREE_WORKLOAD_MARK,
                           buf_bytes(&request));
     buf_fini(&request);
     buf_fini(&wants);
@@ -148,28 +149,28 @@ static struct result_part last_part(struct world *w, const struct result *r)
 }
 
 /* Done before, by a request that was not answered. */
-static bool is_done_already(const struct woods *f, int code)
+static bool is_done_already(const struct subtree_workload *f, int code)
 {
     const int done = f->work == PLANT || f->work == COPY ? ERR_NODE_EXISTS : ERR_NO_NODE;
 
     return f->asked > 1 && f->work != BOUND && f->work != UNBOUND && code == done;
 }
 
-static bool is_whole(const struct woods *f, const struct result_part *part)
+static bool is_whole(const struct subtree_workload *f, const struct result_part *part)
 {
     return (f->work != COPY && f->work != FELL_COPY) || part->id == f->trees + 1;
 }
 
-void woods_answer(struct world *w, uint64_t tag, int code, struct bytes bytes)
+void subtree_workload_answer(struct world *w, uint64_t tag, int code, struct bytes bytes)
 {
-    struct woods *f = w->woods;
+    struct subtree_workload *f = w->subtree_workload;
     struct result_part part = { 0 };
     struct result r;
 
     if (f->work == REST || tag != f->tag || code != 0) return;
     if (result_decode(bytes, &r) != 0) broken(w, "the forester's answer is no result");
     trace(w, "the forester is told of work %d: %s", (int) f->work, error_name(r.code));
-    if (r.code == ERR_DISK_FULL) return; /* he asks again: woods_idle() */
+    if (r.code == ERR_DISK_FULL) return; /* he asks again: subtree_workload_idle() */
     if (r.code == 0) {
         part = last_part(w, &r);
         if (!is_whole(f, &part)) { /* W1 */
@@ -190,9 +191,9 @@ void woods_answer(struct world *w, uint64_t tag, int code, struct bytes bytes)
 
 /* --- his life --- */
 
-bool woods_idle(struct world *w)
+bool subtree_workload_idle(struct world *w)
 {
-    struct woods *f = w->woods;
+    struct subtree_workload *f = w->subtree_workload;
 
     if (f->work != REST && w->now_us - f->asked_us > 1000 * ASK_AGAIN_MS) ask(w);
     return f->work == REST;
@@ -200,20 +201,20 @@ bool woods_idle(struct world *w)
 
 static void live(struct world *w, void *ctx)
 {
-    struct woods *f = w->woods;
+    struct subtree_workload *f = w->subtree_workload;
 
     (void) ctx;
-    if (woods_idle(w) && w->healed == 0) {
+    if (subtree_workload_idle(w) && w->healed == 0) {
         f->work = PLANT;
         f->trees = TREES_MIN + (uint32_t) rng_below(&w->rng, TREES_MAX - TREES_MIN);
-        snprintf(f->wood, sizeof f->wood, "/wood%u", (unsigned) ++f->woods);
-        snprintf(f->copse, sizeof f->copse, "/copse%u", (unsigned) f->woods);
+        snprintf(f->wood, sizeof f->wood, "/wood%u", (unsigned) ++f->subtree_workload);
+        snprintf(f->copse, sizeof f->copse, "/copse%u", (unsigned) f->subtree_workload);
     }
     if (f->work != REST && f->asked == 0) ask(w);
     if (f->work != REST || w->healed == 0) world_at(w, 20000, live, NULL);
 }
 
-void woods_start(struct world *w)
+void subtree_workload_start(struct world *w)
 {
-    if (w->options.woods) world_at(w, 500000, live, NULL);
+    if (w->options.subtree_workload) world_at(w, 500000, live, NULL);
 }

@@ -6,12 +6,12 @@
 #include "core/base/bytes.h"
 #include "tests/sim/base.h"
 
-void woods_init(struct world *w);
-void woods_fini(struct world *w);
-void woods_start(struct world *w);
-bool woods_idle(
+void subtree_workload_init(struct world *w);
+void subtree_workload_fini(struct world *w);
+void subtree_workload_start(struct world *w);
+bool subtree_workload_idle(
     struct world *w); /* asks again if that is due; after the heal nothing new begins */
-bool woods_owns(uint64_t tag);
-void woods_answer(struct world *w, uint64_t tag, int code, struct bytes result);
+bool subtree_workload_owns(uint64_t tag);
+void subtree_workload_answer(struct world *w, uint64_t tag, int code, struct bytes result);
 
 #endif

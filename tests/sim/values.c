@@ -34,7 +34,7 @@ uint64_t values_query(struct server *n, const char *path)
 {
     struct queries *queries = replica_queries(n->replica);
     struct query query = {
-        .recipe = BYTES_LIT("sim"), .function = BYTES_LIT("zxid"), .by = people_by(n->world)
+        .recipe = BYTES_LIT("sim"), .function = BYTES_LIT("zxid"), .by = auth_workload_by(n->world)
     };
     struct buf args = { 0 };
     struct result r;

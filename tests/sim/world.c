@@ -86,8 +86,8 @@ void world_init(struct world *w, const struct options *o)
     for (uint32_t id = 1; id <= o->nodes; id++)
         w->nodes[id - 1].is_older = o->upgrade_gap_ms > 0;
     admin_init(w);
-    woods_init(w);
-    people_init(w);
+    subtree_workload_init(w);
+    auth_workload_init(w);
     for (uint32_t id = 1; id <= o->founders; id++) node_start(&w->nodes[id - 1]);
 }
 
@@ -98,9 +98,9 @@ void world_fini(struct world *w)
     hearing_fini(w);
     tenure_fini(w);
     admin_fini(w);
-    woods_fini(w);
-    errands_fini(w);
-    people_fini(w);
+    subtree_workload_fini(w);
+    scenario_requests_fini(w);
+    auth_workload_fini(w);
     network_fini(w);
     streams_fini(w);
     events_fini(w);

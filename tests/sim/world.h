@@ -14,11 +14,11 @@ struct events;
 struct flight;
 struct guests;
 struct hearing;
-struct people;
+struct auth_workload;
 struct shared;
 struct streams;
 struct tenure;
-struct woods;
+struct subtree_workload;
 
 enum { OLD_FRAMES = 16 }; /* kept to arrive once more, late */
 
@@ -45,9 +45,9 @@ struct world {
     struct guests *guests;
     struct hearing *hearing;
     struct tenure *tenure;
-    struct woods *woods;
-    struct people *people; /* NULL: nobody has a name */
-    struct buf errands;    /* of a scenario: scenario_requests.h */
+    struct subtree_workload *subtree_workload;
+    struct auth_workload *auth_workload; /* NULL: nobody has a name */
+    struct buf scenario_requests;    /* of a scenario: scenario_requests.h */
     struct stats stats;
 };
 

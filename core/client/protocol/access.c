@@ -97,11 +97,11 @@ enum { NAMES = sizeof names / sizeof names[0] };
 
 static bool pass_over(const struct access_parser *p, struct bytes name)
 {
-    const struct visible shown = visible_of(name);
-    struct nearest n = nearest_of(shown.text);
+    const struct escaped_text shown = escape_text(name);
+    struct suggest n = suggest_of(shown.text);
     char text[160];
 
-    for (size_t i = 0; i < NAMES; i++) nearest_try(&n, names[i].text);
+    for (size_t i = 0; i < NAMES; i++) suggest_try(&n, names[i].text);
     if (n.word == NULL) return true;
     snprintf(text, sizeof text, "unknown setting '%.64s'; did you mean %s?", shown.text,
              n.word);

@@ -184,7 +184,7 @@ static int hello_refused(struct client_core *c, int code)
 
 /* After a recovery from one survivor the others may come back, as the cluster was before. Of two
  * states of one founding the one that was recovered more often counts. */
-static bool is_outlived(struct client_core *c, const msgpack_object *hello)
+static bool is_superseded(struct client_core *c, const msgpack_object *hello)
 {
     const uint64_t founding = rpc_uint(rpc_member(hello, "founding"), 0);
     const uint64_t recoveries = rpc_uint(rpc_member(hello, "recoveries"), 0);
@@ -224,7 +224,7 @@ static int hello_done(struct client_core *c, uint64_t now_ms, const msgpack_obje
         return hello_refused(c, ERR_BAD_PROTOCOL);
     }
     c->greeted = true;
-    if (is_outlived(c, result)) {
+    if (is_superseded(c, result)) {
         c->wants_other = true;
         return 0;
     }

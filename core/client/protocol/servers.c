@@ -147,7 +147,7 @@ static const char *mistake_of(struct bytes text)
 static int refuse(char *why, struct bytes item, const char *mistake)
 {
     snprintf(why, SERVERS_WHY_MAX, "'%s' is not a valid server address: %s",
-             visible_of(item).text, mistake);
+             escape_text(item).text, mistake);
     return ERR_CONFIG;
 }
 

@@ -10,11 +10,11 @@
 
 void txn_ask(struct resolver *r, const struct asker *a, struct bytes recipe)
 {
-    r->tx.who = rights_ask(&r->rights, r->tx.tally.access_zxid, a->by, recipe);
+    r->tx.who = permissions_check(&r->permissions, r->tx.tally.access_zxid, a->by, recipe);
 }
 
 /* What it takes: "write at /apps/web". */
-void script_result_deny(struct script_result *out, const struct asked_for *who)
+void script_result_deny(struct script_result *out, const struct permission_request *who)
 {
     char text[160];
 
@@ -29,7 +29,7 @@ void script_result_deny(struct script_result *out, const struct asked_for *who)
 
 int txn_allowed(struct resolver *r)
 {
-    struct asked_for *who = r->tx.who;
+    struct permission_request *who = r->tx.who;
     const bool covered = who == NULL || tx_is_covered(&r->tx); /* A1 */
 
     r->tx.who = NULL;
@@ -38,12 +38,12 @@ int txn_allowed(struct resolver *r)
     return ERR_NOT_PERMITTED;
 }
 
-int asker_administers(struct resolver *r, const struct asker *a)
+int principal_administers(struct resolver *r, const struct asker *a)
 {
-    struct asked_for *who =
-        rights_ask(&r->rights, r->tally.access_zxid, a->by, (struct bytes){ 0 });
+    struct permission_request *who = permissions_check(
+        &r->permissions, r->tally.access_zxid, a->by, (struct bytes){ 0 });
 
-    if (right_ask(who, RIGHT_ADMIN, BYTES_LIT("/"))) return 0;
+    if (permission_check(who, PERMISSION_ADMIN, BYTES_LIT("/"))) return 0;
     script_result_deny(&r->out, who);
     return ERR_NOT_PERMITTED;
 }

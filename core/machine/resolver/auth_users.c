@@ -81,12 +81,13 @@ static int put_cert(struct resolver *r, struct bytes cert, uint64_t number)
     int code = ERR_BAD_PARAMS;
 
     snprintf(text, sizeof text, "%llu", (unsigned long long) number);
-    if (who_cert_path(&path, cert)) {
-        const uint64_t before = who_cert_find(&r->tx.over.view, cert);
+    if (principal_cert_path(&path, cert)) {
+        const uint64_t before = principal_cert_find(&r->tx.over.view, cert);
         struct key_record key;
 
         /* Its key has ended by itself. */
-        const bool stale = before != 0 && !who_key_read(&r->tx.over.view, before, &key);
+        const bool stale =
+            before != 0 && !principal_key_read(&r->tx.over.view, before, &key);
 
         code = stale ? tx_set(&r->tx, buf_bytes(&path), bytes_str(text), -1)
                      : create(r, buf_bytes(&path), bytes_str(text), 0);
@@ -105,7 +106,7 @@ static int put_key(struct resolver *r, const struct user_ask *u, uint64_t number
         memcpy(key.hashes[key.hashes_count++], u->hash.ptr, u->hash.len);
     if (u->ttl_ms != 0) key.until_ms = (uint64_t) r->tx.time_ms + u->ttl_ms;
     key_record_put(&text, &key);
-    who_key_path(&path, number);
+    principal_key_path(&path, number);
     code = create(r, buf_bytes(&path), buf_bytes(&text), u->ttl_ms);
     buf_fini(&path);
     buf_fini(&text);
@@ -136,11 +137,11 @@ static int remove_key(struct resolver *r, const struct key_record *key, uint64_t
     struct buf path = { 0 };
     int code = 0;
 
-    if (key->cert.ptr != NULL && who_cert_path(&path, key->cert) &&
-        who_cert_find(&r->tx.over.view, key->cert) == number) {
+    if (key->cert.ptr != NULL && principal_cert_path(&path, key->cert) &&
+        principal_cert_find(&r->tx.over.view, key->cert) == number) {
         code = tx_delete(&r->tx, buf_bytes(&path), -1);
     }
-    who_key_path(&path, number);
+    principal_key_path(&path, number);
     if (code == 0) code = tx_delete(&r->tx, buf_bytes(&path), -1);
     buf_fini(&path);
     return code;
@@ -168,7 +169,8 @@ static int remove_keys(struct resolver *r, struct bytes user)
 
         name = next;
         next = swap;
-        if (who_key_read(&r->tx.over.view, number, &key) && bytes_equal(key.user, user)) {
+        if (principal_key_read(&r->tx.over.view, number, &key) &&
+            bytes_equal(key.user, user)) {
             code = remove_key(r, &key, number);
         }
     }
@@ -184,7 +186,7 @@ static const char *delete_user(struct resolver *r, const struct user_ask *u, int
 
     if (u->number != 0) {
         *code = ERR_NO_NODE;
-        if (!who_key_read(&r->tx.over.view, u->number, &key) ||
+        if (!principal_key_read(&r->tx.over.view, u->number, &key) ||
             !bytes_equal(key.user, u->name)) {
             return "this user has no key with this number: see `tidelock user list`";
         }
@@ -201,8 +203,8 @@ static const char *delete_user(struct resolver *r, const struct user_ask *u, int
 
 static bool is_reserved_name(struct bytes name)
 {
-    return bytes_equal(name, BYTES_LIT(WHO_ADMIN_NAME)) ||
-           bytes_equal(name, BYTES_LIT(WHO_ANYBODY_NAME));
+    return bytes_equal(name, BYTES_LIT(PRINCIPAL_ADMIN_NAME)) ||
+           bytes_equal(name, BYTES_LIT(PRINCIPAL_ANYBODY_NAME));
 }
 
 static const char *change(struct resolver *r, const struct user_ask *u, uint64_t number,
@@ -226,14 +228,14 @@ void user_resolve(struct resolver *r, const struct asker *a, const struct reques
     const char *why;
     int code;
 
-    if (asker_administers(r, a) != 0) {
+    if (principal_administers(r, a) != 0) {
         txn_refuse_script(r, a);
         return;
     }
     txn_begin(r, a->session, USER_OPS_MAX);
     r->tx.reserved_allowed = true;
     /* No transaction that came before has this number, nor has one of the reserved ones. */
-    part.id = r->tx.zxid + WHO_KEYS_FIRST - 1;
+    part.id = r->tx.zxid + PRINCIPAL_KEYS_FIRST - 1;
     why = change(r, &q->user, part.id, &code);
     if (code != 0) {
         txn_refuse(r, a, code, bytes_str(why), -1);
@@ -264,7 +266,7 @@ bool user_repeat(struct resolver *r, const struct asker *a, const struct request
     struct bytes stored;
 
     if (q->kind != REQUEST_USER || q->user.hash.ptr == NULL) return false;
-    if (asker_administers(r, a) != 0) return false;
+    if (principal_administers(r, a) != 0) return false;
     if (!session_result(&r->pending.view, a->session, a->seq, &stored)) return false;
     if (result_decode(stored, &first) != 0 || first.code != 0 || first.parts_count != 1)
         return false;
@@ -273,7 +275,8 @@ bool user_repeat(struct resolver *r, const struct asker *a, const struct request
 
     if (result_part_next(&parts, &part) != 0 || !bytes_equal(part.path, q->user.name))
         return false;
-    if (!who_key_read(&r->pending.view, part.id, &key) || !bytes_equal(key.user, part.path))
+    if (!principal_key_read(&r->pending.view, part.id, &key) ||
+        !bytes_equal(key.user, part.path))
         return false;
 
     struct buf path = { 0 }, text = { 0 };
@@ -282,7 +285,7 @@ bool user_repeat(struct resolver *r, const struct asker *a, const struct request
     buf_put_bytes_raw(&r->result, stored);
     hash_add(&key, q->user.hash);
     key_record_put(&text, &key);
-    who_key_path(&path, part.id);
+    principal_key_path(&path, part.id);
     txn_begin(r, a->session, 1);
     r->tx.reserved_allowed = true;
     const int code = tx_set(&r->tx, buf_bytes(&path), buf_bytes(&text), -1);

@@ -23,13 +23,14 @@ static bool recipe_exists(struct scripts *scripts, const struct script_call *cal
     return scripts->has == NULL || scripts->has(scripts, tx, call->level, call->recipe);
 }
 
-void caller_run(struct scripts *scripts, struct rights *rights,
-                const struct script_call *call, struct tx *tx, struct script_result *out)
+void call_auth_run(struct scripts *scripts, struct permissions *permissions,
+                   const struct script_call *call, struct tx *tx, struct script_result *out)
 {
-    if (tx->who == NULL || rights_may_call(rights) || !recipe_exists(scripts, call, tx)) {
+    if (tx->who == NULL || permissions_may_call(permissions) ||
+        !recipe_exists(scripts, call, tx)) {
         scripts->run(scripts, call, tx, out);
         return;
     }
-    rights_note_denied_call(rights, call->recipe);
+    permissions_note_denied_call(permissions, call->recipe);
     deny(out, tx->who->name, call->recipe);
 }

@@ -7,8 +7,9 @@
 
 /* Runs the function, unless the caller has no rule that could allow it anything. Such a
  * caller gets ERR_NOT_PERMITTED before any Lua code sees its arguments. `tx->who` is NULL
- * or comes from the latest rights_ask() on `rights`. */
-void caller_run(struct scripts *scripts, struct rights *rights,
-                const struct script_call *call, struct tx *tx, struct script_result *out);
+ * or comes from the latest permissions_check() on `rights`. */
+void call_auth_run(struct scripts *scripts, struct permissions *permissions,
+                   const struct script_call *call, struct tx *tx,
+                   struct script_result *out);
 
 #endif

@@ -196,9 +196,9 @@ static int call_wait(struct resolver *r, struct parked_call *c, const struct req
     if (a->session == 0) {
         txn_refuse(r, a, ERR_BAD_MESSAGE, bytes_str(no_session), -1);
     } else if (!c->waits && !waiting_admit(r, c->usage, c->request, why)) {
-        txn_pass(r, a, ERR_BUSY, bytes_str(why));
+        txn_skip_rejected(r, a, ERR_BUSY, bytes_str(why));
     } else if (call_limit(r, c) != NULL) {
-        txn_pass(r, a, ERR_BUSY, bytes_str(call_limit(r, c)));
+        txn_skip_rejected(r, a, ERR_BUSY, bytes_str(call_limit(r, c)));
     } else if (!paths_are_few(paths_of_run(r))) {
         txn_refuse(r, a, ERR_OVER_BUDGET,
                    BYTES_LIT("the call read more than 1024 paths and cannot wait for all "
@@ -236,7 +236,7 @@ static void run_script(struct resolver *r, const struct parked_call *c, const st
                                 .cancel = cancel };
 
     script_result_clear(&r->out);
-    caller_run(r->scripts, &r->rights, &call, &r->tx, &r->out);
+    call_auth_run(r->scripts, &r->permissions, &call, &r->tx, &r->out);
     r->own_ops = r->tx.ops.len;
     r->fuel += r->out.fuel;
     r->runs++;
@@ -262,7 +262,7 @@ static void ask_for_waits(struct resolver *r)
         const struct bytes path = read_bytes(&paths, SIZE_MAX);
 
         if (!path_is_within(path, BYTES_LIT(SCRIPT_MIGRATIONS))) {
-            (void) tx_ask(&r->tx, RIGHT_READ, path);
+            (void) tx_ask(&r->tx, PERMISSION_READ, path);
         }
     }
 }
@@ -372,7 +372,7 @@ int call_start(struct resolver *r, const struct asker *a, struct bytes request)
         return 0;
     }
     c = call_new(a, request);
-    c->usage = asker_usage(r, a);
+    c->usage = principal_usage(r, a);
     code = call_run(r, c);
     if (code == ERR_PENDING && !is_put_off(r)) return 0;
     call_finish(r, c);

@@ -47,7 +47,7 @@ void resolver_change(struct resolver *r, const struct resolver_request *request,
     r->wall_ms = time.wall_ms;
     *change = (struct members){ 0 };
     before = roster_sets(&roster);
-    if (asker_administers(r, &a) != 0) {
+    if (principal_administers(r, &a) != 0) {
         txn_refuse_script(r, &a);
         return;
     }
@@ -70,7 +70,7 @@ void resolver_change(struct resolver *r, const struct resolver_request *request,
 }
 
 void resolver_found(struct resolver *r, const struct roster *founders,
-                    const struct level *level, struct resolver_time time)
+                    const struct format_version *level, struct resolver_time time)
 {
     static const struct asker nobody = { 0 };
     struct roster roster;
@@ -84,7 +84,7 @@ void resolver_found(struct resolver *r, const struct roster *founders,
     if (level->number > r->level.number) {
         r->level = *level;
         r->level_open = level->number;
-        level_put(&r->tx, level);
+        format_version_put(&r->tx, level);
     }
     txn_commit(r, &nobody, TXN_FINAL, (struct bytes){ 0 });
 }

@@ -216,7 +216,7 @@ int events_run(struct resolver *r, const struct asker *a)
     };
 
     if (r->bindings_count == 0) return 0;
-    e.user = usage_name(asker_usage(r, a));
+    e.user = usage_name(principal_usage(r, a));
     return events_hear(&e, &r->tx);
 }
 

@@ -129,7 +129,7 @@ struct lane {
 struct renewals {
     uint64_t at;            /* a new leader knows the sessions up to this one */
     bool loaded;            /* ... and all of them */
-    struct silences before; /* until then: the marks of the reign before */
+    struct idle_sessions before; /* until then: the marks of the reign before */
     struct buf to_mark, to_lift;
     uint64_t lifted_zxid; /* the newest transaction that lifts a mark */
 };
@@ -165,23 +165,23 @@ struct resolver {
     int64_t time_ms; /* of the open batch, or of the newest one taken */
     uint32_t origins;
 
-    struct level level;  /* as pending shows it */
+    struct format_version level;  /* as pending shows it */
     uint32_t level_open; /* of the open batch: also of the change that ends a level */
     struct resolver_peers peers;
 
-    struct rights rights; /* of pending */
+    struct permissions permissions; /* of pending */
     struct user_shares *shares; /* may be NULL */
     struct user_ledger usage;   /* of this reign */
     struct tx tx; /* the transaction at hand */
-    struct surveys surveys; /* of pending */
+    struct subtree_prefetches prefetches; /* of pending */
     bool trying;            /* between try_begin() and try_end() */
-    struct patience patience; /* of that try */
-    bool gave_way;          /* some try did since resolver_survey() */
+    struct io_budget io_budget; /* of that try */
+    bool gave_way;          /* some try did since resolver_prefetch_subtree() */
     uint32_t due_tries;     /* ticks in a row in which something that is due was put off */
     bool due_put_off;       /* ... as in this one */
     struct script_result out, spare; /* while event functions run: the call's own result */
     struct buf result, parts, created, message;
-    int passed; /* what txn_pass() told last */
+    int passed; /* what txn_skip_rejected() told last */
     struct buf kept, kept_source, event; /* of recipes.c, events.c */
     struct script_steps *steps; /* of all runs, while one is explained; else NULL */
     size_t own_ops; /* bytes of tx.ops that the call's own run wrote; events follow */
@@ -194,7 +194,7 @@ struct resolver {
     struct table calls; /* that wait, by session and seq */
     struct list lanes_all;
     struct list ready; /* calls that were woken, in the order to run them */
-    struct list resting; /* ... and were put off: until resolver_survey() is true */
+    struct list resting; /* ... and were put off: until resolver_prefetch_subtree() is true */
     struct list ripe;  /* helds whose turn has come */
     struct list helds; /* all, the oldest first */
     struct parked_call **woken;
@@ -268,11 +268,11 @@ void txn_ask(struct resolver *r, const struct asker *a, struct bytes recipe);
  * on it takes no right. */
 int txn_allowed(struct resolver *r);
 /* For what has no path: 0, or ERR_NOT_PERMITTED, and r->out says so. */
-int asker_administers(struct resolver *r, const struct asker *a);
+int principal_administers(struct resolver *r, const struct asker *a);
 
 /* shares.c. An entry is valid until the reign ends. */
 /* The entry to check this request against; NULL if no share applies to its user. */
-struct user_usage *asker_usage(struct resolver *r, const struct asker *a);
+struct user_usage *principal_usage(struct resolver *r, const struct asker *a);
 /* The entry of the session's owner, who may be an administrator; NULL if it has no owner, or if
  * shares apply to no user. */
 struct user_usage *session_usage(struct resolver *r, uint64_t session);

@@ -101,9 +101,9 @@ static void run(struct resolver *r, const struct query *query)
     struct script_result own;
 
     script_result_clear(&r->out);
-    call.user = usage_name(asker_usage(r, &asker));
+    call.user = usage_name(principal_usage(r, &asker));
     txn_ask(r, &asker, query->recipe);
-    caller_run(r->scripts, &r->rights, &call, &r->tx, &r->out);
+    call_auth_run(r->scripts, &r->permissions, &call, &r->tx, &r->out);
     r->fuel += r->out.fuel;
     if (txn_allowed(r) != 0 || r->out.outcome == SCRIPT_ERROR) return;
     own = r->out;
@@ -139,20 +139,20 @@ static void take_result(struct resolver *r, struct explained *out, size_t own)
 bool resolver_explain(struct resolver *r, const struct query *query, struct explained *out)
 {
     const uint64_t fuel = r->fuel;
-    struct patience patience = patience_of(&r->pending.view, query->tries);
+    struct io_budget io_budget = io_budget_of(&r->pending.view, query->tries);
     size_t own;
 
     if (!r->started || r->events_changed) bindings_load(r);
     own = begin(r);
-    r->tx.patience = &patience;
+    r->tx.io_budget = &io_budget;
     r->steps = &out->steps;
     run(r, query);
     r->steps = NULL;
     out->fuel = r->fuel - fuel;
-    if (!patience.gave_way) take_result(r, out, own);
+    if (!io_budget.gave_way) take_result(r, out, own);
     tx_reset(&r->tx);
     if (!r->started) bindings_clear(r);
-    return !patience.gave_way;
+    return !io_budget.gave_way;
 }
 
 void explained_fini(struct explained *e)

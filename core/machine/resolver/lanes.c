@@ -104,7 +104,7 @@ static void refuse_early(struct resolver *r, const struct asker *a, const struct
 
 int held_add(struct resolver *r, const struct asker *a, struct bytes request)
 {
-    struct user_usage *usage = asker_usage(r, a);
+    struct user_usage *usage = principal_usage(r, a);
     struct session s;
     struct held_request *h;
 

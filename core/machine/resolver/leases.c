@@ -25,7 +25,7 @@ static uint64_t clamp_timeout(uint64_t timeout_ms)
 /* False: the request was rejected, or is put off until the new leader has counted all sessions. */
 static bool open_is_admitted(struct resolver *r, const struct asker *a)
 {
-    const struct user_usage *u = asker_usage(r, a);
+    const struct user_usage *u = principal_usage(r, a);
     char why[SHARE_WHY_MAX];
 
     if (u == NULL) return true;
@@ -92,7 +92,7 @@ static struct ending *ending_new(struct resolver *r, const struct asker *a, bool
 
     e->asker = *a;
     e->expired = expired;
-    buf_put_bytes_raw(&e->last, ends_path(&r->machine->ends, a->session));
+    buf_put_bytes_raw(&e->last, session_teardown_path(&r->machine->ends, a->session));
     list_push(&r->endings, &e->link);
     return e;
 }

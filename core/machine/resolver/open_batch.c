@@ -38,28 +38,28 @@ void try_begin(struct resolver *r, uint32_t tries)
 {
     CHECK(!r->trying);
     r->trying = true;
-    r->patience = patience_of(&r->pending.view, tries);
+    r->io_budget = io_budget_of(&r->pending.view, tries);
 }
 
 void txn_begin_try(struct resolver *r, uint64_t session, uint32_t ops_max)
 {
     txn_begin(r, session, ops_max);
     if (!r->trying) return;
-    r->tx.surveys = &r->surveys;
-    r->tx.patience = &r->patience;
+    r->tx.prefetches = &r->prefetches;
+    r->tx.io_budget = &r->io_budget;
 }
 
 bool try_end(struct resolver *r)
 {
-    const bool put_off = r->surveys.wanted || r->patience.gave_way;
+    const bool put_off = r->prefetches.wanted || r->io_budget.gave_way;
 
-    r->fuel += patience_cost_us(&r->patience) * FUEL_OF_A_US;
-    r->gave_way = r->gave_way || r->patience.gave_way;
-    r->trying = r->patience.gave_way = false;
-    r->tx.surveys = NULL; /* what the caller adds is not put off */
-    r->tx.patience = NULL;
-    r->surveys.wanted = put_off; /* those that it has used are kept for its next try */
-    surveys_end(&r->surveys);
+    r->fuel += io_budget_cost_us(&r->io_budget) * FUEL_OF_A_US;
+    r->gave_way = r->gave_way || r->io_budget.gave_way;
+    r->trying = r->io_budget.gave_way = false;
+    r->tx.prefetches = NULL; /* what the caller adds is not put off */
+    r->tx.io_budget = NULL;
+    r->prefetches.wanted = put_off; /* those that it has used are kept for its next try */
+    subtree_prefetches_end(&r->prefetches);
     return put_off;
 }
 
@@ -106,11 +106,11 @@ void txn_commit(struct resolver *r, const struct asker *a, unsigned flags,
                      .result = result };
 
     CHECK(txn_fits(r, result.len));
-    CHECK(!r->surveys.wanted && !r->patience.gave_way); /* V6 */
+    CHECK(!r->prefetches.wanted && !r->io_budget.gave_way); /* V6 */
     CHECK(r->tx.zxid == r->zxid + 1); /* V1: computed on the one before */
     put_into_batch(r, &t);
     r->zxid++;
-    surveys_follow(&r->surveys, &r->tx.over);
+    subtree_prefetches_follow(&r->prefetches, &r->tx.over);
     kv_overlay_move(&r->tx.over, &r->pending, r->zxid);
     r->tally = r->tx.tally;
     machine_record(&r->pending, &t, r->zxid);
@@ -134,7 +134,7 @@ bool txn_answer(struct resolver *r, const struct asker *a, struct result *result
     const int code = result_admit(r, a, r->result.len, why);
 
     if (code == 0) txn_commit(r, a, TXN_FINAL, buf_bytes(&r->result));
-    if (code != 0) txn_pass(r, a, code, bytes_str(why));
+    if (code != 0) txn_skip_rejected(r, a, code, bytes_str(why));
     return code == 0;
 }
 
@@ -161,7 +161,7 @@ void txn_refuse(struct resolver *r, const struct asker *a, int code, struct byte
     struct result result = { .code = code, .index = index };
 
     if (may_be_done_later(a, code)) {
-        txn_pass(r, a, code, detail);
+        txn_skip_rejected(r, a, code, detail);
         return;
     }
     refuse(r, a, &result, detail);
@@ -172,7 +172,7 @@ void txn_refuse_script(struct resolver *r, const struct asker *a)
     struct result result = { .code = r->out.code, .index = -1 };
 
     if (may_be_done_later(a, r->out.code)) {
-        txn_pass(r, a, r->out.code, buf_bytes(&r->out.message));
+        txn_skip_rejected(r, a, r->out.code, buf_bytes(&r->out.message));
         return;
     }
     if (r->out.value.len > 0) result.value = buf_bytes(&r->out.value);

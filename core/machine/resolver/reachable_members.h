@@ -5,6 +5,6 @@
 #include "core/machine/resolver/resolver.h"
 
 /* The leader itself among them; of no use elsewhere. */
-nodes_set resolver_heard(const struct resolver *r);
+nodes_set resolver_set_reachable(const struct resolver *r);
 
 #endif

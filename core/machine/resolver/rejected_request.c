@@ -3,7 +3,7 @@
 #include "core/machine/resolver/inside.h"
 #include "core/session/session.h"
 
-void passed_encode(struct buf *out, uint64_t session, uint64_t seq, uint64_t ack)
+void rejected_request_encode(struct buf *out, uint64_t session, uint64_t seq, uint64_t ack)
 {
     const struct want nothing = { .kind = WANT_CHECK_ABSENT, .path = BYTES_LIT("") };
     struct buf wants = { 0 };
@@ -19,7 +19,7 @@ void passed_encode(struct buf *out, uint64_t session, uint64_t seq, uint64_t ack
     buf_fini(&wants);
 }
 
-bool request_is_passed(const struct request *q)
+bool request_is_rejected(const struct request *q)
 {
     struct reader wants = reader_of(q->wants);
     struct want w;
@@ -39,7 +39,8 @@ bool request_is_abandoned(const struct request *q)
 
 /* Nothing is written for a seq that was seen before: it is passed already, or has a result.
  * The marker takes space, so a session that may store no more keeps its next seq. */
-void txn_pass(struct resolver *r, const struct asker *a, int code, struct bytes detail)
+void txn_skip_rejected(struct resolver *r, const struct asker *a, int code,
+                       struct bytes detail)
 {
     char why[SHARE_WHY_MAX];
     struct session s;

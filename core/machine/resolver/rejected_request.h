@@ -19,8 +19,8 @@ struct resolver;
 struct asker;
 
 /* Appends the request that passes the seq of a session. */
-void passed_encode(struct buf *out, uint64_t session, uint64_t seq, uint64_t ack);
-bool request_is_passed(const struct request *q);
+void rejected_request_encode(struct buf *out, uint64_t session, uint64_t seq, uint64_t ack);
+bool request_is_rejected(const struct request *q);
 
 /* A client abandons a rejected request by resending it with a single guard: that this session,
  * which never exists, is alive. The request then fails with ERR_CANCELLED and that result is
@@ -30,6 +30,7 @@ bool request_is_passed(const struct request *q);
 bool request_is_abandoned(const struct request *q);
 
 /* Answers with a code that is stored nowhere; the seq, if there is one, is passed. */
-void txn_pass(struct resolver *r, const struct asker *a, int code, struct bytes detail);
+void txn_skip_rejected(struct resolver *r, const struct asker *a, int code,
+                       struct bytes detail);
 
 #endif

@@ -21,14 +21,14 @@ struct resolver *resolver_new(const struct resolver_config *config, struct machi
     kv_overlay_init(&r->pending, &m->applied->view, m->applied->view.seed);
     kv_overlay_remember(&r->pending); /* what is forgotten of it was applied */
     tx_init(&r->tx, &r->pending.view, m->applied->view.seed);
-    rights_init(&r->rights, &r->pending.view, config->access);
-    r->rights.refusals = config->refusals;
+    permissions_init(&r->permissions, &r->pending.view, config->access);
+    r->permissions.denials = config->denials;
     r->shares = config->shares;
     user_ledger_init(&r->usage, sizeof(struct user_usage));
-    surveys_init(&r->surveys, &r->pending.view);
+    subtree_prefetches_init(&r->prefetches, &r->pending.view);
     list_init(&r->lanes_all);
     list_init(&r->endings);
-    silences_init(&r->renewals.before);
+    idle_sessions_init(&r->renewals.before);
     list_init(&r->ready);
     list_init(&r->resting);
     list_init(&r->ripe);
@@ -46,7 +46,7 @@ void resolver_free(struct resolver *r)
     if (r == NULL) return;
     resolver_stop(r);
     tx_fini(&r->tx);
-    rights_fini(&r->rights);
+    permissions_fini(&r->permissions);
     kv_overlay_fini(&r->pending);
     expiry_free(r->expiry);
     table_fini(&r->lanes);
@@ -97,8 +97,8 @@ void resolver_stop(struct resolver *r)
     CHECK(r->watch_paths.count == 0 && r->deadlines.count == 0);
     leases_clear(r);
     user_ledger_clear(&r->usage);
-    surveys_clear(&r->surveys);
-    rights_forget(&r->rights);
+    subtree_prefetches_clear(&r->prefetches);
+    permissions_forget(&r->permissions);
     tx_reset(&r->tx);
     bindings_clear(r);
     kv_overlay_clear(&r->pending);
@@ -179,8 +179,8 @@ static int resolve_new(struct resolver *r, const struct asker *a, const struct r
 
     switch (q->kind) {
     case REQUEST_WRITE:
-        if (request_is_passed(q)) {
-            txn_pass(r, a, ERR_BAD_PATH, (struct bytes){ 0 });
+        if (request_is_rejected(q)) {
+            txn_skip_rejected(r, a, ERR_BAD_PATH, (struct bytes){ 0 });
         } else {
             resolve_write(r, a, q);
         }
@@ -293,8 +293,8 @@ static void set_time(struct resolver *r, struct resolver_time time)
  * another server may want no names, which makes no one an administrator here. */
 uint64_t who_asks(const struct resolver *r, const struct request *q)
 {
-    if (q->by != WHO_UNASKED || r->rights.mode != ACCESS_CLOSED) return q->by;
-    return r->level_open == LEVEL_FIRST ? WHO_ADMIN : WHO_ANYBODY;
+    if (q->by != PRINCIPAL_UNCHECKED || r->permissions.mode != ACCESS_CLOSED) return q->by;
+    return r->level_open == LEVEL_FIRST ? PRINCIPAL_ADMIN : PRINCIPAL_ANYBODY;
 }
 
 static int submit(struct resolver *r, const struct resolver_request *request,
@@ -332,18 +332,18 @@ int resolver_try(struct resolver *r, const struct resolver_request *request,
     return submit(r, request, time, true);
 }
 
-bool resolver_survey(struct resolver *r)
+bool resolver_prefetch_subtree(struct resolver *r)
 {
-    const bool again = surveys_step(&r->surveys, STEP_NODES_MAX) || r->gave_way;
+    const bool again = subtree_prefetches_step(&r->prefetches, STEP_NODES_MAX) || r->gave_way;
 
     r->gave_way = false;
     if (again) list_splice(&r->ready, &r->resting);
     return again;
 }
 
-bool resolver_surveys(const struct resolver *r)
+bool resolver_prefetch_subtrees(const struct resolver *r)
 {
-    return r->surveys.open > 0 || r->gave_way;
+    return r->prefetches.open > 0 || r->gave_way;
 }
 
 void resolver_refuse(struct resolver *r, const struct resolver_request *request,

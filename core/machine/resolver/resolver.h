@@ -30,7 +30,7 @@ struct resolver_config {
     uint64_t seed;           /* of hash tables */
     struct tx_limits limits; /* of the whole tree; 0 = none */
     enum access_mode access; /* whether those who ask are judged */
-    struct refusals *refusals; /* where it notes who was refused what; may be NULL */
+    struct denials *denials; /* where it notes who was refused what; may be NULL */
     struct user_shares *shares; /* borrowed: limits per user, and their hits; NULL: no limits */
     struct quarantine *quarantine; /* borrowed; may be NULL */
 };
@@ -64,12 +64,12 @@ int resolver_submit(struct resolver *r, const struct resolver_request *request,
 /* The same, for who can wait: ERR_PENDING is no refusal, but says that the request is about a
  * large subtree, which is read first, some nodes at a time (core/tree/subtree_prefetch.h), or has waited for
  * the disk as long as it may (core/tree/io_budget.h). It is to come again, before all others of
- * its client, once resolver_survey() was true. */
+ * its client, once resolver_prefetch_subtree() was true. */
 int resolver_try(struct resolver *r, const struct resolver_request *request,
                  struct resolver_time time);
 /* Reads for those that were put off, some milliseconds at most. */
-bool resolver_survey(struct resolver *r);
-bool resolver_surveys(const struct resolver *r); /* there is something to be read, or to be tried again */
+bool resolver_prefetch_subtree(struct resolver *r);
+bool resolver_prefetch_subtrees(const struct resolver *r); /* there is something to be read, or to be tried again */
 
 /* A request of kind MEMBER. It is alone: nothing stands in the open batch and every batch
  * taken is applied (CHECK). The batch that it leaves must be the next one taken and proposed
@@ -88,7 +88,7 @@ void resolver_peers(struct resolver *r, const struct resolver_peers *peers);
 /* On a state that has no roster yet: puts the one that the cluster was founded with, and
  * the format level at which it starts, in one transaction. */
 void resolver_found(struct resolver *r, const struct roster *founders,
-                    const struct level *level, struct resolver_time time);
+                    const struct format_version *level, struct resolver_time time);
 
 /* Answers a request that was not taken, through the batch like everything else, with `code`
  * and no effect, not even on its session: the same seq may be sent again. */

@@ -79,7 +79,7 @@ static void inherit(struct resolver *r, const struct session *s)
 {
     struct renewals *n = &r->renewals;
     struct mark_due due = { s->id, r->clock_ms };
-    const bool marked = silences_since(&n->before, s->id, &due.since_ms);
+    const bool marked = idle_sessions_since(&n->before, s->id, &due.since_ms);
     const uint64_t silent_ms = r->clock_ms - due.since_ms;
 
     CHECK(due.since_ms <= r->clock_ms);
@@ -97,14 +97,15 @@ static void inherit(struct resolver *r, const struct session *s)
  */
 void renewals_load_some(struct resolver *r)
 {
-    const struct patience patience = patience_of(&r->pending.view, 0);
+    const struct io_budget io_budget = io_budget_of(&r->pending.view, 0);
     struct renewals *n = &r->renewals;
     struct session s;
 
-    for (int i = 0; i < LEASES_STEP && !n->loaded && !patience_is_over(&patience); i++) {
+    for (int i = 0; i < LEASES_STEP && !n->loaded && !io_budget_is_exhausted(&io_budget);
+         i++) {
         if (!session_next(&r->pending.view, &n->at)) {
             n->loaded = true;
-            silences_fini(&n->before);
+            idle_sessions_fini(&n->before);
         } else if (session_read(&r->pending.view, n->at, &s)) {
             inherit(r, &s);
             session_count(r, s.id);
@@ -116,7 +117,7 @@ void renewals_load_some(struct resolver *r)
 
 void renewals_start(struct resolver *r)
 {
-    silences_move(&r->machine->silences, &r->renewals.before);
+    idle_sessions_move(&r->machine->idle_sessions, &r->renewals.before);
     renewals_load_some(r);
 }
 
@@ -128,11 +129,11 @@ void renewals_tick(struct resolver *r)
 
 void renewals_clear(struct resolver *r)
 {
-    silences_fini(&r->renewals.before);
+    idle_sessions_fini(&r->renewals.before);
     buf_fini(&r->renewals.to_mark);
     buf_fini(&r->renewals.to_lift);
     r->renewals = (struct renewals){ 0 };
-    silences_init(&r->renewals.before);
+    idle_sessions_init(&r->renewals.before);
     expiry_clear(r->expiry);
 }
 

@@ -8,14 +8,14 @@
 
 static bool shares_apply(const struct resolver *r)
 {
-    return r->shares != NULL && r->rights.mode == ACCESS_CLOSED;
+    return r->shares != NULL && r->permissions.mode == ACCESS_CLOSED;
 }
 
-struct user_usage *asker_usage(struct resolver *r, const struct asker *a)
+struct user_usage *principal_usage(struct resolver *r, const struct asker *a)
 {
     if (!shares_apply(r)) return NULL;
-    return user_ledger_entry(&r->usage,
-                             rights_limited_user(&r->rights, r->tally.access_zxid, a->by));
+    return user_ledger_entry(
+        &r->usage, permissions_limited_user(&r->permissions, r->tally.access_zxid, a->by));
 }
 
 struct user_usage *session_usage(struct resolver *r, uint64_t session)
@@ -55,7 +55,7 @@ void session_uncount(struct resolver *r, uint64_t id)
 bool sessions_await_count(struct resolver *r)
 {
     while (!r->renewals.loaded && !r->trying) renewals_load_some(r);
-    if (!r->renewals.loaded) r->patience.gave_way = true;
+    if (!r->renewals.loaded) r->io_budget.gave_way = true;
     return r->renewals.loaded;
 }
 

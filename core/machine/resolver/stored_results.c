@@ -28,7 +28,7 @@ static uint64_t excess_held(struct resolver *r, const struct session *s)
 static int admit_excess(struct resolver *r, const struct asker *a, uint64_t held,
                         uint64_t more, char why[SHARE_WHY_MAX])
 {
-    struct user_usage *usage = asker_usage(r, a);
+    struct user_usage *usage = principal_usage(r, a);
 
     if (usage != NULL) usage->used[SHARE_RESULT_BYTES] = held;
     if (!share_admit(r->shares, usage, SHARE_RESULT_BYTES, more, why)) return ERR_BUSY;
@@ -43,7 +43,7 @@ int result_admit(struct resolver *r, const struct asker *a, size_t len,
     const uint64_t cost = session_result_cost(len);
     struct session s;
 
-    if (a->seq == 0 || (!r->full && r->rights.mode != ACCESS_CLOSED)) return 0;
+    if (a->seq == 0 || (!r->full && r->permissions.mode != ACCESS_CLOSED)) return 0;
     if (!session_read(&r->pending.view, a->session, &s) || !s.counted) return 0;
     if (session_excess(s.result_bytes + cost) == 0) return 0;
     if (frees_something(r, &s, a->seq, len)) return 0;

@@ -62,8 +62,9 @@ static void change(struct resolver *r, const struct request *q)
 
     r->level.number = q->level.number;
     if (from == LEVEL_FIRST) r->level.founding = q->level.founding;
-    if (r->level.number == LEVEL_FIRST) r->level = (struct level){ .number = LEVEL_FIRST };
-    level_put(&r->tx, &r->level);
+    if (r->level.number == LEVEL_FIRST)
+        r->level = (struct format_version){ .number = LEVEL_FIRST };
+    format_version_put(&r->tx, &r->level);
     if (r->level.number > r->level_open) r->level_open = r->level.number;
 }
 
@@ -79,7 +80,7 @@ void level_resolve(struct resolver *r, const struct asker *a, const struct reque
     struct result result = { .index = -1 };
     char why[REASON_BYTES_MAX];
 
-    if (asker_administers(r, a) != 0) {
+    if (principal_administers(r, a) != 0) {
         txn_refuse_script(r, a);
         return;
     }
@@ -100,7 +101,7 @@ void resolver_peers(struct resolver *r, const struct resolver_peers *peers)
     r->peers = *peers;
 }
 
-nodes_set resolver_heard(const struct resolver *r)
+nodes_set resolver_set_reachable(const struct resolver *r)
 {
     return r->peers.heard;
 }

@@ -105,7 +105,7 @@ static int read_check(struct resolver *r, const struct want *w)
 {
     const int code = path_check(w->path);
 
-    return code != 0 ? code : tx_ask(&r->tx, RIGHT_READ, w->path);
+    return code != 0 ? code : tx_ask(&r->tx, PERMISSION_READ, w->path);
 }
 
 /* Before anything is done for a want that brings more with it than itself, or that tells by its
@@ -113,7 +113,7 @@ static int read_check(struct resolver *r, const struct want *w)
 static int want_allowed(struct resolver *r, const struct want *w)
 {
     if (w->kind == WANT_GUARD || w->kind == WANT_ALIVE || !path_is_reserved(w->path)) return 0;
-    return tx_ask(&r->tx, RIGHT_ADMIN, w->path);
+    return tx_ask(&r->tx, PERMISSION_ADMIN, w->path);
 }
 
 /* Does what is wanted. */

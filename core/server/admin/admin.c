@@ -37,7 +37,7 @@ struct health admin_health(const struct admin *a)
     h.lag_ms = age.lag_ms;
     h.lag_slots = r.chosen > r.applied ? r.chosen - r.applied : 0;
     h.differs = driver_differs(a->driver);
-    h.disk_full = driver_seen(a->driver).disk_full;
+    h.disk_full = driver_stats(a->driver).disk_full;
     return h;
 }
 
@@ -51,7 +51,7 @@ int admin_tolerates(const struct admin *a)
         const uint32_t id = r->at[i].id;
         if (r->at[i].kind != MEMBER_VOTER) continue;
         voters++;
-        const struct peer_seen seen = peers_seen(driver_peers(a->driver), id);
+        const struct peer_stats seen = peers_stats(driver_peers(a->driver), id);
         const bool follows = driver_member_chosen(a->driver, id) + FOLLOWS_SLOTS > chosen;
         good += id == a->config->id || (seen.to && seen.from && follows);
     }
@@ -217,8 +217,8 @@ static void on_sleeps(uv_prepare_t *prepare)
 
     a->worked_ns = worked_ns;
     if (first) return;
-    meter_time(&meters.turns, took_us);
-    if (took_us > UINT64_C(1000) * a->config->heartbeat_ms) meters.stalls++;
+    counter_time(&counters.turns, took_us);
+    if (took_us > UINT64_C(1000) * a->config->heartbeat_ms) counters.stalls++;
 }
 
 /* --- visitors --- */
@@ -227,11 +227,11 @@ static void on_tick(uv_timer_t *timer)
 {
     struct admin *a = timer->data;
 
-    LIST_EACH_SAFE(at, after, &a->visitors)
+    LIST_EACH_SAFE(at, after, &a->http_conns)
     {
-        visitor_tick(CONTAINER_OF(at, struct visitor, member), uv_now(a->loop));
+        http_conn_tick(CONTAINER_OF(at, struct http_conn, member), uv_now(a->loop));
     }
-    if (list_empty(&a->visitors)) uv_timer_stop(&a->timer);
+    if (list_empty(&a->http_conns)) uv_timer_stop(&a->timer);
 }
 
 static void on_connection(uv_stream_t *listener, int status)
@@ -239,7 +239,7 @@ static void on_connection(uv_stream_t *listener, int status)
     struct admin *a = listener->data;
 
     if (status != 0) return;
-    visitor_come(a, listener);
+    http_conn_accept(a, listener);
     if (!uv_is_active((uv_handle_t *) &a->timer))
         uv_timer_start(&a->timer, on_tick, LOOK_MS, LOOK_MS);
 }
@@ -257,7 +257,7 @@ void admin_init(struct admin *a, uv_loop_t *loop, const struct config *config,
                 struct service *service)
 {
     *a = (struct admin){ .loop = loop, .config = config, .service = service };
-    list_init(&a->visitors);
+    list_init(&a->http_conns);
     list_init(&a->dirties);
     CHECK(uv_timer_init(loop, &a->timer) == 0);
     CHECK(uv_prepare_init(loop, &a->sleeps) == 0);
@@ -318,8 +318,8 @@ void admin_close(struct admin *a)
     if (a->path_listening) uv_close((uv_handle_t *) &a->path_listener, NULL);
     uv_close((uv_handle_t *) &a->timer, NULL);
     uv_close((uv_handle_t *) &a->sleeps, NULL);
-    LIST_EACH_SAFE(at, after, &a->visitors)
+    LIST_EACH_SAFE(at, after, &a->http_conns)
     {
-        visitor_close(CONTAINER_OF(at, struct visitor, member));
+        http_conn_close(CONTAINER_OF(at, struct http_conn, member));
     }
 }

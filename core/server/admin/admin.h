@@ -5,7 +5,7 @@
  *     /readyz   200 when what clients ask here is answered here; ?reads=any, ?writes,
  * ?verbose /leader   200 on the server that leads /metrics  for Prometheus: metrics.h
  *
- * It lives in the loop, so a loop that is stuck shows. Bounded: ADMIN_VISITORS_MAX
+ * It lives in the loop, so a loop that is stuck shows. Bounded: ADMIN_HTTP_CONNS_MAX
  * connections, a request of 8 KiB, some seconds for each. A name in Host that is none of
  * this server's is refused: else a page of somebody else could read from here through its
  * visitor's browser. */
@@ -16,7 +16,7 @@
 #include "core/server/admin/system.h"
 #include "core/server/clients/service.h"
 
-enum { ADMIN_VISITORS_MAX = 16 };
+enum { ADMIN_HTTP_CONNS_MAX = 16 };
 
 struct admin {
     uv_loop_t *loop;
@@ -29,8 +29,8 @@ struct admin {
     uv_prepare_t sleeps;
     uint64_t worked_ns; /* by the loop, until its last turn ended */
     bool listening, path_listening, stopping;
-    struct list visitors, dirties;
-    unsigned visitors_count;
+    struct list http_conns, dirties;
+    unsigned http_conns_count;
     uint64_t
         asked_ms; /* when a strong read was asked for last, to see whether it is answered */
     struct system_look system;

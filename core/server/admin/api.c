@@ -38,7 +38,7 @@ static void put_member(struct buf *out, const struct admin *a, const struct memb
     json_bool(out, "leads", m->id == r.leader);
     json_bool(out, "self", m->id == a->config->id);
     if (m->id != a->config->id) {
-        const struct peer_seen seen = peers_seen(driver_peers(a->driver), m->id);
+        const struct peer_stats seen = peers_stats(driver_peers(a->driver), m->id);
         json_bool(out, "to", seen.to);
         json_bool(out, "from", seen.from);
     }
@@ -49,7 +49,7 @@ static void put_member(struct buf *out, const struct admin *a, const struct memb
 
 static void put_disk(struct buf *out, const struct admin *a)
 {
-    const struct driver_seen seen = driver_seen(a->driver);
+    const struct driver_stats seen = driver_stats(a->driver);
 
     json_bool(out, "disk_full", seen.disk_full);
     json_bool(out, "state_differs", driver_differs(a->driver));
@@ -141,7 +141,7 @@ static void put_holds(struct buf *out, const struct admin *a, struct bytes after
     if (at.len > 0 && at.ptr[0] != 'e') buf_clear(&at);
     json_key(out, "holds");
     buf_put_u8(out, '[');
-    const bool more = holds_each(driver_view(a->driver), &at, put_hold, out);
+    const bool more = lock_holders_each(driver_view(a->driver), &at, put_hold, out);
     buf_put_u8(out, ']');
     if (more) put_next(out, buf_bytes(&at));
     buf_fini(&at);
@@ -335,9 +335,9 @@ int api_answer(const struct admin *a, const struct http_request *r, struct buf *
     } else if (bytes_equal(r->path, BYTES_LIT("/api/clients"))) {
         put_clients(body, a);
     } else if (bytes_equal(r->path, BYTES_LIT("/api/care"))) {
-        api_care(body, a);
+        api_maintenance(body, a);
     } else if (bytes_equal(r->path, BYTES_LIT("/api/busy"))) {
-        api_busy(body, a);
+        api_hot_paths(body, a);
     } else if (bytes_equal(r->path, BYTES_LIT("/api/recipes"))) {
         put_functions(body, a);
     } else if (!bytes_equal(r->path, BYTES_LIT("/api/tree")) || !put_tree(body, a, r)) {

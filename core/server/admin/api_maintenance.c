@@ -10,12 +10,12 @@
 
 /* --- /api/care --- */
 
-static void put_leaders(struct buf *out, const struct leaders *l)
+static void put_leaders(struct buf *out, const struct leader_history *l)
 {
     json_key(out, "leaders");
     buf_put_u8(out, '[');
-    for (uint64_t i = 0; i < LEADERS_KEPT && i < l->count; i++) {
-        const struct leader_change *c = &l->at[(l->count - 1 - i) % LEADERS_KEPT];
+    for (uint64_t i = 0; i < LEADER_HISTORY_KEPT && i < l->count; i++) {
+        const struct leader_change *c = &l->at[(l->count - 1 - i) % LEADER_HISTORY_KEPT];
         json_item(out);
         json_number(out, "time_ms", c->time_ms);
         json_number(out, "leader", c->leader);
@@ -54,12 +54,12 @@ static void put_backup(struct buf *out, const struct admin *a)
     if (a->config->archive[0] == '\0') return;
     json_text(out, "archive", bytes_str(a->config->archive));
     json_number(out, "archive_waits_ms",
-                meters.archive_since_ms == 0
+                counters.archive_since_ms == 0
                     ? 0
-                    : (int64_t) (uv_now(a->loop) - meters.archive_since_ms));
+                    : (int64_t) (uv_now(a->loop) - counters.archive_since_ms));
 }
 
-void api_care(struct buf *out, const struct admin *a)
+void api_maintenance(struct buf *out, const struct admin *a)
 {
     struct buf lines = { 0 };
 
@@ -90,10 +90,10 @@ static void put_slow(void *ctx, const struct slow_request *r, bool is_call)
     buf_put_u8(out, '}');
 }
 
-void api_busy(struct buf *out, const struct admin *a)
+void api_hot_paths(struct buf *out, const struct admin *a)
 {
     const uint64_t now_ms = uv_now(a->loop);
-    const struct busy_window *w = busy_told(&a->service->busy, now_ms);
+    const struct hot_paths_window *w = hot_paths_report(&a->service->busy, now_ms);
 
     json_number(out, "loop_ms", (int64_t) now_ms);
     json_number(out, "within_ms", (int64_t) w->lasted_ms);
@@ -102,12 +102,12 @@ void api_busy(struct buf *out, const struct admin *a)
     for (uint32_t i = 0; i < w->count; i++) {
         json_item(out);
         json_text(out, "path", bytes_of(w->at[i].path, w->at[i].len));
-        json_number(out, "requests", (int64_t) w->at[i].asked * BUSY_SAMPLE);
+        json_number(out, "requests", (int64_t) w->at[i].asked * HOT_PATHS_SAMPLE);
         buf_put_u8(out, '}');
     }
     buf_put_u8(out, ']');
     json_key(out, "slow");
     buf_put_u8(out, '[');
-    slowest_each(&a->service->slowest, now_ms, put_slow, out);
+    slow_log_each(&a->service->slowest, now_ms, put_slow, out);
     buf_put_u8(out, ']');
 }

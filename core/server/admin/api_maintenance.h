@@ -5,7 +5,7 @@
 
 #include "core/server/admin/admin.h"
 
-void api_care(struct buf *out, const struct admin *a);
-void api_busy(struct buf *out, const struct admin *a);
+void api_maintenance(struct buf *out, const struct admin *a);
+void api_hot_paths(struct buf *out, const struct admin *a);
 
 #endif

@@ -16,16 +16,16 @@ enum {
 
 static void on_closed(uv_handle_t *handle)
 {
-    struct visitor *v = handle->data;
+    struct http_conn *v = handle->data;
 
     list_remove(&v->member);
-    v->admin->visitors_count--;
+    v->admin->http_conns_count--;
     out_fini(&v->out);
     buf_fini(&v->in);
     free(v);
 }
 
-void visitor_close(struct visitor *v)
+void http_conn_close(struct http_conn *v)
 {
     if (v->closing) return;
     v->closing = true;
@@ -35,28 +35,28 @@ void visitor_close(struct visitor *v)
 static void on_parted(uv_shutdown_t *request, int status)
 {
     (void) status;
-    visitor_close(request->data);
+    http_conn_close(request->data);
 }
 
-static void flush(struct visitor *v)
+static void flush(struct http_conn *v)
 {
     if (out_flush(&v->out) != 0) {
-        visitor_close(v);
+        http_conn_close(v);
     } else if (v->last) {
         v->parting.data = v;
-        if (uv_shutdown(&v->parting, &v->stream, on_parted) != 0) visitor_close(v);
+        if (uv_shutdown(&v->parting, &v->stream, on_parted) != 0) http_conn_close(v);
     }
 }
 
 /* --- answers --- */
 
-static void put(struct visitor *v, const struct http_reply *reply, bool last, bool head)
+static void put(struct http_conn *v, const struct http_reply *reply, bool last, bool head)
 {
     v->last = last;
     http_answer(out_buf(&v->out), reply, last, head);
 }
 
-static void refuse(struct visitor *v, int status, const char *why)
+static void refuse(struct http_conn *v, int status, const char *why)
 {
     struct http_reply reply = { .status = status, .type = "text/plain; charset=utf-8" };
 
@@ -67,7 +67,7 @@ static void refuse(struct visitor *v, int status, const char *why)
     buf_fini(&reply.body);
 }
 
-static void answer(struct visitor *v, const struct http_request *r)
+static void answer(struct http_conn *v, const struct http_request *r)
 {
     struct http_reply reply = { .status = 200, .type = "text/plain; charset=utf-8" };
 
@@ -77,7 +77,7 @@ static void answer(struct visitor *v, const struct http_request *r)
 }
 
 /* Takes the next request, if it is whole and the answer before it has left. */
-static void take(struct visitor *v, uint64_t now_ms)
+static void take(struct http_conn *v, uint64_t now_ms)
 {
     struct http_request r;
     const char *why = "";
@@ -100,13 +100,13 @@ static void take(struct visitor *v, uint64_t now_ms)
     }
 }
 
-void visitor_tick(struct visitor *v, uint64_t now_ms)
+void http_conn_tick(struct http_conn *v, uint64_t now_ms)
 {
     const bool idle = v->in.len == 0 && out_queued(&v->out) == 0 && !v->last;
 
     if (v->closing) return;
     if (now_ms - v->since_ms > (idle ? IDLE_MS : STEP_MS)) {
-        visitor_close(v);
+        http_conn_close(v);
     } else if (v->in.len > 0) {
         take(v, now_ms);
     }
@@ -116,7 +116,7 @@ void visitor_tick(struct visitor *v, uint64_t now_ms)
 
 static void on_buffer(uv_handle_t *handle, size_t size, uv_buf_t *buf)
 {
-    struct visitor *v = handle->data;
+    struct http_conn *v = handle->data;
 
     (void) size;
     buf_reserve(&v->in, READ_BYTES);
@@ -125,39 +125,39 @@ static void on_buffer(uv_handle_t *handle, size_t size, uv_buf_t *buf)
 
 static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
 {
-    struct visitor *v = stream->data;
+    struct http_conn *v = stream->data;
     const uint64_t now_ms = uv_now(v->admin->loop);
 
     (void) buf;
     if (got < 0) {
-        visitor_close(v);
+        http_conn_close(v);
         return;
     }
     if (got == 0) return;
     if (v->in.len == 0) v->since_ms = now_ms;
     v->in.len += (size_t) got;
     if (v->last) buf_clear(&v->in); /* closing on unread bytes would take the answer back */
-    if (v->in.len > 2 * HTTP_HEAD_BYTES_MAX) visitor_close(v);
+    if (v->in.len > 2 * HTTP_HEAD_BYTES_MAX) http_conn_close(v);
     take(v, now_ms);
 }
 
 /* Those who neither ask nor read make room for who comes. */
 static bool make_room(struct admin *a)
 {
-    struct visitor *oldest = NULL;
+    struct http_conn *oldest = NULL;
 
-    if (a->visitors_count < ADMIN_VISITORS_MAX) return true;
-    LIST_EACH(at, &a->visitors)
+    if (a->http_conns_count < ADMIN_HTTP_CONNS_MAX) return true;
+    LIST_EACH(at, &a->http_conns)
     {
-        struct visitor *v = CONTAINER_OF(at, struct visitor, member);
+        struct http_conn *v = CONTAINER_OF(at, struct http_conn, member);
         if (v->closing || v->in.len > 0 || out_queued(&v->out) > 0) continue;
         if (oldest == NULL || v->since_ms < oldest->since_ms) oldest = v;
     }
-    if (oldest != NULL) visitor_close(oldest);
+    if (oldest != NULL) http_conn_close(oldest);
     return oldest != NULL;
 }
 
-static bool is_near(struct visitor *v)
+static bool is_near(struct http_conn *v)
 {
     struct sockaddr_storage name = { 0 };
     int len = sizeof name;
@@ -171,22 +171,22 @@ static bool is_near(struct visitor *v)
     return IN6_IS_ADDR_LOOPBACK(a) || (IN6_IS_ADDR_V4MAPPED(a) && a->s6_addr[12] == 127);
 }
 
-void visitor_come(struct admin *a, uv_stream_t *listener)
+void http_conn_accept(struct admin *a, uv_stream_t *listener)
 {
-    struct visitor *v = mem_zalloc(sizeof *v);
+    struct http_conn *v = mem_zalloc(sizeof *v);
     const bool room = make_room(a);
 
     v->admin = a;
     v->since_ms = uv_now(a->loop);
     list_init(&v->member);
-    list_push(&a->visitors, &v->member);
-    a->visitors_count++;
+    list_push(&a->http_conns, &v->member);
+    a->http_conns_count++;
     CHECK((listener->type == UV_TCP ? uv_tcp_init(a->loop, &v->tcp)
                                     : uv_pipe_init(a->loop, &v->pipe, 0)) == 0);
     v->stream.data = v;
     out_init(&v->out, &v->stream, &a->dirties);
     if (uv_accept(listener, &v->stream) != 0 || !room ||
         uv_read_start(&v->stream, on_buffer, on_read) != 0)
-        visitor_close(v);
+        http_conn_close(v);
     else v->near = is_near(v);
 }

@@ -5,7 +5,7 @@
 #include "core/server/admin/admin.h"
 #include "core/server/admin/http.h"
 
-struct visitor {
+struct http_conn {
     struct admin *admin;
     struct list member;
     union {
@@ -24,10 +24,10 @@ struct visitor {
     uv_shutdown_t parting;
 };
 
-void visitor_come(struct admin *a, uv_stream_t *listener);
-void visitor_close(struct visitor *v);
+void http_conn_accept(struct admin *a, uv_stream_t *listener);
+void http_conn_close(struct http_conn *v);
 /* Now and then: answers what waited, and ends what takes too long. */
-void visitor_tick(struct visitor *v, uint64_t now_ms);
+void http_conn_tick(struct http_conn *v, uint64_t now_ms);
 
 /* Whether it is answered now; else what it needs to know was asked for. */
 bool admin_answers(struct admin *a, const struct http_request *r);

@@ -66,12 +66,12 @@ static uint64_t count_waiting(struct kv_view *v, struct bytes of)
     return calls < places ? calls : places;
 }
 
-bool holds_each(struct kv_view *v, struct buf *after, hold_fn each, void *ctx)
+bool lock_holders_each(struct kv_view *v, struct buf *after, lock_holder_fn each, void *ctx)
 {
     struct node n;
     struct hold h;
 
-    for (int looked = 0; looked < HOLDS_LOOKED_AT_MAX; looked++) {
+    for (int looked = 0; looked < LOCK_HOLDERS_SCAN_MAX; looked++) {
         if (!kv_next(v, BYTES_LIT("e"), after)) return false;
         const struct bytes path = node_owner_key_path(buf_bytes(after));
         h.kind = kind_of(path, &h.path);

@@ -5,7 +5,7 @@
 
 #include "core/kv/kv.h"
 
-enum { HOLDS_LOOKED_AT_MAX = 2000 }; /* nodes of one answer: about a millisecond */
+enum { LOCK_HOLDERS_SCAN_MAX = 2000 }; /* nodes of one answer: about a millisecond */
 
 struct hold {
     const char *kind;  /* "lock", "election", "semaphore", ... */
@@ -15,10 +15,11 @@ struct hold {
     uint64_t waiting; /* places in its queue */
 };
 
-typedef void (*hold_fn)(void *ctx, const struct hold *h);
+typedef void (*lock_holder_fn)(void *ctx, const struct hold *h);
 
 /* Goes on behind the node that `after` names, and leaves the last one there; an empty one
  * begins. False: that was all. */
-bool holds_each(struct kv_view *v, struct buf *after, hold_fn each, void *ctx);
+bool lock_holders_each(struct kv_view *v, struct buf *after, lock_holder_fn each,
+                       void *ctx);
 
 #endif

@@ -114,7 +114,7 @@ static void put_of(struct metrics_out *o, const char *part, const char *labels,
     put_number(o->out, value);
 }
 
-void metrics_put_times(struct metrics_out *o, const struct meter_times *times,
+void metrics_put_times(struct metrics_out *o, const struct counter_times *times,
                        const char *labels)
 {
     const char *comma = labels[0] != '\0' ? "," : "";
@@ -122,13 +122,13 @@ void metrics_put_times(struct metrics_out *o, const struct meter_times *times,
     char with_end[100];
 
     begin(o);
-    for (unsigned i = 0; i < METER_BUCKETS_COUNT; i++) {
+    for (unsigned i = 0; i < COUNTER_BUCKETS_COUNT; i++) {
         count += times->counts[i];
         snprintf(with_end, sizeof with_end, "%s%sle=\"%g\"", labels, comma,
-                 meter_bucket_us[i] / 1e6);
+                 counter_bucket_us[i] / 1e6);
         put_of(o, "_bucket", with_end, (double) count);
     }
-    count += times->counts[METER_BUCKETS_COUNT];
+    count += times->counts[COUNTER_BUCKETS_COUNT];
     snprintf(with_end, sizeof with_end, "%s%sle=\"+Inf\"", labels, comma);
     put_of(o, "_bucket", with_end, (double) count);
     put_of(o, "_sum", labels, (double) times->sum_us / 1e6);

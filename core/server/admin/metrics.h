@@ -137,9 +137,9 @@ void metrics_put(struct metrics_out *o, double value, const char *labels);
 /* One label, which may hold anything. */
 void metrics_put_by(struct metrics_out *o, const char *label, struct bytes name,
                     double value);
-struct meter_times;
+struct counter_times;
 /* A histogram; `labels` as in the text, or "". */
-void metrics_put_times(struct metrics_out *o, const struct meter_times *times,
+void metrics_put_times(struct metrics_out *o, const struct counter_times *times,
                        const char *labels);
 
 struct admin;

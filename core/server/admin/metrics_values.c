@@ -60,7 +60,7 @@ static void put_peers(struct metrics_out *o, const struct admin *a)
             if (leads) metrics_put(o, (double) lag_of(a->driver, id), labels);
             continue;
         }
-        const struct peer_seen seen = peers_seen(driver_peers(a->driver), id);
+        const struct peer_stats seen = peers_stats(driver_peers(a->driver), id);
         const size_t len = strlen(labels);
         snprintf(labels + len, sizeof labels - len, ",direction=\"to\"");
         metrics_put(o, seen.to, labels);
@@ -139,15 +139,16 @@ static uint64_t sent_to_those_here(const struct service *s)
 }
 
 /* A method that was never asked for, or never came to that, is not told. */
-static void put_answers(struct metrics_out *o, const struct speech *speech)
+static void put_answers(struct metrics_out *o,
+                        const struct protocol_listener *protocol_listener)
 {
-    const struct client_wire *wire = speech->wire;
+    const struct client_protocol *wire = protocol_listener->wire;
     char labels[128];
 
     for (uint32_t i = 0; i < wire->methods_count * CODES_MAX; i++) {
         const uint32_t method = i / CODES_MAX;
         const int code = -(int) (i % CODES_MAX);
-        const uint64_t count = *speech_answers(speech, method, code);
+        const uint64_t count = *protocol_listener_accepts(protocol_listener, method, code);
         if (count == 0) continue;
         snprintf(labels, sizeof labels, "wire=\"%s\",method=\"%s\",result=\"%s\"",
                  wire->name, wire->method_name(method),
@@ -158,21 +159,22 @@ static void put_answers(struct metrics_out *o, const struct speech *speech)
 
 static void put_requests(struct metrics_out *o, const struct service *s)
 {
-    for (uint32_t i = 0; i < ENTRANCES_MAX && s->speeches[i].wire != NULL; i++) {
-        put_answers(o, &s->speeches[i]);
+    for (uint32_t i = 0; i < ENTRANCES_MAX && s->protocol_listeners[i].wire != NULL; i++) {
+        put_answers(o, &s->protocol_listeners[i]);
     }
 }
 
 static void put_request_times(struct metrics_out *o)
 {
-    static const char *const labels[METER_CLASSES] = { [METER_READ] = "class=\"read\"",
-                                                       [METER_WRITE] = "class=\"write\"",
-                                                       [METER_CALL] = "class=\"call\"",
-                                                       [METER_SESSION] =
-                                                           "class=\"session\"" };
+    static const char *const labels[COUNTER_CLASSES] = { [COUNTER_READ] = "class=\"read\"",
+                                                         [COUNTER_WRITE] =
+                                                             "class=\"write\"",
+                                                         [COUNTER_CALL] = "class=\"call\"",
+                                                         [COUNTER_SESSION] =
+                                                             "class=\"session\"" };
 
-    for (unsigned i = 0; i < METER_CLASSES; i++) {
-        metrics_put_times(o, &meters.requests[i], labels[i]);
+    for (unsigned i = 0; i < COUNTER_CLASSES; i++) {
+        metrics_put_times(o, &counters.requests[i], labels[i]);
     }
 }
 
@@ -223,7 +225,7 @@ static void put_system(struct metrics_out *o, const struct admin *a)
 
 static void put_leaderless(struct metrics_out *o, const struct admin *a)
 {
-    const struct leaders *l = driver_leaders(a->driver);
+    const struct leader_history *l = driver_leaders(a->driver);
     const uint64_t now_ms = (uint64_t) clock_ms(CLOCK_BOOTTIME);
 
     metrics_put(
@@ -235,20 +237,20 @@ static void put_tls_expiry(struct metrics_out *o, const struct admin *a)
 {
     const struct keyring *k = a->service->keyring;
 
-    if (keyring_days(k) == SEAL_DAYS_NEVER) return;
-    metrics_put(o, (double) seal_keys_expiry_s(k->keys), NULL);
+    if (keyring_days(k) == TLS_DAYS_NEVER) return;
+    metrics_put(o, (double) tls_keys_expiry_s(k->keys), NULL);
 }
 
 static void put_tls_days(struct metrics_out *o, const struct admin *a)
 {
     const int32_t days = keyring_days(a->service->keyring);
 
-    if (a->service->keyring != NULL && days != SEAL_DAYS_NEVER) metrics_put(o, days, NULL);
+    if (a->service->keyring != NULL && days != TLS_DAYS_NEVER) metrics_put(o, days, NULL);
 }
 
 static void put_history(struct metrics_out *o, const struct admin *a)
 {
-    const int64_t since_ms = driver_seen(a->driver).log_since_ms;
+    const int64_t since_ms = driver_stats(a->driver).log_since_ms;
     const int64_t now_ms = clock_ms(CLOCK_REALTIME);
 
     if (since_ms != 0)
@@ -275,7 +277,7 @@ void metrics_value(struct metrics_out *o, const struct admin *a)
     case METRIC_is_leader:
         return put(o, r.serving);
     case METRIC_leader_changes:
-        return put(o, meters.leader_changes);
+        return put(o, counters.leader_changes);
     case METRIC_leaderless_seconds:
         return put_leaderless(o, a);
     case METRIC_voters:
@@ -291,19 +293,19 @@ void metrics_value(struct metrics_out *o, const struct admin *a)
     case METRIC_peer_lag_slots:
         return put_peers(o, a);
     case METRIC_loop_turn_seconds:
-        return metrics_put_times(o, &meters.turns, "");
+        return metrics_put_times(o, &counters.turns, "");
     case METRIC_loop_stalls:
-        return put(o, meters.stalls);
+        return put(o, counters.stalls);
     case METRIC_log_sync_seconds:
-        return metrics_put_times(o, &meters.log_syncs, "");
+        return metrics_put_times(o, &counters.log_syncs, "");
     case METRIC_log_sync_recent_seconds:
         return metrics_put(o, r.disk_us / 1e6, NULL);
     case METRIC_log_bytes:
-        return put(o, driver_seen(a->driver).log_bytes);
+        return put(o, driver_stats(a->driver).log_bytes);
     case METRIC_log_history_seconds:
         return put_history(o, a);
     case METRIC_disk_full:
-        return put(o, driver_seen(a->driver).disk_full);
+        return put(o, driver_stats(a->driver).disk_full);
     case METRIC_quarantined_requests:
         return put(o, quarantine_count(driver_quarantine(a->driver)));
     case METRIC_state_corrupt:
@@ -312,17 +314,17 @@ void metrics_value(struct metrics_out *o, const struct admin *a)
     case METRIC_connections:
         return put(o, a->service->conns_count);
     case METRIC_connections_refused:
-        return put(o, meters.conns_refused);
+        return put(o, counters.conns_refused);
     case METRIC_connections_evicted:
         return put(o, a->service->admission.evictions);
     case METRIC_user_limit_hits:
         return put_limit_hits(o, &a->service->user_shares);
     case METRIC_connections_ended:
-        return put(o, meters.conns_ended);
+        return put(o, counters.conns_ended);
     case METRIC_client_received_bytes:
-        return put(o, meters.received_bytes);
+        return put(o, counters.received_bytes);
     case METRIC_client_sent_bytes:
-        return put(o, meters.sent_bytes + sent_to_those_here(a->service));
+        return put(o, counters.sent_bytes + sent_to_those_here(a->service));
     case METRIC_client_unread_bytes:
         return put(o, a->service->out_bytes);
     case METRIC_requests:
@@ -366,9 +368,9 @@ void metrics_value(struct metrics_out *o, const struct admin *a)
     case METRIC_archive_delay_seconds:
         if (a->config->archive[0] != '\0')
             metrics_put(o,
-                        meters.archive_since_ms == 0
+                        counters.archive_since_ms == 0
                             ? 0
-                            : (double) (uv_now(a->loop) - meters.archive_since_ms) / 1000,
+                            : (double) (uv_now(a->loop) - counters.archive_since_ms) / 1000,
                         NULL);
         return;
     case METRIC_tls_cert_expiry_timestamp_seconds:

@@ -130,8 +130,8 @@ static struct pending_address *largest_address(const struct admission *a)
 
 static bool is_in_handshake(const struct conn *c)
 {
-    if (c->gate.seal == NULL || c->greeted || !conn_hears(c)) return false;
-    return uv_now(c->service->loop) - gate_since_ms(&c->gate, c->opened_ms) <
+    if (c->tls_accept.tls_conn == NULL || c->greeted || !conn_hears(c)) return false;
+    return uv_now(c->service->loop) - tls_accept_since_ms(&c->tls_accept, c->opened_ms) <
            HANDSHAKE_ACTIVE_MS;
 }
 
@@ -154,7 +154,7 @@ static void evict(struct conn *c)
     struct admission *a = &s->admission;
     char address[ADDRESS_TEXT_MAX];
 
-    meters.conns_refused++;
+    counters.conns_refused++;
     a->evictions++;
     a->evicted_ms = uv_now(s->loop);
     if (log_is_due(s, &a->evicted_log_ms)) {
@@ -224,7 +224,7 @@ static const char *reject_for_slot(const struct conn *c)
     struct admission *a = &s->admission;
     const bool by_address = address_is_full(c);
 
-    meters.conns_refused++;
+    counters.conns_refused++;
     a->rejected_ms = uv_now(s->loop);
     if (log_is_due(s, &a->rejected_log_ms)) {
         log_line(LOG_WARN, "clients", "msg=\"a connection was refused: %s\" connections=%u",
@@ -245,7 +245,7 @@ static const char *reject_for_share(struct service *s, const struct user_load *u
 {
     char why[SHARE_WHY_MAX];
 
-    meters.conns_refused++;
+    counters.conns_refused++;
     share_hit(&s->user_shares, &user->usage, SHARE_CONNECTIONS, why);
     snprintf(s->admission.why, sizeof s->admission.why, "busy: %s", why);
     return s->admission.why;
@@ -257,7 +257,7 @@ int admission_decide(struct conn *c, const char **why)
 
     if (c->admission.admitted) return 0;
     struct user_load *user = user_load_of(s, conn_limited_user(c));
-    const bool privileged = is_closed(s) ? user == NULL : c->who.key == WHO_ADMIN;
+    const bool privileged = is_closed(s) ? user == NULL : c->who.key == PRINCIPAL_ADMIN;
 
     if (user != NULL &&
         !share_has_room(&s->user_shares, &user->usage, SHARE_CONNECTIONS, 1)) {
@@ -284,8 +284,8 @@ void admission_arrive(struct conn *c)
     pending_add(c);
     if (is_closed(s)) load_assign(c, user_load_of(s, BYTES_LIT(LOAD_UNAUTHENTICATED)));
     if (s->admission.pending > pending_max(s)) evict(eviction_victim(c));
-    if (!c->closing && !is_closed(s) && c->gate.keyring == NULL)
-        conn_say_farewell(c, reject_for_slot(c));
+    if (!c->closing && !is_closed(s) && c->tls_accept.keyring == NULL)
+        conn_send_close_reason(c, reject_for_slot(c));
 }
 
 void admission_leave(struct conn *c)

@@ -47,12 +47,12 @@ static void put_time(struct buf *out, int64_t time_ms)
 /* By the newest state: of a key that is gone only the number is left. */
 static void put_who(struct buf *out, struct service *s, uint64_t by)
 {
-    struct access_who who;
+    struct access_principal who;
 
-    if (by == WHO_UNASKED) return;
-    (void) who_find(driver_view(s->driver), by, &who);
+    if (by == PRINCIPAL_UNCHECKED) return;
+    (void) principal_find(driver_view(s->driver), by, &who);
     buf_printf(out, " user=%s", who.name[0] != '\0' ? who.name : "-");
-    if (by >= WHO_KEYS_FIRST) buf_printf(out, " key=%" PRIu64, by);
+    if (by >= PRINCIPAL_KEYS_FIRST) buf_printf(out, " key=%" PRIu64, by);
 }
 
 /* --- transactions --- */
@@ -85,13 +85,13 @@ static bool is_plain_set(struct bytes ops)
 }
 
 /* What nobody with a name did is told with `writes` only: an open server asks for none. */
-static bool is_due(const struct trail *a, const struct txn *t)
+static bool is_due(const struct audit_log *a, const struct txn *t)
 {
     struct reader ops = reader_of(t->ops);
     struct op op;
 
     if (a->writes) return true;
-    if (t->by == WHO_UNASKED || is_plain_set(t->ops)) return false;
+    if (t->by == PRINCIPAL_UNCHECKED || is_plain_set(t->ops)) return false;
     if (code_of(t) == ERR_NOT_PERMITTED) return true;
     while (reader_left(&ops) > 0 && op_decode(&ops, &op) == 0) {
         if (takes_admin(&op)) return true;
@@ -120,7 +120,7 @@ static void put_end(struct buf *out, const struct txn *t)
 static void put_front(struct service *s, const struct txn *t, uint64_t zxid,
                       int64_t time_ms)
 {
-    struct buf *out = &s->trail.lines;
+    struct buf *out = &s->audit_log.lines;
 
     put_time(out, time_ms);
     buf_printf(out, " zxid=%" PRIu64, zxid);
@@ -132,11 +132,11 @@ static void put_front(struct service *s, const struct txn *t, uint64_t zxid,
 /* A line for each op: so each path can be looked for. */
 static void tell_txn(struct service *s, const struct txn *t, uint64_t zxid, int64_t time_ms)
 {
-    struct buf *out = &s->trail.lines;
+    struct buf *out = &s->audit_log.lines;
     struct reader ops = reader_of(t->ops);
     struct op op;
 
-    s->trail.told = zxid;
+    s->audit_log.told = zxid;
     if (t->ops.len == 0) {
         put_front(s, t, zxid, time_ms);
         buf_printf(out, " do=nothing");
@@ -153,9 +153,9 @@ static void tell_txn(struct service *s, const struct txn *t, uint64_t zxid, int6
     }
 }
 
-void trail_txn(struct service *s, const struct txn *t, uint64_t zxid)
+void audit_log_txn(struct service *s, const struct txn *t, uint64_t zxid)
 {
-    struct trail *a = &s->trail;
+    struct audit_log *a = &s->audit_log;
 
     if (a->files == NULL || a->behind || zxid <= a->zxid) return;
     if (zxid != a->zxid + 1) {
@@ -170,7 +170,7 @@ void trail_txn(struct service *s, const struct txn *t, uint64_t zxid)
 
 static void tell_due(struct service *s)
 {
-    struct trail *a = &s->trail;
+    struct audit_log *a = &s->audit_log;
     struct batch b = { .txns = reader_of(buf_bytes(&a->due)) };
     struct txn t;
 
@@ -185,7 +185,7 @@ static void tell_due(struct service *s)
 
 /* --- out of the log --- */
 
-static void tell_missing(struct trail *a, uint64_t to)
+static void tell_missing(struct audit_log *a, uint64_t to)
 {
     put_time(&a->lines, clock_ms(CLOCK_REALTIME));
     buf_printf(&a->lines, " missing from=%" PRIu64 " to=%" PRIu64 " zxid=%" PRIu64 "\n",
@@ -195,7 +195,7 @@ static void tell_missing(struct trail *a, uint64_t to)
 
 static void tell_slot(struct service *s, uint64_t slot)
 {
-    struct trail *a = &s->trail;
+    struct audit_log *a = &s->audit_log;
     const uint64_t last = history_zxid(&s->feed.history, slot);
     struct proposal p;
     struct batch b;
@@ -218,7 +218,7 @@ static void tell_slot(struct service *s, uint64_t slot)
 static void catch_up(struct service *s)
 {
     const struct history *h = &s->feed.history;
-    struct trail *a = &s->trail;
+    struct audit_log *a = &s->audit_log;
     uint64_t slot;
 
     if (a->zxid >= driver_zxid(s->driver)) {
@@ -236,12 +236,12 @@ static void catch_up(struct service *s)
 
 /* --- what stands in no log --- */
 
-static void tell_refusals(struct service *s)
+static void tell_denials(struct service *s)
 {
-    struct refusal_row *row = NULL;
+    struct denial_row *row = NULL;
 
-    while ((row = refusals_next(&s->refusals, row)) != NULL) {
-        struct buf *out = &s->trail.lines;
+    while ((row = denials_next(&s->denials, row)) != NULL) {
+        struct buf *out = &s->audit_log.lines;
 
         if (row->told == row->count) continue;
         put_time(out, row->time_ms);
@@ -254,13 +254,13 @@ static void tell_refusals(struct service *s)
     }
 }
 
-void trail_login(const struct conn *c, const char *result)
+void audit_log_login(const struct conn *c, const char *result)
 {
     struct service *s = c->service;
-    struct buf *out = &s->trail.lines;
+    struct buf *out = &s->audit_log.lines;
     char address[ADDRESS_TEXT_MAX];
 
-    if (s->trail.files == NULL || c->who.key == WHO_UNASKED) return;
+    if (s->audit_log.files == NULL || c->who.key == PRINCIPAL_UNCHECKED) return;
     address_of_caller(&c->stream, address);
     put_time(out, clock_ms(CLOCK_REALTIME));
     put_who(out, s, c->who.key);
@@ -273,7 +273,7 @@ void trail_login(const struct conn *c, const char *result)
 /* So that a later start knows how far it has come. */
 static void mark(struct service *s, uint64_t now)
 {
-    struct trail *a = &s->trail;
+    struct audit_log *a = &s->audit_log;
 
     if (a->told >= a->zxid) return;
     a->marked_ms = now;
@@ -283,7 +283,7 @@ static void mark(struct service *s, uint64_t now)
 }
 
 /* Without room all is made anew later, out of the log. */
-static void hand_over(struct trail *a)
+static void hand_over(struct audit_log *a)
 {
     if (a->lines.len == 0) return;
     if (audit_files_have_room(a->files)) {
@@ -302,31 +302,31 @@ static void hand_over(struct trail *a)
     buf_clear(&a->lines);
 }
 
-void trail_turn(struct service *s)
+void audit_log_turn(struct service *s)
 {
-    struct trail *a = &s->trail;
+    struct audit_log *a = &s->audit_log;
     const uint64_t now = uv_now(s->loop);
 
-    if (s->config->access != ACCESS_OPEN) s->refusals.now_ms = clock_ms(CLOCK_REALTIME);
+    if (s->config->access != ACCESS_OPEN) s->denials.now_ms = clock_ms(CLOCK_REALTIME);
     if (a->files == NULL) return;
     if (a->due.len > 0) tell_due(s);
     if (a->behind && audit_files_have_room(a->files)) catch_up(s);
     if (now - a->swept_ms >= SWEEP_MS) {
         a->swept_ms = now;
-        tell_refusals(s);
+        tell_denials(s);
         if (now - a->marked_ms >= MARK_MS) mark(s, now);
     }
     hand_over(a);
 }
 
-bool trail_again(const struct service *s)
+bool audit_log_again(const struct service *s)
 {
-    return s->trail.behind && audit_files_have_room(s->trail.files);
+    return s->audit_log.behind && audit_files_have_room(s->audit_log.files);
 }
 
-void trail_open(struct service *s, const char *data)
+void audit_log_open(struct service *s, const char *data)
 {
-    struct trail *a = &s->trail;
+    struct audit_log *a = &s->audit_log;
 
     a->writes = s->config->audit_writes;
     if (!a->writes && s->config->access == ACCESS_OPEN) return;
@@ -337,9 +337,9 @@ void trail_open(struct service *s, const char *data)
     a->behind = a->zxid < driver_zxid(s->driver);
 }
 
-void trail_close(struct service *s)
+void audit_log_close(struct service *s)
 {
-    struct trail *a = &s->trail;
+    struct audit_log *a = &s->audit_log;
 
     if (a->files != NULL && s->driver != NULL) {
         mark(s, 0);
@@ -348,6 +348,6 @@ void trail_close(struct service *s)
     audit_files_close(a->files);
     buf_fini(&a->due);
     buf_fini(&a->lines);
-    *a = (struct trail){ 0 };
-    refusals_fini(&s->refusals);
+    *a = (struct audit_log){ 0 };
+    denials_fini(&s->denials);
 }

@@ -22,7 +22,7 @@
 struct conn;
 struct service;
 
-struct trail {
+struct audit_log {
     struct audit_files *files; /* NULL: there is no audit */
     bool writes;               /* every transaction */
     bool behind;               /* it goes on out of the log */
@@ -36,14 +36,14 @@ struct trail {
 };
 
 /* When the driver is open, and before anybody comes. */
-void trail_open(struct service *s, const char *data);
-void trail_close(struct service *s);
+void audit_log_open(struct service *s, const char *data);
+void audit_log_close(struct service *s);
 
-void trail_txn(struct service *s, const struct txn *t, uint64_t zxid);
-void trail_turn(struct service *s);
-bool trail_again(const struct service *s); /* another turn is due for it */
+void audit_log_txn(struct service *s, const struct txn *t, uint64_t zxid);
+void audit_log_turn(struct service *s);
+bool audit_log_again(const struct service *s); /* another turn is due for it */
 
 /* Somebody said who they are; `result`: "ok", or the name of the error. */
-void trail_login(const struct conn *c, const char *result);
+void audit_log_login(const struct conn *c, const char *result);
 
 #endif

@@ -17,16 +17,17 @@
 
 static uint64_t by_key(struct kv_view *v, struct bytes line)
 {
-    uint8_t hash[SEAL_DIGEST_BYTES];
+    uint8_t hash[TLS_DIGEST_BYTES];
     struct key_record r;
     struct access_key key;
 
-    if (!key_read(line, &key)) return WHO_ANYBODY;
-    seal_digest(bytes_of(key.secret, sizeof key.secret), hash);
+    if (!key_read(line, &key)) return PRINCIPAL_ANYBODY;
+    tls_digest(bytes_of(key.secret, sizeof key.secret), hash);
     explicit_bzero(key.secret, sizeof key.secret);
-    if (!who_key_read(v, key.number, &r) || !bytes_equal(r.user, key.name))
-        return WHO_ANYBODY;
-    return key_record_fits(&r, bytes_of(hash, sizeof hash)) ? key.number : WHO_ANYBODY;
+    if (!principal_key_read(v, key.number, &r) || !bytes_equal(r.user, key.name))
+        return PRINCIPAL_ANYBODY;
+    return key_record_fits(&r, bytes_of(hash, sizeof hash)) ? key.number
+                                                            : PRINCIPAL_ANYBODY;
 }
 
 struct looked {
@@ -38,7 +39,7 @@ static bool look_for(void *ctx, struct bytes name)
 {
     struct looked *l = ctx;
 
-    l->key = who_cert_find(l->view, name);
+    l->key = principal_cert_find(l->view, name);
     return l->key != 0;
 }
 
@@ -46,8 +47,8 @@ static uint64_t by_certificate(const struct conn *c, struct kv_view *v)
 {
     struct looked l = { .view = v };
 
-    if (gate_is_server(&c->gate)) return WHO_ADMIN;
-    return gate_names(&c->gate, look_for, &l) ? l.key : WHO_ANYBODY;
+    if (tls_accept_is_server(&c->tls_accept)) return PRINCIPAL_ADMIN;
+    return tls_accept_names(&c->tls_accept, look_for, &l) ? l.key : PRINCIPAL_ANYBODY;
 }
 
 static uint64_t by_socket(const struct conn *c)
@@ -56,20 +57,21 @@ static uint64_t by_socket(const struct conn *c)
     socklen_t len = sizeof peer;
     uv_os_fd_t fd;
 
-    if (uv_fileno((const uv_handle_t *) &c->stream, &fd) != 0) return WHO_ANYBODY;
-    if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) != 0) return WHO_ANYBODY;
-    return peer.uid == 0 || peer.uid == geteuid() ? WHO_ADMIN : WHO_ANYBODY;
+    if (uv_fileno((const uv_handle_t *) &c->stream, &fd) != 0) return PRINCIPAL_ANYBODY;
+    if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) != 0) return PRINCIPAL_ANYBODY;
+    return peer.uid == 0 || peer.uid == geteuid() ? PRINCIPAL_ADMIN : PRINCIPAL_ANYBODY;
 }
 
 /* Where nobody is asked for a name, none is missing. */
 static uint64_t nameless(const struct conn *c)
 {
-    return c->service->config->access == ACCESS_OPEN ? WHO_UNASKED : WHO_ANYBODY;
+    return c->service->config->access == ACCESS_OPEN ? PRINCIPAL_UNCHECKED
+                                                     : PRINCIPAL_ANYBODY;
 }
 
-void named_init(struct conn *c)
+void auth_init(struct conn *c)
 {
-    (void) who_find(driver_view(c->service->driver), nameless(c), &c->who);
+    (void) principal_find(driver_view(c->service->driver), nameless(c), &c->who);
 }
 
 /* --- the greeting --- */
@@ -84,7 +86,7 @@ static int end(struct conn *c, int code)
  * gets an error in addition. */
 static int reject(struct conn *c, int code, const char *why)
 {
-    if (c->wire->farewell != NULL) c->wire->farewell(c, why);
+    if (c->wire->send_close_reason != NULL) c->wire->send_close_reason(c, why);
     return end(c, code == ERR_BUSY ? code : ERR_PENDING);
 }
 
@@ -95,7 +97,7 @@ static int doubt(struct conn *c, const char **why)
                "(`tidelock user add`)";
         log_line(LOG_WARN, "clients", "msg=\"a client's key was refused\" connection=%llu",
                  (unsigned long long) c->number);
-        trail_login(c, "bad_key");
+        audit_log_login(c, "bad_key");
         return end(c, ERR_BAD_KEY);
     }
     c->was_doubted = true;
@@ -103,43 +105,44 @@ static int doubt(struct conn *c, const char **why)
     return ERR_PENDING;
 }
 
-int named_greet(struct conn *c, struct bytes key, const char **why)
+int auth_hello(struct conn *c, struct bytes key, const char **why)
 {
     struct kv_view *view = driver_view(c->service->driver);
     const bool is_socket = c->stream.type != UV_TCP;
-    uint64_t number = WHO_ANYBODY;
+    uint64_t number = PRINCIPAL_ANYBODY;
 
     *why = NULL;
     if (conn_must_encrypt(c)) return ERR_TLS_REQUIRED;
-    if (key.ptr != NULL && !is_socket && gate_is_plain(&c->gate)) {
+    if (key.ptr != NULL && !is_socket && tls_accept_is_plain(&c->tls_accept)) {
         *why = "keys are accepted only over TLS or a Unix socket; this key was sent "
                "unencrypted, so delete it";
         return end(c, ERR_TLS_REQUIRED);
     }
     if (key.ptr != NULL) {
         number = by_key(view, key);
-        if (number == WHO_ANYBODY) return doubt(c, why);
+        if (number == PRINCIPAL_ANYBODY) return doubt(c, why);
     } else {
         number = is_socket ? by_socket(c) : by_certificate(c, view);
     }
-    if (number == WHO_ANYBODY) number = nameless(c);
-    if (!who_find(view, number, &c->who)) (void) who_find(view, nameless(c), &c->who);
-    const int code = named_is_stranger(c) ? 0 : admission_decide(c, why);
+    if (number == PRINCIPAL_ANYBODY) number = nameless(c);
+    if (!principal_find(view, number, &c->who))
+        (void) principal_find(view, nameless(c), &c->who);
+    const int code = auth_is_unauthenticated(c) ? 0 : admission_decide(c, why);
 
     if (code != 0) return reject(c, code, *why);
     c->greeted = true;
-    trail_login(c, "ok");
+    audit_log_login(c, "ok");
     return 0;
 }
 
-bool named_is_doubted(const struct conn *c)
+bool auth_needs_recheck(const struct conn *c)
 {
     return c->doubted_ms != 0;
 }
 
-void named_sweep(struct conn *c, uint64_t now_ms)
+void auth_sweep(struct conn *c, uint64_t now_ms)
 {
-    if (c->doubted_ms == 0 || now_ms - c->doubted_ms < NAMED_AGAIN_MS) return;
+    if (c->doubted_ms == 0 || now_ms - c->doubted_ms < AUTH_RECHECK_MS) return;
     c->doubted_ms = 0;
     conn_wake(c);
 }
@@ -147,54 +150,54 @@ void named_sweep(struct conn *c, uint64_t now_ms)
 /* --- afterwards --- */
 
 /* Before level 2 nobody could read it; then nobody has a name but root. */
-uint64_t named_by(const struct conn *c)
+uint64_t auth_principal(const struct conn *c)
 {
-    return c->service->names_travel ? c->who.key : WHO_UNASKED;
+    return c->service->names_travel ? c->who.key : PRINCIPAL_UNCHECKED;
 }
 
-uint64_t named_flow(const struct conn *c)
+uint64_t auth_flow(const struct conn *c)
 {
-    if (!c->service->names_travel || c->who.key < WHO_KEYS_FIRST) return c->number;
+    if (!c->service->names_travel || c->who.key < PRINCIPAL_KEYS_FIRST) return c->number;
     return flow_of_user(hash_bytes(bytes_str(c->who.name), 0), c->number);
 }
 
-bool named_owns(const struct conn *c, uint64_t session)
+bool auth_owns(const struct conn *c, uint64_t session)
 {
-    if (c->who.key == WHO_UNASKED) return true;
+    if (c->who.key == PRINCIPAL_UNCHECKED) return true;
     const struct bytes user = session_user(driver_view(c->service->driver), session);
 
     return user.len == 0 || bytes_equal(user, bytes_str(c->who.name));
 }
 
-bool named_is_stranger(const struct conn *c)
+bool auth_is_unauthenticated(const struct conn *c)
 {
     struct node n;
 
     if (c->service->config->access != ACCESS_CLOSED || c->who.admin) return false;
     if (!c->service->names_travel) return true; /* nobody has a name yet but root */
-    if (c->who.key != WHO_ANYBODY) return false;
+    if (c->who.key != PRINCIPAL_ANYBODY) return false;
     return !node_read(driver_view(c->service->driver),
-                      BYTES_LIT(ACCESS_USERS "/" WHO_ANYBODY_NAME), &n);
+                      BYTES_LIT(ACCESS_USERS "/" PRINCIPAL_ANYBODY_NAME), &n);
 }
 
 static void end_deleted(struct service *s)
 {
-    struct access_who who;
+    struct access_principal who;
 
     LIST_EACH_SAFE(at, after, &s->conns)
     {
         struct conn *c = CONTAINER_OF(at, struct conn, member);
 
-        if (!conn_hears(c) || c->who.key < WHO_KEYS_FIRST) continue;
-        if (who_find(driver_view(s->driver), c->who.key, &who)) continue;
+        if (!conn_hears(c) || c->who.key < PRINCIPAL_KEYS_FIRST) continue;
+        if (principal_find(driver_view(s->driver), c->who.key, &who)) continue;
         log_line(LOG_INFO, "clients",
                  "msg=\"closing a connection because its key was deleted\" user=%s",
                  c->who.name);
-        conn_say_farewell(c, "the key of this connection was deleted");
+        conn_send_close_reason(c, "the key of this connection was deleted");
     }
 }
 
-void named_turn(struct service *s)
+void auth_turn(struct service *s)
 {
     struct node keys;
 

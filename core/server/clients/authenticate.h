@@ -13,7 +13,7 @@
  * server may not have heard of a new one yet, and nobody tries many. Meanwhile the greeting
  * stays where it is and nothing else is taken from that connection.
  *
- * Invariant K1: until named_greet() says who a connection is, it is nobody. */
+ * Invariant K1: until auth_hello() says who a connection is, it is nobody. */
 #ifndef CORE_SERVER_CLIENTS_AUTHENTICATE_H
 #define CORE_SERVER_CLIENTS_AUTHENTICATE_H
 
@@ -22,8 +22,8 @@
 struct conn;
 struct service;
 
-enum { NAMED_AGAIN_MS = 1000 };
-#define NAMED_STRANGER                                                                     \
+enum { AUTH_RECHECK_MS = 1000 };
+#define AUTH_UNAUTHENTICATED                                                               \
     "this server requires authentication: give the client an access file, which an "       \
     "administrator creates with `tidelock user add`"
 
@@ -31,25 +31,25 @@ enum { NAMED_AGAIN_MS = 1000 };
  * message again unless the connection ends. Else the wire refuses it, with `*why`, and the
  * connection ends behind that: ERR_TLS_REQUIRED, ERR_BAD_KEY, ERR_BUSY (admission.h).
  * `key`: null, if none was given. */
-int named_greet(struct conn *c, struct bytes key, const char **why);
+int auth_hello(struct conn *c, struct bytes key, const char **why);
 /* Nothing is taken from it until its key is looked at again. */
-bool named_is_doubted(const struct conn *c);
-void named_sweep(struct conn *c, uint64_t now_ms);
+bool auth_needs_recheck(const struct conn *c);
+void auth_sweep(struct conn *c, uint64_t now_ms);
 
 /* Until it has said who it is. */
-void named_init(struct conn *c);
+void auth_init(struct conn *c);
 
 /* The number that its requests travel with. */
-uint64_t named_by(const struct conn *c);
+uint64_t auth_principal(const struct conn *c);
 /* ... and the flow in which they take turns with those of others: core/replica/fair.h. */
-uint64_t named_flow(const struct conn *c);
+uint64_t auth_flow(const struct conn *c);
 /* Whoever opened a session with a name is the only one who may attach it. */
-bool named_owns(const struct conn *c, uint64_t session);
+bool auth_owns(const struct conn *c, uint64_t session);
 /* Where names are wanted it has none, and nobody has allowed anything to `anybody`: it may
  * say hello and ping, and little else. */
-bool named_is_stranger(const struct conn *c);
+bool auth_is_unauthenticated(const struct conn *c);
 
 /* Once a turn: connections whose key is gone end. */
-void named_turn(struct service *s);
+void auth_turn(struct service *s);
 
 #endif

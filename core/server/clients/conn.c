@@ -18,11 +18,11 @@ static void on_closed(uv_handle_t *handle)
     list_remove(&c->member);
     list_remove(&c->wake);
     c->service->conns_count--;
-    meters.sent_bytes += c->out.written;
+    counters.sent_bytes += c->out.written;
     c->service->in_bytes -= c->in_counted;
     c->service->out_bytes -= c->out_counted;
     if (c->wire->conn_close != NULL) c->wire->conn_close(c);
-    gate_fini(&c->gate);
+    tls_accept_fini(&c->tls_accept);
     out_fini(&c->out);
     buf_fini(&c->in);
     free(c);
@@ -39,7 +39,7 @@ void conn_close(struct conn *c)
     attached_forget(c);
     load_assign(c, NULL);
     admission_leave(c);
-    gate_close(&c->gate);
+    tls_accept_close(&c->tls_accept);
     uv_close((uv_handle_t *) &c->stream, on_closed);
 }
 
@@ -57,7 +57,7 @@ void conn_end(struct conn *c)
 
 static void refuse(struct conn *c, const char *why)
 {
-    meters.conns_ended++;
+    counters.conns_ended++;
     log_line(LOG_DEBUG, "clients", "msg=\"connection closed\" why=\"%s\"", why);
     conn_close(c);
 }
@@ -73,10 +73,10 @@ void conn_part(struct conn *c)
     }
 }
 
-void conn_say_farewell(struct conn *c, const char *why)
+void conn_send_close_reason(struct conn *c, const char *why)
 {
     log_line(LOG_DEBUG, "clients", "msg=\"connection closed\" why=\"%s\"", why);
-    if (c->wire->farewell != NULL) c->wire->farewell(c, why);
+    if (c->wire->send_close_reason != NULL) c->wire->send_close_reason(c, why);
     conn_part(c);
 }
 
@@ -88,7 +88,7 @@ bool conn_has_room(const struct conn *c)
     const uint32_t asked = c->jobs - c->calls;
 
     if (c->parting_ms != 0) return true; /* for what is read to be dropped */
-    if (named_is_doubted(c)) return false;
+    if (auth_needs_recheck(c)) return false;
     if (c->ending || c->last != 0 || (c->one_by_one && c->jobs > 0)) return false;
     if (asked >= CONN_JOBS_MAX || out_queued(&c->out) >= CONN_OUT_AIM) return false;
     return asked < share_of(PENDING_COUNT_MAX, all->count, SHARE_JOBS_MIN) &&
@@ -158,14 +158,15 @@ static size_t messages_take(struct conn *c, struct bytes in)
     while (!c->closing && used < in.len && c->skips == 0 && may_take(c)) {
         if (c->parting_ms != 0) return in.len;
         const struct bytes rest = bytes_of(in.ptr + used, in.len - used);
-        const enum cut cut = c->wire->cut(c, rest, &len);
-        if (cut == CUT_MORE || (cut == CUT_WHOLE && !load_may_take(c, len))) break;
-        if (cut == CUT_WHOLE) conn_spend(c, len);
-        if (cut == CUT_BAD || !c->wire->take(c, bytes_of(rest.ptr, len))) {
+        const enum frame_result cut = c->wire->cut(c, rest, &len);
+        if (cut == FRAME_INCOMPLETE || (cut == FRAME_COMPLETE && !load_may_take(c, len)))
+            break;
+        if (cut == FRAME_COMPLETE) conn_spend(c, len);
+        if (cut == FRAME_INVALID || !c->wire->take(c, bytes_of(rest.ptr, len))) {
             conn_part(c);
             return in.len;
         }
-        if (named_is_doubted(c)) break; /* the same message comes again */
+        if (auth_needs_recheck(c)) break; /* the same message comes again */
         used += len;
     }
     return used;
@@ -255,8 +256,8 @@ static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
         conn_close(c);
         return;
     }
-    meters.received_bytes += (size_t) got;
-    gate_take(&c->gate, bytes_of(buf->base, (size_t) got));
+    counters.received_bytes += (size_t) got;
+    tls_accept_take(&c->tls_accept, bytes_of(buf->base, (size_t) got));
 }
 
 static void on_heard(void *ctx, struct bytes said)
@@ -282,34 +283,35 @@ static void on_reads(void *ctx, bool reads)
     read_on(c);
 }
 
-static void gate_open(struct conn *c)
+static void tls_accept_open(struct conn *c)
 {
-    static const struct gate_owner owner = { on_heard, on_no_tls, on_reads };
+    static const struct tls_accept_owner owner = { on_heard, on_no_tls, on_reads };
 
-    c->gate =
-        (struct gate){ .keyring = c->stream.type == UV_TCP ? c->service->keyring : NULL,
-                       .kind = SEAL_SERVICE,
-                       .out = &c->out,
-                       .owner = &owner,
-                       .ctx = c };
-    gate_init(&c->gate);
+    c->tls_accept =
+        (struct tls_accept){ .keyring =
+                                 c->stream.type == UV_TCP ? c->service->keyring : NULL,
+                             .kind = TLS_SERVICE,
+                             .out = &c->out,
+                             .owner = &owner,
+                             .ctx = c };
+    tls_accept_init(&c->tls_accept);
 }
 
 bool conn_must_encrypt(const struct conn *c)
 {
-    const struct keyring *k = c->gate.keyring;
+    const struct keyring *k = c->tls_accept.keyring;
 
     if (c->service->config->access == ACCESS_CLOSED && c->stream.type == UV_TCP) {
-        return gate_is_plain(&c->gate);
+        return tls_accept_is_plain(&c->tls_accept);
     }
-    return k != NULL && !k->config.takes_plain && gate_is_plain(&c->gate);
+    return k != NULL && !k->config.takes_plain && tls_accept_is_plain(&c->tls_accept);
 }
 
 bool conn_is_server(const struct conn *c)
 {
     const struct keyring *k = c->service->keyring;
 
-    return k == NULL || k->config.takes_plain || gate_is_server(&c->gate);
+    return k == NULL || k->config.takes_plain || tls_accept_is_server(&c->tls_accept);
 }
 
 /* Reads while there is room. */
@@ -373,12 +375,12 @@ static void stream_init(struct conn *c, const uv_stream_t *listener)
 void conn_accept(struct entrance *e)
 {
     struct service *s = e->service;
-    struct conn *c = mem_zalloc(sizeof *c + e->speech->wire->conn_bytes);
+    struct conn *c = mem_zalloc(sizeof *c + e->protocol_listener->wire->conn_bytes);
 
     c->service = s;
-    c->wire = e->speech->wire;
-    c->speech = e->speech;
-    c->all = e->speech->all;
+    c->wire = e->protocol_listener->wire;
+    c->protocol_listener = e->protocol_listener;
+    c->all = e->protocol_listener->all;
     s->conns_count++;
     c->number = ++s->conns_ever;
     c->opened_ms = c->moved_ms = uv_now(s->loop);
@@ -392,8 +394,8 @@ void conn_accept(struct entrance *e)
     list_push(&s->conns, &c->member);
     stream_init(c, &e->stream);
     out_init(&c->out, &c->stream, &s->dirties);
-    gate_open(c);
-    named_init(c);
+    tls_accept_open(c);
+    auth_init(c);
     if (c->wire->conn_open != NULL) c->wire->conn_open(c);
     if (uv_accept(&e->stream, &c->stream) != 0) {
         conn_close(c);
@@ -456,16 +458,16 @@ void conn_flushed(struct conn *c)
 
 void conn_sweep(struct conn *c, uint64_t now_ms)
 {
-    named_sweep(c, now_ms);
-    if (now_ms - c->heard_ms > CONN_RESTS_MS) gate_rest(&c->gate);
+    auth_sweep(c, now_ms);
+    if (now_ms - c->heard_ms > CONN_RESTS_MS) tls_accept_release_buffers(&c->tls_accept);
     if (c->parting_ms != 0) {
         if (now_ms - c->parting_ms > CONN_PARTING_MS) conn_close(c);
     } else if (!c->greeted &&
-               now_ms - gate_since_ms(&c->gate, c->opened_ms) > CONN_HELLO_MS) {
-        conn_say_farewell(c, c->wire->greet_first);
+               now_ms - tls_accept_since_ms(&c->tls_accept, c->opened_ms) > CONN_HELLO_MS) {
+        conn_send_close_reason(c, c->wire->greet_first);
     } else if (!c->admission.admitted &&
-               now_ms - gate_since_ms(&c->gate, c->opened_ms) > CONN_HELLO_MS) {
-        conn_say_farewell(c, NAMED_STRANGER);
+               now_ms - tls_accept_since_ms(&c->tls_accept, c->opened_ms) > CONN_HELLO_MS) {
+        conn_send_close_reason(c, AUTH_UNAUTHENTICATED);
     } else if (c->reading && c->in.len > 0 && now_ms - c->heard_ms > CONN_SILENT_MS) {
         refuse(c, "the client stopped sending in the middle of a message");
     } else if (c->reading && c->in.len > 0 && now_ms - c->message_ms > CONN_MESSAGE_MS) {

@@ -9,7 +9,7 @@ void conn_close(struct conn *c); /* ends its jobs; the conn frees itself */
 /* Says its last and waits for the client to close. */
 void conn_part(struct conn *c);
 /* The same, with these last words, if its wire has any. */
-void conn_say_farewell(struct conn *c, const char *why);
+void conn_send_close_reason(struct conn *c, const char *why);
 
 /* To be looked at in this turn: it may go on, or is to be closed. Safe anywhere. */
 void conn_wake(struct conn *c);

@@ -40,12 +40,12 @@ static void job_over(struct job *j)
     load_update(c);
 }
 
-static enum meter_class class_of(const struct job *j)
+static enum counter_class class_of(const struct job *j)
 {
     if (j->renew != 0 || j->kind == JOB_OPENS || j->kind == JOB_CLOSES)
-        return METER_SESSION;
-    if (j->class == JOB_CALL) return METER_CALL;
-    return j->class == JOB_WRITE ? METER_WRITE : METER_READ;
+        return COUNTER_SESSION;
+    if (j->class == JOB_CALL) return COUNTER_CALL;
+    return j->class == JOB_WRITE ? COUNTER_WRITE : COUNTER_READ;
 }
 
 static void count_answer(const struct job *j)
@@ -53,9 +53,9 @@ static void count_answer(const struct job *j)
     struct conn *c = j->conn;
 
     if (j->method < c->wire->methods_count)
-        *speech_answers(c->speech, j->method, j->code) += 1;
-    meter_time(&meters.requests[class_of(j)], service_now_us(c->service) - j->came_us);
-    slowest_note(&c->service->slowest, j);
+        *protocol_listener_accepts(c->protocol_listener, j->method, j->code) += 1;
+    counter_time(&counters.requests[class_of(j)], service_now_us(c->service) - j->came_us);
+    slow_log_note(&c->service->slowest, j);
 }
 
 /* The server that crashed may not know who sent the request. */
@@ -99,7 +99,7 @@ static bool is_cluster_full(const struct job *j, int code)
 /* For a job that is not counted as started. */
 static void job_refuse(struct job *j, int code, const char *why)
 {
-    const struct refusal *refusal = refusal_answer(j, code);
+    const struct early_error *refusal = early_error_answer(j, code);
 
     if (refusal != NULL) {
         code = refusal->code;
@@ -181,7 +181,7 @@ static int session_look(struct job *j)
                             bytes_of(j->secret, sizeof j->secret))) {
         return ERR_BAD_SECRET;
     }
-    if (j->kind == JOB_ATTACHES && !named_owns(j->conn, j->renew)) return ERR_NOT_PERMITTED;
+    if (j->kind == JOB_ATTACHES && !auth_owns(j->conn, j->renew)) return ERR_NOT_PERMITTED;
     j->timeout_ms = s.timeout_ms;
     j->last = s.last;
     return 0;
@@ -189,7 +189,7 @@ static int session_look(struct job *j)
 
 struct guarded_work dispatch_work(const struct job *j, const char *stage)
 {
-    const struct client_wire *wire = j->conn->wire;
+    const struct client_protocol *wire = j->conn->wire;
     const bool named = j->method < wire->methods_count;
 
     return (struct guarded_work){ .stage = stage,
@@ -263,7 +263,7 @@ static void call_refuse(struct job *j)
              "this connection has reached its limit of %u waiting calls: cancel some, or "
              "retry when others have returned",
              j->conn->calls);
-    refusal_make(j, ERR_BUSY, why);
+    early_error_make(j, ERR_BUSY, why);
 }
 
 /* A request that passes the seq of a waiting call would wait along with that call. */
@@ -286,9 +286,9 @@ static int call_admit(struct job *j)
     if (fits_conn && load_has_call_room(j)) return 0;
     if (call_is_resent(j)) return ERR_BUSY;
     if (fits_conn) {
-        refusal_make(j, ERR_BUSY,
-                     "this user has too many calls in flight (user-requests-max, "
-                     "user-request-bytes-max): retry");
+        early_error_make(j, ERR_BUSY,
+                         "this user has too many calls in flight (user-requests-max, "
+                         "user-request-bytes-max): retry");
     } else {
         call_refuse(j);
     }
@@ -303,8 +303,7 @@ static int start_write(struct job *j)
     if (j->kind == JOB_OPENS && c->sessions_count == CONN_SESSIONS_MAX) {
         return ERR_TOO_LARGE;
     }
-    int code =
-        driver_submit(c->service->driver, j->tag, named_flow(c), buf_bytes(&j->body));
+    int code = driver_submit(c->service->driver, j->tag, auth_flow(c), buf_bytes(&j->body));
     if (code != 0) return code;
     if (j->class == JOB_WRITE) c->writes++;
     if (j->class == JOB_CALL) {
@@ -432,8 +431,8 @@ struct job *dispatch_job(struct conn *c)
     c->jobs++;
     j->number = ++c->asked_count;
     j->came_us = service_now_us(c->service);
-    j->leaders = (uint32_t) meters.leader_changes;
-    j->stalls = (uint32_t) meters.stalls;
+    j->leaders = (uint32_t) counters.leader_changes;
+    j->stalls = (uint32_t) counters.stalls;
     return j;
 }
 
@@ -442,7 +441,7 @@ void dispatch_about(struct job *j, struct bytes about)
     about = utf8_head(about, sizeof j->about);
     j->about_len = (uint32_t) about.len;
     memcpy(j->about, about.ptr, j->about_len);
-    busy_note(&j->conn->service->busy, about, uv_now(j->conn->service->loop));
+    hot_paths_note(&j->conn->service->busy, about, uv_now(j->conn->service->loop));
 }
 
 /* It shows nothing that another request changes, and must not wait for one that hangs. */
@@ -451,16 +450,16 @@ static bool passes_others(const struct job *j)
     return j->kind == JOB_RENEWS || j->kind == JOB_HANDS_OVER || j->abandons;
 }
 
-void dispatch_come(struct job *j, int code, const char *why)
+void dispatch_request(struct job *j, int code, const char *why)
 {
     struct conn *c = j->conn;
 
     job_keep_body(&c->service->jobs, j);
     c->job_bytes += j->held;
     load_update(c);
-    if (code == 0 && named_is_stranger(c)) {
+    if (code == 0 && auth_is_unauthenticated(c)) {
         code = ERR_NOT_PERMITTED;
-        why = NAMED_STRANGER;
+        why = AUTH_UNAUTHENTICATED;
     }
     if (code != 0) {
         job_refuse(j, code, why);

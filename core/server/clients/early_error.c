@@ -6,7 +6,7 @@
 #include "core/base/errors.h"
 #include "core/machine/resolver/rejected_request.h"
 
-void refusal_take(struct job *j, const struct request *r, int code, const char *why)
+void early_error_take(struct job *j, const struct request *r, int code, const char *why)
 {
     j->refusal = mem_alloc(sizeof *j->refusal);
     j->refusal->code = code;
@@ -15,20 +15,20 @@ void refusal_take(struct job *j, const struct request *r, int code, const char *
     j->kind = JOB_PLAIN;
     j->session = r->session;
     buf_clear(&j->body);
-    passed_encode(&j->body, r->session, r->seq, r->ack);
+    rejected_request_encode(&j->body, r->session, r->seq, r->ack);
 }
 
 /* Without a seq it is answered with this all the same, after a write of nothing. */
-void refusal_make(struct job *j, int code, const char *why)
+void early_error_make(struct job *j, int code, const char *why)
 {
     struct request r;
 
     CHECK(request_decode(buf_bytes(&j->body), &r) == 0);
-    refusal_take(j, &r, code, why);
+    early_error_take(j, &r, code, why);
 }
 
 /* A session that is not on this connection is none of its sender's to pass anything of. */
-const struct refusal *refusal_answer(const struct job *j, int code)
+const struct early_error *early_error_answer(const struct job *j, int code)
 {
     return code == 0 || code == ERR_NOT_ATTACHED ? j->refusal : NULL;
 }

@@ -11,17 +11,17 @@
 #include "core/machine/request.h"
 #include "core/server/clients/job.h"
 
-struct refusal {
+struct early_error {
     int code;
     char why[200];
 };
 
 /* Makes the job one that passes the seq of `r`, of which session, seq and ack count. */
-void refusal_take(struct job *j, const struct request *r, int code, const char *why);
+void early_error_take(struct job *j, const struct request *r, int code, const char *why);
 /* The same for a job with a sound request, whose body was counted. */
-void refusal_make(struct job *j, int code, const char *why);
+void early_error_make(struct job *j, int code, const char *why);
 /* What such a job is answered with, instead of `code`, with which it ended; NULL: with
  * that. */
-const struct refusal *refusal_answer(const struct job *j, int code);
+const struct early_error *early_error_answer(const struct job *j, int code);
 
 #endif

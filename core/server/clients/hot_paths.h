@@ -1,38 +1,43 @@
 /* hot_paths.h -- which parts of the tree are asked about most.
  *
- * One request in BUSY_SAMPLE is looked at. What it is about, a path's first three parts,
- * has one of BUSY_PLACES; when all are taken the least asked one makes room, and the
+ * One request in HOT_PATHS_SAMPLE is looked at. What it is about, a path's first three parts,
+ * has one of HOT_PATHS_SLOTS; when all are taken the least asked one makes room, and the
  * newcomer goes on from its count: so whatever is asked often is there, and counted too
- * high at most by what stood in its place. Counting begins anew every BUSY_WINDOW_MS; what
+ * high at most by what stood in its place. Counting begins anew every HOT_PATHS_WINDOW_MS; what
  * is told is the last whole window. */
 #ifndef CORE_SERVER_CLIENTS_HOT_PATHS_H
 #define CORE_SERVER_CLIENTS_HOT_PATHS_H
 
 #include "core/base/bytes.h"
 
-enum { BUSY_SAMPLE = 16, BUSY_PLACES = 128, BUSY_PATH_BYTES = 96, BUSY_WINDOW_MS = 10000 };
-
-struct busy_path {
-    uint32_t asked; /* of those looked at */
-    uint32_t len;
-    uint8_t path[BUSY_PATH_BYTES];
+enum {
+    HOT_PATHS_SAMPLE = 16,
+    HOT_PATHS_SLOTS = 128,
+    HOT_PATHS_PATH_BYTES = 96,
+    HOT_PATHS_WINDOW_MS = 10000
 };
 
-struct busy_window {
-    struct busy_path at[BUSY_PLACES];
+struct hot_path {
+    uint32_t asked; /* of those looked at */
+    uint32_t len;
+    uint8_t path[HOT_PATHS_PATH_BYTES];
+};
+
+struct hot_paths_window {
+    struct hot_path at[HOT_PATHS_SLOTS];
     uint32_t count;
     uint64_t began_ms, lasted_ms;
 };
 
-struct busy {
+struct hot_paths {
     uint32_t asked; /* of all time */
     uint32_t now;   /* which window is filled */
-    struct busy_window windows[2];
+    struct hot_paths_window windows[2];
 };
 
 /* With each request; `about` is no path, or one that may be cut anywhere. */
-void busy_note(struct busy *b, struct bytes about, uint64_t now_ms);
+void hot_paths_note(struct hot_paths *b, struct bytes about, uint64_t now_ms);
 /* What can be told now. The window that is filled, while there is no whole one. */
-const struct busy_window *busy_told(struct busy *b, uint64_t now_ms);
+const struct hot_paths_window *hot_paths_report(struct hot_paths *b, uint64_t now_ms);
 
 #endif

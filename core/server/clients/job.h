@@ -36,7 +36,7 @@ enum job_kind {
     JOB_WATCHES_MANY,
     JOB_UNWATCHES,  /* undoes a watch before it */
     JOB_QUERIES,    /* query_queue.h */
-    JOB_WALKS,      /* reads many nodes: client_wire.touch */
+    JOB_WALKS,      /* reads many nodes: client_protocol.touch */
     JOB_HANDS_OVER, /* handover.h */
 };
 
@@ -72,10 +72,11 @@ struct job {
     uint64_t at_least;   /* SESSION: this zxid must be applied */
     uint64_t lag_ms_max; /* BOUNDED: the state must be no older */
     uint64_t age_ms;     /* LOCAL: how long the server has been without a leader */
-    bool ends;      /* its answer is the last that the connection hears: the wire says so */
-    bool abandons;  /* WRITE, CALL: it only uses up its seq (core/machine/resolver/rejected_request.h) */
-    bool explains;  /* QUERIES: what a call would do */
-    uint64_t renew; /* READ: the session that it renews; 0 = none */
+    bool ends; /* its answer is the last that the connection hears: the wire says so */
+    bool
+        abandons; /* WRITE, CALL: it only uses up its seq (core/machine/resolver/rejected_request.h) */
+    bool explains;        /* QUERIES: what a call would do */
+    uint64_t renew;       /* READ: the session that it renews; 0 = none */
     enum job_ahead ahead; /* job_prefetch.h */
     uint32_t tries;       /* QUERIES: that gave way */
     uint32_t guards;      /* how many wants before the request's own are its guards */
@@ -84,7 +85,7 @@ struct job {
     uint32_t node;        /* HANDS_OVER: to that one; 0: any */
     uint8_t secret[SESSION_SECRET_BYTES]; /* OPENS, ATTACHES */
     uint8_t drawn[KEY_SECRET_BYTES];      /* of a new user's key; 0: of none */
-    struct refusal *refusal;              /* early_error.h; mostly NULL */
+    struct early_error *refusal;          /* early_error.h; mostly NULL */
     size_t held; /* of the body, here or at the replica, as jobs.bytes counts it */
     struct buf
         body; /* WRITE, CALL: request.h; else job_builders.h, or the wire's; at last its answer */

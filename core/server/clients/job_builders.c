@@ -8,15 +8,16 @@
 
 /* --- sessions --- */
 
-void ask_open(struct job *j, uint64_t timeout_ms)
+void job_build_open(struct job *j, uint64_t timeout_ms)
 {
     CHECK(timeout_ms >= SESSION_TIMEOUT_MIN_MS);
     CHECK(timeout_ms <= SESSION_TIMEOUT_MAX_MS);
     CHECK(getrandom(j->secret, sizeof j->secret, 0) == (ssize_t) sizeof j->secret);
     j->timeout_ms = timeout_ms;
-    ask_write(j, &(struct request){ .kind = REQUEST_SESSION_OPEN,
-                                    .timeout_ms = timeout_ms,
-                                    .secret = bytes_of(j->secret, sizeof j->secret) });
+    job_build_write(j,
+                    &(struct request){ .kind = REQUEST_SESSION_OPEN,
+                                       .timeout_ms = timeout_ms,
+                                       .secret = bytes_of(j->secret, sizeof j->secret) });
     j->kind = JOB_OPENS;
     j->express = true;
 }
@@ -29,41 +30,42 @@ static void renewal(struct job *j, enum job_kind kind, uint64_t session)
     j->express = true;
 }
 
-void ask_attach(struct job *j, uint64_t session, struct bytes secret)
+void job_build_attach(struct job *j, uint64_t session, struct bytes secret)
 {
     CHECK(secret.len == sizeof j->secret);
     memcpy(j->secret, secret.ptr, secret.len);
     renewal(j, JOB_ATTACHES, session);
 }
 
-void ask_renew(struct job *j, uint64_t session)
+void job_build_renew(struct job *j, uint64_t session)
 {
     j->session = session;
     renewal(j, JOB_RENEWS, session);
 }
 
-void ask_close(struct job *j, uint64_t session)
+void job_build_close(struct job *j, uint64_t session)
 {
-    ask_write(j, &(struct request){ .kind = REQUEST_SESSION_CLOSE, .session = session });
+    job_build_write(j,
+                    &(struct request){ .kind = REQUEST_SESSION_CLOSE, .session = session });
     j->kind = JOB_CLOSES;
     j->express = true;
 }
 
 /* --- what goes through the log --- */
 
-void ask_write(struct job *j, const struct request *r)
+void job_build_write(struct job *j, const struct request *r)
 {
     j->class = r->kind == REQUEST_CALL ? JOB_CALL : JOB_WRITE;
     j->session = r->session;
     struct request named = *r;
 
-    named.by = named_by(j->conn);
+    named.by = auth_principal(j->conn);
     request_encode(&j->body, &named);
 }
 
 /* --- queries --- */
 
-void ask_query(struct job *j, const struct query *q)
+void job_build_query(struct job *j, const struct query *q)
 {
     j->kind = JOB_QUERIES;
     buf_put_bytes(&j->body, q->recipe);
@@ -86,7 +88,7 @@ struct query query_of(const struct job *j)
 /* --- watches --- */
 
 /* As it stands in memory, and its path behind it. */
-void ask_watch(struct job *j, enum job_kind kind, const struct watch_args *args)
+void job_build_watch(struct job *j, enum job_kind kind, const struct watch_args *args)
 {
     j->kind = kind;
     buf_put(&j->body, args, sizeof *args);

@@ -2,7 +2,7 @@
  * what the service has to understand.
  *
  * Each fills a job of dispatch_job(). Reads of the tree are the wire's own: it sets the
- * class, keeps what it needs in the body, and answers them itself (client_wire.read). */
+ * class, keeps what it needs in the body, and answers them itself (client_protocol.read). */
 #ifndef CORE_SERVER_CLIENTS_JOB_BUILDERS_H
 #define CORE_SERVER_CLIENTS_JOB_BUILDERS_H
 
@@ -13,22 +13,22 @@
 /* --- sessions --- */
 
 /* SESSION_TIMEOUT_MIN_MS to _MAX_MS (CHECK); the secret is drawn here. */
-void ask_open(struct job *j, uint64_t timeout_ms);
+void job_build_open(struct job *j, uint64_t timeout_ms);
 /* The secret has SESSION_SECRET_BYTES (CHECK). */
-void ask_attach(struct job *j, uint64_t session, struct bytes secret);
-void ask_renew(struct job *j, uint64_t session); /* one that is attached */
-void ask_close(struct job *j, uint64_t session); /* likewise */
+void job_build_attach(struct job *j, uint64_t session, struct bytes secret);
+void job_build_renew(struct job *j, uint64_t session); /* one that is attached */
+void job_build_close(struct job *j, uint64_t session); /* likewise */
 
 /* --- what goes through the log --- */
 
 /* Any other request; its session, if it names one, has to be attached. */
-void ask_write(struct job *j, const struct request *r);
+void job_build_write(struct job *j, const struct request *r);
 
 /* --- a recipe's function, to read only --- */
 
-void ask_query(struct job *j,
-               const struct query *q);      /* the class stays the wire's to say */
-struct query query_of(const struct job *j); /* borrowed */
+void job_build_query(struct job *j,
+                     const struct query *q); /* the class stays the wire's to say */
+struct query query_of(const struct job *j);  /* borrowed */
 
 /* --- watches --- */
 
@@ -39,7 +39,7 @@ struct watch_args {
     bool resumes; /* `since` was given */
 };
 /* One (WATCHES), or several that have `since` in common (WATCHES_MANY), one call each. */
-void ask_watch(struct job *j, enum job_kind kind, const struct watch_args *args);
+void job_build_watch(struct job *j, enum job_kind kind, const struct watch_args *args);
 
 struct watch_list {
     struct reader r;

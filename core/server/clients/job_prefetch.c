@@ -11,7 +11,7 @@ struct read_ahead {
     struct state_ahead ahead;
     struct service *service;
     uint64_t tag;
-    const struct client_wire *wire;
+    const struct client_protocol *wire;
     struct job walk; /* of a WALKS: what it asks */
 };
 
@@ -58,7 +58,7 @@ static void on_nothing(struct state_ahead *ahead)
 
 static struct will_read reads_of(const struct job *j)
 {
-    const struct client_wire *wire = j->conn->wire;
+    const struct client_protocol *wire = j->conn->wire;
 
     if (j->class == JOB_WRITE || j->class == JOB_CALL) {
         return (struct will_read){ .request = buf_bytes(&j->body) };

@@ -26,13 +26,13 @@
 struct conn;
 struct service;
 
-enum cut {
-    CUT_WHOLE = 1, /* a whole message stands at the front */
-    CUT_MORE,      /* the beginning of one: wait */
-    CUT_BAD,       /* never one: the wire has said what is to say, the connection ends */
+enum frame_result {
+    FRAME_COMPLETE = 1, /* a whole message stands at the front */
+    FRAME_INCOMPLETE,   /* the beginning of one: wait */
+    FRAME_INVALID, /* never one: the wire has said what is to say, the connection ends */
 };
 
-struct client_wire {
+struct client_protocol {
     const char *name;
     /* How a job's method is called in /metrics, of so many that there are; none: they are
      * not counted. */
@@ -41,7 +41,7 @@ struct client_wire {
     /* Answers leave in the order of the requests, whatever is done first: replies.h. */
     bool in_order;
     /* What a connection is told that says nothing for CONN_HELLO_MS, or not what comes
-     * first. It counts as greeted once named_greet() says so. */
+     * first. It counts as greeted once auth_hello() says so. */
     const char *greet_first;
 
     /* --- its own memory, zeroed: of each connection (conn.own), of all at one server ---
@@ -55,8 +55,8 @@ struct client_wire {
 
     /* --- in --- */
     /* `in` begins where a message begins. WHOLE: *len is its length. */
-    enum cut (*cut)(struct conn *c, struct bytes in, size_t *len);
-    /* One whole message. False: it is none of the wire, as CUT_BAD. */
+    enum frame_result (*cut)(struct conn *c, struct bytes in, size_t *len);
+    /* One whole message. False: it is none of the wire, as FRAME_INVALID. */
     bool (*take)(struct conn *c, struct bytes message);
     /* (opt) What is left in `in` is the beginning of a message: the wire may shorten it,
      * and have the next conn.skips bytes of the input dropped. */
@@ -90,7 +90,7 @@ struct client_wire {
     void (*ended)(struct conn *c, uint64_t session); /* (opt) an attached session ended */
     /* (opt) A node of an attached session was deleted: attached_report_deletes(). */
     void (*deleted)(struct conn *c, const struct deleted_ephemeral *node, bool by_owner);
-    void (*farewell)(struct conn *c, const char *why); /* (opt) its last words */
+    void (*send_close_reason)(struct conn *c, const char *why); /* (opt) its last words */
 };
 
 #endif

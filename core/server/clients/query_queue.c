@@ -8,7 +8,7 @@
 
 static bool answer(struct job *j, struct buf *out)
 {
-    const struct client_wire *wire = j->conn->wire;
+    const struct client_protocol *wire = j->conn->wire;
     const struct query query = query_of(j);
     struct result result;
 

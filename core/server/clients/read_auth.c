@@ -5,7 +5,7 @@ static struct queries *queries_of(const struct conn *c)
     return driver_queries(c->service->driver);
 }
 
-struct asked_for *conn_asks(const struct conn *c)
+struct permission_request *conn_authorize(const struct conn *c)
 {
     return queries_ask(queries_of(c), c->who.key, (struct bytes){ 0 });
 }
@@ -13,39 +13,40 @@ struct asked_for *conn_asks(const struct conn *c)
 bool conn_is_known(const struct conn *c)
 {
     struct queries *q = queries_of(c);
-    const struct asked_for *who = queries_ask(q, c->who.key, (struct bytes){ 0 });
+    const struct permission_request *who = queries_ask(q, c->who.key, (struct bytes){ 0 });
 
     /* Where names are only watched for, nobody needs one yet. */
     return who == NULL || who->only_notes ||
-           rights_known(&q->rights, q->machine->tally.access_zxid, c->who.key);
+           permissions_known(&q->permissions, q->machine->tally.access_zxid, c->who.key);
 }
 
 bool conn_administers(const struct conn *c)
 {
-    return right_ask(conn_asks(c), RIGHT_ADMIN, BYTES_LIT("/"));
+    return permission_check(conn_authorize(c), PERMISSION_ADMIN, BYTES_LIT("/"));
 }
 
 struct bytes conn_limited_user(const struct conn *c)
 {
     struct queries *q = queries_of(c);
 
-    return rights_limited_user(&q->rights, q->machine->tally.access_zxid, c->who.key);
+    return permissions_limited_user(&q->permissions, q->machine->tally.access_zxid,
+                                    c->who.key);
 }
 
-uint64_t conn_rights_since(const struct conn *c)
+uint64_t conn_permissions_since(const struct conn *c)
 {
     struct queries *q = queries_of(c);
 
-    return rights_since(&q->rights, q->machine->tally.access_zxid, c->who.key);
+    return permissions_since(&q->permissions, q->machine->tally.access_zxid, c->who.key);
 }
 
 bool hidden_is(struct hidden *h, struct bytes path, bool name_only)
 {
-    const struct asked_for *who = h->who;
+    const struct permission_request *who = h->who;
 
     if (who == NULL || who->only_notes) return false;
     const bool hidden =
-        name_only ? who->hides(who, path) : !who->may(who, RIGHT_READ, path);
+        name_only ? who->hides(who, path) : !who->may(who, PERMISSION_READ, path);
     h->count += hidden;
     return hidden;
 }

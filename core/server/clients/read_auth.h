@@ -11,12 +11,12 @@
 #include "core/server/clients/conn.h"
 
 /* For one read; NULL: it may see all. Borrowed until anybody else is asked about. */
-struct asked_for *conn_asks(const struct conn *c);
+struct permission_request *conn_authorize(const struct conn *c);
 
 /* A list that leaves out what is hidden from its reader: whether this one is, and how much
  * was passed over. */
 struct hidden {
-    struct asked_for *who; /* NULL: nothing is */
+    struct permission_request *who; /* NULL: nothing is */
     uint32_t count;
 };
 /* More of it on one page are too much work for nothing: ERR_TOO_LARGE. */
@@ -27,10 +27,10 @@ bool hidden_is(struct hidden *h, struct bytes path, bool name_only);
 /* It has a name, or somebody gave rights to those who have none. */
 bool conn_is_known(const struct conn *c);
 bool conn_administers(const struct conn *c);
-/* As rights_limited_user(). */
+/* As permissions_limited_user(). */
 struct bytes conn_limited_user(const struct conn *c);
 
 /* The transaction since which it may what it may; 0: it was never otherwise. */
-uint64_t conn_rights_since(const struct conn *c);
+uint64_t conn_permissions_since(const struct conn *c);
 
 #endif

@@ -1,7 +1,7 @@
 /* replies.h -- where the answer to a job goes.
  *
  * Mostly into its connection's output, at once. But some wires know a request by its place
- * alone (client_wire.in_order): there an answer is kept until all before it have left.
+ * alone (client_protocol.in_order): there an answer is kept until all before it have left.
  * Writes are done together all the same; a read runs when its turn to be answered has come
  * (dispatch.c), so an event that it would show has always been told before it.
  *

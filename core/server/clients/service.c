@@ -34,7 +34,7 @@ static void on_txn(void *ctx, const struct txn *t, uint64_t zxid)
 
     attached_txn(s, t);
     feed_txn(&s->feed, t, zxid);
-    trail_txn(s, t, zxid);
+    audit_log_txn(s, t, zxid);
 }
 
 static void on_applied(void *ctx, uint64_t slot)
@@ -90,18 +90,18 @@ static void on_turn(void *ctx)
 {
     struct service *s = ctx;
 
-    named_turn(s);
+    auth_turn(s);
     if (s->announced.len > 0) announce(s);
 
     query_queue_turn(s); /* the oldest first */
     user_loads_turn(s);
     wakes_resume(s);
     feed_turn(&s->feed, driver_view(s->driver), driver_zxid(s->driver));
-    trail_turn(s);
+    audit_log_turn(s);
     handover_turn(s);
-    for (uint32_t i = 0; i < ENTRANCES_MAX && s->speeches[i].wire != NULL; i++) {
-        const struct speech *speech = &s->speeches[i];
-        if (speech->wire->turn != NULL) speech->wire->turn(s, speech->all);
+    for (uint32_t i = 0; i < ENTRANCES_MAX && s->protocol_listeners[i].wire != NULL; i++) {
+        const struct protocol_listener *protocol_listener = &s->protocol_listeners[i];
+        if (protocol_listener->wire->turn != NULL) protocol_listener->wire->turn(s, protocol_listener->all);
     }
 }
 
@@ -109,7 +109,7 @@ static bool on_again(void *ctx)
 {
     struct service *s = ctx;
 
-    return !list_empty(&s->wakes) || trail_again(s) || feed_again(&s->feed) || query_queue_again(s) ||
+    return !list_empty(&s->wakes) || audit_log_again(s) || feed_again(&s->feed) || query_queue_again(s) ||
            user_loads_again(s);
 }
 
@@ -201,30 +201,30 @@ static void on_sweep(uv_timer_t *timer)
     user_loads_sweep(s);
 }
 
-static const struct speech *speech_of(struct service *s, const struct client_wire *wire)
+static const struct protocol_listener *protocol_listener_of(struct service *s, const struct client_protocol *wire)
 {
-    struct speech *speech = s->speeches;
+    struct protocol_listener *protocol_listener = s->protocol_listeners;
 
-    while (speech->wire != NULL && speech->wire != wire) speech++;
-    if (speech->wire == wire) return speech;
-    *speech = (struct speech){ .wire = wire,
+    while (protocol_listener->wire != NULL && protocol_listener->wire != wire) protocol_listener++;
+    if (protocol_listener->wire == wire) return protocol_listener;
+    *protocol_listener = (struct protocol_listener){ .wire = wire,
                                .all = mem_zalloc(wire->service_bytes + 1),
                                .answers = mem_zalloc((wire->methods_count + 1) * CODES_MAX *
-                                                     sizeof speech->answers[0]) };
-    if (wire->open != NULL) wire->open(s, speech->all);
-    return speech;
+                                                     sizeof protocol_listener->answers[0]) };
+    if (wire->open != NULL) wire->open(s, protocol_listener->all);
+    return protocol_listener;
 }
 
-static struct entrance *entrance_new(struct service *s, const struct client_wire *wire)
+static struct entrance *entrance_new(struct service *s, const struct client_protocol *wire)
 {
     CHECK(s->entrances_count < ENTRANCES_MAX);
     struct entrance *e = &s->entrances[s->entrances_count++];
     e->service = s;
-    e->speech = speech_of(s, wire);
+    e->protocol_listener = protocol_listener_of(s, wire);
     return e;
 }
 
-int service_open(struct service *s, const struct client_wire *wire, struct address *address,
+int service_open(struct service *s, const struct client_protocol *wire, struct address *address,
                  char *why, size_t why_size)
 {
     struct entrance *e = entrance_new(s, wire);
@@ -234,7 +234,7 @@ int service_open(struct service *s, const struct client_wire *wire, struct addre
     return code;
 }
 
-int service_open_path(struct service *s, const struct client_wire *wire, char *why,
+int service_open_path(struct service *s, const struct client_protocol *wire, char *why,
                       size_t why_size)
 {
     struct entrance *e = entrance_new(s, wire);
@@ -245,7 +245,7 @@ int service_open_path(struct service *s, const struct client_wire *wire, char *w
     return code;
 }
 
-void service_open_admin(struct service *s, const struct client_wire *wire, const char *folder)
+void service_open_admin(struct service *s, const struct client_protocol *wire, const char *folder)
 {
     enum { OWNER_ALONE = 0600 };
     char path[LISTENER_PATH_MAX], why[256] = "the path is too long for a socket";
@@ -351,11 +351,11 @@ void service_fini(struct service *s)
     feed_fini(&s->feed);
     user_loads_fini(s);
     admission_fini(&s->admission);
-    for (uint32_t i = 0; i < ENTRANCES_MAX && s->speeches[i].wire != NULL; i++) {
-        const struct speech *speech = &s->speeches[i];
-        if (speech->wire->close != NULL) speech->wire->close(speech->all);
-        free(speech->all);
-        free(speech->answers);
+    for (uint32_t i = 0; i < ENTRANCES_MAX && s->protocol_listeners[i].wire != NULL; i++) {
+        const struct protocol_listener *protocol_listener = &s->protocol_listeners[i];
+        if (protocol_listener->wire->close != NULL) protocol_listener->wire->close(protocol_listener->all);
+        free(protocol_listener->all);
+        free(protocol_listener->answers);
     }
     buf_fini(&s->page);
     buf_fini(&s->chosen);

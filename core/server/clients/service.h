@@ -59,18 +59,19 @@ enum {
 
 enum { ENTRANCES_MAX = 8 };
 
-struct speech {                     /* a wire that is spoken here */
-    const struct client_wire *wire; /* NULL: free */
-    void *all;                      /* the wire's own memory at this server */
-    uint64_t *answers;              /* how many, by method and code: speech_answers() */
+struct protocol_listener {              /* a wire that is spoken here */
+    const struct client_protocol *wire; /* NULL: free */
+    void *all;                          /* the wire's own memory at this server */
+    uint64_t *answers; /* how many, by method and code: protocol_listener_accepts() */
 };
 
 enum { CODES_MAX = 128 }; /* of core/base/errors.h, without their sign */
 
-static inline uint64_t *speech_answers(const struct speech *speech, uint32_t method,
-                                       int code)
+static inline uint64_t *
+protocol_listener_accepts(const struct protocol_listener *protocol_listener,
+                          uint32_t method, int code)
 {
-    return &speech->answers[method * CODES_MAX + (uint32_t) -code];
+    return &protocol_listener->answers[method * CODES_MAX + (uint32_t) -code];
 }
 
 struct entrance { /* a listener, and what those speak who come by it */
@@ -80,13 +81,13 @@ struct entrance { /* a listener, and what those speak who come by it */
         uv_pipe_t pipe;
     };
     struct service *service;
-    const struct speech *speech;
+    const struct protocol_listener *protocol_listener;
 };
 
 struct conn {
     struct service *service;
-    const struct client_wire *wire;
-    const struct speech *speech;
+    const struct client_protocol *wire;
+    const struct protocol_listener *protocol_listener;
     void *all;          /* as in its speech */
     struct list member; /* of service->conns */
     struct list wake;   /* of service->wakes: something may go on */
@@ -96,7 +97,7 @@ struct conn {
         uv_pipe_t pipe;
     };
     struct out out;
-    struct gate gate; /* what was received, as it was meant */
+    struct tls_accept tls_accept; /* what was received, as it was meant */
     struct buf in;
     uint64_t skips; /* bytes still to come that nobody reads */
     bool greeted, reading, shaking, doomed, ending, closing;
@@ -110,10 +111,10 @@ struct conn {
     struct share share;
     struct conn_admission admission;
     struct conn_load load;
-    size_t job_bytes;      /* of its jobs, as jobs.bytes has them */
-    uint64_t number;       /* from 1: its flow (core/replica/fair.h) */
-    struct access_who who; /* authenticate.h, */
-    uint64_t doubted_ms;   /* since when its key is in doubt; 0: it is not */
+    size_t job_bytes;            /* of its jobs, as jobs.bytes has them */
+    uint64_t number;             /* from 1: its flow (core/replica/fair.h) */
+    struct access_principal who; /* authenticate.h, */
+    uint64_t doubted_ms;         /* since when its key is in doubt; 0: it is not */
     bool was_doubted;
     uint64_t reviewed_zxid; /* of the rights by which its watches were judged last */
     uint8_t address[16];    /* of the client, without its port; 0: on this machine */
@@ -141,16 +142,16 @@ struct service {
     struct driver *driver;       /* borrowed */
     struct keyring *keyring; /* borrowed, set before anybody comes; NULL: there is no TLS */
     struct entrance entrances[ENTRANCES_MAX];
-    struct speech speeches[ENTRANCES_MAX];
+    struct protocol_listener protocol_listeners[ENTRANCES_MAX];
     uint32_t entrances_count; /* open */
     uv_timer_t sweep;
     uint64_t quarantine_log_ms; /* no rejection of a quarantined request is logged before */
     bool names_travel;          /* with requests: authenticate.h */
     uint64_t keys_changed;      /* the zxid at which keys were made or deleted last */
-    struct refusals refusals;
+    struct denials denials;
     struct user_shares user_shares;
     struct user_loads loads;
-    struct trail trail;
+    struct audit_log audit_log;
     bool stopping;
     bool installing; /* its state is about to be replaced by a peer's */
     struct list conns, wakes, dirties;
@@ -166,8 +167,8 @@ struct service {
     struct buf
         announced; /* session, zxid, ...: attached here, and not told to others yet */
     struct jobs jobs;
-    struct busy busy;
-    struct slowest slowest;
+    struct hot_paths busy;
+    struct slow_log slowest;
     struct feed feed;  /* its watches */
     struct buf page;   /* nodes of a snapshot: watches.h */
     struct buf chosen; /* of events: what one client may be told */
@@ -182,14 +183,14 @@ void service_init(struct service *s, uv_loop_t *loop, const struct config *confi
 /* What the driver tells; give it to driver_open(). */
 struct driver_clients service_clients(struct service *s);
 /* Listens for those who speak this wire. 0, or a code and one line in `why`. */
-int service_open(struct service *s, const struct client_wire *wire, struct address *address,
-                 char *why, size_t why_size);
+int service_open(struct service *s, const struct client_protocol *wire,
+                 struct address *address, char *why, size_t why_size);
 /* On the Unix socket of the configuration, too or only. */
-int service_open_path(struct service *s, const struct client_wire *wire, char *why,
+int service_open_path(struct service *s, const struct client_protocol *wire, char *why,
                       size_t why_size);
 /* On FOLDER/admin.sock, which root and the server's own user alone may open: the first way
  * in, and the last (authenticate.h). A server that cannot have it says so and goes on. */
-void service_open_admin(struct service *s, const struct client_wire *wire,
+void service_open_admin(struct service *s, const struct client_protocol *wire,
                         const char *folder);
 /* Read once a turn: for what is only counted. */
 uint64_t service_now_us(struct service *s);

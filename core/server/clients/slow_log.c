@@ -9,7 +9,7 @@
 
 static bool is_old(const struct slow_request *r, uint64_t now_ms)
 {
-    return r->took_us == 0 || now_ms - r->ended_ms > SLOWEST_KEPT_MS;
+    return r->took_us == 0 || now_ms - r->ended_ms > SLOW_LOG_KEPT_MS;
 }
 
 /* NULL: all places are taken by slower ones. */
@@ -18,20 +18,20 @@ static struct slow_request *place_for(struct slow_request *places, uint64_t took
 {
     struct slow_request *fastest = &places[0];
 
-    for (size_t i = 0; i < SLOWEST_PLACES; i++) {
+    for (size_t i = 0; i < SLOW_LOG_SLOTS; i++) {
         if (is_old(&places[i], now_ms)) return &places[i];
         if (places[i].took_us < fastest->took_us) fastest = &places[i];
     }
     return fastest->took_us < took_us ? fastest : NULL;
 }
 
-void slowest_note(struct slowest *s, const struct job *j)
+void slow_log_note(struct slow_log *s, const struct job *j)
 {
     struct conn *c = j->conn;
     const uint64_t now_us = service_now_us(c->service), took_us = now_us - j->came_us;
     const uint64_t now_ms = uv_now(c->service->loop);
 
-    if (took_us < SLOWEST_LEAST_US) return;
+    if (took_us < SLOW_LOG_THRESHOLD_US) return;
     struct slow_request *r =
         place_for(j->class == JOB_CALL ? s->calls : s->others, took_us, now_ms);
     if (r == NULL) return;
@@ -41,8 +41,8 @@ void slowest_note(struct slowest *s, const struct job *j)
         .queued_us = (j->started_us == 0 ? now_us : j->started_us) - j->came_us,
         .method = j->method < c->wire->methods_count ? c->wire->method_name(j->method) : "",
         .code = j->code,
-        .leaders = (uint32_t) meters.leader_changes - j->leaders,
-        .stalls = (uint32_t) meters.stalls - j->stalls,
+        .leaders = (uint32_t) counters.leader_changes - j->leaders,
+        .stalls = (uint32_t) counters.stalls - j->stalls,
         .disk_us = (uint32_t) driver_status(c->service->driver).disk_us,
         .about_len = j->about_len,
     };
@@ -53,15 +53,15 @@ void slowest_note(struct slowest *s, const struct job *j)
     memcpy(r->about, j->about, j->about_len);
 }
 
-static void each(const struct slow_request *places, uint64_t now_ms, slowest_fn fn,
+static void each(const struct slow_request *places, uint64_t now_ms, slow_log_fn fn,
                  void *ctx, bool is_call)
 {
-    for (size_t i = 0; i < SLOWEST_PLACES; i++) {
+    for (size_t i = 0; i < SLOW_LOG_SLOTS; i++) {
         if (!is_old(&places[i], now_ms)) fn(ctx, &places[i], is_call);
     }
 }
 
-void slowest_each(const struct slowest *s, uint64_t now_ms, slowest_fn fn, void *ctx)
+void slow_log_each(const struct slow_log *s, uint64_t now_ms, slow_log_fn fn, void *ctx)
 {
     each(s->others, now_ms, fn, ctx, false);
     each(s->calls, now_ms, fn, ctx, true);

@@ -9,9 +9,9 @@
 #include "core/server/clients/job.h"
 
 enum {
-    SLOWEST_PLACES = 64, /* for calls, and as many for all others */
-    SLOWEST_LEAST_US = 10000,
-    SLOWEST_KEPT_MS = 600000,
+    SLOW_LOG_SLOTS = 64, /* for calls, and as many for all others */
+    SLOW_LOG_THRESHOLD_US = 10000,
+    SLOW_LOG_KEPT_MS = 600000,
 };
 
 struct slow_request {
@@ -29,14 +29,14 @@ struct slow_request {
     uint8_t about[JOB_ABOUT_BYTES];
 };
 
-struct slowest {
-    struct slow_request others[SLOWEST_PLACES], calls[SLOWEST_PLACES];
+struct slow_log {
+    struct slow_request others[SLOW_LOG_SLOTS], calls[SLOW_LOG_SLOTS];
 };
 
 /* As a job ends. */
-void slowest_note(struct slowest *s, const struct job *j);
+void slow_log_note(struct slow_log *s, const struct job *j);
 /* Calls `fn` with each that is not too old, in any order. */
-typedef void (*slowest_fn)(void *ctx, const struct slow_request *r, bool is_call);
-void slowest_each(const struct slowest *s, uint64_t now_ms, slowest_fn fn, void *ctx);
+typedef void (*slow_log_fn)(void *ctx, const struct slow_request *r, bool is_call);
+void slow_log_each(const struct slow_log *s, uint64_t now_ms, slow_log_fn fn, void *ctx);
 
 #endif

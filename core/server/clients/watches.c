@@ -29,13 +29,13 @@ static struct conn *conn_of(uint64_t owner)
 static bool choose(const struct conn *c, const struct changes *changes, struct buf *chosen,
                    const struct watch_firing *f, size_t count)
 {
-    const uint64_t since = conn_rights_since(c);
-    struct asked_for *who = conn_asks(c);
+    const uint64_t since = conn_permissions_since(c);
+    struct permission_request *who = conn_authorize(c);
 
     buf_clear(chosen);
     for (size_t i = 0; i < count; i++) {
         const struct bytes path = changes_at(changes, f[i].event)->path;
-        const bool may = who->only_notes || who->may(who, RIGHT_READ, path);
+        const bool may = who->only_notes || who->may(who, PERMISSION_READ, path);
 
         if (f[i].tree ? f[i].since < since : !may) return false;
         if (may) buf_put(chosen, &f[i], sizeof f[i]);
@@ -52,7 +52,7 @@ static bool on_events(void *ctx, uint64_t owner, uint64_t zxid,
     struct service *s = ctx;
 
     if (!conn_hears(c)) return true;
-    if (conn_asks(c) != NULL) {
+    if (conn_authorize(c) != NULL) {
         if (!choose(c, changes, &s->chosen, f, count)) return false;
         f = (const struct watch_firing *) (const void *) s->chosen.ptr;
         count = s->chosen.len / sizeof *f;
@@ -86,7 +86,7 @@ static void on_node(void *ctx, uint64_t owner, struct bytes path, uint64_t mzxid
                     bool value, struct bytes data)
 {
     struct service *s = ctx;
-    struct hidden hidden = { .who = conn_asks(conn_of(owner)) };
+    struct hidden hidden = { .who = conn_authorize(conn_of(owner)) };
 
     if (hidden_is(&hidden, path, false)) return;
     buf_put_bytes(&s->page, path);
@@ -262,9 +262,10 @@ static int arm(struct job *j, const struct watch_args *a)
                                     .snapshot = a->snapshot,
                                     .tag = j->tag };
 
-    if (!right_ask(conn_asks(j->conn), RIGHT_READ, a->path)) return ERR_NOT_PERMITTED;
+    if (!permission_check(conn_authorize(j->conn), PERMISSION_READ, a->path))
+        return ERR_NOT_PERMITTED;
     /* The log tells nobody what stood there before they were let in. */
-    if (a->resumes && a->since < conn_rights_since(j->conn)) return ERR_LAGGED;
+    if (a->resumes && a->since < conn_permissions_since(j->conn)) return ERR_LAGGED;
     return feed_arm(&s->feed, &wish, driver_zxid(s->driver));
 }
 
@@ -356,7 +357,7 @@ void watches_forget(struct conn *c)
 
 static bool may_watch(void *ctx, struct bytes path)
 {
-    return right_ask(conn_asks(ctx), RIGHT_READ, path);
+    return permission_check(conn_authorize(ctx), PERMISSION_READ, path);
 }
 
 /* Nobody waits in silence for what it may not hear of any more. */
@@ -364,7 +365,7 @@ static void review(struct conn *c)
 {
     const uint64_t changed = driver_tally(c->service->driver)->access_zxid;
 
-    if (c->reviewed_zxid == changed || conn_asks(c) == NULL) return;
+    if (c->reviewed_zxid == changed || conn_authorize(c) == NULL) return;
     c->reviewed_zxid = changed;
     feed_review(&c->service->feed, owner_of(c), driver_zxid(c->service->driver), may_watch,
                 c);

@@ -42,7 +42,7 @@ size_t watches_count(const struct conn *c);
 void watches_written(struct conn *c);                /* some of its output */
 void watches_sweep(struct conn *c, uint64_t now_ms); /* now and then */
 
-struct page_node { /* of a snapshot, as client_wire.page is given them */
+struct page_node { /* of a snapshot, as client_protocol.page is given them */
     struct bytes path, data;
     uint64_t mzxid;
     bool value; /* its data was asked for */

@@ -1,7 +1,7 @@
 /* backup_snapshot.h -- the copy of the state (core/state/state.h), lent to a backup while no peer
  * needs it.
  *
- * A peer that lags comes first and takes it away: lent_is_open() tells. All of it may also
+ * A peer that lags comes first and takes it away: backup_snapshot_is_open() tells. All of it may also
  * be asked once the driver is closed; then nothing is lent. */
 #ifndef CORE_SERVER_LOOP_BACKUP_SNAPSHOT_H
 #define CORE_SERVER_LOOP_BACKUP_SNAPSHOT_H
@@ -9,17 +9,17 @@
 #include "core/server/loop/driver.h"
 
 /* Has all that is applied by now written behind; returns the slot, 0: there is no state. */
-uint64_t lent_prepare(struct driver *d);
+uint64_t backup_snapshot_prepare(struct driver *d);
 /* 0; ERR_PENDING: that slot is not written behind yet; ERR_BUSY: a peer gets it, or it is
  * lent. */
-int lent_open(struct driver *d, uint64_t slot);
-bool lent_is_open(struct driver *d);
-void lent_close(struct driver *d); /* also when it is not open */
+int backup_snapshot_open(struct driver *d, uint64_t slot);
+bool backup_snapshot_is_open(struct driver *d);
+void backup_snapshot_close(struct driver *d); /* also when it is not open */
 /* A cell's value, cleared first. */
-bool lent_get(struct driver *d, struct bytes key, struct buf *value);
+bool backup_snapshot_get(struct driver *d, struct bytes key, struct buf *value);
 /* Appends the cells behind `after`, about so many bytes. False: a thread reads them; ask in
  * a later turn. *last: there are no more. */
-bool lent_read(struct driver *d, struct bytes after, size_t bytes_aim, struct buf *cells,
-               bool *last);
+bool backup_snapshot_read(struct driver *d, struct bytes after, size_t bytes_aim,
+                          struct buf *cells, bool *last);
 
 #endif

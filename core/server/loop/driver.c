@@ -221,14 +221,14 @@ static void tell_durable(struct driver *d)
 static void log_role(struct driver *d)
 {
     const struct replica_status s = replica_status(d->replica);
-    const uint32_t before = leaders_newest(&d->leaders);
+    const uint32_t before = leader_history_newest(&d->leaders);
     const bool reached =
-        before == d->config.config->id || (before != 0 && peers_seen(d->peers, before).from);
+        before == d->config.config->id || (before != 0 && peers_stats(d->peers, before).from);
 
     d->role_changed = false;
-    leaders_note(&d->leaders, s.leader, reached, (uint64_t)clock_ms(CLOCK_BOOTTIME),
+    leader_history_note(&d->leaders, s.leader, reached, (uint64_t)clock_ms(CLOCK_BOOTTIME),
                  clock_ms(CLOCK_REALTIME));
-    meters.leader_changes += s.leader != 0;
+    counters.leader_changes += s.leader != 0;
     say_role(&s);
 }
 
@@ -249,7 +249,7 @@ static void rounds(struct driver *d)
 static void submit_log(struct driver *d)
 {
     if (d->appended == 0) return;
-    syncs_begin(&d->syncs, d->appended, clock_us()); /* first: it may be on disk at once */
+    sync_latency_begin(&d->syncs, d->appended, clock_us()); /* first: it may be on disk at once */
     log_submit(d->log);
     d->appended = 0;
 }
@@ -308,7 +308,7 @@ static void on_durable(void *ctx)
 {
     struct driver *d = ctx;
 
-    if (syncs_watch(&d->syncs)) syncs_durable(&d->syncs, log_durable(d->log), clock_us());
+    if (sync_latency_watch(&d->syncs)) sync_latency_durable(&d->syncs, log_durable(d->log), clock_us());
     waker_wake(&d->wake);
 }
 
@@ -365,7 +365,7 @@ static void on_tick(uv_timer_t *timer)
     const struct replica_time time = clock_now();
 
     replica_full(d->replica, disk_is_full(d));
-    replica_scarce(d->replica, log_full(d->log) || state_full(d->state));
+    replica_nearly_full(d->replica, log_full(d->log) || state_full(d->state));
     log_defer_spare(d->log, state_reclaim(d->state, log_full(d->log)));
     replica_listens(d->replica, d->config.clients.listens(d->config.clients.ctx));
     d->begun = d->begun || time.now_ms >= d->begins_ms;
@@ -465,7 +465,7 @@ static int open_replica(struct driver *d, const struct log_recovered *recovered,
         .store = store_hooks(&d->store),
         .limits = { d->config.config->tree_nodes_max, d->config.config->tree_bytes_max },
         .access = d->config.config->access,
-        .refusals = d->config.refusals,
+        .denials = d->config.denials,
         .shares = d->config.shares,
         .scripts = host_scripts(d->host),
         .applied = state_applied(d->state),

@@ -53,7 +53,7 @@ struct driver_config {
     struct datadir *datadir;     /* borrowed */
     const struct address *advertise;
     struct driver_clients clients;
-    struct refusals *refusals; /* borrowed: core/access/denials.h */
+    struct denials *denials; /* borrowed: core/access/denials.h */
     struct user_shares *shares; /* borrowed: core/access/user_shares.h */
     /* This server is no member any more: it is to stop, and need not hurry. */
     void (*ended)(void *ctx);

@@ -7,13 +7,15 @@
 void driver_follow_places(struct driver *d)
 {
     int64_t clocks[NODES_MAX];
-    struct place_found found;
+    struct peer_address_lookup found;
 
-    clock_compare(clocks, places_clocks(d->peers, clocks),
+    clock_compare(clocks, peer_addresses_clocks(d->peers, clocks),
                   replica_machine(d->replica)->time_ms);
     d->peers->context.lineage = replica_status(d->replica).level.founding;
-    if (d->peers->outlived) replica_outlived(d->replica);
-    if (!replica_status(d->replica).serving || !places_moved(d->peers, &found)) return;
-    replica_moved(d->replica, (struct replica_peer){ found.id, found.incarnation },
-                  found.peer, found.client);
+    if (d->peers->superseded) replica_superseded(d->replica);
+    if (!replica_status(d->replica).serving || !peer_addresses_moved(d->peers, &found))
+        return;
+    replica_address_changed(d->replica,
+                            (struct replica_peer){ found.id, found.incarnation },
+                            found.peer, found.client);
 }

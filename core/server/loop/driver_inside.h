@@ -38,9 +38,9 @@ struct driver {
     bool outdated;        /* the others store a level that this program does not speak */
     bool level_changed;   /* of what is stored here */
     uint64_t parted_slot; /* up to there the log was told to let go: downgrade.c */
-    struct syncs syncs;   /* of the log */
+    struct sync_latency syncs; /* of the log */
     uint64_t appended; /* the last record since the last log_submit(); 0: there is none */
-    struct leaders leaders;
+    struct leader_history leaders;
     bool role_changed;      /* since the last line about it */
     bool leaderless;        /* for long, and a line says so */
     bool founded;           /* the replica knows who the founders are */

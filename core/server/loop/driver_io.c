@@ -152,7 +152,7 @@ static uint32_t io_disk_us(void *ctx)
 {
     struct driver *d = ctx;
 
-    return syncs_us(&d->syncs, clock_us());
+    return sync_latency_us(&d->syncs, clock_us());
 }
 
 static struct link_delay io_link_delay(void *ctx, uint32_t node)

@@ -1,14 +1,14 @@
 #include "core/server/loop/leader_history.h"
 
-uint32_t leaders_newest(const struct leaders *l)
+uint32_t leader_history_newest(const struct leader_history *l)
 {
-    return l->count == 0 ? 0 : l->at[(l->count - 1) % LEADERS_KEPT].leader;
+    return l->count == 0 ? 0 : l->at[(l->count - 1) % LEADER_HISTORY_KEPT].leader;
 }
 
-bool leaders_note(struct leaders *l, uint32_t leader, bool reached, uint64_t now_ms,
-                  int64_t utc_ms)
+bool leader_history_note(struct leader_history *l, uint32_t leader, bool reached,
+                         uint64_t now_ms, int64_t utc_ms)
 {
-    const uint32_t before = leaders_newest(l);
+    const uint32_t before = leader_history_newest(l);
 
     if (leader == 0) {
         if (l->lost_ms == 0) {
@@ -22,7 +22,7 @@ bool leaders_note(struct leaders *l, uint32_t leader, bool reached, uint64_t now
     l->lost_ms = 0;
     l->leaderless_ms += leaderless_ms;
     if (leader == before) return false;
-    l->at[l->count++ % LEADERS_KEPT] =
+    l->at[l->count++ % LEADER_HISTORY_KEPT] =
         (struct leader_change){ .time_ms = utc_ms,
                                 .leader = leader,
                                 .before = before,

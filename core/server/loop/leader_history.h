@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { LEADERS_KEPT = 20 };
+enum { LEADER_HISTORY_KEPT = 20 };
 
 struct leader_change {
     int64_t time_ms; /* UTC */
@@ -15,9 +15,9 @@ struct leader_change {
     uint64_t leaderless_ms; /* how long nobody led */
 };
 
-struct leaders {
-    struct leader_change at[LEADERS_KEPT];
-    uint64_t count;         /* of all time; the newest is at[(count - 1) % LEADERS_KEPT] */
+struct leader_history {
+    struct leader_change at[LEADER_HISTORY_KEPT];
+    uint64_t count; /* of all time; the newest is at[(count - 1) % LEADER_HISTORY_KEPT] */
     uint64_t leaderless_ms; /* of all time, until lost_ms */
     uint64_t lost_ms;       /* since when nobody leads; 0: somebody does */
     bool was_reached;       /* by then */
@@ -25,8 +25,8 @@ struct leaders {
 
 /* `leader` 0: nobody leads now. `reached`: whether the one before is connected.
  * Returns whether another server leads than before. */
-bool leaders_note(struct leaders *l, uint32_t leader, bool reached, uint64_t now_ms,
-                  int64_t utc_ms);
-uint32_t leaders_newest(const struct leaders *l); /* 0: there was none yet */
+bool leader_history_note(struct leader_history *l, uint32_t leader, bool reached,
+                         uint64_t now_ms, int64_t utc_ms);
+uint32_t leader_history_newest(const struct leader_history *l); /* 0: there was none yet */
 
 #endif

@@ -19,14 +19,14 @@ static int64_t log_since_ms(struct driver *d)
     return d->seen_since_ms;
 }
 
-struct driver_seen driver_seen(struct driver *d)
+struct driver_stats driver_stats(struct driver *d)
 {
-    return (struct driver_seen){ .log_bytes = log_bytes(d->log),
-                                 .log_since_ms = log_since_ms(d),
-                                 .disk_full = driver_disk_full(d) };
+    return (struct driver_stats){ .log_bytes = log_bytes(d->log),
+                                  .log_since_ms = log_since_ms(d),
+                                  .disk_full = driver_disk_full(d) };
 }
 
-const struct leaders *driver_leaders(const struct driver *d)
+const struct leader_history *driver_leaders(const struct driver *d)
 {
     return &d->leaders;
 }

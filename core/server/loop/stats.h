@@ -5,13 +5,13 @@
 #include "core/server/loop/driver.h"
 #include "core/server/loop/leader_history.h"
 
-struct driver_seen {
+struct driver_stats {
     uint64_t log_bytes;
     int64_t log_since_ms; /* UTC, of the oldest batch that is kept; 0: there is none */
     bool disk_full;       /* what makes the tree larger is refused */
 };
 
-struct driver_seen driver_seen(struct driver *d);
-const struct leaders *driver_leaders(const struct driver *d);
+struct driver_stats driver_stats(struct driver *d);
+const struct leader_history *driver_leaders(const struct driver *d);
 
 #endif

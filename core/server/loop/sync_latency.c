@@ -2,19 +2,19 @@
 
 #include "core/server/net/counters.h"
 
-void syncs_begin(struct syncs *s, uint64_t seq, uint64_t now_us)
+void sync_latency_begin(struct sync_latency *s, uint64_t seq, uint64_t now_us)
 {
     if (atomic_load(&s->seq) != 0) return;
     atomic_store(&s->since_us, now_us);
     atomic_store(&s->seq, seq); /* last: the log's thread goes by it */
 }
 
-bool syncs_watch(const struct syncs *s)
+bool sync_latency_watch(const struct sync_latency *s)
 {
     return atomic_load(&s->seq) != 0;
 }
 
-void syncs_durable(struct syncs *s, uint64_t seq, uint64_t now_us)
+void sync_latency_durable(struct sync_latency *s, uint64_t seq, uint64_t now_us)
 {
     const uint64_t watched = atomic_load(&s->seq);
 
@@ -24,13 +24,13 @@ void syncs_durable(struct syncs *s, uint64_t seq, uint64_t now_us)
     atomic_store(&s->seq, 0);
 }
 
-uint32_t syncs_us(struct syncs *s, uint64_t now_us)
+uint32_t sync_latency_us(struct sync_latency *s, uint64_t now_us)
 {
     const uint64_t took_us = atomic_exchange(&s->took_us, 0);
     uint64_t us = 0;
 
     if (took_us > 0) {
-        meter_time(&meters.log_syncs, took_us);
+        counter_time(&counters.log_syncs, took_us);
         s->smooth_us = s->smooth_us == 0 ? took_us : (7 * s->smooth_us + took_us + 7) / 8;
     }
     if (atomic_load(&s->seq) != 0) us = now_us - atomic_load(&s->since_us);

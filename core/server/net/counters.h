@@ -9,21 +9,27 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { METER_BUCKETS_COUNT = 16 };
+enum { COUNTER_BUCKETS_COUNT = 16 };
 /* Their upper ends: 1, 2 and 5 of each power of ten, from 100 us to 10 s. */
-extern const uint32_t meter_bucket_us[METER_BUCKETS_COUNT];
+extern const uint32_t counter_bucket_us[COUNTER_BUCKETS_COUNT];
 
-struct meter_times {
-    uint64_t counts[METER_BUCKETS_COUNT + 1]; /* the last: longer than any bucket */
+struct counter_times {
+    uint64_t counts[COUNTER_BUCKETS_COUNT + 1]; /* the last: longer than any bucket */
     uint64_t sum_us;
 };
 
-enum meter_class { METER_READ, METER_WRITE, METER_CALL, METER_SESSION, METER_CLASSES };
+enum counter_class {
+    COUNTER_READ,
+    COUNTER_WRITE,
+    COUNTER_CALL,
+    COUNTER_SESSION,
+    COUNTER_CLASSES
+};
 
-struct meters {
-    struct meter_times requests[METER_CLASSES]; /* from their arrival to their answer */
-    struct meter_times turns; /* of the event loop, from waking up to sleeping again */
-    struct meter_times
+struct counters {
+    struct counter_times requests[COUNTER_CLASSES]; /* from their arrival to their answer */
+    struct counter_times turns; /* of the event loop, from waking up to sleeping again */
+    struct counter_times
         log_syncs;   /* from a write of the log to the disk's word; one at a time */
     uint64_t stalls; /* turns that took longer than a heartbeat may be late */
     uint64_t leader_changes;
@@ -35,8 +41,8 @@ struct meters {
         archive_since_ms; /* of the loop's clock: what waits for the archive; 0: none */
 };
 
-extern _Thread_local struct meters meters;
+extern _Thread_local struct counters counters;
 
-void meter_time(struct meter_times *t, uint64_t us);
+void counter_time(struct counter_times *t, uint64_t us);
 
 #endif

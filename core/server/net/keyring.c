@@ -23,19 +23,19 @@ bool keyring_hang_up(void)
     return atomic_load(&open_count) > 0;
 }
 
-static struct seal_keys *read_keys(const struct keyring *k, char why[SEAL_WHY_MAX])
+static struct tls_keys *read_keys(const struct keyring *k, char why[TLS_WHY_MAX])
 {
-    const struct seal_source from = { .files = k->config.files, .peers = k->config.peers };
+    const struct tls_source from = { .files = k->config.files, .peers = k->config.peers };
 
-    return seal_keys_read(&from, why);
+    return tls_keys_read(&from, why);
 }
 
 /* --- when files change --- */
 
 static void read_again(struct keyring *k)
 {
-    char why[SEAL_WHY_MAX];
-    struct seal_keys *keys = read_keys(k, why);
+    char why[TLS_WHY_MAX];
+    struct tls_keys *keys = read_keys(k, why);
 
     if (keys == NULL) {
         log_line(LOG_ERROR, "tls",
@@ -44,12 +44,12 @@ static void read_again(struct keyring *k)
                  why);
         return;
     }
-    if (!seal_keys_equal(keys, k->keys)) {
+    if (!tls_keys_equal(keys, k->keys)) {
         log_line(LOG_INFO, "tls", "msg=\"new certificate\" cluster=%s",
-                 seal_keys_cluster(keys));
+                 tls_keys_cluster(keys));
         k->warned_ms = 0;
     }
-    seal_keys_drop(k->keys);
+    tls_keys_drop(k->keys);
     k->keys = keys;
 }
 
@@ -96,9 +96,9 @@ static void on_change(uv_fs_poll_t *poll, int status, const uv_stat_t *before,
 static void watch_files(struct keyring *k)
 {
     const char *files = k->config.files;
-    char path[SEAL_PATH_MAX];
+    char path[TLS_PATH_MAX];
 
-    while (seal_file_next(&files, path)) {
+    while (tls_file_next(&files, path)) {
         k->watched = mem_grow(k->watched, (k->watched_count + 1) * sizeof *k->watched);
         uv_fs_poll_t *poll = mem_alloc(sizeof *poll);
 
@@ -110,7 +110,7 @@ static void watch_files(struct keyring *k)
 }
 
 struct keyring *keyring_open(uv_loop_t *loop, const struct keyring_config *config,
-                             char why[SEAL_WHY_MAX])
+                             char why[TLS_WHY_MAX])
 {
     struct keyring *k = mem_zalloc(sizeof *k);
 
@@ -121,9 +121,9 @@ struct keyring *keyring_open(uv_loop_t *loop, const struct keyring_config *confi
         free(k);
         return NULL;
     }
-    k->for_peers = shaker_new(loop, 0);
-    k->for_clients = shaker_new(loop, CLIENTS_NICENESS);
-    k->shake = shaker_take;
+    k->for_peers = handshake_thread_new(loop, 0);
+    k->for_clients = handshake_thread_new(loop, CLIENTS_NICENESS);
+    k->shake = handshake_thread_take;
     k->hang_ups = atomic_load(&hang_ups);
     CHECK(uv_timer_init(loop, &k->look) == 0);
     k->look.data = k;
@@ -137,8 +137,8 @@ void keyring_close(struct keyring *k)
 {
     if (k == NULL) return;
     atomic_fetch_sub(&open_count, 1);
-    shaker_stop(k->for_peers);
-    shaker_stop(k->for_clients);
+    handshake_thread_stop(k->for_peers);
+    handshake_thread_stop(k->for_clients);
     uv_close((uv_handle_t *) &k->look, NULL);
     for (size_t i = 0; i < k->watched_count; i++) {
         uv_close((uv_handle_t *) k->watched[i], NULL);
@@ -148,11 +148,11 @@ void keyring_close(struct keyring *k)
 void keyring_free(struct keyring *k)
 {
     if (k == NULL) return;
-    shaker_free(k->for_peers, gate_drop);
-    shaker_free(k->for_clients, gate_drop);
+    handshake_thread_free(k->for_peers, tls_accept_drop);
+    handshake_thread_free(k->for_clients, tls_accept_drop);
     for (size_t i = 0; i < k->watched_count; i++) free(k->watched[i]);
     free(k->watched);
-    seal_keys_drop(k->keys);
+    tls_keys_drop(k->keys);
     buf_fini(&k->room);
     free(k);
 }

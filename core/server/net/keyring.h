@@ -21,13 +21,14 @@ struct keyring_config {
 struct keyring {
     struct keyring_config config; /* borrowed */
     uv_loop_t *loop;
-    struct seal_keys *keys; /* the newest that fit */
+    struct tls_keys *keys; /* the newest that fit */
     /* Servers that come back on a busy machine must not wait behind all else, clients may.
      */
-    struct shaker *for_peers, *for_clients;
-    void (*shake)(struct shaker *h,
-                  struct shake *s); /* shaker_take(), for who has no threads */
-    struct buf room;                /* for what is opened; until the loop's next callback */
+    struct handshake_thread *for_peers, *for_clients;
+    void (*shake)(
+        struct handshake_thread *h,
+        struct handshake *s); /* handshake_thread_take(), for who has no threads */
+    struct buf room;          /* for what is opened; until the loop's next callback */
     uv_timer_t look;   /* asks for hang-ups, dates, and files that have come to rest */
     unsigned hang_ups; /* of the process, that were heeded */
     bool is_changed;   /* a file, since the last look */
@@ -38,14 +39,14 @@ struct keyring {
 
 /* NULL, with one line in `why`, when the keys cannot be used. */
 struct keyring *keyring_open(uv_loop_t *loop, const struct keyring_config *config,
-                             char why[SEAL_WHY_MAX]);
+                             char why[TLS_WHY_MAX]);
 void keyring_close(struct keyring *k); /* NULL is fine, here and below */
 void keyring_free(struct keyring *k);  /* when the loop has run out */
 
-/* Until this server's certificate or its CA's ends; SEAL_DAYS_NEVER. */
+/* Until this server's certificate or its CA's ends; TLS_DAYS_NEVER. */
 static inline int32_t keyring_days(const struct keyring *k)
 {
-    return k == NULL ? SEAL_DAYS_NEVER : seal_keys_days(k->keys);
+    return k == NULL ? TLS_DAYS_NEVER : tls_keys_days(k->keys);
 }
 
 /* From any thread: each keyring of the process reads its files again soon. False: it has

@@ -42,10 +42,10 @@ void out_hold(struct out *o)
     o->holds = true;
 }
 
-void out_seal(struct out *o, struct seal *seal)
+void out_encrypt(struct out *o, struct tls_conn *tls_conn)
 {
     CHECK(o->holds);
-    o->seal = seal;
+    o->tls_conn = tls_conn;
     become_dirty(o);
 }
 
@@ -96,10 +96,10 @@ static int write_rest(struct out *o, struct buf *ready, size_t done)
 }
 
 /* False: the connection is broken. */
-static bool seal_pending(struct out *o)
+static bool tls_pending(struct out *o)
 {
-    if (o->seal == NULL || o->pending.len == 0) return true;
-    const bool works = seal_put(o->seal, buf_bytes(&o->pending), &o->wire);
+    if (o->tls_conn == NULL || o->pending.len == 0) return true;
+    const bool works = tls_put(o->tls_conn, buf_bytes(&o->pending), &o->wire);
 
     forget(&o->pending);
     return works;
@@ -111,7 +111,7 @@ int out_flush(struct out *o)
 
     list_remove(&o->dirty);
     if (o->busy) return 0;
-    if (!seal_pending(o)) return UV_EPROTO;
+    if (!tls_pending(o)) return UV_EPROTO;
     if (ready->len == 0) return 0;
     const uv_buf_t all = uv_buf_init((char *)ready->ptr, (unsigned)ready->len);
     int done = uv_try_write(o->stream, &all, 1);

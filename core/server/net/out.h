@@ -26,7 +26,7 @@ struct out {
     struct buf pending; /* gathered since the last flush */
     struct buf writing; /* under way */
     struct buf wire;    /* records; only behind out_hold() */
-    struct seal *seal;  /* borrowed; NULL: there is none, or not yet */
+    struct tls_conn *tls_conn;  /* borrowed; NULL: there is none, or not yet */
     bool holds;         /* nothing leaves as it is any more */
     bool busy;
     uint64_t written; /* bytes, of all time */
@@ -43,10 +43,10 @@ size_t out_queued(const struct out *o);
 /* Forgets what is not yet under way: for a reader too slow to be worth it. */
 void out_drop(struct out *o);
 
-/* From now on only out_wire() leaves; and from out_seal() on what is appended, as records.
+/* From now on only out_wire() leaves; and from out_encrypt() on what is appended, as records.
  */
 void out_hold(struct out *o);
-void out_seal(struct out *o, struct seal *seal);
+void out_encrypt(struct out *o, struct tls_conn *tls_conn);
 /* To append what a seal has made itself; the out becomes dirty. */
 struct buf *out_wire(struct out *o);
 

@@ -9,58 +9,59 @@
 /* --- the thread's part --- */
 
 struct step {
-    struct shake shake;
-    struct gate *gate; /* NULL: nobody waits for it any more, and the seal goes with it */
+    struct handshake shake;
+    struct tls_accept
+        *tls_accept; /* NULL: nobody waits for it any more, and the seal goes with it */
 };
 
 static void step_free(struct step *s)
 {
-    if (s->gate == NULL) seal_free(s->shake.seal);
+    if (s->tls_accept == NULL) tls_free(s->shake.tls_conn);
     buf_fini(&s->shake.wire);
     buf_fini(&s->shake.said);
     buf_fini(&s->shake.answer);
     free(s);
 }
 
-void gate_drop(struct shake *s)
+void tls_accept_drop(struct handshake *s)
 {
     step_free(CONTAINER_OF(s, struct step, shake));
 }
 
 /* What has come of a handshake is little, and only what moves it on counts as a sign of
  * life. */
-static void go_on(struct gate *g, const struct shake *s)
+static void go_on(struct tls_accept *g, const struct handshake *s)
 {
-    const bool ready = seal_is_ready(g->seal);
+    const bool ready = tls_is_ready(g->tls_conn);
 
     if (s->answer.len > 0 || ready) g->turned_ms = uv_now(g->keyring->loop);
     buf_put_bytes_raw(out_wire(g->out), buf_bytes(&s->answer));
     if (!s->works) {
         (void) out_flush(g->out); /* tells the other side why, if it can */
-        g->owner->failed(g->ctx, seal_why(g->seal));
+        g->owner->failed(g->ctx, tls_error(g->tls_conn));
         return;
     }
     if (ready) {
-        g->state = GATE_OPEN;
-        out_seal(g->out, g->seal);
+        g->state = TLS_ACCEPT_OPEN;
+        out_encrypt(g->out, g->tls_conn);
     }
     g->owner->reads(g->ctx, true);
     if (s->said.len > 0) g->owner->heard(g->ctx, buf_bytes(&s->said));
 }
 
-static void on_shaken(struct shake *shake)
+static void on_shaken(struct handshake *shake)
 {
     struct step *s = CONTAINER_OF(shake, struct step, shake);
-    struct gate *g = s->gate;
+    struct tls_accept *g = s->tls_accept;
 
     if (g != NULL) {
         g->shake = NULL;
-        if (g->state == GATE_SHAKING) go_on(g, shake);
+        if (g->state == TLS_ACCEPT_HANDSHAKING) go_on(g, shake);
     }
     step_free(s);
 }
 
-static uint64_t source_of(const struct gate *g)
+static uint64_t source_of(const struct tls_accept *g)
 {
     struct sockaddr_storage name = { 0 };
     int len = sizeof name;
@@ -77,12 +78,12 @@ static uint64_t source_of(const struct gate *g)
                : hash_bytes(bytes_of(&v6->sin6_addr, sizeof v6->sin6_addr), g->kind);
 }
 
-static void shake(struct gate *g, struct bytes received)
+static void shake(struct tls_accept *g, struct bytes received)
 {
     struct step *s = mem_zalloc(sizeof *s);
 
-    s->gate = g;
-    s->shake.seal = g->seal;
+    s->tls_accept = g;
+    s->shake.tls_conn = g->tls_conn;
     s->shake.from = source_of(g);
     s->shake.done = on_shaken;
     buf_put_bytes_raw(&s->shake.wire, received);
@@ -90,98 +91,100 @@ static void shake(struct gate *g, struct bytes received)
     g->owner->reads(g->ctx, false);
     const struct keyring *k = g->keyring;
 
-    k->shake(g->kind == SEAL_SERVICE ? k->for_clients : k->for_peers, &s->shake);
+    k->shake(g->kind == TLS_SERVICE ? k->for_clients : k->for_peers, &s->shake);
 }
 
 /* --- what was received --- */
 
-static void begin(struct gate *g, struct bytes received)
+static void begin(struct tls_accept *g, struct bytes received)
 {
-    if (g->keyring == NULL || !seal_is_tls(received.ptr[0])) {
-        g->state = GATE_PLAIN;
+    if (g->keyring == NULL || !tls_is_tls(received.ptr[0])) {
+        g->state = TLS_ACCEPT_PLAIN;
         return;
     }
-    g->state = GATE_SHAKING;
-    g->seal = seal_new(g->keyring->keys, g->kind, NULL);
+    g->state = TLS_ACCEPT_HANDSHAKING;
+    g->tls_conn = tls_new(g->keyring->keys, g->kind, NULL);
     out_hold(g->out);
 }
 
-static void open_records(struct gate *g, struct bytes received)
+static void open_records(struct tls_accept *g, struct bytes received)
 {
     struct buf *room = &g->keyring->room, answer = { 0 };
 
     buf_clear(room);
-    const bool works = seal_open(g->seal, received, room, &answer);
+    const bool works = tls_open(g->tls_conn, received, room, &answer);
 
     if (answer.len > 0) buf_put_bytes_raw(out_wire(g->out), buf_bytes(&answer));
     buf_fini(&answer);
     if (room->len > 0) g->owner->heard(g->ctx, buf_bytes(room));
-    if (!works && g->state == GATE_OPEN) g->owner->failed(g->ctx, seal_why(g->seal));
+    if (!works && g->state == TLS_ACCEPT_OPEN)
+        g->owner->failed(g->ctx, tls_error(g->tls_conn));
 }
 
-void gate_take(struct gate *g, struct bytes received)
+void tls_accept_take(struct tls_accept *g, struct bytes received)
 {
     if (received.len == 0) return;
-    if (g->state == GATE_FRESH) begin(g, received);
+    if (g->state == TLS_ACCEPT_FRESH) begin(g, received);
     switch (g->state) {
-    case GATE_PLAIN:
+    case TLS_ACCEPT_PLAIN:
         g->owner->heard(g->ctx, received);
         break;
-    case GATE_SHAKING:
+    case TLS_ACCEPT_HANDSHAKING:
         CHECK(g->shake == NULL); /* nothing is read meanwhile */
         shake(g, received);
         break;
-    case GATE_OPEN:
+    case TLS_ACCEPT_OPEN:
         open_records(g, received);
         break;
-    case GATE_FRESH:
-    case GATE_CLOSED:
+    case TLS_ACCEPT_FRESH:
+    case TLS_ACCEPT_CLOSED:
         break;
     }
 }
 
-void gate_init(struct gate *g)
+void tls_accept_init(struct tls_accept *g)
 {
-    g->state = GATE_FRESH;
+    g->state = TLS_ACCEPT_FRESH;
 }
 
-void gate_close(struct gate *g)
+void tls_accept_close(struct tls_accept *g)
 {
-    g->state = GATE_CLOSED;
+    g->state = TLS_ACCEPT_CLOSED;
 }
 
-void gate_fini(struct gate *g)
+void tls_accept_fini(struct tls_accept *g)
 {
-    g->out->seal = NULL;
+    g->out->tls_conn = NULL;
     if (g->shake != NULL) {
-        CONTAINER_OF(g->shake, struct step, shake)->gate = NULL;
+        CONTAINER_OF(g->shake, struct step, shake)->tls_accept = NULL;
     } else {
-        seal_free(g->seal);
+        tls_free(g->tls_conn);
     }
-    g->seal = NULL;
+    g->tls_conn = NULL;
 }
 
-void gate_rest(struct gate *g)
+void tls_accept_release_buffers(struct tls_accept *g)
 {
-    if (g->state == GATE_OPEN) seal_rest(g->seal);
+    if (g->state == TLS_ACCEPT_OPEN) tls_release_buffers(g->tls_conn);
 }
 
-bool gate_is_plain(const struct gate *g)
+bool tls_accept_is_plain(const struct tls_accept *g)
 {
-    return g->state == GATE_PLAIN;
+    return g->state == TLS_ACCEPT_PLAIN;
 }
 
-bool gate_is_server(const struct gate *g)
+bool tls_accept_is_server(const struct tls_accept *g)
 {
-    return g->state == GATE_OPEN && seal_is_server(g->seal);
+    return g->state == TLS_ACCEPT_OPEN && tls_is_server(g->tls_conn);
 }
 
-bool gate_names(const struct gate *g, bool (*each)(void *ctx, struct bytes name), void *ctx)
+bool tls_accept_names(const struct tls_accept *g,
+                      bool (*each)(void *ctx, struct bytes name), void *ctx)
 {
-    return g->state == GATE_OPEN && seal_any_name(g->seal, each, ctx);
+    return g->state == TLS_ACCEPT_OPEN && tls_any_name(g->tls_conn, each, ctx);
 }
 
-uint64_t gate_since_ms(const struct gate *g, uint64_t opened_ms)
+uint64_t tls_accept_since_ms(const struct tls_accept *g, uint64_t opened_ms)
 {
     if (g->shake != NULL) return uv_now(g->keyring->loop);
     return g->turned_ms > opened_ms ? g->turned_ms : opened_ms;

@@ -11,7 +11,7 @@
 
 enum { TURNS = 64 };
 
-struct shaker {
+struct handshake_thread {
     uv_poll_t poll;
     int fd; /* an eventfd: something is done */
     pthread_t thread;
@@ -28,17 +28,18 @@ struct shaker {
 
 /* --- the thread --- */
 
-static struct shake *next(struct shaker *h)
+static struct handshake *next(struct handshake_thread *h)
 {
     while (list_empty(&h->queues[h->turn % TURNS])) h->turn++;
-    struct shake *s = LIST_FIRST(&h->queues[h->turn++ % TURNS], struct shake, queued);
+    struct handshake *s =
+        LIST_FIRST(&h->queues[h->turn++ % TURNS], struct handshake, queued);
 
     list_remove(&s->queued);
     h->waiting--;
     return s;
 }
 
-static void wake_loop(const struct shaker *h)
+static void wake_loop(const struct handshake_thread *h)
 {
     const uint64_t one = 1;
 
@@ -47,7 +48,7 @@ static void wake_loop(const struct shaker *h)
 
 static void *run(void *arg)
 {
-    struct shaker *h = arg;
+    struct handshake_thread *h = arg;
 
     /* Of this thread alone, as Linux has it. Without it handshakes take more from others.
      */
@@ -58,10 +59,10 @@ static void *run(void *arg)
             pthread_cond_wait(&h->more, &h->lock);
             continue;
         }
-        struct shake *s = next(h);
+        struct handshake *s = next(h);
 
         pthread_mutex_unlock(&h->lock);
-        s->works = seal_open(s->seal, buf_bytes(&s->wire), &s->said, &s->answer);
+        s->works = tls_open(s->tls_conn, buf_bytes(&s->wire), &s->said, &s->answer);
         pthread_mutex_lock(&h->lock);
         list_push(&h->done, &s->queued);
         wake_loop(h);
@@ -74,7 +75,7 @@ static void *run(void *arg)
 
 static void on_done(uv_poll_t *poll, int status, int events)
 {
-    struct shaker *h = poll->data;
+    struct handshake_thread *h = poll->data;
     struct list done;
     uint64_t count;
 
@@ -86,16 +87,16 @@ static void on_done(uv_poll_t *poll, int status, int events)
     list_splice(&done, &h->done);
     pthread_mutex_unlock(&h->lock);
     while (!list_empty(&done)) {
-        struct shake *s = LIST_FIRST(&done, struct shake, queued);
+        struct handshake *s = LIST_FIRST(&done, struct handshake, queued);
 
         list_remove(&s->queued);
         s->done(s);
     }
 }
 
-struct shaker *shaker_new(uv_loop_t *loop, int niceness)
+struct handshake_thread *handshake_thread_new(uv_loop_t *loop, int niceness)
 {
-    struct shaker *h = mem_zalloc(sizeof *h);
+    struct handshake_thread *h = mem_zalloc(sizeof *h);
 
     h->niceness = niceness;
     h->fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
@@ -110,7 +111,7 @@ struct shaker *shaker_new(uv_loop_t *loop, int niceness)
     return h;
 }
 
-void shaker_take(struct shaker *h, struct shake *s)
+void handshake_thread_take(struct handshake_thread *h, struct handshake *s)
 {
     if (!h->has_thread) CHECK(pthread_create(&h->thread, NULL, run, h) == 0);
     h->has_thread = true;
@@ -122,7 +123,7 @@ void shaker_take(struct shaker *h, struct shake *s)
     pthread_mutex_unlock(&h->lock);
 }
 
-void shaker_stop(struct shaker *h)
+void handshake_thread_stop(struct handshake_thread *h)
 {
     pthread_mutex_lock(&h->lock);
     h->stopping = true;
@@ -132,17 +133,17 @@ void shaker_stop(struct shaker *h)
     uv_close((uv_handle_t *) &h->poll, NULL);
 }
 
-static void drop_all(struct list *queue, void (*drop)(struct shake *s))
+static void drop_all(struct list *queue, void (*drop)(struct handshake *s))
 {
     while (!list_empty(queue)) {
-        struct shake *s = LIST_FIRST(queue, struct shake, queued);
+        struct handshake *s = LIST_FIRST(queue, struct handshake, queued);
 
         list_remove(&s->queued);
         drop(s);
     }
 }
 
-void shaker_free(struct shaker *h, void (*drop)(struct shake *s))
+void handshake_thread_free(struct handshake_thread *h, void (*drop)(struct handshake *s))
 {
     for (int i = 0; i < TURNS; i++) drop_all(&h->queues[i], drop);
     drop_all(&h->done, drop);

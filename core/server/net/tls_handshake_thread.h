@@ -12,26 +12,26 @@
 #include "core/base/list.h"
 #include "core/tls/tls.h"
 
-/* A step of a handshake: seal_open() with what has come. Nobody else touches it, nor its
+/* A step of a handshake: tls_open() with what has come. Nobody else touches it, nor its
  * seal, until it is done. */
-struct shake {
+struct handshake {
     struct list queued;
-    struct seal *seal;
+    struct tls_conn *tls_conn;
     struct buf wire;         /* what has come */
-    struct buf said, answer; /* what seal_open() gave */
+    struct buf said, answer; /* what tls_open() gave */
     bool works;
-    uint64_t from;                 /* whose turn it takes: any hash of an address */
-    void (*done)(struct shake *s); /* in the loop; it is the caller's again */
+    uint64_t from;                     /* whose turn it takes: any hash of an address */
+    void (*done)(struct handshake *s); /* in the loop; it is the caller's again */
 };
 
-struct shaker;
+struct handshake_thread;
 
 /* `niceness`: of its thread, above the loop's. */
-struct shaker *shaker_new(uv_loop_t *loop, int niceness);
-void shaker_take(struct shaker *h, struct shake *s);
+struct handshake_thread *handshake_thread_new(uv_loop_t *loop, int niceness);
+void handshake_thread_take(struct handshake_thread *h, struct handshake *s);
 /* Nothing is done() any more. */
-void shaker_stop(struct shaker *h);
+void handshake_thread_stop(struct handshake_thread *h);
 /* When the loop has run out. Steps that were not done are `drop`ped. */
-void shaker_free(struct shaker *h, void (*drop)(struct shake *s));
+void handshake_thread_free(struct handshake_thread *h, void (*drop)(struct handshake *s));
 
 #endif

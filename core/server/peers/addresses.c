@@ -27,7 +27,8 @@ static bool roster_address(const struct peers *p, uint32_t node, struct address 
     return m != NULL && address_parse(m->peer, a) == 0;
 }
 
-bool places_next(void *peers, uint32_t node, unsigned tries, bool last, struct address *out)
+bool peer_addresses_next(void *peers, uint32_t node, unsigned tries, bool last,
+                         struct address *out)
 {
     const struct peers *p = peers;
     const struct config *c = p->config.config;
@@ -46,7 +47,7 @@ bool places_next(void *peers, uint32_t node, unsigned tries, bool last, struct a
 /* --- telling and hearing --- */
 
 /* `members`, where it names this server, is what others are to use. */
-void places_own(struct peers *p, struct wire_place *own)
+void peer_addresses_own(struct peers *p, struct wire_place *own)
 {
     const struct config *c = p->config.config;
     const struct address *found = config_peer_told(c), *listens = config_peer_listen(c);
@@ -96,7 +97,8 @@ static void take_source(const struct inlet *i, struct address *a)
     (void) uv_ip_name((const struct sockaddr *) &from, a->host, sizeof a->host);
 }
 
-void places_heard(struct peers *p, struct peer_id from, const struct wire_place *place)
+void peer_addresses_received(struct peers *p, struct peer_id from,
+                             const struct wire_place *place)
 {
     struct place *of = &p->places[from.node - 1];
 
@@ -112,7 +114,7 @@ void places_heard(struct peers *p, struct peer_id from, const struct wire_place 
     }
 }
 
-bool places_runs_twice(const struct peers *p, struct peer_id peer, uint64_t process)
+bool peer_addresses_runs_twice(const struct peers *p, struct peer_id peer, uint64_t process)
 {
     return inlet_of(p, peer) != NULL && p->places[peer.node - 1].process != process;
 }
@@ -161,7 +163,7 @@ static bool self_moved(struct peers *p, const struct member *m, struct address *
         reached = true;
     }
     if (reached) return true;
-    places_own(p, &own);
+    peer_addresses_own(p, &own);
     for (unsigned i = own.count; i > 0; i--) {
         if (!take_address(own.at[i - 1], &told) || address_is_everywhere(&told)) continue;
         if (address_equal(&told, &known)) return false;
@@ -170,7 +172,7 @@ static bool self_moved(struct peers *p, const struct member *m, struct address *
     return address_given(now);
 }
 
-bool places_moved(struct peers *p, struct place_found *found)
+bool peer_addresses_moved(struct peers *p, struct peer_address_lookup *found)
 {
     const uint64_t now_ms = uv_now(p->config.loop);
     struct address now;
@@ -185,9 +187,9 @@ bool places_moved(struct peers *p, struct place_found *found)
             continue;
         if (!(is_self ? self_moved : other_moved)(p, m, &now)) continue;
         of->asked_ms = now_ms;
-        *found = (struct place_found){ .id = m->id,
-                                       .incarnation = m->incarnation,
-                                       .client = p->clients[m->id - 1] };
+        *found = (struct peer_address_lookup){ .id = m->id,
+                                               .incarnation = m->incarnation,
+                                               .client = p->clients[m->id - 1] };
         address_format(&now, found->peer);
         log_line(LOG_INFO, "peers", "msg=\"server %u has a new address\" at=%s before=%s",
                  (unsigned) m->id, found->peer, m->peer[0] != '\0' ? m->peer : "unknown");
@@ -196,7 +198,7 @@ bool places_moved(struct peers *p, struct place_found *found)
     return false;
 }
 
-unsigned places_clocks(const struct peers *p, int64_t clocks[NODES_MAX])
+unsigned peer_addresses_clocks(const struct peers *p, int64_t clocks[NODES_MAX])
 {
     unsigned count = 0;
 

@@ -30,27 +30,29 @@ struct place {                            /* of one member */
 
 /* The address to be dialled at the n-th try since it was last reached, from 0. `last`: all
  * that is known. False: nothing is. */
-bool places_next(void *peers, uint32_t node, unsigned tries, bool last,
-                 struct address *out);
+bool peer_addresses_next(void *peers, uint32_t node, unsigned tries, bool last,
+                         struct address *out);
 /* What that server told of itself. */
-void places_heard(struct peers *p, struct peer_id from, const struct wire_place *place);
+void peer_addresses_received(struct peers *p, struct peer_id from,
+                             const struct wire_place *place);
 /* A directory and its copy, both running, would vote twice under one name. Who is connected
  * goes first: when it ends so does its connection, and the other one asks again. */
-bool places_runs_twice(const struct peers *p, struct peer_id peer, uint64_t process);
+bool peer_addresses_runs_twice(const struct peers *p, struct peer_id peer,
+                               uint64_t process);
 /* Where this server itself is found. */
-void places_own(struct peers *p, struct wire_place *own);
+void peer_addresses_own(struct peers *p, struct wire_place *own);
 
 /* A member, this server too, that is found elsewhere than the roster says. At most one in
  * some seconds for each. False: there is none. */
-struct place_found {
+struct peer_address_lookup {
     uint32_t id;
     uint64_t incarnation;
     char peer[ADDRESS_TEXT_MAX];
     const char *client; /* borrowed */
 };
-bool places_moved(struct peers *p, struct place_found *found);
+bool peer_addresses_moved(struct peers *p, struct peer_address_lookup *found);
 
 /* The clocks of the other members, as far as they have told; how many. */
-unsigned places_clocks(const struct peers *p, int64_t clocks[NODES_MAX]);
+unsigned peer_addresses_clocks(const struct peers *p, int64_t clocks[NODES_MAX]);
 
 #endif

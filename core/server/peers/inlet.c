@@ -14,7 +14,7 @@ static void on_closed(uv_handle_t *handle)
     struct inlet *i = handle->data;
 
     list_remove(&i->member);
-    gate_fini(&i->gate);
+    tls_accept_fini(&i->tls_accept);
     out_fini(&i->out);
     buf_fini(&i->in);
     reassembly_fini(&i->reassembly);
@@ -25,7 +25,7 @@ void inlet_close(struct inlet *i)
 {
     if (i->closing) return;
     i->closing = true;
-    gate_close(&i->gate);
+    tls_accept_close(&i->tls_accept);
     uv_close((uv_handle_t *)&i->tcp, on_closed);
     if (i->peer.node != 0) i->context->down(i->context->peers, i->peer);
 }
@@ -75,7 +75,7 @@ static bool on_hello(struct inlet *i, struct bytes body)
 
     int code = wire_hello_read(body, &theirs);
     if (code == 0) code = wire_hello_judge(&theirs, &ours);
-    if (code == 0 && gate_is_plain(&i->gate) && !peer_takes_plain(i->context)) {
+    if (code == 0 && tls_accept_is_plain(&i->tls_accept) && !peer_takes_plain(i->context)) {
         code = ERR_TLS_REQUIRED;
     }
     if (code == 0) code = i->context->greeted(i->context->peers, &theirs);
@@ -91,7 +91,7 @@ static bool on_hello(struct inlet *i, struct bytes body)
     i->level_newest = theirs.level_newest;
     i->body_max = FRAME_BYTES_MAX;
     replace_others(i);
-    i->context->speaks_tls(i->context->peers, i->peer.node, !gate_is_plain(&i->gate));
+    i->context->speaks_tls(i->context->peers, i->peer.node, !tls_accept_is_plain(&i->tls_accept));
     peer_hello_put(i->context, i->peer.node, out_buf(&i->out));
     return true;
 }
@@ -126,7 +126,7 @@ static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
     if (got < 0) {
         inlet_close(i);
     } else {
-        gate_take(&i->gate, bytes_of(buf->base, (size_t)got));
+        tls_accept_take(&i->tls_accept, bytes_of(buf->base, (size_t)got));
     }
 }
 
@@ -174,16 +174,16 @@ static void on_reads(void *ctx, bool reads)
     }
 }
 
-static void gate_open(struct inlet *i)
+static void tls_accept_open(struct inlet *i)
 {
-    static const struct gate_owner owner = { on_heard, on_no_tls, on_reads };
+    static const struct tls_accept_owner owner = { on_heard, on_no_tls, on_reads };
 
-    i->gate = (struct gate){ .keyring = i->context->keyring,
-                             .kind = SEAL_PEER_ACCEPTS,
+    i->tls_accept = (struct tls_accept){ .keyring = i->context->keyring,
+                             .kind = TLS_PEER_ACCEPTS,
                              .out = &i->out,
                              .owner = &owner,
                              .ctx = i };
-    gate_init(&i->gate);
+    tls_accept_init(&i->tls_accept);
 }
 
 void inlet_accept(uv_stream_t *listener, struct peer_context *context, struct list *all)
@@ -199,7 +199,7 @@ void inlet_accept(uv_stream_t *listener, struct peer_context *context, struct li
     CHECK(uv_tcp_init(context->loop, &i->tcp) == 0);
     i->tcp.data = i;
     out_init(&i->out, (uv_stream_t *)&i->tcp, &context->dirties);
-    gate_open(i);
+    tls_accept_open(i);
     if (uv_accept(listener, (uv_stream_t *)&i->tcp) != 0 ||
         uv_read_start((uv_stream_t *)&i->tcp, on_read_buffer, on_read) != 0) {
         inlet_close(i);

@@ -23,7 +23,7 @@ struct inlet {
     bool closing;
     uv_tcp_t tcp;
     struct out out;
-    struct gate gate;
+    struct tls_accept tls_accept;
     struct buf in;
     struct reassembly reassembly;
 };

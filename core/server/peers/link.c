@@ -37,8 +37,8 @@ static void on_closed(uv_handle_t *handle)
     struct link *l = handle->data;
 
     out_fini(&l->out);
-    seal_free(l->seal);
-    l->seal = NULL;
+    tls_free(l->tls_conn);
+    l->tls_conn = NULL;
     buf_fini(&l->in);
     l->refusal = 0;
     l->state = LINK_IDLE;
@@ -243,7 +243,8 @@ static void no_tls(struct link *l, const char *why)
 /* Whoever knows nothing of TLS closes the connection, or answers with something else. */
 static bool is_without_tls(const struct link *l)
 {
-    return l->seal != NULL && l->state == LINK_GREETING && !seal_was_heard(l->seal);
+    return l->tls_conn != NULL && l->state == LINK_GREETING &&
+           !tls_has_received(l->tls_conn);
 }
 
 static void lost(struct link *l)
@@ -260,12 +261,12 @@ static void lost(struct link *l)
     }
 }
 
-static void take_sealed(struct link *l, struct bytes received)
+static void take_encrypted(struct link *l, struct bytes received)
 {
     struct buf *room = &l->context->keyring->room;
 
     buf_clear(room);
-    const bool works = seal_open(l->seal, received, room, out_wire(&l->out));
+    const bool works = tls_open(l->tls_conn, received, room, out_wire(&l->out));
 
     if (!works && is_without_tls(l)) {
         lost(l);
@@ -273,10 +274,11 @@ static void take_sealed(struct link *l, struct bytes received)
     }
     if (!works) {
         (void) out_flush(&l->out); /* tells the other side why, if it can */
-        no_tls(l, seal_why(l->seal));
+        no_tls(l, tls_error(l->tls_conn));
         return;
     }
-    if (seal_is_ready(l->seal) && l->out.seal == NULL) out_seal(&l->out, l->seal);
+    if (tls_is_ready(l->tls_conn) && l->out.tls_conn == NULL)
+        out_encrypt(&l->out, l->tls_conn);
     if (room->len > 0) take_said(l, buf_bytes(room));
 }
 
@@ -286,8 +288,8 @@ static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
 
     if (got < 0) {
         lost(l);
-    } else if (l->seal != NULL) {
-        take_sealed(l, bytes_of(buf->base, (size_t) got));
+    } else if (l->tls_conn != NULL) {
+        take_encrypted(l, bytes_of(buf->base, (size_t) got));
     } else {
         take_said(l, bytes_of(buf->base, (size_t) got));
     }
@@ -313,9 +315,9 @@ static void begin_tls(struct link *l)
 
     l->is_plain_next = false;
     if (plain) return;
-    l->seal = seal_new(l->context->keyring->keys, SEAL_PEER_DIALS, NULL);
+    l->tls_conn = tls_new(l->context->keyring->keys, TLS_PEER_DIALS, NULL);
     out_hold(&l->out);
-    CHECK(seal_begin(l->seal, out_wire(&l->out)));
+    CHECK(tls_begin(l->tls_conn, out_wire(&l->out)));
 }
 
 static void on_connected(uv_connect_t *request, int status)
@@ -443,7 +445,7 @@ struct link *link_new(struct peer_context *context, uint32_t node)
 void link_speaks_tls(struct link *l, bool does)
 {
     l->speaks_tls = does;
-    if (does && l->state == LINK_UP && l->seal == NULL && l->context->keyring != NULL) {
+    if (does && l->state == LINK_UP && l->tls_conn == NULL && l->context->keyring != NULL) {
         link_close(l);
     }
 }

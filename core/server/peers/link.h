@@ -59,9 +59,9 @@ struct link {
     uv_tcp_t tcp;
     struct out out;
     struct pacer pacer;
-    struct seal *seal;  /* NULL: this connection is plain */
-    bool is_plain_next; /* the next one is to be */
-    bool speaks_tls;    /* that server, when it connected here last */
+    struct tls_conn *tls_conn; /* NULL: this connection is plain */
+    bool is_plain_next;        /* the next one is to be */
+    bool speaks_tls;           /* that server, when it connected here last */
     struct buf in;
 };
 

@@ -60,7 +60,7 @@ void membership_twin(const struct identity *i, uint32_t node)
              (unsigned) i->config->id);
 }
 
-void membership_outlived(const struct identity *i, uint32_t node)
+void membership_superseded(const struct identity *i, uint32_t node)
 {
     log_line(LOG_ERROR, "server",
              "msg=\"this server has stopped serving\" id=%u data=%s says=\"server %u\" "

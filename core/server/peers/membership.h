@@ -16,7 +16,7 @@ bool membership_is_mine(const struct identity *i, const struct roster *applied);
 void membership_twin(const struct identity *i, uint32_t node);
 
 /* Server `node` says that its cluster went on without this one (recover.h). */
-void membership_outlived(const struct identity *i, uint32_t node);
+void membership_superseded(const struct identity *i, uint32_t node);
 
 /* It does not belong, or not any more: notes it for ever, and says so, once. `node` is who
  * said so, 0 = the replicated state, and `code` what (peers.h). */

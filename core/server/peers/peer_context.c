@@ -130,15 +130,15 @@ void peer_complain_founded(struct peer_context *c, uint32_t node)
 
 /* A survivor of its cluster went on without it (recover.h). Who joined since knows only the
  * first founding, by the state. */
-static bool is_outlived(const struct peer_context *c, uint64_t founding)
+static bool is_superseded(const struct peer_context *c, uint64_t founding)
 {
     return identity_outlives(c->identity, founding) ||
            (founding == c->lineage && founding != c->identity->founding);
 }
 
-static void complain_outlived(struct peer_context *c, uint32_t node)
+static void complain_superseded(struct peer_context *c, uint32_t node)
 {
-    if (!is_time(c, &c->outlived_ms)) return;
+    if (!is_time(c, &c->superseded_ms)) return;
     log_line(LOG_ERROR, "peers",
              "msg=\"peer refused\" node=%u why=%s text=\"server %u belongs to the cluster "
              "as it was "
@@ -177,8 +177,8 @@ int peer_refusal(struct peer_context *c, const struct wire_hello *theirs, int co
         peer_complain_stranger(c, theirs->from, code);
         return code;
     }
-    if (code == ERR_WRONG_CLUSTER && theirs->joined && is_outlived(c, theirs->founding)) {
-        complain_outlived(c, theirs->from);
+    if (code == ERR_WRONG_CLUSTER && theirs->joined && is_superseded(c, theirs->founding)) {
+        complain_superseded(c, theirs->from);
         *number = (uint32_t) theirs->founding; /* so that it knows itself to be meant */
         return code;
     }

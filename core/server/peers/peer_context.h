@@ -36,7 +36,7 @@ struct peer_context {
     const struct identity *identity;
     struct keyring *keyring; /* NULL: this server has no TLS */
     uint32_t number; /* of the newest roster that we know; 0 before we have joined */
-    uint64_t complained_ms, forgetful_ms, older_ms, twin_ms, outlived_ms,
+    uint64_t complained_ms, forgetful_ms, older_ms, twin_ms, superseded_ms,
         tls_ms; /* when a line was written last */
 
     struct peer_lasting twin;
@@ -77,7 +77,7 @@ void peer_complain(struct peer_context *c, const char *who, int code);
 void peer_complain_stranger(struct peer_context *c, uint32_t node, int code);
 /* The same for one whose program does not speak the level that this server stores by now. */
 void peer_complain_level(struct peer_context *c, const struct wire_hello *theirs);
-/* The same for one with which no TLS comes about: `why` is seal_why()'s. */
+/* The same for one with which no TLS comes about: `why` is tls_error()'s. */
 void peer_complain_tls(struct peer_context *c, const char *who, const char *why);
 /* Whether another server may speak without TLS. */
 bool peer_takes_plain(const struct peer_context *c);

@@ -194,7 +194,7 @@ static int on_greeted(void *ctx, const struct wire_hello *theirs)
     struct peers *p = ctx;
     const struct peer_id peer = { theirs->from, theirs->incarnation };
 
-    if (places_runs_twice(p, peer, theirs->claim.process)) return ERR_IN_USE;
+    if (peer_addresses_runs_twice(p, peer, theirs->claim.process)) return ERR_IN_USE;
     int code = p->config.identity->joined ? judge_member(p, peer, theirs->number)
                                           : judge_founder(p, theirs);
     if (code == 0 && !p->config.events.meets(p->config.events.ctx, peer, &theirs->claim)) {
@@ -290,7 +290,7 @@ static void join_there(struct peers *p)
         len += (size_t)snprintf(servers + len, sizeof servers - len, "%s%s", len > 0 ? "," : "",
                                 told ? p->clients[id - 1] : one);
     }
-    if (len > 0) anew_join(p->config.identity, servers);
+    if (len > 0) bootstrap_join(p->config.identity, servers);
 }
 
 /* Of two that do not know each other the one with the newer roster is right; and a founder
@@ -312,11 +312,11 @@ static void on_refused(void *ctx, uint32_t node, int code, uint32_t number)
     } else if (code == ERR_IN_USE) {
         if (peer_lasts_ms(&p->twin, uv_now(p->config.loop)) < TWIN_MS) return;
         membership_twin(p->config.identity, node);
-        log_exit(SERVER_EXIT_FOR_NOW);
+        log_exit(SERVER_EXIT_TEMPORARY);
     } else if (code == ERR_WRONG_CLUSTER && p->config.identity->joined &&
                number == (uint32_t)p->config.identity->founding) {
-        if (!p->outlived) membership_outlived(p->config.identity, node);
-        p->outlived = true;
+        if (!p->superseded) membership_superseded(p->config.identity, node);
+        p->superseded = true;
     } else if (!p->config.identity->joined && p->config.config->found_or_join) {
         /* Who has not joined either knows another one with this id. */
         number != 0 ? join_there(p) : peer_complain(&p->context, who, code);
@@ -346,10 +346,10 @@ static void on_foreign(void *ctx, const struct wire_hello *theirs)
     bool lone = i->number == IDENTITY_NUMBER_FOUNDED && p->roster.count == 1;
 
     if (!i->joined && theirs->joined && p->config.config->found_or_join) {
-        anew_join(i, client_text(theirs, text));
+        bootstrap_join(i, client_text(theirs, text));
     }
     if (lone && p->roster.number == i->number && theirs->joined) {
-        if (p->config.config->found_or_join) anew_join(i, client_text(theirs, text));
+        if (p->config.config->found_or_join) bootstrap_join(i, client_text(theirs, text));
         p->config.events.refused(p->config.events.ctx, theirs->from, ERR_WRONG_CLUSTER);
     }
 }
@@ -365,7 +365,7 @@ static bool on_frame(void *ctx, struct peer_id from, struct bytes body)
     struct wire_place place;
 
     if (wire_place_read(body, &place)) {
-        places_heard(p, from, &place);
+        peer_addresses_received(p, from, &place);
         return true;
     }
     if (!p->config.identity->joined) return true; /* as if it were lost on the way */
@@ -405,7 +405,7 @@ static void on_speaks_tls(void *ctx, uint32_t node, bool does)
 
 static void on_own_place(void *ctx, struct wire_place *own)
 {
-    places_own(ctx, own);
+    peer_addresses_own(ctx, own);
 }
 
 static void on_connection(uv_stream_t *listener, int status)
@@ -559,7 +559,7 @@ struct peers *peers_new(const struct peers_config *config)
                                         .down = on_down,
                                         .active = on_active,
                                         .speaks_tls = on_speaks_tls,
-                                        .next_place = places_next,
+                                        .next_place = peer_addresses_next,
                                         .own_place = on_own_place,
                                         .refuser = on_refuser };
     address_format(config->advertise, p->context.client);
@@ -586,7 +586,7 @@ static int open_keyring(struct peers *p, char *why, size_t why_size)
 {
     const struct config *c = p->config.config;
     const struct keyring_config config = { c->tls, c->tls_peers, c->is_watching };
-    char text[SEAL_WHY_MAX];
+    char text[TLS_WHY_MAX];
 
     if (c->tls[0] == '\0') return 0;
     p->context.keyring = keyring_open(p->config.loop, &config, text);

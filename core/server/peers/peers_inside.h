@@ -17,14 +17,14 @@ struct peers {
     bool started;
     struct peer_lasting twin;    /* others say that this server runs elsewhere */
     struct peer_lasting refused; /* before it has joined */
-    bool outlived; /* a survivor of this cluster went on without this server */
+    bool superseded; /* a survivor of this cluster went on without this server */
     unsigned sweeps;
     bool listening;
     nodes_set agreed;     /* others whose founding is ours; in use before joining only */
     struct roster roster; /* the newest that we know */
     struct link *links[NODES_MAX];               /* by id - 1; NULL: nobody to dial */
     struct place places[NODES_MAX];              /* by id - 1 */
-    char own[WIRE_PLACES_MAX][ADDRESS_TEXT_MAX]; /* of this server: places_own() */
+    char own[WIRE_PLACES_MAX][ADDRESS_TEXT_MAX]; /* of this server: peer_addresses_own() */
     struct list inlets;
     struct list held; /* by `after`, the lowest first */
     size_t held_bytes;

@@ -5,10 +5,10 @@
 #include "core/base/check.h"
 #include "core/server/peers/peers_inside.h"
 
-struct peer_seen peers_seen(const struct peers *p, uint32_t node)
+struct peer_stats peers_stats(const struct peers *p, uint32_t node)
 {
     const struct link *link = p->links[node - 1];
-    struct peer_seen seen = { .to = link != NULL && link->state == LINK_UP };
+    struct peer_stats seen = { .to = link != NULL && link->state == LINK_UP };
 
     LIST_EACH(at, &p->inlets)
     {

@@ -4,11 +4,11 @@
 
 #include "core/server/peers/peers.h"
 
-struct peer_seen {
+struct peer_stats {
     bool to, from; /* connected in this direction */
 };
 
-struct peer_seen peers_seen(const struct peers *p, uint32_t node);
+struct peer_stats peers_stats(const struct peers *p, uint32_t node);
 /* The members that a founder has not met yet: "2, 3". */
 void peers_missing(const struct peers *p, char *text, size_t size);
 

@@ -31,7 +31,7 @@ static bool arguments_read(char *text, char *arguments[ARGUMENTS_MAX])
     return true;
 }
 
-void anew_join(const struct identity *i, const char *servers)
+void bootstrap_join(const struct identity *i, const char *servers)
 {
     char *text = mem_zalloc(ARGUMENTS_BYTES_MAX + 1), *arguments[ARGUMENTS_MAX];
     char value[CONFIG_PATH_MAX + 2];
@@ -44,12 +44,12 @@ void anew_join(const struct identity *i, const char *servers)
                  servers);
         log_finish();
         execv("/proc/self/exe", arguments);
-        _exit(SERVER_EXIT_FOR_NOW); /* the next start will find the same */
+        _exit(SERVER_EXIT_TEMPORARY); /* the next start will find the same */
     }
     free(text);
 }
 
-void anew_start(void)
+void bootstrap_start(void)
 {
     char *text = mem_zalloc(ARGUMENTS_BYTES_MAX + 1), *arguments[ARGUMENTS_MAX];
 
@@ -57,7 +57,7 @@ void anew_start(void)
     free(text);
 }
 
-void anew_read(struct config *c)
+void bootstrap_read(struct config *c)
 {
     const char *found = getenv(FOUND);
 

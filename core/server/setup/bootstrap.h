@@ -14,13 +14,13 @@
 
 /* Clients' addresses of that cluster, "host:port,...". Returns when that is not possible.
  */
-void anew_join(const struct identity *i, const char *servers);
+void bootstrap_join(const struct identity *i, const char *servers);
 
 /* The same program with the same arguments from its beginning. Returns when that is not
  * possible. */
-void anew_start(void);
+void bootstrap_start(void);
 
 /* What an earlier start of this process found, for `c`; else it changes nothing. */
-void anew_read(struct config *c);
+void bootstrap_read(struct config *c);
 
 #endif

@@ -29,7 +29,7 @@ struct source {
 
 static int refuse(const struct source *s, const char *key, const char *text)
 {
-    const struct visible shown = visible_of(bytes_str(key));
+    const struct escaped_text shown = escape_text(bytes_str(key));
 
     if (s->file != NULL) {
         snprintf(s->why, CONFIG_WHY_MAX, "%s:%u: %s %s", s->file, s->line, shown.text,
@@ -65,7 +65,7 @@ static int key_set(struct config *c, struct source *s, const char *name, const c
     s->seen |= bit;
     if (strcmp(name, share_key(SHARE_CONNECTIONS)) == 0) c->user_connections_given = true;
     if (config_key_set(k, c, value)) {
-        config_tell(c, k, s->file, value);
+        config_dump(c, k, s->file, value);
         return 0;
     }
     config_key_mistake(k, value, mistake);
@@ -354,7 +354,7 @@ static int place_complete(struct config *c, char *why)
         return fail(why, "bootstrap = auto (found-or-join) finds the other servers through "
                          "members: remove join");
     }
-    anew_read(c);
+    bootstrap_read(c);
     if (c->found_or_join) c->id_found = c->id;
     if (c->join[0] != '\0') return join_complete(c, why);
     if (c->learner) return fail(why, "learner requires join");

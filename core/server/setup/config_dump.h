@@ -5,7 +5,7 @@
 #include "core/server/setup/config_keys.h"
 
 /* Notes a value that was taken; `file` NULL: from a flag. */
-void config_tell(struct config *c, const struct config_key *k, const char *file,
+void config_dump(struct config *c, const struct config_key *k, const char *file,
                  const char *value);
 
 struct config_setting {

@@ -280,7 +280,7 @@ static void explain_members(const char *value, char text[CONFIG_EXPECTED_MAX])
     uint32_t count = 0;
 
     const bool sound = members_read(c, value, entry);
-    const struct visible wrong = visible_of(bytes_str(entry));
+    const struct escaped_text wrong = escape_text(bytes_str(entry));
 
     free(c);
     for (const char *at = value; (at = strchr(at, '=')) != NULL; at++) count++;
@@ -581,9 +581,9 @@ const struct config_key *config_key_find(const char *name)
 
 const char *config_key_nearest(const char *name)
 {
-    struct nearest n = nearest_of(name + strspn(name, "-"));
+    struct suggest n = suggest_of(name + strspn(name, "-"));
 
-    for (size_t i = 0; i < KEYS_COUNT; i++) nearest_try(&n, keys[i].name);
+    for (size_t i = 0; i < KEYS_COUNT; i++) suggest_try(&n, keys[i].name);
     return n.word;
 }
 

@@ -26,7 +26,7 @@ static bool is_data(const char *folder)
 
 /* --- a copy in a copy --- */
 
-int restore_expect_whole(const char *folder, char why[CONFIG_WHY_MAX])
+int datadir_copy_expect_whole(const char *folder, char why[CONFIG_WHY_MAX])
 {
     DIR *dir = opendir(folder);
     char path[PATH_ROOM];
@@ -151,7 +151,7 @@ static int expect_copy(const char *from, char *why)
             from);
         return ERR_CONFIG;
     }
-    const int code = restore_expect_whole(from, why);
+    const int code = datadir_copy_expect_whole(from, why);
     return code == 0 ? expect_idle(from, why) : code;
 }
 
@@ -168,7 +168,7 @@ static int make_folder(const char *from, const char *data, char *why)
                : os_fail(why, CONFIG_WHY_MAX, data, "set its owner");
 }
 
-int restore_copy(const char *from, const char *data, char why[CONFIG_WHY_MAX])
+int datadir_copy(const char *from, const char *data, char why[CONFIG_WHY_MAX])
 {
     struct datadir d;
     int code = expect_copy(from, why);
@@ -193,7 +193,7 @@ static int give(const char *path, const struct stat *s, int type, struct FTW *ft
     return lchown(path, owner.st_uid, owner.st_gid);
 }
 
-int restore_owner(const char *data, char why[CONFIG_WHY_MAX])
+int datadir_copy_owner(const char *data, char why[CONFIG_WHY_MAX])
 {
     if (geteuid() != 0) return 0;
     if (stat(data, &owner) != 0 || nftw(data, give, FILES_OPEN_MAX, FTW_PHYS) != 0) {

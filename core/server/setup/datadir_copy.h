@@ -10,14 +10,14 @@
 
 /* Whether a directory within this one is a data directory itself, as `cp -a` leaves it
  * where it copies into one that is there. ERR_CONFIG then, with one line in `why`. */
-int restore_expect_whole(const char *folder, char why[CONFIG_WHY_MAX]);
+int datadir_copy_expect_whole(const char *folder, char why[CONFIG_WHY_MAX]);
 
 /* Fills `data`, which may not be there yet, from the copy `from`. 0, or a code and one
  * line. */
-int restore_copy(const char *from, const char *data, char why[CONFIG_WHY_MAX]);
+int datadir_copy(const char *from, const char *data, char why[CONFIG_WHY_MAX]);
 
 /* What root has written belongs to the directory's owner, as whom the server runs. Others
  * change nothing. */
-int restore_owner(const char *data, char why[CONFIG_WHY_MAX]);
+int datadir_copy_owner(const char *data, char why[CONFIG_WHY_MAX]);
 
 #endif

@@ -9,14 +9,14 @@
 struct client;
 
 struct protocol {
-    const struct client_wire *wire;
+    const struct client_protocol *wire;
     void (*greet)(struct client *c, bool plainly); /* handshake, then open or attach */
     void (*send)(struct client *c);                /* one generated request */
     /* Checks and uses the first message of `in`; its length, or 0 if it is incomplete. */
     size_t (*receive)(struct client *c, struct bytes in);
 };
 
-extern const struct protocol MSGPACK_PROTOCOL, ZOOKEEPER_PROTOCOL;
+extern const struct protocol MSGPACK_GENERATOR, ZOOKEEPER_GENERATOR;
 
 struct client {
     const struct protocol *protocol;

@@ -32,7 +32,7 @@ struct stored {         /* what survives a restart, in addition to the applied s
     struct vote *votes; /* by slot */
     uint64_t slots, chosen;
     struct ballot promised;
-    uint64_t scarce_until_us;
+    uint64_t nearly_full_until_us;
 };
 
 struct task {
@@ -94,7 +94,7 @@ static void on_tick(struct world *w, void *ctx)
 
     if (is_current(e)) {
         replica_full(n->replica, disk_is_full(n));
-        replica_scarce(n->replica, w->now_us < stored_of(n)->scarce_until_us);
+        replica_nearly_full(n->replica, w->now_us < stored_of(n)->nearly_full_until_us);
         replica_listens(n->replica, front_listens(n));
         replica_tick(n->replica, node_time(n));
         node_soon(n);
@@ -317,7 +317,7 @@ static struct replica_config config_of(struct server *n)
         .scripts = host_scripts(n->host),
         .limits = options.small_tree ? small : (struct tx_limits){ 0 },
         .access = options.access,
-        .refusals = &n->front->service.refusals,
+        .denials = &n->front->service.denials,
         .shares = &n->front->service.user_shares,
         .applied = &n->applied,
         .boot = n->life + 1,
@@ -362,11 +362,11 @@ static void shrink_shares(struct user_shares *shares)
 
 static void start_server(struct server *n)
 {
-    front_wire = &MSGPACK_WIRE;
+    front_wire = &MSGPACK_PROTOCOL;
     front_start(n);
     n->front->config.access = options.access;
     if (options.small_shares) shrink_shares(&n->front->service.user_shares);
-    CHECK(service_open(&n->front->service, &ZOOKEEPER_WIRE, NULL, NULL, 0) == 0);
+    CHECK(service_open(&n->front->service, &ZOOKEEPER_PROTOCOL, NULL, NULL, 0) == 0);
     /* No limit on CPU time: it would make a run depend on the machine. */
     n->host = host_new((struct sandbox_budget){ SCRIPT_MEMORY_MAX, SCRIPT_FUEL_MAX, 0 });
     start_replica(n);
@@ -385,7 +385,7 @@ static void stop_server(struct server *n)
     machine_check(replica_machine(n->replica));
     n->up = false;
     n->life++;
-    refusals_fini(&n->front->service.refusals);
+    denials_fini(&n->front->service.denials);
     front_end(n);
     replica_free(n->replica);
     host_free(n->host);
@@ -504,7 +504,7 @@ void cluster_fill_disk(uint32_t server, uint64_t ms, bool completely)
 {
     struct server *n = server_at(server);
 
-    stored_of(n)->scarce_until_us = world.now_us + 1000 * ms;
+    stored_of(n)->nearly_full_until_us = world.now_us + 1000 * ms;
     if (completely) n->disk.full_until_us = world.now_us + 1000 * ms;
 }
 
@@ -513,14 +513,14 @@ void cluster_shift_wall_clock(uint32_t server, int64_t ms)
     server_at(server)->wall_offset_ms += ms;
 }
 
-struct wire *cluster_connect(uint32_t server, const struct client_wire *protocol,
+struct wire *cluster_connect(uint32_t server, const struct client_protocol *protocol,
                              const struct wire_owner *owner, const struct conn **conn)
 {
     struct driver *d = server_at(server)->front;
     const uint64_t before = d->service.conns_ever;
 
     /* The simulator's port has one listener, so it is switched to the wanted protocol. */
-    d->port.listener = &d->service.entrances[protocol == &ZOOKEEPER_WIRE].stream;
+    d->port.listener = &d->service.entrances[protocol == &ZOOKEEPER_PROTOCOL].stream;
     struct wire *wire = wire_open(&world, d->server->id - 1, owner);
 
     cluster_run(ACCEPT_US);

@@ -9,7 +9,7 @@
 #include "core/access/principal.h"
 #include "tests/sim/sockets.h"
 
-struct client_wire;
+struct client_protocol;
 struct conn;
 
 struct cluster_options {
@@ -37,7 +37,7 @@ void cluster_restart(uint32_t server);
 void cluster_fill_disk(uint32_t server, uint64_t ms, bool completely);
 void cluster_shift_wall_clock(uint32_t server, int64_t ms);
 /* `*conn` is the server's end until time passes, or NULL if the server did not accept. */
-struct wire *cluster_connect(uint32_t server, const struct client_wire *protocol,
+struct wire *cluster_connect(uint32_t server, const struct client_protocol *protocol,
                              const struct wire_owner *owner, const struct conn **conn);
 
 #endif

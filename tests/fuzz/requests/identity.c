@@ -11,7 +11,7 @@ static enum client_identity *entry_of(const struct conn *c)
     return &identities[c->service->config->id - 1][c->number % CONNS_TRACKED];
 }
 
-static enum client_identity identity_of(const struct gate *g)
+static enum client_identity identity_of(const struct tls_accept *g)
 {
     return *entry_of(g->ctx);
 }
@@ -21,18 +21,18 @@ void identity_set(const struct conn *c, enum client_identity identity)
     *entry_of(c) = identity;
 }
 
-bool __wrap_gate_is_plain(const struct gate *g)
+bool __wrap_gate_is_plain(const struct tls_accept *g)
 {
-    return g->state == GATE_PLAIN && identity_of(g) == IDENTITY_PLAINTEXT;
+    return g->state == TLS_ACCEPT_PLAIN && identity_of(g) == IDENTITY_PLAINTEXT;
 }
 
-bool __wrap_gate_is_server(const struct gate *g)
+bool __wrap_gate_is_server(const struct tls_accept *g)
 {
-    return g->state == GATE_PLAIN && identity_of(g) == IDENTITY_ADMIN;
+    return g->state == TLS_ACCEPT_PLAIN && identity_of(g) == IDENTITY_ADMIN;
 }
 
-bool __wrap_gate_names(const struct gate *g, bool (*each)(void *ctx, struct bytes name),
-                       void *ctx)
+bool __wrap_tls_accept_names(const struct tls_accept *g,
+                             bool (*each)(void *ctx, struct bytes name), void *ctx)
 {
     if (identity_of(g) == IDENTITY_ANN) return each(ctx, BYTES_LIT(CERT_ANN));
     return identity_of(g) == IDENTITY_BOB && each(ctx, BYTES_LIT(CERT_BOB));

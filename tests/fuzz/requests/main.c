@@ -43,7 +43,7 @@ static void start(void)
     cluster_start(&o);
     for (uint32_t i = 0; i < CLIENTS; i++) {
         clients[i] = (struct client){
-            .protocol = i < 3 ? &MSGPACK_PROTOCOL : &ZOOKEEPER_PROTOCOL,
+            .protocol = i < 3 ? &MSGPACK_GENERATOR : &ZOOKEEPER_GENERATOR,
             .identity = o.access == ACCESS_OPEN ? IDENTITY_PLAINTEXT
                                                 : (enum client_identity)(i % 3),
             .server = i,

@@ -420,7 +420,7 @@ static size_t receive(struct client *c, struct bytes in)
     return len;
 }
 
-const struct protocol MSGPACK_PROTOCOL = { &MSGPACK_WIRE, greet, send_any, receive };
+const struct protocol MSGPACK_GENERATOR = { &MSGPACK_PROTOCOL, greet, send_any, receive };
 
 void msgpack_print_gaps(void)
 {

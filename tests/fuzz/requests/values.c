@@ -176,7 +176,7 @@ static void put_base_path(struct buf *out)
         ACCESS_KEYS,
         SCRIPT_DIRECTORY "/lock",
         "/zookeeper",
-        KEPT_LISTS,
+        STORED_ACL_ROOT,
         "/a/.b",
         "/\xc3\xa4",
         "",
@@ -271,15 +271,15 @@ struct bytes value_data(void)
     return value_keep(&data);
 }
 
-static const char *const RIGHTS[] = { "read", "create", "write", "delete",    "admin",
-                                      "lock", "probe",  "queue", "read,write" };
+static const char *const PERMISSIONS[] = { "read", "create", "write", "delete",    "admin",
+                                           "lock", "probe",  "queue", "read,write" };
 
 static struct bytes rule(void)
 {
     static const char *const endings[] = { "", "", "", " only", "/*", "/${user}" };
     struct buf text = { 0 };
 
-    buf_printf(&text, "%s ", CHOOSE_IN(RIGHTS));
+    buf_printf(&text, "%s ", CHOOSE_IN(PERMISSIONS));
     buf_put_bytes_raw(&text, value_path());
     buf_put_text(&text, CHOOSE_IN(endings));
     return value_keep(&text);
@@ -292,8 +292,8 @@ struct bytes value_text(struct bytes name)
     } known[] = {
         { "consistency", { "strong", "any", "any", "bounded" } },
         { "cluster", { "sim", "sim", "sim", "other" } },
-        { "name", { "ann", "bob", WHO_ANYBODY_NAME, WHO_ADMIN_NAME } },
-        { "user", { "ann", "bob", WHO_ANYBODY_NAME, WHO_ADMIN_NAME } },
+        { "name", { "ann", "bob", PRINCIPAL_ANYBODY_NAME, PRINCIPAL_ADMIN_NAME } },
+        { "user", { "ann", "bob", PRINCIPAL_ANYBODY_NAME, PRINCIPAL_ADMIN_NAME } },
         { "cert", { CERT_ANN, CERT_BOB, "urn:eve", "eve.example" } },
         { "peer", { "node4:1", "node2:1", "[::1]:65535", "10.0.0.5:1" } },
         { "client", { "node4:2", "node2:2", "[::1]:65535", "node5:0" } },
@@ -301,7 +301,7 @@ struct bytes value_text(struct bytes name)
 
     if (one_in(6)) return value_data();
     if (bytes_equal(name, BYTES_LIT("rule"))) return rule();
-    if (bytes_equal(name, BYTES_LIT("right"))) return bytes_str(CHOOSE_IN(RIGHTS));
+    if (bytes_equal(name, BYTES_LIT("right"))) return bytes_str(CHOOSE_IN(PERMISSIONS));
     for (size_t i = 0; i < COUNT_OF(known); i++) {
         if (bytes_equal(name, bytes_str(known[i].name)))
             return bytes_str(CHOOSE_IN(known[i].values));

@@ -189,4 +189,5 @@ static size_t receive(struct client *c, struct bytes in)
     return 4 + message.len;
 }
 
-const struct protocol ZOOKEEPER_PROTOCOL = { &ZOOKEEPER_WIRE, greet, send_any, receive };
+const struct protocol ZOOKEEPER_GENERATOR = { &ZOOKEEPER_PROTOCOL, greet, send_any,
+                                              receive };

@@ -95,7 +95,7 @@ static uint64_t send_wants(struct world *w, uint32_t at, struct buf *wants, uint
     const struct request q = { .kind = REQUEST_WRITE,
                                .wants_count = count,
                                .wants = buf_bytes(wants) };
-    const uint64_t errand = errand_send(w, at, &q);
+    const uint64_t errand = scenario_request_send(w, at, &q);
 
     buf_fini(wants);
     return errand;
@@ -139,13 +139,14 @@ static void await(struct world *w, const struct baseline *b, uint64_t errand)
 {
     const uint64_t limit_us = w->now_us + 30000000;
 
-    while (errand_of(w, errand).code == ERRAND_OPEN && w->now_us < limit_us) {
+    while (scenario_request_of(w, errand).code == SCENARIO_REQUEST_OPEN &&
+           w->now_us < limit_us) {
         scene_run(w, 10);
         if (b != NULL) expect_same_leader(w, b);
     }
-    const int code = errand_of(w, errand).code;
+    const int code = scenario_request_of(w, errand).code;
 
-    if (code == ERRAND_OPEN) broken(w, "a large write got no response in 30 s");
+    if (code == SCENARIO_REQUEST_OPEN) broken(w, "a large write got no response in 30 s");
     if (code != 0) broken(w, "a large write failed with %s", error_name(code));
 }
 
@@ -184,7 +185,7 @@ static void stream_of_large_writes(struct world *w)
     for (uint32_t i = 0; i < COUNT; i++) last = send_value(w, b.leader, i);
     scene_run(w, 100);
     await(w, &b, send_create(w, scene_follower(w), COUNT, 1));
-    if (errand_of(w, last).code != ERRAND_OPEN)
+    if (scenario_request_of(w, last).code != SCENARIO_REQUEST_OPEN)
         broken(w, "a small write waited for %u large ones", COUNT);
     await(w, &b, last);
     expect_one_copy_each(w, &b, COUNT);

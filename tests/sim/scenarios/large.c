@@ -32,20 +32,21 @@ static struct owner owner_of(struct world *w, uint32_t at, uint64_t timeout_ms)
                                .timeout_ms = timeout_ms,
                                .secret = BYTES_LIT("0123456789abcdef") };
 
-    return (struct owner){ .at = at,
-                           .session = errand_await(w, errand_send(w, at, &q)).id };
+    return (struct owner){
+        .at = at, .session = scenario_request_await(w, scenario_request_send(w, at, &q)).id
+    };
 }
 
 static uint64_t send_as(struct world *w, struct owner *o, struct request q)
 {
     q.session = o->session;
     q.seq = o->session == 0 ? 0 : ++o->seq;
-    return errand_send(w, o->at, &q);
+    return scenario_request_send(w, o->at, &q);
 }
 
 static void expect(struct world *w, uint64_t errand, int code)
 {
-    const int got = errand_await(w, errand).code;
+    const int got = scenario_request_await(w, errand).code;
 
     if (got != code)
         broken(w, "an errand ends as %s, not %s", error_name(got), error_name(code));
@@ -212,9 +213,9 @@ static void thousands_of_calls_wait(struct world *w)
     for (uint64_t i = 1; i < CALLS; i++) (void) call(w, &o, "wait", i % 2 * LIMIT_MS);
     while (w->now_us < began_us + 1000 * (LIMIT_MS + LATE_MS)) change_leader(w, 1, 1500);
     for (uint64_t i = 0; i < CALLS; i++) {
-        const struct errand e = errand_of(w, first + i);
+        const struct scenario_request e = scenario_request_of(w, first + i);
 
-        if (e.code != (i % 2 == 0 ? ERRAND_OPEN : ERR_TIMEOUT) ||
+        if (e.code != (i % 2 == 0 ? SCENARIO_REQUEST_OPEN : ERR_TIMEOUT) ||
             (i % 2 != 0 && e.at_us < began_us + 1000 * LIMIT_MS)) {
             broken(w, "call %" PRIu64 " does not end at its time limit, and only then", i);
         }

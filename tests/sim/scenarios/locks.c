@@ -9,7 +9,8 @@ enum { DELAY_MS = 1000 };
 
 static void expect(struct world *w, const struct request *q, int code)
 {
-    const int got = errand_await(w, errand_send(w, scene_leader(w), q)).code;
+    const int got =
+        scenario_request_await(w, scenario_request_send(w, scene_leader(w), q)).code;
 
     if (got != code)
         broken(w, "an errand ends as %s, not %s", error_name(got), error_name(code));
@@ -34,7 +35,8 @@ static uint64_t acquire(struct world *w, const char *path)
     const struct request open = { .kind = REQUEST_SESSION_OPEN,
                                   .timeout_ms = 60000,
                                   .secret = BYTES_LIT("0123456789abcdef") };
-    const uint64_t session = errand_await(w, errand_send(w, scene_leader(w), &open)).id;
+    const uint64_t session =
+        scenario_request_await(w, scenario_request_send(w, scene_leader(w), &open)).id;
     const uint8_t delay[] = { 0xcd, DELAY_MS >> 8, DELAY_MS & 0xff };
     struct buf args = { 0 };
 

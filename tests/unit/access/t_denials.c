@@ -4,12 +4,12 @@
 #include "core/access/denials.h"
 #include "tests/lib/tap.h"
 
-static struct refusals r;
+static struct denials r;
 
 static void refuse(uint64_t by, const char *right, const char *path)
 {
     r.now_ms++;
-    refusals_add(&r, by, right, bytes_str(path));
+    denials_add(&r, by, right, bytes_str(path));
 }
 
 static void equal_ones_are_one_row_with_a_count(void)
@@ -18,18 +18,18 @@ static void equal_ones_are_one_row_with_a_count(void)
     refuse(7, "read", "/a");
     refuse(8, "write", "/a");
     refuse(7, "write", "/a");
-    struct refusal_row *row = refusals_next(&r, NULL);
+    struct denial_row *row = denials_next(&r, NULL);
 
     IS(row->by, 7);
     STR(row->right, "write");
     IS(row->count, 2);
     IS(row->time_ms, 4);
-    row = refusals_next(&r, row);
+    row = denials_next(&r, row);
     IS(row->by, 8);
-    row = refusals_next(&r, row);
+    row = denials_next(&r, row);
     STR(row->right, "read");
-    OK(refusals_next(&r, row) == NULL);
-    refusals_fini(&r);
+    OK(denials_next(&r, row) == NULL);
+    denials_fini(&r);
 }
 
 static void a_new_one_takes_the_place_of_the_oldest(void)
@@ -38,21 +38,21 @@ static void a_new_one_takes_the_place_of_the_oldest(void)
     int rows = 0;
 
     refuse(7, "write", "/first");
-    for (int i = 0; i < REFUSALS_MAX; i++) {
+    for (int i = 0; i < DENIALS_MAX; i++) {
         snprintf(path, sizeof path, "/%d", i);
         refuse(7, "write", path);
     }
-    for (struct refusal_row *row = NULL; (row = refusals_next(&r, row)) != NULL; rows++) {
+    for (struct denial_row *row = NULL; (row = denials_next(&r, row)) != NULL; rows++) {
         if (bytes_equal(buf_bytes(&row->path), BYTES_LIT("/first"))) STR("it", "is gone");
     }
-    IS(rows, REFUSALS_MAX);
-    refusals_fini(&r);
+    IS(rows, DENIALS_MAX);
+    denials_fini(&r);
 }
 
 static void nobody_has_to_want_them(void)
 {
-    refusals_add(NULL, 7, "write", BYTES_LIT("/a"));
-    OK(refusals_next(&r, NULL) == NULL);
+    denials_add(NULL, 7, "write", BYTES_LIT("/a"));
+    OK(denials_next(&r, NULL) == NULL);
 }
 
 int main(void)

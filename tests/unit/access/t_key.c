@@ -143,30 +143,30 @@ static void node_put(struct kv_overlay *o, struct bytes path, struct bytes data)
 static void a_number_is_whoever_the_state_says(void)
 {
     struct kv_overlay o;
-    struct access_who who;
+    struct access_principal who;
     struct buf path = { 0 };
 
     kv_overlay_init(&o, NULL, 1);
-    who_key_path(&path, 42);
+    principal_key_path(&path, 42);
     node_put(&o, text_of(&path), BYTES_LIT("user web\n"));
-    OK(who_cert_path(&path, BYTES_LIT("spiffe://prod/web%2F")));
+    OK(principal_cert_path(&path, BYTES_LIT("spiffe://prod/web%2F")));
     node_put(&o, text_of(&path), BYTES_LIT("42"));
 
-    OK(who_find(&o.view, 42, &who));
+    OK(principal_find(&o.view, 42, &who));
     STR(who.name, "web");
     OK(!who.admin);
-    OK(!who_find(&o.view, 43, &who)); /* deleted, or never there */
+    OK(!principal_find(&o.view, 43, &who)); /* deleted, or never there */
     STR(who.name, "");
     OK(!who.admin);
-    OK(who_find(&o.view, WHO_ADMIN, &who) && who.admin);
-    OK(who_find(&o.view, WHO_ANYBODY, &who) && !who.admin);
+    OK(principal_find(&o.view, PRINCIPAL_ADMIN, &who) && who.admin);
+    OK(principal_find(&o.view, PRINCIPAL_ANYBODY, &who) && !who.admin);
     STR(who.name, "anybody");
-    OK(who_find(&o.view, WHO_UNASKED, &who) && who.admin);
+    OK(principal_find(&o.view, PRINCIPAL_UNCHECKED, &who) && who.admin);
     STR(who.name, "");
-    IS(who_cert_find(&o.view, BYTES_LIT("spiffe://prod/web%2F")), 42);
-    IS(who_cert_find(&o.view, BYTES_LIT("spiffe://prod/web/")), 0);
-    IS(who_cert_find(&o.view, BYTES_LIT("")), 0);
-    IS(who_cert_find(&o.view, BYTES_LIT("..")), 0);
+    IS(principal_cert_find(&o.view, BYTES_LIT("spiffe://prod/web%2F")), 42);
+    IS(principal_cert_find(&o.view, BYTES_LIT("spiffe://prod/web/")), 0);
+    IS(principal_cert_find(&o.view, BYTES_LIT("")), 0);
+    IS(principal_cert_find(&o.view, BYTES_LIT("..")), 0);
     buf_fini(&path);
     kv_overlay_fini(&o);
 }

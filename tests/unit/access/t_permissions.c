@@ -31,11 +31,11 @@ static int put(const char *path, const char *data)
 
 static void set_rules(const char *rules)
 {
-    const enum access_mode mode = rig.resolver->rights.mode;
+    const enum access_mode mode = rig.resolver->permissions.mode;
 
-    rig.resolver->rights.mode = ACCESS_OPEN;
+    rig.resolver->permissions.mode = ACCESS_OPEN;
     IS(code_of(rig_set(&rig, none, ANYBODY, rules)), 0);
-    rig.resolver->rights.mode = mode;
+    rig.resolver->permissions.mode = mode;
 }
 
 static void begin(const char *rules)
@@ -45,8 +45,8 @@ static void begin(const char *rules)
     IS(put("/a/one", "1"), 0);
     IS(put("/a/two/x", "2"), 0);
     IS(put("/b", ""), 0);
-    rig.resolver->rights.mode = ACCESS_CLOSED;
-    rig.by = WHO_ANYBODY;
+    rig.resolver->permissions.mode = ACCESS_CLOSED;
+    rig.by = PRINCIPAL_ANYBODY;
 }
 
 static const char *text_of(uint64_t tag)
@@ -190,18 +190,18 @@ static void new_rules_count_from_the_next_request_on(void)
 {
     begin("allow write /a");
     const uint64_t before = rig_set(&rig, none, "/a/one", "x");
-    rig.resolver->rights.mode = ACCESS_OPEN;
+    rig.resolver->permissions.mode = ACCESS_OPEN;
     const uint64_t rules =
         rig_set(&rig, none, ANYBODY, "allow read /a"); /* the same batch */
-    rig.resolver->rights.mode = ACCESS_CLOSED;
+    rig.resolver->permissions.mode = ACCESS_CLOSED;
     const uint64_t after = rig_set(&rig, none, "/a/one", "y");
 
     IS(code_of(before), 0);
     IS(code_of(rules), 0);
     IS(code_of(after), ERR_NOT_PERMITTED);
-    rig.resolver->rights.mode = ACCESS_OPEN;
+    rig.resolver->permissions.mode = ACCESS_OPEN;
     IS(code_of(rig_delete(&rig, none, ANYBODY)), 0);
-    rig.resolver->rights.mode = ACCESS_CLOSED;
+    rig.resolver->permissions.mode = ACCESS_CLOSED;
     IS(code_of(ask(2, "/a/one", NULL)), ERR_NOT_PERMITTED);
     rig_fini(&rig);
 }
@@ -231,9 +231,9 @@ static void a_call_that_waits_is_judged_at_each_run(void)
 
     IS(code_of(waits), 1); /* not answered */
     set_rules("allow read /other");
-    rig.resolver->rights.mode = ACCESS_OPEN;
+    rig.resolver->permissions.mode = ACCESS_OPEN;
     IS(put("/wait", "secret"), 0);
-    rig.resolver->rights.mode = ACCESS_CLOSED;
+    rig.resolver->permissions.mode = ACCESS_CLOSED;
     rig_settle(&rig);
     /* It ran when the node came, while the cluster was open; so once more, closed. */
     const uint64_t again =
@@ -246,15 +246,15 @@ static void a_call_that_waits_is_judged_at_each_run(void)
 static void a_reign_forgets_rules_that_were_never_chosen(void)
 {
     begin("");
-    rig.by = WHO_ADMIN;
+    rig.by = PRINCIPAL_ADMIN;
     (void) rig_set(&rig, none, ANYBODY, "allow write /a");
-    rig.by = WHO_ANYBODY;
+    rig.by = PRINCIPAL_ANYBODY;
     (void) rig_set(&rig, none, "/a/one", "x");
     rig_new_reign(&rig, 0);
     /* As by what nobody asks for, such as the end of a node: no rights are looked at. */
-    rig.resolver->rights.mode = ACCESS_OPEN;
+    rig.resolver->permissions.mode = ACCESS_OPEN;
     (void) rig_set(&rig, none, ANYBODY, "allow read /a");
-    rig.resolver->rights.mode = ACCESS_CLOSED;
+    rig.resolver->permissions.mode = ACCESS_CLOSED;
     IS(code_of(rig_set(&rig, none, "/a/one", "y")), ERR_NOT_PERMITTED);
     rig_fini(&rig);
 }
@@ -265,7 +265,7 @@ static void nobody_ends_anothers_hold(void)
     uint64_t sessions[2];
 
     begin("");
-    rig.by = WHO_ADMIN;
+    rig.by = PRINCIPAL_ADMIN;
     IS(put("/tidelock/access/users/ann", "allow lock /locks"), 0);
     IS(put("/tidelock/access/users/bob", "allow lock /locks"), 0);
     IS(put("/tidelock/access/keys/100", "user ann"), 0);
@@ -335,9 +335,9 @@ static void replaced_rules_are_kept_a_while(void)
 static void an_open_cluster_asks_nobody(void)
 {
     begin("deny read /");
-    rig.resolver->rights.mode = ACCESS_OPEN;
+    rig.resolver->permissions.mode = ACCESS_OPEN;
     IS(code_of(ask(2, "/a/one", NULL)), 0);
-    rig.resolver->rights.mode = ACCESS_WATCH;
+    rig.resolver->permissions.mode = ACCESS_WATCH;
     IS(code_of(ask(2, "/a/one", NULL)), 0);
     IS(code_of(rig_set(&rig, none, "/a/one", "x")), 0);
     IS(code_of(rig_call(&rig, none, "any.read", "/a/one")), 0);
@@ -351,11 +351,11 @@ static void an_op_that_nobody_asked_about_is_found(void)
     struct tx *t = &rig.resolver->tx;
 
     txn_begin(rig.resolver, 0, 10);
-    txn_ask(rig.resolver, &(struct asker){ .by = WHO_ANYBODY }, (struct bytes){ 0 });
+    txn_ask(rig.resolver, &(struct asker){ .by = PRINCIPAL_ANYBODY }, (struct bytes){ 0 });
     tx_append(t, &(struct op){ .kind = OP_CREATE, .path = BYTES_LIT("/a/good") });
     IS(txn_allowed(rig.resolver), 0);
     txn_begin(rig.resolver, 0, 10);
-    txn_ask(rig.resolver, &(struct asker){ .by = WHO_ANYBODY }, (struct bytes){ 0 });
+    txn_ask(rig.resolver, &(struct asker){ .by = PRINCIPAL_ANYBODY }, (struct bytes){ 0 });
     tx_append(t, &(struct op){ .kind = OP_CREATE, .path = BYTES_LIT("/c") });
     IS(txn_allowed(rig.resolver), ERR_NOT_PERMITTED);
     txn_begin(rig.resolver, 0, 0);

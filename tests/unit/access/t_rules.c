@@ -37,7 +37,7 @@ static struct rules *rules_of(const char *text)
     return rules_new(bytes_str(text), BYTES_LIT("web"), &source);
 }
 
-static bool may(const struct rules *r, const char *recipe, enum right right,
+static bool may(const struct rules *r, const char *recipe, enum permission right,
                 const char *path)
 {
     return rules_may(r, rules_recipe(r, bytes_str(recipe)), right, bytes_str(path));
@@ -47,20 +47,20 @@ static void a_rule_holds_for_its_node_and_all_below(void)
 {
     struct rules *r = rules_of("allow read /apps/web # a comment\n");
 
-    OK(may(r, "", RIGHT_READ, "/apps/web"));
-    OK(may(r, "", RIGHT_READ, "/apps/web/a/b"));
-    OK(!may(r, "", RIGHT_READ, "/apps"));
-    OK(!may(r, "", RIGHT_READ, "/"));
-    OK(!may(r, "", RIGHT_READ, "/apps/web2"));
-    OK(!may(r, "", RIGHT_READ, "/apps/we"));
-    OK(!may(r, "", RIGHT_WRITE, "/apps/web"));
+    OK(may(r, "", PERMISSION_READ, "/apps/web"));
+    OK(may(r, "", PERMISSION_READ, "/apps/web/a/b"));
+    OK(!may(r, "", PERMISSION_READ, "/apps"));
+    OK(!may(r, "", PERMISSION_READ, "/"));
+    OK(!may(r, "", PERMISSION_READ, "/apps/web2"));
+    OK(!may(r, "", PERMISSION_READ, "/apps/we"));
+    OK(!may(r, "", PERMISSION_WRITE, "/apps/web"));
     rules_free(r);
     r = rules_of("allow read /apps only");
-    OK(may(r, "", RIGHT_READ, "/apps"));
-    OK(!may(r, "", RIGHT_READ, "/apps/web"));
+    OK(may(r, "", PERMISSION_READ, "/apps"));
+    OK(!may(r, "", PERMISSION_READ, "/apps/web"));
     rules_free(r);
     r = rules_of("allow read /");
-    OK(may(r, "", RIGHT_READ, "/") && may(r, "", RIGHT_READ, "/a/b"));
+    OK(may(r, "", PERMISSION_READ, "/") && may(r, "", PERMISSION_READ, "/a/b"));
     rules_free(r);
 }
 
@@ -68,7 +68,8 @@ static void without_a_rule_nothing_is_allowed(void)
 {
     struct rules *r = rules_of("");
 
-    for (unsigned right = 1; right <= RIGHT_ADMIN; right *= 2) OK(!may(r, "", right, "/"));
+    for (unsigned right = 1; right <= PERMISSION_ADMIN; right *= 2)
+        OK(!may(r, "", right, "/"));
     rules_free(r);
 }
 
@@ -78,17 +79,17 @@ static void what_one_rule_denies_no_other_allows(void)
         rules_of("deny read,write /apps/*/secrets\nallow read write /apps\n"
                  "allow read /apps/web/secrets/mine\nallow lock /apps\nallow admin /");
 
-    OK(may(r, "", RIGHT_READ, "/apps/web"));
-    OK(!may(r, "", RIGHT_READ, "/apps/web/secrets"));
-    OK(!may(r, "", RIGHT_READ, "/apps/web/secrets/mine"));
-    OK(!may(r, "lock", RIGHT_READ, "/apps/web/secrets"));
-    OK(may(r, "", RIGHT_READ, "/apps/web/x/secrets"));
-    OK(may(r, "", RIGHT_READ, "/apps/secrets"));
+    OK(may(r, "", PERMISSION_READ, "/apps/web"));
+    OK(!may(r, "", PERMISSION_READ, "/apps/web/secrets"));
+    OK(!may(r, "", PERMISSION_READ, "/apps/web/secrets/mine"));
+    OK(!may(r, "lock", PERMISSION_READ, "/apps/web/secrets"));
+    OK(may(r, "", PERMISSION_READ, "/apps/web/x/secrets"));
+    OK(may(r, "", PERMISSION_READ, "/apps/secrets"));
     OK(rules_hide(r, 0, BYTES_LIT("/apps/web/secrets")));
     OK(!rules_hide(r, 0, BYTES_LIT("/apps/web")));
-    OK(bytes_equal(rules_why(r, 0, RIGHT_READ, BYTES_LIT("/apps/a/secrets")),
+    OK(bytes_equal(rules_why(r, 0, PERMISSION_READ, BYTES_LIT("/apps/a/secrets")),
                    BYTES_LIT("deny read,write /apps/*/secrets")));
-    OK(bytes_equal(rules_why(r, 0, RIGHT_READ, BYTES_LIT("/apps/a")),
+    OK(bytes_equal(rules_why(r, 0, PERMISSION_READ, BYTES_LIT("/apps/a")),
                    BYTES_LIT("allow read write /apps")));
     rules_free(r);
 }
@@ -97,13 +98,13 @@ static void a_recipe_may_where_a_rule_names_it(void)
 {
     struct rules *r = rules_of("allow lock, election /locks/${user}\nallow read /locks");
 
-    OK(may(r, "lock", RIGHT_CREATE, "/locks/web/holder"));
-    OK(may(r, "election", RIGHT_DELETE, "/locks/web"));
-    OK(!may(r, "", RIGHT_CREATE, "/locks/web/holder"));
-    OK(!may(r, "queue", RIGHT_CREATE, "/locks/web/holder"));
-    OK(!may(r, "lock", RIGHT_CREATE, "/locks/other"));
-    OK(may(r, "lock", RIGHT_READ, "/locks/other"));
-    OK(!may(r, "lock", RIGHT_ADMIN, "/locks/web"));
+    OK(may(r, "lock", PERMISSION_CREATE, "/locks/web/holder"));
+    OK(may(r, "election", PERMISSION_DELETE, "/locks/web"));
+    OK(!may(r, "", PERMISSION_CREATE, "/locks/web/holder"));
+    OK(!may(r, "queue", PERMISSION_CREATE, "/locks/web/holder"));
+    OK(!may(r, "lock", PERMISSION_CREATE, "/locks/other"));
+    OK(may(r, "lock", PERMISSION_READ, "/locks/other"));
+    OK(!may(r, "lock", PERMISSION_ADMIN, "/locks/web"));
     rules_free(r);
 }
 
@@ -112,14 +113,14 @@ static void what_is_the_servers_takes_admin(void)
     struct rules *r =
         rules_of("allow read write create delete /\nallow admin /tidelock/recipes");
 
-    OK(may(r, "", RIGHT_READ, "/tidelocked"));
-    OK(!may(r, "", RIGHT_READ, "/tidelock/access/users/web"));
-    OK(may(r, "", RIGHT_WRITE, "/tidelock/recipes/lock"));
-    OK(!may(r, "", RIGHT_ADMIN, "/apps"));
+    OK(may(r, "", PERMISSION_READ, "/tidelocked"));
+    OK(!may(r, "", PERMISSION_READ, "/tidelock/access/users/web"));
+    OK(may(r, "", PERMISSION_WRITE, "/tidelock/recipes/lock"));
+    OK(!may(r, "", PERMISSION_ADMIN, "/apps"));
     rules_free(r);
     r = rules_of("allow admin /apps");
-    OK(may(r, "", RIGHT_DELETE, "/apps/a"));
-    OK(!may(r, "", RIGHT_ADMIN, "/"));
+    OK(may(r, "", PERMISSION_DELETE, "/apps/a"));
+    OK(!may(r, "", PERMISSION_ADMIN, "/"));
     rules_free(r);
 }
 
@@ -127,9 +128,9 @@ static void one_level_of_others_counts(void)
 {
     struct rules *r = rules_of("like readers");
 
-    OK(may(r, "", RIGHT_READ, "/apps/x"));
-    OK(may(r, "", RIGHT_READ, "/of/web"));
-    OK(!may(r, "", RIGHT_WRITE, "/apps/x"));
+    OK(may(r, "", PERMISSION_READ, "/apps/x"));
+    OK(may(r, "", PERMISSION_READ, "/of/web"));
+    OK(!may(r, "", PERMISSION_WRITE, "/apps/x"));
     rules_free(r);
 }
 
@@ -138,9 +139,9 @@ static void a_path_in_quotes_is_taken_as_it_is(void)
     struct rules *r = rules_of("allow read \"/my \\\"own\\\" # path/*\" only # "
                                "\"really\"\nallow read /a#b\"c # x");
 
-    OK(may(r, "", RIGHT_READ, "/my \"own\" # path/*"));
-    OK(!may(r, "", RIGHT_READ, "/my \"own\" # path/x"));
-    OK(may(r, "", RIGHT_READ, "/a#b\"c"));
+    OK(may(r, "", PERMISSION_READ, "/my \"own\" # path/*"));
+    OK(!may(r, "", PERMISSION_READ, "/my \"own\" # path/x"));
+    OK(may(r, "", PERMISSION_READ, "/a#b\"c"));
     rules_free(r);
 }
 
@@ -257,7 +258,7 @@ static void both_ways_to_read_rules_agree(void)
         for (int k = 0; k < 20; k++) {
             const uint64_t recipe =
                 rng_below(&rng, 2) ? 0 : rules_recipe(r, BYTES_LIT("lock"));
-            const enum right right = 1u << rng_below(&rng, RIGHTS_COUNT);
+            const enum permission right = 1u << rng_below(&rng, PERMISSIONS_COUNT);
 
             buf_clear(&path);
             put_path(&rng, &path, false);
@@ -316,7 +317,8 @@ static double ns_of(const struct rules *r, const char *path)
     int yes = 0;
 
     clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &from);
-    for (int i = 0; i < 1000000; i++) yes += rules_may(r, 0, RIGHT_READ, bytes_str(path));
+    for (int i = 0; i < 1000000; i++)
+        yes += rules_may(r, 0, PERMISSION_READ, bytes_str(path));
     clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &to);
     OK(yes == 1000000);
     return ((double) (to.tv_sec - from.tv_sec) * 1e9 +

@@ -28,7 +28,7 @@ static void begin_at(uint32_t level)
     rig_init_at_level(&g, 7, &g.scripts, LEVEL_FIRST);
     a = rig_open(&g);
     b = rig_open(&g);
-    resolver_found(g.resolver, &roster, &(struct level){ level, 9, 0 }, g.now);
+    resolver_found(g.resolver, &roster, &(struct format_version){ level, 9, 0 }, g.now);
     rig_settle(&g);
     IS(g.machine.level.number, level);
 }
@@ -71,14 +71,14 @@ static bool opens(uint64_t key, int i)
 {
     struct key_record r;
 
-    return who_key_read(applied(), key, &r) && key_record_fits(&r, hash(i));
+    return principal_key_read(applied(), key, &r) && key_record_fits(&r, hash(i));
 }
 
 static const char *name_of(uint64_t key)
 {
-    static struct access_who who;
+    static struct access_principal who;
 
-    return who_find(applied(), key, &who) ? who.name : "nobody";
+    return principal_find(applied(), key, &who) ? who.name : "nobody";
 }
 
 static bool text_is(const char *path, const char *text)
@@ -95,7 +95,7 @@ static void a_user_gets_a_key_and_further_ones(void)
     const uint64_t first = number(submit(0, id(0, 0), add("web", 1)));
     const uint64_t second = number(submit(0, id(0, 0), add("web", 2)));
 
-    OK(first >= WHO_KEYS_FIRST && second > first);
+    OK(first >= PRINCIPAL_KEYS_FIRST && second > first);
     STR(name_of(first), "web");
     OK(opens(first, 1) && !opens(first, 2));
     OK(opens(second, 2) && !opens(second, 1));
@@ -160,7 +160,7 @@ static void a_user_goes_with_all_keys(void)
     const uint64_t second = number(submit(0, id(0, 0), cert));
     const uint64_t other = number(submit(0, id(0, 0), add("ann", 3)));
 
-    IS(who_cert_find(applied(), cert.cert), second);
+    IS(principal_cert_find(applied(), cert.cert), second);
     cert.name = BYTES_LIT("ann");
     IS(code(submit(0, id(0, 0), cert)), ERR_NODE_EXISTS);
     gone.number = other; /* not web's */
@@ -171,7 +171,7 @@ static void a_user_goes_with_all_keys(void)
     STR(name_of(first), "nobody");
     STR(name_of(second), "nobody");
     STR(name_of(other), "ann");
-    IS(who_cert_find(applied(), cert.cert), 0);
+    IS(principal_cert_find(applied(), cert.cert), 0);
     OK(!rig_exists(&g, "/tidelock/access/users/web"));
     IS(code(submit(0, id(0, 0), gone)), ERR_NO_NODE);
     end();

@@ -8,9 +8,9 @@ static const char *const known[] = { "create", "get", "set", "delete", "members"
 
 static const char *meant(const char *given)
 {
-    struct nearest n = nearest_of(given);
+    struct suggest n = suggest_of(given);
 
-    for (size_t i = 0; i < sizeof known / sizeof known[0]; i++) nearest_try(&n, known[i]);
+    for (size_t i = 0; i < sizeof known / sizeof known[0]; i++) suggest_try(&n, known[i]);
     return n.word == NULL ? "" : n.word;
 }
 
@@ -41,11 +41,11 @@ static void what_is_far_from_all_words_is_left_alone(void)
 
 static void control_and_invisible_characters_are_spelt_out(void)
 {
-    STR(visible_of(BYTES_LIT("a\n\r\t\x1b[1m\x7f\0b")).text,
+    STR(escape_text(BYTES_LIT("a\n\r\t\x1b[1m\x7f\0b")).text,
         "a\\n\\r\\t\\x1b[1m\\x7f\\x00b");
-    STR(visible_of(BYTES_LIT("\xef\xbb\xbfid\xc2\xa0= \xc3\xa9")).text,
+    STR(escape_text(BYTES_LIT("\xef\xbb\xbfid\xc2\xa0= \xc3\xa9")).text,
         "\\ufeffid\\u00a0= \xc3\xa9");
-    STR(visible_of(BYTES_LIT("")).text, "");
+    STR(escape_text(BYTES_LIT("")).text, "");
 }
 
 static void what_is_cut_ends_with_a_whole_character_and_dots(void)
@@ -55,10 +55,10 @@ static void what_is_cut_ends_with_a_whole_character_and_dots(void)
 
         for (size_t i = 0; i < shift; i++) buf_put_u8(&text, 'a');
         for (int i = 0; i < 200; i++) buf_put(&text, "\xe2\x82\xac", 3);
-        const struct visible v = visible_of(buf_bytes(&text));
+        const struct escaped_text v = escape_text(buf_bytes(&text));
         const size_t len = strlen(v.text);
 
-        OK(len > VISIBLE_MAX / 2 && len < VISIBLE_MAX);
+        OK(len > ESCAPE_MAX / 2 && len < ESCAPE_MAX);
         STR(v.text + len - 3, "...");
         IS((len - 3 - shift) % 3, 0);
         buf_fini(&text);

@@ -5,19 +5,19 @@
 enum { HOUR = 3600, DAY = 24 * HOUR };
 static const int64_t noon = 1767268800; /* 2026-01-01T12:00:00Z, a Thursday */
 
-static struct keep_rules rules;
+static struct retention_rules rules;
 
 static void rules_are_numbers_with_a_period(void)
 {
     static const char *const wrong[] = { "",        "24",  "h",  "0h", "24h,",
                                          "24h 14d", "-1h", "1m", ",1h" };
 
-    OK(keep_parse("24h,14d,8w", &rules));
+    OK(retention_parse("24h,14d,8w", &rules));
     IS(rules.count, 3);
     IS(rules.at[1].count, 14);
     IS(rules.at[1].seconds, DAY);
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
-        OK(!keep_parse(wrong[i], &rules));
+        OK(!retention_parse(wrong[i], &rules));
 }
 
 static void the_newest_of_each_period_stays(void)
@@ -26,11 +26,11 @@ static void the_newest_of_each_period_stays(void)
                               noon - DAY };
     bool kept[5];
 
-    OK(keep_parse("2h", &rules));
-    keep_choose(&rules, times, 5, kept);
+    OK(retention_parse("2h", &rules));
+    retention_choose(&rules, times, 5, kept);
     OK(kept[0] && !kept[1] && kept[2] && !kept[3] && !kept[4]);
-    OK(keep_parse("1h,2d", &rules));
-    keep_choose(&rules, times, 5, kept);
+    OK(retention_parse("1h,2d", &rules));
+    retention_choose(&rules, times, 5, kept);
     OK(kept[0] && !kept[1] && !kept[2] && !kept[3] && kept[4]);
 }
 
@@ -40,8 +40,8 @@ static void weeks_begin_on_mondays(void)
                               noon - 4 * DAY }; /* Thursday, Monday, Sunday */
     bool kept[3];
 
-    OK(keep_parse("9w", &rules));
-    keep_choose(&rules, times, 3, kept);
+    OK(retention_parse("9w", &rules));
+    retention_choose(&rules, times, 3, kept);
     OK(kept[0] && !kept[1] && kept[2]);
 }
 
@@ -53,8 +53,8 @@ static void a_year_of_hourly_backups_leaves_what_was_asked_for(void)
     size_t left = 0;
 
     for (int i = 0; i < COUNT; i++) times[i] = noon - (int64_t) i * HOUR;
-    OK(keep_parse("24h,14d,8w", &rules));
-    keep_choose(&rules, times, COUNT, kept);
+    OK(retention_parse("24h,14d,8w", &rules));
+    retention_choose(&rules, times, COUNT, kept);
     for (int i = 0; i < COUNT; i++) left += kept[i];
     OK(kept[0]);
     OK(left >= 24 + 12 + 5 && left <= 24 + 14 + 8);

@@ -331,7 +331,7 @@ static void nobody_has_to_read_what_is_said_of_it(void)
     dup2(full[1], STDERR_FILENO);
     run("trap '' TERM; " FAMILY, deadline);
     const struct pids pids = await_pids(FAMILY_PIDS);
-    notes_put("test", "a line of ours");
+    stderr_queue_put("test", "a line of ours");
     OK(await_end() < deadline);
     IS(living(&pids), 0);
     guardian_finish(&guardian);

@@ -136,12 +136,12 @@ static void a_file_that_everybody_can_read_is_told_of(void)
     char why[ACCESS_FILE_WHY_MAX];
     struct access_file f;
 
-    seal_rig_write("web.access", bytes_str(usual));
-    chmod(seal_rig_path("web.access"), 0640);
-    OK(read_named(seal_rig_path("web.access"), &f, why));
+    tls_rig_write("web.access", bytes_str(usual));
+    chmod(tls_rig_path("web.access"), 0640);
+    OK(read_named(tls_rig_path("web.access"), &f, why));
     OK(!f.is_open_to_all);
-    chmod(seal_rig_path("web.access"), 0644);
-    OK(read_named(seal_rig_path("web.access"), &f, why));
+    chmod(tls_rig_path("web.access"), 0644);
+    OK(read_named(tls_rig_path("web.access"), &f, why));
     OK(f.is_open_to_all);
     OK(!read_named("/tmp", &f, why));
     OK(!read_named("/no/file", &f, why));
@@ -168,20 +168,20 @@ static int connect_with(const char *access)
 
 static void a_key_is_never_sent_in_the_clear(void)
 {
-    struct seal_rig_ca ca;
+    struct tls_rig_ca ca;
     struct buf text = { 0 };
 
-    seal_rig_ca_make(&ca, "prod");
+    tls_rig_ca_make(&ca, "prod");
     buf_put(&text, KEY, sizeof KEY - 1);
-    seal_rig_write("bare.access", buf_bytes(&text));
+    tls_rig_write("bare.access", buf_bytes(&text));
     buf_put_bytes_raw(&text, buf_bytes(&ca.certificate));
-    seal_rig_write("web.access", buf_bytes(&text));
-    IS(connect_with(seal_rig_path("bare.access")), TL_CONFIG);
+    tls_rig_write("web.access", buf_bytes(&text));
+    IS(connect_with(tls_rig_path("bare.access")), TL_CONFIG);
     OK(strstr(tl_message(), "never sent without TLS") != NULL);
-    IS(connect_with(seal_rig_path("web.access")), TL_UNREACHABLE);
+    IS(connect_with(tls_rig_path("web.access")), TL_UNREACHABLE);
     OK(!any_came);
     buf_fini(&text);
-    seal_rig_ca_free(&ca);
+    tls_rig_ca_free(&ca);
 }
 
 static void the_environment_names_a_file_unless_the_option_does(void)
@@ -207,6 +207,6 @@ int main(void)
     TEST(a_key_is_never_sent_in_the_clear);
     TEST(the_environment_names_a_file_unless_the_option_does);
     fake_server_stop();
-    seal_rig_wipe();
+    tls_rig_wipe();
     return tap_done();
 }

@@ -46,14 +46,14 @@ static void the_environment_counts_unless_the_option_says_otherwise(void)
 
 static void a_server_without_tls_is_never_spoken_to_plainly(void)
 {
-    struct seal_rig_ca ca;
+    struct tls_rig_ca ca;
 
-    seal_rig_ca_make(&ca, "prod");
-    seal_rig_write("ca.pem", buf_bytes(&ca.certificate));
-    IS(connect_with(seal_rig_path("ca.pem")), TL_UNREACHABLE);
+    tls_rig_ca_make(&ca, "prod");
+    tls_rig_write("ca.pem", buf_bytes(&ca.certificate));
+    IS(connect_with(tls_rig_path("ca.pem")), TL_UNREACHABLE);
     OK(strstr(tl_message(), "did not respond with TLS") != NULL);
-    seal_rig_ca_free(&ca);
-    seal_rig_wipe();
+    tls_rig_ca_free(&ca);
+    tls_rig_wipe();
 }
 
 int main(void)

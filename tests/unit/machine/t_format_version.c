@@ -22,7 +22,8 @@ static void three_servers(nodes_set heard, nodes_set able)
         snprintf(roster.at[i].peer, sizeof roster.at[i].peer, "h%u:1", i + 1);
     }
     rig_settle(&g);
-    resolver_found(g.resolver, &roster, &(struct level){ .number = LEVEL_FIRST }, g.now);
+    resolver_found(g.resolver, &roster, &(struct format_version){ .number = LEVEL_FIRST },
+                   g.now);
     rig_settle(&g);
     resolver_peers(g.resolver, &(struct resolver_peers){ heard, able, LEVEL_NEWEST });
 }
@@ -141,7 +142,7 @@ static void a_change_of_the_level_stands_in_no_batch_of_the_first(void)
     struct buf bytes = { 0 }, level = { 0 }, ops = { 0 };
     struct batch batch;
 
-    level_encode(&level, &(struct level){ .number = 2, .founding = 1 });
+    format_version_encode(&level, &(struct format_version){ .number = 2, .founding = 1 });
     op_encode(&ops, &(struct op){ .kind = OP_LEVEL, .data = buf_bytes(&level) });
     for (uint32_t number = 1; number <= 2; number++) {
         buf_clear(&bytes);

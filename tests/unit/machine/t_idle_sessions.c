@@ -150,7 +150,7 @@ static void nothing_is_marked_on_disks_that_are_nearly_full(void)
     begin_with_session();
     hand_over();
     const uint64_t zxid = trio_status(t, leader).zxid;
-    for (uint32_t id = 1; id <= 3; id++) replica_scarce(trio_replica(t, id), true);
+    for (uint32_t id = 1; id <= 3; id++) replica_nearly_full(trio_replica(t, id), true);
     trio_settle(t);
     trio_pass(t, REIGN_MS);
     IS(trio_status(t, leader).zxid, zxid);

@@ -372,7 +372,7 @@ static uint64_t pass(struct rig_id of)
     struct request q;
 
     buf_clear(&passed);
-    passed_encode(&passed, of.session, of.seq, 0);
+    rejected_request_encode(&passed, of.session, of.seq, 0);
     CHECK(request_decode(buf_bytes(&passed), &q) == 0);
     return rig_submit(&g, &q);
 }

@@ -362,10 +362,10 @@ static void others_pass_a_request_whose_subtree_is_being_read(void)
     tag = fell_big();
     IS(g.code, ERR_PENDING);
     OK(!resolver_has_batch(g.resolver));
-    OK(resolver_surveys(g.resolver));
+    OK(resolver_prefetch_subtrees(g.resolver));
     IS(code(rig_create(&g, nobody, "/small", 0)), 0);
-    while (!resolver_survey(g.resolver)) IS(code(rig_set(&g, nobody, "/small", "x")), 0);
-    OK(!resolver_surveys(g.resolver));
+    while (!resolver_prefetch_subtree(g.resolver)) IS(code(rig_set(&g, nobody, "/small", "x")), 0);
+    OK(!resolver_prefetch_subtrees(g.resolver));
     IS(g.answers[tag].count, 0);
     tag = fell_big();
     IS(g.code, 0);
@@ -379,10 +379,10 @@ static void nothing_is_read_for_a_reign_that_is_over(void)
     plant_big();
     fell_big();
     rig_new_reign(&g, 0);
-    OK(!resolver_surveys(g.resolver));
+    OK(!resolver_prefetch_subtrees(g.resolver));
     fell_big();
     IS(g.code, ERR_PENDING);
-    while (resolver_surveys(g.resolver)) resolver_survey(g.resolver);
+    while (resolver_prefetch_subtrees(g.resolver)) resolver_prefetch_subtree(g.resolver);
     IS(code(fell_big()), 0);
     g.patient = false;
 }

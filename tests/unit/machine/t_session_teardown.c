@@ -5,7 +5,7 @@
 #include "core/tree/op.h"
 #include "tests/lib/tap.h"
 
-static struct ends ends;
+static struct session_teardown ends;
 static struct buf ops;
 
 static void step(uint64_t session, const char *first, const char *second)
@@ -13,12 +13,12 @@ static void step(uint64_t session, const char *first, const char *second)
     buf_clear(&ops);
     op_encode(&ops, &(struct op){ .kind = OP_DELETE, .path = bytes_str(first) });
     op_encode(&ops, &(struct op){ .kind = OP_DELETE, .path = bytes_str(second) });
-    ends_step(&ends, session, buf_bytes(&ops));
+    session_teardown_step(&ends, session, buf_bytes(&ops));
 }
 
 static bool stands_at(uint64_t session, const char *path)
 {
-    return bytes_equal(ends_path(&ends, session), bytes_str(path));
+    return bytes_equal(session_teardown_path(&ends, session), bytes_str(path));
 }
 
 /* A function that follows may have deleted the second one, far behind what is left. */
@@ -28,26 +28,26 @@ static void an_end_stands_where_its_last_step_began(void)
     OK(stands_at(1, "/a"));
     step(1, "/c", "/y");
     OK(stands_at(1, "/c"));
-    ends_step(&ends, 1, BYTES_LIT(""));
+    session_teardown_step(&ends, 1, BYTES_LIT(""));
     OK(stands_at(1, "/c"));
-    IS(ends_path(&ends, 2).len, 0);
-    ends_fini(&ends);
+    IS(session_teardown_path(&ends, 2).len, 0);
+    session_teardown_fini(&ends);
 }
 
 static void what_is_over_leaves_its_place_to_others(void)
 {
-    for (uint64_t session = 1; session <= 3 * ENDS_MAX; session++) {
+    for (uint64_t session = 1; session <= 3 * SESSION_TEARDOWN_MAX; session++) {
         step(session, "/a", "/b");
         OK(stands_at(session, "/a"));
-        ends_over(&ends, session);
-        IS(ends_path(&ends, session).len, 0);
+        session_teardown_over(&ends, session);
+        IS(session_teardown_path(&ends, session).len, 0);
     }
-    for (uint64_t session = 1; session <= ENDS_MAX + 1; session++)
+    for (uint64_t session = 1; session <= SESSION_TEARDOWN_MAX + 1; session++)
         step(session, "/a", "/b");
-    OK(stands_at(ENDS_MAX + 1, "/a"));
-    IS(ends_path(&ends, 1).len, 0);
+    OK(stands_at(SESSION_TEARDOWN_MAX + 1, "/a"));
+    IS(session_teardown_path(&ends, 1).len, 0);
     OK(stands_at(2, "/a"));
-    ends_fini(&ends);
+    session_teardown_fini(&ends);
     buf_fini(&ops);
 }
 

@@ -38,8 +38,8 @@ static void begin(void)
         .max = { [SHARE_SESSIONS] = SESSIONS, [SHARE_WAITING_CALLS] = CALLS }
     };
     g.resolver->shares = &shares;
-    g.resolver->rights.mode = ACCESS_CLOSED;
-    g.by = WHO_ANYBODY;
+    g.resolver->permissions.mode = ACCESS_CLOSED;
+    g.by = PRINCIPAL_ANYBODY;
 }
 
 static void end(void)
@@ -94,7 +94,7 @@ static void other_users_and_administrators_are_not_affected(void)
     for (int i = 0; i < SESSIONS; i++) rig_open(&g);
     g.by = OTHER;
     IS(code_of(open_ask()), 0);
-    g.by = WHO_ADMIN;
+    g.by = PRINCIPAL_ADMIN;
     for (int i = 0; i <= SESSIONS; i++) IS(code_of(open_ask()), 0);
     end();
 }
@@ -103,7 +103,7 @@ static void no_share_applies_unless_the_cluster_is_closed(void)
 {
     for (enum access_mode mode = ACCESS_OPEN; mode < ACCESS_CLOSED; mode++) {
         begin();
-        g.resolver->rights.mode = mode;
+        g.resolver->permissions.mode = mode;
         for (int i = 0; i <= SESSIONS; i++) IS(code_of(open_ask()), 0);
         end();
     }
@@ -123,9 +123,9 @@ static void a_new_leader_counts_the_chosen_sessions_only(void)
 static void an_open_waits_until_a_new_leader_has_counted_all_sessions(void)
 {
     begin();
-    g.by = WHO_ADMIN;
+    g.by = PRINCIPAL_ADMIN;
     for (int i = 0; i < 2500; i++) open_ask(); /* more than a leader takes over at once */
-    g.by = WHO_ANYBODY;
+    g.by = PRINCIPAL_ANYBODY;
     const uint64_t first = rig_open(&g);
 
     rig_open(&g);

@@ -125,34 +125,35 @@ static void a_password_has_the_hash_that_others_make(void)
 
 static void a_list_is_kept_whole_or_not_read(void)
 {
-    const struct jute_kept list = { .later = true,
-                                    .czxid = 300,
-                                    .aversion = 2,
-                                    .path = BYTES_LIT("/a"),
-                                    .acl = BYTES_LIT("list") };
-    struct jute_kept again;
+    const struct jute_stored_acl list = { .later = true,
+                                          .czxid = 300,
+                                          .aversion = 2,
+                                          .path = BYTES_LIT("/a"),
+                                          .acl = BYTES_LIT("list") };
+    struct jute_stored_acl again;
     struct buf b = { 0 };
 
-    jute_kept_encode(&b, &list);
-    OK(jute_kept_read(buf_bytes(&b), &again));
+    jute_stored_acl_encode(&b, &list);
+    OK(jute_stored_acl_read(buf_bytes(&b), &again));
     OK(again.later && again.czxid == 300 && again.aversion == 2 && !again.sequential);
     OK(bytes_equal(again.path, list.path) && bytes_equal(again.acl, list.acl));
     for (size_t len = 0; len < b.len; len++) {
-        OK(!jute_kept_read(bytes_of(b.ptr, len), &again));
+        OK(!jute_stored_acl_read(bytes_of(b.ptr, len), &again));
     }
     buf_fini(&b);
 }
 
 static void a_list_is_of_one_path_or_of_numbered_ones(void)
 {
-    const struct jute_kept one = { .path = BYTES_LIT("/a") };
-    const struct jute_kept numbered = { .path = BYTES_LIT("/n-"), .sequential = true };
+    const struct jute_stored_acl one = { .path = BYTES_LIT("/a") };
+    const struct jute_stored_acl numbered = { .path = BYTES_LIT("/n-"),
+                                              .sequential = true };
 
-    OK(jute_kept_is_of(&one, BYTES_LIT("/a")));
-    OK(!jute_kept_is_of(&one, BYTES_LIT("/a0000000001")));
-    OK(jute_kept_is_of(&numbered, BYTES_LIT("/n-0000000001")));
-    OK(!jute_kept_is_of(&numbered, BYTES_LIT("/n-")));
-    OK(!jute_kept_is_of(&numbered, BYTES_LIT("/n-000000000x")));
+    OK(jute_stored_acl_is_of(&one, BYTES_LIT("/a")));
+    OK(!jute_stored_acl_is_of(&one, BYTES_LIT("/a0000000001")));
+    OK(jute_stored_acl_is_of(&numbered, BYTES_LIT("/n-0000000001")));
+    OK(!jute_stored_acl_is_of(&numbered, BYTES_LIT("/n-")));
+    OK(!jute_stored_acl_is_of(&numbered, BYTES_LIT("/n-000000000x")));
 }
 
 /* Lengths that are small, or nonsense, come more often than chance has them. */

@@ -12,17 +12,17 @@ enum { ROUNDS = 250, TURNS = 12 };
 
 static const char said[] = "one two three four five ";
 static struct rng rng;
-static struct seal_keys *keys;
+static struct tls_keys *keys;
 
 static void begin(void)
 {
-    struct seal_rig_ca ca;
+    struct tls_rig_ca ca;
 
     rng_init(&rng, tap_seed(20240611));
-    seal_rig_ca_make(&ca, "prod");
-    seal_rig_server(&ca, "prod.pem", &(struct seal_order){ .cluster = "prod" });
-    keys = seal_rig_keys("prod.pem", false);
-    seal_rig_ca_free(&ca);
+    tls_rig_ca_make(&ca, "prod");
+    tls_rig_server(&ca, "prod.pem", &(struct tls_cert_request){ .cluster = "prod" });
+    keys = tls_rig_keys("prod.pem", false);
+    tls_rig_ca_free(&ca);
 }
 
 static void put_noise(struct buf *out, size_t most)
@@ -56,7 +56,7 @@ static void bend(struct buf *wire)
     *wire = bent;
 }
 
-static void pass(struct seal_rig_side *from, struct seal_rig_side *to, bool bends)
+static void pass(struct tls_rig_side *from, struct tls_rig_side *to, bool bends)
 {
     struct buf wire = from->wire;
 
@@ -64,7 +64,7 @@ static void pass(struct seal_rig_side *from, struct seal_rig_side *to, bool bend
     if (bends) bend(&wire);
     for (size_t at = 0, len; at < wire.len; at += len) {
         len = 1 + rng_below(&rng, wire.len - at);
-        seal_rig_give(to, bytes_of(wire.ptr + at, len));
+        tls_rig_give(to, bytes_of(wire.ptr + at, len));
     }
     buf_fini(&wire);
 }
@@ -76,12 +76,12 @@ static bool is_start_of_what_was_said(const struct buf *heard)
 }
 
 /* The next message, if it can say one yet. */
-static void say(struct seal_rig_side *s, const char **at)
+static void say(struct tls_rig_side *s, const char **at)
 {
     const size_t len = strcspn(*at, " ");
 
-    if (!seal_is_ready(s->seal) || len == 0) return;
-    if (seal_put(s->seal, bytes_of(*at, len + 1), &s->wire)) *at += len + 1;
+    if (!tls_is_ready(s->tls_conn) || len == 0) return;
+    if (tls_put(s->tls_conn, bytes_of(*at, len + 1), &s->wire)) *at += len + 1;
 }
 
 static void bytes_that_were_bent_are_never_taken_for_others(void)
@@ -91,9 +91,9 @@ static void bytes_that_were_bent_are_never_taken_for_others(void)
     for (int round = 0; round < ROUNDS; round++) {
         const uint64_t bent = rng_below(&rng, TURNS);
         const char *dials = said, *accepts = said;
-        struct seal_rig_pair p;
+        struct tls_rig_pair p;
 
-        seal_rig_pair_make(&p, keys, keys, SEAL_PEER_DIALS, NULL);
+        tls_rig_pair_make(&p, keys, keys, TLS_PEER_DIALS, NULL);
         for (uint64_t turn = 0; turn < TURNS; turn++) {
             pass(&p.dials, &p.accepts, turn == bent);
             pass(&p.accepts, &p.dials, turn == bent + 1);
@@ -102,10 +102,10 @@ static void bytes_that_were_bent_are_never_taken_for_others(void)
         }
         OK(is_start_of_what_was_said(&p.accepts.heard));
         OK(is_start_of_what_was_said(&p.dials.heard));
-        OK(IMPLIES(p.accepts.failed, seal_why(p.accepts.seal)[0] != '\0'));
+        OK(IMPLIES(p.accepts.failed, tls_error(p.accepts.tls_conn)[0] != '\0'));
         whole += p.accepts.heard.len == strlen(said) && p.dials.heard.len == strlen(said);
         broken += p.accepts.failed || p.dials.failed;
-        seal_rig_pair_free(&p);
+        tls_rig_pair_free(&p);
     }
     OK(whole > 0 && broken > ROUNDS / 3);
 }
@@ -113,31 +113,31 @@ static void bytes_that_were_bent_are_never_taken_for_others(void)
 static void any_bytes_before_a_handshake_end_it_or_wait_for_more(void)
 {
     for (int round = 0; round < ROUNDS; round++) {
-        struct seal_rig_pair p;
+        struct tls_rig_pair p;
         struct buf noise = { 0 };
 
-        seal_rig_pair_make(&p, keys, keys, SEAL_PEER_DIALS, NULL);
+        tls_rig_pair_make(&p, keys, keys, TLS_PEER_DIALS, NULL);
         if (round % 2 == 0) buf_put(&noise, "\x16\x03\x01", 3);
         put_noise(&noise, 3000);
-        seal_rig_give(&p.accepts, buf_bytes(&noise));
-        OK(!seal_is_ready(p.accepts.seal) && p.accepts.heard.len == 0);
+        tls_rig_give(&p.accepts, buf_bytes(&noise));
+        OK(!tls_is_ready(p.accepts.tls_conn) && p.accepts.heard.len == 0);
         OK(p.accepts.wire.len < 100);
-        seal_rig_pair_free(&p);
+        tls_rig_pair_free(&p);
         buf_fini(&noise);
     }
 }
 
 static void a_handshake_that_is_cut_at_any_byte_waits_for_the_rest(void)
 {
-    struct seal_rig_pair p;
+    struct tls_rig_pair p;
 
-    seal_rig_pair_make(&p, keys, keys, SEAL_PEER_DIALS, NULL);
+    tls_rig_pair_make(&p, keys, keys, TLS_PEER_DIALS, NULL);
     for (size_t at = 0; at < p.dials.wire.len; at++) {
         OK(!p.accepts.failed && p.accepts.wire.len == 0);
-        seal_rig_give(&p.accepts, bytes_of(p.dials.wire.ptr + at, 1));
+        tls_rig_give(&p.accepts, bytes_of(p.dials.wire.ptr + at, 1));
     }
     OK(!p.accepts.failed && p.accepts.wire.len > 0);
-    seal_rig_pair_free(&p);
+    tls_rig_pair_free(&p);
 }
 
 int main(void)
@@ -146,7 +146,7 @@ int main(void)
     TEST(bytes_that_were_bent_are_never_taken_for_others);
     TEST(any_bytes_before_a_handshake_end_it_or_wait_for_more);
     TEST(a_handshake_that_is_cut_at_any_byte_waits_for_the_rest);
-    seal_keys_drop(keys);
-    seal_rig_wipe();
+    tls_keys_drop(keys);
+    tls_rig_wipe();
     return tap_done();
 }

@@ -16,9 +16,10 @@ static void begin(void)
     trio_write(t, 1, "/b", BYTES_LIT("two"));
 }
 
-static void all_scarce(bool scarce)
+static void all_nearly_full(bool nearly_full)
 {
-    for (uint32_t id = 1; id <= 3; id++) replica_scarce(trio_replica(t, id), scarce);
+    for (uint32_t id = 1; id <= 3; id++)
+        replica_nearly_full(trio_replica(t, id), nearly_full);
     trio_pass(t, 500);
 }
 
@@ -45,7 +46,7 @@ static uint64_t ask_delete(uint32_t id, const char *path)
 static void where_disks_are_scarce_nothing_grows_and_all_else_goes_on(void)
 {
     begin();
-    all_scarce(true);
+    all_nearly_full(true);
     for (uint32_t id = 1; id <= 3; id++) {
         trio_create(t, id, "/c");
         IS(t->code, ERR_DISK_FULL);
@@ -58,7 +59,7 @@ static void where_disks_are_scarce_nothing_grows_and_all_else_goes_on(void)
     IS(t->code, 0);
     trio_pass(t, 100);
     for (uint32_t id = 1; id <= 3; id++) OK(!trio_exists(t, id, "/a"));
-    all_scarce(false);
+    all_nearly_full(false);
     trio_create(t, 3, "/c");
     IS(t->code, 0);
     trio_pass(t, 100);
@@ -69,7 +70,7 @@ static void where_disks_are_scarce_nothing_grows_and_all_else_goes_on(void)
 static void a_scarce_follower_keeps_up_with_the_others(void)
 {
     begin();
-    replica_scarce(trio_replica(t, 3), true);
+    replica_nearly_full(trio_replica(t, 3), true);
     trio_pass(t, 500);
     trio_write(t, 1, "/c", BYTES_LIT("while it has a reserve"));
     trio_pass(t, 100);
@@ -85,7 +86,7 @@ static void a_leader_refuses_what_others_have_let_through(void)
     begin();
     t->hold[FRAME_FULL] = node_bit(1); /* the others do not hear of it in time */
     t->hold[TRIO_PAXOS + PAXOS_TAKE_OVER] = node_bit(1);
-    replica_scarce(trio_replica(t, 1), true);
+    replica_nearly_full(trio_replica(t, 1), true);
     const uint64_t tag = trio_create(t, 2, "/c");
     IS(t->code, 0);
     trio_settle(t);
@@ -126,7 +127,7 @@ static void a_waiting_call_does_not_stop_deletes(void)
     const uint64_t waiting = trio_call(t, 2, trio_open(t, 2, 60000), 1, "/never");
 
     trio_settle(t);
-    all_scarce(true);
+    all_nearly_full(true);
     trio_pass(t, 1000);
     const uint64_t slot = trio_status(t, 1).applied;
 
@@ -143,10 +144,10 @@ static void a_waiting_call_does_not_stop_deletes(void)
 static void the_cluster_is_full_only_when_no_majority_has_room(void)
 {
     begin();
-    replica_scarce(trio_replica(t, 3), true);
+    replica_nearly_full(trio_replica(t, 3), true);
     trio_pass(t, 500);
     OK(!replica_cluster_full(trio_replica(t, 3)));
-    replica_scarce(trio_replica(t, 2), true);
+    replica_nearly_full(trio_replica(t, 2), true);
     trio_pass(t, 500);
     OK(replica_cluster_full(trio_replica(t, 1)));
     trio_free(t);

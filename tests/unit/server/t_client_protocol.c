@@ -354,11 +354,11 @@ static const struct conn *conn_at(uint32_t server)
 
 static uint64_t answers(const char *verb, int code)
 {
-    const struct speech *speech = conn_at(1)->speech;
+    const struct protocol_listener *protocol_listener = conn_at(1)->protocol_listener;
     uint32_t method = 0;
 
-    while (strcmp(speech->wire->method_name(method), verb) != 0) method++;
-    return *speech_answers(speech, method, code);
+    while (strcmp(protocol_listener->wire->method_name(method), verb) != 0) method++;
+    return *protocol_listener_accepts(protocol_listener, method, code);
 }
 
 static void each_answer_is_counted_by_what_was_asked_and_came_of_it(void)
@@ -429,7 +429,7 @@ static void one_that_reads_nothing_is_let_go(void)
 
 int main(void)
 {
-    front_wire = &LINE_WIRE;
+    front_wire = &LINE_PROTOCOL;
     TEST(answers_come_in_the_order_of_the_requests);
     TEST(what_follows_the_first_request_has_its_session);
     TEST(an_event_comes_before_the_answer_that_shows_it);

@@ -6,9 +6,9 @@
 #include "core/server/clients/hot_paths.h"
 #include "tests/lib/tap.h"
 
-static struct busy busy;
+static struct hot_paths busy;
 
-static const struct busy_path *told(const struct busy_window *w, const char *path)
+static const struct hot_path *told(const struct hot_paths_window *w, const char *path)
 {
     for (uint32_t i = 0; i < w->count; i++) {
         if (bytes_equal(bytes_of(w->at[i].path, w->at[i].len), bytes_str(path)))
@@ -19,16 +19,16 @@ static const struct busy_path *told(const struct busy_window *w, const char *pat
 
 static void note(const char *path, uint64_t now_ms)
 {
-    busy_note(&busy, bytes_str(path), now_ms);
+    hot_paths_note(&busy, bytes_str(path), now_ms);
 }
 
 static void a_path_counts_by_its_first_three_names(void)
 {
-    busy = (struct busy){ 0 };
-    for (int i = 0; i < 100 * BUSY_SAMPLE; i++) note("/a/b/c/d/e", 1);
-    for (int i = 0; i < 10 * BUSY_SAMPLE; i++) note("/a/b/c", 1);
-    for (int i = 0; i < 10 * BUSY_SAMPLE; i++) note("lock.acquire", 1);
-    const struct busy_window *w = busy_told(&busy, 2);
+    busy = (struct hot_paths){ 0 };
+    for (int i = 0; i < 100 * HOT_PATHS_SAMPLE; i++) note("/a/b/c/d/e", 1);
+    for (int i = 0; i < 10 * HOT_PATHS_SAMPLE; i++) note("/a/b/c", 1);
+    for (int i = 0; i < 10 * HOT_PATHS_SAMPLE; i++) note("lock.acquire", 1);
+    const struct hot_paths_window *w = hot_paths_report(&busy, 2);
     OK(w->count == 1);
     OK(told(w, "/a/b/c") != NULL);
     OK(told(w, "/a/b/c")->asked == 110);
@@ -40,29 +40,29 @@ static void a_crowd_of_rare_paths_hides_no_busy_one(void)
     char path[64];
 
     rng_init(&rng, 7);
-    busy = (struct busy){ 0 };
+    busy = (struct hot_paths){ 0 };
     for (int i = 0; i < 400000; i++) {
         snprintf(path, sizeof path, "/rare/%llu",
                  (unsigned long long) rng_below(&rng, 100000));
         note(rng_below(&rng, 10) == 0 ? "/busy/one" : path, 1);
     }
-    const struct busy_window *w = busy_told(&busy, 2);
-    const struct busy_path *one = told(w, "/busy/one");
-    OK(w->count == BUSY_PLACES);
+    const struct hot_paths_window *w = hot_paths_report(&busy, 2);
+    const struct hot_path *one = told(w, "/busy/one");
+    OK(w->count == HOT_PATHS_SLOTS);
     OK(one != NULL);
-    OK(one->asked > 400000 / 10 / BUSY_SAMPLE * 8 / 10);
+    OK(one->asked > 400000 / 10 / HOT_PATHS_SAMPLE * 8 / 10);
     for (uint32_t i = 0; i < w->count; i++) OK(w->at[i].asked <= one->asked);
 }
 
 static void what_is_told_is_the_last_whole_window(void)
 {
-    busy = (struct busy){ 0 };
-    for (int i = 0; i < BUSY_SAMPLE; i++) note("/old", 1000);
-    for (int i = 0; i < BUSY_SAMPLE; i++) note("/new", 1000 + BUSY_WINDOW_MS);
-    const struct busy_window *w = busy_told(&busy, 1001 + BUSY_WINDOW_MS);
-    OK(w->lasted_ms == BUSY_WINDOW_MS);
+    busy = (struct hot_paths){ 0 };
+    for (int i = 0; i < HOT_PATHS_SAMPLE; i++) note("/old", 1000);
+    for (int i = 0; i < HOT_PATHS_SAMPLE; i++) note("/new", 1000 + HOT_PATHS_WINDOW_MS);
+    const struct hot_paths_window *w = hot_paths_report(&busy, 1001 + HOT_PATHS_WINDOW_MS);
+    OK(w->lasted_ms == HOT_PATHS_WINDOW_MS);
     OK(told(w, "/old") != NULL && told(w, "/new") == NULL);
-    w = busy_told(&busy, 1000 + 2 * BUSY_WINDOW_MS);
+    w = hot_paths_report(&busy, 1000 + 2 * HOT_PATHS_WINDOW_MS);
     OK(told(w, "/old") == NULL && told(w, "/new") != NULL);
 }
 

@@ -5,39 +5,39 @@
 
 static void a_late_loop_makes_no_disk_slow(void)
 {
-    struct syncs s = { 0 };
+    struct sync_latency s = { 0 };
 
-    IS(syncs_us(&s, 500), 0);
-    syncs_begin(&s, 7, 1000);
-    syncs_begin(&s, 8, 1400); /* one at a time */
-    syncs_durable(&s, 8, 1800);
-    IS(syncs_us(&s, 900000), 800);
-    IS(syncs_us(&s, 990000), 800);
+    IS(sync_latency_us(&s, 500), 0);
+    sync_latency_begin(&s, 7, 1000);
+    sync_latency_begin(&s, 8, 1400); /* one at a time */
+    sync_latency_durable(&s, 8, 1800);
+    IS(sync_latency_us(&s, 900000), 800);
+    IS(sync_latency_us(&s, 990000), 800);
 }
 
 static void one_that_hangs_counts_for_as_long_as_it_does(void)
 {
-    struct syncs s = { 0 };
+    struct sync_latency s = { 0 };
 
-    syncs_begin(&s, 7, 1000);
-    syncs_durable(&s, 6, 1100);
-    IS(syncs_us(&s, 51000), 50000);
-    syncs_durable(&s, 7, 61000);
-    IS(syncs_us(&s, 61000), 60000);
+    sync_latency_begin(&s, 7, 1000);
+    sync_latency_durable(&s, 6, 1100);
+    IS(sync_latency_us(&s, 51000), 50000);
+    sync_latency_durable(&s, 7, 61000);
+    IS(sync_latency_us(&s, 61000), 60000);
 }
 
 static void a_slow_one_among_many_counts_an_eighth(void)
 {
-    struct syncs s = { 0 };
+    struct sync_latency s = { 0 };
 
     for (uint64_t i = 1; i < 10; i++) {
-        syncs_begin(&s, i, 1000 * i);
-        syncs_durable(&s, i, 1000 * i + 400);
-        IS(syncs_us(&s, 1000 * i + 900), 400);
+        sync_latency_begin(&s, i, 1000 * i);
+        sync_latency_durable(&s, i, 1000 * i + 400);
+        IS(sync_latency_us(&s, 1000 * i + 900), 400);
     }
-    syncs_begin(&s, 10, 20000);
-    syncs_durable(&s, 10, 28400);
-    IS(syncs_us(&s, 30000), 1400);
+    sync_latency_begin(&s, 10, 20000);
+    sync_latency_durable(&s, 10, 28400);
+    IS(sync_latency_us(&s, 30000), 1400);
 }
 
 int main(void)

@@ -18,7 +18,7 @@
 struct guest {
     uv_tcp_t tcp;
     struct out out;
-    struct gate gate;
+    struct tls_accept tls_accept;
     bool closing;
 };
 
@@ -28,7 +28,7 @@ static uv_async_t over; /* the clients are done */
 static struct sockaddr_in at;
 static struct list dirties;
 static struct keyring *keyring;
-static struct seal_keys *ca;
+static struct tls_keys *ca;
 static char room[4096];
 static int guests, failures;
 
@@ -38,7 +38,7 @@ static void on_closed(uv_handle_t *handle)
 {
     struct guest *g = handle->data;
 
-    gate_fini(&g->gate);
+    tls_accept_fini(&g->tls_accept);
     out_fini(&g->out);
     free(g);
     guests--;
@@ -48,7 +48,7 @@ static void leave(struct guest *g)
 {
     if (g->closing) return;
     g->closing = true;
-    gate_close(&g->gate);
+    tls_accept_close(&g->tls_accept);
     uv_close((uv_handle_t *) &g->tcp, on_closed);
 }
 
@@ -80,7 +80,7 @@ static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
     if (got < 0) {
         leave(g);
     } else {
-        gate_take(&g->gate, bytes_of(buf->base, (size_t) got));
+        tls_accept_take(&g->tls_accept, bytes_of(buf->base, (size_t) got));
     }
 }
 
@@ -97,17 +97,17 @@ static void on_reads(void *ctx, bool reads)
 
 static void on_connection(uv_stream_t *stream, int status)
 {
-    static const struct gate_owner owner = { on_heard, on_failed, on_reads };
+    static const struct tls_accept_owner owner = { on_heard, on_failed, on_reads };
     struct guest *g = mem_zalloc(sizeof *g);
 
     CHECK(status == 0 && uv_tcp_init(&loop, &g->tcp) == 0);
     g->tcp.data = g;
     guests++;
     out_init(&g->out, (uv_stream_t *) &g->tcp, &dirties);
-    g->gate = (struct gate){
-        .keyring = keyring, .kind = SEAL_SERVICE, .out = &g->out, .owner = &owner, .ctx = g
+    g->tls_accept = (struct tls_accept){
+        .keyring = keyring, .kind = TLS_SERVICE, .out = &g->out, .owner = &owner, .ctx = g
     };
-    gate_init(&g->gate);
+    tls_accept_init(&g->tls_accept);
     CHECK(uv_accept(stream, (uv_stream_t *) &g->tcp) == 0);
     on_reads(g, true);
 }
@@ -136,22 +136,22 @@ static void send_all(int fd, struct buf *wire)
 /* True when the same came back. */
 static bool talk(int fd, struct bytes text)
 {
-    struct seal *s = seal_new(ca, SEAL_CLIENT, "127.0.0.1");
+    struct tls_conn *s = tls_new(ca, TLS_CLIENT, "127.0.0.1");
     struct buf wire = { 0 }, said = { 0 };
     uint8_t got[1000];
     bool has_spoken = false;
     ssize_t n = 1;
 
-    CHECK(seal_begin(s, &wire));
+    CHECK(tls_begin(s, &wire));
     while (n > 0 && said.len < text.len) {
-        if (seal_is_ready(s) && !has_spoken) has_spoken = seal_put(s, text, &wire);
+        if (tls_is_ready(s) && !has_spoken) has_spoken = tls_put(s, text, &wire);
         send_all(fd, &wire);
         n = read(fd, got, sizeof got);
-        if (n > 0 && !seal_open(s, bytes_of(got, (size_t) n), &said, &wire)) break;
+        if (n > 0 && !tls_open(s, bytes_of(got, (size_t) n), &said, &wire)) break;
     }
     const bool same = bytes_equal(buf_bytes(&said), text);
 
-    seal_free(s);
+    tls_free(s);
     buf_fini(&wire);
     buf_fini(&said);
     return same;
@@ -189,16 +189,16 @@ static void *one_talks_plainly(void *unused)
 static void *many_leave(void *unused)
 {
     for (size_t i = 0; i < 60; i++) {
-        struct seal *s = seal_new(ca, SEAL_CLIENT, "127.0.0.1");
+        struct tls_conn *s = tls_new(ca, TLS_CLIENT, "127.0.0.1");
         struct buf wire = { 0 };
         const int fd = dial();
 
-        CHECK(seal_begin(s, &wire));
+        CHECK(tls_begin(s, &wire));
         if (i % 3 == 1) wire.len = 1 + i;
         if (i % 3 == 2) memset(wire.ptr + 5, 0x55, i);
         send_all(fd, &wire);
         close(fd);
-        seal_free(s);
+        tls_free(s);
         buf_fini(&wire);
     }
     CHECK(uv_async_send(&over) == 0);
@@ -244,18 +244,18 @@ static void connections_that_end_within_their_handshake_leave_nothing_behind(voi
 
 static void begin(void)
 {
-    static char files[SEAL_RIG_PATH_MAX];
+    static char files[TLS_RIG_PATH_MAX];
     int len = sizeof at;
-    char why[SEAL_WHY_MAX];
-    struct seal_rig_ca made;
+    char why[TLS_WHY_MAX];
+    struct tls_rig_ca made;
 
-    seal_rig_ca_make(&made, "prod");
-    seal_rig_server(&made, "prod.pem", &(struct seal_order){ .cluster = "prod" });
-    seal_rig_ca_free(&made);
-    ca = seal_rig_keys("ca.pem", true);
+    tls_rig_ca_make(&made, "prod");
+    tls_rig_server(&made, "prod.pem", &(struct tls_cert_request){ .cluster = "prod" });
+    tls_rig_ca_free(&made);
+    ca = tls_rig_keys("ca.pem", true);
     list_init(&dirties);
     CHECK(uv_loop_init(&loop) == 0 && uv_async_init(&loop, &over, on_over) == 0);
-    strcpy(files, seal_rig_path("prod.pem"));
+    strcpy(files, tls_rig_path("prod.pem"));
     keyring = keyring_open(&loop, &(struct keyring_config){ files, "", false }, why);
     CHECK(keyring != NULL);
     CHECK(uv_tcp_init(&loop, &listener) == 0 && uv_ip4_addr("127.0.0.1", 0, &at) == 0);
@@ -280,8 +280,8 @@ static void nothing_is_left_when_the_server_ends(void)
     IS(guests, 0);
     keyring_free(keyring);
     IS(uv_loop_close(&loop), 0);
-    seal_keys_drop(ca);
-    seal_rig_wipe();
+    tls_keys_drop(ca);
+    tls_rig_wipe();
 }
 
 int main(void)

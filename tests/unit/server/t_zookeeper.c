@@ -26,13 +26,13 @@ static void a_session_opens_and_lives_on_at_another_server(void)
     IS(one.timeout, 10000);
     const uint64_t session = one.session;
     zk_ask(&one, JUTE_CREATE, "sdai", "/mine", "", JUTE_EPHEMERAL);
-    STR(zk_hear(&one, 1), "1:0");
+    STR(zk_receive(&one, 1), "1:0");
     zk_hang_up(&one);
     zk_dial(&one, world, 2);
     zk_connect(&one, 10000, 0);
     zk_ask(&one, JUTE_EXISTS, "sw", "/mine", 0);
     zk_ask(&one, JUTE_CREATE, "sdai", "/more", "", JUTE_EPHEMERAL);
-    STR(zk_hear(&one, 3), "session 2:0 3:0");
+    STR(zk_receive(&one, 3), "session 2:0 3:0");
     IS(one.session, session);
     end();
 }
@@ -49,16 +49,16 @@ static void only_a_session_that_is_over_is_called_expired(void)
 {
     begin(1);
     join(&one, 1);
-    other = (struct zk_guest){ .session = one.session };
+    other = (struct zk_sim_client){ .session = one.session };
     zk_dial(&other, world, 2);
     zk_connect(&other, 10000, 0); /* with another secret */
-    STR(zk_hear(&other, 2), "expired end");
+    STR(zk_receive(&other, 2), "expired end");
     tenure_condemn(world, one.session);
     zk_ask(&one, JUTE_CLOSE_SESSION, "");
-    STR(zk_hear(&one, 2), "1:0 end");
+    STR(zk_receive(&one, 2), "1:0 end");
     zk_dial(&one, world, 3);
     zk_connect(&one, 10000, 0);
-    STR(zk_hear(&one, 2), "expired end");
+    STR(zk_receive(&one, 2), "expired end");
     end();
 }
 
@@ -66,12 +66,12 @@ static void the_older_connection_of_a_session_ends(void)
 {
     begin(1);
     join(&one, 1);
-    other = (struct zk_guest){ .session = one.session };
+    other = (struct zk_sim_client){ .session = one.session };
     memcpy(other.secret, one.secret, sizeof other.secret);
     zk_dial(&other, world, 2);
     zk_connect(&other, 10000, 0);
-    STR(zk_hear(&other, 1), "session");
-    STR(zk_hear(&one, 1), "end");
+    STR(zk_receive(&other, 1), "session");
+    STR(zk_receive(&one, 1), "end");
     end();
 }
 
@@ -80,7 +80,7 @@ static void a_server_that_is_behind_the_client_sends_it_away(void)
     begin(1);
     zk_dial(&one, world, 1);
     zk_connect(&one, 10000, INT64_MAX);
-    STR(zk_hear(&one, 1), "end");
+    STR(zk_receive(&one, 1), "end");
     end();
 }
 
@@ -90,11 +90,11 @@ static void a_server_without_a_majority_lets_its_clients_go(void)
     const uint32_t server = scene_follower(world);
     join(&one, server);
     scene_isolate(world, server);
-    STR(zk_hear(&one, 1), "end");
+    STR(zk_receive(&one, 1), "end");
     scene_mend(world);
     zk_dial(&one, world, scene_leader(world));
     zk_connect(&one, 10000, 0);
-    STR(zk_hear(&one, 1), "session");
+    STR(zk_receive(&one, 1), "session");
     end();
 }
 
@@ -103,22 +103,22 @@ static void pings_keep_a_session_and_silence_ends_it(void)
     begin(1);
     join(&one, 1);
     zk_ask(&one, JUTE_CREATE, "sdai", "/mine", "", JUTE_EPHEMERAL);
-    STR(zk_hear(&one, 1), "1:0");
+    STR(zk_receive(&one, 1), "1:0");
     for (int i = 0; i < 10; i++) {
         scene_run(world, 3000);
         zk_ask(&one, JUTE_PING, "");
-        STR(zk_hear(&one, 1), "-2:0");
+        STR(zk_receive(&one, 1), "-2:0");
     }
     join(&other, 2);
     zk_ask(&other, JUTE_EXISTS, "sw", "/mine", 1);
-    STR(zk_hear(&other, 1), "1:0");
+    STR(zk_receive(&other, 1), "1:0");
     tenure_condemn(world, one.session);
     zk_hang_up(&one);
     for (int i = 0; i < 6; i++) {
         scene_run(world, 3000);
         zk_ask(&other, JUTE_PING, "");
     }
-    OK(strstr(zk_hear(&other, 7), "2 /mine") != NULL);
+    OK(strstr(zk_receive(&other, 7), "2 /mine") != NULL);
     end();
 }
 
@@ -136,7 +136,7 @@ static void replies_come_in_order_and_show_what_was_written(void)
         zk_ask(&one, JUTE_SET_DATA, "sdi", "/a", "x", 7);
         zk_ask(&one, JUTE_DELETE, "si", "/a", 0);
         zk_ask(&one, JUTE_GET_DATA, "sw", "/a", 0);
-        STR(zk_hear(&one, 7), "1:0 2:0 3:-101 4:0 5:-103 6:0 7:-101");
+        STR(zk_receive(&one, 7), "1:0 2:0 3:-101 4:0 5:-103 6:0 7:-101");
         end();
     }
 }
@@ -149,14 +149,14 @@ static void an_event_comes_before_the_reply_that_shows_it(void)
     zk_ask(&other, JUTE_EXISTS, "sw", "/a", 1);
     zk_ask(&other, JUTE_EXISTS, "sw", "/a", 1); /* asked twice is one watch */
     zk_ask(&other, JUTE_GET_CHILDREN, "sw", "/", 1);
-    STR(zk_hear(&other, 3), "1:-101 2:-101 3:0");
+    STR(zk_receive(&other, 3), "1:-101 2:-101 3:0");
     zk_ask(&other, JUTE_CREATE, "sdai", "/a", "", 0);
-    STR(zk_hear(&other, 3), "1 /a 4 / 4:0");
+    STR(zk_receive(&other, 3), "1 /a 4 / 4:0");
     zk_ask(&one, JUTE_SYNC, "s", "/");
     zk_ask(&one, JUTE_DELETE, "si", "/a", -1);
-    STR(zk_hear(&one, 2), "1:0 2:0");
+    STR(zk_receive(&one, 2), "1:0 2:0");
     zk_ask(&other, JUTE_SYNC, "s", "/");
-    STR(zk_hear(&other, 1), "5:0"); /* they were for once */
+    STR(zk_receive(&other, 1), "5:0"); /* they were for once */
     end();
 }
 
@@ -166,15 +166,15 @@ static void what_was_missed_is_told_when_watches_are_set_again(void)
     join(&one, 1);
     zk_ask(&one, JUTE_CREATE, "sdai", "/a", "", 0);
     zk_ask(&one, JUTE_SET_WATCHES, "lvvv", (int64_t) 0, "/a", "/none", "/gone");
-    STR(zk_hear(&one, 4), "1:0 3 /a 2 /gone 2:0");
+    STR(zk_receive(&one, 4), "1:0 3 /a 2 /gone 2:0");
     zk_ask(&one, JUTE_CREATE, "sdai", "/none", "", 0);
-    STR(zk_hear(&one, 2), "1 /none 3:0");
+    STR(zk_receive(&one, 2), "1 /none 3:0");
     end();
 }
 
 /* --- several at once --- */
 
-static void ask_multi(struct zk_guest *g, const char *second, int version)
+static void ask_multi(struct zk_sim_client *g, const char *second, int version)
 {
     zk_ask(g, JUTE_MULTI, "iwisdaiiwisdiiwisiiwi", JUTE_CREATE, 0, -1, "/m", "", 0,
            JUTE_SET_DATA, 0, -1, second, "x", version, JUTE_DELETE, 0, -1, "/m", -1, -1, 1,
@@ -188,7 +188,7 @@ static void a_multi_is_done_whole_or_not_at_all(void)
     begin(1);
     join(&one, 2);
     ask_multi(&one, "/m", 3);
-    STR(zk_hear(&one, 1), "1:0");
+    STR(zk_receive(&one, 1), "1:0");
     struct reader r = reader_of(buf_bytes(&one.body));
     static const int codes[] = { 0, JUTE_BAD_VERSION, JUTE_NOT_LOOKED_AT };
     for (int i = 0; i < 3; i++) {
@@ -200,7 +200,7 @@ static void a_multi_is_done_whole_or_not_at_all(void)
     OK(jute_head_read(&r).done);
     zk_ask(&one, JUTE_EXISTS, "sw", "/m", 0);
     ask_multi(&one, "/m", 0);
-    STR(zk_hear(&one, 2), "2:-101 3:0");
+    STR(zk_receive(&one, 2), "2:-101 3:0");
     r = reader_of(buf_bytes(&one.body));
     IS(jute_head_read(&r).type, JUTE_CREATE);
     end();
@@ -222,7 +222,7 @@ static void the_first_mistake_of_a_multi_is_told(void)
     join(&one, 1);
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         ask_multi(&one, cases[i].path, cases[i].version);
-        (void) zk_hear(&one, 1);
+        (void) zk_receive(&one, 1);
         struct reader r = reader_of(buf_bytes(&one.body));
         for (int k = 0; k < 3; k++) {
             IS(jute_head_read(&r).error, cases[i].codes[k]);
@@ -234,13 +234,13 @@ static void the_first_mistake_of_a_multi_is_told(void)
 
 /* --- paths that mean something --- */
 
-static uint32_t names_at(struct zk_guest *g, const char *path, const char *name)
+static uint32_t names_at(struct zk_sim_client *g, const char *path, const char *name)
 {
     struct bytes s;
     uint32_t found = 0;
 
     zk_ask(g, JUTE_GET_CHILDREN, "sw", path, 0);
-    (void) zk_hear(g, 1);
+    (void) zk_receive(g, 1);
     struct reader r = reader_of(buf_bytes(&g->body));
     struct jute_list names = jute_strings(&r);
     while (jute_string_next(&names, &s)) found += bytes_equal(s, bytes_str(name));
@@ -254,14 +254,14 @@ static void the_root_has_what_clients_expect_and_no_recipes(void)
     IS(names_at(&one, "/", "zookeeper"), 1);
     IS(names_at(&one, "/zookeeper", "config"), 1);
     zk_ask(&one, JUTE_CREATE, "sdai", "/zookeeper/quota/a", "", 0);
-    STR(zk_hear(&one, 1), "3:0");
+    STR(zk_receive(&one, 1), "3:0");
     IS(names_at(&one, "/", "zookeeper"), 1);
     IS(names_at(&one, "/zookeeper", "quota"), 1);
     IS(names_at(&one, "/zookeeper", "config"), 1);
     IS(names_at(&one, "/", "tidelock"), 0);
     zk_ask(&one, JUTE_CREATE, "sdai", "/tidelock/recipes", "", 0);
     zk_ask(&one, JUTE_DELETE, "si", "/zookeeper", -1);
-    STR(zk_hear(&one, 2), "8:-102 9:-8");
+    STR(zk_receive(&one, 2), "8:-102 9:-8");
     end();
 }
 
@@ -298,7 +298,7 @@ static void odd_paths_are_refused(void)
         zk_ask(&one, JUTE_MULTI, "iwisdaiiwi", JUTE_CREATE, 0, -1, paths[i], "", 0, -1, 1,
                -1);
         zk_ask(&one, JUTE_MULTI, "iwisiiwi", JUTE_DELETE, 0, -1, paths[i], -1, -1, 1, -1);
-        OK(strstr(zk_hear(&one, 6), "end") == NULL);
+        OK(strstr(zk_receive(&one, 6), "end") == NULL);
         struct reader r = reader_of(buf_bytes(&one.body));
         OK(jute_head_read(&r).error < 0);
     }
@@ -328,7 +328,7 @@ static void nonsense_costs_its_sender_at_most_the_connection(void)
         scene_run(world, 2);
     }
     zk_ask(&other, JUTE_SYNC, "s", "/");
-    STR(zk_hear(&other, 1), "1:0");
+    STR(zk_receive(&other, 1), "1:0");
     end();
 }
 

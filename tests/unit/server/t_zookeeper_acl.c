@@ -14,21 +14,21 @@ static void begin(void)
     join(&one, 1);
     join(&other, 2);
     zk_ask(&one, JUTE_AUTH, "isd", 0, "digest", "ann:secret");
-    STR(zk_hear(&one, 1), "1:0");
+    STR(zk_receive(&one, 1), "1:0");
 }
 
 /* `other` sees all that `one` was told of. */
 static void catch_up(void)
 {
     zk_ask(&other, JUTE_SYNC, "s", "/");
-    (void) zk_hear(&other, 1);
+    (void) zk_receive(&other, 1);
 }
 
 /* With the list [digest:ann:all]. */
 static void make_hers(const char *path, int flags)
 {
     zk_ask(&one, JUTE_CREATE, "sdiissi", path, "x", 1, 31, "digest", ANN, flags);
-    OK(strstr(zk_hear(&one, 1), ":0") != NULL);
+    OK(strstr(zk_receive(&one, 1), ":0") != NULL);
 }
 
 static void a_list_is_kept_to(void)
@@ -41,10 +41,10 @@ static void a_list_is_kept_to(void)
     zk_ask(&other, JUTE_CREATE, "sdai", "/hers/c", "", 0);
     zk_ask(&other, JUTE_GET_CHILDREN, "sw", "/hers", 0);
     zk_ask(&other, JUTE_EXISTS, "sw", "/hers", 0);
-    STR(zk_hear(&other, 5), "2:-102 3:-102 4:-102 5:-102 6:0");
+    STR(zk_receive(&other, 5), "2:-102 3:-102 4:-102 5:-102 6:0");
     zk_ask(&other, JUTE_AUTH, "isd", 0, "digest", "ann:secret");
     zk_ask(&other, JUTE_SET_DATA, "sdi", "/hers", "y", -1);
-    STR(zk_hear(&other, 2), "7:0 8:0");
+    STR(zk_receive(&other, 2), "7:0 8:0");
     end();
 }
 
@@ -57,8 +57,8 @@ static void a_numbered_node_has_its_list(void)
     catch_up();
     zk_ask(&other, JUTE_GET_DATA, "sw", "/q/n-0000000001", 0);
     zk_ask(&one, JUTE_GET_DATA, "sw", "/q/n-0000000001", 0);
-    STR(zk_hear(&other, 1), "2:-102");
-    STR(zk_hear(&one, 1), "5:0");
+    STR(zk_receive(&other, 1), "2:-102");
+    STR(zk_receive(&one, 1), "5:0");
     end();
 }
 
@@ -68,10 +68,10 @@ static void a_node_that_is_made_anew_has_no_old_list(void)
     make_hers("/hers", 0);
     zk_ask(&one, JUTE_DELETE, "si", "/hers", -1);
     zk_ask(&one, JUTE_CREATE, "sdai", "/hers", "", 0);
-    STR(zk_hear(&one, 2), "3:0 4:0");
+    STR(zk_receive(&one, 2), "3:0 4:0");
     catch_up();
     zk_ask(&other, JUTE_SET_DATA, "sdi", "/hers", "y", -1);
-    STR(zk_hear(&other, 1), "2:0");
+    STR(zk_receive(&other, 1), "2:0");
     end();
 }
 
@@ -85,7 +85,7 @@ static void requests_that_come_together_see_the_list(void)
     zk_ask(&one, JUTE_CREATE, "sdiissi", "/s", "", 1, 1, "digest", ANN, 0);
     zk_ask(&one, JUTE_CREATE, "sdai", "/s/c", "", 0);
     zk_ask(&one, JUTE_SET_DATA, "sdi", "/s", "", -1);
-    STR(zk_hear(&one, 5), "2:0 3:-102 4:0 5:-102 6:-102");
+    STR(zk_receive(&one, 5), "2:0 3:-102 4:0 5:-102 6:-102");
     end();
 }
 
@@ -98,14 +98,14 @@ static void a_list_is_replaced_at_its_version(void)
     zk_ask(&one, JUTE_SET_ACL, "sai", "/hers", 7);
     zk_ask(&one, JUTE_SET_ACL, "soi", "/hers", 0);
     zk_ask(&one, JUTE_SET_ACL, "sai", "/hers", 0);
-    STR(zk_hear(&other, 1), "2:-102");
-    STR(zk_hear(&one, 3), "3:-103 4:-114 5:0");
+    STR(zk_receive(&other, 1), "2:-102");
+    STR(zk_receive(&one, 3), "3:-103 4:-114 5:0");
     struct reader stat = reader_of(buf_bytes(&one.body));
     (void) read_raw(&stat, 40); /* up to aversion */
     IS(jute_int(&stat), 1);
     catch_up();
     zk_ask(&other, JUTE_SET_DATA, "sdi", "/hers", "y", -1);
-    STR(zk_hear(&other, 1), "4:0");
+    STR(zk_receive(&other, 1), "4:0");
     end();
 }
 
@@ -114,13 +114,13 @@ static void the_root_can_have_a_list(void)
     begin();
     zk_ask(&one, JUTE_SET_ACL, "siississi", "/", 2, 31, "digest", ANN, 1, "world", "anyone",
            -1);
-    STR(zk_hear(&one, 1), "2:0");
+    STR(zk_receive(&one, 1), "2:0");
     catch_up();
     zk_ask(&other, JUTE_CREATE, "sdai", "/c", "", 0);
     zk_ask(&other, JUTE_GET_CHILDREN, "sw", "/", 0);
-    STR(zk_hear(&other, 2), "2:-102 3:0");
+    STR(zk_receive(&other, 2), "2:-102 3:0");
     zk_ask(&one, JUTE_CREATE, "sdai", "/c", "", 0);
-    STR(zk_hear(&one, 1), "3:0");
+    STR(zk_receive(&one, 1), "3:0");
     end();
 }
 
@@ -128,14 +128,14 @@ static void whoever_may_not_read_hears_nothing(void)
 {
     begin();
     zk_ask(&other, JUTE_ADD_WATCH, "si", "/", 1); /* all below the root */
-    STR(zk_hear(&other, 1), "1:0");
+    STR(zk_receive(&other, 1), "1:0");
     make_hers("/hers", 0);
     zk_ask(&one, JUTE_SET_DATA, "sdi", "/hers", "y", -1);
     zk_ask(&one, JUTE_DELETE, "si", "/hers", -1);
     zk_ask(&one, JUTE_CREATE, "sdai", "/open", "", 0);
-    (void) zk_hear(&one, 3);
+    (void) zk_receive(&one, 3);
     zk_ask(&other, JUTE_SYNC, "s", "/");
-    STR(zk_hear(&other, 2), "1 /open 2:0");
+    STR(zk_receive(&other, 2), "1 /open 2:0");
     end();
 }
 

@@ -26,7 +26,7 @@ static const struct {
 enum { OPS = sizeof ops / sizeof ops[0] };
 
 static struct world *world;
-static struct zk_guest one, other;
+static struct zk_sim_client one, other;
 static struct rng rng;
 
 static uint32_t pick(uint32_t below)
@@ -133,18 +133,18 @@ static void ask_any(void)
     buf_fini(&b);
 }
 
-static void join(struct zk_guest *g, uint32_t server)
+static void join(struct zk_sim_client *g, uint32_t server)
 {
     zk_dial(g, world, server);
     zk_connect(g, 40000, 0);
-    STR(zk_hear(g, 1), "session");
+    STR(zk_receive(g, 1), "session");
 }
 
 static void any_request_is_answered_or_ends_its_connection(void)
 {
     const uint64_t first = tap_seed(1);
     uint32_t answered = 0, ended = 0;
-    struct zk_heard heard;
+    struct zk_message heard;
 
     for (uint64_t seed = first; seed < first + SEEDS; seed++) {
         rng_init(&rng, seed);
@@ -162,7 +162,7 @@ static void any_request_is_answered_or_ends_its_connection(void)
             while (zk_poll(&one, &heard)) answered += heard.kind == ZK_REPLY;
         }
         zk_ask(&other, JUTE_SYNC, "s", "/");
-        STR(zk_hear(&other, 1), "1:0");
+        STR(zk_receive(&other, 1), "1:0");
         zk_forget(&one);
         zk_forget(&other);
         zk_world_free(world);

@@ -54,7 +54,7 @@ static void put_change(struct buf *b, uint32_t pair, bool second, bool creates)
     jute_put_int(b, creates ? JUTE_PERSISTENT : -1);
 }
 
-static void send_multi(struct zk_guest *g, struct buf *ops)
+static void send_multi(struct zk_sim_client *g, struct buf *ops)
 {
     struct buf b = { 0 };
 
@@ -70,14 +70,14 @@ static void send_multi(struct zk_guest *g, struct buf *ops)
 static void fill(void)
 {
     zk_ask(&other, JUTE_CREATE, "sdai", "/many", "", 0);
-    (void) zk_hear(&other, 1);
+    (void) zk_receive(&other, 1);
     for (uint32_t pair = 0; pair < PAIRS;) {
         struct buf ops = { 0 };
         for (uint32_t i = 0; i < TOGETHER && pair < PAIRS; i++, pair++) {
             put_change(&ops, pair, false, true);
         }
         send_multi(&other, &ops);
-        (void) zk_hear(&other, 1);
+        (void) zk_receive(&other, 1);
     }
 }
 
@@ -102,7 +102,7 @@ static void move_some(void)
 enum { NONE, FIRST, SECOND };
 
 /* Which name of each pair is in it; false: of one both or none are. */
-static bool take_list(const struct zk_guest *g, uint8_t *there)
+static bool take_list(const struct zk_sim_client *g, uint8_t *there)
 {
     struct reader r = reader_of(buf_bytes(&g->body));
     struct jute_list names = jute_strings(&r);
@@ -127,7 +127,7 @@ static uint32_t count_wrong(const uint8_t *there, const bool *second)
 }
 
 /* It is the tree behind one of the moves from `first` on. */
-static bool is_of_one_moment(const struct zk_guest *g, uint32_t first)
+static bool is_of_one_moment(const struct zk_sim_client *g, uint32_t first)
 {
     static uint8_t there[PAIRS];
     static bool second[PAIRS];
@@ -144,7 +144,7 @@ static bool is_of_one_moment(const struct zk_guest *g, uint32_t first)
 
 static void hear_moves(void)
 {
-    struct zk_heard heard;
+    struct zk_message heard;
 
     while (zk_poll(&other, &heard)) {
         CHECK(heard.kind == ZK_REPLY && heard.error == 0);
@@ -168,7 +168,7 @@ static void a_long_list_is_of_one_moment(void)
     join(&other, 1);
     fill();
     for (int i = 0; i < LISTS; i++) {
-        struct zk_heard heard = { 0 };
+        struct zk_message heard = { 0 };
 
         if (i % 3 == 0) scene_run(world, 5000); /* nothing is at hand any more */
         for (int k = 0; k < 300; k++) go_on();
@@ -194,7 +194,7 @@ static void requests_around_a_long_list_keep_their_order(void)
     zk_ask(&one, JUTE_GET_CHILDREN, "sw", "/many", 1);
     zk_ask(&one, JUTE_DELETE, "si", "/many/x", -1);
     zk_ask(&one, JUTE_GET_CHILDREN, "sw", "/many", 0);
-    STR(zk_hear(&one, 5), "1:0 2:0 4 /many 3:0 4:0");
+    STR(zk_receive(&one, 5), "1:0 2:0 4 /many 3:0 4:0");
     OK(is_of_one_moment(&one, 0));
     end();
 }
@@ -202,7 +202,7 @@ static void requests_around_a_long_list_keep_their_order(void)
 /* Also when the one that began it goes in the middle. */
 static void several_clients_list_the_same(void)
 {
-    static struct zk_guest many[6];
+    static struct zk_sim_client many[6];
 
     begin(3);
     join(&other, 1);
@@ -212,7 +212,7 @@ static void several_clients_list_the_same(void)
     scene_run(world, 1);
     zk_hang_up(&many[0]);
     for (int i = 1; i < 6; i++) {
-        STR(zk_hear(&many[i], 1), "1:0");
+        STR(zk_receive(&many[i], 1), "1:0");
         OK(is_of_one_moment(&many[i], 0));
     }
     for (int i = 0; i < 6; i++) zk_forget(&many[i]);

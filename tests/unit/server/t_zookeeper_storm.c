@@ -32,7 +32,7 @@ enum {
 };
 
 struct actor {
-    struct zk_guest guest;
+    struct zk_sim_client guest;
     uint32_t number, server;
     int32_t asked, answered; /* xids */
     int32_t kind;            /* of the request that is open; 0: none is */
@@ -88,7 +88,7 @@ static int32_t version_in(const struct actor *a)
     return jute_int(&r);
 }
 
-static void take_reply(struct actor *a, const struct zk_heard *heard)
+static void take_reply(struct actor *a, const struct zk_message *heard)
 {
     CHECK(heard->xid == (a->kind == JUTE_PING ? -2 : a->asked)); /* Z3 */
     CHECK(heard->zxid >= a->zxid);                               /* Z2 */
@@ -111,7 +111,7 @@ static void take_reply(struct actor *a, const struct zk_heard *heard)
     a->kind = 0;
 }
 
-static void take(struct actor *a, const struct zk_heard *heard)
+static void take(struct actor *a, const struct zk_message *heard)
 {
     switch (heard->kind) {
     case ZK_GREETED:
@@ -134,7 +134,7 @@ static void take(struct actor *a, const struct zk_heard *heard)
 
 static void act(struct actor *a)
 {
-    struct zk_heard heard;
+    struct zk_message heard;
 
     while (zk_poll(&a->guest, &heard)) take(a, &heard);
     const uint64_t quiet_ms = (world->now_us - a->quiet_us) / 1000;
@@ -163,7 +163,7 @@ static void run_for(uint64_t ms)
 
 static void begin(uint64_t seed)
 {
-    struct zk_guest first = { 0 };
+    struct zk_sim_client first = { 0 };
 
     world = zk_world_new(seed, (uint32_t) (seed % 3) * 20);
     memset(winners, 0, sizeof winners);
@@ -173,7 +173,7 @@ static void begin(uint64_t seed)
     /* In every other world there are access lists, and so more guards. */
     zk_ask(&first, JUTE_CREATE, "sdiissi", "/l", "", 1, seed % 2 == 0 ? 31 : 1, "world",
            "anyone", 0);
-    STR(zk_hear(&first, 3), "session 1:0 2:0");
+    STR(zk_receive(&first, 3), "session 1:0 2:0");
     zk_forget(&first);
     for (uint32_t i = 0; i < ACTORS; i++) {
         actors[i] = (struct actor){ .number = i, .server = i, .writes = i < WRITERS };

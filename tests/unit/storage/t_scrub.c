@@ -14,7 +14,7 @@ enum { CELLS = 60, ROUNDS = 300 };
 
 static struct rng rng;
 static uint32_t cells[CELLS]; /* 0: it is not there */
-static struct audit audit;
+static struct scrub audit;
 
 static struct bytes number(const uint32_t *n)
 {
@@ -24,15 +24,15 @@ static struct bytes number(const uint32_t *n)
 
 static void change_some(void)
 {
-    audit_begin(&audit);
+    scrub_begin(&audit);
     for (uint64_t left = rng_below(&rng, 4); left > 0; left--) {
         const uint8_t key = (uint8_t) rng_below(&rng, CELLS);
         const uint32_t old = cells[key];
 
         cells[key] = (uint32_t) rng_below(&rng, 5);
-        audit_change(&audit, bytes_of(&key, 1), number(&old), number(&cells[key]));
+        scrub_change(&audit, bytes_of(&key, 1), number(&old), number(&cells[key]));
     }
-    audit_end(&audit);
+    scrub_end(&audit);
 }
 
 /* The first cell behind the cursor; CELLS: there is none. */
@@ -51,17 +51,17 @@ static bool is_read_as_right(void)
 
     change_some();
     while ((key = next_cell()) < CELLS) {
-        audit_read(&audit, bytes_of(&key, 1), number(&cells[key]));
+        scrub_read(&audit, bytes_of(&key, 1), number(&cells[key]));
         change_some();
     }
-    return audit_is_right(&audit);
+    return scrub_matches(&audit);
 }
 
 static void begin(void)
 {
-    audit_fini(&audit);
+    scrub_fini(&audit);
     memset(cells, 0, sizeof cells);
-    audit = (struct audit){ .known = true };
+    audit = (struct scrub){ .known = true };
 }
 
 static void a_state_that_changes_while_it_is_read_is_right(void)
@@ -106,21 +106,21 @@ static void a_reading_goes_on_after_restarts(void)
         const uint32_t old = cells[changed], new = 7;
         const bool happens = rng_below(&rng, 2) == 0;
 
-        audit_read(&audit, bytes_of(&key, 1), number(&cells[key]));
-        audit_begin(&audit);
-        audit_change(&audit, bytes_of(&changed, 1), number(&old), number(&new));
+        scrub_read(&audit, bytes_of(&key, 1), number(&cells[key]));
+        scrub_begin(&audit);
+        scrub_change(&audit, bytes_of(&changed, 1), number(&old), number(&new));
         audit.next.mark = mark + 1;
-        audit_store(&audit, fd);
+        scrub_store(&audit, fd);
         if (happens) cells[changed] = new;
         mark += happens;
-        audit_fini(&audit);
-        audit = (struct audit){ 0 };
-        audit_load(&audit, fd, mark, false);
+        scrub_fini(&audit);
+        audit = (struct scrub){ 0 };
+        scrub_load(&audit, fd, mark, false);
         OK(audit.known);
         IS(audit.cursor.len, 1);
         IS(audit.cursor.ptr[0], key);
     }
-    OK(audit_is_right(&audit));
+    OK(scrub_matches(&audit));
     unlinkat(fd, "sum", 0);
     close(fd);
     rmdir(scratch);
@@ -137,13 +137,13 @@ static void a_damaged_sum_is_not_believed(void)
     for (off_t at = 0; at < 57; at++) {
         begin();
         audit.now.mark = audit.next.mark = 5;
-        audit_store(&audit, fd);
+        scrub_store(&audit, fd);
         const int sum = openat(fd, "sum", O_RDWR);
         IS(pread(sum, &byte, 1, at), 1);
         byte ^= 4;
         IS(pwrite(sum, &byte, 1, at), 1);
         close(sum);
-        audit_load(&audit, fd, 5, false);
+        scrub_load(&audit, fd, 5, false);
         OK(!audit.known);
     }
     unlinkat(fd, "sum", 0);
@@ -159,6 +159,6 @@ int main(void)
     TEST(a_sum_that_is_not_known_is_found_by_reading);
     TEST(a_reading_goes_on_after_restarts);
     TEST(a_damaged_sum_is_not_believed);
-    audit_fini(&audit);
+    scrub_fini(&audit);
     return tap_done();
 }

@@ -176,14 +176,14 @@ static void a_peer_takes_the_copy_from_a_backup(void)
     flush();
     settle();
     OK(state_copy_lend(s));
-    OK(state_copy_is_lent(s));
+    OK(state_copy_is_borrowed(s));
     OK(!state_copy_lend(s));
     slot = 2;
     fill(2);
     flush();
     settle();
     state_copy_open(s);
-    OK(!state_copy_is_lent(s));
+    OK(!state_copy_is_borrowed(s));
     OK(!state_copy_lend(s));
     copy_all(&copy, 1 << 20);
     put_cells(&want, 0, CELLS, 2);

@@ -11,7 +11,7 @@
 #include "tests/lib/failing_calls.h"
 #include "tests/lib/state_rig.h"
 
-enum { TURNS_MAX = 20000 };
+enum { REQUEST_ORDER_MAX = 20000 };
 
 static void fail_from_now_on(enum call_kind kind, int error)
 {
@@ -34,7 +34,7 @@ static void put_many(const char *value)
 
 static bool turn_until_full(bool full)
 {
-    for (int i = 0; i < TURNS_MAX && state_full(s) != full; i++) {
+    for (int i = 0; i < REQUEST_ORDER_MAX && state_full(s) != full; i++) {
         state_turn(s, slot);
         usleep(500);
     }

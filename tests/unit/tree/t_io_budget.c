@@ -69,7 +69,7 @@ static void step(void)
 {
     const uint64_t before_us = rig.disk.far.waited_us;
 
-    (void) resolver_survey(rig.resolver);
+    (void) resolver_prefetch_subtree(rig.resolver);
     rig_pass(&rig, TICK_MS);
     note_wait(before_us);
     while (rig_take(&rig)) rig_apply(&rig);
@@ -127,7 +127,7 @@ static void expect_sum(void)
 {
     for (int i = 0; i < TRIES_MAX && !is_summed(); i++) step();
     OK(is_summed());
-    OK(longest_us > 0 && longest_us <= READS_MAX * PATIENCE_US);
+    OK(longest_us > 0 && longest_us <= READS_MAX * IO_BUDGET_US);
 }
 
 static uint64_t errors_counted(void)
@@ -162,11 +162,11 @@ static void a_call_that_gives_way_leaves_what_it_would_have_left_at_once(void)
         for (int cold = 0; cold < 2; cold++) {
             begin(source);
             const uint64_t zxid = rig.machine.zxid;
-            if (cold) rig_chill(&rig, PATIENCE_US);
+            if (cold) rig_chill(&rig, IO_BUDGET_US);
             OK(rig_answer(&rig, call())->code >= 0);
             IS(rig.machine.zxid, zxid + 1);
             IS(rig.tries > 0, cold);
-            OK(longest_us <= READS_MAX * PATIENCE_US);
+            OK(longest_us <= READS_MAX * IO_BUDGET_US);
             IS(errors_counted(), 0);
             left[cold] = rig.machine.tally;
             end();
@@ -180,7 +180,7 @@ static void a_call_that_reads_other_nodes_at_each_try_ends_too(void)
 {
     begin(
         "return { f = function(tx) for i = 1, 3 do tx:get('/' .. tx:now() .. i) end end }");
-    rig_chill(&rig, PATIENCE_US);
+    rig_chill(&rig, IO_BUDGET_US);
     IS(rig_answer(&rig, call())->code, 0);
     end();
 }
@@ -188,7 +188,7 @@ static void a_call_that_reads_other_nodes_at_each_try_ends_too(void)
 static void a_function_that_follows_a_write_gives_way(void)
 {
     begin(SUM "return { on = { { path = '/bell', react = '_f' } }, _f = sum }");
-    rig_chill(&rig, PATIENCE_US);
+    rig_chill(&rig, IO_BUDGET_US);
     const struct want ring = { .kind = WANT_SET,
                                .path = BYTES_LIT("/bell"),
                                .version = -1 };
@@ -203,7 +203,7 @@ static void a_call_that_is_woken_gives_way(void)
     begin(SUM "return { f = function(tx) "
               "if not tx:exists('/go') then return tx:wait('/go') end sum(tx) end }");
     const uint64_t tag = call();
-    rig_chill(&rig, PATIENCE_US);
+    rig_chill(&rig, IO_BUDGET_US);
     rig_create(&rig, nobody, "/go", 0);
     expect_sum();
     IS(rig.answers[tag].count, 1);
@@ -214,7 +214,7 @@ static void a_function_whose_time_has_come_gives_way(void)
 {
     begin(SUM "return { on = { { every = 5000, run = '_f' } }, _f = sum }");
     step();
-    rig_chill(&rig, PATIENCE_US);
+    rig_chill(&rig, IO_BUDGET_US);
     expect_sum();
     IS(errors_counted(), 0);
     end();
@@ -231,7 +231,7 @@ static void a_function_that_follows_a_ttl_gives_way(void)
     begin(AT_AN_END);
     write_one(&(struct want){
         .kind = WANT_CREATE_AS, .path = BYTES_LIT("/bell/t"), .ttl_ms = 50 });
-    rig_chill(&rig, PATIENCE_US);
+    rig_chill(&rig, IO_BUDGET_US);
     expect_sum();
     IS(errors_counted(), 0);
     end();
@@ -241,7 +241,7 @@ static void a_close_gives_way_and_is_one_transaction(void)
 {
     begin(AT_AN_END);
     const uint64_t waits = call();
-    rig_chill(&rig, PATIENCE_US);
+    rig_chill(&rig, IO_BUDGET_US);
     const uint64_t tag =
         insist(&(struct request){ .kind = REQUEST_SESSION_CLOSE, .session = session });
     IS(rig_answer(&rig, tag)->code, 0);
@@ -257,7 +257,7 @@ static void a_session_whose_expiry_gave_way_lives_and_can_be_renewed(void)
 
     begin(AT_AN_END);
     const uint64_t waits = call();
-    rig_chill(&rig, PATIENCE_US);
+    rig_chill(&rig, IO_BUDGET_US);
     rig_pass(&rig, SESSION_TIMEOUT_DEFAULT_MS);
     step();
     IS(rig.answers[waits].count, 0);
@@ -281,11 +281,11 @@ static void a_query_and_an_explanation_give_way(void)
 
     begin("return { f = function(tx) return #tx:children('/tree') end }");
     queries_init(&queries, host_scripts(host), &rig.machine, 1);
-    rig_chill(&rig, PATIENCE_US);
+    rig_chill(&rig, IO_BUDGET_US);
     while (!queries_run(&queries, &q, &result)) q.tries++;
     OK(q.tries > 1 && queries_are_tired(&queries));
     OK(bytes_equal(result.value, BYTES_LIT("\x28")));
-    rig_chill(&rig, PATIENCE_US);
+    rig_chill(&rig, IO_BUDGET_US);
     q.tries = 0;
     OK(!resolver_explain(rig.resolver, &q, &e));
     IS(errors_counted(), 0);

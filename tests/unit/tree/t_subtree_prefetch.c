@@ -8,13 +8,13 @@
 #include "core/tree/walk.h"
 #include "tests/lib/tx_rig.h"
 
-static struct surveys surveys;
+static struct subtree_prefetches prefetches;
 static uint64_t work;
 
 static void next(void)
 {
     t.ops_max = UINT32_MAX;
-    t.surveys = &surveys;
+    t.prefetches = &prefetches;
     t.work = &work;
     work = 0;
 }
@@ -22,15 +22,15 @@ static void next(void)
 static void keep(void)
 {
     tx_finish(&t);
-    surveys_follow(&surveys, &t.over);
-    surveys_end(&surveys);
+    subtree_prefetches_follow(&prefetches, &t.over);
+    subtree_prefetches_end(&prefetches);
     keep_tx();
     next();
 }
 
 static void drop(void)
 {
-    surveys_end(&surveys);
+    subtree_prefetches_end(&prefetches);
     begin_tx(t.zxid);
     next();
 }
@@ -40,10 +40,10 @@ static void fresh_tree(uint32_t count)
 {
     char path[32];
 
-    surveys_clear(&surveys);
+    subtree_prefetches_clear(&prefetches);
     end();
     begin();
-    surveys_init(&surveys, &state.view);
+    subtree_prefetches_init(&prefetches, &state.view);
     next();
     IS(create("/big", 0), 0);
     for (uint32_t i = 0; i < count; i++) {
@@ -56,11 +56,11 @@ static void fresh_tree(uint32_t count)
 }
 
 /* Until one is done; returns how many steps it took. */
-static uint32_t survey(void)
+static uint32_t prefetch(void)
 {
     uint32_t steps = 1;
 
-    while (!surveys_step(&surveys, STEP_NODES_MAX)) steps++;
+    while (!subtree_prefetches_step(&prefetches, STEP_NODES_MAX)) steps++;
     return steps;
 }
 
@@ -73,12 +73,12 @@ static void a_large_delete_is_put_off_until_it_was_read_in_steps(void)
     IS(t.over.count, 0);
     OK(work <= STEP_NODES_MAX + 1);
     drop();
-    OK(survey() >= 5);
+    OK(prefetch() >= 5);
     IS(tx_delete_tree(&t, BYTES_LIT("/big"), false, &deleted), 0);
     IS(deleted.nodes, 5 * STEP_NODES_MAX + 1);
     keep();
     IS(tally.nodes, 1);
-    IS(surveys.count, 0);
+    IS(prefetches.count, 0);
 }
 
 static void a_small_one_is_not_put_off(void)
@@ -91,7 +91,7 @@ static void a_small_one_is_not_put_off(void)
     IS(tx_delete_tree(&t, BYTES_LIT("/big"), false, &deleted), 0);
     IS(tx_quota(&t, BYTES_LIT("/copy"), 1000, 0), 0);
     keep();
-    IS(surveys.count, 0);
+    IS(prefetches.count, 0);
 }
 
 static void what_changes_meanwhile_goes_too(void)
@@ -101,7 +101,7 @@ static void what_changes_meanwhile_goes_too(void)
     fresh_tree(2 * STEP_NODES_MAX);
     IS(tx_delete_tree(&t, BYTES_LIT("/big"), false, &deleted), ERR_PENDING);
     drop();
-    survey();
+    prefetch();
     IS(create("/big/00000/new", 0), 0);
     IS(tx_delete(&t, BYTES_LIT("/big/00000/1"), -1), 0);
     IS(create("/big/zz", 0), 0);
@@ -122,8 +122,8 @@ static void what_comes_meanwhile_is_no_less_a_part_of_it(void)
     IS(tx_copy(&t, BYTES_LIT("/big"), BYTES_LIT("/copy"), &nodes), ERR_PENDING);
     IS(tx_delete_tree(&t, BYTES_LIT("/big"), false, &deleted), ERR_PENDING);
     drop();
-    survey();
-    survey();
+    prefetch();
+    prefetch();
     IS(create("/big/00000/new", 0), 0);
     keep();
     IS(tx_copy(&t, BYTES_LIT("/big"), BYTES_LIT("/copy"), &nodes), 0);
@@ -142,7 +142,7 @@ static void one_that_is_too_large_is_refused_without_reading_it_all(void)
     IS(tx_delete_tree(&t, BYTES_LIT("/big"), false, &deleted), ERR_PENDING);
     IS(tx_copy(&t, BYTES_LIT("/big"), BYTES_LIT("/copy"), &nodes), ERR_PENDING);
     drop();
-    OK(survey() + survey() <= 2 * (SUBTREE_NODES_MAX / STEP_NODES_MAX + 2));
+    OK(prefetch() + prefetch() <= 2 * (SUBTREE_NODES_MAX / STEP_NODES_MAX + 2));
     IS(tx_delete_tree(&t, BYTES_LIT("/big"), false, &deleted), ERR_TOO_LARGE);
     IS(tx_copy(&t, BYTES_LIT("/big"), BYTES_LIT("/copy"), &nodes), ERR_TOO_LARGE);
     IS(t.over.count, 0);
@@ -158,7 +158,7 @@ static void a_copy_leaves_out_what_is_ephemeral(void)
     keep();
     IS(tx_copy(&t, BYTES_LIT("/big"), BYTES_LIT("/copy"), &nodes), ERR_PENDING);
     drop();
-    survey();
+    prefetch();
     IS(tx_copy(&t, BYTES_LIT("/big"), BYTES_LIT("/copy"), &nodes), 0);
     IS(nodes, 2 * STEP_NODES_MAX + 1);
     keep();
@@ -198,7 +198,8 @@ static void a_count_stays_true_while_the_tree_changes(void)
             do {
                 for (uint64_t i = rng_below(&rng, 8); i > 0; i--) change_something(&rng);
                 keep();
-            } while (!surveys_step(&surveys, 1 + rng_below(&rng, STEP_NODES_MAX)));
+            } while (
+                !subtree_prefetches_step(&prefetches, 1 + rng_below(&rng, STEP_NODES_MAX)));
             change_something(&rng);
             keep();
         }
@@ -215,7 +216,7 @@ static void the_whole_tree_can_be_counted(void)
     fresh_tree(3 * STEP_NODES_MAX);
     IS(tx_quota(&t, BYTES_LIT("/"), 1000000, 0), ERR_PENDING);
     drop();
-    survey();
+    prefetch();
     IS(tx_quota(&t, BYTES_LIT("/"), 1000000, 0), 0);
     keep();
     OK(quota_read(&state.view, BYTES_LIT("/"), &q));
@@ -231,20 +232,22 @@ static void a_few_are_under_way_at_a_time_and_forgotten_ones_go(void)
     fresh_tree(2 * STEP_NODES_MAX);
     for (int i = 0; i < 100; i++) {
         snprintf(path, sizeof path, "/%d", i);
-        IS(surveys_want(&surveys, bytes_str(path), SURVEY_COUNT, 1), ERR_PENDING);
+        IS(subtree_prefetches_request(&prefetches, bytes_str(path), SUBTREE_PREFETCH_COUNT,
+                                      1),
+           ERR_PENDING);
     }
-    before = surveys.count;
+    before = prefetches.count;
     OK(before < 100);
     drop();
-    for (int i = 0; i < 3000; i++) surveys_step(&surveys, STEP_NODES_MAX);
-    IS(surveys.count, 0);
+    for (int i = 0; i < 3000; i++) subtree_prefetches_step(&prefetches, STEP_NODES_MAX);
+    IS(prefetches.count, 0);
 }
 
 int main(void)
 {
     seed = tap_seed(1);
     begin();
-    surveys_init(&surveys, &state.view);
+    subtree_prefetches_init(&prefetches, &state.view);
     TEST(a_large_delete_is_put_off_until_it_was_read_in_steps);
     TEST(a_small_one_is_not_put_off);
     TEST(what_changes_meanwhile_goes_too);
@@ -254,7 +257,7 @@ int main(void)
     TEST(a_count_stays_true_while_the_tree_changes);
     TEST(the_whole_tree_can_be_counted);
     TEST(a_few_are_under_way_at_a_time_and_forgotten_ones_go);
-    surveys_clear(&surveys);
+    subtree_prefetches_clear(&prefetches);
     end();
     buf_fini(&created);
     return tap_done();

@@ -12,9 +12,9 @@
 #include "core/server/clients/job.h"
 #include "core/tree/node.h"
 
-/* What became of a write, a call or a query: client_wire.result. */
+/* What became of a write, a call or a query: client_protocol.result. */
 void answer_result(struct buf *out, struct job *j, const struct result *r);
-/* Whatever is answered from the state as it is: client_wire.read. */
+/* Whatever is answered from the state as it is: client_protocol.read. */
 int answer_read(struct buf *out, struct job *j);
 
 /* For the files of answers: a stat under its name; how old a local read's state may be. */

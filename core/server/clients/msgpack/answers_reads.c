@@ -80,7 +80,7 @@ static bool name_is_hidden(struct hidden *h, struct bytes parent, struct bytes n
 }
 
 static struct names_page children_page(struct kv_view *view, const struct read_args *args,
-                                       struct asked_for *who, struct buf *names)
+                                       struct permission_request *who, struct buf *names)
 {
     struct names_page page = { .names = names, .hidden = { .who = who } };
     uint64_t limit = args->limit == 0 ? CHILDREN_DEFAULT : args->limit;
@@ -110,7 +110,8 @@ static int answer_children(struct buf *out, const struct job *j, struct kv_view 
                            uint64_t zxid, struct buf *scratch)
 {
     const struct stat_view stat = node_stat(n);
-    const struct names_page page = children_page(view, args, conn_asks(j->conn), scratch);
+    const struct names_page page =
+        children_page(view, args, conn_authorize(j->conn), scratch);
     const bool partial = page.hidden.count > 0;
 
     /* To find a name takes half a microsecond, more than its few bytes stand for. */
@@ -153,7 +154,7 @@ static int answer_node_read(struct buf *out, const struct job *j, struct kv_view
         code = path_check(args.after);
     }
     if (code != 0) return fail(out, j, code);
-    if (!right_ask(conn_asks(j->conn), RIGHT_READ, args.path)) {
+    if (!permission_check(conn_authorize(j->conn), PERMISSION_READ, args.path)) {
         return fail_at(out, j, ERR_NOT_PERMITTED, args.path, scratch);
     }
     if (!node_read(view, args.path, &n)) {

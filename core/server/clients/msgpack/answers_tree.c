@@ -45,7 +45,7 @@ struct nodes_page {
 };
 
 static struct nodes_page tree_page(struct kv_view *view, const struct read_args *args,
-                                   struct asked_for *who, struct buf *nodes)
+                                   struct permission_request *who, struct buf *nodes)
 {
     const uint64_t top = level_of(args->path);
     struct nodes_page page = { .nodes = nodes, .hidden = { .who = who } };
@@ -80,7 +80,7 @@ int answer_tree(struct buf *out, const struct job *j, struct kv_view *view, uint
                 struct buf *scratch)
 {
     const struct read_args args = read_args_of(j);
-    const struct nodes_page page = tree_page(view, &args, conn_asks(j->conn), scratch);
+    const struct nodes_page page = tree_page(view, &args, conn_authorize(j->conn), scratch);
     const bool partial = page.hidden.count > 0;
 
     if (page.hidden.count > HIDDEN_MAX) return answer_too_hidden(out, j);
@@ -104,7 +104,7 @@ void answer_quotas(struct buf *out, const struct job *j)
     const struct tree_tally *tally = driver_tally(d);
     struct kv_view *view = driver_view(d);
     struct buf path = { 0 }, list = { 0 };
-    struct hidden hidden = { .who = conn_asks(j->conn) };
+    struct hidden hidden = { .who = conn_authorize(j->conn) };
     uint32_t count = 0;
     struct quota q;
 

@@ -8,7 +8,7 @@
 
 static void end(struct service *s, struct backups *b)
 {
-    if (b->open) lent_close(s->driver);
+    if (b->open) backup_snapshot_close(s->driver);
     b->reader = NULL;
     b->open = b->asked = false;
 }
@@ -23,7 +23,7 @@ static void refuse(struct service *s, struct backups *b, int code, const char *w
 
 static bool get_cell(void *ctx, struct bytes key, struct buf *value)
 {
-    return lent_get(ctx, key, value);
+    return backup_snapshot_get(ctx, key, value);
 }
 
 static void copy_name(char to[BACKUP_NAME_MAX + 1], const char *from)
@@ -63,7 +63,7 @@ static void put_head(struct backups *b, const struct backup_head *h)
 static void begin(struct service *s, struct backups *b)
 {
     struct backup_head head;
-    int code = lent_open(s->driver, b->slot);
+    int code = backup_snapshot_open(s->driver, b->slot);
 
     if (code == ERR_PENDING) return;
     if (code != 0) {
@@ -91,7 +91,7 @@ static void put_cells(struct service *s, struct backups *b)
     bool last;
 
     if (out_queued(&b->reader->out) >= BACKUP_CHUNK_BYTES) return;
-    if (!lent_read(s->driver, after, BACKUP_CHUNK_BYTES, &cells, &last)) return;
+    if (!backup_snapshot_read(s->driver, after, BACKUP_CHUNK_BYTES, &cells, &last)) return;
     out = conn_out(b->reader);
     rpc_response_begin(out, b->msgid);
     pack_map(out, 2);
@@ -115,7 +115,7 @@ void backups_turn(struct service *s, struct backups *b)
         end(s, b);
     } else if (b->asked && !b->open) {
         begin(s, b);
-    } else if (b->asked && !lent_is_open(s->driver)) {
+    } else if (b->asked && !backup_snapshot_is_open(s->driver)) {
         refuse(s, b, ERR_STALE,
                "the backup was interrupted to send a snapshot to a lagging server: start "
                "it again");
@@ -163,7 +163,7 @@ void backups_ask(struct conn *c, uint32_t msgid, const struct rpc_values *values
     }
     if (slot == 0) {
         end(s, b);
-        b->slot = lent_prepare(s->driver);
+        b->slot = backup_snapshot_prepare(s->driver);
     }
     b->reader = c;
     b->asked = true;

@@ -62,7 +62,7 @@ static void put_features(struct buf *out)
 /* The first level has no lineage: see core/machine/format_version.h. */
 enum { LINEAGE_FIELDS = 2 };
 
-static void put_level(const struct level *level, struct buf *out)
+static void put_level(const struct format_version *level, struct buf *out)
 {
     put_uint(out, "level", level->number);
     if (level->number == LEVEL_FIRST) return;
@@ -78,7 +78,7 @@ void greet_hello(struct conn *c, uint32_t msgid, const struct rpc_values *values
     const uint64_t wanted = proto->given ? proto->number : RPC_PROTO_UNSAID;
     const struct rpc_value *key = &values->HELLO.key;
     const char *why;
-    const struct level level = driver_status(s->driver).level;
+    const struct format_version level = driver_status(s->driver).level;
 
     if (wanted < RPC_PROTO || wanted > RPC_PROTO_MAX) {
         rpc_error(out, msgid, ERR_BAD_PROTOCOL,
@@ -89,7 +89,7 @@ void greet_hello(struct conn *c, uint32_t msgid, const struct rpc_values *values
         rpc_error(out, msgid, ERR_WRONG_CLUSTER, NULL);
         return;
     }
-    const int code = named_greet(c, key->given ? key->bytes : (struct bytes){ 0 }, &why);
+    const int code = auth_hello(c, key->given ? key->bytes : (struct bytes){ 0 }, &why);
 
     if (code == ERR_PENDING) return;
     if (code != 0) {
@@ -130,7 +130,7 @@ void greet_turn(struct service *s, void *own)
     LIST_EACH(at, &s->conns)
     {
         struct conn *c = CONTAINER_OF(at, struct conn, member);
-        if (c->wire != &MSGPACK_WIRE || !conn_hears(c)) continue;
+        if (c->wire != &MSGPACK_PROTOCOL || !conn_hears(c)) continue;
         if (msgpack_conn_of(c)->wants_members) members_send(c);
     }
 }
@@ -167,7 +167,7 @@ static void put_members(struct conn *c, struct buf *out)
     struct driver *driver = c->service->driver;
     const struct roster *roster = driver_roster(driver);
     const nodes_set heard =
-        driver_status(driver).serving ? resolver_heard(driver_resolver(driver)) : 0;
+        driver_status(driver).serving ? resolver_set_reachable(driver_resolver(driver)) : 0;
 
     put_uint(out, "number", roster->number);
     pack_cstr(out, "members");
@@ -243,7 +243,7 @@ void greet_status(struct conn *c, uint32_t msgid, struct buf *out)
     snprintf(digest, sizeof digest, "%016llx", (unsigned long long) r.digest);
     rpc_response_begin(out, msgid);
     const int32_t days = keyring_days(s->keyring);
-    const bool ends = days != SEAL_DAYS_NEVER;
+    const bool ends = days != TLS_DAYS_NEVER;
 
     const int lineage = r.level.number > LEVEL_FIRST ? LINEAGE_FIELDS : 0;
 

@@ -7,7 +7,7 @@
 #include "core/server/clients/service.h"
 
 /* What a client is told that asks for something else first. */
-#define GREET_FIRST                                                                        \
+#define HELLO_FIRST                                                                        \
     "the first request of a connection must be hello: [0, 1, \"hello\", []]; see "         \
     "tidelockd --print-protocol"
 

@@ -35,7 +35,7 @@ static void put_event(struct buf *out, const struct changes *changes,
     if (data) pack_bin(out, e->data);
 }
 
-void notice_events(struct conn *c, uint64_t zxid, const struct changes *changes,
+void notify_events(struct conn *c, uint64_t zxid, const struct changes *changes,
                    const struct watch_firing *firings, size_t count)
 {
     struct buf *out = begin(c, "events", 2);
@@ -50,7 +50,7 @@ void notice_events(struct conn *c, uint64_t zxid, const struct changes *changes,
     }
 }
 
-void notice_lagged(struct conn *c, uint64_t zxid, const uint64_t *ids, size_t count)
+void notify_lagged(struct conn *c, uint64_t zxid, const uint64_t *ids, size_t count)
 {
     struct buf *out = begin(c, "lagged", 2);
 
@@ -59,7 +59,7 @@ void notice_lagged(struct conn *c, uint64_t zxid, const uint64_t *ids, size_t co
     for (size_t i = 0; i < count; i++) pack_uint(out, ids[i]);
 }
 
-void notice_page(struct conn *c, uint64_t id, uint64_t zxid, struct bytes nodes,
+void notify_page(struct conn *c, uint64_t id, uint64_t zxid, struct bytes nodes,
                  uint32_t count, bool more)
 {
     struct reader r = reader_of(nodes);
@@ -78,22 +78,22 @@ void notice_page(struct conn *c, uint64_t id, uint64_t zxid, struct bytes nodes,
     pack_bool(out, more);
 }
 
-void notice_progress(struct conn *c, uint64_t zxid)
+void notify_progress(struct conn *c, uint64_t zxid)
 {
     pack_uint(begin(c, "progress", 1), zxid);
 }
 
-void notice_moved(struct conn *c, uint64_t session)
+void notify_moved(struct conn *c, uint64_t session)
 {
     pack_uint(begin(c, "moved", 1), session);
 }
 
-void notice_session_ended(struct conn *c, uint64_t session)
+void notify_session_ended(struct conn *c, uint64_t session)
 {
     pack_uint(begin(c, "session_ended", 1), session);
 }
 
-void notice_closing(struct conn *c, const char *why)
+void notify_closing(struct conn *c, const char *why)
 {
     pack_cstr(begin(c, "closing", 1), why);
 }

@@ -93,27 +93,27 @@ static void say_last(struct conn *c, struct bytes in, int code, const char *why)
     if (msgid_peek(in, &msgid)) {
         rpc_error(conn_out(c), msgid, code, why);
     } else {
-        notice_closing(c, why);
+        notify_closing(c, why);
     }
 }
 
 /* Bytes that are no message end the connection, and so does a request that is too large. */
-static enum cut refuse_bytes(struct conn *c, struct bytes in)
+static enum frame_result refuse_bytes(struct conn *c, struct bytes in)
 {
     if (!only_too_large(in)) {
         say_last(c, in, ERR_BAD_MESSAGE, msgpack_conn_of(c)->scan.why);
     } else if (c->greeted) {
         say_last(c, in, ERR_TOO_LARGE, error_text(ERR_TOO_LARGE));
     } else {
-        say_last(c, in, ERR_NO_HELLO, GREET_FIRST);
+        say_last(c, in, ERR_NO_HELLO, HELLO_FIRST);
     }
-    return CUT_BAD;
+    return FRAME_INVALID;
 }
 
 /* Where a session lives, one that is only too large is looked at to its end. */
 static enum rpc_scan_verdict scan(struct conn *c, struct bytes in, size_t *len)
 {
-    const bool trusted = c->greeted && !named_is_stranger(c);
+    const bool trusted = c->greeted && !auth_is_unauthenticated(c);
     const size_t max = trusted ? RPC_BYTES_MAX : RPC_HELLO_BYTES_MAX;
     struct msgpack_conn *own = msgpack_conn_of(c);
 
@@ -128,13 +128,13 @@ static enum rpc_scan_verdict scan(struct conn *c, struct bytes in, size_t *len)
     return rpc_scan(&own->scan, in, SIZE_MAX, len);
 }
 
-static enum cut cut(struct conn *c, struct bytes in, size_t *len)
+static enum frame_result cut(struct conn *c, struct bytes in, size_t *len)
 {
     switch (scan(c, in, len)) {
     case RPC_SCAN_WHOLE:
-        return CUT_WHOLE;
+        return FRAME_COMPLETE;
     case RPC_SCAN_MORE:
-        return CUT_MORE;
+        return FRAME_INCOMPLETE;
     case RPC_SCAN_BAD:
         break;
     }
@@ -159,7 +159,7 @@ static bool answered_at_once(struct conn *c, const struct rpc_message *m)
     if (m->method == METHOD_HELLO) {
         greet_hello(c, m->msgid, &all->values, out);
     } else if (!c->greeted) {
-        rpc_error(out, m->msgid, ERR_NO_HELLO, GREET_FIRST);
+        rpc_error(out, m->msgid, ERR_NO_HELLO, HELLO_FIRST);
     } else if (m->method == METHOD_PING) {
         rpc_response_begin(out, m->msgid);
         pack_nil(out);
@@ -235,10 +235,10 @@ static void job_come(struct conn *c, const struct rpc_message *m, int code)
     tell_about(j, m->params);
     if (code == 0) code = request_to_job(&all->requests, &all->values, j);
     if (code != 0 && seq_of(m, &r)) {
-        refusal_take(j, &r, code, all->values.why);
+        early_error_take(j, &r, code, all->values.why);
         code = 0;
     }
-    dispatch_come(j, code, all->values.why);
+    dispatch_request(j, code, all->values.why);
 }
 
 /* Its data was skipped: what is left only tells whose request it was. */
@@ -344,11 +344,11 @@ static const char *method_name(uint32_t method)
     return rpc_method_name((enum method) method);
 }
 
-const struct client_wire MSGPACK_WIRE = {
+const struct client_protocol MSGPACK_PROTOCOL = {
     .name = "msgpack",
     .method_name = method_name,
     .methods_count = METHOD_COUNT,
-    .greet_first = GREET_FIRST,
+    .greet_first = HELLO_FIRST,
     .conn_bytes = sizeof(struct msgpack_conn),
     .service_bytes = sizeof(struct msgpack_all),
     .open = open_all,
@@ -365,12 +365,12 @@ const struct client_wire MSGPACK_WIRE = {
     .explain = inspect_explain,
     .reads = requests_will_read,
     .touch = answer_tree_touch,
-    .events = notice_events,
-    .lagged = notice_lagged,
-    .page = notice_page,
-    .progress = notice_progress,
-    .moved = notice_moved,
-    .ended = notice_session_ended,
+    .events = notify_events,
+    .lagged = notify_lagged,
+    .page = notify_page,
+    .progress = notify_progress,
+    .moved = notify_moved,
+    .ended = notify_session_ended,
     .deleted = grants_notify,
-    .farewell = notice_closing,
+    .send_close_reason = notify_closing,
 };

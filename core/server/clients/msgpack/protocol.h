@@ -5,6 +5,6 @@
 
 #include "core/server/clients/protocol.h"
 
-extern const struct client_wire MSGPACK_WIRE;
+extern const struct client_protocol MSGPACK_PROTOCOL;
 
 #endif

@@ -31,7 +31,7 @@ static int open_ask(struct rpc_values *v, struct job *j)
                  SESSION_TIMEOUT_MIN_MS, SESSION_TIMEOUT_MAX_MS);
         return ERR_BAD_OPTION;
     }
-    ask_open(j, ms);
+    job_build_open(j, ms);
     return 0;
 }
 
@@ -43,7 +43,7 @@ static int session_attach(struct rpc_values *v, struct job *j)
         return requests_refuse(v, ERR_BAD_SECRET,
                                "secret must be the 16 bytes that session.open returned");
     }
-    ask_attach(j, v->SESSION_ATTACH.id.number, secret);
+    job_build_attach(j, v->SESSION_ATTACH.id.number, secret);
     return 0;
 }
 
@@ -55,9 +55,9 @@ static int session_ask(struct rpc_values *v, struct job *j)
     if (id == 0) return requests_refuse(v, ERR_BAD_PARAMS, "session ids start at 1");
     if (j->method == METHOD_SESSION_ATTACH) return session_attach(v, j);
     if (j->method == METHOD_SESSION_RENEW) {
-        ask_renew(j, id);
+        job_build_renew(j, id);
     } else {
-        ask_close(j, id);
+        job_build_close(j, id);
     }
     return 0;
 }
@@ -80,7 +80,7 @@ static int session_ack_ask(struct requests *q, struct rpc_values *v, struct job 
             v, ERR_BAD_PARAMS,
             "except must list at most 8192 seq numbers in ascending order");
     }
-    ask_write(j, &r);
+    job_build_write(j, &r);
     return 0;
 }
 
@@ -88,9 +88,9 @@ static int session_ack_ask(struct requests *q, struct rpc_values *v, struct job 
  * delays. */
 static int session_end(struct rpc_values *v, struct job *j)
 {
-    ask_write(j, &(struct request){ .kind = REQUEST_SESSION_CLOSE,
-                                    .session = v->SESSION_END.id.number,
-                                    .ack = REQUEST_CLOSE_FORCED });
+    job_build_write(j, &(struct request){ .kind = REQUEST_SESSION_CLOSE,
+                                          .session = v->SESSION_END.id.number,
+                                          .ack = REQUEST_CLOSE_FORCED });
     j->kind = JOB_PLAIN;
     j->express = true;
     j->session = 0;

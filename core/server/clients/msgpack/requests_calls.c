@@ -47,7 +47,7 @@ int requests_cancel(struct rpc_values *v, struct job *j)
     if (r.session == 0 || r.target_seq == 0) {
         return requests_refuse(v, ERR_BAD_PARAMS, "session and seq start at 1");
     }
-    ask_write(j, &r);
+    job_build_write(j, &r);
     return 0;
 }
 
@@ -64,7 +64,7 @@ int requests_query(struct requests *q, struct rpc_values *v, struct job *j)
     buf_clear(&q->args);
     pack_object(&q->args, v->QUERY.args.any);
     query.args = buf_bytes(&q->args);
-    ask_query(j, &query);
+    job_build_query(j, &query);
     j->explains = v->QUERY.explain.number != 0;
     return 0;
 }

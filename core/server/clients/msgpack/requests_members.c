@@ -141,7 +141,7 @@ int requests_member_change(struct rpc_values *v, struct job *j)
 
     j->express = true;
     int code = read_ask(v, j, &r.member);
-    if (code == 0) ask_write(j, &r);
+    if (code == 0) job_build_write(j, &r);
     return code;
 }
 
@@ -153,7 +153,7 @@ int requests_upgrade(struct rpc_values *v, struct job *j)
 
     if (number == 0 || number > UINT32_MAX) return refuse(v, "level must be 1 or higher");
     r.level.founding = driver_founding(j->conn->service->driver);
-    ask_write(j, &r);
+    job_build_write(j, &r);
     j->express = true;
     return 0;
 }

@@ -38,7 +38,7 @@ int requests_watch(struct rpc_values *v, struct job *j)
     if (since->given && j->class == JOB_LOCAL) {
         return requests_refuse(v, ERR_BAD_OPTION, "since requires consistency \"strong\"");
     }
-    ask_watch(j, JOB_WATCHES, &args);
+    job_build_watch(j, JOB_WATCHES, &args);
     return 0;
 }
 
@@ -111,7 +111,7 @@ int requests_watch_many(struct rpc_values *v, struct job *j)
                                    .data = true };
         const char *why = options_read(watch->size > 2 ? &watch->ptr[2] : NULL, &args);
         if (why != NULL) return many_refuse(v, i, why);
-        ask_watch(j, JOB_WATCHES_MANY, &args);
+        job_build_watch(j, JOB_WATCHES_MANY, &args);
     }
     return 0;
 }

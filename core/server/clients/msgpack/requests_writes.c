@@ -102,7 +102,7 @@ int write_end(struct requests *q, struct rpc_values *v, struct request *r, struc
     if (r->wants_count > MULTI_OPS_MAX)
         return requests_refuse(v, ERR_TOO_LARGE, "too many operations");
     r->wants = buf_bytes(&q->wants);
-    ask_write(j, r);
+    job_build_write(j, r);
     return 0;
 }
 

@@ -20,7 +20,7 @@ static int read_text(struct rpc_values *v, const struct job *j, struct bytes pat
         return requests_refuse(v, ERR_BAD_PARAMS, "a rule must be a single line");
     }
     /* Who may not read them is told the same, whether there is such a user or not. */
-    if (!right_ask(conn_asks(j->conn), RIGHT_ADMIN, path)) {
+    if (!permission_check(conn_authorize(j->conn), PERMISSION_ADMIN, path)) {
         return requests_refuse(v, ERR_NOT_PERMITTED,
                                "only administrators can change rules");
     }
@@ -96,7 +96,7 @@ int rules_answer(struct buf *out, const struct job *j)
     struct reader r = reader_of(buf_bytes(&j->body));
     const struct bytes name = read_bytes(&r, SIZE_MAX), word = read_bytes(&r, SIZE_MAX);
     const struct bytes path = read_bytes(&r, SIZE_MAX);
-    struct rights_verdict verdict = { 0 };
+    struct permissions_verdict verdict = { 0 };
 
     if (!bytes_equal(name, bytes_str(j->conn->who.name)) && !conn_administers(j->conn)) {
         return refuse(out, j, ERR_NOT_PERMITTED,
@@ -107,7 +107,7 @@ int rules_answer(struct buf *out, const struct job *j)
         return refuse(out, j, ERR_BAD_PARAMS,
                       "not a permission (read, create, write, delete, admin) or a recipe");
     }
-    rights_explain(&q->rights, name, word, path, &verdict);
+    permissions_explain(&q->permissions, name, word, path, &verdict);
     rpc_response_begin(out, j->id);
     pack_map(out, 4);
     put_bool(out, "can", verdict.can);

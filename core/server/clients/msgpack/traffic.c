@@ -5,15 +5,15 @@
 
 void traffic_top(struct service *s, uint32_t msgid, struct buf *out)
 {
-    const struct busy_window *w = busy_told(&s->busy, uv_now(s->loop));
+    const struct hot_paths_window *w = hot_paths_report(&s->busy, uv_now(s->loop));
     struct list_out list = { 0 };
 
     for (; list.count < w->count; list.count++) {
-        const struct busy_path *p = &w->at[list.count];
+        const struct hot_path *p = &w->at[list.count];
         pack_map(&list.items, 2);
         pack_cstr(&list.items, "path");
         pack_message(&list.items, bytes_of(p->path, p->len));
-        put_uint(&list.items, "requests", (uint64_t) p->asked * BUSY_SAMPLE);
+        put_uint(&list.items, "requests", (uint64_t) p->asked * HOT_PATHS_SAMPLE);
     }
     rpc_response_begin(out, msgid);
     pack_map(out, 3);
@@ -53,7 +53,7 @@ void traffic_slow(struct service *s, uint32_t msgid, struct buf *out)
 {
     struct slow_out to = { .now_ms = uv_now(s->loop) };
 
-    slowest_each(&s->slowest, to.now_ms, put_slow, &to);
+    slow_log_each(&s->slowest, to.now_ms, put_slow, &to);
     rpc_response_begin(out, msgid);
     pack_map(out, 2);
     put_uint(out, "node", s->config->id);

@@ -17,7 +17,7 @@
 static const char name_is[] = "a user name must be 1 to 64 letters, digits, _ and -";
 
 static int add(struct rpc_values *v, struct job *j, struct user_ask *u,
-               uint8_t hash[SEAL_DIGEST_BYTES])
+               uint8_t hash[TLS_DIGEST_BYTES])
 {
     const struct rpc_value *cert = &v->USER_ADD.cert, *note = &v->USER_ADD.note;
 
@@ -39,8 +39,8 @@ static int add(struct rpc_values *v, struct job *j, struct user_ask *u,
         return 0;
     }
     CHECK(getrandom(j->drawn, sizeof j->drawn, 0) == (ssize_t) sizeof j->drawn);
-    seal_digest(bytes_of(j->drawn, sizeof j->drawn), hash);
-    u->hash = bytes_of(hash, SEAL_DIGEST_BYTES);
+    tls_digest(bytes_of(j->drawn, sizeof j->drawn), hash);
+    u->hash = bytes_of(hash, TLS_DIGEST_BYTES);
     return 0;
 }
 
@@ -65,7 +65,7 @@ static int check(struct rpc_values *v, const struct request *r)
 
 int users_request(struct rpc_values *v, struct job *j)
 {
-    uint8_t hash[SEAL_DIGEST_BYTES];
+    uint8_t hash[TLS_DIGEST_BYTES];
     struct request r = { .kind = REQUEST_USER };
     int code = 0;
 
@@ -83,7 +83,7 @@ int users_request(struct rpc_values *v, struct job *j)
                                     .number = v->USER_REMOVE.key.number };
     }
     if (code == 0) code = check(v, &r);
-    if (code == 0) ask_write(j, &r);
+    if (code == 0) job_build_write(j, &r);
     return code;
 }
 
@@ -106,7 +106,7 @@ static void put_key(struct buf *out, const struct job *j, struct bytes name,
 /* As the certificates of its servers have it, which clients look at. */
 static const char *cluster_of(const struct service *s)
 {
-    const char *name = s->keyring == NULL ? "" : seal_keys_cluster(s->keyring->keys);
+    const char *name = s->keyring == NULL ? "" : tls_keys_cluster(s->keyring->keys);
 
     return name[0] != '\0' ? name : s->config->cluster;
 }
@@ -132,7 +132,7 @@ void users_answer(struct buf *out, struct job *j, const struct result *r)
     const struct keyring *k = j->conn->service->keyring;
     struct buf ca = { 0 };
 
-    if (k != NULL) seal_keys_put_ca(k->keys, &ca);
+    if (k != NULL) tls_keys_put_ca(k->keys, &ca);
     pack_map(out, 4u + has_secret(j) + (ca.len > 0));
     if (ca.len > 0) {
         pack_cstr(out, "ca");
@@ -294,7 +294,7 @@ void users_list(struct buf *out, const struct job *j)
 /* --- refusals --- */
 
 /* "allow write /apps/web": the rule that it would take. */
-static void put_needed(struct buf *out, const struct refusal_row *row)
+static void put_needed(struct buf *out, const struct denial_row *row)
 {
     struct buf rule = { 0 };
 
@@ -312,14 +312,14 @@ void users_refused(struct conn *c, uint32_t msgid, const struct rpc_values *v,
 {
     const struct rpc_value *only = &v->USER_REFUSED.user;
     struct service *s = c->service;
-    struct refusal_row *row = NULL;
+    struct denial_row *row = NULL;
     struct buf rows = { 0 };
     uint32_t count = 0;
 
-    while ((row = refusals_next(&s->refusals, row)) != NULL) {
-        struct access_who who;
+    while ((row = denials_next(&s->denials, row)) != NULL) {
+        struct access_principal who;
 
-        (void) who_find(driver_view(s->driver), row->by, &who);
+        (void) principal_find(driver_view(s->driver), row->by, &who);
         if (only->given && !bytes_equal(only->bytes, bytes_str(who.name))) continue;
         pack_map(&rows, 6);
         put_uint(&rows, "time_ms", (uint64_t) row->time_ms);

@@ -65,13 +65,13 @@ static bool comes_from(const struct conn *c, struct bytes id)
 /* As the cluster knows them (core/access): by a certificate, mostly. "": by none. */
 static struct bytes user_of(const struct conn *c)
 {
-    return c->who.key >= WHO_KEYS_FIRST ? bytes_str(c->who.name) : BYTES_LIT("");
+    return c->who.key >= PRINCIPAL_KEYS_FIRST ? bytes_str(c->who.name) : BYTES_LIT("");
 }
 
 static bool may_all(const struct conn *c)
 {
     return ((const struct zk_conn *) (const void *) c->own)->is_super ||
-           (c->who.admin && c->who.key != WHO_UNASKED);
+           (c->who.admin && c->who.key != PRINCIPAL_UNCHECKED);
 }
 
 static bool is_user_scheme(struct bytes scheme)
@@ -149,19 +149,21 @@ void zk_put_ids(struct buf *out, const struct conn *c)
 
 /* --- lists --- */
 
-static void put_entry(struct buf *out, int32_t rights, struct bytes scheme, struct bytes id)
+static void put_entry(struct buf *out, int32_t permissions, struct bytes scheme,
+                      struct bytes id)
 {
     struct reader r = reader_of(buf_bytes(out));
     struct jute_list before = jute_acls(&r);
     struct jute_acl a;
 
     while (jute_acl_next(&before, &a)) {
-        if (a.rights == rights && bytes_equal(a.scheme, scheme) && bytes_equal(a.id, id))
+        if (a.permissions == permissions && bytes_equal(a.scheme, scheme) &&
+            bytes_equal(a.id, id))
             return;
     }
     r = reader_of(buf_bytes(out));
     jute_set_int(out, 0, jute_int(&r) + 1);
-    jute_put_int(out, rights);
+    jute_put_int(out, permissions);
     jute_put_bytes(out, scheme);
     jute_put_bytes(out, id);
 }
@@ -174,8 +176,8 @@ static bool take_entry(const struct conn *c, const struct jute_acl *a, struct bu
     if (bytes_equal(a->scheme, BYTES_LIT("auth"))) {
         struct reader r = reader_of(buf_bytes(&own->digests));
         while (reader_left(&r) > 0)
-            put_entry(out, a->rights, DIGEST, read_bytes(&r, SIZE_MAX));
-        if (user_of(c).len > 0) put_entry(out, a->rights, X509, user_of(c));
+            put_entry(out, a->permissions, DIGEST, read_bytes(&r, SIZE_MAX));
+        if (user_of(c).len > 0) put_entry(out, a->permissions, X509, user_of(c));
         return own->ids_count > 0 || user_of(c).len > 0;
     }
     if (bytes_equal(a->scheme, WORLD)) {
@@ -190,7 +192,7 @@ static bool take_entry(const struct conn *c, const struct jute_acl *a, struct bu
     } else if (!bytes_equal(a->scheme, IP) || !net_read(a->id, &n)) {
         return false;
     }
-    put_entry(out, a->rights, a->scheme, a->id);
+    put_entry(out, a->permissions, a->scheme, a->id);
     return true;
 }
 
@@ -221,7 +223,7 @@ static bool is_meant(const struct conn *c, const struct jute_acl *a)
     return bytes_equal(a->scheme, IP) && comes_from(c, a->id);
 }
 
-bool zk_acl_allows(const struct conn *c, struct bytes acl, unsigned rights)
+bool zk_acl_allows(const struct conn *c, struct bytes acl, unsigned permissions)
 {
     struct reader r = reader_of(acl);
     struct jute_list list = jute_acls(&r);
@@ -229,15 +231,15 @@ bool zk_acl_allows(const struct conn *c, struct bytes acl, unsigned rights)
 
     if (acl.len == 0 || may_all(c)) return true;
     while (jute_acl_next(&list, &a)) {
-        if (((unsigned) a.rights & rights) != 0 && is_meant(c, &a)) return true;
+        if (((unsigned) a.permissions & permissions) != 0 && is_meant(c, &a)) return true;
     }
     return false;
 }
 
-void zk_acl_put_open(struct buf *out, int32_t rights)
+void zk_acl_put_open(struct buf *out, int32_t permissions)
 {
     jute_put_int(out, 1);
-    jute_put_int(out, rights);
+    jute_put_int(out, permissions);
     jute_put_bytes(out, WORLD);
     jute_put_bytes(out, ANYONE);
 }
@@ -249,14 +251,14 @@ void zk_acl_put(struct buf *out, struct bytes acl, bool hides)
     struct jute_acl a;
 
     if (acl.len == 0) {
-        zk_acl_put_open(out, ZK_ALL_RIGHTS);
+        zk_acl_put_open(out, ZK_ALL_PERMISSIONS);
         return;
     }
     jute_put_int(out, list.count);
     while (jute_acl_next(&list, &a)) {
         const bool hidden = hides && bytes_equal(a.scheme, DIGEST);
         const struct bytes name = name_of(a.id);
-        jute_put_int(out, a.rights);
+        jute_put_int(out, a.permissions);
         jute_put_bytes(out, a.scheme);
         jute_put_int(out, (int32_t) (hidden ? name.len + 2 : a.id.len));
         buf_put_bytes_raw(out, hidden ? name : a.id);

@@ -11,7 +11,7 @@ enum zk_right {
     ZK_CREATE = 4,
     ZK_DELETE = 8,
     ZK_ADMIN = 16,
-    ZK_ALL_RIGHTS = 31
+    ZK_ALL_PERMISSIONS = 31
 };
 
 /* What a client gives as a list, as it is kept: "auth" stands for whom the client is, and
@@ -19,10 +19,10 @@ enum zk_right {
  */
 bool zk_acl_take(const struct conn *c, const struct jute_list *given, struct buf *out);
 /* `acl` of length 0: there is no list. `rights`: any of them. */
-bool zk_acl_allows(const struct conn *c, struct bytes acl, unsigned rights);
+bool zk_acl_allows(const struct conn *c, struct bytes acl, unsigned permissions);
 /* As getACL tells it; `hides`: without the hashes of passwords. */
 void zk_acl_put(struct buf *out, struct bytes acl, bool hides);
-void zk_acl_put_open(struct buf *out, int32_t rights); /* that everybody has */
+void zk_acl_put_open(struct buf *out, int32_t permissions); /* that everybody has */
 
 /* Somebody says who they are. False: not by this scheme. */
 bool zk_identify(struct conn *c, struct bytes scheme, struct bytes id);

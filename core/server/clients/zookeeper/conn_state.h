@@ -48,7 +48,7 @@ struct zk_conn {
     bool has_read;          /* ... and that it has come */
 };
 
-struct zk_lists { /* acl_store.h */
+struct zk_acl_store { /* acl_store.h */
     uint64_t seed;
     struct table by_czxid, by_path;
     struct list all;
@@ -65,7 +65,7 @@ struct zk_all {
     uint64_t swept_ms;   /* when the sessions were looked after last */
     uint64_t received, sent;
     struct zk_times times;
-    struct zk_lists lists;
+    struct zk_acl_store lists;
     struct buf scratch;
     struct list listings; /* large_listing.h */
     uint32_t listings_count;
@@ -83,7 +83,7 @@ static inline bool zk_is_of_port(const struct conn *c, const struct conn *other)
 }
 
 /* The lists as of now; NULL: there are none. */
-struct zk_lists *zk_lists_now(struct conn *c);
+struct zk_acl_store *zk_acl_store_now(struct conn *c);
 
 /* A request was read, and is numbered j->number. */
 void zk_received(struct job *j, int32_t type);

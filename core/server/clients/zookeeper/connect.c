@@ -43,7 +43,7 @@ static bool is_too_plain(const struct conn *c)
     return true;
 }
 
-bool zk_greet(struct conn *c, struct bytes message)
+bool zk_connect_request(struct conn *c, struct bytes message)
 {
     struct zk_conn *own = zk_conn_of(c);
     struct reader r = reader_of(message);
@@ -60,18 +60,18 @@ bool zk_greet(struct conn *c, struct bytes message)
     /* It would go back in time here. */
     if ((int64_t) seen > 0 && seen > driver_zxid(c->service->driver)) return false;
     const char *why;
-    if (named_greet(c, (struct bytes){ 0 }, &why) != 0) return false;
+    if (auth_hello(c, (struct bytes){ 0 }, &why) != 0) return false;
     zk_found(c);
     struct job *j = dispatch_job(c);
     if (j == NULL) return false;
     j->method = ZK_CONNECT;
     c->one_by_one = true; /* what comes behind waits for the session */
     if (session == 0) {
-        ask_open(j, own->timeout_ms);
+        job_build_open(j, own->timeout_ms);
     } else if (password.len == SESSION_SECRET_BYTES) {
-        ask_attach(j, session, password);
+        job_build_attach(j, session, password);
     }
-    dispatch_come(j, j->kind == JOB_PLAIN ? ERR_BAD_SECRET : 0, NULL);
+    dispatch_request(j, j->kind == JOB_PLAIN ? ERR_BAD_SECRET : 0, NULL);
     return true;
 }
 
@@ -104,7 +104,7 @@ static void begin(struct buf *out, struct job *j, uint64_t timeout_ms, uint64_t 
     answer(out, j, timeout_ms, session);
 }
 
-void zk_greet_opened(struct buf *out, struct job *j, const struct result *r)
+void zk_connect_opened(struct buf *out, struct job *j, const struct result *r)
 {
     struct result_parts parts = result_parts_of(r);
     struct result_part part;
@@ -116,13 +116,13 @@ void zk_greet_opened(struct buf *out, struct job *j, const struct result *r)
     begin(out, j, j->timeout_ms, part.id);
 }
 
-void zk_greet_refused(struct buf *out, struct job *j, int code)
+void zk_connect_rejected(struct buf *out, struct job *j, int code)
 {
     if (code == ERR_BAD_SECRET || code == ERR_SESSION_EXPIRED) answer(out, j, 0, 0);
     j->ends = true;
 }
 
-int zk_greet_attached(struct buf *out, struct job *j)
+int zk_connect_attached(struct buf *out, struct job *j)
 {
     struct zk_conn *own = zk_conn_of(j->conn);
     struct session s;
@@ -135,7 +135,7 @@ int zk_greet_attached(struct buf *out, struct job *j)
         code = ERR_BAD_SECRET;
     }
     if (code != 0) {
-        zk_greet_refused(out, j, code);
+        zk_connect_rejected(out, j, code);
         return code;
     }
     own->seq = s.last;

@@ -10,12 +10,12 @@
 #include "core/server/clients/zookeeper/conn_state.h"
 
 /* False: it is no connect request. */
-bool zk_greet(struct conn *c, struct bytes message);
-void zk_greet_opened(struct buf *out, struct job *j, const struct result *r);
-int zk_greet_attached(struct buf *out, struct job *j);
-void zk_greet_refused(struct buf *out, struct job *j, int code);
+bool zk_connect_request(struct conn *c, struct bytes message);
+void zk_connect_opened(struct buf *out, struct job *j, const struct result *r);
+int zk_connect_attached(struct buf *out, struct job *j);
+void zk_connect_rejected(struct buf *out, struct job *j, int code);
 
-/* For client_wire.turn: renews sessions, and lets go whom this server cannot serve. */
+/* For client_protocol.turn: renews sessions, and lets go whom this server cannot serve. */
 void zk_look_after(struct service *s, void *all);
 
 #endif

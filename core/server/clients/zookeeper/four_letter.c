@@ -310,12 +310,12 @@ static void say_wchs(struct buf *out, struct conn *c)
 
 static void say_wchc(struct buf *out, struct conn *c)
 {
-    zk_put_watched(out, c, true);
+    zk_put_watch_report(out, c, true);
 }
 
 static void say_wchp(struct buf *out, struct conn *c)
 {
-    zk_put_watched(out, c, false);
+    zk_put_watch_report(out, c, false);
 }
 
 static void say_ruok(struct buf *out, struct conn *c)
@@ -348,10 +348,10 @@ static bool may_ask(struct conn *c, const struct word *w)
     if (c->service->config->access != ACCESS_CLOSED || w->say == say_ruok ||
         w->say == say_isro)
         return true;
-    return named_greet(c, (struct bytes){ 0 }, &why) == 0 && c->who.admin;
+    return auth_hello(c, (struct bytes){ 0 }, &why) == 0 && c->who.admin;
 }
 
-bool zk_word(struct conn *c, struct bytes four)
+bool zk_four_letter(struct conn *c, struct bytes four)
 {
     for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
         if (memcmp(four.ptr, words[i].name, 4) != 0) continue;

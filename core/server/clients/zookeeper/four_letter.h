@@ -7,6 +7,6 @@
 #include "core/server/clients/zookeeper/conn_state.h"
 
 /* False: it is none. */
-bool zk_word(struct conn *c, struct bytes four);
+bool zk_four_letter(struct conn *c, struct bytes four);
 
 #endif

@@ -45,7 +45,7 @@ static void listing_free(struct zk_listing *l)
     const struct conn *c = l->owner;
 
     if (!c->closing) {
-        watches_unarm(l->owner, zk_mark_id(c, buf_bytes(&l->path), ZK_MARK_LISTING));
+        watches_unarm(l->owner, zk_watch_id(c, buf_bytes(&l->path), ZK_WATCH_LISTING));
     }
     list_remove(&l->member);
     all_of(c)->listings_count--;
@@ -100,7 +100,7 @@ static struct zk_listing *begin(struct conn *c, struct bytes path)
     list_init(&l->member);
     list_push(&all_of(c)->listings, &l->member);
     all_of(c)->listings_count++;
-    if (zk_mark_listing(c, path)) return l;
+    if (zk_watch_listing(c, path)) return l;
     listing_free(l);
     return NULL;
 }
@@ -253,7 +253,7 @@ static struct zk_listing *find_id(const struct conn *c, uint64_t id)
     LIST_EACH(at, &all_of(c)->listings)
     {
         struct zk_listing *l = CONTAINER_OF(at, struct zk_listing, member);
-        if (l->owner == c && zk_mark_id(c, buf_bytes(&l->path), ZK_MARK_LISTING) == id) {
+        if (l->owner == c && zk_watch_id(c, buf_bytes(&l->path), ZK_WATCH_LISTING) == id) {
             return l;
         }
     }
@@ -275,8 +275,8 @@ static void take_in(struct zk_listing *l, const struct event *e)
     }
 }
 
-bool zk_listing_hears(struct conn *c, uint64_t id, uint64_t zxid,
-                      const struct changes *changes)
+bool zk_listing_on_event(struct conn *c, uint64_t id, uint64_t zxid,
+                         const struct changes *changes)
 {
     struct zk_listing *l = find_id(c, id);
 

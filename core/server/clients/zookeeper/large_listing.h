@@ -27,8 +27,8 @@ enum { ZK_NOT_GATHERED = -1, ZK_TOO_LARGE = -2 };
 int32_t zk_listing_put(struct buf *out, struct conn *c, struct bytes path);
 
 /* True: the watch is a listing's, which has taken in what it tells. */
-bool zk_listing_hears(struct conn *c, uint64_t id, uint64_t zxid,
-                      const struct changes *changes);
+bool zk_listing_on_event(struct conn *c, uint64_t id, uint64_t zxid,
+                         const struct changes *changes);
 /* True: none of the watches that are gone was a client's. */
 bool zk_listing_lagged(struct conn *c, const uint64_t *ids, size_t count);
 

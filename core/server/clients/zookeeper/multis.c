@@ -6,8 +6,8 @@
 #include "core/tree/path.h"
 
 struct multi {
-    struct zk_wants wants;
-    struct zk_note note;
+    struct zk_write_ops wants;
+    struct zk_reply_context note;
     struct buf items;
 };
 
@@ -51,7 +51,7 @@ static bool take_one(struct conn *c, struct multi *m, struct reader *r, int32_t 
         if (error != 0) refuse_one(m, error, ask.path);
     }
     const bool contains = ask.number == JUTE_CONTAINER && type == JUTE_CREATE;
-    zk_note_put_item(&m->items, contains ? JUTE_CREATE_CONTAINER : type, ask.path);
+    zk_reply_context_put_item(&m->items, contains ? JUTE_CREATE_CONTAINER : type, ask.path);
     m->note.count++;
     return true;
 }
@@ -81,17 +81,17 @@ void zk_multi_ask(struct job *j, struct bytes body)
         zk_refuse_ask(j, JUTE_BAD_ARGUMENTS);
     } else {
         j->method = JUTE_MULTI;
-        zk_note_put(j->conn, &m.note, buf_bytes(&m.items));
+        zk_reply_context_put(j->conn, &m.note, buf_bytes(&m.items));
         zk_wants_send(j, &m.wants);
     }
-    zk_wants_fini(&m.wants);
+    zk_write_ops_fini(&m.wants);
     buf_fini(&m.items);
 }
 
 /* --- the answer --- */
 
 static void put_failed(struct buf *out, const struct job *j, const struct result *r,
-                       const struct zk_note *note)
+                       const struct zk_reply_context *note)
 {
     const bool refused = r->index - j->guards + 1 == note->wants;
     int64_t failing = refused ? note->failing : r->index - j->guards;
@@ -125,7 +125,7 @@ static const unsigned kinds[] = {
 
 /* False: it is the result of another request, see writes.h. */
 static bool put_results(struct buf *out, const struct job *j, const struct result *r,
-                        const struct zk_note *note, struct reader *items)
+                        const struct zk_reply_context *note, struct reader *items)
 {
     struct result_parts parts = result_parts_of(r);
     struct result_part part;
@@ -133,7 +133,7 @@ static bool put_results(struct buf *out, const struct job *j, const struct resul
     if (r->parts_count < note->count + j->guards) return false;
     for (uint32_t i = 0; i < j->guards; i++) CHECK(result_part_next(&parts, &part) == 0);
     for (uint32_t i = 0; i < note->count; i++) {
-        const struct zk_note_item item = zk_note_item_next(items);
+        const struct zk_reply_context_item item = zk_reply_context_item_next(items);
         const bool plain = item.type == JUTE_DELETE || item.type == JUTE_SET_DATA ||
                            item.type == JUTE_CHECK;
 
@@ -153,10 +153,10 @@ static bool put_results(struct buf *out, const struct job *j, const struct resul
 void zk_multi_written(struct buf *out, struct job *j, const struct result *r)
 {
     const size_t before = out->len;
-    struct zk_note note;
+    struct zk_reply_context note;
     struct reader items;
 
-    CHECK(zk_note_take(j->conn, j->number, &note, &items));
+    CHECK(zk_reply_context_take(j->conn, j->number, &note, &items));
     if (r->code != 0 && r->index < (int64_t) j->guards) { /* the whole of it */
         zk_reply(out, j, r->zxid, zk_error_of(r->code));
         return;

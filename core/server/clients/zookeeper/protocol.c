@@ -22,13 +22,13 @@ static void open_all(struct service *s, void *own)
 
     (void) s;
     all->seed = os_random();
-    zk_lists_init(&all->lists, all->seed);
+    zk_acl_store_init(&all->lists, all->seed);
     list_init(&all->listings);
 }
 
 static void close_all(void *own)
 {
-    zk_lists_fini(&((struct zk_all *) own)->lists);
+    zk_acl_store_fini(&((struct zk_all *) own)->lists);
     buf_fini(&((struct zk_all *) own)->scratch);
 }
 
@@ -41,20 +41,20 @@ static void close_conn(struct conn *c)
 
 /* --- in --- */
 
-static enum cut cut(struct conn *c, struct bytes in, size_t *len)
+static enum frame_result cut(struct conn *c, struct bytes in, size_t *len)
 {
     struct reader r = reader_of(in);
 
-    if (in.len < 4) return CUT_MORE;
-    if (!c->greeted && !conn_must_encrypt(c) && zk_word(c, in)) return CUT_BAD;
+    if (in.len < 4) return FRAME_INCOMPLETE;
+    if (!c->greeted && !conn_must_encrypt(c) && zk_four_letter(c, in)) return FRAME_INVALID;
     const int32_t size = jute_int(&r);
-    if (size < ZK_HEAD_BYTES || size > ZK_MESSAGE_BYTES_MAX) return CUT_BAD;
+    if (size < ZK_HEAD_BYTES || size > ZK_MESSAGE_BYTES_MAX) return FRAME_INVALID;
     *len = 4 + (size_t) size;
-    if (in.len < *len) return CUT_MORE;
+    if (in.len < *len) return FRAME_INCOMPLETE;
     const struct bytes message = bytes_of(in.ptr + 4, *len - 4);
     const bool waits =
         c->greeted && (zk_write_waits(c, message) || zk_listing_waits(c, message));
-    return waits ? CUT_MORE : CUT_WHOLE;
+    return waits ? FRAME_INCOMPLETE : FRAME_COMPLETE;
 }
 
 static void ask(struct job *j, int32_t type, struct bytes body)
@@ -75,7 +75,7 @@ static void ask(struct job *j, int32_t type, struct bytes body)
         break;
     case JUTE_CLOSE_SESSION:
         j->method = (uint32_t) type;
-        ask_close(j, zk_conn_of(j->conn)->session);
+        job_build_close(j, zk_conn_of(j->conn)->session);
         break;
     default:
         if (jute_knows(type)) {
@@ -109,7 +109,7 @@ static bool take(struct conn *c, struct bytes message)
 
     own->received++;
     ((struct zk_all *) c->all)->received++;
-    if (!c->greeted) return zk_greet(c, bytes_of(r.at, reader_left(&r)));
+    if (!c->greeted) return zk_connect_request(c, bytes_of(r.at, reader_left(&r)));
     own->spoke = true;
     if (c->jobs == 0) c->one_by_one = false; /* zk_write_waits() had it */
     struct job *j = dispatch_job(c);
@@ -119,7 +119,7 @@ static bool take(struct conn *c, struct bytes message)
     zk_received(j, type);
     j->is_heartbeat = type == JUTE_PING;
     ask_guarded(j, type, bytes_of(r.at, reader_left(&r)));
-    dispatch_come(j, 0, NULL);
+    dispatch_request(j, 0, NULL);
     return true;
 }
 
@@ -127,16 +127,16 @@ static bool take(struct conn *c, struct bytes message)
 
 static void refuse(struct buf *out, struct job *j, int code, const char *why)
 {
-    struct zk_note note;
+    struct zk_reply_context note;
     struct reader items;
 
     (void) why;
     if (j->method == ZK_FOUNDING) return;
     if (j->method == ZK_CONNECT) {
-        zk_greet_refused(out, j, code);
+        zk_connect_rejected(out, j, code);
         return;
     }
-    (void) zk_note_take(j->conn, j->number, &note, &items);
+    (void) zk_reply_context_take(j->conn, j->number, &note, &items);
     j->ends = zk_error_of(code) == 0;
     if (!j->ends) zk_reply(out, j, 0, zk_error_of(code));
 }
@@ -152,7 +152,7 @@ static void result(struct buf *out, struct job *j, const struct result *r)
 {
     if (j->method == ZK_FOUNDING) return;
     if (j->method == ZK_CONNECT) {
-        zk_greet_opened(out, j, r);
+        zk_connect_opened(out, j, r);
     } else if (r->code == ERR_BUSY &&
                bytes_begin_with(r->message, BYTES_LIT("busy: limit "))) {
         refuse(out, j, ERR_OVER_QUOTA, NULL); /* reconnecting would not help */
@@ -181,7 +181,7 @@ static void moved(struct conn *c, uint64_t session)
     conn_end(c);
 }
 
-const struct client_wire ZOOKEEPER_WIRE = {
+const struct client_protocol ZOOKEEPER_PROTOCOL = {
     .name = "zookeeper",
     .in_order = true,
     .greet_first = "no connect request was received",

@@ -6,6 +6,6 @@
 
 #include "core/server/clients/protocol.h"
 
-extern const struct client_wire ZOOKEEPER_WIRE;
+extern const struct client_protocol ZOOKEEPER_PROTOCOL;
 
 #endif

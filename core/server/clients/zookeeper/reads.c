@@ -50,14 +50,15 @@ struct will_read zk_will_read(const struct job *j)
 static bool may_see(const struct job *j, struct bytes path)
 {
     if (zk_path_is_special(path)) return true;
-    return right_ask(conn_asks(j->conn), RIGHT_READ, path.len == 0 ? BYTES_LIT("/") : path);
+    return permission_check(conn_authorize(j->conn), PERMISSION_READ,
+                            path.len == 0 ? BYTES_LIT("/") : path);
 }
 
 /* Takes the names out of a list that a rule hides; returns how many are left. */
 static int32_t hide_names(struct buf *out, size_t begun, const struct job *j,
                           struct bytes parent, int32_t count)
 {
-    struct hidden hidden = { .who = conn_asks(j->conn) };
+    struct hidden hidden = { .who = conn_authorize(j->conn) };
     struct reader r = reader_of(bytes_of(out->ptr + begun, out->len - begun));
     struct buf path = { 0 };
     size_t kept = begun;
@@ -168,7 +169,7 @@ static int read_node(struct buf *out, struct job *j, const struct jute_ask *ask)
         error = count_below(out, v, ask->path);
     }
     if (error == JUTE_OK && ask->watch) {
-        error = zk_mark(j, ask->path, lists ? ZK_MARK_CHILDREN : ZK_MARK_DATA);
+        error = zk_watch(j, ask->path, lists ? ZK_WATCH_CHILDREN : ZK_WATCH_DATA);
     }
     return error;
 }
@@ -182,7 +183,7 @@ static int exists(struct buf *out, struct job *j, const struct jute_ask *ask)
         return JUTE_BAD_ARGUMENTS;
     }
     if (!may_see(j, ask->path)) return JUTE_NO_AUTH;
-    const int error = ask->watch ? zk_mark(j, ask->path, ZK_MARK_DATA) : JUTE_OK;
+    const int error = ask->watch ? zk_watch(j, ask->path, ZK_WATCH_DATA) : JUTE_OK;
 
     if (error != JUTE_OK) return error;
     if (!zk_node_read(j->conn, ask->path, &n)) {
@@ -349,7 +350,7 @@ int zk_read(struct buf *out, struct job *j)
     const uint64_t zxid = driver_zxid(j->conn->service->driver);
     struct reader r = reader_of(buf_bytes(&j->body));
 
-    if (j->method == ZK_CONNECT) return zk_greet_attached(out, j);
+    if (j->method == ZK_CONNECT) return zk_connect_attached(out, j);
     if (j->method == JUTE_SET_WATCHES || j->method == JUTE_SET_WATCHES2) {
         return read_watches(out, j, &r, zxid);
     }

@@ -100,10 +100,10 @@ int zk_error_of(int code)
     return 0;
 }
 
-struct zk_lists *zk_lists_now(struct conn *c)
+struct zk_acl_store *zk_acl_store_now(struct conn *c)
 {
-    struct zk_lists *lists = &((struct zk_all *) c->all)->lists;
+    struct zk_acl_store *lists = &((struct zk_all *) c->all)->lists;
     struct driver *d = c->service->driver;
 
-    return zk_lists_look(lists, driver_view(d), driver_zxid(d)) ? lists : NULL;
+    return zk_acl_store_refresh(lists, driver_view(d), driver_zxid(d)) ? lists : NULL;
 }

@@ -1,24 +1,25 @@
 #include "core/server/clients/zookeeper/reply_context.h"
 
-void zk_note_put(struct conn *c, const struct zk_note *note, struct bytes items)
+void zk_reply_context_put(struct conn *c, const struct zk_reply_context *note,
+                          struct bytes items)
 {
     struct buf *notes = &zk_conn_of(c)->notes;
-    struct zk_note n = *note;
+    struct zk_reply_context n = *note;
 
     n.bytes = (uint32_t) items.len;
     buf_put(notes, &n, sizeof n);
     buf_put_bytes_raw(notes, items);
 }
 
-void zk_note_put_item(struct buf *items, int32_t type, struct bytes path)
+void zk_reply_context_put_item(struct buf *items, int32_t type, struct bytes path)
 {
     buf_put_u32(items, (uint32_t) type);
     buf_put_bytes(items, path);
 }
 
-struct zk_note_item zk_note_item_next(struct reader *items)
+struct zk_reply_context_item zk_reply_context_item_next(struct reader *items)
 {
-    struct zk_note_item i = { .type = (int32_t) read_u32(items) };
+    struct zk_reply_context_item i = { .type = (int32_t) read_u32(items) };
 
     i.path = read_bytes(items, SIZE_MAX);
     return i;
@@ -30,8 +31,8 @@ static void cut_out(struct buf *notes, size_t at, size_t len)
     notes->len -= len;
 }
 
-bool zk_note_take(struct conn *c, uint64_t number, struct zk_note *note,
-                  struct reader *items)
+bool zk_reply_context_take(struct conn *c, uint64_t number, struct zk_reply_context *note,
+                           struct reader *items)
 {
     struct buf *notes = &zk_conn_of(c)->notes,
                *scratch = &((struct zk_all *) c->all)->scratch;

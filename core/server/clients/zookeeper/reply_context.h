@@ -7,7 +7,7 @@
 
 #include "core/server/clients/zookeeper/conn_state.h"
 
-struct zk_note {
+struct zk_reply_context {
     uint64_t number;  /* of the job */
     uint32_t count;   /* of its operations */
     uint32_t failing; /* the one that this server refuses by itself, */
@@ -16,16 +16,17 @@ struct zk_note {
     uint32_t bytes;   /* of the items behind it */
 };
 
-struct zk_note_item {
+struct zk_reply_context_item {
     int32_t type;
     struct bytes path;
 };
 
-void zk_note_put(struct conn *c, const struct zk_note *note, struct bytes items);
-void zk_note_put_item(struct buf *items, int32_t type, struct bytes path);
+void zk_reply_context_put(struct conn *c, const struct zk_reply_context *note,
+                          struct bytes items);
+void zk_reply_context_put_item(struct buf *items, int32_t type, struct bytes path);
 /* Takes it out; its items are borrowed until the next call. False: there is none. */
-bool zk_note_take(struct conn *c, uint64_t number, struct zk_note *note,
-                  struct reader *items);
-struct zk_note_item zk_note_item_next(struct reader *items);
+bool zk_reply_context_take(struct conn *c, uint64_t number, struct zk_reply_context *note,
+                           struct reader *items);
+struct zk_reply_context_item zk_reply_context_item_next(struct reader *items);
 
 #endif

@@ -27,8 +27,8 @@ bool zk_path_is_config(struct bytes path)
 
 bool zk_path_is_hidden(struct bytes path)
 {
-    return path_is_reserved(path) || path_is_within(path, BYTES_LIT(LISTS_NODE)) ||
-           bytes_equal(path, BYTES_LIT(MARK_NODE)) ||
+    return path_is_reserved(path) || path_is_within(path, BYTES_LIT(ACL_STORE_NODE)) ||
+           bytes_equal(path, BYTES_LIT(ACL_MARKER_NODE)) ||
            path_is_within(path, BYTES_LIT("/zookeeper/.super"));
 }
 
@@ -50,15 +50,15 @@ static uint64_t children_more(struct kv_view *v, struct bytes path)
     }
     if (!bytes_equal(path, bytes_str(special[0]))) return 0;
     return (uint64_t) is_missing(v, special[1]) + is_missing(v, special[2]) -
-           !is_missing(v, LISTS_NODE) - !is_missing(v, MARK_NODE) -
+           !is_missing(v, ACL_STORE_NODE) - !is_missing(v, ACL_MARKER_NODE) -
            !is_missing(v, "/zookeeper/.super");
 }
 
 static void read_list(struct conn *c, struct bytes path, struct zk_node *n)
 {
-    const struct zk_lists *lists = zk_lists_now(c);
+    const struct zk_acl_store *lists = zk_acl_store_now(c);
 
-    n->list = lists == NULL ? NULL : zk_list_of(lists, path, n->stat.czxid);
+    n->list = lists == NULL ? NULL : zk_stored_acl_of(lists, path, n->stat.czxid);
     if (n->list == NULL) return;
     n->acl = n->list->is.acl;
     n->stat.aversion = n->list->is.aversion;
@@ -148,8 +148,8 @@ int32_t zk_count_below(struct kv_view *v, struct bytes path)
     path = or_root(path);
     if (all > ZK_NAMES_MAX) return -1;
     if (path.len == 1) count -= count_at(v, BYTES_LIT("/tidelock"));
-    if (path_is_within(BYTES_LIT(LISTS_NODE), path)) {
-        count -= count_at(v, BYTES_LIT(LISTS_NODE)) + !is_missing(v, MARK_NODE) +
+    if (path_is_within(BYTES_LIT(ACL_STORE_NODE), path)) {
+        count -= count_at(v, BYTES_LIT(ACL_STORE_NODE)) + !is_missing(v, ACL_MARKER_NODE) +
                  !is_missing(v, "/zookeeper/.super");
     }
     for (size_t i = 0; i < SPECIAL_COUNT; i++) {
@@ -162,7 +162,7 @@ int32_t zk_count_below(struct kv_view *v, struct bytes path)
 
 /* --- paths --- */
 
-bool zk_path_is_hopeless(struct bytes path)
+bool zk_path_is_malformed(struct bytes path)
 {
     return path.len == 0 || memchr(path.ptr, '/', path.len) == NULL ||
            memchr(path.ptr, '\0', path.len) != NULL;

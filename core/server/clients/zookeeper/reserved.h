@@ -9,8 +9,8 @@
 
 struct zk_node {
     struct stat_view stat;
-    struct bytes data, acl;     /* acl_check.h */
-    const struct zk_list *list; /* or NULL */
+    struct bytes data, acl;           /* acl_check.h */
+    const struct zk_stored_acl *list; /* or NULL */
     bool given; /* clients know it as one that was always there: zk_node_put_stat() */
 };
 
@@ -37,7 +37,7 @@ bool zk_path_is_valid(struct bytes path, bool sequential, struct buf *scratch);
 /* Ours, which clients neither see nor change. */
 bool zk_path_is_hidden(struct bytes path);
 /* What is refused before anything is looked up. */
-bool zk_path_is_hopeless(struct bytes path);
+bool zk_path_is_malformed(struct bytes path);
 /* The part before the last slash; "/" of a child of the root. The path has one. */
 struct bytes zk_path_parent(struct bytes path);
 

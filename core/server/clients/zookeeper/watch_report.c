@@ -46,7 +46,7 @@ static int by_path(const void *a, const void *b)
     return (one->session > other->session) - (one->session < other->session);
 }
 
-void zk_put_watched(struct buf *out, struct conn *c, bool sessions_first)
+void zk_put_watch_report(struct buf *out, struct conn *c, bool sessions_first)
 {
     struct watched_list l = { .asker = c };
     const struct watched *last = NULL;

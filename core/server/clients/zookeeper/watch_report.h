@@ -6,6 +6,6 @@
 
 /* Sorted, each pair once: sessions with the paths that they watch, or the other way round.
  */
-void zk_put_watched(struct buf *out, struct conn *c, bool sessions_first);
+void zk_put_watch_report(struct buf *out, struct conn *c, bool sessions_first);
 
 #endif

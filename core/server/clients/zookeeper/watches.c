@@ -9,7 +9,7 @@
 enum event_type { CREATED = 1, DELETED, DATA_CHANGED, CHILDREN_CHANGED };
 enum { CONNECTED = 3, EVENT_XID = -1, NO_ZXID = -1 };
 
-uint64_t zk_mark_id(const struct conn *c, struct bytes path, enum zk_mark kind)
+uint64_t zk_watch_id(const struct conn *c, struct bytes path, enum zk_watch kind)
 {
     return hash_bytes(path, ((const struct zk_all *) c->all)->seed + kind);
 }
@@ -20,32 +20,32 @@ static uint64_t owner_of(const struct conn *c)
     return (uint64_t) (uintptr_t) c;
 }
 
-static unsigned what_of(enum zk_mark kind)
+static unsigned what_of(enum zk_watch kind)
 {
     switch (kind) {
-    case ZK_MARK_LISTING:
-    case ZK_MARK_CHILDREN:
+    case ZK_WATCH_LISTING:
+    case ZK_WATCH_CHILDREN:
         return WATCH_CHILDREN;
-    case ZK_MARK_DATA:
+    case ZK_WATCH_DATA:
         return WATCH_DATA;
-    case ZK_MARK_LASTING:
+    case ZK_WATCH_PERSISTENT:
         return WATCH_DATA | WATCH_CHILDREN;
-    case ZK_MARK_RECURSIVE:
+    case ZK_WATCH_RECURSIVE:
         break;
     }
     return WATCH_TREE;
 }
 
 /* From the state as it is: nothing is to be caught up. */
-static bool arm(struct conn *c, struct bytes path, enum zk_mark kind)
+static bool arm(struct conn *c, struct bytes path, enum zk_watch kind)
 {
     struct service *s = c->service;
     const struct feed_wish wish = { .spec = { .owner = owner_of(c),
-                                              .id = zk_mark_id(c, path, kind),
+                                              .id = zk_watch_id(c, path, kind),
                                               .path = path.len == 0 ? BYTES_LIT("/") : path,
                                               .what = what_of(kind),
-                                              .once = kind == ZK_MARK_CHILDREN ||
-                                                      kind == ZK_MARK_DATA,
+                                              .once = kind == ZK_WATCH_CHILDREN ||
+                                                      kind == ZK_WATCH_DATA,
                                               .account = watches_account(c) } };
     const int code = feed_arm(&s->feed, &wish, driver_zxid(s->driver));
 
@@ -53,41 +53,42 @@ static bool arm(struct conn *c, struct bytes path, enum zk_mark kind)
     return code == 0 || code == ERR_BAD_PARAMS || code == ERR_BAD_PATH;
 }
 
-static bool fits_share(struct conn *c, struct bytes path, enum zk_mark kind)
+static bool fits_share(struct conn *c, struct bytes path, enum zk_watch kind)
 {
     return c->load.user == NULL ||
-           feed_armed(&c->service->feed, owner_of(c), zk_mark_id(c, path, kind)) ||
+           feed_armed(&c->service->feed, owner_of(c), zk_watch_id(c, path, kind)) ||
            watches_admit(c, watch_weight(path.len), NULL);
 }
 
-int zk_mark(struct job *j, struct bytes path, enum zk_mark kind)
+int zk_watch(struct job *j, struct bytes path, enum zk_watch kind)
 {
     if (!fits_share(j->conn, path, kind)) return JUTE_QUOTA_EXCEEDED;
     if (!arm(j->conn, path, kind)) j->ends = true;
     return JUTE_OK;
 }
 
-bool zk_mark_listing(struct conn *c, struct bytes path)
+bool zk_watch_listing(struct conn *c, struct bytes path)
 {
-    return arm(c, path, ZK_MARK_LISTING);
+    return arm(c, path, ZK_WATCH_LISTING);
 }
 
 int zk_add_watch(struct job *j, const struct jute_ask *ask)
 {
     if (ask->number != 0 && ask->number != 1) return JUTE_BAD_BYTES;
-    return zk_mark(j, ask->path, ask->number == 0 ? ZK_MARK_LASTING : ZK_MARK_RECURSIVE);
+    return zk_watch(j, ask->path,
+                    ask->number == 0 ? ZK_WATCH_PERSISTENT : ZK_WATCH_RECURSIVE);
 }
 
 /* --- looking for them, and taking them away --- */
 
 enum { TYPE_ANY = 3, TYPE_LASTING, TYPE_RECURSIVE };
 
-static bool is_of_type(enum zk_mark kind, int32_t type)
+static bool is_of_type(enum zk_watch kind, int32_t type)
 {
     if (type == TYPE_ANY) return true;
     if (type > TYPE_ANY)
-        return (kind == ZK_MARK_LASTING) == (type == TYPE_LASTING) &&
-               kind >= ZK_MARK_LASTING;
+        return (kind == ZK_WATCH_PERSISTENT) == (type == TYPE_LASTING) &&
+               kind >= ZK_WATCH_PERSISTENT;
     return (int32_t) kind == type;
 }
 
@@ -95,10 +96,10 @@ int zk_check_watches(struct job *j, const struct jute_ask *ask, bool removes)
 {
     int error = JUTE_NO_WATCHER;
 
-    if (ask->number < ZK_MARK_CHILDREN || ask->number > TYPE_RECURSIVE)
+    if (ask->number < ZK_WATCH_CHILDREN || ask->number > TYPE_RECURSIVE)
         return JUTE_BAD_BYTES;
-    for (enum zk_mark kind = ZK_MARK_CHILDREN; kind <= ZK_MARK_RECURSIVE; kind++) {
-        const uint64_t id = zk_mark_id(j->conn, ask->path, kind);
+    for (enum zk_watch kind = ZK_WATCH_CHILDREN; kind <= ZK_WATCH_RECURSIVE; kind++) {
+        const uint64_t id = zk_watch_id(j->conn, ask->path, kind);
 
         if (!is_of_type(kind, ask->number) ||
             !feed_armed(&j->conn->service->feed, owner_of(j->conn), id))
@@ -144,18 +145,18 @@ static enum event_type type_of(const struct event *e)
  */
 static bool may_hear(struct conn *c, const struct event *e, uint64_t zxid)
 {
-    struct zk_lists *lists = &((struct zk_all *) c->all)->lists;
+    struct zk_acl_store *lists = &((struct zk_all *) c->all)->lists;
     struct kv_view *v = driver_view(c->service->driver);
-    const struct zk_list *list;
+    const struct zk_stored_acl *list;
     struct node n;
 
     if (zk_path_is_hidden(e->path)) return false;
     if (e->kind == EVENT_CREATED && zk_path_is_special(e->path))
         return false; /* it was there */
-    if (!zk_lists_look(lists, v, zxid)) return true;
+    if (!zk_acl_store_refresh(lists, v, zxid)) return true;
     list = e->kind != EVENT_DELETED && node_read(v, e->path, &n)
-               ? zk_list_of(lists, e->path, n.czxid)
-               : zk_list_at(lists, e->path);
+               ? zk_stored_acl_of(lists, e->path, n.czxid)
+               : zk_stored_acl_at(lists, e->path);
     return list == NULL || zk_acl_allows(c, list->is.acl, ZK_READ);
 }
 
@@ -168,7 +169,7 @@ void zk_events(struct conn *c, uint64_t zxid, const struct changes *changes,
     for (size_t i = 0; i < count; i++) {
         const struct event *e = changes_at(changes, firings[i].event);
 
-        if (zk_listing_hears(c, firings[i].id, zxid, changes)) continue;
+        if (zk_listing_on_event(c, firings[i].id, zxid, changes)) continue;
         if (firings[i].event == last) continue;
         last = firings[i].event;
         if (!may_hear(c, e, zxid)) continue;
@@ -180,9 +181,9 @@ void zk_events(struct conn *c, uint64_t zxid, const struct changes *changes,
 
 enum { LIST_DATA, LIST_EXIST, LIST_CHILDREN, LIST_LASTING, LIST_RECURSIVE };
 
-static const enum zk_mark marks[JUTE_LISTS_MAX] = { ZK_MARK_DATA, ZK_MARK_DATA,
-                                                    ZK_MARK_CHILDREN, ZK_MARK_LASTING,
-                                                    ZK_MARK_RECURSIVE };
+static const enum zk_watch marks[JUTE_LISTS_MAX] = { ZK_WATCH_DATA, ZK_WATCH_DATA,
+                                                     ZK_WATCH_CHILDREN, ZK_WATCH_PERSISTENT,
+                                                     ZK_WATCH_RECURSIVE };
 
 /* What the client missed of this path since `zxid`; 0: nothing. */
 static int missed(const struct zk_node *n, int list, int64_t zxid)
@@ -203,13 +204,14 @@ bool zk_set_watches(struct buf *out, struct job *j, const struct jute_ask *ask)
         struct jute_list paths = ask->lists[list];
 
         while (jute_string_next(&paths, &path)) {
-            const bool hidden = !right_ask(conn_asks(j->conn), RIGHT_READ, path);
+            const bool hidden =
+                !permission_check(conn_authorize(j->conn), PERMISSION_READ, path);
             const bool there = !hidden && zk_node_read(j->conn, path, &n);
             const int type = hidden ? 0 : missed(there ? &n : NULL, list, ask->long_number);
 
             if (type != 0) {
                 put_event(out, (enum event_type) type, path);
-            } else if (zk_mark(j, path, marks[list]) != JUTE_OK || j->ends) {
+            } else if (zk_watch(j, path, marks[list]) != JUTE_OK || j->ends) {
                 j->ends = true; /* the client ignores this reply, and would miss events */
                 return false;
             }

@@ -7,21 +7,21 @@
 
 #include "core/server/clients/zookeeper/conn_state.h"
 
-enum zk_mark {
-    ZK_MARK_LISTING, /* the server's own: large_listing.h */
-    ZK_MARK_CHILDREN,
-    ZK_MARK_DATA,
-    ZK_MARK_LASTING,   /* the node and its children, again and again */
-    ZK_MARK_RECURSIVE, /* the node and all below it */
+enum zk_watch {
+    ZK_WATCH_LISTING, /* the server's own: large_listing.h */
+    ZK_WATCH_CHILDREN,
+    ZK_WATCH_DATA,
+    ZK_WATCH_PERSISTENT, /* the node and its children, again and again */
+    ZK_WATCH_RECURSIVE,  /* the node and all below it */
 };
 
 /* JUTE_OK, or JUTE_QUOTA_EXCEEDED if its user has too many watches. If the connection or
  * the server has too many, the connection ends. */
-int zk_mark(struct job *j, struct bytes path, enum zk_mark kind);
+int zk_watch(struct job *j, struct bytes path, enum zk_watch kind);
 
 /* The same for a listing, of all that happens to the children. */
-bool zk_mark_listing(struct conn *c, struct bytes path);
-uint64_t zk_mark_id(const struct conn *c, struct bytes path, enum zk_mark kind);
+bool zk_watch_listing(struct conn *c, struct bytes path);
+uint64_t zk_watch_id(const struct conn *c, struct bytes path, enum zk_watch kind);
 
 /* What section 11 of the protocol has as numbers. */
 int zk_add_watch(struct job *j, const struct jute_ask *ask);

@@ -15,7 +15,7 @@ struct zk_part {
     uint32_t count;
 };
 
-struct zk_wants {
+struct zk_write_ops {
     struct zk_part guards, ops, behind;
     struct buf made; /* nodes that are new in it: path and list, each as buf_put_bytes() */
     bool ephemeral, loose; /* loose: not all that has to hold is a guard to the tree */
@@ -23,16 +23,16 @@ struct zk_wants {
 };
 
 void zk_part_add(struct zk_part *p, const struct want *w);
-void zk_wants_fini(struct zk_wants *wants);
+void zk_write_ops_fini(struct zk_write_ops *wants);
 
 /* 0 or JUTE_NO_AUTH. */
-int zk_judge_create(struct conn *c, struct zk_wants *wants, const struct want *w,
+int zk_build_create(struct conn *c, struct zk_write_ops *wants, const struct want *w,
                     struct bytes acl);
-int zk_judge_delete(struct conn *c, struct zk_wants *wants, struct bytes path);
-int zk_judge_node(struct conn *c, struct zk_wants *wants, struct bytes path,
-                  unsigned rights);
+int zk_build_delete(struct conn *c, struct zk_write_ops *wants, struct bytes path);
+int zk_build_node(struct conn *c, struct zk_write_ops *wants, struct bytes path,
+                  unsigned permissions);
 /* Another list for a node that is there; or the error that setACL ends with. */
-int zk_judge_acl(struct conn *c, struct zk_wants *wants, const struct jute_ask *ask,
+int zk_build_acl(struct conn *c, struct zk_write_ops *wants, const struct jute_ask *ask,
                  struct bytes acl);
 
 /* Once in the life of a cluster, mostly: makes the mark of acl_store.h, if it is not there. */

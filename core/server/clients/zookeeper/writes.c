@@ -57,7 +57,7 @@ static int create_of(const struct conn *c, const struct jute_ask *ask, struct wa
     struct buf *scratch = &((struct zk_all *) c->all)->scratch;
     const bool sequential = is_sequential(ask->number);
 
-    if (!flags_fit(ask) || zk_path_is_hopeless(ask->path)) return JUTE_BAD_ARGUMENTS;
+    if (!flags_fit(ask) || zk_path_is_malformed(ask->path)) return JUTE_BAD_ARGUMENTS;
     if (!zk_acl_take(c, &ask->acl, acl)) return JUTE_INVALID_ACL;
     if (!zk_path_is_valid(ask->path, sequential, scratch)) return ZK_WRONG_PATH;
     if (zk_path_is_hidden(ask->path) || zk_path_is_config(zk_path_parent(ask->path)))
@@ -77,7 +77,7 @@ static int delete_of(const struct jute_ask *ask, struct want *w, struct buf *scr
 {
     const struct bytes path = ask->path;
 
-    if (zk_path_is_hopeless(path) || path.len == 1 || zk_path_is_special(path)) {
+    if (zk_path_is_malformed(path) || path.len == 1 || zk_path_is_special(path)) {
         return JUTE_BAD_ARGUMENTS;
     }
     if (!zk_path_is_valid(path, false, scratch)) return JUTE_NO_NODE;
@@ -87,7 +87,7 @@ static int delete_of(const struct jute_ask *ask, struct want *w, struct buf *scr
 
 static int change_of(const struct jute_ask *ask, struct want *w, struct buf *scratch)
 {
-    if (zk_path_is_hopeless(ask->path) || !zk_path_is_valid(ask->path, false, scratch)) {
+    if (zk_path_is_malformed(ask->path) || !zk_path_is_valid(ask->path, false, scratch)) {
         return JUTE_BAD_ARGUMENTS;
     }
     *w = (struct want){ .kind = ask->type == JUTE_CHECK ? WANT_CHECK : WANT_SET,
@@ -97,13 +97,14 @@ static int change_of(const struct jute_ask *ask, struct want *w, struct buf *scr
     return 0;
 }
 
-static int take_create(struct conn *c, const struct jute_ask *ask, struct zk_wants *wants)
+static int take_create(struct conn *c, const struct jute_ask *ask,
+                       struct zk_write_ops *wants)
 {
     struct buf acl = { 0 };
     struct want w;
     int error = create_of(c, ask, &w, &acl);
 
-    if (error == 0) error = zk_judge_create(c, wants, &w, buf_bytes(&acl));
+    if (error == 0) error = zk_build_create(c, wants, &w, buf_bytes(&acl));
     if (error == 0) {
         wants->ephemeral |= (w.flags & TX_EPHEMERAL) != 0;
         zk_part_add(&wants->ops, &w);
@@ -112,24 +113,24 @@ static int take_create(struct conn *c, const struct jute_ask *ask, struct zk_wan
     return error;
 }
 
-static int take_acl(struct conn *c, const struct jute_ask *ask, struct zk_wants *wants)
+static int take_acl(struct conn *c, const struct jute_ask *ask, struct zk_write_ops *wants)
 {
     struct buf *scratch = &((struct zk_all *) c->all)->scratch, acl = { 0 };
     int error = JUTE_INVALID_ACL;
 
-    if (zk_path_is_hopeless(ask->path) || !zk_path_is_valid(ask->path, false, scratch)) {
+    if (zk_path_is_malformed(ask->path) || !zk_path_is_valid(ask->path, false, scratch)) {
         return JUTE_BAD_ARGUMENTS;
     }
     if (is_closed(ask->path)) {
         error = JUTE_NO_AUTH;
     } else if (zk_acl_take(c, &ask->acl, &acl)) {
-        error = zk_judge_acl(c, wants, ask, buf_bytes(&acl));
+        error = zk_build_acl(c, wants, ask, buf_bytes(&acl));
     }
     buf_fini(&acl);
     return error;
 }
 
-int zk_want_take(struct conn *c, const struct jute_ask *ask, struct zk_wants *wants)
+int zk_want_take(struct conn *c, const struct jute_ask *ask, struct zk_write_ops *wants)
 {
     struct buf *scratch = &((struct zk_all *) c->all)->scratch;
     const bool deletes = ask->type == JUTE_DELETE;
@@ -143,9 +144,9 @@ int zk_want_take(struct conn *c, const struct jute_ask *ask, struct zk_wants *wa
     if (error != 0) return error;
     if (is_closed(ask->path)) return JUTE_NO_AUTH;
     if (deletes) {
-        error = zk_judge_delete(c, wants, ask->path);
+        error = zk_build_delete(c, wants, ask->path);
     } else {
-        error = zk_judge_node(c, wants, ask->path,
+        error = zk_build_node(c, wants, ask->path,
                               ask->type == JUTE_CHECK ? ZK_READ : ZK_WRITE);
     }
     if (error == 0) zk_part_add(&wants->ops, &w);
@@ -157,26 +158,27 @@ int zk_want_take(struct conn *c, const struct jute_ask *ask, struct zk_wants *wa
 /* No list was made or replaced since this server looked. */
 static struct want lists_guard(struct conn *c)
 {
-    const struct zk_lists *lists = &((struct zk_all *) c->all)->lists;
+    const struct zk_acl_store *lists = &((struct zk_all *) c->all)->lists;
 
-    (void) zk_lists_now(c);
+    (void) zk_acl_store_now(c);
     if (lists->mark == 0) {
-        return (struct want){ .kind = WANT_CHECK_ABSENT, .path = BYTES_LIT(MARK_NODE) };
+        return (struct want){ .kind = WANT_CHECK_ABSENT,
+                              .path = BYTES_LIT(ACL_MARKER_NODE) };
     }
     return (struct want){ .kind = WANT_GUARD,
-                          .path = BYTES_LIT(MARK_NODE),
+                          .path = BYTES_LIT(ACL_MARKER_NODE),
                           .token = lists->mark };
 }
 
 /* One operation and nothing but guards: its result has no more than it needs. */
-static bool is_single(const struct job *j, const struct zk_wants *wants,
+static bool is_single(const struct job *j, const struct zk_write_ops *wants,
                       const struct want *mark)
 {
     return j->method != JUTE_MULTI && !wants->loose && wants->behind.count == 0 &&
            mark->kind == WANT_GUARD;
 }
 
-void zk_wants_send(struct job *j, struct zk_wants *wants)
+void zk_wants_send(struct job *j, struct zk_write_ops *wants)
 {
     struct zk_conn *own = zk_conn_of(j->conn);
     const struct want alive = { .kind = WANT_ALIVE, .token = own->session };
@@ -197,27 +199,28 @@ void zk_wants_send(struct job *j, struct zk_wants *wants)
         r.seq = ++own->seq;
         r.ack = r.seq - 1;
     }
-    ask_write(j, &r);
+    job_build_write(j, &r);
     j->session = own->session; /* on this connection still */
     if (wants->alone) j->conn->one_by_one = true;
     buf_fini(&all);
-    zk_wants_fini(wants);
+    zk_write_ops_fini(wants);
 }
 
 static void note_path(struct job *j, const struct jute_ask *ask)
 {
     struct buf items = { 0 };
 
-    zk_note_put_item(&items, ask->type, ask->path);
-    zk_note_put(j->conn, &(struct zk_note){ .number = j->number, .count = 1 },
-                buf_bytes(&items));
+    zk_reply_context_put_item(&items, ask->type, ask->path);
+    zk_reply_context_put(j->conn,
+                         &(struct zk_reply_context){ .number = j->number, .count = 1 },
+                         buf_bytes(&items));
     buf_fini(&items);
 }
 
 void zk_write_ask(struct job *j, int32_t type, struct bytes body)
 {
     struct reader r = reader_of(body);
-    struct zk_wants wants = { 0 };
+    struct zk_write_ops wants = { 0 };
     struct jute_ask ask;
 
     if (!jute_ask_read(&r, type, &ask)) {
@@ -227,11 +230,11 @@ void zk_write_ask(struct job *j, int32_t type, struct bytes body)
     const int error = zk_want_take(j->conn, &ask, &wants);
     if (error == 0) {
         j->method = (uint32_t) type;
-        if (wants.ephemeral || zk_lists_now(j->conn) != NULL) note_path(j, &ask);
+        if (wants.ephemeral || zk_acl_store_now(j->conn) != NULL) note_path(j, &ask);
         zk_wants_send(j, &wants);
         return;
     }
-    zk_wants_fini(&wants);
+    zk_write_ops_fini(&wants);
     if (error == ZK_WRONG_PATH) {
         zk_read_ask(j, ZK_WRONG_PATH, ask.path);
     } else {
@@ -250,9 +253,11 @@ bool zk_is_created(const struct result_part *part, struct bytes path)
 void zk_stat_complete(struct conn *c, uint64_t zxid, struct bytes path,
                       struct stat_view *stat)
 {
-    struct zk_lists *lists = &((struct zk_all *) c->all)->lists;
-    const bool are_some = zk_lists_look(lists, driver_view(c->service->driver), zxid);
-    const struct zk_list *list = are_some ? zk_list_of(lists, path, stat->czxid) : NULL;
+    struct zk_acl_store *lists = &((struct zk_all *) c->all)->lists;
+    const bool are_some =
+        zk_acl_store_refresh(lists, driver_view(c->service->driver), zxid);
+    const struct zk_stored_acl *list =
+        are_some ? zk_stored_acl_of(lists, path, stat->czxid) : NULL;
 
     if (list != NULL) stat->aversion = list->is.aversion;
 }
@@ -262,11 +267,12 @@ void zk_written(struct buf *out, struct job *j, const struct result *r)
     const uint32_t skipped = r->parts_count == 1 ? 0 : j->guards; /* is_single() */
     struct result_parts parts = result_parts_of(r);
     struct result_part part = { 0 };
-    struct zk_note_item item = { 0 };
-    struct zk_note note;
+    struct zk_reply_context_item item = { 0 };
+    struct zk_reply_context note;
     struct reader items;
 
-    if (zk_note_take(j->conn, j->number, &note, &items)) item = zk_note_item_next(&items);
+    if (zk_reply_context_take(j->conn, j->number, &note, &items))
+        item = zk_reply_context_item_next(&items);
     if (r->code != 0) {
         zk_reply(out, j, r->zxid, zk_error_of(r->code));
         return;

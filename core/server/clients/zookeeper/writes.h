@@ -20,9 +20,9 @@ void zk_multi_written(struct buf *out, struct job *j, const struct result *r);
 
 /* One operation: what it wants, judged, into `wants`. 0, or what it is refused with.
  * ZK_WRONG_PATH: no node can have this path, which its parent comes before. */
-int zk_want_take(struct conn *c, const struct jute_ask *ask, struct zk_wants *wants);
-enum { ZK_GUARDS = 2 };                                    /* that every write has */
-void zk_wants_send(struct job *j, struct zk_wants *wants); /* and frees them */
+int zk_want_take(struct conn *c, const struct jute_ask *ask, struct zk_write_ops *wants);
+enum { ZK_GUARDS = 2 };                                        /* that every write has */
+void zk_wants_send(struct job *j, struct zk_write_ops *wants); /* and frees them */
 /* Whether a result is what came of a create at `path`. */
 bool zk_is_created(const struct result_part *part, struct bytes path);
 /* As the list of the node has it behind the transaction `zxid`. */
