@@ -50,10 +50,11 @@ pkg_search_module(TL_MSGPACK REQUIRED IMPORTED_TARGET msgpack-c msgpack)
 list(FILTER TL_MSGPACK_INCLUDE_DIRS INCLUDE REGEX "^/")
 set_target_properties(PkgConfig::TL_MSGPACK PROPERTIES INTERFACE_INCLUDE_DIRECTORIES "${TL_MSGPACK_INCLUDE_DIRS}")
 
-# One library per layer. Its sources are the folder's; what it may link, and so include,
-# stands here and is checked for every #include by tests/project/layers.sh.
-function(tidelock_layer name folder)
-  file(GLOB sources CONFIGURE_DEPENDS ${folder}/*.c)
+# One library per layer, built from a list of directories and their subdirectories. The other
+# arguments are the libraries that it may use. tests/project/layers.sh checks every #include.
+function(tidelock_layer name directories)
+  list(TRANSFORM directories APPEND /*.c)
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${directories})
   add_library(tl_${name} STATIC ${sources})
   target_include_directories(tl_${name} PUBLIC ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
   target_link_libraries(tl_${name} PUBLIC ${ARGN})
@@ -64,8 +65,6 @@ endfunction()
 tidelock_layer(base core/base PkgConfig::TL_XXHASH)
 tidelock_layer(rpc core/rpc tl_base PkgConfig::TL_MSGPACK)
 tidelock_layer(client core/client tl_rpc Threads::Threads)
-file(GLOB client_protocol CONFIGURE_DEPENDS core/client/protocol/*.c)
-target_sources(tl_client PRIVATE ${client_protocol})
 math(EXPR version_number
      "${PROJECT_VERSION_MAJOR} * 10000 + ${PROJECT_VERSION_MINOR} * 100 + ${PROJECT_VERSION_PATCH}")
 target_compile_definitions(tl_client PRIVATE CLIENT_VERSION="${PROJECT_VERSION}"
@@ -108,14 +107,11 @@ tidelock_layer(backup core/backup tl_machine)
 tidelock_layer(replica core/replica tl_machine)
 tidelock_layer(log core/log tl_paxos Threads::Threads)
 tidelock_layer(state core/state tl_kv ${ROCKSDB_LIB})
-tidelock_layer(lua lua tl_machine PkgConfig::LUA PkgConfig::TL_MSGPACK m)
+tidelock_layer(lua "lua/sandbox;lua/api;lua/host" tl_machine PkgConfig::LUA PkgConfig::TL_MSGPACK m)
 tidelock_layer(trial lua/trial tl_lua)
 tidelock_layer(jute core/jute tl_base)
 tidelock_layer(server core/server tl_replica tl_watch tl_log tl_state tl_client tl_tls tl_lua PkgConfig::UV)
-target_link_libraries(tl_server PUBLIC tl_jute)
-file(GLOB rooms CONFIGURE_DEPENDS core/server/*/*.c core/server/*/*/*.c) # a folder for each
-target_sources(tl_server PRIVATE ${rooms})
-target_link_libraries(tl_server PUBLIC tl_backup)
+target_link_libraries(tl_server PUBLIC tl_jute tl_backup)
 add_custom_command(
   OUTPUT ${CMAKE_BINARY_DIR}/admin_page.c
   COMMAND sh ${CMAKE_SOURCE_DIR}/recipes/embed.sh ${CMAKE_BINARY_DIR}/admin_page.c
@@ -164,12 +160,10 @@ target_link_options(tidelock-local PRIVATE -Wl,--exclude-libs,ALL -Wl,-z,nodelet
 set_target_properties(tidelock-local PROPERTIES C_VISIBILITY_PRESET hidden
                                                 VERSION ${PROJECT_VERSION} SOVERSION 0)
 
-file(GLOB cli_sources CONFIGURE_DEPENDS cli/*.c cli/bench/*.c)
-list(FILTER cli_sources EXCLUDE REGEX "(tidelockd|main)\\.c$")
+file(GLOB cli_sources CONFIGURE_DEPENDS cli/*/*.c)
+list(FILTER cli_sources EXCLUDE REGEX "/tidelockd\\.c$")
 add_library(tl_cli STATIC ${cli_sources}) # all but main(), so that tests can link it
-target_link_libraries(tl_cli PUBLIC tl_client tl_tls tl_trial)
-target_link_libraries(tl_cli PUBLIC tl_jute)
-target_link_libraries(tl_cli PUBLIC tl_backup)
+target_link_libraries(tl_cli PUBLIC tl_client tl_tls tl_trial tl_jute tl_backup)
 add_executable(tidelock cli/main.c)
 target_link_libraries(tidelock tl_cli)
 

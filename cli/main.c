@@ -1,344 +1,25 @@
 /* main.c -- `tidelock`: the table of commands. Flags stand in options.h. */
 #include <signal.h>
 
-#include "cli/common/credentials.h"
+#include "cli/auth/help.h"
+#include "cli/backup/help.h"
+#include "cli/bench/help.h"
+#include "cli/cluster/help.h"
 #include "cli/commands.h"
+#include "cli/common/credentials.h"
+#include "cli/common/help.h"
 #include "cli/common/interrupt.h"
-#include "cli/common/report.h"
-#include "cli/shell/shell_commands.h"
-#include "cli/common/std_fds.h"
 #include "cli/common/proctitle.h"
+#include "cli/common/report.h"
+#include "cli/common/std_fds.h"
+#include "cli/coordination/help.h"
+#include "cli/dev/help.h"
+#include "cli/import_export/help.h"
+#include "cli/nodes/help.h"
+#include "cli/recipe/help.h"
+#include "cli/shell/help.h"
 
 /* clang-format off */
-#define WRITE_HELP                                                                          \
-    "The write is applied at most once, even if it is retried after a failure. If it was\n" \
-    "sent but no response arrives within --timeout, the command reports an unknown\n"       \
-    "outcome and exits with status 3."
-
-#define DELETE_HELP                                                                         \
-    "With --recursive, up to 10,000 nodes are deleted in one transaction. A larger\n"       \
-    "subtree is deleted in steps, leaves first; if the command is interrupted, run it\n"    \
-    "again.\n" WRITE_HELP
-
-#define COPY_HELP                                                                           \
-    "Copies up to 10,000 nodes in one transaction. Ephemeral nodes are skipped. TO must\n"  \
-    "not exist, but its parent must.\n" WRITE_HELP
-
-#define QUOTA_HELP                                                                          \
-    "Limits the number of nodes at and below PATH, and the total size of their data. A\n"   \
-    "value of 0 means no limit; the quota is removed when no limit remains. Without PATH,\n" \
-    "lists all quotas and their usage."
-
-#define DATA_HELP                                                                           \
-    "Pass - as DATA to read standard input, or --file F to read a file. Put data that\n"    \
-    "starts with - after --.\n"
-
-#define GET_HELP                                                                            \
-    "Prints the data unchanged, followed by a newline if the output is a terminal.\n"       \
-    "-o json prints {\"path\", \"data\" (or \"data_base64\" if it is not UTF-8),\n"         \
-    "\"stat\", \"zxid\"}."
-
-#define LOCK_HELP                                                                           \
-    "Waits for the lock and runs the command. The lock is released when the command and\n"  \
-    "all processes that it started, including daemons, have exited. The exit status is\n"   \
-    "the command's, or 128 + the signal number if a signal killed it. INT, TERM and HUP\n"  \
-    "are forwarded; processes still running --stop-timeout after INT or TERM are killed.\n" \
-    "\n"                                                                                    \
-    "The command gets these environment variables:\n"                                       \
-    "  TIDELOCK_LOCK_PATH   the path to pass to --guard\n"                                  \
-    "  TIDELOCK_LOCK_TOKEN  the fencing token, for --guard and for other services\n"        \
-    "  TIDELOCK_SERVERS     the server list\n"                                              \
-    "\n"                                                                                    \
-    "If the session cannot be renewed, or tidelock is stopped or killed, the command's\n"   \
-    "processes are stopped (TERM, then KILL) before another client can acquire the lock,\n" \
-    "and the exit status is 1. Processes of another user (sudo) cannot be killed:\n"        \
-    "tidelock reports them and holds the lock while they run and the servers are\n"         \
-    "reachable.\n"                                                                          \
-    "\n"                                                                                    \
-    "--wait MS limits the wait for the lock, and --wait 0 does not wait. If another\n"      \
-    "client still holds the lock, the exit status is 5 (or --conflict-status); --quiet\n"   \
-    "suppresses the message. --limit N allows N holders at a time. --shared allows any\n"   \
-    "number of holders, except while one holds the lock with --exclusive. A PATH supports\n" \
-    "one kind of lock (plain, --limit, or --shared and --exclusive); the other kinds are\n" \
-    "rejected.\n"                                                                           \
-    "\n"                                                                                    \
-    "Example of a write that succeeds only while the lock is held:\n"                       \
-    "  tidelock lock /locks/report -- sh -c \\\n"                                           \
-    "    'tidelock create /report done --guard \"$TIDELOCK_LOCK_PATH:$TIDELOCK_LOCK_TOKEN\"'"
-
-#define MOVE_HELP                                                                           \
-    "Both clusters can stay in use during the copy; run the command again to copy later\n"  \
-    "changes. Ephemeral nodes are skipped. ACLs are copied. To authenticate to ZooKeeper,\n" \
-    "set TIDELOCK_ZOOKEEPER_AUTH to NAME:PASSWORD, preferably of its super user. See\n"     \
-    "docs/clients/zookeeper.md."
-
-#define UPGRADE_STATUS_HELP                                                                 \
-    "Until `tidelock upgrade finish`, upgraded servers write only formats that the previous\n" \
-    "version can read, so you can reinstall that version. -o json prints\n"                 \
-    "{\"level\", \"next\" (null: finished), \"ready\", \"open_ms\", \"servers\"}.\n"
-
-#define UPGRADE_FINISH_HELP                                                                 \
-    "Raises the format level to the newest level that all members support. Exits with 5 if a\n" \
-    "member is unreachable or runs an older version, and with 0 if there is nothing to do.\n" \
-    "Level 3 cannot be rolled back: older versions no longer start on this data. Save a\n"  \
-    "backup first.\n"
-
-#define UPGRADE_ROLLBACK_HELP                                                               \
-    "Lowers the format level from 2 to 1, which version 0.1.0 can read. Level 1 has no users.\n" \
-    "Wait until `tidelock upgrade status` shows that every server stores level 1. Fails at\n" \
-    "level 3. To undo an upgrade that is not finished, do not run this command: reinstall the\n" \
-    "previous version, one server at a time.\n"
-
-#define WATCH_HELP                                                                          \
-    "Prints one line per event, \"ZXID KIND PATH\", until interrupted. The node does not\n" \
-    "have to exist. Events are neither lost nor duplicated when servers fail. KIND is\n"    \
-    "created, changed, deleted, children, or one of:\n"                                     \
-    "  armed   the first line: all changes after this zxid will be reported\n"              \
-    "  lagged  changes up to this zxid may be missing; read the data again\n"               \
-    "\n"                                                                                    \
-    "--recursive also watches all descendants of PATH. --snapshot first prints one line\n"  \
-    "of kind node for each existing node, with the zxid of its last change, and then a\n"   \
-    "line of kind ready. The lines up to ready describe the tree at that zxid, and every\n" \
-    "later change follows. With --snapshot, lagged means that the snapshot is printed\n"    \
-    "again. --since ZXID resumes an earlier run that printed all events up to ZXID.\n"      \
-    "\n"                                                                                    \
-    "--value appends the data as JSON. -o json prints one object per line: {\"zxid\",\n"    \
-    "\"kind\", \"path\"}, plus \"data\" (or \"data_base64\") with --value.\n"               \
-    "\n"                                                                                    \
-    "--exec runs a command for every event except armed, with TIDELOCK_EVENT_ZXID,\n"       \
-    "TIDELOCK_EVENT_KIND and TIDELOCK_EVENT_PATH in its environment. Commands run one at\n" \
-    "a time: the next event waits for the previous command and its background processes.\n" \
-    "Processes that are still running when the watch exits are stopped."
-
-#define ELECT_HELP                                                                          \
-    "Enters the election at PATH, waits to become leader, runs the command, and resigns\n"  \
-    "when the command exits. Supervision, signals and the exit status work as in\n"         \
-    "`tidelock lock`. The command gets TIDELOCK_ELECTION_PATH, TIDELOCK_ELECTION_TOKEN\n"   \
-    "and TIDELOCK_SERVERS in its environment. --wait MS limits the wait, and --wait 0\n"    \
-    "does not wait. If another client is still the leader, the exit status is 5 (or\n"      \
-    "--conflict-status).\n"                                                                 \
-    "\n"                                                                                    \
-    "--observe runs no command. Until interrupted, it prints \"TOKEN SESSION VALUE\"\n"     \
-    "(VALUE as JSON) whenever the leader or its value changes, and \"none\" when there is\n" \
-    "no leader. -o json prints {\"token\", \"session\", \"value\", \"since\"} on each\n"    \
-    "line.\n"                                                                               \
-    "\n"                                                                                    \
-    "Example of a write that succeeds only while this client is the leader:\n"              \
-    "  tidelock elect /leaders/mail -- sh -c 'tidelock create /mail sent \\\n"              \
-    "    --guard \"$TIDELOCK_ELECTION_PATH:$TIDELOCK_ELECTION_TOKEN\"'"
-
-#define CONFIG_PUT_HELP                                                                     \
-    "Pass - as VALUE to read standard input, or --file F or @F to read a file. Prints the\n" \
-    "new version number.\n"                                                                 \
-    WRITE_HELP
-
-#define CONFIG_GET_HELP                                                                     \
-    "Prints the value unchanged, followed by a newline if the output is a terminal.\n"      \
-    "-o json prints {\"path\", \"version\", \"data\" (or \"data_base64\"), \"zxid\",\n"     \
-    "\"time\", \"size\", \"session\"}."
-
-#define CONFIG_WATCH_HELP                                                                   \
-    "Prints the newest version and then each later version as \"VERSION VALUE\" (VALUE as\n" \
-    "JSON), until interrupted. --version N starts after version N. Every version that is\n" \
-    "still stored is printed; gaps are reported on standard error. -o json prints one\n"    \
-    "object per line, in the format of `tidelock config get`.\n"                            \
-    "\n"                                                                                    \
-    "--exec runs a command for every version, with the value on its standard input and\n"   \
-    "TIDELOCK_CONFIG_PATH and TIDELOCK_CONFIG_VERSION in its environment. Commands run\n"   \
-    "one at a time, including their background processes. Processes that are still\n"       \
-    "running when the watch exits are stopped.\n"                                           \
-    "\n"                                                                                    \
-    "--member NAME prints the value that this member should use, and prints again\n"        \
-    "whenever that value changes. When a rollout (the rollout recipe) reaches the member,\n" \
-    "the new value is printed with VERSION \"new\". If the rollout is stopped, the old\n"   \
-    "value is printed."
-
-#define CONFIG_DIFF_HELP                                                                    \
-    "FROM and TO are version numbers. TO defaults to the newest version, and FROM to the\n" \
-    "version before TO. Prints \"- LINE\" for removed lines, \"+ LINE\" for added lines\n"  \
-    "and \"  LINE\" for context, or nothing if the versions are equal. The exit status is\n" \
-    "0 in both cases. Fails if more than 150 lines differ (a changed line counts twice),\n" \
-    "or if a version has more than 6000 lines."
-
-#define RECIPE_PUT_HELP                                                                     \
-    "Stores the recipe, then prints its name and the node's version. The recipe takes\n"    \
-    "effect with the next call. NAME defaults to the file name without .lua. Pass - as\n"   \
-    "FILE to read standard input.\n"                                                        \
-    "\n"                                                                                    \
-    "A recipe is rejected if it does not load, or if its tests (NAME_test.lua next to\n"    \
-    "NAME.lua) fail. Overriding a built-in recipe for the first time requires --shipped,\n" \
-    "because other clients may rely on it. With DIR, all recipes in the directory are\n"    \
-    "stored in one transaction; if any test fails, none is stored.\n"                       \
-    "\n"                                                                                    \
-    WRITE_HELP
-
-#define RECIPE_CHECK_HELP                                                                   \
-    "Checks that the recipe loads, as the servers require. Reports names that are\n"        \
-    "undefined in the sandbox, functions that do not exist in tx or in a library, and\n"    \
-    "assignments to globals."
-
-#define RECIPE_HISTORY_HELP                                                                 \
-    "A version is identified by the zxid of the transaction that stored it. The servers\n"  \
-    "keep the 20 most recent versions that were replaced or removed."
-
-#define RECIPE_ROLLBACK_HELP                                                                \
-    "ZXID identifies a version, as shown by `tidelock recipe history`. The default is the\n" \
-    "most recently replaced version. The current version is added to the history. With\n"   \
-    "DIR, such as ./recipes, one transaction restores the versions that were in place\n"    \
-    "before the recipes in that directory were stored together.\n" WRITE_HELP
-
-#define RECIPE_STATS_HELP                                                                   \
-    "The counts start when each server starts. A blocking call runs more than once. Fuel\n" \
-    "measures the work of a run; 1000000 fuel is about 10 ms. A function that repeatedly\n" \
-    "exceeds its budget is throttled: its calls fail with `resting` for the time shown.\n"  \
-    "For triggers, the last error is also shown. -o json prints all fields."
-
-#define RECIPE_LOG_HELP                                                                     \
-    "Each server keeps the last 256 runs that called tx:log() or failed. Prints their log\n" \
-    "lines, their errors with stack traces, and their arguments if these are short. NAME\n" \
-    "is a recipe or a function."
-
-#define RECIPE_WAITING_HELP                                                                 \
-    "For each call, prints since when it has been waiting on the current leader, the\n"     \
-    "recipe version that it runs (see `tidelock recipe history`), and the paths that it\n"  \
-    "waits for."
-
-#define RECIPE_TEST_HELP                                                                    \
-    "TESTS defaults to NAME_test.lua next to NAME.lua. Each test gets its own in-memory\n"  \
-    "cluster and controls its sessions, time and leader changes. The output is TAP. With\n" \
-    "DIR, runs all tests in the directory, with all of its recipes loaded."
-
-#define RECIPE_PROFILE_HELP                                                                 \
-    "Runs the function against the current tree without writing anything. For each source\n" \
-    "line, prints how often it ran and the fuel and time that it used, including the\n"     \
-    "functions that it called. The most expensive line comes first. ARGS is the same as\n"  \
-    "for `tidelock call`."
-
-#define TREE_HELP                                                                           \
-    "PATH defaults to /. Nodes are read in consistent pages of 1,000; a write between two\n" \
-    "pages may or may not appear in the output. -o json prints nested objects: {\"path\"\n" \
-    "or \"name\", \"data\", \"children\": [...]}."
-
-#define CALL_HELP                                                                           \
-    "ARGS is one JSON value (default null). Pass - to read it from standard input, or\n"    \
-    "--file F to read a file. The result is printed as JSON, except that a string is\n"     \
-    "printed without quotes. -o json prints {\"value\", \"zxid\"}.\n"                       \
-    "\n"                                                                                    \
-    "The call's session closes when this command exits, which releases any lock that the\n" \
-    "call acquired; use `tidelock lock` to hold a lock. Unless you pass --timeout, a call\n" \
-    "can wait indefinitely.\n"                                                              \
-    "\n"                                                                                    \
-    "--read runs a read-only function as a query on the connected server, without a\n"      \
-    "session. The query is linearizable unless you pass --any. It fails if the function\n"  \
-    "writes or waits. --explain prints each step and the fuel used up to that step."
-
-#define TRANSFER_HELP                                                                       \
-    "Transfers leadership to --node N, or by default to any up-to-date server. Requests\n"  \
-    "that arrive during the transfer wait for the new leader and are not lost. Prints the\n" \
-    "new leader; -o json prints {\"leader\"}. A leader that receives SIGTERM transfers\n"   \
-    "leadership automatically."
-
-#define RESTART_HELP                                                                        \
-    "For a rolling upgrade, run this command on all machines. The servers restart one at\n" \
-    "a time, each after the previous server is back. The command fails if the restart\n"    \
-    "would leave the cluster without a quorum. COMMAND defaults to `systemctl restart\n"    \
-    "tidelockd`. If several servers run on this machine, select one with HOST:PORT."
-
-#define MEMBER_ADD_HELP                                                                     \
-    "Reserves an ID for a server that you will start with --join and --peer PEER. A\n"      \
-    "server that joins without a reservation gets the lowest free ID."
-
-#define MEMBER_PROMOTE_HELP                                                                 \
-    "The server becomes a voter as soon as it has caught up. Servers that joined without\n" \
-    "--learner are promoted automatically."
-
-#define MEMBER_REMOVE_HELP                                                                  \
-    "Fails if the remaining voters would have no reachable quorum. A leader transfers\n"    \
-    "leadership first, so no request fails. The removed server exits as soon as the\n"      \
-    "cluster no longer needs it. Its data directory cannot be reused: to return, it must\n" \
-    "join as a new member."
-
-#define MEMBER_REPLACE_HELP                                                                 \
-    "First start the new server with --join. This command waits up to --timeout for the\n"  \
-    "new server to become a voter, then removes the old server. NEW can be omitted if\n"    \
-    "only one server is joining."
-
-#define CERT_NEW_HELP                                                                       \
-    "Creates a certificate authority (CA) and server.pem. Copy server.pem to every server\n" \
-    "and set `tls` to its path. Keep it secret: anyone who has it can act as a server of\n" \
-    "the cluster. Clients use ca.pem. Existing files are never overwritten, and the\n"      \
-    "certificates do not expire."
-
-#define USER_ADD_HELP                                                                       \
-    "Writes NAME.access, which contains the server addresses, the CA certificate and the\n" \
-    "only copy of the user's key. Applications load the file through TIDELOCK_ACCESS,\n"    \
-    "tl_options.access or connect { access = ... }. If the user already exists, an\n"       \
-    "additional key is created. On a server's machine, root can always run this command."
-
-#define RULE_HELP                                                                           \
-    "RIGHTS is a comma-separated list of permissions (read, create, write, delete, admin)\n" \
-    "or of recipe names, such as lock. A recipe name stands for permission to call that\n"  \
-    "recipe on PATH. In PATH, * matches any one path component. An operation is allowed\n"  \
-    "if at least one rule allows it and no rule denies it."
-
-#define BACKUP_SAVE_HELP                                                                    \
-    "Saves a consistent snapshot of the whole state while the cluster keeps running. The\n" \
-    "backup contains every write that was acknowledged before it started, and is read\n"    \
-    "from a follower. FILE appears only when it is complete; pass - to write to standard\n" \
-    "output. Without a quorum, only --any works: it saves the connected server's state,\n"  \
-    "which may be stale. To restore a backup, use `tidelockd restore`.\n"                   \
-    "\n"                                                                                    \
-    "With --dir, you can schedule this command on all machines at the same time; only one\n" \
-    "of them saves the backup."
-
-#define BACKUP_VERIFY_HELP                                                                  \
-    "Reads the whole backup and checks its recorded node, byte and quota counts against\n"  \
-    "its contents. If the backup is truncated or corrupt, prints the position of the\n"     \
-    "damage and exits with status 1."
-
-#define BACKUP_DIFF_HELP                                                                    \
-    "Prints \"- PATH\" for nodes that are only in A, \"+ PATH\" for nodes that are only\n"  \
-    "in B, and \"~ PATH\" for nodes that have different data or were recreated. The\n"      \
-    "exit status is 0 whether or not the backups differ. With PATH, compares only that\n"   \
-    "subtree."
-
-#define DEV_ADD_HELP                                                                        \
-    "Starts an additional server, which joins the cluster. With --node N, rejoins the\n"    \
-    "stopped server N as a new member and moves its old data aside."
-
-#define DEV_START_HELP                                                                      \
-    "Starts servers on free ports of 127.0.0.1, with their data and logs in --dir. Waits\n" \
-    "for a leader, then prints the server list for --servers or $TIDELOCK_SERVERS. A\n"     \
-    "stopped cluster restarts with its existing data. If the cluster is already running,\n" \
-    "prints the list and exits with status 5. Flags after -- are passed to every\n"         \
-    "tidelockd."
-
-#define BENCH_HELP                                                                          \
-    "Each client is one connection with a session. Clients connect to the leader unless\n"  \
-    "you pass --spread. Values of --op:\n"                                                  \
-    "  set, get   write or read the nodes /bench/k-<i>\n"                                   \
-    "  mix        --read-share percent gets, the rest sets\n"                               \
-    "  multi      --batch sets in one transaction\n"                                        \
-    "  create     create nodes under /bench/<random>\n"                                     \
-    "  delete     create --keys nodes, then measure deleting them all; no warm-up\n"        \
-    "  watch      change a node and wait until all --clients watchers are notified\n"       \
-    "  session    open and close a session\n"                                               \
-    "  call       call an empty function of a temporary recipe\n"                           \
-    "  counter    counter.add on one counter\n"                                             \
-    "  lock       lock.acquire and lock.release on one of --locks; checks the tokens\n"     \
-    "  queue      queue.add and queue.take\n"                                               \
-    "  barrier    barrier.enter and barrier.leave by all clients\n"                         \
-    "\n"                                                                                    \
-    "The benchmark does not clean up its nodes. By default the load is a closed loop:\n"    \
-    "each client keeps --depth operations in flight, in session order. With --rate R, R\n"  \
-    "operations start per second on any free client. If no client is free, the operation\n" \
-    "waits, and its latency is measured from its scheduled start.\n"                        \
-    "\n"                                                                                    \
-    "Prints latencies (p50 to p99.9, accurate to 1.6%) and failures by error name. For\n"   \
-    "local servers, also prints CPU time per 1,000 operations and resident memory. These\n" \
-    "figures are unknown (null in JSON) for servers of other machines or users. The exit\n" \
-    "status is 1 if any operation failed."
-
 #define HOLD_FLAGS (FLAG_BIT(STOP_TIMEOUT) | FLAG_BIT(CONFLICT_STATUS) | FLAG_BIT(QUIET))
 #define DIR_AND_NODE (FLAG_BIT(DIR) | FLAG_BIT(NODE))
 
@@ -520,7 +201,20 @@ static const struct command commands[] = {
     { TOPIC_SECURITY, "user list", "[NAME]", "print the users, their rules and their keys",
       "The secret part of a key is never printed: only its owner has it.", 0,
       0, 1, false, command_user_list },
-    SHELL_COMMANDS
+    { TOPIC_SHELL, "shell", "", "start an interactive shell with completion and Lua",
+      SHELL_HELP, 0, 0, 0, false, command_shell },
+    { TOPIC_SHELL, "completion", "bash|zsh|fish [-- WORDS ...]",
+      "print a shell completion script", COMPLETION_HELP, 0,
+      1, 1, true, command_completion },
+    { TOPIC_SHELL, "man", "[COMMAND]", "print the manual page of a command", MAN_HELP,
+      FLAG_BIT(MAN_DIR), 0, 2, false, command_man },
+    { TOPIC_NODES, "txn", "[OP ...]", "run several operations as one atomic transaction",
+      TXN_HELP, FLAG_BIT(GUARD), 0, OPTIONS_WORDS_MAX, false, command_txn },
+    { TOPIC_BACKUP, "export json", "PATH", "export a subtree as JSON", EXPORT_JSON_HELP,
+      FLAG_BIT(ANY), 1, 1, false, command_export_json },
+    { TOPIC_BACKUP, "import json", "FILE|- [PATH]",
+      "import a subtree from the output of `export json`", IMPORT_JSON_HELP,
+      FLAG_BIT(MIRROR) | FLAG_BIT(DRY_RUN), 1, 2, false, command_import_json },
     { TOPIC_BACKUP, "import zookeeper", "HOST:PORT,... [PATH]",
       "copy a subtree from a ZooKeeper ensemble", MOVE_HELP, FLAG_BIT(MIRROR) |
       FLAG_BIT(PROGRESS), 1, 2, false, command_import_zookeeper },

@@ -1,6 +1,6 @@
-# Each examples/*.c is a program that a user would copy: it sees the public header only. So
+# Each examples/c/*.c is a program that a user would copy: it sees the public header only. So
 # do the programs of quickstart.sh.
-file(GLOB examples CONFIGURE_DEPENDS *.c quickstart/*.c)
+file(GLOB examples CONFIGURE_DEPENDS c/*.c quickstart/*.c)
 foreach(source ${examples})
   get_filename_component(name ${source} NAME_WE)
   add_executable(example-${name} ${source})

@@ -1,6 +1,6 @@
-# Every tests/unit/t_*.c is one TAP program, linked with all layers. Scripts sit beside
+# Every tests/unit/*/t_*.c is one TAP program, linked with all layers. Scripts sit beside
 # them as *.sh and *.py. tests/run.sh gives them all to prove; CTest runs the same files.
-file(GLOB unit_tests CONFIGURE_DEPENDS unit/t_*.c)
+file(GLOB unit_tests CONFIGURE_DEPENDS unit/*/t_*.c)
 add_library(tap STATIC lib/tap.c)
 target_include_directories(tap PUBLIC ${CMAKE_SOURCE_DIR})
 file(GLOB fakes CONFIGURE_DEPENDS lib/*.c)
@@ -23,12 +23,10 @@ foreach(name t_client_protocol t_zookeeper t_zookeeper_any t_zookeeper_acl
   target_sources(${name} PRIVATE $<FILTER:$<TARGET_OBJECTS:tidelock-sim>,EXCLUDE,/main[.]c>)
 endforeach()
 
-file(GLOB scripts CONFIGURE_DEPENDS unit/*.sh sim/*.sh cluster/*.sh cluster/*.py)
+file(GLOB scripts CONFIGURE_DEPENDS unit/*/*.sh project/*.sh sim/*.sh cluster/*/*.sh cluster/*/*.py)
 foreach(source ${scripts})
-  get_filename_component(name ${source} NAME_WE)
-  get_filename_component(kind ${source} DIRECTORY)
-  get_filename_component(kind ${kind} NAME)
-  set(name ${kind}-${name})
+  file(RELATIVE_PATH name ${CMAKE_CURRENT_SOURCE_DIR} ${source})
+  string(REGEX REPLACE "^([a-z]+)/(.*/)?([a-z_0-9]+)[.].*" "\\1-\\3" name ${name})
   string(REGEX REPLACE "[.]py$" ".sh" runner ${source})
   if(EXISTS ${runner} AND NOT runner STREQUAL source)
     continue()
@@ -39,7 +37,7 @@ foreach(source ${scripts})
 endforeach()
 
 # A disk that fails, for tests/cluster/storage/disk.py; loaded into a server by LD_PRELOAD.
-add_library(bad_disk MODULE cluster/bad_disk/bad_disk.c)
+add_library(bad_disk MODULE lib/bad_disk/bad_disk.c)
 set_target_properties(bad_disk PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 target_link_libraries(bad_disk PRIVATE ${CMAKE_DL_LIBS})
 
@@ -60,6 +58,6 @@ target_link_libraries(doc-tables tl_server tl_cli)
 add_subdirectory(fuzz)
 
 # A server that crashes on marked requests, for tests/cluster/faults/quarantine.py.
-add_executable(tidelockd-crashing ${CMAKE_SOURCE_DIR}/cli/tidelockd/tidelockd.c cluster/crash_hook/crash_hook.c)
+add_executable(tidelockd-crashing ${CMAKE_SOURCE_DIR}/cli/tidelockd/tidelockd.c lib/crash_hook/crash_hook.c)
 set_target_properties(tidelockd-crashing PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 target_link_libraries(tidelockd-crashing tl_server -Wl,--wrap=quarantine_enter)

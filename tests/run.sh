@@ -1,7 +1,7 @@
 #!/bin/sh
 # Installs what is missing, builds, and runs every test through prove.
 #   sh tests/run.sh              everything
-#   sh tests/run.sh unit         only unit tests (also: sim, cluster; several may be named)
+#   sh tests/run.sh unit         only unit tests (also: sim, cluster, project; several may be named)
 # The build goes to ./build (TIDELOCK_BUILD names another). SIM_SEEDS: how many seeds.
 set -eu
 cd "$(dirname "$0")/.."
@@ -24,13 +24,17 @@ esac
 
 files=""
 # The simulator first: it uses every core while the tests of processes wait.
-for kind in ${*:-sim cluster unit}; do
+for kind in ${*:-sim cluster unit project}; do
     case "$kind" in
-    unit) files="$files $(find "$TIDELOCK_BUILD/tests" -maxdepth 1 -name 't_*' -type f | sort)" ;;
-    sim | cluster) ;;
-    *) echo "run.sh: unknown kind of test '$kind': use unit, sim or cluster" >&2; exit 2 ;;
+    unit)
+        for file in tests/unit/*/t_*.c; do files="$files $TIDELOCK_BUILD/tests/$(basename "$file" .c)"; done
+        directories="tests/unit/*"
+        ;;
+    cluster) directories="tests/cluster/*" ;;
+    sim | project) directories=tests/$kind ;;
+    *) echo "run.sh: unknown kind of test '$kind': use unit, sim, cluster or project" >&2; exit 2 ;;
     esac
-    for file in "tests/$kind"/*.sh "tests/$kind"/*.py; do
+    for file in $directories/*.sh $directories/*.py; do
         # A script in Python that needs something prepared is run by the one in sh beside it.
         if [ -f "$file" ] && [ ! -f "${file%.py}.sh" ]; then files="$files $file"; fi
     done

@@ -6,7 +6,6 @@
 
 #include "cli/common/ask.h"
 #include "cli/common/children.h"
-#include "cli/recipe/recipe.h"
 #include "core/base/suggest.h"
 
 static void on_status(void *ctx, const msgpack_object *result)

@@ -6,6 +6,7 @@
 #include "cli/common/remote.h"
 
 #define RECIPES_DIRECTORY "/tidelock/recipes"
+enum { RECIPE_NAME_BYTES_MAX = 64 }; /* the servers' own rule; they check again */
 
 /* Appends each name as buf_put_bytes(). 0 or a code with remote->message. */
 int shipped_ask(const struct options *o, struct remote *remote, struct buf *names);

@@ -3,8 +3,7 @@
 #define CLI_RECIPE_RECIPE_H
 
 #include "cli/common/remote.h"
-
-enum { RECIPE_NAME_BYTES_MAX = 64 }; /* the servers' own rule; they check again */
+#include "cli/common/shipped.h"
 
 bool recipe_name_is_legal(struct bytes name);
 

@@ -3,7 +3,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/limits.h"
-#include "core/machine/resolver/call_auth.h"
+#include "core/machine/call_auth.h"
 
 void queries_init(struct queries *q, struct scripts *scripts, struct machine *machine,
                   uint64_t seed)

@@ -8,11 +8,11 @@
 #include "core/tree/path.h"
 #include "lua/sandbox/fault.h"
 #include "lua/sandbox/sandbox.h"
+#include "lua/sandbox/wait.h"
 
 #define TX_OBJECT "tidelock.tx"
 
-static char the_wait;   /* its address is what tx:wait() returns */
-static char the_object; /* ... and the registry's name for the state's object */
+static char the_object; /* its address is the registry's name for the state's object */
 
 /* --- arguments --- */
 
@@ -649,12 +649,6 @@ static int tx_object_wait_gone(lua_State *L)
     return 1;
 }
 
-bool tx_object_is_wait(lua_State *L, int index)
-{
-    if (lua_type(L, index) != LUA_TLIGHTUSERDATA) return false;
-    return lua_touserdata(L, index) == &the_wait;
-}
-
 static int tx_object_log(lua_State *L)
 {
     struct tx_run *run = tx_run_of(L);
@@ -674,11 +668,6 @@ static int tx_object_call(lua_State *L)
     sandbox_charge(L, TX_CALL_FUEL);
     run->call_other(L, run);
     return 1;
-}
-
-void tx_object_push_wait(lua_State *L)
-{
-    lua_pushlightuserdata(L, &the_wait);
 }
 
 /* --- the object --- */

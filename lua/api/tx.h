@@ -133,11 +133,4 @@ int tx_object_check(lua_State *L); /* tx:check(), in check.c */
 struct tx_creation tx_creation_at(lua_State *L, int index);
 void tx_stat_push(lua_State *L, const struct stat_view *s);
 
-/* What tx:wait() returns. Raised as an error it ends the run as a wait, past every pcall:
- * so a function waits from inside of tx:call(). */
-void tx_object_push_wait(lua_State *L);
-
-/* Is this what tx:wait() returned? */
-bool tx_object_is_wait(lua_State *L, int index);
-
 #endif

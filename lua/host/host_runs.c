@@ -9,6 +9,7 @@
 #include "lua/sandbox/keys.h"
 #include "lua/sandbox/text.h"
 #include "lua/sandbox/value.h"
+#include "lua/sandbox/wait.h"
 
 /* One call on its way through the protected functions. */
 struct host_call {

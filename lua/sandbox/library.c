@@ -11,7 +11,7 @@
 #include "lua/sandbox/sandbox.h"
 #include "lua/sandbox/strings.h"
 #include "lua/sandbox/text.h"
-#include "lua/api/tx.h"
+#include "lua/sandbox/wait.h"
 #include "lua/sandbox/value.h"
 
 /* What a function of Lua's own library costs beyond what it allocates. */

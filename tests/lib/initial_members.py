@@ -1,5 +1,6 @@
-"""initial_members.py -- three servers that a test starts one by one, with flags of its own, and whose
-addresses and directories it may change meanwhile. Importing it chooses those."""
+"""initial_members.py -- three servers that a test starts one by one with its own flags.
+
+The test may change their addresses and directories, which are chosen on import."""
 import os
 import signal
 from typing import Any, Dict, List

@@ -344,7 +344,7 @@ static void run_script(struct scripts *s, const struct script_call *call, struct
     struct node node;
 
     t->runs++;
-    if (t->disk_is_cold && tx->patience != NULL) tx->patience->gave_way = true;
+    if (t->disk_is_cold && tx->io_budget != NULL) tx->io_budget->gave_way = true;
     out->fuel = t->fuel;
     out->outcome = tx_read(tx, call->args, &node) ? SCRIPT_DONE : SCRIPT_WAIT;
     if (out->outcome == SCRIPT_DONE) buf_put_u8(&out->value, 1);

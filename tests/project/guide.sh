@@ -21,7 +21,7 @@ for tests in "$dir"/*_test.lua; do
 done
 
 for file in "$dir"/*.lua; do
-    same=examples/$(basename "$file")
+    same=examples/recipes/$(basename "$file")
     [ -f "$same" ] || continue
     sed '1{/^-- [a-z_]*\.lua$/d}' "$file" | diff "$same" - > "$dir/out" # the name is the block's
     result $? "the guide shows $same as it is" "$dir/out"

@@ -1,81 +1,80 @@
 #!/bin/sh
-# Every #include of ours points left in the order of layers, and only edges name the
-# libraries that do I/O.
+# Checks that every #include follows the order of the layers, and that only the edge layers use
+# libraries that do I/O. A directory that is missing from the table below fails the test.
 cd "$(dirname "$0")/../.." || exit 1
 
-# layer: what it may include of ours
+# Prints the directories that a directory may include, in addition to itself and core/base.
 allowed() {
+    state="core/kv core/tree core/session core/access"
+    machine="$state core/machine core/machine/resolver"
+    client="core/rpc core/tls core/client/protocol core/client"
+    lua="lua/sandbox lua/api lua/host"
+    loop="core/server/net core/server/setup core/server/loop"
+    service="$machine $lua $loop core/watch core/tls core/state core/server/clients"
+    command="$client cli cli/common"
     case "$1" in
-    core/base) echo "core/base" ;;
-    core/paxos) echo "core/base core/paxos" ;;
-    core/kv) echo "core/base core/kv" ;;
-    core/tree) echo "core/base core/kv core/tree" ;;
-    core/session) echo "core/base core/kv core/tree core/session" ;;
-    core/access) echo "core/base core/kv core/tree core/access" ;;
-    # machine: of paxos only the words and the run rule, see below
-    core/machine) echo "core/base core/kv core/tree core/session core/access core/machine core/paxos" ;;
-    core/backup) echo "core/base core/kv core/tree core/machine core/backup" ;;
-    core/watch) echo "core/base core/kv core/tree core/session core/access core/machine core/watch" ;;
-    core/replica) echo "core/base core/paxos core/kv core/tree core/session core/access core/machine \
-core/replica" ;;
-    core/log) echo "core/base core/paxos core/log" ;;
-    core/state) echo "core/base core/kv core/state" ;;
-    core/rpc) echo "core/base core/rpc" ;;
-    core/jute) echo "core/base core/jute" ;;
-    core/tls) echo "core/base core/tls" ;;
-    core/client/protocol) echo "core/base core/rpc core/client/protocol" ;;
-    core/client) echo "core/base core/rpc core/tls core/client/protocol core/client" ;;
-    lua) echo "core/base core/kv core/tree core/session core/access core/machine lua" ;;
-    lua/trial) echo "core/base core/kv core/tree core/session core/machine core/paxos lua lua/trial" ;;
-    lua/client) echo "$(allowed core/client) lua lua/client" ;;
-    core/server/net) echo "core/base core/replica core/tls core/server/net" ;;
-    core/server/setup) echo "$(allowed core/client) core/access core/machine core/paxos core/server/net \
-core/server/setup" ;;
-    core/server/peers) echo "core/base core/tls core/paxos core/replica core/server/net core/server/setup \
-core/server/peers" ;;
-    core/server/loop) echo "core/base core/tree core/access core/machine core/replica core/log core/state lua \
-core/server/net core/server/setup core/server/peers core/server/loop" ;;
-    core/server/clients) echo "core/base core/kv core/tree core/session core/access core/machine core/watch core/tls \
-core/state lua core/server/net core/server/setup core/server/loop core/server/clients" ;;
-    core/server/clients/msgpack) echo "$(allowed core/server/clients) core/rpc \
-core/backup core/server/clients/msgpack" ;;
-    core/server/clients/zookeeper) echo "$(allowed core/server/clients) core/jute \
-core/server/clients/zookeeper" ;;
-    core/server/admin) echo "core/base core/kv core/tree core/access core/machine lua core/server/net core/server/setup \
-core/server/peers core/server/loop core/server/clients core/server/admin" ;;
-    core/server) echo "$(allowed core/server/clients/zookeeper) $(allowed core/server/clients/msgpack) $(allowed core/server/loop) \
-core/server/admin core/server" ;;
-    core/local) echo "core/base core/client core/server/setup core/server core/local" ;;
-    cli) echo "$(allowed core/client) core/jute core/tls core/log core/access core/machine core/server/setup \
-core/server/admin core/server core/backup lua lua/trial cli" ;;
-    cli/bench) echo "$(allowed core/client) cli cli/bench" ;;
-    *) echo "" ;;
+    core/base | core/paxos | core/kv | core/rpc | core/jute | core/tls) ;;
+    core/tree | core/state) echo "core/kv" ;;
+    core/session | core/access) echo "core/kv core/tree" ;;
+    core/machine) echo "$state core/paxos" ;; # only two headers of core/paxos, see below
+    core/machine/resolver | core/watch) echo "$state core/machine" ;;
+    core/backup) echo "core/kv core/tree core/machine" ;;
+    core/replica) echo "$machine core/paxos" ;;
+    core/log) echo "core/paxos" ;;
+    core/client/protocol) echo "core/rpc" ;;
+    core/client) echo "$client" ;;
+    lua/sandbox) echo "core/machine" ;;
+    lua/api) echo "$state core/machine lua/sandbox" ;;
+    lua/host) echo "$machine $lua" ;;
+    lua/trial) echo "$machine $lua core/paxos" ;;
+    lua/client) echo "$client lua/host" ;;
+    core/server/net) echo "core/replica core/tls" ;;
+    core/server/setup) echo "$client core/access core/machine core/paxos core/server/net" ;;
+    core/server/peers) echo "core/tls core/paxos core/replica core/server/net core/server/setup" ;;
+    core/server/loop) echo "$machine $lua $loop core/replica core/log core/state core/server/peers" ;;
+    core/server/clients) echo "$service" ;;
+    core/server/clients/msgpack) echo "$service core/rpc core/backup" ;;
+    core/server/clients/zookeeper) echo "$service core/jute" ;;
+    core/server/admin) echo "$machine $lua $loop core/server/peers core/server/clients" ;;
+    core/server) echo "$service core/rpc core/jute core/backup core/replica core/log core/server/peers \
+core/server/admin core/server/clients/msgpack core/server/clients/zookeeper" ;;
+    core/local) echo "core/client core/server/setup core/server" ;;
+    cli/common) echo "$client" ;;
+    cli/exec) echo "$client cli/common" ;;
+    cli/nodes | cli/coordination) echo "$command cli/exec" ;;
+    cli/cluster | cli/bench) echo "$command" ;;
+    cli/diagnose) echo "$command cli/cluster" ;;
+    cli/auth) echo "$command core/access" ;;
+    cli/dev) echo "$command cli/cluster cli/auth" ;;
+    cli/backup) echo "$command core/backup" ;;
+    cli/import_export) echo "$command core/jute" ;;
+    cli/recipe) echo "$command core/machine lua/host lua/trial" ;;
+    cli/shell) echo "$command lua/host" ;;
+    cli/tidelockd) echo "cli/common core/log core/machine core/rpc core/server core/server/admin core/server/setup" ;;
+    cli) echo cli/* ;;
+    *) return 1 ;;
     esac
 }
 
 pure="core/base core/paxos core/kv core/tree core/session core/access core/machine core/backup core/watch core/replica \
-core/client/protocol"
-pure="$pure core/jute"
+core/client/protocol core/jute"
 . tests/lib/tap.sh
 
-for layer in core/base core/paxos core/kv core/tree core/session core/access core/machine core/backup core/watch core/replica \
-    core/log core/state core/rpc core/jute core/tls core/client/protocol core/client lua lua/trial lua/client \
-    core/server/net core/server/setup core/server/peers core/server/loop core/server/clients \
-    core/server/clients/msgpack core/server/clients/zookeeper core/server/admin core/server core/local cli cli/bench; do
-    bad=""
-    for file in "$layer"/*.c "$layer"/*.h; do
-        [ -f "$file" ] || continue
-        for include in $(sed -n 's/^#include "\(.*\)"$/\1/p' "$file"); do
-            case "$include" in */*) ;; *) bad="$bad$file: \"$include\" names no folder
-"; continue ;; esac
-            case " $(allowed "$layer") " in
-            *" ${include%/*} "*) ;;
-            *) bad="$bad$file includes $include
-" ;;
-            esac
-        done
-    done
-    finds_nothing "$layer includes only what stands left of it" "$bad"
+# Prints each #include in a directory that the table does not allow.
+violations() {
+    may=$(allowed "$1") || {
+        echo "$1 is not in the table: add it to tests/project/layers.sh"
+        return
+    }
+    find "$1" -maxdepth 1 -name '*.[ch]' -exec awk -F '"' -v may=" core/base $1 $may " '
+        /^#include "/ {
+            directory = $2
+            if (!sub(/\/[^\/]*$/, "", directory) || !index(may, " " directory " ")) print FILENAME " includes " $2
+        }' {} +
+}
+
+for layer in $(find core lua cli -name '*.[ch]' | sed 's|/[^/]*$||' | sort -u); do
+    finds_nothing "$layer includes only what stands left of it" "$(violations "$layer")"
 done
 
 # shellcheck disable=SC2086  # a list of folders

@@ -3,7 +3,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/hash.h"
-#include "core/machine/resolver/call_auth.h"
+#include "core/machine/call_auth.h"
 #include "core/machine/resolver/inside.h"
 #include "core/machine/resolver/rejected_request.h"
 #include "core/machine/resolver/shares.h"

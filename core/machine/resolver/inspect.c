@@ -5,7 +5,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/machine/resolver/call_auth.h"
+#include "core/machine/call_auth.h"
 #include "core/machine/resolver/inside.h"
 #include "core/machine/resolver/shares.h"
 #include "core/session/session.h"

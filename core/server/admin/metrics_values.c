@@ -148,7 +148,8 @@ static void put_answers(struct metrics_out *o,
     for (uint32_t i = 0; i < wire->methods_count * CODES_MAX; i++) {
         const uint32_t method = i / CODES_MAX;
         const int code = -(int) (i % CODES_MAX);
-        const uint64_t count = *protocol_listener_accepts(protocol_listener, method, code);
+        const uint64_t count =
+            *protocol_listener_responses(protocol_listener, method, code);
         if (count == 0) continue;
         snprintf(labels, sizeof labels, "wire=\"%s\",method=\"%s\",result=\"%s\"",
                  wire->name, wire->method_name(method),

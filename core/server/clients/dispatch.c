@@ -53,7 +53,7 @@ static void count_answer(const struct job *j)
     struct conn *c = j->conn;
 
     if (j->method < c->wire->methods_count)
-        *protocol_listener_accepts(c->protocol_listener, j->method, j->code) += 1;
+        *protocol_listener_responses(c->protocol_listener, j->method, j->code) += 1;
     counter_time(&counters.requests[class_of(j)], service_now_us(c->service) - j->came_us);
     slow_log_note(&c->service->slowest, j);
 }

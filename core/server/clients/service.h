@@ -62,13 +62,13 @@ enum { ENTRANCES_MAX = 8 };
 struct protocol_listener {              /* a wire that is spoken here */
     const struct client_protocol *wire; /* NULL: free */
     void *all;                          /* the wire's own memory at this server */
-    uint64_t *answers; /* how many, by method and code: protocol_listener_accepts() */
+    uint64_t *answers; /* how many, by method and code: protocol_listener_responses() */
 };
 
 enum { CODES_MAX = 128 }; /* of core/base/errors.h, without their sign */
 
 static inline uint64_t *
-protocol_listener_accepts(const struct protocol_listener *protocol_listener,
+protocol_listener_responses(const struct protocol_listener *protocol_listener,
                           uint32_t method, int code)
 {
     return &protocol_listener->answers[method * CODES_MAX + (uint32_t) -code];

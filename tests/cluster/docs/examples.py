@@ -88,8 +88,8 @@ def in_c_and_lua(name, *arguments):
     return [start(program("example-" + name), *arguments), lua(name, *arguments)]
 
 
-def lua(name, *arguments):
-    return start("lua5.4", os.path.join(EXAMPLES, name + ".lua"), *arguments)
+def lua(name, *arguments, directory="lua"):
+    return start("lua5.4", os.path.join(EXAMPLES, directory, name + ".lua"), *arguments)
 
 
 @rule
@@ -138,9 +138,9 @@ def workers_in_lua_do_each_job_once():
 
 @rule
 def a_fleet_runs_each_job_once_at_its_time():
-    tidelock("recipe", "put", os.path.join(EXAMPLES, "scheduler.lua"))
+    tidelock("recipe", "put", os.path.join(EXAMPLES, "recipes/scheduler.lua"))
     tidelock("call", "scheduler.put", '{"path": "/cron", "name": "tick", "every": 1000}')
-    fleet = [start("lua5.4", os.path.join(EXAMPLES, "scheduler_worker.lua"), name, "2")
+    fleet = [start("lua5.4", os.path.join(EXAMPLES, "recipes/scheduler_worker.lua"), name, "2")
              for name in ("ann", "bob")]
     told = "".join(output(p) for p in fleet)
     times = sorted(int(line.split("\t")[2]) for line in told.splitlines())
@@ -163,10 +163,10 @@ def a_pool_sends_each_mail_once():
 
 @rule
 def a_batch_is_done_when_each_part_is():
-    tidelock("recipe", "put", os.path.join(EXAMPLES, "batch.lua"))
+    tidelock("recipe", "put", os.path.join(EXAMPLES, "recipes/batch.lua"))
     tidelock("call", "batch.begin", '{"path": "/batch", "parts": ["east", "west", "all"]}')
     all_done = start(TIDELOCK, "call", "latch.wait", '{"path": "/batch/left"}')
-    both = [lua("batch_worker", name) for name in ("ann", "bob")]
+    both = [lua("batch_worker", name, directory="recipes") for name in ("ann", "bob")]
     told = "".join(output(p) for p in both)
     same(sorted(line.split("\t")[1] for line in told.splitlines()), ["all", "east", "west"])
     same('"open":true' in output(all_done), True)
@@ -197,7 +197,7 @@ def members_see_who_is_up():
 
 @rule
 def two_shells_lead_one_after_the_other():
-    script = os.path.join(EXAMPLES, "leader.sh")
+    script = os.path.join(EXAMPLES, "shell/leader.sh")
     both = [start("sh", script, name, "3") for name in ("ann", "bob")]
     told = [output(p) for p in both]
     for name, text in zip(("ann", "bob"), told):
@@ -209,7 +209,7 @@ def two_shells_lead_one_after_the_other():
 
 @rule
 def a_recipe_of_ones_own_greets():
-    tidelock("recipe", "put", os.path.join(EXAMPLES, "greeting.lua"))
+    tidelock("recipe", "put", os.path.join(EXAMPLES, "recipes/greeting.lua"))
     waiting = start(TIDELOCK, "call", "greeting.wait", '{"name": "Ann"}')
     say = ("call", "greeting.say", '{"name": "Ann"}')
     same(tidelock(*say), "hello Ann, for the 1st time")

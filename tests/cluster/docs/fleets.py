@@ -13,7 +13,7 @@ sys.path.insert(0, os.path.join(HERE, "../../lib"))
 from tidelock import (BIN, TIDELOCK, Cluster, Connection, begin,  # noqa: E402
                       rule, run, same, wait_for)
 
-EXAMPLES = os.path.join(HERE, "../../../examples")
+EXAMPLES = os.path.join(HERE, "../../../examples/recipes")
 LIMIT = 20
 
 begin(60)

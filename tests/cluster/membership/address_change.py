@@ -12,8 +12,8 @@ import signal
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from initial_members import (IDS, check_has_all, clients, folder, members, peers, start,  # noqa: E402
-                      stop, tails, told, write)
+from initial_members import (  # noqa: E402
+    IDS, check_has_all, clients, folder, members, peers, start, stop, tails, told, write)
 from tidelock import Connection, Server, begin, free_port, rule, run, same, wait_for  # noqa: E402
 
 begin(60)

@@ -11,8 +11,8 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 import initial_members  # noqa: E402
-from initial_members import (IDS, check_has_all, clients, data_of, folder, members, peers,  # noqa: E402
-                      servers, tails, told, write)
+from initial_members import (  # noqa: E402
+    IDS, check_has_all, clients, data_of, folder, members, peers, servers, tails, told, write)
 from tidelock import Connection, begin, free_port, refusal, rule, run, same, wait_for  # noqa: E402
 
 begin(80)

@@ -95,7 +95,7 @@ def the_released_one_file_clients_work_with_new_servers() -> None:
     os.makedirs(go_cache, exist_ok=True)
     os.mkdir(os.path.join(build, "clients"))
     os.symlink(go_cache, os.path.join(build, "clients/cache"))
-    output = check("sh", os.path.join(OLD_SOURCE, "tests/cluster/clients/clients.sh"), TIDELOCK_BUILD=build)
+    output = check("sh", os.path.join(OLD_SOURCE, "tests/cluster/clients.sh"), TIDELOCK_BUILD=build)
     print("".join(line for line in output.splitlines(True) if "left out" in line), end="")
 
 

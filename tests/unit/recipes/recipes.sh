@@ -5,7 +5,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 tidelock=${TIDELOCK_BUILD:-$PWD/build}/bin/tidelock
 . tests/lib/tap.sh
 
-for tests in recipes/*_test.lua examples/*_test.lua tests/recipes/*_test.lua; do
+for tests in recipes/*_test.lua examples/recipes/*_test.lua tests/recipes/*_test.lua; do
     "$tidelock" recipe test "${tests%_test.lua}.lua" > "$dir/out" 2>&1
     result $? "the rules of $(basename "$tests" _test.lua): $(grep -c '^ok' "$dir/out")" "$dir/out"
 done
@@ -81,7 +81,7 @@ undocumented() {
     ' "$1"
 }
 
-for tests in recipes/*_test.lua examples/*_test.lua; do
+for tests in recipes/*_test.lua examples/recipes/*_test.lua; do
     recipe=${tests%_test.lua}.lua
     undocumented "$recipe" > "$dir/out"
     [ ! -s "$dir/out" ]

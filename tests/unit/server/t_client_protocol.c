@@ -358,7 +358,7 @@ static uint64_t answers(const char *verb, int code)
     uint32_t method = 0;
 
     while (strcmp(protocol_listener->wire->method_name(method), verb) != 0) method++;
-    return *protocol_listener_accepts(protocol_listener, method, code);
+    return *protocol_listener_responses(protocol_listener, method, code);
 }
 
 static void each_answer_is_counted_by_what_was_asked_and_came_of_it(void)

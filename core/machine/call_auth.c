@@ -1,4 +1,4 @@
-#include "core/machine/resolver/call_auth.h"
+#include "core/machine/call_auth.h"
 
 #include "core/base/errors.h"
 

@@ -1,6 +1,6 @@
 /* call_auth.h -- the permission check that precedes a recipe call, query or explanation. */
-#ifndef CORE_MACHINE_RESOLVER_CALL_AUTH_H
-#define CORE_MACHINE_RESOLVER_CALL_AUTH_H
+#ifndef CORE_MACHINE_CALL_AUTH_H
+#define CORE_MACHINE_CALL_AUTH_H
 
 #include "core/access/permissions.h"
 #include "core/machine/script.h"

@@ -1,0 +1,25 @@
+/* help.h -- the long help texts of the commands in this directory. */
+#ifndef CLI_AUTH_HELP_H
+#define CLI_AUTH_HELP_H
+
+/* clang-format off */
+#define CERT_NEW_HELP                                                                       \
+    "Creates a certificate authority (CA) and server.pem. Copy server.pem to every server\n" \
+    "and set `tls` to its path. Keep it secret: anyone who has it can act as a server of\n" \
+    "the cluster. Clients use ca.pem. Existing files are never overwritten, and the\n"      \
+    "certificates do not expire."
+
+#define USER_ADD_HELP                                                                       \
+    "Writes NAME.access, which contains the server addresses, the CA certificate and the\n" \
+    "only copy of the user's key. Applications load the file through TIDELOCK_ACCESS,\n"    \
+    "tl_options.access or connect { access = ... }. If the user already exists, an\n"       \
+    "additional key is created. On a server's machine, root can always run this command."
+
+#define RULE_HELP                                                                           \
+    "RIGHTS is a comma-separated list of permissions (read, create, write, delete, admin)\n" \
+    "or of recipe names, such as lock. A recipe name stands for permission to call that\n"  \
+    "recipe on PATH. In PATH, * matches any one path component. An operation is allowed\n"  \
+    "if at least one rule allows it and no rule denies it."
+/* clang-format on */
+
+#endif

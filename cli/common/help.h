@@ -1,0 +1,16 @@
+/* help.h -- the long help texts that several commands share. */
+#ifndef CLI_COMMON_HELP_H
+#define CLI_COMMON_HELP_H
+
+/* clang-format off */
+#define WRITE_HELP                                                                          \
+    "The write is applied at most once, even if it is retried after a failure. If it was\n" \
+    "sent but no response arrives within --timeout, the command reports an unknown\n"       \
+    "outcome and exits with status 3."
+
+#define DATA_HELP                                                                           \
+    "Pass - as DATA to read standard input, or --file F to read a file. Put data that\n"    \
+    "starts with - after --.\n"
+/* clang-format on */
+
+#endif

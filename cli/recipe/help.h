@@ -1,0 +1,76 @@
+/* help.h -- the long help texts of the commands in this directory. */
+#ifndef CLI_RECIPE_HELP_H
+#define CLI_RECIPE_HELP_H
+
+#include "cli/common/help.h"
+
+/* clang-format off */
+#define RECIPE_PUT_HELP                                                                     \
+    "Stores the recipe, then prints its name and the node's version. The recipe takes\n"    \
+    "effect with the next call. NAME defaults to the file name without .lua. Pass - as\n"   \
+    "FILE to read standard input.\n"                                                        \
+    "\n"                                                                                    \
+    "A recipe is rejected if it does not load, or if its tests (NAME_test.lua next to\n"    \
+    "NAME.lua) fail. Overriding a built-in recipe for the first time requires --shipped,\n" \
+    "because other clients may rely on it. With DIR, all recipes in the directory are\n"    \
+    "stored in one transaction; if any test fails, none is stored.\n"                       \
+    "\n"                                                                                    \
+    WRITE_HELP
+
+#define RECIPE_CHECK_HELP                                                                   \
+    "Checks that the recipe loads, as the servers require. Reports names that are\n"        \
+    "undefined in the sandbox, functions that do not exist in tx or in a library, and\n"    \
+    "assignments to globals."
+
+#define RECIPE_HISTORY_HELP                                                                 \
+    "A version is identified by the zxid of the transaction that stored it. The servers\n"  \
+    "keep the 20 most recent versions that were replaced or removed."
+
+#define RECIPE_ROLLBACK_HELP                                                                \
+    "ZXID identifies a version, as shown by `tidelock recipe history`. The default is the\n" \
+    "most recently replaced version. The current version is added to the history. With\n"   \
+    "DIR, such as ./recipes, one transaction restores the versions that were in place\n"    \
+    "before the recipes in that directory were stored together.\n" WRITE_HELP
+
+#define RECIPE_STATS_HELP                                                                   \
+    "The counts start when each server starts. A blocking call runs more than once. Fuel\n" \
+    "measures the work of a run; 1000000 fuel is about 10 ms. A function that repeatedly\n" \
+    "exceeds its budget is throttled: its calls fail with `resting` for the time shown.\n"  \
+    "For triggers, the last error is also shown. -o json prints all fields."
+
+#define RECIPE_LOG_HELP                                                                     \
+    "Each server keeps the last 256 runs that called tx:log() or failed. Prints their log\n" \
+    "lines, their errors with stack traces, and their arguments if these are short. NAME\n" \
+    "is a recipe or a function."
+
+#define RECIPE_WAITING_HELP                                                                 \
+    "For each call, prints since when it has been waiting on the current leader, the\n"     \
+    "recipe version that it runs (see `tidelock recipe history`), and the paths that it\n"  \
+    "waits for."
+
+#define RECIPE_TEST_HELP                                                                    \
+    "TESTS defaults to NAME_test.lua next to NAME.lua. Each test gets its own in-memory\n"  \
+    "cluster and controls its sessions, time and leader changes. The output is TAP. With\n" \
+    "DIR, runs all tests in the directory, with all of its recipes loaded."
+
+#define RECIPE_PROFILE_HELP                                                                 \
+    "Runs the function against the current tree without writing anything. For each source\n" \
+    "line, prints how often it ran and the fuel and time that it used, including the\n"     \
+    "functions that it called. The most expensive line comes first. ARGS is the same as\n"  \
+    "for `tidelock call`."
+
+#define CALL_HELP                                                                           \
+    "ARGS is one JSON value (default null). Pass - to read it from standard input, or\n"    \
+    "--file F to read a file. The result is printed as JSON, except that a string is\n"     \
+    "printed without quotes. -o json prints {\"value\", \"zxid\"}.\n"                       \
+    "\n"                                                                                    \
+    "The call's session closes when this command exits, which releases any lock that the\n" \
+    "call acquired; use `tidelock lock` to hold a lock. Unless you pass --timeout, a call\n" \
+    "can wait indefinitely.\n"                                                              \
+    "\n"                                                                                    \
+    "--read runs a read-only function as a query on the connected server, without a\n"      \
+    "session. The query is linearizable unless you pass --any. It fails if the function\n"  \
+    "writes or waits. --explain prints each step and the fuel used up to that step."
+/* clang-format on */
+
+#endif

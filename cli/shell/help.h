@@ -1,0 +1,28 @@
+/* help.h -- the long help texts of the commands in this directory. */
+#ifndef CLI_SHELL_HELP_H
+#define CLI_SHELL_HELP_H
+
+/* clang-format off */
+#define SHELL_HELP                                                                          \
+    "Reads one command per line, without the \"tidelock\" prefix. Tab completes commands,\n" \
+    "flags, paths and recipes. `cd PATH` sets the base for relative paths, `lua LINE`\n"    \
+    "runs Lua with a connection in the variable c, and `help` lists all commands. If the\n" \
+    "input is a pipe, the shell exits with the status of the last command. The history is\n" \
+    "saved in $TIDELOCK_HISTORY (default ~/.tidelock_history), except for lines that\n"     \
+    "start with a space."
+
+#define COMPLETION_HELP                                                                     \
+    "The packages install completion. To load it manually, run the line for your shell:\n"  \
+    "  source <(tidelock completion bash)\n"                                                \
+    "  source <(tidelock completion zsh)\n"                                                 \
+    "  tidelock completion fish | source\n"                                                 \
+    "\n"                                                                                    \
+    "Paths and recipe names are fetched from the cluster. With the words of a command\n"    \
+    "line after --, prints the completions for the last word."
+
+#define MAN_HELP                                                                            \
+    "Prints the page in roff format. Without COMMAND, prints the overview page. Example:\n" \
+    "  tidelock man lock | man -l -"
+/* clang-format on */
+
+#endif
