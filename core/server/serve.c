@@ -9,6 +9,7 @@
 #include "core/base/log.h"
 #include "core/server/admin/admin.h"
 #include "core/server/archive.h"
+#include "core/server/clients/audit_log.h"
 #include "core/server/clients/msgpack/protocol.h"
 #include "core/server/clients/service.h"
 #include "core/server/clients/zookeeper/protocol.h"

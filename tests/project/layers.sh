@@ -91,6 +91,9 @@ finds_nothing "order, shares and watches of clients know of no wire's library" \
     "$(grep -n '#include <msgpack' core/server/clients/*.[ch])"
 finds_nothing "machine takes from paxos only its words and the run rule" \
     "$(grep -n '#include "core/paxos/' core/machine/*.[ch] | grep -vE 'paxos/(types|run)\.h')"
+finds_nothing "the modules of core/server/clients form no include cycle" \
+    "$(grep '^#include "core/server/clients/' core/server/clients/*.[ch] |
+        sed 's|.*/\(.*\)\.[ch]:.*/\(.*\)\.h"|\1 \2|' | tsort 2>&1 >/dev/null)"
 finds_nothing "tests are named in no source outside tests" \
     "$(grep -n '#include "tests/' -r core lua cli --include='*.[ch]')"
 finish

@@ -6,6 +6,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/server/clients/msgpack/protocol.h"
+#include "core/server/clients/service.h"
 #include "core/state/state.h"
 #include "tests/sim/effects.h"
 #include "tests/sim/front.h"

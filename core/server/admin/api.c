@@ -10,6 +10,7 @@
 #include "core/server/admin/api_fields.h"
 #include "core/server/admin/lock_holders.h"
 #include "core/server/clients/protocol.h"
+#include "core/server/clients/watches.h"
 #include "core/server/setup/version.h"
 #include "core/server/loop/stats.h"
 #include "core/server/net/clock.h"

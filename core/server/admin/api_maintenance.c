@@ -3,6 +3,7 @@
 #include "core/base/errors.h"
 #include "core/base/log_recent.h"
 #include "core/server/admin/api_fields.h"
+#include "core/server/clients/slow_log.h"
 #include "core/server/setup/config_dump.h"
 #include "core/server/loop/stats.h"
 #include "core/server/net/counters.h"

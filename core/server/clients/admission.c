@@ -8,6 +8,7 @@
 #include "core/base/hash.h"
 #include "core/base/log.h"
 #include "core/server/clients/read_auth.h"
+#include "core/server/clients/user_load.h"
 #include "core/server/net/address.h"
 #include "core/server/net/counters.h"
 

@@ -12,26 +12,7 @@
 #ifndef CORE_SERVER_CLIENTS_ADMISSION_H
 #define CORE_SERVER_CLIENTS_ADMISSION_H
 
-#include "core/access/user_shares.h"
-
-struct conn;
-struct pending_address;
-
-struct admission {
-    struct table by_address; /* of struct pending_address */
-    struct list addresses;
-    uint32_t pending, admitted;
-    uint64_t evictions;
-    uint64_t rejected_ms, evicted_ms;          /* of the latest one; 0: never */
-    uint64_t rejected_log_ms, evicted_log_ms;  /* of the latest log line */
-    char why[sizeof "busy: " + SHARE_WHY_MAX]; /* of the latest rejection */
-};
-
-struct conn_admission {
-    struct pending_address *pending; /* NULL: it is not pending */
-    struct list by_address;
-    bool admitted;
-};
+#include "core/server/clients/service_state.h"
 
 void admission_init(struct admission *a);
 void admission_fini(struct admission *a); /* every connection has left */

@@ -9,16 +9,7 @@
 #ifndef CORE_SERVER_CLIENTS_ATTACHED_H
 #define CORE_SERVER_CLIENTS_ATTACHED_H
 
-#include "core/base/list.h"
-#include "core/base/table.h"
-
-struct conn;
-struct service;
-struct txn;
-
-struct attached {
-    struct table sessions;
-};
+#include "core/server/clients/service_state.h"
 
 struct attachment {
     struct table_link link;

@@ -15,25 +15,7 @@
 #ifndef CORE_SERVER_CLIENTS_AUDIT_LOG_H
 #define CORE_SERVER_CLIENTS_AUDIT_LOG_H
 
-#include "core/access/denials.h"
-#include "core/machine/batch.h"
-#include "core/server/setup/audit_files.h"
-
-struct conn;
-struct service;
-
-struct audit_log {
-    struct audit_files *files; /* NULL: there is no audit */
-    bool writes;               /* every transaction */
-    bool behind;               /* it goes on out of the log */
-    uint64_t zxid;             /* the newest that was looked at */
-    uint64_t safe;             /* ... when lines were handed over last */
-    uint64_t told;             /* the newest that a line names */
-    uint64_t marked_ms, swept_ms;
-    bool lost;      /* lines of logins and refusals, which nobody can make anew */
-    struct buf due; /* transactions of this turn: zxid and txn, each */
-    struct buf lines;
-};
+#include "core/server/clients/service_state.h"
 
 /* When the driver is open, and before anybody comes. */
 void audit_log_open(struct service *s, const char *data);

@@ -7,6 +7,8 @@
 #include "core/base/errors.h"
 #include "core/base/hash.h"
 #include "core/base/log.h"
+#include "core/server/clients/admission.h"
+#include "core/server/clients/audit_log.h"
 #include "core/tls/digest.h"
 #include "core/server/clients/conn.h"
 #include "core/server/loop/flow.h"
@@ -133,11 +135,6 @@ int auth_hello(struct conn *c, struct bytes key, const char **why)
     c->greeted = true;
     audit_log_login(c, "ok");
     return 0;
-}
-
-bool auth_needs_recheck(const struct conn *c)
-{
-    return c->doubted_ms != 0;
 }
 
 void auth_sweep(struct conn *c, uint64_t now_ms)

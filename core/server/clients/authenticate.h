@@ -32,8 +32,6 @@ enum { AUTH_RECHECK_MS = 1000 };
  * connection ends behind that: ERR_TLS_REQUIRED, ERR_BAD_KEY, ERR_BUSY (admission.h).
  * `key`: null, if none was given. */
 int auth_hello(struct conn *c, struct bytes key, const char **why);
-/* Nothing is taken from it until its key is looked at again. */
-bool auth_needs_recheck(const struct conn *c);
 void auth_sweep(struct conn *c, uint64_t now_ms);
 
 /* Until it has said who it is. */

@@ -1,11 +1,12 @@
-/* conn.h -- one client's connection: bytes in, bytes out, and its end. See service.h. */
+/* conn.h -- one client's connection: its limits, its output, and how it is closed. */
 #ifndef CORE_SERVER_CLIENTS_CONN_H
 #define CORE_SERVER_CLIENTS_CONN_H
 
-#include "core/server/clients/service.h"
+#include "core/server/clients/service_state.h"
 
-void conn_accept(struct entrance *e);
 void conn_close(struct conn *c); /* ends its jobs; the conn frees itself */
+/* The same, and counts and logs that the server closed it for this reason. */
+void conn_reject(struct conn *c, const char *why);
 /* Says its last and waits for the client to close. */
 void conn_part(struct conn *c);
 /* The same, with these last words, if its wire has any. */
@@ -22,12 +23,15 @@ static inline bool conn_hears(const struct conn *c)
 {
     return !c->closing && !c->doomed && !c->ending && c->parting_ms == 0;
 }
+/* No input is taken from the connection until its key has been checked again. */
+static inline bool conn_awaits_key_check(const struct conn *c)
+{
+    return c->doubted_ms != 0;
+}
 /* It speaks in the clear, and this server wants TLS: nothing that it asks is done. */
 bool conn_must_encrypt(const struct conn *c);
 /* It has shown the certificate of this cluster's servers, or they need none. */
 bool conn_is_server(const struct conn *c);
-/* The look: starts, reads on, or closes. */
-void conn_resume(struct conn *c);
 
 /* False: too much is asked, or too much is unread. */
 bool conn_has_room(const struct conn *c);
@@ -40,10 +44,5 @@ bool conn_is_tired(struct conn *c, bool last);
 void conn_spend(struct conn *c, size_t bytes);
 /* To append a response to; dooms a connection that reads nothing. */
 struct buf *conn_out(struct conn *c);
-
-/* Closes it when it dawdles. */
-void conn_sweep(struct conn *c, uint64_t now_ms);
-/* Its output was written as far as it goes. */
-void conn_flushed(struct conn *c);
 
 #endif

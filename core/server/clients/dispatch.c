@@ -5,111 +5,21 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/base/log.h"
 #include "core/base/utf8.h"
+#include "core/server/clients/attached.h"
+#include "core/server/clients/handover.h"
+#include "core/server/clients/job_finish.h"
 #include "core/server/clients/job_prefetch.h"
 #include "core/server/clients/authenticate.h"
+#include "core/server/clients/job_read.h"
 #include "core/server/clients/query_queue.h"
 #include "core/server/clients/early_error.h"
 #include "core/server/clients/replies.h"
-#include "core/server/net/address.h"
+#include "core/server/clients/user_load.h"
 #include "core/server/net/counters.h"
 #include "core/session/session.h"
 
 enum { LARGE_ANSWER_BYTES = 1024 }; /* a smaller one costs no more than its request */
-
-/* --- the end of a job --- */
-
-static void uncount(struct job *j)
-{
-    if (j->class == JOB_READ) j->conn->reads--;
-    if (j->class == JOB_WRITE) j->conn->writes--;
-    if (j->class != JOB_CALL) return;
-    j->conn->calls--;
-    j->conn->call_bytes -= j->held;
-}
-
-static void job_over(struct job *j)
-{
-    struct conn *c = j->conn;
-
-    if (j->number == c->last) conn_end(c);
-    c->jobs--;
-    c->job_bytes -= j->held;
-    job_free(&c->service->jobs, j);
-    load_update(c);
-}
-
-static enum counter_class class_of(const struct job *j)
-{
-    if (j->renew != 0 || j->kind == JOB_OPENS || j->kind == JOB_CLOSES)
-        return COUNTER_SESSION;
-    if (j->class == JOB_CALL) return COUNTER_CALL;
-    return j->class == JOB_WRITE ? COUNTER_WRITE : COUNTER_READ;
-}
-
-static void count_answer(const struct job *j)
-{
-    struct conn *c = j->conn;
-
-    if (j->method < c->wire->methods_count)
-        *protocol_listener_responses(c->protocol_listener, j->method, j->code) += 1;
-    counter_time(&counters.requests[class_of(j)], service_now_us(c->service) - j->came_us);
-    slow_log_note(&c->service->slowest, j);
-}
-
-/* The server that crashed may not know who sent the request. */
-static void log_quarantined(struct conn *c)
-{
-    enum { LOG_EVERY_MS = 1000 };
-    struct service *s = c->service;
-    char address[ADDRESS_TEXT_MAX];
-
-    if (uv_now(s->loop) < s->quarantine_log_ms) return;
-    s->quarantine_log_ms = uv_now(s->loop) + LOG_EVERY_MS;
-    address_of_caller(&c->stream, address);
-    log_line(LOG_WARN, "clients",
-             "msg=\"a quarantined request was rejected\" address=%s user=%s client=%s",
-             address, c->who.name, c->name);
-}
-
-/* It was answered. */
-static void job_end(struct job *j)
-{
-    struct conn *c = j->conn;
-
-    count_answer(j);
-    if (j->code == ERR_QUARANTINED) log_quarantined(c);
-    if (j->ends && (c->last == 0 || j->number < c->last)) c->last = j->number;
-    if (!c->wire->in_order) {
-        job_over(j);
-    } else if (reply_end(j)) {
-        job_over(j);
-        while ((j = reply_next(c)) != NULL) job_over(j);
-    }
-    if (!c->reading || !list_empty(&c->queued)) conn_wake(c);
-}
-
-/* A client retries on another server, unless the error says that all would fail alike. */
-static bool is_cluster_full(const struct job *j, int code)
-{
-    return code == ERR_DISK_FULL && driver_cluster_full(j->conn->service->driver);
-}
-
-/* For a job that is not counted as started. */
-static void job_refuse(struct job *j, int code, const char *why)
-{
-    const struct early_error *refusal = early_error_answer(j, code);
-
-    if (refusal != NULL) {
-        code = refusal->code;
-        why = refusal->why;
-    }
-    if (is_cluster_full(j, code)) why = ERROR_CLUSTER_FULL;
-    j->code = code;
-    j->conn->wire->refuse(reply_begin(j), j, code, why);
-    job_end(j);
-}
 
 /* --- starting --- */
 
@@ -126,17 +36,6 @@ static bool job_may_start(struct job *j)
     if (j->kind == JOB_UNWATCHES) return j->conn->reads == 0;
     if (j->class == JOB_LOCAL) return true;
     return j->class == JOB_READ ? j->conn->writes == 0 : j->conn->reads == 0;
-}
-
-/* Whoever had it has lost it, and the other servers hear of it in the next turn. */
-static void attach(struct conn *c, uint64_t session)
-{
-    struct service *s = c->service;
-    const uint64_t zxid = driver_zxid(s->driver);
-
-    if (!attached_add(c, session, zxid)) return;
-    buf_put_u64(&s->announced, session);
-    buf_put_u64(&s->announced, zxid);
 }
 
 /* What this server has will do, as it is. */
@@ -168,81 +67,13 @@ static int level_code(const struct job *j, int code)
     return j->level == JOB_LEVEL_BOUNDED && code == ERR_NO_QUORUM ? ERR_STALE : code;
 }
 
-/* What the job renews: if it is there, and its caller's. */
-static int session_look(struct job *j)
-{
-    struct session s;
-
-    if (!session_read(driver_view(j->conn->service->driver), j->renew, &s)) {
-        return ERR_SESSION_EXPIRED;
-    }
-    if (j->kind == JOB_ATTACHES &&
-        !bytes_equal_secret(bytes_of(s.secret, sizeof s.secret),
-                            bytes_of(j->secret, sizeof j->secret))) {
-        return ERR_BAD_SECRET;
-    }
-    if (j->kind == JOB_ATTACHES && !auth_owns(j->conn, j->renew)) return ERR_NOT_PERMITTED;
-    j->timeout_ms = s.timeout_ms;
-    j->last = s.last;
-    return 0;
-}
-
-struct guarded_work dispatch_work(const struct job *j, const char *stage)
-{
-    const struct client_protocol *wire = j->conn->wire;
-    const bool named = j->method < wire->methods_count;
-
-    return (struct guarded_work){ .stage = stage,
-                                  .operation = bytes_str(
-                                      named ? wire->method_name(j->method) : wire->name),
-                                  .content = buf_bytes(&j->body),
-                                  .path = bytes_of(j->about, j->about_len),
-                                  .by = j->conn->who.key };
-}
-
-static bool read_unguarded(struct job *j)
-{
-    struct conn *c = j->conn;
-
-    if (j->kind == JOB_WATCHES || j->kind == JOB_WATCHES_MANY) return watches_arm(j);
-
-    struct buf *out = reply_begin(j);
-    const size_t before = out->len;
-    int code = j->renew != 0 ? session_look(j) : 0;
-    if (code != 0) c->wire->refuse(out, j, code, NULL);
-    if (code == 0) code = c->wire->read(out, j);
-    j->code = code;
-    conn_spend(c, out->len - before);
-    if (code == 0 && j->kind == JOB_ATTACHES) attach(c, j->renew);
-    return true;
-}
-
-/* Answers from the applied state, now. False: a watch that has to catch up first. All renewals
- * look alike, so quarantining one would end every session. */
-static bool read_now(struct job *j)
-{
-    struct quarantine *q = driver_quarantine(j->conn->service->driver);
-    struct guarded_work work = dispatch_work(j, "read");
-
-    if (j->renew != 0) return read_unguarded(j);
-    if (!quarantine_enter(q, &work)) {
-        j->code = ERR_QUARANTINED;
-        j->conn->wire->refuse(reply_begin(j), j, j->code, QUARANTINE_WHY);
-        return true;
-    }
-    const bool done = read_unguarded(j);
-
-    quarantine_leave(q, &work);
-    return done;
-}
-
 static int start_read(struct job *j)
 {
     struct conn *c = j->conn;
 
     /* A wrong secret that shows already must not renew the session of somebody else. */
     if (j->kind == JOB_ATTACHES) {
-        const int look = session_look(j);
+        const int look = job_check_session(j);
 
         if (look == ERR_BAD_SECRET || look == ERR_NOT_PERMITTED) return look;
     }
@@ -344,7 +175,7 @@ static void job_start(struct job *j)
         return;
     }
     if (is_local(j)) {
-        CHECK(read_now(j)); /* no watch of this server's state alone catches up */
+        CHECK(job_read_now(j)); /* no watch of this server's state alone catches up */
         job_end(j);
         return;
     }
@@ -363,33 +194,15 @@ static void job_start(struct job *j)
     }
 }
 
-void dispatch_refuse(struct job *j, int code, const char *why)
-{
-    uncount(j);
-    job_refuse(j, code, why);
-}
-
-void dispatch_done(struct job *j)
-{
-    uncount(j);
-    job_end(j);
-}
-
-void dispatch_read(struct job *j)
-{
-    CHECK(read_now(j));
-    dispatch_done(j);
-}
-
 /* The job is in no list. */
 static void confirmed_end(struct job *j)
 {
     if (is_too_old(j)) {
-        dispatch_refuse(j, ERR_STALE, "no server has this zxid yet");
+        job_fail(j, ERR_STALE, "no server has this zxid yet");
     } else if (j->kind == JOB_QUERIES) {
         query_queue_due(j);
-    } else if (read_now(j)) {
-        dispatch_done(j);
+    } else if (job_read_now(j)) {
+        job_finish(j);
     } else {
         list_push(&j->conn->started, &j->member);
     }
@@ -516,13 +329,13 @@ void dispatch_answer(struct service *s, uint64_t tag, int code, struct bytes byt
         load_orphan_answered(s, tag);
         return;
     }
-    uncount(j);
+    job_uncount(j);
     if (code != 0 || j->refusal != NULL) {
         job_refuse(j, code, NULL);
         return;
     }
     CHECK(result_decode(bytes, &result) == 0);
-    if (is_cluster_full(j, result.code)) {
+    if (job_met_full_cluster(j, result.code)) {
         job_refuse(j, result.code, NULL);
         return;
     }
@@ -556,7 +369,7 @@ void dispatch_ready(struct service *s, uint64_t tag, int code)
         return;
     }
     if (code != 0) {
-        dispatch_refuse(j, level_code(j, code), NULL);
+        job_fail(j, level_code(j, code), NULL);
     } else {
         list_remove(&j->member);
         confirmed_end(j);

@@ -18,15 +18,8 @@ void dispatch_resume(struct conn *c);
  * answer finds nobody. */
 void dispatch_abandon(struct conn *c);
 
-/* A read was answered that had to wait here: a watch that caught up, a query put off. */
-void dispatch_done(struct job *j);
-void dispatch_refuse(struct job *j, int code, const char *why); /* ... it is, with this */
-void dispatch_read(struct job *j);                              /* ... it can be, now */
-
 /* What the driver tells; `tag` may be of a job that is gone. */
 void dispatch_answer(struct service *s, uint64_t tag, int code, struct bytes result);
 void dispatch_ready(struct service *s, uint64_t tag, int code);
-/* A read or a query, as core/machine/quarantine.h sees it. */
-struct guarded_work dispatch_work(const struct job *j, const char *stage);
 
 #endif

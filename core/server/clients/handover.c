@@ -3,7 +3,8 @@
 #include <stdio.h>
 
 #include "core/base/errors.h"
-#include "core/server/clients/dispatch.h"
+#include "core/server/clients/job_finish.h"
+#include "core/server/clients/job_read.h"
 
 enum { ANSWER_MS = 3000 }; /* an answer is due then, whatever became of it */
 
@@ -21,7 +22,7 @@ static void refuse(struct job *j, int code, uint32_t leader)
     } else if (code != ERR_NOT_LEADER) {
         snprintf(why, sizeof why, "a leadership transfer is already in progress");
     }
-    dispatch_refuse(j, code, why);
+    job_fail(j, code, why);
 }
 
 void handover_begin(struct job *j)
@@ -31,7 +32,7 @@ void handover_begin(struct job *j)
     int code = 0;
 
     if (j->node == s->config->id && leader == j->node) {
-        dispatch_read(j);
+        job_read_and_finish(j);
         return;
     }
     if (job_find(&s->jobs, s->handover.tag) != NULL) code = ERR_BUSY;
@@ -54,11 +55,11 @@ void handover_turn(struct service *s)
     if (!led_by_other && !given_up && uv_now(s->loop) < s->handover.until_ms) return;
     s->handover.tag = 0;
     if (led_by_other) {
-        dispatch_read(j);
+        job_read_and_finish(j);
     } else {
-        dispatch_refuse(
-            j, ERR_TIMEOUT,
-            given_up ? "no other server took over in time; this server is still the leader"
+        job_fail(j, ERR_TIMEOUT,
+                 given_up
+                     ? "no other server took over in time; this server is still the leader"
                      : "the cluster has no leader yet");
     }
 }

@@ -6,14 +6,7 @@
 #ifndef CORE_SERVER_CLIENTS_HANDOVER_H
 #define CORE_SERVER_CLIENTS_HANDOVER_H
 
-#include "core/server/clients/job.h"
-
-struct service;
-
-struct handover {
-    uint64_t tag; /* of the job that asks for it; 0: nobody does */
-    uint64_t until_ms;
-};
+#include "core/server/clients/service_state.h"
 
 /* HANDS_OVER, to the server job.node, or 0: to any. It is answered as a read is, which
  * tells who leads; at once, when that is clear. */

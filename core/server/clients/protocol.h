@@ -56,6 +56,9 @@ struct client_protocol {
     /* --- in --- */
     /* `in` begins where a message begins. WHOLE: *len is its length. */
     enum frame_result (*cut)(struct conn *c, struct bytes in, size_t *len);
+    /* (opt) True: this complete message cannot be taken yet. It is offered again when the
+     * connection is woken. */
+    bool (*must_wait)(struct conn *c, struct bytes message);
     /* One whole message. False: it is none of the wire, as FRAME_INVALID. */
     bool (*take)(struct conn *c, struct bytes message);
     /* (opt) What is left in `in` is the beginning of a message: the wire may shorten it,

@@ -3,8 +3,9 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/server/clients/job_builders.h"
-#include "core/server/clients/dispatch.h"
+#include "core/server/clients/job_finish.h"
 #include "core/server/clients/replies.h"
+#include "core/server/clients/user_load.h"
 
 static bool answer(struct job *j, struct buf *out)
 {
@@ -23,7 +24,7 @@ static bool answer(struct job *j, struct buf *out)
 static bool answer_unless_quarantined(struct job *j, struct buf *out)
 {
     struct quarantine *q = driver_quarantine(j->conn->service->driver);
-    struct guarded_work work = dispatch_work(j, "query");
+    struct guarded_work work = job_guarded_work(j, "query");
 
     if (!quarantine_enter(q, &work)) {
         j->code = ERR_QUARANTINED;
@@ -77,7 +78,7 @@ static bool run(struct job *j)
         return false;
     }
     conn_spend(j->conn, out->len - before);
-    dispatch_done(j);
+    job_finish(j);
     return true;
 }
 

@@ -7,7 +7,7 @@
 #ifndef CORE_SERVER_CLIENTS_QUERY_QUEUE_H
 #define CORE_SERVER_CLIENTS_QUERY_QUEUE_H
 
-#include "core/server/clients/service.h"
+#include "core/server/clients/service_state.h"
 
 /* The query's state may be read now; the job is in no list. Answers it and ends it, now or
  * in a later turn. */

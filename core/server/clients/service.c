@@ -6,10 +6,17 @@
 
 #include "core/base/check.h"
 #include "core/base/log.h"
+#include "core/server/clients/admission.h"
+#include "core/server/clients/attached.h"
+#include "core/server/clients/audit_log.h"
 #include "core/server/clients/conn.h"
+#include "core/server/clients/conn_io.h"
 #include "core/server/clients/dispatch.h"
 #include "core/server/clients/authenticate.h"
+#include "core/server/clients/handover.h"
 #include "core/server/clients/query_queue.h"
+#include "core/server/clients/user_load.h"
+#include "core/server/clients/watches.h"
 #include "core/server/net/clock.h"
 #include "core/server/net/listener.h"
 
@@ -94,7 +101,7 @@ static void on_turn(void *ctx)
     if (s->announced.len > 0) announce(s);
 
     query_queue_turn(s); /* the oldest first */
-    user_loads_turn(s);
+    user_loads_turn(s, conn_resume);
     wakes_resume(s);
     feed_turn(&s->feed, driver_view(s->driver), driver_zxid(s->driver));
     audit_log_turn(s);
@@ -279,9 +286,19 @@ static uint32_t conns_that_fit(void)
     return fit < CONNS_MAX ? (uint32_t) fit : CONNS_MAX;
 }
 
+static void on_conn_close(struct conn *c)
+{
+    dispatch_abandon(c);
+    watches_forget(c);
+    attached_forget(c);
+    load_assign(c, NULL);
+    admission_leave(c);
+}
+
 void service_init(struct service *s, uv_loop_t *loop, const struct config *config)
 {
     *s = (struct service){ .loop = loop, .config = config, .conns_max = conns_that_fit() };
+    s->on_conn_close = on_conn_close;
     list_init(&s->conns);
     list_init(&s->wakes);
     list_init(&s->dirties);
@@ -294,12 +311,6 @@ void service_init(struct service *s, uv_loop_t *loop, const struct config *confi
     CHECK(uv_timer_init(loop, &s->sweep) == 0);
     s->sweep.data = s;
     uv_timer_start(&s->sweep, on_sweep, SWEEP_MS, SWEEP_MS);
-}
-
-uint64_t service_now_us(struct service *s)
-{
-    if (s->now_us == 0) s->now_us = clock_us();
-    return s->now_us;
 }
 
 void service_start(struct service *s, struct driver *driver)

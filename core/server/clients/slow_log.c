@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "core/server/clients/service.h"
 #include "core/server/net/address.h"
 #include "core/server/net/counters.h"
 

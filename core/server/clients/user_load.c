@@ -6,7 +6,6 @@
 #include "core/base/check.h"
 #include "core/base/hash.h"
 #include "core/base/log.h"
-#include "core/server/clients/conn.h"
 
 enum {
     REQUEST_CREDIT = 1000, /* so that each millisecond adds the rate per second */
@@ -270,7 +269,8 @@ static bool may_resume(const struct service *s, const struct user_load *u,
 }
 
 /* False: no connection of the user is paused any more. */
-static bool resume_user(struct service *s, struct user_load *u)
+static bool resume_user(struct service *s, struct user_load *u,
+                        void (*resume)(struct conn *c))
 {
     bool paused = false;
 
@@ -281,7 +281,7 @@ static bool resume_user(struct service *s, struct user_load *u)
             struct conn *c = p->conn;
 
             unpause(p);
-            conn_resume(c);
+            resume(c);
         }
     }
     for (enum load_pause why = 0; why < PAUSES; why++)
@@ -289,12 +289,13 @@ static bool resume_user(struct service *s, struct user_load *u)
     return paused;
 }
 
-void user_loads_turn(struct service *s)
+void user_loads_turn(struct service *s, void (*resume)(struct conn *c))
 {
     s->user_shares.now_ms = uv_now(s->loop);
     LIST_EACH_SAFE(at, after, &s->loads.pausing)
     {
-        if (!resume_user(s, CONTAINER_OF(at, struct user_load, member))) list_remove(at);
+        if (!resume_user(s, CONTAINER_OF(at, struct user_load, member), resume))
+            list_remove(at);
     }
 }
 

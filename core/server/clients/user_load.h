@@ -18,13 +18,7 @@
 #ifndef CORE_SERVER_CLIENTS_USER_LOAD_H
 #define CORE_SERVER_CLIENTS_USER_LOAD_H
 
-#include "core/access/user_shares.h"
-#include "core/server/clients/share.h"
-
-struct config;
-struct conn;
-struct job;
-struct service;
+#include "core/server/clients/service_state.h"
 
 #define LOAD_UNAUTHENTICATED "(unauthenticated)" /* no user can have this name */
 
@@ -33,45 +27,10 @@ enum {
     LOAD_SMALL_BYTES = 1024, /* a message that is taken even at the limit of bytes */
 };
 
-enum load_pause { PAUSE_REQUESTS, PAUSE_REQUEST_BYTES, PAUSE_OUTPUT, PAUSE_RATE, PAUSES };
-
-struct user_load {
-    /* SHARE_WAITING_CALLS and SHARE_WAITING_BYTES count all calls in flight here, because
-     * only the leader knows which of them wait. */
-    struct user_usage usage;
-    struct share turn;    /* its work in the current turn */
-    uint64_t input_bytes; /* received, and not yet taken as messages */
-    uint64_t rate_credit; /* in thousandths of a request */
-    uint64_t rate_ms;     /* when the credit was last raised */
-    struct list paused[PAUSES];
-    struct list member; /* of user_loads.pausing */
-};
-
-struct user_loads {
-    struct user_ledger ledger; /* of struct user_load */
-    struct list pausing;       /* users that may have paused connections */
-    struct table orphans;      /* by tag */
-    struct list orphans_all;
-    uint64_t orphan_bytes;
-    uint64_t logged_hits[SHARE_KINDS], logged_ms[SHARE_KINDS];
-};
-
-struct conn_load {
-    struct user_load *user; /* NULL: no limits */
-    struct load_charge {
-        uint64_t connections, requests, request_bytes, calls, call_bytes;
-        uint64_t input_bytes, output_bytes;
-    } charged;
-    struct load_paused {
-        struct list link;
-        struct conn *conn; /* NULL: it is not paused */
-    } paused[PAUSES];
-};
-
 void user_loads_init(struct service *s);
 void user_loads_fini(struct service *s);
-/* Resumes paused connections as far as their users have room. */
-void user_loads_turn(struct service *s);
+/* Calls `resume` for paused connections, as far as their users are below their limits. */
+void user_loads_turn(struct service *s, void (*resume)(struct conn *c));
 bool user_loads_again(const struct service *s);
 /* Logs the limits that were reached, each at most once in ten seconds. */
 void user_loads_sweep(struct service *s);

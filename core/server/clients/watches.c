@@ -6,9 +6,9 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/os_time.h"
+#include "core/server/clients/job_finish.h"
 #include "core/server/clients/read_auth.h"
 #include "core/server/clients/job_builders.h"
-#include "core/server/clients/dispatch.h"
 #include "core/server/clients/replies.h"
 #include "core/state/state.h"
 
@@ -221,7 +221,7 @@ static void on_ended(void *ctx, uint64_t tag, int code)
 
     if (j == NULL) return;
     (void) answer_end(j, code);
-    dispatch_done(j);
+    job_finish(j);
 }
 
 void watches_init(struct service *s)

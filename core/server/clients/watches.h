@@ -7,22 +7,17 @@
 #ifndef CORE_SERVER_CLIENTS_WATCHES_H
 #define CORE_SERVER_CLIENTS_WATCHES_H
 
-#include "core/access/user_shares.h"
-#include "core/server/clients/job.h"
-#include "core/watch/feed.h"
+#include "core/server/clients/service_state.h"
 
 enum {
     CONN_EVENT_BYTES_MAX = LIMIT(4 << 20, 64 << 10), /* events unread: then lagged */
     WATCH_PROGRESS_MS = 5000, /* to those who hear nothing: how far that is all */
 };
 
-struct service;
-struct conn;
-
 void watches_init(struct service *s); /* its feed */
 
 /* A job WATCHES or WATCHES_MANY whose read is ready. True: it was answered, its caller ends
- * it. False: it has to catch up; it is ended by dispatch_done(). The answer of one watch is
+ * it. False: it has to catch up; it is ended by job_finish(). The answer of one watch is
  * the wire's read: refused there, it is not armed. Of many, some may be refused: those are
  * what is left in the body, struct watch_refusal by struct. */
 bool watches_arm(struct job *j);

@@ -7,6 +7,7 @@
 #include "core/base/errors.h"
 #include "core/replica/next_tick.h"
 #include "core/server/clients/msgpack/protocol.h"
+#include "core/server/clients/service.h"
 #include "core/server/clients/zookeeper/protocol.h"
 #include "lua/host/host.h"
 #include "tests/sim/effects.h"

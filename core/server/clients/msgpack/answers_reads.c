@@ -6,6 +6,7 @@
 #include "core/server/clients/msgpack/conn_state.h"
 #include "core/server/clients/msgpack/rules.h"
 #include "core/server/clients/msgpack/users.h"
+#include "core/server/clients/watches.h"
 #include "core/tree/path.h"
 
 enum {

@@ -4,8 +4,10 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/server/clients/attached.h"
 #include "core/server/clients/msgpack/fields.h"
 #include "core/server/clients/protocol.h"
+#include "core/server/clients/watches.h"
 #include "core/server/net/address.h"
 #include "core/session/session.h"
 

@@ -1,5 +1,6 @@
 #include "core/server/clients/msgpack/grants.h"
 
+#include "core/server/clients/attached.h"
 #include "core/server/clients/msgpack/fields.h"
 #include "core/tree/path.h"
 

@@ -1,6 +1,7 @@
 #include "core/server/clients/msgpack/notifications.h"
 
 #include "core/server/clients/msgpack/conn_state.h"
+#include "core/server/clients/watches.h"
 
 static struct buf *begin(struct conn *c, const char *name, uint32_t params)
 {

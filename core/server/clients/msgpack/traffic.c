@@ -2,6 +2,7 @@
 
 #include "core/base/errors.h"
 #include "core/server/clients/msgpack/fields.h"
+#include "core/server/clients/slow_log.h"
 
 void traffic_top(struct service *s, uint32_t msgid, struct buf *out)
 {

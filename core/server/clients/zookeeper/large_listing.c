@@ -4,6 +4,7 @@
 
 #include "core/base/check.h"
 #include "core/server/clients/conn.h"
+#include "core/server/clients/watches.h"
 #include "core/server/clients/zookeeper/watches.h"
 #include "core/server/clients/zookeeper/sorted_names.h"
 #include "core/server/clients/zookeeper/reserved.h"

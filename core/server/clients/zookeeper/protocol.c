@@ -50,11 +50,14 @@ static enum frame_result cut(struct conn *c, struct bytes in, size_t *len)
     const int32_t size = jute_int(&r);
     if (size < ZK_HEAD_BYTES || size > ZK_MESSAGE_BYTES_MAX) return FRAME_INVALID;
     *len = 4 + (size_t) size;
-    if (in.len < *len) return FRAME_INCOMPLETE;
-    const struct bytes message = bytes_of(in.ptr + 4, *len - 4);
-    const bool waits =
-        c->greeted && (zk_write_waits(c, message) || zk_listing_waits(c, message));
-    return waits ? FRAME_INCOMPLETE : FRAME_COMPLETE;
+    return in.len < *len ? FRAME_INCOMPLETE : FRAME_COMPLETE;
+}
+
+static bool must_wait(struct conn *c, struct bytes frame)
+{
+    const struct bytes message = bytes_of(frame.ptr + 4, frame.len - 4);
+
+    return c->greeted && (zk_write_waits(c, message) || zk_listing_waits(c, message));
 }
 
 static void ask(struct job *j, int32_t type, struct bytes body)
@@ -192,6 +195,7 @@ const struct client_protocol ZOOKEEPER_PROTOCOL = {
     .conn_close = close_conn,
     .turn = zk_look_after,
     .cut = cut,
+    .must_wait = must_wait,
     .take = take,
     .refuse = refuse,
     .result = result,

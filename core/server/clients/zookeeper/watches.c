@@ -2,6 +2,7 @@
 
 #include "core/base/errors.h"
 #include "core/server/clients/read_auth.h"
+#include "core/server/clients/watches.h"
 #include "core/server/clients/zookeeper/large_listing.h"
 #include "core/server/clients/zookeeper/reserved.h"
 #include "core/server/clients/zookeeper/acl_check.h"

@@ -1,0 +1,124 @@
+#include "core/server/clients/job_finish.h"
+
+#include "core/base/errors.h"
+#include "core/base/log.h"
+#include "core/server/clients/early_error.h"
+#include "core/server/clients/replies.h"
+#include "core/server/clients/slow_log.h"
+#include "core/server/clients/user_load.h"
+#include "core/server/net/address.h"
+#include "core/server/net/counters.h"
+
+void job_uncount(struct job *j)
+{
+    if (j->class == JOB_READ) j->conn->reads--;
+    if (j->class == JOB_WRITE) j->conn->writes--;
+    if (j->class != JOB_CALL) return;
+    j->conn->calls--;
+    j->conn->call_bytes -= j->held;
+}
+
+static void job_over(struct job *j)
+{
+    struct conn *c = j->conn;
+
+    if (j->number == c->last) conn_end(c);
+    c->jobs--;
+    c->job_bytes -= j->held;
+    job_free(&c->service->jobs, j);
+    load_update(c);
+}
+
+static enum counter_class class_of(const struct job *j)
+{
+    if (j->renew != 0 || j->kind == JOB_OPENS || j->kind == JOB_CLOSES)
+        return COUNTER_SESSION;
+    if (j->class == JOB_CALL) return COUNTER_CALL;
+    return j->class == JOB_WRITE ? COUNTER_WRITE : COUNTER_READ;
+}
+
+static void count_answer(const struct job *j)
+{
+    struct conn *c = j->conn;
+
+    if (j->method < c->wire->methods_count)
+        *protocol_listener_responses(c->protocol_listener, j->method, j->code) += 1;
+    counter_time(&counters.requests[class_of(j)], service_now_us(c->service) - j->came_us);
+    slow_log_note(&c->service->slowest, j);
+}
+
+/* The server that crashed may not know who sent the request. */
+static void log_quarantined(struct conn *c)
+{
+    enum { LOG_EVERY_MS = 1000 };
+    struct service *s = c->service;
+    char address[ADDRESS_TEXT_MAX];
+
+    if (uv_now(s->loop) < s->quarantine_log_ms) return;
+    s->quarantine_log_ms = uv_now(s->loop) + LOG_EVERY_MS;
+    address_of_caller(&c->stream, address);
+    log_line(LOG_WARN, "clients",
+             "msg=\"a quarantined request was rejected\" address=%s user=%s client=%s",
+             address, c->who.name, c->name);
+}
+
+void job_end(struct job *j)
+{
+    struct conn *c = j->conn;
+
+    count_answer(j);
+    if (j->code == ERR_QUARANTINED) log_quarantined(c);
+    if (j->ends && (c->last == 0 || j->number < c->last)) c->last = j->number;
+    if (!c->wire->in_order) {
+        job_over(j);
+    } else if (reply_end(j)) {
+        job_over(j);
+        while ((j = reply_next(c)) != NULL) job_over(j);
+    }
+    if (!c->reading || !list_empty(&c->queued)) conn_wake(c);
+}
+
+/* A client retries on another server, unless the error says that all would fail alike. */
+bool job_met_full_cluster(const struct job *j, int code)
+{
+    return code == ERR_DISK_FULL && driver_cluster_full(j->conn->service->driver);
+}
+
+void job_refuse(struct job *j, int code, const char *why)
+{
+    const struct early_error *refusal = early_error_answer(j, code);
+
+    if (refusal != NULL) {
+        code = refusal->code;
+        why = refusal->why;
+    }
+    if (job_met_full_cluster(j, code)) why = ERROR_CLUSTER_FULL;
+    j->code = code;
+    j->conn->wire->refuse(reply_begin(j), j, code, why);
+    job_end(j);
+}
+
+void job_fail(struct job *j, int code, const char *why)
+{
+    job_uncount(j);
+    job_refuse(j, code, why);
+}
+
+void job_finish(struct job *j)
+{
+    job_uncount(j);
+    job_end(j);
+}
+
+struct guarded_work job_guarded_work(const struct job *j, const char *stage)
+{
+    const struct client_protocol *wire = j->conn->wire;
+    const bool named = j->method < wire->methods_count;
+
+    return (struct guarded_work){ .stage = stage,
+                                  .operation = bytes_str(
+                                      named ? wire->method_name(j->method) : wire->name),
+                                  .content = buf_bytes(&j->body),
+                                  .path = bytes_of(j->about, j->about_len),
+                                  .by = j->conn->who.key };
+}
