@@ -1,99 +1,119 @@
-"""orders.py -- gives orders to a driver: a program that does with a client what it reads, line by
-line.
+"""commands.py -- sends commands to a driver, a program that runs them with one client library.
 
-Each line of its input is an order [number, name, arguments...] in MessagePack, as hexadecimal
-digits; each line of its output an answer [number, error, value], where an error is [name, text].
-Orders do not wait for each other, so the driver needs a thread, or a promise, for each.
-
-| order | arguments | value |
-|---|---|---|
-| connect | {session_ms, timeout_ms, and perhaps servers, cluster, access} | nil |
-| create | path, data, options, such as {ephemeral: true} | path |
-| get | path | [data, version] |
-| set | path, data, version or nil, path of the lock that guards it or nil | version |
-| delete, children | path | nil, [name] |
-| call | function, arguments | what it answered |
-| lock | path, ms to wait or nil | [path, token] |
-| lead | path, value, ms to wait or nil | [path, token] |
-| release | path of the lock or election | nil |
-| held | path of the lock or election | whether the grant is held |
-| lost | path of the lock or election, ms to wait for its loss signal | the error's name, or nil |
-| watch | path, recursive | nil |
-| next | path of the watch, ms to wait | [kind, path, data], or nil when none came |
-| close | | nil |
+README.md in this directory defines the commands and their encoding.
 """
+import contextlib
+import os
+import signal
 import subprocess
 import threading
-from typing import Any, Dict
+from typing import Any, Dict, Iterator, Optional
 
-from tidelock import adopt, pack, same, unpack
+from tidelock import make_folder, pack, same, unpack
 
-ANSWER_S = 15  # longer than anything here takes on a busy machine
+RESPONSE_S = 20  # longer than any command takes on a busy machine
 
 
 class Failed(Exception):
-    """What the client answered with: its error's name, and the text."""
+    """A command's error. `code` is the error code of a recipe."""
 
-    def __init__(self, name: str, text: str) -> None:
-        super().__init__("the client answered with the error %s (%s)" % (name, text))
-        self.name, self.text = name, text
+    def __init__(self, name: str, text: str, code: Optional[str] = None) -> None:
+        super().__init__("the client returned the error %s (%s)" % (name, text))
+        self.name, self.text, self.code = name, text, code
 
 
 class Driver:
-    """The program that holds the client."""
+    """One driver process. Any thread may send commands."""
 
     def __init__(self, command: str) -> None:
-        self.process = subprocess.Popen(["sh", "-c", "exec " + command], stdin=subprocess.PIPE,
-                                        stdout=subprocess.PIPE, text=True)
-        adopt(self.process.pid)
-        self.number, self.answers = 0, {}  # type: int, Dict[int, Any]
-        self.came, self.ended = threading.Condition(), ""
+        log = os.path.join(make_folder(), "stderr")
+        environment = {name: value for name, value in os.environ.items()
+                       if name not in ("TIDELOCK_SERVERS", "TIDELOCK_ACCESS", "TIDELOCK_TLS")}
+        with open(log, "wb") as stderr:
+            self.process = subprocess.Popen(
+                ["sh", "-c", "exec " + command], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                stderr=stderr, text=True, env=environment)
+        self.log = open(log, encoding="utf-8", errors="replace")
+        self.number, self.writing = 0, threading.Lock()
+        self.responses: Dict[int, Any] = {}
+        self.changed, self.exited = threading.Condition(), ""
         threading.Thread(target=self.read, daemon=True).start()
 
     def read(self) -> None:
         assert self.process.stdout
-        why = "the driver ended"
+        why = "the driver exited"
         for line in self.process.stdout:
             try:
                 number, error, value = unpack(bytes.fromhex(line))[0]
             except Exception:  # pylint: disable=broad-except
-                why = "the driver printed %r, which is no answer in hexadecimal digits" % line
+                why = "the driver printed %r, which is not a response in hexadecimal" % line[:200]
                 break
-            with self.came:
-                self.answers[number] = error, value
-                self.came.notify_all()
-        with self.came:
-            self.ended = why
-            self.came.notify_all()
+            with self.changed:
+                self.responses[number] = error, value
+                self.changed.notify_all()
+        with self.changed:
+            self.exited = why
+            self.changed.notify_all()
 
     def begin(self, name: str, *args: Any) -> int:
-        """Gives an order; orders do not wait for each other."""
-        self.number += 1
+        """Sends a command without waiting for it, and returns its number."""
         assert self.process.stdin
-        try:
-            self.process.stdin.write(pack([self.number, name, *args]).hex() + "\n")
-            self.process.stdin.flush()
-        except OSError:
-            raise AssertionError(self.ended or "the driver ended") from None
-        return self.number
+        with self.writing:
+            self.number += 1
+            try:
+                self.process.stdin.write(pack([self.number, name, *args]).hex() + "\n")
+                self.process.stdin.flush()
+            except OSError:
+                raise AssertionError(self.exited or "the driver exited") from None
+            return self.number
 
-    def answer(self, number: int, within: float = ANSWER_S) -> Any:
-        with self.came:
-            self.came.wait_for(lambda: number in self.answers or self.ended, within)
-            assert number in self.answers, self.ended or "no answer for %d s" % within
-            error, value = self.answers.pop(number)
+    def is_done(self, number: int, within: float = 0) -> bool:
+        with self.changed:
+            self.changed.wait_for(lambda: number in self.responses or self.exited, within)
+            return number in self.responses
+
+    def result(self, number: int, within: float = RESPONSE_S, what: str = "a command") -> Any:
+        assert self.is_done(number, within), \
+            self.exited or "%s did not return within %g s" % (what, within)
+        error, value = self.responses.pop(number)
         if error:
             raise Failed(*error)
         return value
 
-    def do(self, name: str, *args: Any) -> Any:
-        return self.answer(self.begin(name, *args))
-
-    def fails(self, want: str, name: str, *args: Any) -> str:
-        """The order must end with this error."""
+    def error(self, number: int, within: float = RESPONSE_S, what: str = "a command") -> Failed:
         try:
-            got = self.do(name, *args)
+            value = self.result(number, within, what)
         except Failed as e:
-            same(e.name, want, "the error of '%s'" % name)
-            return e.text
-        raise AssertionError("'%s' should fail with %s, but answered %r" % (name, want, got))
+            return e
+        raise AssertionError("%s should fail, but returned %.200r" % (what, value))
+
+    def do(self, name: str, *args: Any) -> Any:
+        return self.result(self.begin(name, *args), what="'%s'" % name)
+
+    def fails(self, want: str, name: str, *args: Any) -> Failed:
+        error = self.error(self.begin(name, *args), what="'%s'" % name)
+        same(error.name, want, "the error of '%s' (%s)" % (name, error.text))
+        return error
+
+    @contextlib.contextmanager
+    def paused(self) -> Iterator[None]:
+        self.process.send_signal(signal.SIGSTOP)
+        try:
+            yield
+        finally:
+            self.process.send_signal(signal.SIGCONT)
+
+    def descriptors(self) -> int:
+        return len(os.listdir("/proc/%d/fd" % self.process.pid))
+
+    def threads(self) -> int:
+        return len(os.listdir("/proc/%d/task" % self.process.pid))
+
+    def new_stderr(self) -> str:
+        """The text that the driver has written to stderr since the last call."""
+        return self.log.read()
+
+    def kill(self) -> None:
+        self.process.kill()
+        self.process.wait()
+        self.log.close()

@@ -1,98 +1,130 @@
-"""conformance.py -- takes clients of any language through one story, and says what a client does
-wrong.
+"""conformance.py -- checks client libraries against the rules in rules/, and prints TAP.
 
-    TIDELOCK_BUILD=build python3 tests/clients/conformance.py 'python3 tests/clients/driver.py'
-    ... --part lost 'node driver.js'     for those behind it only parts whose name has this in it
+usage: TIDELOCK_BUILD=build python3 tests/clients/conformance.py [OPTION...] DRIVER...
 
-Each argument is the command of a driver: a small program that does with its client what it reads,
-line by line (orders.py says how). Several drivers go through the story at the same time. The
-servers are real ones. Between them and the client stands a relay, which loses an answer or falls
-silent just where that shows whether a client is right.
+DRIVER is the command that starts a driver (see README.md). All drivers run concurrently.
+
+  --secured        use a cluster with TLS and `access = closed` for every rule
+  --part WORD,...  for the following drivers, run only the modules of rules/ with these names and
+                   the rules whose names contain one of the other words
+  --name NAME      the name of the next driver in the output
 """
 import os
+import queue
 import shlex
-import subprocess
 import sys
 import threading
 import time
 import traceback
-from typing import Callable, List, Tuple
+from typing import Callable, Dict, List, Optional
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
-from orders import Failed  # noqa: E402
-from sealed import Sealed  # noqa: E402
-from story import PARTS, Stage, Story  # noqa: E402
-from tidelock import TIDELOCK, Closed, Cluster, Refused, begin, make_folder  # noqa: E402
+import rules  # noqa: E402,F401  (registers the rules)
+from commands import Driver, Failed  # noqa: E402
+from context import RULES, Context, Skipped  # noqa: E402
+from servers import SecuredServers, Servers  # noqa: E402
+from tidelock import Closed, Refused, begin  # noqa: E402
+
+Rule = Callable[[Context], None]
+PROCESSES = 2  # per driver, because many rules mostly wait for timers
 
 
 class Report:
-    """TAP, from several stories at a time."""
+    """TAP output from several threads."""
 
     def __init__(self, count: int) -> None:
-        self.lock, self.number, self.failed = threading.Lock(), 0, 0
+        self.lock, self.count, self.number, self.passed = threading.Lock(), count, 0, 0
         print("1..%d" % count, flush=True)
 
-    def tell(self, name: str, took_ms: float, faults: List[str]) -> None:
+    def add(self, name: str, note: str, faults: List[str]) -> None:
         with self.lock:
             self.number += 1
-            self.failed += bool(faults)
-            print("%sok %d - %s # %d ms" % ("not " if faults else "", self.number, name, took_ms))
+            self.passed += not faults
+            print("%sok %d - %s # %s" % ("not " if faults else "", self.number, name, note))
             for line in faults:
                 print("# " + line)
             sys.stdout.flush()
 
 
-def go(story: Story, parts: List[Callable[[Story], None]], report: Report) -> None:
-    """What fails is told at once, with what a client has to do."""
-    for function in parts:
-        before, faults = time.monotonic(), []  # type: float, List[str]
+class Worker:
+    """Runs rules in one driver process, which it replaces after a failure."""
+
+    def __init__(self, name: str, command: str, cluster: Servers, report: Report) -> None:
+        self.name, self.command, self.cluster, self.report = name, command, cluster, report
+        self.driver: Optional[Driver] = None
+
+    def run(self, pending: "queue.SimpleQueue[Optional[Rule]]") -> None:
+        for function in iter(pending.get, None):
+            self.check(function)
+        if self.driver:
+            self.driver.kill()
+
+    def check(self, function: Rule) -> None:
+        driver = self.driver = self.driver or Driver(self.command)
+        started, note, faults = time.monotonic(), "", []
         try:
-            function(story)
+            with Context(driver, self.cluster) as context:
+                function(context)
+                context.disconnect()
+        except Skipped as e:
+            note = "SKIP %s" % e
         except (AssertionError, Failed, Closed, Refused) as e:
-            duty = " ".join((function.__doc__ or "").split())
-            faults = [str(e), "What a client has to do: " + duty]
-            if os.environ.get("TIDELOCK_TRACE"):
-                faults += traceback.format_exc().splitlines()
+            frame = next((f for f in traceback.extract_tb(e.__traceback__)
+                          if f.name == function.__name__), None)
+            faults = [str(e), "at %s:%d: %s" % (os.path.relpath(frame.filename), frame.lineno,
+                                                frame.line) if frame else "outside the rule",
+                      "The rule: " + " ".join((function.__doc__ or "").split())]
         except Exception:  # pylint: disable=broad-except
             faults = traceback.format_exc().splitlines()
-        name = "%s: %s" % (os.path.basename(story.path), function.__name__)
-        report.tell(name, (time.monotonic() - before) * 1000, faults)
+        stderr = driver.new_stderr().splitlines()
+        if stderr:
+            faults += ["A library must not write to stderr, but the driver wrote:", *stderr[:60]]
+        note = note or "%d ms" % ((time.monotonic() - started) * 1000)
+        self.report.add("%s: %s" % (self.name, function.__name__), note, faults)
         if faults:
-            story.recover()
-    story.arrive()
+            driver.kill()
+            self.driver = None
+
+
+def matches(function: Rule, word: str) -> bool:
+    if "rules." + word in sys.modules:
+        return function.__module__ == "rules." + word
+    return word in function.__name__
 
 
 def main() -> None:
-    args, wanted = sys.argv[1:], ""
-    drivers: List[Tuple[str, List[Callable[[Story], None]]]] = []
+    args = [arg for arg in sys.argv[1:] if arg != "--secured"]
+    options: Dict[str, str] = {}
+    drivers = []
     while args:
-        if args[0] == "--part" and len(args) > 1:
-            wanted, args = args[1], args[2:]
+        arg = args.pop(0)
+        if arg in ("--part", "--name") and args:
+            options[arg] = args.pop(0)
             continue
-        # Later parts stand on the first two.
-        parts = [p for i, p in enumerate(PARTS) if i < 2 or wanted in p.__name__]
-        drivers.append((args.pop(0), parts))
+        words = options.get("--part", "")
+        selected = [r for r in RULES for word in words.split(",") if matches(r, word)]
+        if arg.startswith("-") or not selected:
+            sys.exit(__doc__ if selected else "no rule matches --part " + words)
+        default = "%d-%s" % (len(drivers) + 1, os.path.basename(shlex.split(arg)[-1]))
+        drivers.append((options.pop("--name", default), arg, selected))
     if not drivers:
-        sys.exit("name the command of a driver, as in 'python3 tests/clients/driver.py'")
-    begin(150)
-    sealed, cluster = Sealed(), Cluster(3)
-    recipe = os.path.join(make_folder(), "echo.lua")
-    with open(recipe, "w", encoding="utf-8") as file:
-        file.write("return { back = function(_, args) return args end }\n")
-    subprocess.run([TIDELOCK, "--servers", cluster.servers, "recipe", "put", recipe], check=True,
-                   stdout=subprocess.DEVNULL)
-    stage = Stage(cluster, sealed, len(drivers))
-    report, threads = Report(sum(len(parts) for _, parts in drivers)), []
-    for number, (command, parts) in enumerate(drivers, 1):
-        # A driver is called by the last word of its command.
-        path = "/%d-%s" % (number, os.path.basename(shlex.split(command)[-1]))
-        story = Story(command, path, stage)
-        threads.append(threading.Thread(target=go, args=(story, parts, report)))
+        sys.exit(__doc__)
+
+    begin(600)
+    cluster = SecuredServers(3) if "--secured" in sys.argv else Servers(3)
+    cluster.add_echo_recipe()
+    report, threads = Report(sum(len(selected) for _, _, selected in drivers)), []
+    for name, command, selected in drivers:
+        pending: "queue.SimpleQueue[Optional[Rule]]" = queue.SimpleQueue()
+        for item in selected + [None] * PROCESSES:
+            pending.put(item)
+        threads += [threading.Thread(target=Worker(name, command, cluster, report).run,
+                                     args=(pending,), daemon=True) for _ in range(PROCESSES)]
     for thread in threads:
         thread.start()
     for thread in threads:
         thread.join()
-    sys.exit(1 if report.failed else 0)
+    sys.exit(0 if report.passed == report.count else 1)
 
 
 main()

@@ -1,20 +1,41 @@
-"""wire.py -- stands between a client and the servers, reads along, and makes trouble on request.
+"""proxy.py -- records the requests of one client and injects faults.
 
-One relay in front of each server; servers are told to the client by the addresses of their
-relays, so it never goes past them. What is wanted happens to the next request that fits, once: so
-a fault comes at the very place where it hurts, and not now and then.
+There is one listener for each server. The proxy replaces the member addresses in responses with
+those of its listeners, so the client never bypasses it. A fault applies to the next matching
+request, which makes the rules deterministic. For a secured cluster, the proxy terminates TLS with
+the servers' certificate.
 """
+import contextlib
 import socket
+import ssl
 import threading
 import time
-from typing import Any, Callable, Dict, List, Optional, Tuple
+from typing import Any, Callable, Dict, Iterator, List, Optional, Set, Tuple
 
-from tidelock import Incomplete, pack, unpack
+from tidelock import Incomplete, pack, unpack, wait_for
 
 CODES = {"lagged": -21, "no_quorum": -30, "busy": -31, "stopping": -33, "disk_full": -62}
-CAUSE = "the relay rejects this request"
-LOST = 0xffffffff  # msgid of our own requests
-LATER = {"since": 2, "why": ["later", None]}  # what no client of today knows
+CAUSE = "the proxy rejects this request"
+OWN_MSGID = 0xffffffff
+UNKNOWN = {"since": 2, "why": ["later", None]}  # a value that no client knows
+
+
+def start(function: Callable[..., None], *args: Any) -> None:
+    threading.Thread(target=function, args=args, daemon=True).start()
+
+
+def close(s: socket.socket) -> None:
+    with contextlib.suppress(OSError):
+        s.shutdown(socket.SHUT_RDWR)
+    s.close()
+
+
+def dial(address: str) -> socket.socket:
+    host, port = address.rsplit(":", 1)
+    s = socket.create_connection((host, int(port)), 5)
+    s.settimeout(None)
+    s.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    return s
 
 
 def rejection(name: str) -> Dict[str, Any]:
@@ -26,8 +47,60 @@ def rejection(name: str) -> Dict[str, Any]:
     return {"code": CODES[name], "name": name, "message": CAUSE, "details": details}
 
 
-class Asked:
-    """A request as it came from the client."""
+class Listener:
+    """Calls `serve` with each accepted connection, in a new thread."""
+
+    def __init__(self, serve: Callable[[socket.socket], None]) -> None:
+        self.socket = socket.create_server(("127.0.0.1", 0))
+        self.address = "127.0.0.1:%d" % self.socket.getsockname()[1]
+        start(self.listen, serve)
+
+    def listen(self, serve: Callable[[socket.socket], None]) -> None:
+        with contextlib.suppress(OSError):  # the listener was closed
+            while True:
+                accepted, _ = self.socket.accept()
+                accepted.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                start(serve, accepted)
+
+    def close(self) -> None:
+        close(self.socket)
+
+
+class TlsStream:
+    """Unlike an ssl.SSLSocket, it lets one thread read while another thread writes."""
+
+    def __init__(self, s: socket.socket, context: ssl.SSLContext, server_side: bool) -> None:
+        self.socket, self.lock = s, threading.Lock()
+        self.incoming, self.outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
+        self.tls = context.wrap_bio(self.incoming, self.outgoing, server_side)
+        self.run(self.tls.do_handshake)
+
+    def run(self, step: Callable[[], Any]) -> Any:
+        while True:
+            with self.lock:
+                try:
+                    return step()
+                except ssl.SSLWantReadError:
+                    pass
+                finally:
+                    if self.outgoing.pending:
+                        self.socket.sendall(self.outgoing.read())
+            data = self.socket.recv(1 << 16)
+            if not data:
+                raise ConnectionResetError("the peer closed the connection")
+            with self.lock:
+                self.incoming.write(data)
+
+    def recv(self, size: int) -> bytes:
+        return self.run(lambda: self.tls.read(size))
+
+    def sendall(self, data: bytes) -> None:
+        if data:
+            self.run(lambda: self.tls.write(data))
+
+
+class Request:
+    """A request of the client, and the server's response."""
 
     def __init__(self, connection: int, method: str, params: List[Any]) -> None:
         self.connection, self.method = connection, method
@@ -35,154 +108,177 @@ class Asked:
         self.args = params[:-1] if self.options else params
         self.error: Any = None
         self.result: Any = None
-        self.answered = False
+        self.done = False
 
 
-class Wire:
-    """All relays of one client."""
+class Proxy:
+    """`tls` is the pair of contexts toward the client and toward the servers."""
 
-    def __init__(self, servers: List[str]) -> None:
-        self.asked: List[Asked] = []
-        self.refusals: List[Tuple[str, str]] = []  # method, error; see rejection()
-        self.after_loss: List[Tuple[str, str]] = []  # become refusals once an answer is lost
+    def __init__(self, servers: List[str],
+                 tls: Optional[Tuple[ssl.SSLContext, ssl.SSLContext]] = None) -> None:
+        self.tls = tls
+        self.requests: List[Request] = []
+        self.rejections: List[Tuple[str, str]] = []  # method and error; see rejection()
+        self.after_loss: List[Tuple[str, str]] = []  # become rejections once a response is lost
         self.hidden: List[str] = []  # features and notifications that the client does not get
-        self.losing = ""  # the method whose next answer is lost
-        self.grown = False
-        self.silent: Optional[int] = None  # no byte passes this connection, nor its relay
-        self.connections: Dict[int, Tuple[socket.socket, "Relay"]] = {}
-        self.lines: Dict[int, "Line"] = {}
-        self.fronts: Dict[str, str] = {}
-        self.relays = [Relay(self, server) for server in servers]
+        self.losing = ""  # the method whose next response is lost
+        self.extended = False  # add unknown fields and notifications
+        self.client_session_ms = 0  # the session timeout that the client sees; 0: the real one
+        self.unresponsive = ""  # no byte passes to or from this server
+        self.delayed: Set[str] = set()  # "requests", "responses"
+        self.down, self.refused = False, 0
+        self.connections: List[Connection] = []
+        self.lock = threading.Lock()
+        self.listeners = {server: Listener(lambda s, server=server: self.serve(s, server))
+                          for server in servers}
+        self.servers = ",".join(listener.address for listener in self.listeners.values())
 
-    @property
-    def servers(self) -> str:
-        return ",".join(r.address for r in self.relays)
-
-    def newest(self) -> int:
-        return max(self.connections)
+    def serve(self, client: socket.socket, server: str) -> None:
+        sockets = [client]
+        try:
+            if self.down:
+                self.refused += 1
+            else:
+                sockets.append(dial(server))
+                Connection(self, server, *sockets).run()
+        except OSError:
+            pass
+        finally:
+            for s in sockets:
+                close(s)
 
     def cut(self) -> None:
-        """Ends every connection at once."""
-        for near, _ in list(self.connections.values()):
-            close(near)
+        """Closes every connection."""
+        for connection in list(self.connections):
+            connection.close()
+
+    def close(self) -> None:
+        for listener in self.listeners.values():
+            listener.close()
+        self.cut()
+        self.unresponsive = ""
+
+    @contextlib.contextmanager
+    def outage(self) -> Iterator[None]:
+        """No server is reachable. The block starts when the client has tried to reconnect."""
+        self.down, self.refused = True, 0
+        try:
+            self.cut()
+            wait_for(lambda: self.refused, "the client tries to reconnect")
+            yield
+        finally:
+            self.down = False
+
+    @contextlib.contextmanager
+    def delaying(self, *directions: str) -> Iterator[None]:
+        """The "requests" or "responses" of all connections are delivered after the block."""
+        self.delayed = set(directions)
+        try:
+            yield
+        finally:
+            self.delayed = set()
+
+    def freeze_server(self) -> None:
+        """The server of the newest connection behaves as if it were suspended."""
+        self.unresponsive = self.connections[-1].server
 
     def hold(self) -> None:
         """Keeps the server's messages back until drop_watches()."""
-        self.lines[self.newest()].held = bytearray()
+        self.connections[-1].held = bytearray()
 
     def unwatch(self, path: str) -> List[int]:
         """Removes the watches on a path without the client's knowledge."""
-        numbers = {a.args[1] for a in self.asked
-                   if a.method == "watch" and a.answered and a.args[0] == path}
+        numbers = {r.args[1] for r in self.requests
+                   if r.method == "watch" and r.done and r.args[0] == path}
         for number in numbers:
-            self.lines[self.newest()].far.sendall(pack([0, LOST, "unwatch", [number]]))
+            self.connections[-1].upstream.sendall(pack([0, OWN_MSGID, "unwatch", [number]]))
         return sorted(numbers)
 
     def drop_watches(self, zxid: int, numbers: List[int]) -> None:
         """Sends `lagged`, as to a client that reads too slowly, and then the held messages."""
-        line = self.lines[self.newest()]
-        with line.lock:
-            line.near.sendall(pack([2, "lagged", [zxid, numbers]]) + (line.held or b""))
-            line.held = None
+        connection = self.connections[-1]
+        with connection.lock:
+            connection.client.sendall(
+                pack([2, "lagged", [zxid, numbers]]) + (connection.held or b""))
+            connection.held = None
 
-    def silence(self) -> None:
-        """The server of the newest connection stands still, as if it were suspended."""
-        self.silent = self.newest()
+    def take_rejection(self, request: Request) -> Optional[Dict[str, Any]]:
+        for i, (method, name) in enumerate(self.rejections):
+            if method == request.method and not request.options.get("abandon"):
+                del self.rejections[i]
+                return rejection(name)
+        return None
 
-    def is_silent(self, relay: "Relay") -> bool:
-        return self.silent is not None and self.connections[self.silent][1] is relay
-
-    def request(self, connection: int, message: List[Any]) -> Tuple[Asked, Any]:
-        """Notes it; an error, if the server is not to see it."""
-        asked = Asked(connection, message[2], message[3])
-        self.asked.append(asked)
-        for i, (method, name) in enumerate(self.refusals):
-            if method == asked.method and not asked.options.get("abandon"):
-                del self.refusals[i]
-                return asked, rejection(name)
-        return asked, None
-
-    def loses(self, asked: Asked) -> bool:
-        if asked.method != self.losing:
+    def loses(self, request: Request) -> bool:
+        if request.method != self.losing:
             return False
         self.losing = ""
-        self.refusals += self.after_loss
+        self.rejections += self.after_loss
         self.after_loss = []
         return True
 
-    def told(self, message: List[Any]) -> bytes:
-        """What the client gets in place of it: other addresses, and more than it knows."""
-        if message[0] == 1 and isinstance(message[3], dict) and "features" in message[3]:
-            message[3]["members"] = self.members(message[3]["members"])
-            message[3]["features"] = [f for f in message[3]["features"] if f not in self.hidden]
+    def rewrite(self, message: List[Any]) -> bytes:
+        """The bytes that the client receives instead of a server's message."""
+        result = message[3] if message[0] == 1 and isinstance(message[3], dict) else {}
+        if "features" in result:
+            result["members"] = self.members(result["members"])
+            result["features"] = [f for f in result["features"] if f not in self.hidden]
+        if "timeout_ms" in result and self.client_session_ms:
+            result["timeout_ms"] = self.client_session_ms
         if message[0] == 2 and message[1] in self.hidden:
             return b""
         if message[0] == 2 and message[1] == "members":
             message[2][0] = self.members(message[2][0])
-        if not self.grown:
+        if not self.extended:
             return pack(message)
-        if message[0] == 1 and isinstance(message[3], dict):
-            message[3]["later"] = LATER
+        result["later"] = UNKNOWN
         if message[0] == 2:
-            message[2].append(LATER)
+            message[2].append(UNKNOWN)
         if message[0] == 2 and message[1] == "events":
-            message[2][1] = [e + [None] * (4 - len(e)) + [LATER] for e in message[2][1]]
-        return pack([2, "weather", ["calm", LATER]]) + pack(message)
+            message[2][1] = [e + [None] * (4 - len(e)) + [UNKNOWN] for e in message[2][1]]
+        return pack([2, "weather", ["calm", UNKNOWN]]) + pack(message)
 
     def members(self, members: List[Dict[str, Any]]) -> List[Dict[str, Any]]:
-        return [dict(m, client=self.fronts.get(m["client"], "")) for m in members]
+        addresses = {server: listener.address for server, listener in self.listeners.items()}
+        return [dict(m, client=addresses.get(m["client"], "")) for m in members]
 
 
-class Relay:
-    """In front of one server."""
+class Connection:
+    """One connection of the client, and the proxy's connection to the server."""
 
-    def __init__(self, wire: Wire, server: str) -> None:
-        self.wire, self.server = wire, server
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.address = "127.0.0.1:%d" % self.listener.getsockname()[1]
-        wire.fronts[server] = self.address
-        start(self.listen)
-
-    def listen(self) -> None:
-        while True:
-            near, _ = self.listener.accept()
-            host, port = self.server.rsplit(":", 1)
-            try:
-                far = socket.create_connection((host, int(port)), 5)
-            except OSError:
-                close(near)
-                continue
-            far.settimeout(None)
-            for s in (near, far):
-                s.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            number = len(self.wire.connections) + 1
-            self.wire.connections[number] = near, self
-            self.wire.lines[number] = Line(self.wire, self, number, near, far)
-
-
-class Line:
-    """One connection of the client."""
-
-    def __init__(self, wire: Wire, relay: Relay, number: int, near: socket.socket,
-                 far: socket.socket) -> None:
-        self.wire, self.relay, self.number, self.near, self.far = wire, relay, number, near, far
-        self.open: Dict[int, Asked] = {}
-        self.lost: Optional[Asked] = None
+    def __init__(self, proxy: Proxy, server: str, client: socket.socket,
+                 upstream: socket.socket) -> None:
+        self.proxy, self.server, self.sockets = proxy, server, (client, upstream)
+        self.client: Any = TlsStream(client, proxy.tls[0], True) if proxy.tls else client
+        self.upstream: Any = TlsStream(upstream, proxy.tls[1], False) if proxy.tls else upstream
+        self.pending: Dict[int, Request] = {}
+        self.lost: Optional[Request] = None
         self.held: Optional[bytearray] = None
-        self.lock = threading.Lock()
-        start(self.pump, near, self.from_client)
-        start(self.pump, far, self.from_server)
+        self.lock, self.closed = threading.Lock(), False
+        with proxy.lock:
+            self.number = len(proxy.connections)
+            proxy.connections.append(self)
 
-    def pump(self, source: socket.socket, take: Callable[[List[Any]], None]) -> None:
+    def run(self) -> None:
+        if not self.proxy.down:  # an outage may have begun during the handshakes
+            start(self.pump, self.upstream, "responses", self.from_server)
+            self.pump(self.client, "requests", self.from_client)
+
+    def close(self) -> None:
+        self.closed = True
+        for s in self.sockets:
+            close(s)
+
+    def pump(self, source: Any, direction: str, take: Callable[[List[Any]], None]) -> None:
         data = bytearray()
-        try:
+        with contextlib.suppress(OSError):
             while True:
-                got = source.recv(1 << 16)
-                while self.wire.is_silent(self.relay):
-                    time.sleep(0.02)
-                if not got:
+                received = source.recv(1 << 16)
+                while self.proxy.unresponsive == self.server or direction in self.proxy.delayed:
+                    time.sleep(0.01)
+                if not received:
                     break
-                data += got
+                data += received
                 at = 0
                 try:
                     while True:
@@ -190,48 +286,37 @@ class Line:
                         take(message)
                 except Incomplete:
                     del data[:at]
-        except OSError:
-            pass
-        close(self.near)
-        close(self.far)
+        self.close()
 
     def from_client(self, message: List[Any]) -> None:
-        asked, error = self.wire.request(self.number, message)
+        request = Request(self.number, message[2], message[3])
+        error = self.proxy.take_rejection(request)
+        self.proxy.requests.append(request)
         if error:
             with self.lock:
-                if asked.method == "hello":  # as a server does at a user's connection limit
-                    self.near.sendall(pack([2, "closing", [CAUSE]]))
-                self.near.sendall(pack([1, message[1], error, None]))
-            if asked.method == "hello":
+                if request.method == "hello":  # as a server does at a user's connection limit
+                    self.client.sendall(pack([2, "closing", [CAUSE]]))
+                self.client.sendall(pack([1, message[1], error, None]))
+            if request.method == "hello":
                 raise OSError("the connection is rejected")
             return
-        self.open[message[1]] = asked
-        if self.wire.loses(asked):
-            self.lost = asked
-        self.far.sendall(pack(message))
+        self.pending[message[1]] = request
+        if self.proxy.loses(request):
+            self.lost = request
+        if request.method == "session.open" and self.proxy.client_session_ms:
+            message = message[:3] + [[dict(request.options, timeout_ms=60000)]]
+        self.upstream.sendall(pack(message))
 
     def from_server(self, message: List[Any]) -> None:
-        if message[:2] == [1, LOST]:
+        if message[:2] == [1, OWN_MSGID]:
             return
         if message[0] == 1:
-            asked = self.open.pop(message[1])
-            if asked is self.lost:
-                raise OSError("the answer is lost, and the connection with it")
-            asked.error, asked.result, asked.answered = message[2], message[3], True
+            request = self.pending.pop(message[1])
+            if request is self.lost:
+                raise OSError("the response is lost together with the connection")
+            request.error, request.result, request.done = message[2], message[3], True
         with self.lock:
             if self.held is None:
-                self.near.sendall(self.wire.told(message))
+                self.client.sendall(self.proxy.rewrite(message))
             else:
-                self.held += self.wire.told(message)
-
-
-def start(function: Callable[..., None], *args: Any) -> None:
-    threading.Thread(target=function, args=args, daemon=True).start()
-
-
-def close(s: socket.socket) -> None:
-    try:
-        s.shutdown(socket.SHUT_RDWR)
-    except OSError:
-        pass
-    s.close()
+                self.held += self.proxy.rewrite(message)

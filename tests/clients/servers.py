@@ -1,110 +1,186 @@
-"""sealed.py -- a cluster that encrypts, files for it, and a server that is none of its own."""
+"""servers.py -- the clusters, certificates and access files of the client tests."""
 import os
-import socket
+import signal
 import ssl
 import subprocess
-from typing import List
+from typing import List, Optional, Tuple
 
-from wire import close, start
-from tidelock import TIDELOCK, Cluster, Connection, make_folder
+from tidelock import (TIDELOCK, TIDELOCKD, Closed, Connection, Refused, Server, Session, free_port,
+                      make_folder, wait_for)
+
+ECHO = "return { back = function(_, args) return args end }\n"
 
 
-class Sealed:
-    """A cluster that encrypts, and the files of another one."""
+def execute(directory: str, *words: str) -> None:
+    done = subprocess.run(words, cwd=directory, capture_output=True, text=True, timeout=60,
+                          stdin=subprocess.DEVNULL, check=False)
+    assert done.returncode == 0, "%s: %s" % (" ".join(words), done.stderr)
+
+
+class Files:
+    """A temporary directory."""
 
     def __init__(self) -> None:
-        self.folder = make_folder()
-        for name in ("prod", "other"):
-            os.mkdir(os.path.join(self.folder, name))
-            subprocess.run([TIDELOCK, "cert", "new", name], cwd=os.path.join(self.folder, name),
-                           check=True, stdout=subprocess.DEVNULL)
-        os.environ["TIDELOCK_TLS"] = self.file("prod", "ca.pem")  # for `tidelock dev`
-        self.cluster = Cluster(1, "--tls", self.file("prod", "server.pem"))
-        del os.environ["TIDELOCK_TLS"]
-        with self.root() as root:
-            root.call("upgrade", 2)
-            self.key = root.call("user.add", "web")["key"]
+        self.directory = make_folder()
 
-        self.make_strange()
+    def path(self, name: str) -> str:
+        return os.path.join(self.directory, name)
 
-    def root(self) -> Connection:
-        return Connection("unix:" + os.path.join(self.cluster.dir, "node-1", "admin.sock"))
+    def read(self, *names: str) -> bytes:
+        """The concatenation of these files."""
+        data = b""
+        for name in names:
+            with open(self.path(name), "rb") as file:
+                data += file.read()
+        return data
 
-    def make_strange(self) -> None:
-        """A certificate of the same CA that is not one of the cluster's servers."""
-        with open(self.file("names"), "w", encoding="utf-8") as file:
-            file.write("subjectAltName = URI:spiffe://prod/web, DNS:web.example\n")
-        for command in ("req -newkey ed25519 -nodes -keyout own.key -out own.csr -subj /CN=web",
-                        "x509 -req -in own.csr -CA prod/ca.pem -CAkey prod/ca.key -CAcreateserial "
-                        "-days 2 -extfile names -out own.pem"):
-            subprocess.run(["openssl", *command.split()], cwd=self.folder, check=True,
-                           capture_output=True)
+    def write(self, name: str, data: bytes) -> str:
+        """Replaces a file atomically, and returns its path."""
+        new = self.path(name + ".new")
+        with open(os.open(new, os.O_WRONLY | os.O_CREAT, 0o600), "wb") as file:
+            file.write(data)
+        os.rename(new, self.path(name))
+        return self.path(name)
 
-    def stranger(self) -> "Stranger":
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        context.load_cert_chain(self.file("own.pem"), self.file("own.key"))
-        return Stranger(context)
+    def cluster_certificate(self, name: str) -> str:
+        """Creates NAME/ca.pem and NAME/server.pem for the cluster `prod`."""
+        os.mkdir(self.path(name))
+        execute(self.path(name), TIDELOCK, "cert", "new", "prod")
+        return self.path(name + "/server.pem")
 
-    def file(self, *names: str) -> str:
-        return os.path.join(self.folder, *names)
+    def openssl(self, arguments: str) -> None:
+        execute(self.directory, "openssl", *arguments.split())
 
-    def access(self, name: str, key: str) -> str:
-        """An access file of this name, as `tidelock user add` writes them."""
-        with open(self.file("prod", "ca.pem"), encoding="utf-8") as ca:
-            text = "# web, for a test\ncluster = prod\nservers = %s\nkey = %s\n%s" % (
-                self.cluster.servers, key, ca.read())
-        with open(self.file(name), "w", encoding="utf-8") as file:
-            file.write(text)
-        return file.name
+    def issue(self, name: str, issuer: str = "", names: str = "", rsa: bool = False) -> None:
+        """Creates NAME.pem and NAME.key. A certificate without `names` is a CA."""
+        key = "rsa:2048" if rsa else "ec -pkeyopt ec_paramgen_curve:P-256"
+        signer = "-CA %s.pem -CAkey %s.key" % (issuer, issuer) if issuer else ""
+        usage = "basicConstraints=CA:FALSE -addext subjectAltName=" + names if names \
+            else "keyUsage=critical,keyCertSign"
+        self.openssl("req -x509 -newkey %s -nodes -days 2 -subj /CN=%s -keyout %s.key -out %s.pem "
+                     "%s -addext %s" % (key, name, name, name, signer, usage))
 
 
-class Pipe:
-    """Passes bytes to a server, until its connections are cut."""
+class Servers(Files):
+    """The cluster `prod`. Its servers are numbered from 0, and are killed when a block ends."""
 
-    def __init__(self, server: str) -> None:
-        self.server, self.ends = server, []  # type: str, List[socket.socket]
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.address = "127.0.0.1:%d" % self.listener.getsockname()[1]
-        start(self.listen)
+    SEGMENT_BYTES = 2 << 20
 
-    def listen(self) -> None:
-        while True:
-            near, _ = self.listener.accept()
-            host, port = self.server.rsplit(":", 1)
-            far = socket.create_connection((host, int(port)), 5)
-            far.settimeout(None)
-            self.ends += [near, far]
-            start(self.pass_on, near, far)
-            start(self.pass_on, far, near)
+    def __init__(self, count: int, *flags: str) -> None:
+        super().__init__()
+        self.flags = flags
+        self.addresses, peers = (["127.0.0.1:%d" % free_port() for _ in range(count)]
+                                 for _ in range(2))
+        self.servers = ",".join(self.addresses)
+        self.members = ",".join("%d=%s" % peer for peer in enumerate(peers, 1))
+        self.sockets = ["unix:" + self.path("%d/admin.sock" % i) for i in range(count)]
+        self.processes = [self.launch(i) for i in range(count)]
+        self.leader()
 
-    def pass_on(self, source: socket.socket, sink: socket.socket) -> None:
-        try:
-            for data in iter(lambda: source.recv(1 << 16), b""):
-                sink.sendall(data)
-        except OSError:
-            pass
-        close(sink)
+    def __enter__(self):
+        return self
 
-    def cut(self) -> None:
-        for end in self.ends:
-            close(end)
+    def __exit__(self, *_: object) -> None:
+        for number in range(len(self.processes)):
+            self.kill(number)
 
+    def data(self, number: int) -> str:
+        return self.path(str(number))
 
-class Stranger:
-    """A server that has such a certificate, and listens to what it is told."""
+    def arguments(self, number: int) -> List[str]:
+        return ["--id", str(number + 1), "--cluster", "prod", "--members", self.members,
+                "--data", self.data(number), "--client", self.addresses[number],
+                "--admin", "off", "--log-segment-bytes", str(self.SEGMENT_BYTES), *self.flags]
 
-    def __init__(self, context: ssl.SSLContext) -> None:
-        self.context, self.heard = context, b""
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.address = "127.0.0.1:%d" % self.listener.getsockname()[1]
-        start(self.serve)
+    def launch(self, number: int) -> Server:
+        return Server(*self.arguments(number), log=self.path("%d.log" % number))
 
-    def serve(self) -> None:
-        while True:
-            plain, _ = self.listener.accept()
+    def kill(self, number: int) -> None:
+        self.processes[number].end(signal.SIGKILL)
+
+    def restart(self, number: int) -> None:
+        self.kill(number)
+        self.processes[number] = self.launch(number)
+
+    def leader(self) -> int:
+        def serves(address: str) -> bool:
             try:
-                plain.settimeout(5)
-                with self.context.wrap_socket(plain, server_side=True) as s:
-                    self.heard += s.recv(1000)
-            except OSError:
-                pass  # the client does not trust it
+                with Connection(address, 1) as c:
+                    return c.call("status")["serving"]
+            except (Closed, Refused):
+                return False
+        return wait_for(lambda: [i for i, a in enumerate(self.sockets) if serves(a)],
+                        "a server leads", 30)[0]
+
+    def root(self) -> Session:
+        """A session with all permissions, which bypasses the client under test."""
+        return Session(self.sockets, timeout_ms=600000)
+
+    def cli(self, *words: str) -> None:
+        execute(self.directory, TIDELOCK, *words, "--servers", ",".join(self.sockets))
+
+    def add_echo_recipe(self) -> None:
+        self.cli("recipe", "put", self.write("echo.lua", ECHO.encode()))
+
+
+class SecuredServers(Servers):
+    """A cluster with `access = closed`. `access` is the access file of the administrator `app`."""
+
+    def __init__(self, count: int) -> None:
+        self.certificates = Files()
+        self.certificate = self.certificates.cluster_certificate("prod")
+        super().__init__(count, "--tls", self.certificate, "--access", "closed")
+        self.cli("user", "add", "app", "--admin")
+        self.access = self.path("app.access")
+        for address in self.sockets:  # a linearizable read waits until the server knows the user
+            Session([address]).insist("stat", "/")
+
+    def tls_contexts(self) -> Tuple[ssl.SSLContext, ssl.SSLContext]:
+        """For a proxy: the contexts toward a client and toward the servers."""
+        server = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        server.load_cert_chain(self.certificate)
+        client = ssl.create_default_context(cafile=self.certificates.path("prod/ca.pem"))
+        client.check_hostname = False
+        return server, client
+
+
+class SmallDisk(Servers):
+    """One server whose data is on a tmpfs in its own mount namespace."""
+
+    SEGMENT_BYTES = 256 << 10
+    UNSHARE = ["unshare", "-m" if os.geteuid() == 0 else "-rm"]
+
+    @classmethod
+    def obstacle(cls) -> Optional[str]:
+        """The reason why this machine cannot mount the disk."""
+        done = subprocess.run([*cls.UNSHARE, "mount", "-t", "tmpfs", "none", make_folder()],
+                              capture_output=True, text=True, check=False)
+        return "cannot mount a tmpfs: " + done.stderr.strip() if done.returncode else None
+
+    def __init__(self) -> None:
+        super().__init__(1)
+
+    def data(self, number: int) -> str:
+        return self.path("disk/data")
+
+    def launch(self, number: int) -> Server:
+        self.sockets = self.addresses  # admin.sock is not visible outside the namespace
+        os.mkdir(self.path("disk"))
+        script = 'mount -t tmpfs -o size=24m,mode=700 none "$0" && exec "$@"'
+        return Server(self.UNSHARE[1], "sh", "-c", script, self.path("disk"), TIDELOCKD,
+                      *self.arguments(0), program="unshare")
+
+    def filler(self) -> str:
+        return "/proc/%d/root%s" % (self.processes[0].pid, self.path("disk/filler"))
+
+    def fill(self) -> None:
+        with open(self.filler(), "ab", 0) as file:
+            for size in (1 << 20, 4096):
+                try:
+                    while True:
+                        file.write(bytes(size))
+                except OSError:
+                    pass
+
+    def free(self) -> None:
+        os.remove(self.filler())
