@@ -11,7 +11,25 @@ from typing import Any, Dict, Iterator, Optional
 
 from tidelock import make_folder, pack, same, unpack
 
+HERE = os.path.dirname(os.path.abspath(__file__))
+LANGUAGES = ("c", "lua", "python", "javascript", "go", "java")
 RESPONSE_S = 20  # longer than any command takes on a busy machine
+TOOL_MISSING = 77  # the exit status of a `run` script
+
+
+class Skipped(Exception):
+    """A test cannot run on this machine."""
+
+
+def run_script(language: str, *args: str) -> str:
+    """Runs LANGUAGE/run, and returns its output."""
+    done = subprocess.run([os.path.join(HERE, language, "run"), *args], capture_output=True,
+                          text=True, stdin=subprocess.DEVNULL, check=False)
+    if done.returncode == TOOL_MISSING:
+        raise Skipped(" ".join(done.stdout.split()))
+    assert done.returncode == 0, "%s/run %s failed:\n%s%s" % (
+        language, " ".join(args), done.stdout, done.stderr)
+    return done.stdout.strip()
 
 
 class Failed(Exception):

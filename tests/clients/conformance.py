@@ -2,12 +2,12 @@
 
 usage: TIDELOCK_BUILD=build python3 tests/clients/conformance.py [OPTION...] DRIVER...
 
-DRIVER is the command that starts a driver (see README.md). All drivers run concurrently.
+DRIVER is c, lua, python, javascript, go, java, or the command that starts any other driver (see
+README.md). All drivers run concurrently.
 
   --secured        use a cluster with TLS and `access = closed` for every rule
   --part WORD,...  for the following drivers, run only the modules of rules/ with these names and
                    the rules whose names contain one of the other words
-  --name NAME      the name of the next driver in the output
 """
 import os
 import queue
@@ -16,12 +16,12 @@ import sys
 import threading
 import time
 import traceback
-from typing import Callable, Dict, List, Optional
+from typing import Callable, List, Optional, Tuple
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
 import rules  # noqa: E402,F401  (registers the rules)
-from commands import Driver, Failed  # noqa: E402
-from context import RULES, Context, Skipped  # noqa: E402
+from commands import LANGUAGES, Driver, Failed, Skipped, run_script  # noqa: E402
+from context import RULES, Context  # noqa: E402
 from servers import SecuredServers, Servers  # noqa: E402
 from tidelock import Closed, Refused, begin  # noqa: E402
 
@@ -92,34 +92,48 @@ def matches(function: Rule, word: str) -> bool:
     return word in function.__name__
 
 
-def main() -> None:
-    args = [arg for arg in sys.argv[1:] if arg != "--secured"]
-    options: Dict[str, str] = {}
-    drivers = []
+def parse(args: List[str]) -> List[Tuple[str, List[Rule]]]:
+    """Each driver with its rules."""
+    drivers, selected = [], RULES
     while args:
         arg = args.pop(0)
-        if arg in ("--part", "--name") and args:
-            options[arg] = args.pop(0)
-            continue
-        words = options.get("--part", "")
-        selected = [r for r in RULES for word in words.split(",") if matches(r, word)]
-        if arg.startswith("-") or not selected:
-            sys.exit(__doc__ if selected else "no rule matches --part " + words)
-        default = "%d-%s" % (len(drivers) + 1, os.path.basename(shlex.split(arg)[-1]))
-        drivers.append((options.pop("--name", default), arg, selected))
-    if not drivers:
-        sys.exit(__doc__)
+        if arg == "--part" and args:
+            words = args.pop(0).split(",")
+            selected = [r for r in RULES if any(matches(r, word) for word in words)]
+            if not selected:
+                sys.exit("no rule matches --part " + ",".join(words))
+        elif not arg.startswith("-"):
+            drivers.append((arg, selected))
+        elif arg != "--secured":
+            sys.exit(__doc__)
+    return drivers or sys.exit(__doc__)
 
+
+def workers(number: int, driver: str, selected: List[Rule], cluster: Servers,
+            report: Report) -> List[threading.Thread]:
+    name = "%d-%s" % (number, os.path.basename(shlex.split(driver)[-1]))
+    if driver in LANGUAGES:
+        try:
+            name, driver = driver, run_script(driver, "driver")
+        except Skipped as e:
+            for function in selected:
+                report.add("%s: %s" % (driver, function.__name__), "SKIP %s" % e, [])
+            return []
+    pending: "queue.SimpleQueue[Optional[Rule]]" = queue.SimpleQueue()
+    for item in [*selected, *[None] * PROCESSES]:
+        pending.put(item)
+    return [threading.Thread(target=Worker(name, driver, cluster, report).run, args=(pending,),
+                             daemon=True) for _ in range(PROCESSES)]
+
+
+def main() -> None:
+    drivers = parse(sys.argv[1:])
     begin(600)
     cluster = SecuredServers(3) if "--secured" in sys.argv else Servers(3)
     cluster.add_echo_recipe()
-    report, threads = Report(sum(len(selected) for _, _, selected in drivers)), []
-    for name, command, selected in drivers:
-        pending: "queue.SimpleQueue[Optional[Rule]]" = queue.SimpleQueue()
-        for item in selected + [None] * PROCESSES:
-            pending.put(item)
-        threads += [threading.Thread(target=Worker(name, command, cluster, report).run,
-                                     args=(pending,), daemon=True) for _ in range(PROCESSES)]
+    report = Report(sum(len(selected) for _, selected in drivers))
+    threads = [thread for number, (driver, selected) in enumerate(drivers, 1)
+               for thread in workers(number, driver, selected, cluster, report)]
     for thread in threads:
         thread.start()
     for thread in threads:

@@ -19,10 +19,6 @@ def rule(function: Callable[["Context"], None]) -> Callable[["Context"], None]:
     return function
 
 
-class Skipped(Exception):
-    """The rule cannot run on this machine."""
-
-
 class Context(contextlib.ExitStack):
     """One run of one rule. It has its own subtree, and cleans up when its block ends.
 

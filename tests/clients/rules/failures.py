@@ -2,7 +2,8 @@
 import os
 from typing import List
 
-from context import Context, Skipped, rule
+from commands import Skipped
+from context import Context, rule
 from servers import SmallDisk
 from tidelock import Connection, refusal, same, wait_for
 
