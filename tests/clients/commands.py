@@ -2,6 +2,7 @@
 
 README.md in this directory defines the commands and their encoding.
 """
+import atexit
 import contextlib
 import os
 import signal
@@ -51,6 +52,7 @@ class Driver:
             self.process = subprocess.Popen(
                 ["sh", "-c", "exec " + command], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                 stderr=stderr, text=True, env=environment)
+        atexit.register(self.process.kill)  # a paused driver would not see the end of its input
         self.log = open(log, encoding="utf-8", errors="replace")
         self.number, self.writing = 0, threading.Lock()
         self.responses: Dict[int, Any] = {}
