@@ -1,10 +1,47 @@
 #!/bin/sh
-# Installs what is missing, builds, and runs every test through prove.
-#   sh tests/run.sh              everything
-#   sh tests/run.sh unit         only unit tests (also: sim, cluster, project; several may be named)
+# Installs what is missing, builds, and runs tests through prove. tests/README.md has the details.
+#   sh tests/run.sh                    everything
+#   sh tests/run.sh quick              a selection that takes less than two minutes
+#   sh tests/run.sh unit cluster/api   these directories of tests/
+#   sh tests/run.sh t_paxos session    these tests
 # The build goes to ./build (TIDELOCK_BUILD names another). SIM_SEEDS: how many seeds.
 set -eu
 cd "$(dirname "$0")/.."
+
+# The simulator first: it uses every core while the tests of processes wait.
+all_tests() {
+    for file in tests/sim/*.sh tests/cluster/*/*.sh tests/cluster/*/*.py tests/project/*.sh \
+        tests/unit/*/*.sh tests/unit/*/t_*.c; do
+        # A script in Python that needs something prepared is run by the one in sh beside it.
+        [ -f "${file%.py}.sh" ] || echo "$file"
+    done
+}
+
+quick_tests() {
+    all_tests | grep '^tests/\(unit\|sim\)/' |
+        grep -vE '/(t_exhaust|t_log_flips|t_guardian|t_state_crash|t_disk_sweep|endless_input)\.'
+    all_tests | grep -E '/(project/(layers|links|reference)|api/(waiting|protocol_basics)|clients/lua)\.'
+}
+
+select_tests() {
+    case "$1" in
+    all) all_tests ;;
+    quick) quick_tests ;;
+    *) all_tests | awk -v name="${1%/}" '
+            { path = $0; sub(/\.[a-z]+$/, "", path) }
+            index("/" path "/", "/" name "/") || $0 == name { print; found = 1 }
+            END { exit !found }' || {
+        echo "run.sh: no test or directory of tests is named '$1'; see tests/README.md" >&2
+        exit 2
+    } ;;
+    esac
+}
+
+[ "$*" != quick ] || export SIM_SEEDS="${SIM_SEEDS:-100}" SCENARIO_SEEDS="${SCENARIO_SEEDS:-1}"
+[ $# -gt 0 ] || set -- all
+files=$(for name; do select_tests "$name"; done)
+part=${TIDELOCK_TEST_PART:-1/1}
+files=$(echo "$files" | awk -v k="${part%/*}" -v n="${part#*/}" '!seen[$0]++ && ++count % n == k % n')
 
 [ -n "${TIDELOCK_SKIP_PACKAGES:-}" ] || sh .ci/packages build test
 TIDELOCK_BUILD=${TIDELOCK_BUILD:-$PWD/build}
@@ -12,32 +49,25 @@ export TIDELOCK_BUILD
 export CMAKE_GENERATOR="${CMAKE_GENERATOR:-Ninja}" # of a new build; a quarter faster than make
 # shellcheck disable=SC2086  # options are words
 cmake -S . -B "$TIDELOCK_BUILD" ${TIDELOCK_CMAKE:-} >/dev/null
-cmake --build "$TIDELOCK_BUILD" -j "$(nproc)" >"$TIDELOCK_BUILD/build.log" 2>&1 || {
+# A C test is a target of its own. A script may use any program.
+targets=all
+echo "$files" | grep -qv '\.c$' || targets=$(echo "$files" | sed 's|.*/||; s|\.c$||')
+# shellcheck disable=SC2086  # a list of targets
+cmake --build "$TIDELOCK_BUILD" -j "$(nproc)" --target $targets >"$TIDELOCK_BUILD/build.log" 2>&1 || {
     cat "$TIDELOCK_BUILD/build.log"
     exit 1
 }
 
 # What servers are exchanged with is built before anything is timed. Where that fails, its tests say why.
-case " ${*:-cluster} " in
-*" cluster "*) sh tests/upgrade/released.sh >/dev/null || true ;;
+case "$files" in
+*tests/cluster/upgrade/*) sh tests/upgrade/released.sh >/dev/null || true ;;
 esac
 
-files=""
-# The simulator first: it uses every core while the tests of processes wait.
-for kind in ${*:-sim cluster unit project}; do
-    case "$kind" in
-    unit)
-        for file in tests/unit/*/t_*.c; do files="$files $TIDELOCK_BUILD/tests/$(basename "$file" .c)"; done
-        directories="tests/unit/*"
-        ;;
-    cluster) directories="tests/cluster/*" ;;
-    sim | project) directories=tests/$kind ;;
-    *) echo "run.sh: unknown kind of test '$kind': use unit, sim, cluster or project" >&2; exit 2 ;;
+set --
+for file in $files; do
+    case "$file" in
+    *.c) set -- "$@" "$TIDELOCK_BUILD/tests/$(basename "$file" .c)" ;;
+    *) set -- "$@" "$file" ;;
     esac
-    for file in $directories/*.sh $directories/*.py; do
-        # A script in Python that needs something prepared is run by the one in sh beside it.
-        if [ -f "$file" ] && [ ! -f "${file%.py}.sh" ]; then files="$files $file"; fi
-    done
 done
-# shellcheck disable=SC2086  # a list of files
-exec prove --jobs 2 --timer --exec tests/lib/exec.sh $files
+exec prove --jobs "${TIDELOCK_TEST_JOBS:-2}" --timer --exec tests/lib/exec.sh "$@"

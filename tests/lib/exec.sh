@@ -1,16 +1,28 @@
 #!/bin/sh
 # Runs one test file for prove: a script by its interpreter, a program as it is. All that a failed one
-# has written goes to standard error, too: prove shows only that.
+# has written goes to standard error, too: prove shows only that. So do the rules that were skipped,
+# which fail the test if TIDELOCK_TEST_NO_SKIP is set.
 out=$(mktemp)
 trap 'rm -f "$out"' EXIT
 python=/usr/bin/python3 # Debian's has the packages that .ci/packages installs
 [ -x "$python" ] || python=python3
-case "$1" in
-*.sh) sh "$1" ;;
-*.py) "$python" -B "$1" ;;
-*) "$1" ;;
-esac >"$out"
+test=$1
+case "$test" in
+*.sh) set -- sh "$test" ;;
+*.py) set -- "$python" -B "$test" ;;
+esac
+
+# `timeout` gives the test its own process group. Under nohup, a shared group is orphaned, and the
+# kernel can then send SIGHUP to all tests because one of them has stopped a process.
+env --default-signal timeout --kill-after 10 3000 "$@" >"$out" &
+trap 'kill "$!"; wait "$!"; exit 130' INT TERM HUP
+wait "$!"
 status=$?
-[ "$status" = 0 ] || sed "s|^|$1: |" "$out" >&2
+
+[ "$status" = 0 ] || sed "s|^|$test: |" "$out" >&2
+if grep -E '^(ok |1\.\.0).*# SKIP' "$out" | sed "s|^|$test: |" | grep . >&2 && [ -n "${TIDELOCK_TEST_NO_SKIP:-}" ]; then
+    echo "$test: failed, because TIDELOCK_TEST_NO_SKIP is set" >&2
+    status=1
+fi
 cat "$out"
 exit "$status"

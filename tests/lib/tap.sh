@@ -23,6 +23,11 @@ try() { # NAME COMMAND...
     result $? "$name"
 }
 
+skip() { # NAME REASON
+    count=$((count + 1))
+    echo "ok $count - $1 # SKIP $2"
+}
+
 finds_nothing() { # NAME FOUND
     echo "$2" >"$dir/out"
     result "${#2}" "$1"

@@ -22,11 +22,14 @@ import threading
 import time
 import traceback
 
+import secure_mode
+
 if not os.environ.get("TIDELOCK_BUILD"):
     sys.exit("set TIDELOCK_BUILD to the build directory")
 BIN = os.path.join(os.environ["TIDELOCK_BUILD"], "bin")
 TIDELOCK = os.path.join(BIN, "tidelock")
 TIDELOCKD = os.path.join(BIN, "tidelockd")
+SECURITY = secure_mode.choose(TIDELOCK)
 
 # --- MessagePack ---
 
@@ -167,7 +170,7 @@ class Connection:
         host, port = address.rsplit(":", 1)
         made = socket.create_connection((host, int(port)), timeout, self.source)
         made.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        return made
+        return SECURITY.wrap(made)
 
     def __enter__(self):
         return self
@@ -380,8 +383,9 @@ class Server:
                 resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
         self.log = log or os.path.join(make_folder(), "log")
         with open(self.log, "ab") as out:
-            self.process = subprocess.Popen([program, *flags], stdin=subprocess.DEVNULL,
-                                            stdout=out, stderr=out, preexec_fn=limit)
+            self.process = subprocess.Popen([program, *flags, *SECURITY.flags],
+                                            stdin=subprocess.DEVNULL, stdout=out, stderr=out,
+                                            preexec_fn=limit)
         self.pid = self.process.pid
         _pids.add(self.pid)
 
@@ -413,7 +417,7 @@ class Cluster:
     def __init__(self, nodes=3, *flags):
         self.dir = os.path.join(make_folder(), "dev")
         _clusters.append(self)
-        self.dev("start", "--nodes", str(nodes), "--", *flags)
+        self.dev("start", "--nodes", str(nodes), "--", *flags, *SECURITY.flags)
         self.look()
 
     def look(self):
@@ -426,6 +430,8 @@ class Cluster:
         done = subprocess.run([TIDELOCK, "dev", verb, "--dir", self.dir, *args],
                               capture_output=True, text=True, timeout=60,
                               stdin=subprocess.DEVNULL)
+        if verb == "start" and done.returncode == 0:
+            SECURITY.admit_dev(self.dir)
         if verb in ("start", "restart", "add"):
             self.status()
         assert done.returncode == 0, "dev %s: %s" % (verb, done.stderr)
@@ -510,6 +516,10 @@ def rule(function):
     return function
 
 
+class Skip(Exception):
+    """Raised by a rule that cannot run on this machine, with the reason."""
+
+
 def same(got, want, what="value"):
     assert got == want, "%s is %r, but should be %r" % (what, got, want)
 
@@ -540,6 +550,8 @@ def run(on_failure=None):
             function()
             print("ok %d - %s" % (number, function.__name__), end="")
             print(" # %d ms" % ((time.monotonic() - start) * 1000), flush=True)
+        except Skip as reason:
+            print("ok %d - %s # SKIP %s" % (number, function.__name__, reason), flush=True)
         except Exception:  # pylint: disable=broad-except
             failed += 1
             print("not ok %d - %s" % (number, function.__name__))

@@ -80,13 +80,19 @@ accept() { # COMPILER STANDARD FILE: without a warning
     "$1" "-std=$2" -Wall -Wextra -Wpedantic -Wshadow -Werror -Icore/client -c "$3" -o "$dir/object"
 }
 for compiler in gcc clang; do
-    command -v $compiler >/dev/null || continue
+    if ! command -v $compiler >/dev/null; then
+        skip "$compiler compiles released programs" "$compiler is not installed: sh .ci/packages ci"
+        continue
+    fi
     for standard in c99 c11 gnu17; do
         try "$compiler compiles a released program as $standard" accept $compiler $standard "$dir/released.c"
     done
 done
 for compiler in g++ clang++; do
-    command -v $compiler >/dev/null || continue
+    if ! command -v $compiler >/dev/null; then
+        skip "$compiler compiles released programs" "$compiler is not installed: sh .ci/packages ci"
+        continue
+    fi
     for standard in c++11 c++17 c++20; do
         try "$compiler compiles a released program as $standard" accept $compiler $standard "$dir/released.cc"
         try "$compiler knows the kinds of ops as $standard" accept $compiler $standard "$dir/today.cc"

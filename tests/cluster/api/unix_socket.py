@@ -12,7 +12,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import (TIDELOCK, Connection, Server, begin, free_port, make_folder, rule, run,
+from tidelock import (TIDELOCK, Connection, Server, Skip, begin, free_port, make_folder, rule, run,
                       same, wait_for)
 
 begin(60)
@@ -126,8 +126,7 @@ def connects_as_nobody():
 @rule
 def others_are_kept_out_by_them():
     if os.geteuid() != 0:
-        print("# not root: there is no other user to try it as")
-        return
+        raise Skip("only root can connect as another user")
     os.chmod(folder, 0o755)
     for mode, wanted in ("660", False), ("666", True):
         s = server(place, "--client-mode", mode)

@@ -18,7 +18,7 @@ from typing import Any
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../../lib"))
 from command import CONFLICT, OK, answers, cli, prints  # noqa: E402
-from tidelock import (TIDELOCK, Cluster, adopt, begin, is_alive, make_folder,  # noqa: E402
+from tidelock import (TIDELOCK, Cluster, Skip, adopt, begin, is_alive, make_folder,  # noqa: E402
                       rule, run, same, wait_for)
 
 begin(180)
@@ -235,8 +235,7 @@ def an_interrupt_ends_what_a_shell_left_in_the_background() -> None:
 def the_first_process_of_a_container_reaps_and_passes_signals_on() -> None:
     unshare = ["unshare", "--pid", "--fork", "--mount-proc"]
     if subprocess.run([*unshare, "true"], check=False, capture_output=True).returncode != 0:
-        print("# skipped: no PID namespace may be made here")
-        return
+        raise Skip("no PID namespace may be made here")
     script = ("trap 'exit 9' TERM; (sleep 0.01 &); sleep 0.2; ps -o stat= | grep -c Z; "
               "sleep 60 & wait")
     holder = start(*unshare, TIDELOCK, "lock", "/l", "--", "sh", "-c", script)
@@ -258,8 +257,7 @@ def what_may_not_be_stopped_keeps_the_lock_and_is_named() -> None:
     user = ["setpriv", "--reuid", NOBODY, "--clear-groups"]
     become = "import os, time; os.setuid(0); print('up', flush=True); "
     if subprocess.run([*user, python, "-c", become], check=False, capture_output=True).returncode:
-        print("# skipped: needs root, and a file system with set-uid programs")
-        return
+        raise Skip("needs root, and a file system with set-uid programs")
     holder = start(*user, TIDELOCK, "lock", "/root", "--session-timeout", "1000", "--delay", "0",
                    "--", python, "-c", become + "time.sleep(3); open('%s', 'w').write("
                    "str(time.time()))" % path("f"))

@@ -20,8 +20,8 @@ from typing import Dict, List
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../../lib"))
-from tidelock import (TIDELOCK, Cluster, adopt, begin, make_folder, rule, run, same,  # noqa: E402
-                      wait_for)
+from tidelock import (  # noqa: E402
+    TIDELOCK, Cluster, Skip, adopt, begin, make_folder, rule, run, same, wait_for)
 
 ROUNDS = int(os.environ.get("TIDELOCK_ROUNDS", "20"))
 SEED = int(os.environ.get("SEED", "1"))
@@ -142,10 +142,12 @@ def follow_each_other(grant: str) -> None:
     current.main.terminate()
     current.main.wait(60)
     same(overlaps(grant), "", "at the end")
+    if not ROOT_PYTHON:
+        raise Skip("passed in part: commands that become root need root and set-uid programs")
 
 
 ROOT_PYTHON = root_python()
-print("# %d rounds, seed %d%s" % (ROUNDS, SEED, "" if ROOT_PYTHON else ", none with root children"))
+print("# %d rounds, seed %d" % (ROUNDS, SEED))
 
 
 @rule

@@ -14,8 +14,8 @@ import time
 from collections.abc import Callable
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import (BIN, TIDELOCK, Cluster, begin, make_folder, rule, run, same,  # noqa: E402
-                      wait_for)
+from tidelock import (  # noqa: E402
+    BIN, TIDELOCK, Cluster, Skip, begin, make_folder, rule, run, same, wait_for)
 
 NOT_FOUND = 4
 
@@ -134,17 +134,13 @@ def in_bash(*words: str) -> str:
 def bash_zsh_and_fish_understand_it() -> None:
     same(in_bash("tidelock", "get", "/ap"), "/app|/apple|", "bash")
     same(in_bash("tidelock", "get", "/app/limits/d"), "/app/limits/down\\ load|", "bash, a blank")
-    if shutil.which("fish"):
-        same(execute("fish", "--no-config", "-c", "tidelock completion fish | source; "
-                     "complete -C 'tidelock get /ap'"), (0, "/app\n/apple\n", ""), "fish")
-    else:
-        print("# fish is not here: not tried")
-    if shutil.which("zsh"):
-        same(execute("zsh", "-f", "-c", "compdef() { }; source <(tidelock completion zsh); "
-                     "compadd() { print -l $found }; words=(tidelock get /ap); CURRENT=3; "
-                     "PREFIX=/ap; _tidelock"), (0, "/app\n/apple\n", ""), "zsh")
-    else:
-        print("# zsh is not here: not tried")
+    if not (shutil.which("fish") and shutil.which("zsh")):
+        raise Skip("fish or zsh is not installed: sh .ci/packages ci")
+    same(execute("fish", "--no-config", "-c", "tidelock completion fish | source; "
+                 "complete -C 'tidelock get /ap'"), (0, "/app\n/apple\n", ""), "fish")
+    same(execute("zsh", "-f", "-c", "compdef() { }; source <(tidelock completion zsh); "
+                 "compadd() { print -l $found }; words=(tidelock get /ap); CURRENT=3; "
+                 "PREFIX=/ap; _tidelock"), (0, "/app\n/apple\n", ""), "zsh")
 
 
 @rule

@@ -12,7 +12,7 @@ import sys
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../../lib"))
 from lua_process import environment  # noqa: E402
-from tidelock import Cluster, begin, rule, run  # noqa: E402
+from tidelock import Cluster, Skip, begin, rule, run  # noqa: E402
 
 # The interpreter, and the folder of its module: LuaJIT takes that of 5.1.
 KINDS = {"lua5.1": "lua/5.1", "luajit": "lua/5.1", "lua5.3": "lua/5.3", "lua5.4": "lua"}
@@ -22,18 +22,16 @@ cluster = Cluster(1)
 
 
 def run_in(program: str, folder: str, *words: str) -> str:
-    """What a program prints; "" where this machine lacks what it needs."""
+    """What a program prints."""
     module = os.path.join(os.environ["TIDELOCK_BUILD"], folder, "tidelock.so")
     if not shutil.which(program) or not os.path.exists(module):
-        print("# left out: %s or its headers are missing: sh .ci/packages test" % program)
-        return ""
+        raise Skip("%s or its headers are missing: sh .ci/packages test" % program)
     variables = environment(TIDELOCK_SERVERS=cluster.servers, NAME=program)
     variables["LUA_CPATH"] = os.path.dirname(module) + "/?.so;;"
     done = subprocess.run([program, *words], timeout=40, check=False, text=True, env=variables,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     if "module 'luv' not found" in done.stdout:
-        print("# left out: lua-luv is missing: sh .ci/packages test")
-        return ""
+        raise Skip("lua-luv is missing: sh .ci/packages test")
     assert done.returncode == 0, done.stdout
     return done.stdout
 
@@ -41,13 +39,13 @@ def run_in(program: str, folder: str, *words: str) -> str:
 def rules_of(program: str, folder: str) -> None:
     def module() -> None:
         said = run_in(program, folder, os.path.join(HERE, "lua_versions.lua"))
-        assert said in ("", "all is well\n"), said
+        assert said == "all is well\n", said
 
     def loop() -> None:
         said = run_in(program, folder, os.path.join(HERE, "lua_loop.lua"))
-        assert said in ("", "all is well\n"), said
+        assert said == "all is well\n", said
         said = run_in(program, folder, HERE + "/../../../examples/lua/luv_worker.lua", "w", "3")
-        assert said == "" or "w sees" in said, said
+        assert "w sees" in said, said
 
     name = program.replace(".", "_")
     module.__name__ = "the_module_works_in_" + name

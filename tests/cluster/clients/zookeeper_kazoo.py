@@ -16,7 +16,7 @@ try:
     from kazoo.client import KazooClient  # type: ignore[import]
     from kazoo.retry import KazooRetry  # type: ignore[import]
 except ImportError:
-    print("1..0 # skipped: kazoo is not installed (python3-kazoo)")
+    print("1..0 # SKIP kazoo is not installed (python3-kazoo)")
     sys.exit(0)
 
 CLIENTS, ROUNDS = 4, 15

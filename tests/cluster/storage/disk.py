@@ -14,7 +14,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import (TIDELOCKD, Closed, Connection, Refused, Server, Session, begin,
+from tidelock import (TIDELOCKD, Closed, Connection, Refused, Server, Session, Skip, begin,
                       free_port, make_folder, refusal, rule, run, same, wait_for)
 
 SEGMENT = 64 << 10
@@ -131,8 +131,7 @@ def needs_root():
 @rule
 def with_a_full_disk_reads_go_on_and_writes_come_back_with_the_space():
     if needs_root():
-        print("# skipped: only root can mount a small disk")
-        return
+        raise Skip("only root can mount a small disk")
     nodes = Nodes([1], small_disks=True)
 
     def refuses_when_filled(client):
@@ -168,8 +167,7 @@ def with_a_full_disk_reads_go_on_and_writes_come_back_with_the_space():
 @rule
 def a_server_is_stopped_and_killed_on_a_full_disk_and_nothing_is_lost():
     if needs_root():
-        print("# skipped: only root can mount a small disk")
-        return
+        raise Skip("only root can mount a small disk")
     nodes = Nodes([1], small_disks=True)
     nodes.start(1)
     nodes.servers[1].wait_serving(nodes.clients[1])
@@ -190,8 +188,7 @@ def a_server_is_stopped_and_killed_on_a_full_disk_and_nothing_is_lost():
 @rule
 def a_server_that_is_started_on_a_full_disk_reads_and_takes_writes_when_there_is_space():
     if needs_root():
-        print("# skipped: only root can mount a small disk")
-        return
+        raise Skip("only root can mount a small disk")
     nodes = Nodes([1], small_disks=True)
     nodes.start(1)
     nodes.servers[1].wait_serving(nodes.clients[1])
@@ -223,8 +220,7 @@ def a_server_that_is_started_on_a_full_disk_reads_and_takes_writes_when_there_is
 @rule
 def a_leader_with_a_full_disk_hands_over_to_one_that_has_room():
     if needs_root():
-        print("# skipped: only root can mount a small disk")
-        return
+        raise Skip("only root can mount a small disk")
     nodes = Nodes([1, 2, 3], small_disks=True)
     nodes.start_all()
     session = nodes.session()
@@ -256,8 +252,7 @@ def a_leader_with_a_full_disk_hands_over_to_one_that_has_room():
 @rule
 def when_a_majority_is_full_all_refuse_clearly_and_read():
     if needs_root():
-        print("# skipped: only root can mount a small disk")
-        return
+        raise Skip("only root can mount a small disk")
     nodes = Nodes([1, 2, 3], small_disks=True)
     nodes.start_all()
     session = nodes.session()

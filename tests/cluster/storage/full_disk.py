@@ -16,7 +16,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from lua_process import Lua  # noqa: E402
-from tidelock import (TIDELOCK, Closed, Connection, Server, begin, free_port,  # noqa: E402
+from tidelock import (TIDELOCK, Closed, Connection, Server, Skip, begin, free_port,  # noqa: E402
                       make_folder, refusal, rule, run, same, wait_for)
 
 ROUNDS = int(os.environ.get("ROUNDS", "3"))
@@ -102,11 +102,9 @@ class Disks:
             same(self.servers.pop(node).end(), 0, "the status of server %d" % node)
 
 
-def is_root() -> bool:
-    if os.geteuid() == 0:
-        return True
-    print("# skipped: only root can mount a disk")
-    return False
+def need_root() -> None:
+    if os.geteuid() != 0:
+        raise Skip("only root can mount a disk")
 
 
 def name_of(number: int) -> str:
@@ -145,8 +143,7 @@ def go_on_without_room(c: Connection, first: int, end: int) -> None:
 
 @rule
 def on_full_disks_deletes_sessions_and_strong_reads_go_on_everywhere() -> None:
-    if not is_root():
-        return
+    need_root()
     disks = Disks(3)
     with Connection(disks.clients[1]) as c:
         create_many(c, 0, 300)
@@ -165,8 +162,7 @@ def on_full_disks_deletes_sessions_and_strong_reads_go_on_everywhere() -> None:
 
 @rule
 def on_full_disks_a_holder_gets_the_error_and_releases_while_a_call_waits() -> None:
-    if not is_root():
-        return
+    need_root()
     disks = Disks(3)
     servers = ",".join(disks.clients.values())
     holder = Lua(servers)
@@ -224,24 +220,21 @@ def stop_kill_and_start(disks: Disks, rounds: int) -> None:
 
 @rule
 def a_server_is_stopped_killed_and_started_on_a_full_disk_again_and_again() -> None:
-    if is_root():
-        stop_kill_and_start(Disks(1), ROUNDS)
+    need_root()
+    stop_kill_and_start(Disks(1), ROUNDS)
 
 
 @rule
 def so_it_is_where_written_blocks_are_not_overwritten_in_place() -> None:
-    if not is_root():
-        return
+    need_root()
     if shutil.which("mkfs.btrfs") is None:
-        print("# skipped: no mkfs.btrfs, see .ci/packages")
-        return
+        raise Skip("no mkfs.btrfs, see .ci/packages")
     stop_kill_and_start(Disks(1, mount_btrfs), (ROUNDS + 1) // 2)
 
 
 @rule
 def a_limit_on_the_size_of_files_is_a_full_disk() -> None:
-    if not is_root():
-        return
+    need_root()
     disks = Disks(1)
     pid, none = disks.servers[1].pid, resource.RLIM_INFINITY
     with Connection(disks.clients[1]) as c:
