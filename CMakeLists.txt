@@ -129,14 +129,6 @@ add_custom_command(
           RECIPES_SHIPPED ${recipes}
   DEPENDS ${recipes} recipes/embed.sh VERBATIM)
 target_sources(tl_lua PRIVATE ${CMAKE_BINARY_DIR}/recipes_shipped.c)
-# ... with the texts that clusters of the level before go on running: lua/host/shipped.h.
-file(GLOB recipes_before CONFIGURE_DEPENDS recipes/before/*.lua)
-add_custom_command(
-  OUTPUT ${CMAKE_BINARY_DIR}/recipes_before.c
-  COMMAND sh ${CMAKE_SOURCE_DIR}/recipes/embed.sh ${CMAKE_BINARY_DIR}/recipes_before.c
-          RECIPES_BEFORE ${recipes_before}
-  DEPENDS ${recipes_before} recipes/embed.sh VERBATIM)
-target_sources(tl_lua PRIVATE ${CMAKE_BINARY_DIR}/recipes_before.c)
 # ... and what their tests are written with.
 add_custom_command(
   OUTPUT ${CMAKE_BINARY_DIR}/trial_shipped.c

@@ -1,17 +1,13 @@
 /* json.h -- strict JSON (RFC 8259) to and from MessagePack, for the shell.
  *
- * Written here because no JSON library is among the project's dependencies, and what a
- * general one would have to be taught is most of this file: integers of 64 bits stay
- * integers, bytes that are not UTF-8 get a form, and depth is bounded.
- *
- *     JSON                        MessagePack
- *     -9223372036854775808 ..     int, in its shortest form; an integer out of that range
- * is 18446744073709551615        refused, never rounded 1.5  1e3                    float
- * 64 "text"                      str object                      map with str keys; a key
- * that comes twice is refused
- *     {"base64": "..."}           <- bin that is not UTF-8 (printing only)
- *     "text"                      <- bin that is UTF-8 (printing only)
- *     null                        nil; also <- a float that is not finite
+ *     JSON                    MessagePack
+ *     integer                 int, in its shortest form; one that does not fit in 64 bits,
+ *                             signed or unsigned, is rejected and never rounded
+ *     1.5, 1e3                float 64
+ *     "text"                  str; when printing, also a bin that is UTF-8
+ *     object                  map with str keys; a duplicate key is rejected
+ *     {"base64": "..."}       when printing, a bin that is not UTF-8
+ *     null                    nil; when printing, also a float that is not finite
  */
 #ifndef CLI_COMMON_JSON_H
 #define CLI_COMMON_JSON_H
@@ -21,6 +17,7 @@
 #include "core/base/json.h"
 #include "core/base/limits.h"
 #include "core/base/os_input.h"
+#include "core/tls/base64.h"
 
 /* A request's envelope takes two levels of RPC_DEPTH_MAX, and its root is one. */
 enum { JSON_DEPTH_MAX = RPC_DEPTH_MAX - 3 };

@@ -22,17 +22,6 @@ static const char *wrong(const char *format, ...)
     return room;
 }
 
-/* --- base64 --- */
-
-static int digit(uint8_t c)
-{
-    static const char all[] =
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    const char *at = c == '\0' ? NULL : strchr(all, c);
-
-    return at == NULL ? -1 : (int) (at - all);
-}
-
 static uint8_t *room_for(struct json_tree *t, size_t size)
 {
     uint8_t *room = msgpack_zone_malloc(t->made, size + 1); /* empty data is not null */
@@ -41,29 +30,12 @@ static uint8_t *room_for(struct json_tree *t, size_t size)
     return room;
 }
 
-/* Four digits at a time; the last four may end with one or two "=". */
 static bool decode(struct json_tree *t, struct bytes text, struct bytes *data)
 {
     uint8_t *to = room_for(t, text.len / 4 * 3);
 
-    *data = bytes_of(to, 0);
-    if (text.len % 4 != 0) return false;
-    for (size_t i = 0; i < text.len; i += 4) {
-        const uint8_t *four = text.ptr + i;
-        const bool last = i + 4 == text.len;
-        const int pad = last ? (four[3] == '=') + (four[3] == '=' && four[2] == '=') : 0;
-        uint32_t bits = 0;
-
-        for (int j = 0; j < 4; j++) {
-            const int d = j >= 4 - pad ? 0 : digit(four[j]);
-
-            if (d < 0) return false;
-            bits = bits << 6 | (uint32_t) d;
-        }
-        for (int j = 0; j < 3 - pad; j++)
-            to[data->len++] = (uint8_t) (bits >> (16 - 8 * j));
-    }
-    return true;
+    data->ptr = to;
+    return base64_read(text, to, &data->len);
 }
 
 /* --- one node --- */

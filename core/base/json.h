@@ -5,9 +5,5 @@
 #include "core/base/bytes.h"
 
 void json_put_string(struct buf *out, struct bytes utf8); /* quoted and escaped */
-void json_put_base64(struct buf *out, struct bytes s);    /* quoted */
-/* Bytes that may be anything: a string, or {"base64": "..."} for those that are no UTF-8.
- */
-void json_put_bytes(struct buf *out, struct bytes s);
 
 #endif

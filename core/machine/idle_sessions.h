@@ -1,22 +1,23 @@
-/* idle_sessions.h -- sessions that the log says are silent, and since when; on every replica.
+/* idle_sessions.h -- which sessions the log marks as idle, and since when, on every replica.
  *
- * Renewals stand in no log, so a new leader has to assume that each session was renewed a
- * moment ago. If that were all, a dead session would live for as long as leaders change
- * faster than it expires. So a leader whose predecessor did not last MARKS each session
- * that it has not heard from, and the next leader counts that session's time from the mark:
+ * Renewals are not logged, so a new leader must assume that every session was just renewed.
+ * A dead session would then never expire while leaders change faster than its timeout. To
+ * prevent this, a leader whose predecessor's term was short marks each session that has not
+ * renewed, and the next leader measures that session's timeout from the marker:
  *
- *     reign of 1 (3 s)   | reign of 2: marks A and B at 100 s   | reign of 3
- *                        |             A renews: mark lifted    | A has all of its time, B
- * what |                                      | is left of it since 100 s
+ *     term 1 (3 s) | term 2: marks A and B at 100 s | term 3: A has its full timeout,
+ *                  | A renews, which clears its mark | B's timeout runs from 100 s
  *
- * A mark is a transaction that changes nothing, so programs of every level apply it: origin
- * 0, the session, seq 0, and as its tag 1 + the service's clock since which the session is
- * silent. The same with tag 0 lifts it. Marks are no part of the state: a replica that has
- * not applied one since it was started gives that session its whole time.
+ * A marker is a transaction without operations, so every format level can apply it. It has
+ * origin 0, the session and seq 0. Its tag is 1 plus the service time since which the session
+ * is idle, or 0 to clear the marker. Markers are not part of the state: a replica that has
+ * applied none since it started gives the session its full timeout.
  *
- * Invariants: N1 a leader acknowledges no renewal and no request of a session that it has
- * marked before the mark is lifted and that is chosen. N2 a mark counts for the next reign
- * alone, whose leader may know nothing of marks; one that does marks the session again. */
+ * Invariants:
+ * N1  A leader acknowledges no renewal or request of a session that it has marked until the
+ *     transaction that clears the marker is chosen.
+ * N2  A marker applies to the next term only, whose leader may not support markers. A leader
+ *     that does support them marks the session again. */
 #ifndef CORE_MACHINE_IDLE_SESSIONS_H
 #define CORE_MACHINE_IDLE_SESSIONS_H
 

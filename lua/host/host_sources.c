@@ -7,10 +7,10 @@
 
 static bool find_shipped(const struct script_call *call, struct recipe_source *source)
 {
-    const struct recipe_shipped *r =
-        shipped_at_level(RECIPES_SHIPPED, RECIPES_BEFORE, call->recipe, call->level);
+    const struct recipe_shipped *r = RECIPES_SHIPPED;
 
-    if (r == NULL) return false;
+    while (r->name != NULL && !bytes_equal(bytes_str(r->name), call->recipe)) r++;
+    if (r->name == NULL) return false;
     *source = (struct recipe_source){ .text = bytes_of(r->source, r->len), .shipped = true };
     return true;
 }

@@ -1,14 +1,13 @@
-/* json.h -- JSON (RFC 8259) to and from Lua values. Called inside sandbox_call() only.
+/* json.h -- converts between JSON (RFC 8259) and Lua values. Call it inside sandbox_call().
  *
- * In:  as value.h takes MessagePack: a null in an array is `null`, a member that is null is
- *      left out, an empty array is marked as one. An integer stays one; one above 64 bits
- * is refused, never rounded. Of a name that comes twice the last counts. Out: as value.h,
- * with the members in their fixed order, on one line; a key that is an integer becomes a
- * name. Refused: what is not UTF-8, NaN, infinities.
+ * Decoding   As in value.h, a null in an array becomes `null`, a member that is null is
+ *            omitted, and an empty array is marked as an array. An integer stays an integer;
+ *            one that does not fit in 64 bits is rejected. The last duplicate key wins.
+ * Encoding   Members are written in their fixed order, on one line. An integer key becomes
+ *            a string. NaN, infinities and strings that are not UTF-8 are rejected.
  *
- * Written here because the values are made in the sandbox's memory and paid for with its
- * fuel, and a Lua error may leave any of these functions: no library of Debian's bears
- * that. */
+ * A JSON library cannot be used here: values are allocated in the sandbox and charged as
+ * fuel, and a Lua error may unwind through any of these functions. */
 #ifndef LUA_SANDBOX_JSON_H
 #define LUA_SANDBOX_JSON_H
 

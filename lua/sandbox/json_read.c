@@ -1,230 +1,182 @@
-/* JSON to Lua values: json.h. */
+/* json_read.c -- converts JSON to Lua values. See json.h. */
 #include <lauxlib.h>
+#include <math.h>
 #include <string.h>
 
+#include "core/base/json_parser.h"
 #include "core/base/limits.h"
 #include "lua/sandbox/fault.h"
 #include "lua/sandbox/json_inside.h"
 #include "lua/sandbox/sandbox.h"
 #include "lua/sandbox/value.h"
 
+enum {
+    FLOAT_BYTES_MAX = 64, /* more digits cannot change a double */
+    PENDING_MAX = 64,     /* keys and values that wait on the stack for their table */
+};
+
+struct json_reader {
+    lua_State *L;
+    struct json_parser json;
+    const uint8_t *start;
+    unsigned depth;
+    unsigned items; /* not charged yet */
+};
+
 static void push_value(struct json_reader *r);
 
-_Noreturn void json_refuse(const struct json_reader *r, const char *why)
+/* Raises the parser's error if it has one, and otherwise `why`. */
+static _Noreturn void fail(struct json_reader *r, const char *why)
 {
     int line = 1;
 
-    for (const char *c = r->start; c < r->at; c++) line += *c == '\n';
-    fault_raise(r->L, ERR_BAD_PARAMS, "json: line %d: %s", line, why);
+    json_parse_fail(&r->json, why);
+    for (const uint8_t *c = r->start; c < r->json.at; c++) line += *c == '\n';
+    fault_raise(r->L, ERR_BAD_PARAMS, "json: line %d: %s", line, r->json.why);
 }
 
-static inline int skip_blank(struct json_reader *r)
+static void push_text(struct json_reader *r)
 {
-    if (json_peek(r) > ' ') return json_peek(r); /* mostly there is none */
-    while (r->at < r->end &&
-           (*r->at == ' ' || *r->at == '\n' || *r->at == '\t' || *r->at == '\r')) {
-        r->at++;
+    lua_pushlstring(r->L, (const char *) r->json.text.ptr, r->json.text.len);
+}
+
+static void push_float(struct json_reader *r)
+{
+    char text[FLOAT_BYTES_MAX + 1] = { 0 };
+
+    if (r->json.text.len > FLOAT_BYTES_MAX) fail(r, "number has too many digits");
+    memcpy(text, r->json.text.ptr, r->json.text.len);
+    if (lua_stringtonumber(r->L, text) == 0 || !isfinite(lua_tonumber(r->L, -1))) {
+        fail(r, "number is too large");
     }
-    return json_peek(r);
 }
 
-static void take(struct json_reader *r, char want, const char *why)
+static void push_integer(struct json_reader *r)
 {
-    if (skip_blank(r) != want) json_refuse(r, why);
-    r->at++;
+    const struct bytes text = r->json.text;
+    const bool negative = text.ptr[0] == '-';
+    const uint64_t max = (uint64_t) INT64_MAX + negative;
+    uint64_t v = 0;
+
+    for (size_t i = negative; i < text.len; i++) {
+        const uint64_t digit = text.ptr[i] - (uint64_t) '0';
+
+        if (v > (max - digit) / 10) fail(r, "integer does not fit in 64 bits");
+        v = 10 * v + digit;
+    }
+    lua_pushinteger(r->L, (lua_Integer) (negative ? 0 - v : v));
 }
 
-/* Parts wait on the stack, so that most tables are made as large as they will be. Below
- * them is a place for the table, nil until there is one. */
-enum {
-    PARTS_MAX = 64,
-    PARTS_EXPECTED_MAX = 1024,
-    DEPTH_STEP = 4, /* room on the stack is asked for so many tables in each other */
-};
-
-/* `count` are read, and there may be more. The outermost value ends with the text: when the
- * others are as long as these, its table need not grow. Of an inner one nobody knows. */
-static int parts_expected(const struct json_reader *r, int count)
+/* Moves the values above `table` into it, as its last elements. The table is created only
+ * now, so that a small one gets its final size at once and costs less fuel. */
+static void store_elements(lua_State *L, int table, size_t count)
 {
-    const size_t all = (size_t) (r->end - r->start), read = (size_t) (r->at - r->start);
-
-    if (r->depth > 1 || count < PARTS_MAX / 2) return count;
-    const size_t expected = (size_t) count * all / read;
-    return expected < PARTS_EXPECTED_MAX ? (int) expected : PARTS_EXPECTED_MAX;
-}
-
-/* `count` values on top become the next ones of the list at `table`. */
-static void settle_list(struct json_reader *r, int table, int count, lua_Integer *length)
-{
-    lua_State *L = r->L;
-
-    if (*length == 0) {
-        lua_createtable(L, parts_expected(r, count), 0);
+    if (lua_isnil(L, table)) {
+        lua_createtable(L, lua_gettop(L) - table, 0);
         lua_replace(L, table);
     }
-    *length += count;
-    for (int i = 0; i < count; i++) lua_rawseti(L, table, *length - i);
+    while (lua_gettop(L) > table) lua_rawseti(L, table, (lua_Integer) count--);
 }
 
-static void push_array(struct json_reader *r)
+static void push_array(struct json_reader *r, int table)
 {
-    lua_Integer length = 0;
-    int table, count = 0;
+    size_t count = 0;
 
-    r->at++;
-    if (skip_blank(r) == ']') {
-        r->at++;
-        lua_newtable(r->L);
-        luaL_setmetatable(r->L, VALUE_ARRAY);
-        return;
-    }
-    lua_pushnil(r->L);
-    table = lua_gettop(r->L);
-    for (;; r->at++) {
+    while (json_parse_element(&r->json, count)) {
         push_value(r);
         if (lua_isnil(r->L, -1)) {
             lua_pop(r->L, 1);
             value_push_null(r->L);
         }
-        if (++count == PARTS_MAX) {
-            settle_list(r, table, count, &length);
-            count = 0;
-        }
-        if (skip_blank(r) != ',') break;
+        if (++count % PENDING_MAX == 0) store_elements(r->L, table, count);
     }
-    settle_list(r, table, count, &length);
-    take(r, ']', "expected , or ] in an array");
+    store_elements(r->L, table, count);
+    if (count == 0) luaL_setmetatable(r->L, VALUE_ARRAY);
 }
 
-static bool are_different(const char *const names[], int count)
+/* The same for keys and values. They are stored in order, so the last duplicate wins. */
+static void store_members(lua_State *L, int table)
 {
-    for (int i = 0; i < count; i++) {
-        if (names[i] == NULL) return count == 1;
-        for (int k = 0; k < i; k++) {
-            if (names[k] == names[i]) return false;
-        }
-    }
-    return true;
-}
-
-/* The same for `count` names and values. The last of a name counts: so those that are all
- * different, as nearly always, may be taken from the top. */
-static void settle_members(struct json_reader *r, int table, int count,
-                           const char *const names[])
-{
-    lua_State *L = r->L;
+    const int top = lua_gettop(L);
 
     if (lua_isnil(L, table)) {
-        lua_createtable(L, 0, parts_expected(r, count));
+        lua_createtable(L, 0, (top - table) / 2);
         lua_replace(L, table);
     }
-    if (are_different(names, count)) {
-        while (count-- > 0) lua_rawset(L, table);
-        return;
-    }
-    for (int at = table + 1; count-- > 0; at += 2) {
-        lua_pushvalue(L, at);
-        lua_pushvalue(L, at + 1);
+    for (int key = table + 1; key < top; key += 2) {
+        lua_pushvalue(L, key);
+        lua_pushvalue(L, key + 1);
         lua_rawset(L, table);
     }
     lua_settop(L, table);
 }
 
-static void push_object(struct json_reader *r)
+static void push_object(struct json_reader *r, int table)
 {
-    const char *names[PARTS_MAX / 2];
-    int table, count = 0;
+    size_t count = 0;
 
-    r->at++;
-    if (skip_blank(r) == '}') {
-        r->at++;
-        lua_newtable(r->L);
-        return;
-    }
-    lua_pushnil(r->L);
-    table = lua_gettop(r->L);
-    for (;; r->at++) {
-        if (skip_blank(r) != '"')
-            json_refuse(r, "expected the name of a member, in double quotes");
-        names[count] = json_push_string(r);
-        take(r, ':', "expected : after a key");
+    while (json_parse_member(&r->json, count)) {
+        push_text(r);
         push_value(r);
-        if (++count == PARTS_MAX / 2) {
-            settle_members(r, table, count, names);
-            count = 0;
-        }
-        if (skip_blank(r) != ',') break;
+        if (++count % (PENDING_MAX / 2) == 0) store_members(r->L, table);
     }
-    settle_members(r, table, count, names);
-    take(r, '}', "expected , or } in an object");
+    store_members(r->L, table);
 }
 
-static void take_word(struct json_reader *r, const char *word)
+static void push_container(struct json_reader *r, bool object)
 {
-    const size_t len = strlen(word);
-
-    if ((size_t) (r->end - r->at) < len || memcmp(r->at, word, len) != 0) {
-        json_refuse(r, "expected a value");
-    }
-    r->at += len;
-}
-
-static void push_container(struct json_reader *r)
-{
-    if (r->depth % DEPTH_STEP == 0) {
-        luaL_checkstack(r->L, DEPTH_STEP * (PARTS_MAX + 8), NULL);
-    }
-    if (++r->depth > JSON_NESTING_MAX) json_refuse(r, "nested too deep");
-    if (json_peek(r) == '{') push_object(r);
-    else push_array(r);
+    if (++r->depth > JSON_NESTING_MAX) fail(r, "nested too deep");
+    luaL_checkstack(r->L, PENDING_MAX + 8, NULL);
+    lua_pushnil(r->L); /* the table's place */
+    (object ? push_object : push_array)(r, lua_gettop(r->L));
+    if (r->json.why != NULL) fail(r, NULL);
     r->depth--;
 }
 
 static void push_value(struct json_reader *r)
 {
-    const int c = skip_blank(r);
+    const enum json_kind kind = json_parse_value(&r->json);
 
     if (++r->items == ITEMS_PAID) {
         sandbox_charge(r->L, ITEMS_PAID * ITEM_FUEL);
         r->items = 0;
     }
-    switch (c) {
-    case '{':
-    case '[':
-        push_container(r);
-        break;
-    case '"':
-        (void) json_push_string(r);
-        break;
-    case 't':
-        take_word(r, "true");
-        lua_pushboolean(r->L, 1);
-        break;
-    case 'f':
-        take_word(r, "false");
-        lua_pushboolean(r->L, 0);
-        break;
-    case 'n':
-        take_word(r, "null");
+    switch (kind) {
+    case JSON_INVALID:
+        fail(r, NULL);
+    case JSON_NULL:
         lua_pushnil(r->L);
         break;
-    default:
-        if (c != '-' && (c < '0' || c > '9')) json_refuse(r, "expected a value");
-        json_push_number(r);
+    case JSON_FALSE:
+    case JSON_TRUE:
+        lua_pushboolean(r->L, kind == JSON_TRUE);
+        break;
+    case JSON_INTEGER:
+        push_integer(r);
+        break;
+    case JSON_FLOAT:
+        push_float(r);
+        break;
+    case JSON_STRING:
+        push_text(r);
+        break;
+    case JSON_ARRAY:
+    case JSON_OBJECT:
+        push_container(r, kind == JSON_OBJECT);
+        break;
     }
 }
 
 void json_value_push(lua_State *L, struct bytes text, struct buf *room)
 {
-    const char *start = (const char *) text.ptr;
     struct json_reader r = {
-        .L = L, .at = start, .start = start, .end = start + text.len, .room = room
+        .L = L,
+        .json = { .at = text.ptr, .end = text.ptr + text.len, .scratch = room },
+        .start = text.ptr,
     };
 
-    string_cache_init(&r.known, L);
     sandbox_charge(L, text.len / BYTES_OF_FUEL);
     push_value(&r);
     sandbox_charge(L, r.items * ITEM_FUEL);
-    if (skip_blank(&r) != -1) json_refuse(&r, "unexpected text after the value");
-    string_cache_fini(&r.known, L);
+    if (!json_parse_end(&r.json)) fail(&r, NULL);
 }

@@ -1,12 +1,14 @@
 /* Lua values to JSON: json.h. */
 #include <lauxlib.h>
+#include <locale.h>
 #include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "core/base/limits.h"
 #include "core/base/utf8.h"
-#include "lua/sandbox/decimal.h"
 #include "lua/sandbox/fault.h"
 #include "lua/sandbox/json_inside.h"
 #include "lua/sandbox/keys.h"
@@ -114,14 +116,25 @@ static void put_integer(struct buf *out, lua_Integer v)
     buf_put(out, digits + at, sizeof digits - at);
 }
 
+/* Writes the fewest digits that read back as the same number, and keeps it a float. */
 static void put_float(struct json_writer *p, double number)
 {
+    char text[32];
+
     if (!isfinite(number)) {
         fault_raise(p->L, ERR_SCRIPT_FAILED, "json: a number must not be %s",
                     isnan(number) ? "NaN" : "infinite");
     }
-    buf_reserve(p->out, DECIMAL_TEXT_MAX);
-    p->out->len += decimal_put((char *) p->out->ptr + p->out->len, number);
+    for (int digits = 15; digits <= 17; digits++) {
+        snprintf(text, sizeof text, "%.*g", digits, number);
+        if (strtod(text, NULL) == number) break;
+    }
+    /* A program with an embedded server may have set a locale. */
+    char *point = strchr(text, lua_getlocaledecpoint());
+
+    if (point != NULL) *point = '.';
+    buf_put_bytes_raw(p->out, bytes_str(text));
+    if (strpbrk(text, ".e") == NULL) buf_put_bytes_raw(p->out, BYTES_LIT(".0"));
 }
 
 /* False: the table is no list, and nothing is put. */

@@ -3,7 +3,6 @@
 
 #include "core/base/limits.h"
 #include "lua/sandbox/fault.h"
-#include "lua/sandbox/string_cache.h"
 #include "lua/sandbox/sandbox.h"
 #include "lua/sandbox/value.h"
 
@@ -16,8 +15,7 @@ struct value_decoder {
     struct reader in;
     unsigned depth;
     unsigned integer_keys;
-    unsigned items;             /* that are not paid for yet */
-    struct string_cache *known; /* NULL: the value is small */
+    unsigned items; /* that are not paid for yet */
 };
 
 static void decode_value(lua_State *L, struct value_decoder *d);
@@ -73,12 +71,7 @@ static void decode_string(lua_State *L, struct value_decoder *d, uint64_t len)
     check_bytes(L, d);
     if (len > reader_left(&d->in)) d->in.bad = true;
     check_bytes(L, d);
-    if (d->known != NULL) {
-        (void) string_cache_push(d->known, L, bytes_of(d->in.at, reader_left(&d->in)),
-                                 (size_t) len);
-    } else {
-        lua_pushlstring(L, (const char *) d->in.at, (size_t) len);
-    }
+    lua_pushlstring(L, (const char *) d->in.at, (size_t) len);
     d->in.at += len;
 }
 
@@ -225,20 +218,14 @@ static void decode_value(lua_State *L, struct value_decoder *d)
 void value_push(lua_State *L, struct bytes msgpack)
 {
     struct value_decoder d = { .in = reader_of(msgpack) };
-    struct string_cache known;
 
     luaL_checkstack(L, 8, NULL);
     sandbox_charge(L, msgpack.len / SANDBOX_FUEL_BYTES + 1);
-    if (msgpack.len >= STRING_CACHE_TEXT_MIN) {
-        string_cache_init(&known, L);
-        d.known = &known;
-    }
     decode_value(L, &d);
     sandbox_charge(L, d.items * ITEM_FUEL);
     if (!reader_done(&d.in)) {
         fault_raise(L, ERR_BAD_PARAMS, "unexpected bytes after the value");
     }
-    if (d.known != NULL) string_cache_fini(&known, L);
 }
 
 /* Reads the rest of a header. Returns how many bytes of content follow it. */

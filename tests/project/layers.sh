@@ -35,7 +35,7 @@ allowed() {
     core/server/clients) echo "$service" ;;
     core/server/clients/msgpack) echo "$service core/rpc core/backup" ;;
     core/server/clients/zookeeper) echo "$service core/jute" ;;
-    core/server/admin) echo "$machine $lua $loop core/server/peers core/server/clients" ;;
+    core/server/admin) echo "$machine $lua $loop core/tls core/server/peers core/server/clients" ;;
     core/server) echo "$service core/rpc core/jute core/backup core/replica core/log core/server/peers \
 core/server/admin core/server/clients/msgpack core/server/clients/zookeeper" ;;
     core/local) echo "core/client core/server/setup core/server" ;;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "core/base/json.h"
+#include "core/tls/base64.h"
 
 /* A member's name, with what stands before it. */
 void json_key(struct buf *out, const char *name)

@@ -146,7 +146,7 @@ static void a_refusal_appends_nothing(void)
     buf_put_u8(&out, 7);
     OK(!json_to_msgpack(bytes_str("[1,2,x]"), &out, &why));
     IS(out.len, 1);
-    STR(why, "a value was expected, at byte 6");
+    STR(why, "expected a value, at byte 6");
     buf_fini(&out);
 }
 

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 
 #include "core/base/hash.h"
-#include "core/jute/digest.h"
 #include "core/jute/stored_acl.h"
 #include "core/jute/ops.h"
+#include "core/tls/digest.h"
 #include "tests/lib/tap.h"
 
 static const int32_t types[] = {
@@ -97,29 +97,20 @@ static void a_null_path_is_no_path(void)
     OK(!jute_ask_read(&r, JUTE_GET_DATA, &ask));
 }
 
-/* The examples of FIPS 180, and lengths around a block's end as other programs have them.
- */
 static void a_password_has_the_hash_that_others_make(void)
 {
-    static const struct {
-        const char *text, *hash;
-    } cases[] = {
-        { "", "da39a3ee5e6b4b0d3255bfef95601890afd80709" },
-        { "abc", "a9993e364706816aba3e25717850c26c9cd0d89d" },
-        { "abcdbcdecdefdefgefghfghighijhijkijkljklmklmnlmnomnopnopq",
-          "84983e441c3bd26ebaae4aa1f95129e5e54670f1" },
+    static const char *const cases[][2] = {
+        { "ann:secret", "ann:7RJfAeIvrl4zdj6sS2fXrQHDvHM=" },
+        { "abc", "abc:qZk+NkcGgWq6PiVxeFDCbJzQ2J0=" }, /* the example of FIPS 180 */
+        { "", ":2jmj7l5rSw0yVb/vlWAYkK/YBwk=" },
     };
-    uint8_t hash[JUTE_SHA1_BYTES];
-    char text[2 * JUTE_SHA1_BYTES + 1];
     struct buf digest = { 0 };
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        jute_sha1(bytes_str(cases[i].text), hash);
-        for (size_t k = 0; k < sizeof hash; k++) snprintf(text + 2 * k, 3, "%02x", hash[k]);
-        STR(text, cases[i].hash);
+        buf_clear(&digest);
+        tls_zookeeper_digest(&digest, bytes_str(cases[i][0]));
+        OK(bytes_equal(buf_bytes(&digest), bytes_str(cases[i][1])));
     }
-    jute_digest(&digest, BYTES_LIT("ann:secret"));
-    OK(bytes_equal(buf_bytes(&digest), BYTES_LIT("ann:7RJfAeIvrl4zdj6sS2fXrQHDvHM=")));
     buf_fini(&digest);
 }
 

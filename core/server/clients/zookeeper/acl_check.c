@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "core/jute/digest.h"
+#include "core/tls/digest.h"
 #include "core/tree/node.h"
 
 enum { IDS_MAX = 100, ACL_BYTES_MAX = 16 << 10 };
@@ -107,7 +107,7 @@ bool zk_identify(struct conn *c, struct bytes scheme, struct bytes id)
 
     if (bytes_equal(scheme, IP)) return true;
     if (!bytes_equal(scheme, DIGEST) || own->ids_count >= IDS_MAX) return false;
-    jute_digest(&digest, id);
+    tls_zookeeper_digest(&digest, id);
     own->is_super |= is_super_digest(c, buf_bytes(&digest));
     if (!is_digest_of(c, buf_bytes(&digest))) {
         buf_put_bytes(&own->digests, buf_bytes(&digest));
