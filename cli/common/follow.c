@@ -5,13 +5,19 @@
 #include "cli/common/interrupt.h"
 #include "cli/common/report.h"
 
+/* An event may arrive before the first read returns. It also proves that a server works. */
+static bool has_output(const struct follow *f)
+{
+    return f->lines.len > 0 || f->runs.len > 0;
+}
+
 /* A strong read: servers are there, and have a majority. The read is of /, which a user who
  * may watch a subtree need not be allowed to read. */
 static void on_answer(void *ctx, const tl_result *r)
 {
     struct follow *f = ctx;
 
-    f->reached = r->code == 0 || r->code == TL_NOT_PERMITTED;
+    f->reached |= r->code == 0 || r->code == TL_NOT_PERMITTED || has_output(f);
     if (!f->reached && !f->over)
         f->status = report_error(f->o->command, r->code, r->message);
 }
@@ -66,6 +72,7 @@ int follow_on(struct follow *f, follow_run_fn run)
 
         (void) interrupt_poll(&fd, 1, INT_MAX);
         (void) tl_process(f->client); /* what ends it, the callbacks tell */
+        f->reached |= has_output(f);
         if (f->status == 0) f->status = tell(f, run);
         if (f->status == 0 && !f->over && !f->reached) f->status = give_up(f);
     }
