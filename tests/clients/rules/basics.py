@@ -114,10 +114,10 @@ def a_request_that_cannot_be_sent_fails_alone(s: Context) -> None:
     s.write("node", b"")
     s.connect()
     value: Any = 1
-    for _ in range(14):
+    for _ in range(12):  # the most that a recipe accepts
         value = [value]
     s.driver.fails("no_function", "call", "echo.missing", value)
-    s.driver.fails("bad_params", "call", "echo.back", [value])
+    s.driver.fails("bad_params", "call", "echo.back", [[[value]]])
     s.driver.fails("too_large", "set", s.at("node"), bytes(1100000), None, None)
     s.driver.do("set", s.at("node"), b"after", None, None)
     same(len(s.proxy.connections), 1, "the number of connections")
