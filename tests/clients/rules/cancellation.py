@@ -38,7 +38,7 @@ def blocked_commands(s: Context) -> List[Blocked]:
         Blocked("rwlock", "read", acquire("read"), hold("rwlock.write", "rwlock.release", "read"),
                 lambda state: not state["readers"]),
         Blocked("rwlock", "write", acquire("write"), hold("rwlock.read", "rwlock.release", "write"),
-                lambda state: not state["writer"]),
+                lambda state: not state.get("writer")),
         Blocked("semaphore", "semaphore", acquire("semaphore"),
                 hold("semaphore.acquire", "semaphore.release", "semaphore", limit=1),
                 lambda state: not state["used"]),

@@ -42,7 +42,8 @@ def everything_continues_when_the_leader_is_killed(s: Context) -> None:
 @rule
 def a_full_disk_fails_writes_but_not_releases(s: Context) -> None:
     """On a full disk, a write fails with `disk_full` and is abandoned. The session and its grants
-    stay alive, reads work, and every kind of release succeeds."""
+    stay alive, reads work, and every kind of release succeeds. `queue.give_back` and
+    `registry.leave` need space, so replace them with a guarded `delete` of the grant's node."""
     obstacle = SmallDisk.obstacle()
     if obstacle:
         raise Skipped(obstacle)
