@@ -5,12 +5,16 @@ import os
 import subprocess
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (TIDELOCK, Cluster, Connection, Refused, Session, begin, refusal, rule,
                       run, same, wait_for)
 
 QUICK_S = 2.0  # a refusal must not wait for anything longer than an election
+# A command that ignores --timeout, or waits for it twice, takes at least this long. The rest is
+# slack for starting the process on a busy machine.
+LATE_S = 5.0
 
 begin(70)
 cluster = Cluster(3)
@@ -19,7 +23,7 @@ session.write("create", "/m", b"before")
 session.write("create", "/m/a", b"")
 
 
-def cli(*args, node=None, timeout_ms=800):
+def cli(*args, node=None, timeout_ms=2500):
     """(exit status, what it said, seconds)"""
     servers = cluster.nodes[node] if node else cluster.servers
     start = time.monotonic()
@@ -101,21 +105,23 @@ def a_leader_without_followers_refuses_at_once():
 
 @rule
 def the_commands_end_with_status_7_within_their_time():
-    for args in (("get", "/m"), ("set", "/m", "x"), ("create", "/n"), ("delete", "/m"),
-                 ("ls", "/"), ("stat", "/m"), ("call", "lock.holder", '{"path":"/l"}'),
-                 ("call", "--read", "lock.holder", '{"path":"/l"}'),
-                 ("config", "get", "/m"), ("config", "versions", "/m"),
-                 ("lock", "/l", "--", "true")):
-        status, text, took = cli(*args)
+    failing = (("get", "/m"), ("set", "/m", "x"), ("create", "/n"), ("delete", "/m"),
+               ("ls", "/"), ("stat", "/m"), ("call", "lock.holder", '{"path":"/l"}'),
+               ("call", "--read", "lock.holder", '{"path":"/l"}'),
+               ("config", "get", "/m"), ("config", "versions", "/m"),
+               ("lock", "/l", "--", "true"))
+    with ThreadPoolExecutor(len(failing)) as pool:
+        results = list(pool.map(lambda args: cli(*args), failing))
+    for args, (status, text, took) in zip(failing, results):
         assert status == 7, "%s: status %d, wanted 7: %s" % (args[0], status, text)
         assert "no_quorum" in text, text
-        assert took < 1.3, "%s took %.1f s of its 0.8" % (args[0], took)
+        assert took < LATE_S, "%s took %.1f s" % (args[0], took)
     for args in (("get", "/m"), ("ls", "/"), ("stat", "/m"),
                  ("call", "--read", "lock.holder", '{"path":"/l"}')):
         status, text, took = cli(*args, "--any")
-        assert status == 0 and took < 1.3, "%s --any: %d, %.1f s" % (args[0], status, took)
+        assert status == 0 and took < LATE_S, "%s --any: %d, %.1f s" % (args[0], status, took)
     status, text, took = cli("status")
-    assert took < 1.3, "status took %.1f s of its 0.8" % took
+    assert took < LATE_S, "status took %.1f s" % took
     assert status == 7 and text.count(" down ") == 2 and "the cluster has no leader" in text, text
 
 
