@@ -7,11 +7,16 @@
 Three secured servers run on this machine with the default limits. User `locker` has one lock
 worker on each server, two of which compete for a lock, and a newcomer that connects, opens a
 session, arms a watch and runs a query twice a second. User `greedy` runs one load per phase. A
-phase includes its cleanup, in which an administrator ends the sessions of `greedy`.
+phase includes its cleanup, in which an administrator ends the sessions of `greedy`. The load
+generator runs at the lowest priority, because a real one would be on another machine.
 
 Each row has the errors of `locker`, the longest acquire or release, the longest visit of the
 newcomer, and the limits that `greedy` reached. The exit status is 1 after an error, a leader
 change, or an acquire or release above 100 ms. Run it on a quiet machine.
+
+Two columns describe the machine and do not affect the exit status: the longest sync of a one-byte
+file on the servers' disk, and the largest part of the phase in which a server's event loop was
+runnable but had no CPU.
 """
 import argparse
 import itertools
@@ -234,6 +239,24 @@ def newcomer() -> None:
         time.sleep(0.5)
 
 
+# --- the machine ---
+
+def sync_probe() -> None:
+    file = os.open(os.path.join(cluster.folder, "probe"), os.O_WRONLY | os.O_CREAT)
+    while True:
+        os.pwrite(file, b"x", 0)
+        syncs.measure(lambda: os.fdatasync(file))
+        time.sleep(0.01)
+
+
+def cpu_waits() -> List[float]:
+    """How many seconds the event loop of each server has spent on a run queue."""
+    def of(pid: int) -> float:
+        with open("/proc/%d/schedstat" % pid, encoding="ascii") as file:
+            return int(file.read().split()[1]) / 1e9
+    return [of(server.process.pid) for server in cluster.servers]
+
+
 # --- the run ---
 
 def spawn(function: Callable[..., None], *arguments: Any) -> Any:
@@ -264,9 +287,15 @@ def counters() -> Dict[str, int]:
     return found
 
 
+def run_greedy(name: str) -> None:
+    os.nice(19)
+    PHASES[name]()
+
+
 def run_phase(name: str, seconds: float) -> bool:
     before = counters()
-    greedy = spawn(PHASES[name])
+    began, waits = time.monotonic(), cpu_waits()
+    greedy = spawn(run_greedy, name)
     time.sleep(seconds)
     greedy.kill()
     greedy.join()
@@ -275,8 +304,9 @@ def run_phase(name: str, seconds: float) -> bool:
     calls, errors, wait_ms = locks.take()
     _, visit_errors, visit_ms = visits.take()
     reached = {key: n - before[key] for key, n in counters().items() if n > before[key]}
-    print("| %s | %d | %d | %.0f | %.0f | %s |" % (
-        name, calls, errors + visit_errors, wait_ms, visit_ms,
+    no_cpu = max(b - a for a, b in zip(waits, cpu_waits())) / (time.monotonic() - began)
+    print("| %s | %d | %d | %.0f | %.0f | %.0f | %.0f | %s |" % (
+        name, calls, errors + visit_errors, wait_ms, visit_ms, syncs.take()[2], 100 * no_cpu,
         ", ".join("%s %d" % item for item in reached.items())), flush=True)
     return (calls > 0 and errors + visit_errors == 0 and wait_ms <= WAIT_MS_MAX and
             "leader_changes" not in reached)
@@ -295,9 +325,11 @@ with cluster.root() as setup:
         setup.call("create", node, data, parents=True)
 cluster.add_user("greedy", "read,write /greedy")
 cluster.add_user("locker", "read,lock /locks")
-locks, visits = Tally(), Tally()
-workers = [spawn(lock_worker, number) for number in SERVERS] + [spawn(newcomer)]
-print("| phase | lock calls | errors | longest, ms | newcomer, ms | limits reached |")
-print("|---|--:|--:|--:|--:|---|")
+locks, visits, syncs = Tally(), Tally(), Tally()
+workers = [spawn(lock_worker, number) for number in SERVERS]
+workers += [spawn(newcomer), spawn(sync_probe)]
+print("| phase | lock calls | errors | longest, ms | newcomer, ms | disk sync, ms | no CPU, % "
+      "| limits reached |")
+print("|---|--:|--:|--:|--:|--:|--:|---|")
 passed = [run_phase(phase, args.seconds / len(phases)) for phase in phases]
 sys.exit(0 if all(passed) and all(worker.is_alive() for worker in workers) else 1)
