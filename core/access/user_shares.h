@@ -26,7 +26,8 @@
       "send fewer at once")                                                                \
     X(OUTPUT_BYTES, "user-output-bytes-max", "bytes of unread responses",                  \
       "read responses sooner")                                                             \
-    X(RATE, "user-requests-per-second", "requests per second", "send fewer")
+    X(RATE, "user-requests-per-second", "requests per second", "send fewer")               \
+    X(WORK, "user-work-percent", "percent of the server's time", "send fewer")
 
 enum share_kind {
 #define X(kind, key, what, remedy) SHARE_##kind,
@@ -45,6 +46,15 @@ struct user_shares {
         uint64_t at_ms; /* of the latest hit */
         char user[ACCESS_NAME_MAX + 1]; /* of the latest hit */
     } hits[SHARE_KINDS];
+    struct active_user {
+        uint64_t user, until_ms;
+    } active[2];  /* the two users who were active last, the latest first (user_pace.h) */
+    bool pausing; /* paused work waits for time to pass; the event loop clears it */
+};
+
+struct user_pace {    /* user_pace.h */
+    uint64_t paid_us; /* the time at which the work so far is paid off */
+    bool paused;      /* the current pause is counted as a hit */
 };
 
 /* What one user holds. The ledger's owner adds to `used` and subtracts from it. */
@@ -57,6 +67,8 @@ struct user_usage {
      * in the backlog and moves up as places become free. */
     uint32_t queued;
     struct list backlog;
+    struct user_pace pace;       /* of its requests */
+    struct user_pace woken_pace; /* of its woken calls, on the leader */
 };
 
 struct user_ledger {
@@ -71,7 +83,7 @@ const char *share_key(enum share_kind kind); /* "user-sessions-max" */
  */
 static inline bool share_is_flow_control(enum share_kind kind)
 {
-    return kind == SHARE_REQUESTS || kind == SHARE_REQUEST_BYTES;
+    return kind == SHARE_REQUESTS || kind == SHARE_REQUEST_BYTES || kind == SHARE_WORK;
 }
 
 /* Whether the user may hold `more` in addition. Always true if `s` or `u` is NULL. */

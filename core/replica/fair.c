@@ -18,6 +18,7 @@ void fair_init(struct fair *f)
     list_init(&f->fail_fast);
     list_init(&f->spare);
     list_init(&f->resting);
+    list_init(&f->paused);
 }
 
 void fair_fini(struct fair *f)
@@ -226,6 +227,24 @@ void fair_rest(struct fair *f)
 
     step_out(f, flow);
     list_push(&f->resting, &flow->in_ring);
+}
+
+void fair_pause(struct fair *f)
+{
+    struct fair_crowd *crowd = first_crowd(f);
+
+    f->crowd_spent = 0;
+    if (f->spent > 0) turn_round(&crowd->flows); /* or its turn would begin again, for ever */
+    f->spent = 0;
+    crowd->is_ahead = false;
+    list_remove(&crowd->in_hurry);
+    list_remove(&crowd->in_ring);
+    list_push(&f->paused, &crowd->in_ring);
+}
+
+void fair_resume(struct fair *f)
+{
+    list_splice(&f->ring, &f->paused);
 }
 
 void fair_wake(struct fair *f)

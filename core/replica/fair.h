@@ -55,6 +55,7 @@ struct fair {
     struct list fail_fast; /* ... that go ahead behind the next dear thing */
     struct list spare;
     struct list resting; /* flows that are passed over */
+    struct list paused;  /* crowds that are passed over */
     size_t count; /* items */
     uint64_t spent; /* of the turn of the first flow, */
     uint64_t crowd_spent; /* and of that of the first crowd */
@@ -74,6 +75,9 @@ void fair_end(struct fair *f, uint64_t cost);
 /* The first item has to wait, and its flow with it, until fair_wake(). */
 void fair_rest(struct fair *f);
 void fair_wake(struct fair *f); /* all that rest */
+/* The first item has to wait, and all flows of its user with it, until fair_resume(). */
+void fair_pause(struct fair *f);
+void fair_resume(struct fair *f);
 /* Any item. */
 void fair_remove(struct fair *f, struct fair_item *item);
 

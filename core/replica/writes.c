@@ -70,6 +70,7 @@ static void inbox_clear(struct replica *r)
     struct writes *w = &r->writes;
 
     fair_wake(&w->queue);
+    fair_resume(&w->queue);
     LIST_EACH(at, &w->all)
     {
         if (fair_holds(&pending_of(at)->turn)) fair_remove(&w->queue, &pending_of(at)->turn);
@@ -538,6 +539,7 @@ static bool may_resolve(const struct replica *r)
 void writes_turn_begin(struct replica *r)
 {
     r->writes.resolved = 0;
+    fair_resume(&r->writes.queue);
 }
 
 bool writes_again(const struct replica *r)
@@ -548,15 +550,15 @@ bool writes_again(const struct replica *r)
     return r->writes.resolved >= RESOLVE_MAX && r->writes.queue.count > 0;
 }
 
-/* False: it has to come again. */
-static bool resolve(struct replica *r, const struct resolver_request *q)
+/* 0, or the code with which resolver_try() requires it to come again. */
+static int resolve(struct replica *r, const struct resolver_request *q)
 {
     struct resolver_time now = { r->time.now_ms, r->time.wall_ms };
     int code = resolver_try(r->resolver, q, now);
 
-    if (code == ERR_PENDING) return false;
+    if (code == ERR_PENDING || code == ERR_RESTING) return code;
     if (code != 0) resolver_refuse(r->resolver, q, now, code);
-    return true;
+    return 0;
 }
 
 static bool is_own(const struct replica *r, const struct fair_item *item)
@@ -616,9 +618,14 @@ bool writes_resolve(struct replica *r)
     for (; fair_first(&w->queue) != NULL && may_resolve(r); some = true) {
         struct resolver_request q = request_first(r);
         uint64_t fuel = resolver_fuel(r->resolver);
+        const int code = resolve(r, &q);
 
+        if (code == ERR_RESTING) {
+            fair_pause(&w->queue);
+            continue;
+        }
         w->resolved++;
-        if (resolve(r, &q)) {
+        if (code == 0) {
             request_taken(r, 1 + (resolver_fuel(r->resolver) - fuel) / FUEL_OF_A_REQUEST +
                                  q.request.len / BYTES_OF_A_REQUEST);
         } else {

@@ -5,6 +5,7 @@
 #include "core/base/hash.h"
 #include "core/machine/call_auth.h"
 #include "core/machine/resolver/inside.h"
+#include "core/machine/resolver/pacing.h"
 #include "core/machine/resolver/rejected_request.h"
 #include "core/machine/resolver/shares.h"
 #include "core/session/session.h"
@@ -382,12 +383,19 @@ int call_start(struct resolver *r, const struct asker *a, struct bytes request)
 void call_run_first(struct resolver *r)
 {
     struct parked_call *c = LIST_FIRST(&r->ready, struct parked_call, by_ready);
+    const struct paced_work work = pacing_of_woken(r, c);
 
+    if (pacing_pauses(r, &work)) {
+        list_remove(&c->by_ready);
+        list_push(&r->paused, &c->by_ready);
+        return;
+    }
     ready_remove(r, c);
     try_begin(r, c->tries);
     const int code = call_run(r, c);
     const bool put_off = try_end(r);
 
+    pacing_charge(r, &work, c->request.len);
     c->tries = put_off ? c->tries + 1 : 0;
     if (put_off) list_push(&r->resting, &c->by_ready);
     if (code != ERR_PENDING) call_finish(r, c);

@@ -22,6 +22,7 @@
  *     auth_rules.c    the rules of users: checked, and kept when they are replaced
  *     auth_check.c      what the one who asks may do
  *     shares.c      what each user holds of its shares
+ *     pacing.c      each user's share of the leader's time
  *     changes.c     changes of the members
  *     upgrade.c     changes of the level
  *     auth_users.c       users and their keys */
@@ -51,6 +52,8 @@ enum {
     /* Each op by which a session or a node ends, and each node of a subtree that is read or
      * changed as a whole, as a part of a turn's SCRIPT_FUEL_MAX. */
     ENDING_FUEL = 2000,
+    DROP_FUEL = 200, /* each stored result and each waiting call of a session that ends */
+    WAKE_FUEL = 30,  /* each call that a write wakes */
     /* A client that moves sends all that is unanswered at once, so what is missing comes soon or
      * never: then who sent the next one must hear so, and its connection go on. */
     HELD_MS_MAX = 3000,
@@ -172,6 +175,7 @@ struct resolver {
     struct permissions permissions; /* of pending */
     struct user_shares *shares; /* may be NULL */
     struct user_ledger usage;   /* of this reign */
+    struct user_pace forced_ends_pace; /* of the sessions that administrators end */
     struct tx tx; /* the transaction at hand */
     struct subtree_prefetches prefetches; /* of pending */
     bool trying;            /* between try_begin() and try_end() */
@@ -195,6 +199,7 @@ struct resolver {
     struct list lanes_all;
     struct list ready; /* calls that were woken, in the order to run them */
     struct list resting; /* ... and were put off: until resolver_prefetch_subtree() is true */
+    struct list paused; /* ... and whose user is paused: until resolver_turn() */
     struct list ripe;  /* helds whose turn has come */
     struct list helds; /* all, the oldest first */
     struct parked_call **woken;

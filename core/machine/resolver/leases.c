@@ -136,6 +136,17 @@ static void commit_some(struct resolver *r, struct ending *e, int code)
     e->next = last;
 }
 
+/* A single op drops all results of a session, on every replica. Uncounted, many such ends would
+ * fit into one batch, and applying it would take longer than an election timeout. */
+static void spend_on_drops(struct resolver *r, uint64_t id)
+{
+    const struct lane *lane = lane_find(r, id);
+    struct session s;
+
+    CHECK(session_read(&r->pending.view, id, &s));
+    r->fuel += (s.last - s.ack_high + (lane == NULL ? 0 : lane->calls_count)) * DROP_FUEL;
+}
+
 /* The end of a session that lives, for whoever asks: mostly in one transaction. When that is put
  * off the session lives on. So its calls are answered only once the end has been built without a
  * wait; their answers come before it, and it is built again. */
@@ -148,6 +159,7 @@ static void lease_end(struct resolver *r, const struct asker *a, bool expired)
         ending_free(e);
         return;
     }
+    spend_on_drops(r, a->session);
     if (lane_find(r, a->session) != NULL) {
         const bool trying = r->trying;
 

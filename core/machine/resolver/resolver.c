@@ -5,6 +5,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/machine/resolver/inside.h"
+#include "core/machine/resolver/pacing.h"
 #include "core/machine/resolver/rejected_request.h"
 #include "core/session/session.h"
 
@@ -31,6 +32,7 @@ struct resolver *resolver_new(const struct resolver_config *config, struct machi
     idle_sessions_init(&r->renewals.before);
     list_init(&r->ready);
     list_init(&r->resting);
+    list_init(&r->paused);
     list_init(&r->ripe);
     list_init(&r->helds);
     return r;
@@ -122,6 +124,8 @@ bool resolver_room(const struct resolver *r)
 void resolver_turn(struct resolver *r)
 {
     r->fuel = r->work = 0;
+    list_splice(&r->paused, &r->ready); /* the paused calls were woken first */
+    list_splice(&r->ready, &r->paused);
 }
 
 bool resolver_is_tired(const struct resolver *r)
@@ -313,9 +317,13 @@ static int submit(struct resolver *r, const struct resolver_request *request,
     a.seq = q.seq;
     a.ack = q.ack;
     a.by = who_asks(r, &q);
+    const struct paced_work work = pacing_of_request(r, &a, &q);
+
+    if (patient && pacing_pauses(r, &work)) return ERR_RESTING;
     if (patient) try_begin(r, request->tries);
     code = request_resolve(r, &a, &q, request->request);
     if (patient && try_end(r)) code = ERR_PENDING;
+    pacing_charge(r, &work, request->request.len);
     run_put_off(r);
     return code;
 }

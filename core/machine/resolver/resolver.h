@@ -64,7 +64,8 @@ int resolver_submit(struct resolver *r, const struct resolver_request *request,
 /* The same, for who can wait: ERR_PENDING is no refusal, but says that the request is about a
  * large subtree, which is read first, some nodes at a time (core/tree/subtree_prefetch.h), or has waited for
  * the disk as long as it may (core/tree/io_budget.h). It is to come again, before all others of
- * its client, once resolver_prefetch_subtree() was true. */
+ * its client, once resolver_prefetch_subtree() was true. ERR_RESTING is no refusal either: the
+ * request's user is paused (core/access/user_pace.h), and it must come again in a later turn. */
 int resolver_try(struct resolver *r, const struct resolver_request *request,
                  struct resolver_time time);
 /* Reads for those that were put off, some milliseconds at most. */

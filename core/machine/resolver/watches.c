@@ -190,6 +190,7 @@ void call_ready(struct resolver *r, struct parked_call *c)
 static void woken_to_ready(struct resolver *r)
 {
     if (r->woken_count == 0) return;
+    r->fuel += r->woken_count * WAKE_FUEL;
     qsort(r->woken, r->woken_count, sizeof *r->woken, compare_order);
     for (size_t i = 0; i < r->woken_count; i++) {
         struct parked_call *c = r->woken[i];

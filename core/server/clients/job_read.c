@@ -6,6 +6,7 @@
 #include "core/server/clients/authenticate.h"
 #include "core/server/clients/job_finish.h"
 #include "core/server/clients/replies.h"
+#include "core/server/clients/user_load.h"
 #include "core/server/clients/watches.h"
 #include "core/session/session.h"
 
@@ -43,7 +44,10 @@ static bool read_unguarded(struct job *j)
 {
     struct conn *c = j->conn;
 
-    if (j->kind == JOB_WATCHES || j->kind == JOB_WATCHES_MANY) return watches_arm(j);
+    if (j->kind == JOB_WATCHES || j->kind == JOB_WATCHES_MANY) {
+        load_charge_read(j, 0, 0);
+        return watches_arm(j);
+    }
 
     struct buf *out = reply_begin(j);
     const size_t before = out->len;
@@ -52,6 +56,7 @@ static bool read_unguarded(struct job *j)
     if (code == 0) code = c->wire->read(out, j);
     j->code = code;
     conn_spend(c, out->len - before);
+    load_charge_read(j, out->len - before, 0);
     if (code == 0 && j->kind == JOB_ATTACHES) attach(c, j->renew);
     return true;
 }

@@ -71,8 +71,12 @@ static bool run(struct job *j)
 {
     struct buf *out = reply_begin(j);
     const size_t before = out->len;
+    const struct queries *queries = driver_queries(j->conn->service->driver);
+    const uint64_t fuel = queries->fuel;
+    const bool done = answer_unless_quarantined(j, out);
 
-    if (!answer_unless_quarantined(j, out)) {
+    load_charge_read(j, out->len - before, queries->fuel - fuel);
+    if (!done) {
         j->tries++;
         enqueue(j);
         return false;

@@ -40,6 +40,7 @@ static void on_txn(void *ctx, const struct txn *t, uint64_t zxid)
     struct service *s = ctx;
 
     attached_txn(s, t);
+    user_loads_note_write(s, t->by);
     feed_txn(&s->feed, t, zxid);
     audit_log_txn(s, t, zxid);
 }

@@ -117,7 +117,14 @@ struct slow_log {
 
 /* --- owned by user_load.h --- */
 
-enum load_pause { PAUSE_REQUESTS, PAUSE_REQUEST_BYTES, PAUSE_OUTPUT, PAUSE_RATE, PAUSES };
+enum load_pause {
+    PAUSE_REQUESTS,
+    PAUSE_REQUEST_BYTES,
+    PAUSE_OUTPUT,
+    PAUSE_RATE,
+    PAUSE_WORK,
+    PAUSES
+};
 
 struct user_load {
     /* SHARE_WAITING_CALLS and SHARE_WAITING_BYTES count all calls in flight here, because
@@ -137,6 +144,8 @@ struct user_loads {
     struct table orphans;      /* by tag */
     struct list orphans_all;
     uint64_t orphan_bytes;
+    uint64_t now_ms;     /* of this turn, by the replica's clock */
+    uint64_t writers[2]; /* the last two keys that wrote in this turn; 0: none */
     uint64_t logged_hits[SHARE_KINDS], logged_ms[SHARE_KINDS];
 };
 

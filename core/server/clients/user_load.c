@@ -3,9 +3,11 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "core/access/user_pace.h"
 #include "core/base/check.h"
 #include "core/base/hash.h"
 #include "core/base/log.h"
+#include "core/server/net/clock.h"
 
 enum {
     REQUEST_CREDIT = 1000, /* so that each millisecond adds the rate per second */
@@ -13,13 +15,14 @@ enum {
     ADMIN_PART =
         16, /* of the request slots and their bytes, users cannot take one such part */
     LOG_EVERY_MS = 10000,
+    REQUEST_BYTES_OF_A_US = 32, /* the paths in a read are looked up */
+    RESPONSE_BYTES_OF_A_US = 256,
 };
 
 static const enum share_kind pause_kinds[PAUSES] = {
-    [PAUSE_REQUESTS] = SHARE_REQUESTS,
-    [PAUSE_REQUEST_BYTES] = SHARE_REQUEST_BYTES,
-    [PAUSE_OUTPUT] = SHARE_OUTPUT_BYTES,
-    [PAUSE_RATE] = SHARE_RATE,
+    [PAUSE_REQUESTS] = SHARE_REQUESTS,   [PAUSE_REQUEST_BYTES] = SHARE_REQUEST_BYTES,
+    [PAUSE_OUTPUT] = SHARE_OUTPUT_BYTES, [PAUSE_RATE] = SHARE_RATE,
+    [PAUSE_WORK] = SHARE_WORK,
 };
 
 struct orphan {
@@ -132,6 +135,8 @@ static bool has_room(const struct service *s, const struct user_load *u,
                      enum load_pause why)
 {
     if (u == NULL) return true;
+    if (why == PAUSE_WORK)
+        return !pace_must_wait(&s->user_shares, &u->usage, &u->usage.pace, s->loads.now_ms);
     if (why != PAUSE_RATE)
         return share_has_room(&s->user_shares, &u->usage, pause_kinds[why], 1);
     return s->user_shares.max[SHARE_RATE] == 0 || u->rate_credit >= REQUEST_CREDIT;
@@ -144,6 +149,7 @@ static bool has_room_or_pause(struct conn *c, enum load_pause why)
     struct load_paused *p = &c->load.paused[why];
 
     if (has_room(s, u, why)) return true;
+    if (why == PAUSE_WORK) s->user_shares.pausing = true;
     if (p->conn != NULL) return false;
     p->conn = c;
     list_push(&u->paused[why], &p->link);
@@ -180,7 +186,20 @@ bool load_may_answer(const struct job *j)
 {
     if (j->class == JOB_WRITE || j->class == JOB_CALL || keeps_or_ends_session(j))
         return true;
-    return has_room_or_pause(j->conn, PAUSE_OUTPUT);
+    return has_room_or_pause(j->conn, PAUSE_OUTPUT) &&
+           has_room_or_pause(j->conn, PAUSE_WORK);
+}
+
+void load_charge_read(const struct job *j, size_t response_bytes, uint64_t fuel)
+{
+    struct service *s = j->conn->service;
+    struct user_load *u = j->conn->load.user;
+
+    if (u == NULL || !j->conn->admission.admitted || keeps_or_ends_session(j)) return;
+    pace_charge(&s->user_shares, &u->usage, &u->usage.pace,
+                PACE_READ_US + j->held / REQUEST_BYTES_OF_A_US +
+                    response_bytes / RESPONSE_BYTES_OF_A_US + fuel / FUEL_OF_A_US,
+                s->loads.now_ms);
 }
 
 static void rate_refill(const struct service *s, struct user_load *u)
@@ -286,12 +305,39 @@ static bool resume_user(struct service *s, struct user_load *u,
     }
     for (enum load_pause why = 0; why < PAUSES; why++)
         paused |= !list_empty(&u->paused[why]);
+    if (!list_empty(&u->paused[PAUSE_WORK])) s->user_shares.pausing = true;
     return paused;
+}
+
+/* The user is looked up later, because the state is not consistent within a batch. */
+void user_loads_note_write(struct service *s, uint64_t by)
+{
+    uint64_t *writers = s->loads.writers;
+
+    if (by < PRINCIPAL_ANYBODY || by == writers[0]) return;
+    writers[1] = writers[0];
+    writers[0] = by;
+}
+
+static void note_writer(struct service *s, uint64_t *by)
+{
+    if (*by == 0) return;
+    const struct user_load *u = user_load_of(
+        s, permissions_limited_user(&driver_queries(s->driver)->permissions,
+                                    driver_tally(s->driver)->access_zxid, *by));
+
+    if (u != NULL) pace_note_active(&s->user_shares, &u->usage, s->loads.now_ms);
+    *by = 0;
 }
 
 void user_loads_turn(struct service *s, void (*resume)(struct conn *c))
 {
     s->user_shares.now_ms = uv_now(s->loop);
+    if (s->config->access == ACCESS_CLOSED) {
+        s->loads.now_ms = clock_now().now_ms;
+        note_writer(s, &s->loads.writers[1]);
+        note_writer(s, &s->loads.writers[0]);
+    }
     LIST_EACH_SAFE(at, after, &s->loads.pausing)
     {
         if (!resume_user(s, CONTAINER_OF(at, struct user_load, member), resume))

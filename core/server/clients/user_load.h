@@ -2,8 +2,9 @@
  * the user's limits (core/access/user_shares.h).
  *
  *     requests in flight, their bytes   the user's connections are not read
- *     unread output                     its reads wait; connections that read nothing are
- * closed request rate                      its requests wait in their connections' queues
+ *     unread output                     its reads wait; stalled connections are closed
+ *     request rate                      its requests wait in their connections' queues
+ *     the server's time                 its reads and queries wait (core/access/user_pace.h)
  *
  * These limits slow a user down and return no errors. Paused connections resume in the
  * order in which they were paused. Sessions survive the limits: a connection may always
@@ -50,6 +51,11 @@ bool load_may_take(struct conn *c, size_t message_bytes);
 bool load_may_answer(const struct job *j);
 bool load_may_start(const struct job *j);
 void load_started(const struct job *j);
+/* Charges a read or a query to its user's share of the server's time. */
+void load_charge_read(const struct job *j, size_t response_bytes, uint64_t fuel);
+/* A write was applied. Its user counts as active even if it is connected to another server,
+ * because its writes wait for this server's votes. */
+void user_loads_note_write(struct service *s, uint64_t by);
 
 /* False: the server's remaining request slots are reserved for administrators. */
 bool load_has_slot(const struct conn *c);

@@ -19,6 +19,7 @@
 enum {
     FLUSH_EVERY_MS = 10000, /* bounds what a restart must apply again */
     DIRTY_BYTES = 4 << 20,  /* applied changes in memory before they are written behind */
+    PAUSE_POLL_US = 1000,   /* how often the work of a paused user is tried again */
     ROUNDS_MAX = 4,         /* of starting requests in one turn */
     /* For a peer that gets a snapshot the log behind it is kept to so many times its usual
      * size. If that is not enough, the peer gets another snapshot. */
@@ -268,6 +269,19 @@ static void plan_tick(struct driver *d)
     uv_timer_start(&d->tick, on_tick, due_ms > now_ms ? due_ms - now_ms : 0, 0);
 }
 
+/* For what waits less than a tick. After a batch has gathered, paused work is tried too. */
+static void plan_wake(struct driver *d)
+{
+    struct user_shares *shares = d->config.shares;
+
+    if (d->gathers) {
+        waker_wake_at(&d->wake, d->gather.wake_us);
+    } else if (shares->pausing) {
+        waker_wake_at(&d->wake, clock_us() + PAUSE_POLL_US);
+    }
+    shares->pausing = false;
+}
+
 static void on_prepare(uv_prepare_t *prepare)
 {
     struct driver *d = prepare->data;
@@ -282,7 +296,7 @@ static void on_prepare(uv_prepare_t *prepare)
     submit_log(d);
     c->flush(c->ctx);
     gather_answered(&d->gather, clock_us());
-    if (d->gathers) waker_wake_at(&d->wake, d->gather.wake_us);
+    plan_wake(d);
     state_turn(d->state, machine_slot(replica_machine(d->replica)));
     if (d->members_changed) follow_members(d);
     if (d->level_changed) follow_level(d);

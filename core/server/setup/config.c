@@ -272,6 +272,7 @@ static void defaults(struct config *c)
             [SHARE_REQUEST_BYTES] = USER_REQUEST_BYTES_MAX,
             [SHARE_OUTPUT_BYTES] = USER_OUTPUT_BYTES_MAX,
             [SHARE_RATE] = USER_REQUESTS_PER_SECOND,
+            [SHARE_WORK] = USER_WORK_PERCENT,
         },
         .log_segment_bytes = 64u << 20,
         .log_keep_bytes = 128u << 20,

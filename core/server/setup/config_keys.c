@@ -497,6 +497,10 @@ static const struct config_key keys[] = {
       "Maximum request rate per user on this server. Applies to non-administrators with "
       "access = closed; 0 means no limit. Default: 200000",
       AT(user_max[SHARE_RATE]), .max = USER_SHARE_MAX },
+    { "user-work-percent", CONFIG_NUMBER,
+      "Maximum share of this server's time per user while other users are active. Applies to "
+      "non-administrators with access = closed; 0 means no limit. Default: 50",
+      AT(user_max[SHARE_WORK]), .max = 100 },
     { "log-segment-bytes", CONFIG_NUMBER,
       "Size of each file of the Paxos log. Default: 64 MiB", AT(log_segment_bytes),
       .min = 64u << 10, .max = 1u << 30 },

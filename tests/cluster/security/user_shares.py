@@ -179,6 +179,28 @@ def the_rate_slows_a_user_but_not_its_renewals_or_other_users() -> None:
 
 
 @rule
+def costly_reads_are_paused_only_while_another_user_is_active() -> None:
+    def pauses() -> int:
+        return cluster.metric('user_limit_hits_total{limit="user-work-percent"}', follower)
+
+    def is_paused(*request: Any) -> bool:
+        before = pauses()
+        for number in [reader.send(*request) for _ in range(2)]:
+            reader.answer(number)
+        return pauses() > before
+
+    def is_paused_after_a_write(*request: Any) -> bool:
+        writer.call("set", "/checked/n", b"1")
+        return is_paused(*request)
+    leader = cluster.leader()
+    follower = (leader + 1) % 3
+    with cluster.connect("a", follower) as reader, cluster.connect("b", leader) as writer:
+        for request in ("query", "test.sum", 400000), ("get", "/work/large"):
+            wait_for(lambda r=request: is_paused_after_a_write(*r), "the reader is paused")
+        wait_for(lambda: not is_paused("query", "test.sum", 400000), "the reader is alone")
+
+
+@rule
 def connections_that_do_not_read_are_closed_at_the_limit_of_unread_output() -> None:
     deaf = [cluster.connect("a", 2) for _ in range(4)]
     for client in deaf * 20:

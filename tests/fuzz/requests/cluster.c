@@ -359,6 +359,7 @@ static void shrink_shares(struct user_shares *shares)
         shares->max[kind] = is_size ? SMALL_SHARE_BYTES : SMALL_SHARE;
     }
     shares->max[SHARE_RATE] = SMALL_SHARE_RATE;
+    shares->max[SHARE_WORK] = USER_WORK_PERCENT;
 }
 
 static void start_server(struct server *n)

@@ -224,6 +224,142 @@ static void a_mass_wake_up_does_not_delay_another_users_call(void)
     end();
 }
 
+/* --- the leader's time --- */
+
+enum { LONGEST_PAUSE_MS = 150 };
+
+static void begin_paced(void)
+{
+    begin();
+    shares = (struct user_shares){ .max = { [SHARE_WORK] = USER_WORK_PERCENT } };
+    g.patient = true;
+}
+
+/* Also makes that user active. */
+static bool is_paused(uint64_t by)
+{
+    const uint64_t before = g.by;
+
+    g.by = by;
+    rig_call(&g, (struct rig_id){ 0 }, "any.echo", "1");
+    g.by = before;
+    return g.code == ERR_RESTING;
+}
+
+static uint64_t open_with_results(uint64_t count)
+{
+    const uint64_t session = rig_open(&g);
+
+    for (uint64_t seq = 1; seq <= count; seq++)
+        rig_call(&g, (struct rig_id){ session, seq }, "any.echo", "1");
+    rig_settle(&g);
+    return session;
+}
+
+static void a_costly_call_pauses_its_user_only_while_another_is_active(void)
+{
+    begin_paced();
+    rig_call(&g, (struct rig_id){ 0 }, "any.dear", "1");
+    OK(!is_paused(PRINCIPAL_ADMIN));
+    OK(!is_paused(PRINCIPAL_ANYBODY));
+    OK(!is_paused(OTHER));
+    rig_call(&g, (struct rig_id){ 0 }, "any.dear", "1");
+    OK(is_paused(PRINCIPAL_ANYBODY) && is_paused(PRINCIPAL_ANYBODY));
+    OK(shares.pausing);
+    IS(shares.hits[SHARE_WORK].count, 1);
+    OK(!is_paused(OTHER) && !is_paused(PRINCIPAL_ADMIN));
+    rig_pass(&g, LONGEST_PAUSE_MS);
+    OK(!is_paused(PRINCIPAL_ANYBODY));
+    end();
+}
+
+static void large_writes_and_large_results_pause_their_user(void)
+{
+    static char large[900000];
+
+    begin_paced();
+    memset(large, 'x', sizeof large - 1);
+    OK(!is_paused(OTHER));
+    put("/large", large);
+    OK(is_paused(PRINCIPAL_ANYBODY));
+    rig_pass(&g, LONGEST_PAUSE_MS);
+    IS(code_of(rig_call(&g, (struct rig_id){ 0 }, "any.read", "/large")), 0);
+    OK(is_paused(PRINCIPAL_ANYBODY));
+    end();
+}
+
+static void woken_calls_pause_and_another_users_call_passes_them(void)
+{
+    enum { MANY = WAITING_CALLS_MAX / 2 < 100 ? WAITING_CALLS_MAX / 2 : 100 };
+    static char value[20000];
+    uint64_t tags[MANY];
+
+    begin_paced();
+    memset(value, 'x', sizeof value - 1);
+    const uint64_t session = rig_open(&g);
+
+    for (uint64_t i = 0; i < MANY; i++) tags[i] = wait_for(session, 1 + i, "/x");
+    g.by = OTHER;
+    const uint64_t other = wait_for(rig_open(&g), 1, "/x");
+
+    put("/x", value);
+    IS(code_of(other), 0);
+    IS(code_of(tags[MANY / 4]), 1);
+    for (int i = 0; i < MANY && code_of(tags[MANY - 1]) == 1; i++) rig_pass(&g, 1);
+    IS(code_of(tags[MANY - 1]), 0);
+    for (int i = 1; i < MANY; i++)
+        OK(g.answers[tags[i - 1]].zxid < g.answers[tags[i]].zxid);
+    end();
+}
+
+static void waking_calls_counts_as_work_of_the_writer(void)
+{
+    begin();
+    const uint64_t session = rig_open(&g);
+
+    for (uint64_t seq = 1; seq <= CALLS; seq++) wait_for(session, seq, "/x");
+    rig_pass(&g, 1);
+    rig_create(&g, (struct rig_id){ 0 }, "/x", 0);
+    OK(resolver_fuel(g.resolver) >= CALLS * WAKE_FUEL);
+    end();
+}
+
+static void the_end_of_a_session_with_many_results_uses_up_the_turn(void)
+{
+    begin();
+    g.resolver->permissions.mode = ACCESS_OPEN;
+    const uint64_t few = open_with_results(10), many = open_with_results(2000);
+
+    rig_close(&g, few);
+    OK(resolver_room(g.resolver));
+    rig_close(&g, many);
+    OK(resolver_fuel(g.resolver) >= TURN_FUEL_MAX);
+    end();
+}
+
+static bool forced_end_is_paused(uint64_t session)
+{
+    rig_submit(&g, &(struct request){ .kind = REQUEST_SESSION_CLOSE,
+                                      .by = PRINCIPAL_ADMIN,
+                                      .session = session,
+                                      .ack = REQUEST_CLOSE_FORCED });
+    return g.code == ERR_RESTING;
+}
+
+static void an_administrator_pauses_between_costly_ends_but_not_for_their_owner(void)
+{
+    begin_paced();
+    const uint64_t first = open_with_results(2000), second = open_with_results(1);
+
+    OK(!is_paused(OTHER));
+    rig_call(&g, (struct rig_id){ 0 }, "any.dear", "1");
+    OK(!forced_end_is_paused(first));
+    OK(forced_end_is_paused(second));
+    rig_pass(&g, LONGEST_PAUSE_MS);
+    OK(!forced_end_is_paused(second));
+    end();
+}
+
 int main(void)
 {
     TEST(a_session_counts_until_it_is_closed_or_expires);
@@ -236,5 +372,11 @@ int main(void)
     TEST(held_requests_count_once);
     TEST(a_call_resent_too_often_answers_its_oldest_copy);
     TEST(a_mass_wake_up_does_not_delay_another_users_call);
+    TEST(a_costly_call_pauses_its_user_only_while_another_is_active);
+    TEST(large_writes_and_large_results_pause_their_user);
+    TEST(woken_calls_pause_and_another_users_call_passes_them);
+    TEST(waking_calls_counts_as_work_of_the_writer);
+    TEST(the_end_of_a_session_with_many_results_uses_up_the_turn);
+    TEST(an_administrator_pauses_between_costly_ends_but_not_for_their_owner);
     return tap_done();
 }

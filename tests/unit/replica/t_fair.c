@@ -107,6 +107,30 @@ static void who_opens_more_connections_gets_no_more(void)
     IS(f.crowds.count, 0);
 }
 
+static void a_paused_user_is_passed_over_on_all_its_flows(void)
+{
+    push(0, 1, flow_of(5, 1));
+    push(1, 2, flow_of(5, 2));
+    push(10, 1, flow_of(6, 1));
+    fair_pause(&f);
+    push(2, 3, flow_of(5, 3));
+    IS(take(), 10);
+    IS(first(), -1);
+    fair_resume(&f);
+    for (int i = 0; i < 3; i++) IS(take(), i);
+    IS(f.count, 0);
+}
+
+static void the_flows_of_a_user_take_turns_across_pauses(void)
+{
+    for (int i = 0; i < 4; i++) push(i, 1, flow_of(5, (uint64_t) i / 2));
+    IS(take_at(1), 0);
+    fair_pause(&f);
+    fair_resume(&f);
+    IS(take_at(1), 2);
+    while (first() >= 0) (void) take();
+}
+
 static void within_a_user_connections_take_turns(void)
 {
     for (int i = 0; i < 5; i++) push(i, 1, flow_of(5, 1));
@@ -240,6 +264,8 @@ int main(void)
     TEST(a_flow_that_rests_is_passed_over_and_keeps_its_order);
     TEST(flows_take_turns);
     TEST(who_opens_more_connections_gets_no_more);
+    TEST(a_paused_user_is_passed_over_on_all_its_flows);
+    TEST(the_flows_of_a_user_take_turns_across_pauses);
     TEST(within_a_user_connections_take_turns);
     TEST(a_crowd_has_one_turn_for_all);
     TEST(a_turn_is_some_cheap_things);

@@ -2,6 +2,8 @@
  * the leader.
  *
  * Method: the rig of tests/lib/replica_rig.h, whose scripts cost what the test says. */
+#include "core/machine/resolver/inside.h"
+#include "core/server/loop/flow.h"
 #include "tests/lib/replica_one.h"
 
 static void dear_calls_share_out_turns(void)
@@ -59,10 +61,91 @@ static void a_call_that_waits_for_the_leaders_disk_holds_up_its_own_client_alone
     end();
 }
 
+enum { BUSY_KEY = 7, OTHER_KEY = 8 };
+
+static uint64_t call_as(uint64_t key, uint32_t server)
+{
+    t->flow = flow_of_user(key << (FAIR_USER_SHIFT + 1), 1);
+    return trio_submit(t, server,
+                       &(struct request){ .kind = REQUEST_CALL,
+                                          .by = key,
+                                          .recipe = BYTES_LIT("any"),
+                                          .function = BYTES_LIT("wait"),
+                                          .args = BYTES_LIT("/") });
+}
+
+/* Returns the tag of a call that the leader holds back because its user is paused. */
+static uint64_t begin_with_paused_call(void)
+{
+    static struct user_shares shares;
+    static const char *const folders[] = { "/tidelock", ACCESS_TOP, ACCESS_USERS,
+                                           ACCESS_KEYS };
+
+    begin(3);
+    for (int i = 0; i < 4; i++) trio_write(t, 1, folders[i], BYTES_LIT(""));
+    trio_write(t, 1, ACCESS_USERS "/busy", BYTES_LIT("allow read /"));
+    trio_write(t, 1, ACCESS_USERS "/other", BYTES_LIT("allow read /"));
+    trio_write(t, 1, ACCESS_KEYS "/7", BYTES_LIT("user busy"));
+    trio_write(t, 1, ACCESS_KEYS "/8", BYTES_LIT("user other"));
+    shares = (struct user_shares){ .max = { [SHARE_WORK] = USER_WORK_PERCENT } };
+    replica_resolver(trio_replica(t, 1))->shares = &shares;
+    replica_resolver(trio_replica(t, 1))->permissions.mode = ACCESS_CLOSED;
+    call_as(OTHER_KEY, 2);
+    trio_settle(t);
+    t->fuel = SCRIPT_FUEL_MAX;
+    call_as(BUSY_KEY, 2);
+    const uint64_t paused = call_as(BUSY_KEY, 2);
+
+    trio_settle(t);
+    t->fuel = 0;
+    IS(count(paused), 0);
+    return paused;
+}
+
+static void a_paused_user_delays_no_other_and_keeps_no_server_busy(void)
+{
+    const uint64_t paused = begin_with_paused_call(), other = call_as(OTHER_KEY, 2);
+
+    trio_settle(t);
+    IS(code(other), 0);
+    IS(count(paused), 0);
+    OK(!replica_again(trio_replica(t, 1)));
+    trio_pass(t, 150);
+    IS(code(paused), 0);
+    end();
+}
+
+static void a_paused_request_goes_to_the_next_leader(void)
+{
+    const uint64_t paused = begin_with_paused_call();
+
+    IS(replica_transfer(trio_replica(t, 1), trio_now(t), 3), 0);
+    trio_settle(t);
+    OK(trio_status(t, 3).serving);
+    IS(code(paused), 0);
+    IS(trio_replica(t, 1)->writes.queue.count, 0);
+    end();
+}
+
+static void a_leader_that_stops_drops_its_paused_requests(void)
+{
+    const uint64_t paused = begin_with_paused_call();
+
+    trio_crash(t, 1);
+    trio_lead(t, 3);
+    trio_settle(t);
+    IS(code(paused), 0);
+    OK(trio_restart(t, 1));
+    end();
+}
+
 int main(void)
 {
     TEST(dear_calls_share_out_turns);
     TEST(sessions_end_in_time_while_calls_use_up_every_turn);
     TEST(a_call_that_waits_for_the_leaders_disk_holds_up_its_own_client_alone);
+    TEST(a_paused_user_delays_no_other_and_keeps_no_server_busy);
+    TEST(a_paused_request_goes_to_the_next_leader);
+    TEST(a_leader_that_stops_drops_its_paused_requests);
     return tap_done();
 }

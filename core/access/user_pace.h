@@ -1,0 +1,38 @@
+/* user_pace.h -- limits one user's share of a server's time while other users are active.
+ *
+ * Taking turns is not enough. A request needs several loop iterations on several servers, and
+ * in each of them it would wait for a full turn of the busy user. So work is paid for with
+ * time: at `user-work-percent` = 50, one millisecond of work takes two milliseconds to pay
+ * off, and a user who owes more than PACE_BURST_US is paused. A user who is alone pays nothing.
+ *
+ * Work is counted, not timed, in estimated microseconds. The server cannot interrupt a request,
+ * so the delay that it causes for others grows with the square of its length. Its price does too.
+ *
+ * Each queue of work has its own `struct user_pace` per user. With a common one, the queue that
+ * is served first would starve the others. Pure. */
+#ifndef CORE_ACCESS_USER_PACE_H
+#define CORE_ACCESS_USER_PACE_H
+
+#include "core/access/user_shares.h"
+
+enum {
+    PACE_ACTIVE_MS = 1000, /* a user counts as active for this long after a request */
+    PACE_BURST_US = 4000,
+    PACE_READ_US = 4,          /* the work of a small read */
+    PACE_WRITE_US = 8,         /* of a small write, with its replication */
+    PACE_DOUBLE_US = 2000,     /* a request of this length costs twice its work */
+    PACE_PRICE_US_MAX = 75000, /* bounds a pause: 150 ms at 50 percent */
+};
+
+void pace_note_active(struct user_shares *s, const struct user_usage *u, uint64_t now_ms);
+
+/* In these two, `u` is NULL for work of no user, which yields to every active user. */
+
+/* Charges one uninterrupted piece of work, and notes the user as active. */
+void pace_charge(struct user_shares *s, const struct user_usage *u, struct user_pace *pace,
+                 uint64_t work_us, uint64_t now_ms);
+/* True: the next piece of work must wait. The caller then sets `s->pausing`. */
+bool pace_must_wait(const struct user_shares *s, const struct user_usage *u,
+                    const struct user_pace *pace, uint64_t now_ms);
+
+#endif

@@ -1,0 +1,105 @@
+/* t_user_pace.c -- a user's share of a server's time, one rule a test.
+ *
+ * Method: the test moves the time, and counts the work that is allowed. */
+#include "core/access/user_pace.h"
+#include "tests/lib/tap.h"
+
+static struct user_shares shares;
+static struct user_ledger ledger;
+static struct user_usage *busy, *other;
+static uint64_t now_ms;
+
+static void begin(uint64_t percent)
+{
+    shares = (struct user_shares){ .max = { [SHARE_WORK] = percent } };
+    user_ledger_clear(&ledger);
+    busy = user_ledger_entry(&ledger, BYTES_LIT("busy"));
+    other = user_ledger_entry(&ledger, BYTES_LIT("other"));
+    now_ms = 5000;
+}
+
+static bool waits(const struct user_usage *u)
+{
+    return pace_must_wait(&shares, u, &u->pace, now_ms);
+}
+
+/* `busy` asks for 10 ms of work in each millisecond. Returns the milliseconds that it got. */
+static uint64_t work_in_a_second(uint64_t piece_us)
+{
+    uint64_t done_us = 0;
+
+    for (const uint64_t end_ms = now_ms + 1000; now_ms < end_ms; now_ms++) {
+        for (uint64_t us = 0; us < 10000 && !waits(busy); us += piece_us) {
+            pace_charge(&shares, busy, &busy->pace, piece_us, now_ms);
+            done_us += piece_us;
+        }
+    }
+    return done_us / 1000;
+}
+
+static void a_user_who_is_alone_never_waits(void)
+{
+    begin(50);
+    IS(work_in_a_second(10), 10000);
+    IS(work_in_a_second(10000), 10000);
+    pace_note_active(&shares, other, now_ms);
+    OK(!waits(busy));
+}
+
+static void a_user_gets_its_percentage_while_another_is_active(void)
+{
+    for (uint64_t percent = 25; percent <= 100; percent *= 2) {
+        begin(percent);
+        pace_note_active(&shares, other, now_ms);
+        const uint64_t ms = work_in_a_second(10);
+
+        OK(ms >= 10 * percent && ms <= 10 * percent + PACE_BURST_US / 1000);
+    }
+}
+
+static void long_requests_get_less_time_than_short_ones(void)
+{
+    begin(50);
+    pace_note_active(&shares, other, now_ms);
+    IS(work_in_a_second(10000), 90);
+}
+
+static void the_limit_ends_when_the_other_user_is_idle(void)
+{
+    begin(50);
+    pace_note_active(&shares, other, now_ms);
+    work_in_a_second(10000);
+    IS(work_in_a_second(10), 10000);
+}
+
+static void a_pause_is_bounded_and_affects_one_user(void)
+{
+    begin(50);
+    pace_note_active(&shares, other, now_ms);
+    for (int i = 0; i < 3; i++) pace_charge(&shares, busy, &busy->pace, UINT64_MAX, now_ms);
+    now_ms += 149;
+    OK(waits(busy));
+    OK(!waits(other));
+    now_ms++;
+    OK(!waits(busy));
+}
+
+static void zero_removes_the_limit(void)
+{
+    begin(0);
+    pace_note_active(&shares, other, now_ms);
+    IS(work_in_a_second(10), 10000);
+}
+
+int main(void)
+{
+    user_ledger_init(&ledger, sizeof(struct user_usage));
+    TEST(a_user_who_is_alone_never_waits);
+    TEST(a_user_gets_its_percentage_while_another_is_active);
+    TEST(long_requests_get_less_time_than_short_ones);
+    TEST(the_limit_ends_when_the_other_user_is_idle);
+    TEST(a_pause_is_bounded_and_affects_one_user);
+    TEST(zero_removes_the_limit);
+    user_ledger_clear(&ledger);
+    return tap_done();
+}
