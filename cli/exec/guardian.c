@@ -221,9 +221,10 @@ bool guardian_ended(struct guardian *g, uint64_t now_ms)
     reap(g);
     look_at_link(g);
     if (g->page->ended) return true;
-    if (g->standby == 0 && g->link >= 0) {
-        guardian_over(g); /* one more death, and nobody might be left to stop it */
-    } else if (g->standby == 0 || guardian_is_late(g->page, g->config.lease_ms, now_ms)) {
+    /* One more death, and nobody might be left to stop it. */
+    if (g->standby == 0 && g->link >= 0) guardian_over(g);
+    if ((g->standby == 0 && g->link < 0) ||
+        guardian_is_late(g->page, g->config.lease_ms, now_ms)) {
         g->page->stopped = true;
         g->page->ended = !guardian_kill_all(g->started);
         reap(g);

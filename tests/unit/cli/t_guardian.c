@@ -418,6 +418,61 @@ static void a_holder_that_dies_without_a_command_leaves_no_session(void)
     OK(all_end(&(struct pids){ .at = { holder }, .count = 1 }));
 }
 
+/* Runs FAMILY in a holder that renews its lease until `cut` becomes readable. */
+static struct pids run_in_renewing_holder(int cut)
+{
+    struct pids three = { .count = 3 };
+    int report[2];
+
+    IS(pipe(report), 0);
+    if (fork() == 0) {
+        run(FAMILY, clock_now_ms() + SLOW_MS);
+        while (guardian.page->supervisor == 0) usleep(1000);
+        three.at[0] = getpid();
+        three.at[1] = guardian.standby;
+        three.at[2] = guardian.page->supervisor;
+        (void) !write(report[1], &three, sizeof three);
+        while (poll(&(struct pollfd){ .fd = cut, .events = POLLIN }, 1, 10) != 1)
+            guardian_deadline(&guardian, clock_now_ms() + LEASE_MS);
+        for (;; usleep(2000)) (void) guardian_ended(&guardian, clock_now_ms());
+    }
+    IS(read(report[0], &three, sizeof three), sizeof three);
+    close(report[0]);
+    close(report[1]);
+    return three;
+}
+
+static void check_one_dead_and_one_stopped(int dead, int stopped)
+{
+    int cut[2];
+
+    printf("# process %d is dead, and process %d is stopped\n", dead, stopped);
+    fflush(stdout);
+    IS(pipe(cut), 0);
+    const struct pids three = run_in_renewing_holder(cut[0]);
+    const struct pids pids = await_pids(FAMILY_PIDS);
+
+    kill(three.at[stopped], SIGSTOP);
+    kill(three.at[dead], SIGKILL);
+    IS(write(cut[1], "x", 1), 1);
+    OK(all_end(&pids));
+    for (int i = 0; i < three.count; i++) {
+        if (process_started(three.at[i]) != 0) kill(three.at[i], SIGKILL);
+    }
+    OK(all_end(&three));
+    (void) was_closed(0);
+    close(cut[0]);
+    close(cut[1]);
+}
+
+static void each_process_stops_the_command_while_one_is_dead_and_one_is_stopped(void)
+{
+    for (int dead = 0; dead < 3; dead++) {
+        check_one_dead_and_one_stopped(dead, (dead + 1) % 3);
+        check_one_dead_and_one_stopped(dead, (dead + 2) % 3);
+    }
+}
+
 int main(void)
 {
     signal(SIGPIPE, SIG_IGN);
@@ -440,5 +495,6 @@ int main(void)
     TEST(a_dead_holders_session_ends_after_the_last_of_its_command);
     TEST(a_dead_holder_and_a_dead_guardian_leave_nothing_behind);
     TEST(a_holder_that_dies_without_a_command_leaves_no_session);
+    TEST(each_process_stops_the_command_while_one_is_dead_and_one_is_stopped);
     return tap_done();
 }
