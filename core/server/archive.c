@@ -11,6 +11,7 @@
 #include "core/base/errors.h"
 #include "core/base/log.h"
 #include "core/base/os_file.h"
+#include "core/server/loop/stats.h"
 #include "core/server/net/counters.h"
 
 enum {
@@ -67,13 +68,15 @@ static void forget(struct archive *a)
     counters.archive_since_ms = 0;
 }
 
-/* After a start it goes on where the folder ends; a new archive begins with what comes now.
- */
+/* Continues where the directory ends. An empty directory gets the whole log: it may be
+ * empty because of a crash or pruning, and a backup may need any of those slots. */
 static void on_looked(struct archive *a)
 {
     const uint64_t applied = driver_status(a->driver).applied;
+    const uint64_t next =
+        a->there > 0 ? a->there + 1 : driver_stats(a->driver).log_slot_first;
 
-    a->next = a->there > 0 && a->there <= applied ? a->there + 1 : applied + 1;
+    a->next = next > 0 && next <= applied ? next : applied + 1;
     counters.archive_since_ms = 0;
 }
 
@@ -211,6 +214,9 @@ static void write_rest(struct archive *a)
     a->founding = driver_founding(a->driver);
     a->from = a->first;
     on_work(&a->work);
+    /* Another server's file may end earlier, and there is no later chance to add the rest.
+     */
+    if (a->there != 0 && a->there < a->next - 1) a->error = write_file(a);
 }
 
 /* For a server that stops before it has found the end of the archive. The thread may be

@@ -22,6 +22,7 @@ static int64_t log_since_ms(struct driver *d)
 struct driver_stats driver_stats(struct driver *d)
 {
     return (struct driver_stats){ .log_bytes = log_bytes(d->log),
+                                  .log_slot_first = log_slot_first(d->log),
                                   .log_since_ms = log_since_ms(d),
                                   .disk_full = driver_disk_full(d) };
 }

@@ -1,0 +1,164 @@
+"""archive_recovery.py -- an archive stays complete across crashes, pruning and shutdowns.
+
+Method: each rule has its own server, backup and archive. Every write creates one node, so the
+children of /n in a restored directory show which writes the archive contained.
+"""
+import glob
+import os
+import signal
+import subprocess
+import sys
+import time
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
+from tidelock import (TIDELOCK, TIDELOCKD, Cluster, Connection, Server, begin,  # noqa: E402
+                      free_port, make_folder, rule, run, same, wait_for)
+
+begin(120)
+
+
+class Site:
+    """The files of one rule, and a single server that uses them."""
+
+    def __init__(self):
+        self.folder, self.address = make_folder(), "127.0.0.1:%d" % free_port()
+        self.archive, self.backups = self.folder + "/archive", self.folder + "/backups"
+        self.server = None
+
+    def start(self, data="data", *flags):
+        self.server = Server("--id", "1", "--data", f"{self.folder}/{data}", "--admin", "off",
+                             "--client", self.address, *flags)
+        self.server.wait_serving(self.address)
+
+    def create(self, *names):
+        """Starts the server if it is down. Returns the zxid of the last write."""
+        if self.server is None:
+            self.start("data", "--archive", self.archive)
+        with Connection(self.address) as c:
+            for name in names:
+                c.call("create", "/n/" + name, b"", parents=True)
+            return c.call("status")["zxid"]
+
+    def stop(self, signo=signal.SIGTERM):
+        same(self.server.end(signo), -signo if signo == signal.SIGKILL else 0, "the exit status")
+        self.server = None
+
+    def save(self, *flags):
+        subprocess.run([TIDELOCK, "backup", "save", "--dir", self.backups, "--servers",
+                        self.address, *flags], check=True, capture_output=True)
+
+    def files(self):
+        return sorted(glob.glob(self.archive + "/*.archive"))
+
+    def restore(self, *flags):
+        """Returns the restored names, or the error message."""
+        data = "restored-%d" % len(os.listdir(self.folder))
+        done = subprocess.run([TIDELOCKD, "restore", "--from", max(glob.glob(self.backups + "/*")),
+                               "--archive", self.archive, "--client", self.address,
+                               "--data", f"{self.folder}/{data}", *flags],
+                              capture_output=True, text=True, check=False)
+        if done.returncode != 0:
+            return done.stderr
+        self.start(data)
+        with Connection(self.address) as c:
+            names = "".join(c.call("children", "/n")["children"])
+        self.stop()
+        return names
+
+
+@rule
+def crashes_before_and_after_the_first_file_leave_no_gap():
+    site = Site()
+    site.create("a")
+    site.save()
+    for name, signo in zip("bcde", (signal.SIGKILL, signal.SIGTERM) * 2):
+        site.create(name)
+        site.stop(signo)
+    same(site.restore(), "abcde", "the restored nodes")
+
+
+@rule
+def a_crash_after_pruning_has_emptied_the_archive_leaves_no_gap():
+    site = Site()
+    site.create("a")
+    site.stop()
+    site.create("b")
+    site.save("--keep", "1h", "--archive", site.archive)
+    same(site.files(), [], "the archive after pruning")
+    site.create("c")
+    site.stop(signal.SIGKILL)
+    site.create("d")
+    site.stop()
+    same(site.restore(), "abcd", "the restored nodes")
+
+
+@rule
+def pruning_keeps_the_file_that_spans_the_backup():
+    site = Site()
+    site.create("a")
+    site.save()
+    backup, = glob.glob(site.backups + "/*")
+    os.rename(backup, backup.replace(time.strftime("%Y", time.gmtime()), "2020"))
+    site.create("b")
+    site.stop()
+    spanning = site.files()
+    site.create("c")
+    site.save("--keep", "2w", "--archive", site.archive)
+    site.stop()
+    same(site.files()[:1], spanning, "the oldest file")
+    os.unlink(max(glob.glob(site.backups + "/*")))
+    same(site.restore(), "abc", "the nodes restored from the older backup")
+
+
+@rule
+def a_restore_stops_at_a_missing_file_unless_its_target_is_earlier():
+    site = Site()
+    site.create("a")
+    site.save()
+    zxids = {}
+    for name in "bcd":
+        zxids[name] = site.create(name)
+        site.stop()
+    first, middle, _ = site.files()
+    os.rename(middle, middle + ".123.part")  # as a crash during the write leaves it
+    slots = [int(slot) for slot in middle.removesuffix(".archive").split("-")[-2:]]
+    assert "slots %d to %d are missing" % tuple(slots) in site.restore()
+    same(site.restore("--to-zxid", str(zxids["b"])), "ab", "the nodes before the gap")
+    os.truncate(first, os.path.getsize(first) - 1)
+    assert os.path.basename(first) in site.restore()
+
+
+@rule
+def a_restore_to_a_time_omits_later_writes():
+    site = Site()
+    site.create("a")
+    site.save()
+    site.create("b")
+    second = int(time.time()) + 1
+    time.sleep(second + 0.01 - time.time())
+    site.create("c")
+    site.stop()
+    target = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(second))
+    same(site.restore("--to-time", target), "ab", "the restored nodes")
+
+
+@rule
+def a_server_that_stops_later_adds_its_writes_to_a_shared_archive():
+    site = Site()
+    cluster = Cluster(3, "--archive", site.archive)
+    leader, first = cluster.leader(), cluster.follower()
+    site.address, address = cluster.nodes[leader], site.address
+    with cluster.connect(leader) as c:
+        c.call("create", "/n/a", b"", parents=True)
+        site.save()
+        c.call("create", "/n/b", b"")
+        cluster.wait_equal()
+        os.kill(cluster.pid(first), signal.SIGTERM)
+        wait_for(site.files, "the first server writes its file")
+        c.call("create", "/n/c", b"")
+    cluster.dev("stop")
+    site.address = address
+    same(site.restore(), "abc", "the restored nodes")
+
+
+run()
