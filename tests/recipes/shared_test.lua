@@ -32,3 +32,52 @@ test("what cannot be required is told when the recipe is put", function(t)
   _, why = put("c", 'require "c" return { f = function() end }')
   t:ok(tostring(why):find("c requires itself", 1, true), why)
 end)
+
+local RECIPES <const> = "/tidelock/recipes/"
+local function library(value) return "return { value = function() return " .. value .. " end }" end
+
+-- A recipe whose function `sum` adds up the values of the libraries lib1 to libCOUNT.
+local function user_of(count)
+  return ([[
+    local all = {}
+    for i = 1, %d do all[i] = require("lib" .. i) end
+    return { sum = function()
+      local sum = 0
+      for _, one in ipairs(all) do sum = sum + one.value() end
+      return sum
+    end }]]):format(count)
+end
+
+test("a change of any of several libraries applies to the next call", function(t)
+  for i = 1, 3 do t:create(RECIPES .. "lib" .. i, library(0)) end
+  t:create(RECIPES .. "user", user_of(3))
+  t:equal(t:call("user.sum"), 0)
+  for i = 3, 1, -1 do
+    t:set(RECIPES .. "lib" .. i, library(1))
+    t:equal(t:call("user.sum"), 4 - i)
+  end
+end)
+
+test("a change of a library's own library applies to the next call", function(t)
+  t:create(RECIPES .. "inner", library(1))
+  t:create(RECIPES .. "lib1", 'local inner = require "inner" ' .. library("inner.value()"))
+  t:create(RECIPES .. "user", user_of(1))
+  t:equal(t:call("user.sum"), 1)
+  t:set(RECIPES .. "inner", library(2))
+  t:equal(t:call("user.sum"), 2)
+end)
+
+test("a recipe may load 16 libraries, but not 17", function(t)
+  for i = 1, 17 do t:create(RECIPES .. "lib" .. i, library(1)) end
+  t:create(RECIPES .. "user", user_of(16))
+  t:equal(t:call("user.sum"), 16)
+  local _, why = pcall(t.set, t, RECIPES .. "user", user_of(17))
+  t:ok(tostring(why):find("more than 16 libraries", 1, true), why)
+end)
+
+test("libraries that require each other are rejected", function(t)
+  t:create(RECIPES .. "lib1", library(1))
+  t:create(RECIPES .. "lib2", 'require "lib1" ' .. library(2))
+  local _, why = pcall(t.set, t, RECIPES .. "lib1", 'require "lib2" ' .. library(1))
+  t:ok(tostring(why):find("lib1 requires itself", 1, true), why)
+end)

@@ -128,4 +128,21 @@ def closing_a_session_frees_its_stored_results() -> None:
             wait_until_writable(c)
 
 
+@rule
+def space_of_nodes_deleted_just_before_a_crash_is_freed_after_the_restart() -> None:
+    with mounted_disk() as disk:
+        with Connection(disk.address) as c:
+            paths = create_large(c, DISK_MB // 4)
+        disk.fill_and_restart()
+        with Connection(disk.address) as c:
+            wait_until_full(c)
+            c.call("multi", [["delete", path] for path in paths[1:]])
+        disk.server.end(signal.SIGKILL)
+        disk.server = disk.start()
+        with Connection(disk.address) as c:
+            for path in paths[1:len(paths) // 2]:
+                wait_for(lambda: refusal(c, "create", path, VALUE) == "ok", "a create succeeds", 40)
+            same(c.call("get", paths[0])["data"], VALUE, "the node that was not deleted")
+
+
 run()

@@ -144,6 +144,44 @@ static void a_new_leader_does_not_raise_the_level_of_an_existing_cluster(void)
     }
 }
 
+/* A cluster at level 1 whose servers support level 2. Server 3 is a learner. */
+static void begin_with_learner(void)
+{
+    begin_at_level(1);
+    const uint64_t tag = trio_member(t, 1, MEMBER_DEMOTE, 3);
+
+    trio_pass(t, 4 * ELECTION_MAX_MS);
+    IS(code(tag), 0);
+    IS(roster_sets(replica_roster(trio_replica(t, 1))).learners, node_bit(3));
+    OK(trio_status(t, 1).serving);
+    all_speak(2);
+}
+
+static void an_upgrade_waits_for_a_learner_that_runs_an_older_version(void)
+{
+    begin_with_learner();
+    OK(replica_speaks(trio_replica(t, 1), 3, 1));
+    IS(finish(1), ERR_NOT_ALL_READY);
+    OK(replica_speaks(trio_replica(t, 1), 3, 2));
+    IS(finish(1), 0);
+    IS(trio_status(t, 3).level.number, 2);
+    all_agree();
+    end();
+}
+
+static void an_upgrade_waits_for_a_learner_that_is_unreachable(void)
+{
+    begin_with_learner();
+    t->cut = node_bit(3);
+    trio_pass(t, 4 * ELECTION_MAX_MS);
+    IS(finish(1), ERR_NOT_ALL_READY);
+    release();
+    spread();
+    IS(finish(1), 0);
+    IS(trio_status(t, 3).level.number, 2);
+    end();
+}
+
 int main(void)
 {
     TEST(a_new_cluster_starts_at_the_newest_level_of_its_oldest_member);
@@ -152,5 +190,7 @@ int main(void)
     TEST(the_level_rises_on_all_or_on_none);
     TEST(an_older_program_that_comes_back_is_sent_nothing_and_not_heard);
     TEST(at_the_first_level_everybody_is_heard_whatever_he_speaks);
+    TEST(an_upgrade_waits_for_a_learner_that_runs_an_older_version);
+    TEST(an_upgrade_waits_for_a_learner_that_is_unreachable);
     return tap_done();
 }

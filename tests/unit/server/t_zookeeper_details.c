@@ -5,6 +5,7 @@
 #include "tests/lib/tap.h"
 #include "tests/lib/zk_sim_client.h"
 #include "tests/sim/port.h"
+#include "tests/sim/scenarios/scenarios.h"
 
 static struct world *world;
 static struct zk_sim_client one;
@@ -112,6 +113,98 @@ static void who_insists_on_sasl_is_sent_away(void)
     end();
 }
 
+/* --- watches that a client sets again after it reconnects --- */
+
+enum { LIST_DATA, LIST_EXIST, LIST_CHILDREN, LIST_PERSISTENT, LIST_RECURSIVE };
+
+/* Returns the events that precede the next reply, and stores the zxid of that reply. */
+static const char *events_until_reply(int64_t *zxid)
+{
+    static char text[200];
+    struct zk_message m = { 0 };
+    size_t len = 0;
+
+    text[0] = '\0';
+    for (int waits = 0; m.kind != ZK_REPLY && waits < 1000; waits++) {
+        if (!zk_poll(&one, &m)) {
+            scene_run(world, 5);
+            m.kind = 0;
+        } else if (m.kind == ZK_EVENT) {
+            len += (size_t) snprintf(text + len, sizeof text - len, "%d %.*s;", m.type,
+                                     (int) m.path.len, (const char *) m.path.ptr);
+        }
+    }
+    IS(m.kind, ZK_REPLY);
+    IS(m.error, 0);
+    if (zxid != NULL) *zxid = m.zxid;
+    return text;
+}
+
+/* The operation is 'c' to create the node, 's' to set its data or 'd' to delete it. */
+static const char *change(char operation, const char *path, int64_t *zxid)
+{
+    if (operation == 'c') zk_ask(&one, JUTE_CREATE, "sdai", path, "", 0);
+    if (operation == 's') zk_ask(&one, JUTE_SET_DATA, "sdi", path, "x", -1);
+    if (operation == 'd') zk_ask(&one, JUTE_DELETE, "si", path, -1);
+    return events_until_reply(zxid);
+}
+
+/* Lists two paths in one list, and none in the other lists. */
+static const char *set_watches(int list, int64_t zxid, const char *a, const char *b)
+{
+    char fields[10] = "l";
+
+    for (int i = 0; i < JUTE_LISTS_MAX; i++) strcat(fields, i == list ? "iss" : "o");
+    zk_ask(&one, JUTE_SET_WATCHES2, fields, zxid, 2, a, b);
+    return events_until_reply(NULL);
+}
+
+static void each_list_of_set_watches_reports_only_its_own_missed_changes(void)
+{
+    int64_t seen, now;
+
+    begin();
+    change('c', "/data", NULL);
+    change('c', "/parent", &seen);
+    STR(set_watches(LIST_EXIST, seen, "/data", "/parent"), "1 /data;1 /parent;");
+    change('s', "/data", NULL);
+    change('c', "/parent/child", &now);
+    STR(set_watches(LIST_DATA, seen, "/data", "/parent"), "3 /data;");
+    STR(set_watches(LIST_CHILDREN, seen, "/data", "/parent"), "4 /parent;");
+    STR(set_watches(LIST_CHILDREN, now, "/data", "/parent"), "");
+    STR(set_watches(LIST_DATA, seen, "/x", "/y"), "2 /x;2 /y;");
+    STR(set_watches(LIST_CHILDREN, seen, "/x", "/y"), "2 /x;2 /y;");
+    STR(set_watches(LIST_EXIST, seen, "/x", "/y"), "");
+    STR(set_watches(LIST_PERSISTENT, seen, "/data", "/x"), "");
+    STR(set_watches(LIST_RECURSIVE, seen, "/parent", "/x"), "");
+    end();
+}
+
+static void each_list_of_set_watches_sets_its_own_kind_of_watch(void)
+{
+    /* The events for: set /b, set /b again, create /b/c, set /b/c, delete /b/c. */
+    static const char *const expected[JUTE_LISTS_MAX][5] = {
+        [LIST_DATA] = { "3 /b;", "", "", "", "" },
+        [LIST_EXIST] = { "", "", "", "", "" },
+        [LIST_CHILDREN] = { "", "", "4 /b;", "", "" },
+        [LIST_PERSISTENT] = { "3 /b;", "3 /b;", "4 /b;", "", "4 /b;" },
+        [LIST_RECURSIVE] = { "3 /b;", "3 /b;", "1 /b/c;", "3 /b/c;", "2 /b/c;" },
+    };
+
+    for (int list = 0; list < JUTE_LISTS_MAX; list++) {
+        int64_t seen;
+
+        begin();
+        change('c', "/a", &seen);
+        if (list != LIST_EXIST) change('c', "/b", &seen);
+        STR(set_watches(list, seen, list == LIST_EXIST ? "/none" : "/a", "/b"), "");
+        if (list == LIST_EXIST) STR(change('c', "/b", NULL), "1 /b;");
+        for (int i = 0; i < 5; i++)
+            STR(change("sscsd"[i], i < 2 ? "/b" : "/b/c", NULL), expected[list][i]);
+        end();
+    }
+}
+
 int main(void)
 {
     TEST(who_comes_back_may_look_after_its_session_sooner);
@@ -120,5 +213,7 @@ int main(void)
     TEST(nobody_changes_the_configuration_node);
     TEST(given_nodes_have_empty_data);
     TEST(who_insists_on_sasl_is_sent_away);
+    TEST(each_list_of_set_watches_reports_only_its_own_missed_changes);
+    TEST(each_list_of_set_watches_sets_its_own_kind_of_watch);
     return tap_done();
 }

@@ -312,6 +312,57 @@ static void a_call_may_delete_more_trees_than_are_surveyed_at_a_time(void)
     end();
 }
 
+/* Version 2 appends a byte to ten nodes of /tree in each step, and then runs LAST. */
+#define MIGRATION(LAST)                                                                    \
+    "return { on = { { version = 2, migrate = '_m' } }, f = function() end, "              \
+    "_m = function(tx, e) local names = tx:children('/tree', e.at, 10) "                   \
+    "for _, n in ipairs(names) do tx:set('/tree/' .. n, tx:get('/tree/' .. n) .. 'y') "    \
+    "end if #names == 0 then " LAST " end return names[#names] end }"
+
+static bool exists(const char *path)
+{
+    struct node n;
+
+    return node_read(&rig.twin_store.view, bytes_str(path), &n);
+}
+
+static void migrate_on_cold_disk(const char *source, const char *expected)
+{
+    char path[32];
+    struct node n;
+    int steps = 0;
+
+    begin("return { f = function() end }");
+    rig_chill(&rig, IO_BUDGET_US);
+    const struct want put = { .kind = WANT_SET,
+                              .path = BYTES_LIT("/tidelock/recipes/r"),
+                              .data = bytes_str(source),
+                              .version = -1 };
+    IS(rig_answer(&rig, write_one(&put))->code, 0);
+    for (; steps < TRIES_MAX && exists("/tidelock/migrations/r"); steps++) step();
+    OK(steps > TREE / 10 && steps < TRIES_MAX);
+    for (int i = 0; i < TREE; i++) {
+        snprintf(path, sizeof path, "/tree/%02d", i);
+        OK(node_read(&rig.twin_store.view, bytes_str(path), &n) &&
+           bytes_equal(n.data, bytes_str(expected)));
+    }
+}
+
+static void a_migration_that_yields_changes_each_node_once(void)
+{
+    migrate_on_cold_disk(MIGRATION(""), "xy");
+    OK(!exists("/tidelock/migrations/r.failed"));
+    IS(errors_counted(), 0);
+    end();
+}
+
+static void a_migration_that_yields_and_then_fails_is_undone(void)
+{
+    migrate_on_cold_disk(MIGRATION("error('no')"), "x");
+    OK(exists("/tidelock/migrations/r.failed"));
+    end();
+}
+
 int main(void)
 {
     TEST(a_call_that_gives_way_leaves_what_it_would_have_left_at_once);
@@ -324,5 +375,7 @@ int main(void)
     TEST(a_session_whose_expiry_gave_way_lives_and_can_be_renewed);
     TEST(a_query_and_an_explanation_give_way);
     TEST(a_call_may_delete_more_trees_than_are_surveyed_at_a_time);
+    TEST(a_migration_that_yields_changes_each_node_once);
+    TEST(a_migration_that_yields_and_then_fails_is_undone);
     return tap_done();
 }
