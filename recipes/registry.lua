@@ -148,6 +148,10 @@ end
 
 local function add(tx, path, id, text)
   local share <const> = share_of(path, id)
+  if tx:exists(share .. "/" .. id) then -- the member's node was deleted without registry.leave
+    tx:delete(share .. "/" .. id)
+    record_gone(tx, path, share, GONE_MAX)
+  end
   local count <const>, ids <const> = read_share(tx, share)
   tx:create(member_of(path, id), text, EPHEMERAL)
   put(tx, share, count + 1 .. "/" .. ids .. id .. "/")

@@ -51,6 +51,17 @@ test("a member that was made by hand is one, and can be put out", function(t)
   t:equal(ids(t), {})
 end)
 
+test("a member whose node was deleted can join again", function(t)
+  local s <const> = t:session()
+  s:delete(join(s, "x").path)
+  join(s, "x")
+  local kinds <const> = {}
+  for i, change in ipairs(t:call("registry.changes", { path = "/g", after = 0 }).changes) do
+    kinds[i] = change.kind
+  end
+  t:equal(kinds, { "joined", "left", "joined" })
+end)
+
 test("states are told and asked for", function(t)
   local s <const> = t:session()
   for _, id in ipairs { "a", "b", "c" } do join(s, id, { data = id }) end
