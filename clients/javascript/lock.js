@@ -1,20 +1,18 @@
 /**
- * One machine at a time does the work: node lock.js
- *
- * Start it twice: the second one waits. Kill the first, and the second goes on when the session of the
- * first has expired.
+ * Only one process at a time does the work. Start this example twice: the second process waits. If you kill the
+ * first, the second continues when the first one's session has expired.
  */
 'use strict'
 
-const { Client } = require('./tidelock')
+const { setTimeout: sleep } = require('node:timers/promises')
+const { connect } = require('tidelock')
 
 async function main () {
-  const client = await Client.connect() // the servers: $TIDELOCK_SERVERS, or $TIDELOCK_ACCESS
+  const client = await connect() // uses TIDELOCK_SERVERS or TIDELOCK_ACCESS
   console.log('waiting for the lock')
   await client.withLock('/locks/report', async lock => {
-    console.log('I hold it, by token', lock.token)
-    await new Promise(resolve => setTimeout(resolve, 5000)) // the work
-    // Refused if somebody else has got the lock meanwhile:
+    console.log('holding the lock with token', lock.token)
+    await sleep(5000, null, { signal: lock.signal }) // the work, which stops if the lock is lost
     await client.create('/reports/', 'done', { guard: lock, parents: true, sequential: true })
   })
   console.log('done:', (await client.children('/reports')).length, 'reports')

@@ -73,10 +73,11 @@ def prepare(language: str) -> None:
             write(page + ".c", blocks(page, "c")[0])
             execute("cc", "-Wall", "-Wextra", *flags, page + ".c", "-I" + ROOT + "/core/client",
                     BUILD + "/libtidelock.a", MSGPACK, "-lxxhash", "-lpthread", "-o", page)
-    elif language in ("python", "js"):
-        name = "tidelock.py" if language == "python" else "tidelock.js"
-        shutil.copy(os.path.join(CLIENTS, "python" if language == "python" else "javascript", name),
-                    folder)
+    elif language == "js":
+        variables["NODE_PATH"] = subprocess.check_output(
+            [ROOT + "/tests/clients/javascript/run", "path"], text=True).strip()
+    elif language == "python":
+        shutil.copy(os.path.join(CLIENTS, "python", "tidelock.py"), folder)
 
 
 def start(page: str, language: str) -> str:

@@ -1,0 +1,103 @@
+/** Finds the servers and the credentials in the options, the environment and the access file. */
+'use strict'
+
+const fs = require('node:fs')
+const { createError } = require('./errors')
+const { createTrust } = require('./tls')
+
+const FILE_BYTES_MAX = 16 << 20
+const DEFAULT_PORT = 7400
+const HOST_AND_PORT = /^(?:\[([^\]]+)\]|([^:[\]/]+))(?::(\d+))?$/
+const PEM_BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----[^]*?-----END \1-----/g
+const SETTING = /^[ \t]*(cluster|servers|key)[ \t]*=[ \t]*(.*?)[ \t]*$/gm
+const KEY = /^[!-~]+\.[!-~]+\.[!-~]+$/
+
+/** Returns the options of net.connect for an address, or null if the address is invalid. */
+function parseAddress (address) {
+  if (/^unix:./.test(address)) return { path: address.slice('unix:'.length) }
+  const match = HOST_AND_PORT.exec(address)
+  const port = Number(match?.[3] ?? DEFAULT_PORT)
+  return match && port >= 1 && port <= 65535 ? { host: match[1] ?? match[2], port } : null
+}
+
+function parseServers (list) {
+  const servers = String(list ?? '').split(/[\s,;"']+/).filter(Boolean)
+  if (servers.length === 0) {
+    throw createError('config', 'no servers specified: pass the option servers, or set TIDELOCK_SERVERS')
+  }
+  const invalid = servers.find(address => !parseAddress(address))
+  if (invalid) throw createError('config', `'${invalid}' is not a valid server address: use host:port or unix:/path`)
+  return servers
+}
+
+function readText (file) {
+  const stat = fs.statSync(file)
+  if (!stat.isFile()) throw new Error('it must be a regular file, because it is read again for each connection')
+  if (stat.size > FILE_BYTES_MAX) throw new Error('it is larger than 16 MiB: specify an access file or a PEM file')
+  const bytes = fs.readFileSync(file)
+  if (bytes[0] === 0x30 && bytes[1] >= 0x80 && bytes[1] <= 0x84) {
+    throw new Error('it is in DER or PKCS#12 format: convert it to PEM with `openssl x509` or `openssl pkcs12`')
+  }
+  if (/^(fffe|feff|00..00|..00..00)/.test(bytes.toString('hex', 0, 4))) throw new Error('it is UTF-16: save it as UTF-8')
+  return bytes.toString().replaceAll('\ufeff', '').replace(/\r\n?/g, '\n')
+}
+
+/** Returns a file's settings and PEM blocks. Errors never quote the file, because it contains secrets. */
+function readFile (file) {
+  try {
+    const text = readText(file)
+    const rest = text.replace(PEM_BLOCK, '\n')
+    if (/^\s*-----BEGIN /m.test(rest)) throw new Error('a PEM block is incomplete: copy the whole file')
+    const settings = Object.fromEntries([...rest.matchAll(SETTING)].map(match => match.slice(1)))
+    if (settings.key && !KEY.test(settings.key)) {
+      throw new Error('the key is incomplete: it must be NAME.NUMBER.SECRET on one line')
+    }
+    return { settings, blocks: text.match(PEM_BLOCK) ?? [] }
+  } catch (error) {
+    throw createError('config', `cannot use ${file}: ${error.message}`)
+  }
+}
+
+const splitFiles = list => [list || []].flat().flatMap(files => String(files).split(',')).map(file => file.trim())
+
+class Access {
+  #servers
+  #fallbackServers = process.env.TIDELOCK_SERVERS
+  #file
+  #tlsFiles
+  #pem = ''
+  #trust = null
+
+  constructor ({ servers, access, tls }) {
+    const useEnvironment = access !== false
+    this.#servers = servers
+    this.#file = access || (useEnvironment && process.env.TIDELOCK_ACCESS)
+    this.#tlsFiles = splitFiles(tls || (useEnvironment && process.env.TIDELOCK_TLS)).filter(Boolean)
+  }
+
+  /** Reads the files again, so that keys, certificates and CAs can be rotated. Fails with `config`. */
+  load () {
+    const files = this.#file ? [readFile(this.#file)] : []
+    if (!files[0]?.blocks.length) files.push(...this.#tlsFiles.map(readFile))
+    const { servers: listed, cluster, key } = files[0]?.settings ?? {}
+    const servers = parseServers(this.#servers || listed || this.#fallbackServers)
+    const blocks = files.flatMap(file => file.blocks)
+    const usesTcp = servers.some(address => !address.startsWith('unix:'))
+    const trust = blocks.length > 0 || (files.length > 0 && usesTcp) ? this.#trustOf(blocks) : null
+    return { servers, cluster, key, trust }
+  }
+
+  #trustOf (blocks) {
+    const pem = blocks.join('\n')
+    if (this.#trust && pem === this.#pem) return this.#trust
+    try {
+      this.#trust = createTrust(blocks)
+    } catch (error) {
+      throw createError('config', `cannot use ${this.#file || this.#tlsFiles}: ${error.message}`)
+    }
+    this.#pem = pem
+    return this.#trust
+  }
+}
+
+module.exports = { Access, parseAddress }

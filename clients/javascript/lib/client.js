@@ -1,0 +1,129 @@
+/** The public client. tidelock.d.ts documents its methods. */
+'use strict'
+
+const { EventEmitter } = require('node:events')
+const { inspect } = require('node:util')
+const { Core } = require('./core')
+const { createError } = require('./errors')
+const { call, checkOptions, query, read, write } = require('./operations')
+const { Config } = require('./recipes/config')
+const { Counter } = require('./recipes/counter')
+const { Election, lead, whileLeading } = require('./recipes/election')
+const locks = require('./recipes/locks')
+const { Queue } = require('./recipes/queue')
+const { Registry } = require('./recipes/registry')
+const { asyncDispose, getCore } = require('./symbols')
+const { shareTimeout } = require('./time')
+const { Watch } = require('./watch')
+
+function checkWork (work) {
+  if (typeof work !== 'function') throw createError('bad_params', 'the work must be a function')
+}
+
+class Client extends EventEmitter {
+  #core
+
+  static async connect (options) {
+    const client = new Client(typeof options === 'string' ? { servers: options } : checkOptions(options))
+    await client.#core.start(options?.signal)
+    return client
+  }
+
+  constructor (options) {
+    super()
+    this.#core = new Core(options, (event, value) => this.emit(event, value))
+  }
+
+  get id () { return this.#core.sessionInfo.id }
+  get timeout () { return this.#core.sessionInfo.timeout }
+  get cluster () { return this.#core.cluster }
+  get hasSession () { return !this.#core.isClosed && Boolean(this.#core.session?.isAlive) }
+  get over () { return this.#core.writeError }
+
+  async openSession (options) { await this.#core.openSession(checkOptions(options)) }
+  async close (options) { await this.#core.close(checkOptions(options)) }
+  [asyncDispose] () { return this.close() }
+
+  // Nodes
+
+  async get (path, options) {
+    const { data, stat } = await read(this.#core, 'get', [path], options)
+    return { data, version: stat.version, token: stat.czxid, stat }
+  }
+
+  async stat (path, options) {
+    try {
+      return (await this.read('stat', [path], options)).stat
+    } catch (error) {
+      if (error?.code === 'no_node' && !options?.signal?.aborted) return null
+      throw error
+    }
+  }
+
+  async children (path, options) {
+    const remaining = shareTimeout(checkOptions(options))
+    const names = []
+    for (let page = { more: true, children: [] }; page.more;) {
+      page = await this.read('children', [path], { ...remaining(), after: names.at(-1) })
+      names.push(...page.children)
+    }
+    return names
+  }
+
+  async create (path, data, options) { return (await write(this.#core, 'create', [path, data], options)).path }
+  async set (path, data, options) { return (await write(this.#core, 'set', [path, data], options)).stat.version }
+  async delete (path, options) { await write(this.#core, 'delete', [path], options) }
+  watch (path, options) { return new Watch(this.#core, path, options) }
+
+  // Locks and elections
+
+  lock (path, options) { return locks.lock(this, path, options) }
+  readLock (path, options) { return locks.readLock(this, path, options) }
+  writeLock (path, options) { return locks.writeLock(this, path, options) }
+  semaphore (path, options) { return locks.semaphore(this, path, options) }
+  lead (path, value, options) { return lead(this, path, value, options) }
+
+  async withLock (path, work, options) {
+    checkWork(work)
+    const lock = await this.lock(path, options)
+    return lock && lock.use(work)
+  }
+
+  async whileLeading (path, value, work, options) {
+    checkWork(work)
+    return whileLeading(this, path, value, work, options)
+  }
+
+  async * leaders (path, { signal = undefined } = {}) {
+    try {
+      for (let after; ;) {
+        const seen = await this.call('election.observe', { path, after }, { signal })
+        yield seen?.value
+        after = seen?.after ?? 0
+      }
+    } catch (error) {
+      if (!signal?.aborted) throw error
+    }
+  }
+
+  // Other recipes
+
+  election (path) { return new Election(this, path) }
+  config (path) { return new Config(this, path) }
+  queue (path) { return new Queue(this, path) }
+  counter (path) { return new Counter(this, path) }
+  registry (path) { return new Registry(this, path) }
+
+  // Untyped requests
+
+  call (name, args, options, release) { return call(this.#core, name, args, options, { release: release ?? undefined }) }
+  query (name, args, options) { return query(this.#core, name, args, options) }
+  async read (method, args, options) { return read(this.#core, method, args, options) }
+  async write (method, args, options) { return write(this.#core, method, args, options) }
+
+  toJSON () { return { cluster: this.cluster, id: this.id, hasSession: this.hasSession } }
+  [inspect.custom] (_depth, options) { return `Client ${inspect(this.toJSON(), options)}` }
+  [getCore] () { return this.#core }
+}
+
+module.exports = { Client }

@@ -1,0 +1,148 @@
+/** Chooses servers, connects to them and performs the handshake, one attempt after another. */
+'use strict'
+
+const net = require('node:net')
+const { hostname } = require('node:os')
+const { basename } = require('node:path')
+const { Access, parseAddress } = require('./access')
+const { TidelockError, createError, isRefusal } = require('./errors')
+const { Link } = require('./link')
+const { after, retryDelay } = require('./time')
+const { connectTls } = require('./tls')
+
+const PROTOCOL = 2
+const NAME_LENGTH_MAX = 63
+const WILDCARD_ADDRESS = /^(0\.0\.0\.0|\[::\]):/
+const TLS_ERROR_CODE = /^(?!EAI_)[A-Z]+_/ // system errors such as ECONNRESET have no underscore
+
+/** The name under which operators see this process. Only the program and the host are shortened. */
+function processName () {
+  const pid = `:${process.pid}`
+  const program = basename(process.argv[1] ?? 'node').slice(0, 24)
+  return `${program}@${hostname()}`.slice(0, NAME_LENGTH_MAX - pid.length) + pid
+}
+
+const printable = name => String(name).replace(/[^!-~]/g, '_').slice(0, NAME_LENGTH_MAX)
+
+class Connector {
+  /** The link whose handshake is complete, or null. */
+  link = null
+  /** Describes the last failure. */
+  trouble = 'no server has responded'
+  cluster
+  #owner
+  #name
+  #access
+  #credentials
+  #members = []
+  #turn = Math.floor(Math.random() * 1000)
+  #attempt = null
+  #cancelPause = null
+  #tlsFailures = new Set()
+
+  /** @param {import('./core').Core} owner */
+  constructor (owner, options) {
+    this.#owner = owner
+    this.#name = printable(options.name || processName())
+    this.#access = new Access(options)
+    this.#credentials = this.#access.load()
+    this.cluster = options.cluster
+  }
+
+  /** Connects, unless a link exists or an attempt is in progress. */
+  start () {
+    if (!this.#attempt && !this.#cancelPause) this.#connect()
+  }
+
+  /** Closes the link. Another attempt follows if the owner still needs a connection. */
+  drop (reason) { this.#attempt?.close(reason) }
+
+  stop (reason) {
+    this.drop(reason)
+    this.#cancelPause?.()
+    this.#cancelPause = null
+  }
+
+  notified (link, name, params) {
+    if (name === 'members') this.#learn(params[0])
+    else this.#owner.notified(name, params)
+  }
+
+  closed (link) {
+    const wasReady = this.link === link
+    this.link = this.#attempt = null
+    this.#cancelPause = after(retryDelay(), () => {
+      this.#cancelPause = null
+      if (this.#owner.needsConnection) this.#connect()
+    })
+    if (wasReady) {
+      this.trouble = link.error.message
+      this.#owner.disconnected(link.error)
+    }
+  }
+
+  async #connect () {
+    const fileProblem = this.#reloadCredentials()
+    const servers = [...new Set([...this.#credentials.servers, ...this.#members])]
+    const address = servers[this.#turn++ % servers.length]
+    const socket = this.#dial(parseAddress(address))
+    const link = this.#attempt = new Link(socket, this)
+    const cancelLimit = after(this.#owner.handshakeLimit, () => link.close(new Error('the server did not respond')))
+    try {
+      await this.#hello(link, address)
+      await this.#owner.attach(link)
+      if (link.error) throw link.error
+    } catch (error) {
+      link.close(error)
+      this.trouble = `${address}: ${link.error.message}${fileProblem}`
+      return this.#failed(link.error, address, servers.length)
+    } finally {
+      cancelLimit()
+    }
+    this.#tlsFailures.clear()
+    this.link = link
+    this.#owner.connected(link)
+  }
+
+  /** A file that is being replaced must not cost the session, so the last valid credentials stay in use. */
+  #reloadCredentials () {
+    try {
+      this.#credentials = this.#access.load()
+      return ''
+    } catch (error) {
+      return ` (${error.message})`
+    }
+  }
+
+  #dial (target) {
+    const { trust, cluster } = this.#credentials
+    return trust && !target.path ? connectTls(target, trust, cluster) : net.connect(target)
+  }
+
+  async #hello (link, address) {
+    const { trust, key } = this.#credentials
+    const isPrivate = trust || address.startsWith('unix:')
+    const hello = await link.ask('hello', PROTOCOL, { members: true, cluster: this.cluster, key: isPrivate ? key : undefined })
+    this.cluster = hello.cluster // detects an address that is reassigned to another cluster
+    link.features = new Set(hello.features)
+    this.#learn(hello.members)
+    if (link.features.has('client_name')) link.ask('client.name', this.#name).catch(() => {})
+  }
+
+  #learn (members) {
+    this.#members = members.map(member => member.client)
+      .filter(address => address && !WILDCARD_ADDRESS.test(address) && parseAddress(address))
+  }
+
+  /** Reports the failures that further attempts are unlikely to cure. */
+  #failed (error, address, serverCount) {
+    if (isRefusal(error)) return this.#owner.refused(error)
+    if (error instanceof TidelockError || !TLS_ERROR_CODE.test(error.code)) return
+    this.#tlsFailures.add(address)
+    if (this.#tlsFailures.size >= serverCount) {
+      this.#owner.refused(createError('unreachable', this.trouble, undefined, { cause: error }))
+    }
+  }
+}
+
+module.exports = { Connector }

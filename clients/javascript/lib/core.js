@@ -1,0 +1,354 @@
+/**
+ * The state behind a Client: its connection, its current session, and everything that outlives both.
+ *
+ * Invariants:
+ *   1. A write belongs to at most one session. When that session ends, the write fails and is never sent again.
+ *   2. Reads and watches do not depend on a session.
+ *   3. Sockets and timers do not keep the process alive. Only the heartbeat does, while the client is in use.
+ */
+'use strict'
+
+const { nextTick } = require('node:process')
+const { clearInterval, setInterval } = require('node:timers')
+const { Backlog } = require('./backlog')
+const { Connector } = require('./connector')
+const { Dispatcher } = require('./dispatcher')
+const { encodeBody } = require('./encode')
+const { createError, isRefusal, isTemporary } = require('./errors')
+const { Holdings } = require('./holdings')
+const { Request, Write } = require('./request')
+const { Session } = require('./session')
+const { Subscriptions } = require('./subscriptions')
+const { after, checkSignal, duration, now, onAbort, timedOut, waitFor } = require('./time')
+
+const DEFAULT_TIMEOUT_MS = 10000
+const RESPONSE_LIMIT_MS = 3000 // rejecting an invalid key takes a server one second
+const CLOSE_LIMIT_MS = 3000
+const HEARTBEAT_MS = 1000
+const HEARTBEATS_PER_PING = 3
+const HEARTBEATS_PER_QUORUM_CHECK = 30
+
+const closedError = () => createError('closed', 'the client was closed')
+
+/** Gives each write its own error, which indicates whether the write may have been applied. */
+const withOutcome = (error, request) => Object.assign(error, { maybeDone: request.maybeDone ?? false })
+
+class Core {
+  /** @type {Session | null} */
+  session = null
+  /** The ID and the timeout of the newest session, even if it has ended. */
+  sessionInfo = { id: undefined, timeout: DEFAULT_TIMEOUT_MS }
+  isClosed = false
+  dispatcher = new Dispatcher(this)
+  subscriptions = new Subscriptions(this)
+  holdings = new Holdings(this)
+  #backlog = new Backlog(write => this.dispatcher.submit(write))
+  #connector
+  #emit
+  #timeout
+  #reopens
+  #expiryReason = null
+  #sessionWaiters = new Set() // requests that wait for a session
+  #opening = null
+  #wantsSession = false
+  #abandoned = new Set() // sessions that have expired here, but perhaps not on the servers
+  #starting = null
+  #closing = null
+  #isStopped = false
+  #refusedSince = Infinity
+  #heartbeat = null
+  #heartbeats = 0
+
+  /** @param {(event: string, value?: any) => void} emit */
+  constructor (options, emit) {
+    this.#emit = (event, value) => nextTick(emit, event, value) // listeners never see an intermediate state
+    this.#timeout = duration('timeout', options.timeout ?? DEFAULT_TIMEOUT_MS)
+    this.#wantsSession = options.session !== false
+    this.#reopens = Boolean(options.reopenSession)
+    if (this.#wantsSession) {
+      const timeout = duration('session', options.session ?? DEFAULT_TIMEOUT_MS)
+      this.sessionInfo.timeout = Math.ceil(Math.min(timeout, Number.MAX_SAFE_INTEGER))
+    }
+    this.#connector = new Connector(this, options)
+  }
+
+  get link () { return this.#connector.link }
+  get cluster () { return this.#connector.cluster }
+  get trouble () { return this.#connector.trouble }
+
+  /** The error that a write would get now, or null. */
+  get writeError () {
+    if (this.isClosed) return closedError()
+    if (this.session || this.#wantsSession || this.#reopens) return null
+    if (this.#expiryReason) return createError('session_expired', this.#expiryReason)
+    return createError('config', 'this client has no session: call openSession(), or omit `session: false`')
+  }
+
+  /** Waits for the first connection, and for the first session if the client has sessions. */
+  async start (signal) {
+    const cleanups = []
+    try {
+      await new Promise((resolve, reject) => {
+        checkSignal(signal)
+        this.#starting = { resolve, reject }
+        cleanups.push(onAbort(signal, reject))
+        cleanups.push(after(this.#timeout, () => reject(createError('unreachable', this.trouble))))
+        this.#wake()
+      })
+    } catch (error) {
+      this.close()
+      throw error
+    } finally {
+      this.#starting = null
+      cleanups.forEach(cleanup => cleanup())
+    }
+  }
+
+  /**
+   * Runs a request until it has an outcome, its time limit has passed or its signal is aborted.
+   * @param {Request} request
+   * @param {{ timeout?: number, signal?: AbortSignal }} limits
+   * @param {(result: any) => any} [convert] runs before any later message is handled, and must not throw
+   */
+  run (request, { timeout, signal }, convert) {
+    return new Promise((resolve, reject) => {
+      checkSignal(signal)
+      const ms = duration('timeout', timeout)
+      if (ms === 0) throw timedOut()
+      request.resolve = convert ? result => resolve(convert(result)) : resolve
+      request.reject = reject
+      request.hasLimit = timeout !== undefined
+      if (ms < Infinity) request.onSettled(after(ms, () => this.#withdraw(request, withOutcome(timedOut(), request))))
+      if (signal) request.onSettled(onAbort(signal, reason => this.#withdraw(request, reason)))
+      this.submit(request)
+    })
+  }
+
+  submit (request) {
+    if (this.isClosed) return request.fail(closedError())
+    if (request instanceof Write) return this.#submitWrite(request)
+    if (!this.session) this.#wake()
+    this.dispatcher.submit(request)
+  }
+
+  /** Resolves when the client has a live session, and opens one if necessary. */
+  async openSession (limits) {
+    checkSignal(limits.signal)
+    if (this.isClosed) throw closedError()
+    this.session?.checkDeadline()
+    if (this.session) return
+    const waiter = new Request(null)
+    const opened = new Promise((resolve, reject) => Object.assign(waiter, { resolve, reject }))
+    waiter.hasLimit = limits.timeout !== undefined
+    this.#awaitSession(waiter)
+    await waitFor(opened, limits).finally(() => waiter.fail(null))
+  }
+
+  close (limits = {}) {
+    this.#closing ??= this.#close(limits)
+    return this.#closing
+  }
+
+  // Callbacks of the connector, the dispatcher and the session.
+
+  get needsConnection () { return !this.#isStopped && (this.#isInUse || this.#abandoned.size > 0) }
+
+  /** With a session, an attempt must leave time for other servers. */
+  get handshakeLimit () { return this.session ? this.session.timeout / 6 + 200 : RESPONSE_LIMIT_MS }
+
+  async attach (link) { await this.session?.attach(link) }
+
+  connected (link) {
+    this.#refusedSince = Infinity
+    this.holdings.connected(link)
+    this.dispatcher.connected(link)
+    this.session?.acknowledge()
+    for (const session of this.#abandoned) {
+      session.discard(link).then(isGone => isGone && this.#abandoned.delete(session))
+    }
+    this.#ensureSession()
+    if (!this.#wantsSession) this.#starting?.resolve()
+    this.#emit('connected')
+  }
+
+  disconnected (error) {
+    this.dispatcher.disconnected()
+    this.subscriptions.disconnected()
+    if (!this.isClosed) this.#emit('disconnected', error)
+  }
+
+  /** The servers reject this client. That can be temporary while its credentials are being rotated. */
+  refused (error) {
+    this.#starting?.reject(error)
+    this.#refusedSince = Math.min(this.#refusedSince, now())
+    if (this.session || now() - this.#refusedSince < this.#stallLimit) return
+    this.subscriptions.endAll(error)
+    this.dispatcher.failAll(() => true, () => error)
+    for (const waiter of this.#sessionWaiters) waiter.fail(error)
+  }
+
+  notified (name, params) {
+    const isOurs = params[0] === this.session?.id
+    if (name === 'session_ended' && isOurs) this.session.end('the server ended the session')
+    else if (name === 'ephemeral_deleted' && isOurs) this.holdings.deleted(params[1], params[2], params[3])
+    else this.subscriptions.notified(name, params)
+  }
+
+  /** Limits the time for which a request waits for a server, unless its session or its caller does. */
+  stalled (request) {
+    if (request.hasLimit || request.session) return
+    request.hasLimit = true
+    request.onSettled(after(this.#stallLimit, () => {
+      if (request.session) return
+      const code = this.writeError?.code === 'session_expired' ? 'session_expired' : 'unreachable'
+      this.#withdraw(request, createError(code, `no server completed the request (${this.trouble})`))
+    }))
+  }
+
+  sessionEnded (session, reason, mayStillExist) {
+    this.session = null
+    this.#expiryReason = reason
+    this.#wantsSession = this.#reopens && !this.isClosed
+    const error = () => this.isClosed ? closedError() : createError('session_expired', reason)
+    this.#failWrites(error)
+    if (mayStillExist) {
+      this.#abandoned.add(session)
+      this.#connector.drop(new Error(this.trouble))
+    }
+    if (!this.isClosed) this.#emit('expired', error())
+    this.holdings.endAll(error())
+    this.#ensureSession()
+  }
+
+  get #isInUse () {
+    return Boolean(this.session || this.#starting || this.#wantsSession || this.isClosed) ||
+      this.dispatcher.size + this.subscriptions.size + this.#sessionWaiters.size > 0
+  }
+
+  get #stallLimit () { return Math.max(this.#timeout, this.sessionInfo.timeout) }
+
+  #withdraw (request, error) {
+    request.fail(error)
+    this.dispatcher.withdraw(request)
+  }
+
+  #submitWrite (write) {
+    if (this.session) {
+      write.session = this.session
+      return write.waitKey === undefined ? this.dispatcher.submit(write) : this.#backlog.add(write)
+    }
+    const error = this.#sessionWaiters.size > 0 ? null : this.writeError
+    if (error) write.fail(error)
+    else this.#awaitSession(write)
+  }
+
+  #failWrites (errorOf) {
+    for (const write of this.#backlog.clear()) write.fail(errorOf())
+    this.dispatcher.failAll(request => request instanceof Write, write => withOutcome(errorOf(), write))
+  }
+
+  #awaitSession (waiter) {
+    this.#sessionWaiters.add(waiter)
+    waiter.onSettled(() => this.#sessionWaiters.delete(waiter))
+    this.stalled(waiter)
+    this.#wake()
+    this.#ensureSession()
+  }
+
+  #ensureSession () {
+    const { link } = this
+    if (!link || this.session || this.#opening || this.isClosed) return
+    if (!this.#wantsSession && this.#sessionWaiters.size === 0) return
+    const sentAt = now()
+    const cancelLimit = after(RESPONSE_LIMIT_MS, () => link.close(new Error('the server did not respond')))
+    this.#opening = link.ask('session.open', { timeout_ms: this.sessionInfo.timeout })
+      .then(opened => this.#opened(link, new Session(this, opened, sentAt)), error => this.#openFailed(link, error))
+      .finally(() => {
+        cancelLimit()
+        this.#opening = null
+      })
+  }
+
+  #opened (link, session) {
+    if (this.#isStopped) return session.stop()
+    this.session = session
+    this.sessionInfo = { id: session.id, timeout: session.timeout }
+    this.#wantsSession = false
+    if (this.link !== link) this.#connector.drop(new Error('the new session is not attached'))
+    if (this.#starting) this.#starting.resolve()
+    else if (!this.isClosed) this.#emit('opened', session.id)
+    for (const waiter of [...this.#sessionWaiters]) {
+      this.#sessionWaiters.delete(waiter)
+      if (waiter instanceof Write) this.#submitWrite(waiter)
+      else waiter.succeed()
+    }
+  }
+
+  /** The next connection or heartbeat tries again. */
+  #openFailed (link, error) {
+    if (!isRefusal(error)) return link.close(error)
+    this.#starting?.reject(error)
+    for (const waiter of this.#sessionWaiters) waiter.fail(error)
+  }
+
+  #wake () {
+    this.#heartbeat ??= setInterval(() => this.#beat(), HEARTBEAT_MS)
+    this.#heartbeat.ref()
+    this.#connector.start()
+  }
+
+  /** Without a session, no renewals show whether the server is still working. */
+  #beat () {
+    if (this.session) return
+    this.#ensureSession()
+    if (this.#isInUse) return this.#checkServer()
+    this.#heartbeat.unref()
+    // Applications replace an expired client without closing it, so it must not keep a connection.
+    if (this.#expiryReason && this.#abandoned.size === 0) this.#rest(new Error('the client is idle'))
+    else this.#checkServer()
+  }
+
+  /** A server without a quorum responds to a ping, but delivers no events. Only a read detects that. */
+  #checkServer () {
+    const { link } = this
+    if (!link || ++this.#heartbeats % HEARTBEATS_PER_PING !== 0) return
+    const cancelLimit = after(RESPONSE_LIMIT_MS, () => link.close(new Error('the server stopped responding')))
+    link.ask('ping').then(cancelLimit, cancelLimit)
+    if (this.#heartbeats % HEARTBEATS_PER_QUORUM_CHECK === 0 && this.subscriptions.size > 0) {
+      link.ask('stat', '/').catch(error => isTemporary(error) && link.close(error))
+    }
+  }
+
+  #rest (reason) {
+    clearInterval(this.#heartbeat)
+    this.#heartbeat = null
+    this.#connector.stop(reason)
+  }
+
+  /** If no server confirms the close in time, the session expires by itself. */
+  async #close ({ timeout = CLOSE_LIMIT_MS, signal = undefined }) {
+    this.isClosed = true
+    this.#wantsSession = false
+    this.holdings.releaseAll()
+    this.subscriptions.endAll(closedError())
+    for (const waiter of [...this.#sessionWaiters, ...this.#backlog.clear()]) waiter.fail(closedError())
+    await waitFor(this.#closeSessions(), { timeout, signal }).catch(() => {})
+    this.#isStopped = true
+    this.session?.stop()
+    this.session = null
+    this.dispatcher.failAll(() => true, request => withOutcome(closedError(), request))
+    this.#rest(new Error('the client was closed'))
+  }
+
+  /** The request follows the application's earlier writes, so that those are applied first. */
+  async #closeSessions () {
+    const { link } = this
+    this.#heartbeat?.ref()
+    if (link) await Promise.all([this.#opening, ...[...this.#abandoned].map(session => session.discard(link))])
+    if (!this.session) return
+    const request = Object.assign(new Request(encodeBody('session.close', [this.session.id])), { insists: true, hasLimit: true })
+    await new Promise((resolve, reject) => this.dispatcher.submit(Object.assign(request, { resolve, reject })))
+  }
+}
+
+module.exports = { Core }

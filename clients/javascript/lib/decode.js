@@ -1,0 +1,110 @@
+/** Splits a byte stream into messages and decodes them. Bin becomes Buffer, and integers beyond 2^53 become BigInt. */
+'use strict'
+
+const { DecodeError, Decoder } = require('@msgpack/msgpack')
+
+const MESSAGE_BYTES_MAX = 64 << 20 // far above what a server sends
+const [UINT64, INT64, STR8, STR32] = [0xcf, 0xd3, 0xd9, 0xdb]
+
+// For the type bytes from 0xc4: the size of the length field, the fixed bytes after it, and the values per unit of
+// length (0 if the length counts bytes).
+const LAYOUTS = [
+  [1, 0, 0], [2, 0, 0], [4, 0, 0], // bin
+  [1, 1, 0], [2, 1, 0], [4, 1, 0], // ext
+  ...[4, 8, 1, 2, 4, 8, 1, 2, 4, 8, 2, 3, 5, 9, 17].map(size => [0, size, 0]), // float, uint, int, fixext
+  [1, 0, 0], [2, 0, 0], [4, 0, 0], // str
+  [2, 0, 1], [4, 0, 1], [2, 0, 2], [4, 0, 2] // array, map
+]
+
+/** By default, the library rounds large integers, and drops a byte order mark at the start of a long string. */
+function wouldChange (type, data, at) {
+  if (type === UINT64) return data[at] > 0 || data[at + 1] >= 0x20
+  if (type >= STR8 && type <= STR32) return data[at] === 0xef && data[at + 1] === 0xbb && data[at + 2] === 0xbf
+  return type === INT64
+}
+
+/**
+ * Finds the end of the value that starts at `at`. If the value is incomplete, `end` exceeds the length of the
+ * data, and is a lower bound of the length that is needed.
+ */
+function scan (data, at) {
+  let needsCare = false
+  for (let values = 1; values > 0; values--) {
+    if (at >= data.length) return { end: at + values, needsCare }
+    const type = data[at++]
+    if (type < 0x80 || type >= 0xe0) continue
+    if (type < 0x90) values += 2 * (type & 15)
+    else if (type < 0xa0) values += type & 15
+    else if (type < 0xc0) at += type & 31
+    else if (type >= 0xc4) {
+      const layout = LAYOUTS[type - 0xc4]
+      let length = 0
+      for (let i = 0; i < layout[0]; i++) length = length * 256 + (data[at++] ?? 0)
+      needsCare ||= wouldChange(type, data, at)
+      at += layout[1] + (layout[2] ? 0 : length)
+      values += layout[2] * length
+    }
+  }
+  return { end: at, needsCare }
+}
+
+// The library rejects the key __proto__ and keys that are not text, so the careful path prefixes every key.
+const CAREFUL = {
+  useBigInt64: true,
+  keyDecoder: { canBeCached: () => true, decode: (bytes, at, length) => `.${bytes.toString('utf8', at, at + length)}` },
+  mapKeyConverter: key => typeof key === 'string' ? key : `.${key}`
+}
+
+/** Takes the types from one decoding of a value, and the bytes of its strings from another. */
+function merge (typed, raw) {
+  if (typeof typed === 'string') return raw.toString()
+  if (typeof typed === 'bigint') return Number.isSafeInteger(Number(typed)) ? Number(typed) : typed
+  if (typeof typed !== 'object' || typed === null || typed instanceof Uint8Array) return typed
+  if (Array.isArray(typed)) return typed.map((item, i) => merge(item, raw[i]))
+  return Object.fromEntries(Object.keys(typed).map(key => [key.slice(1), merge(typed[key], raw[key])]))
+}
+
+const decoder = new Decoder()
+
+/** Decoded Buffers are views of a copy, so that they do not retain other messages. */
+function decode (data, start, { end, needsCare }) {
+  const bytes = Buffer.allocUnsafe(end - start)
+  data.copy(bytes, 0, start, end)
+  try {
+    if (!needsCare) return decoder.decode(bytes)
+  } catch (error) {
+    if (!(error instanceof DecodeError)) throw error
+  }
+  return merge(new Decoder(CAREFUL).decode(bytes), new Decoder({ ...CAREFUL, rawStrings: true }).decode(bytes))
+}
+
+/** Returns the value at an offset and the offset after it. Throws a RangeError if the value is incomplete. */
+function unpack (data, at = 0) {
+  const bytes = Buffer.from(data.buffer, data.byteOffset, data.byteLength)
+  const extent = scan(bytes, at)
+  if (extent.end > bytes.length) throw new RangeError('the MessagePack value is incomplete')
+  return [decode(bytes, at, extent), extent.end]
+}
+
+class MessageReader {
+  #chunks = []
+  #buffered = 0
+  #needed = 1
+
+  /** Calls `receive(message, size)` for each message that the chunk completes. */
+  push (chunk, receive) {
+    this.#chunks.push(chunk)
+    this.#buffered += chunk.length
+    if (this.#buffered < this.#needed) return
+    const data = this.#chunks.length === 1 ? chunk : Buffer.concat(this.#chunks)
+    let at = 0
+    let extent
+    for (; (extent = scan(data, at)).end <= data.length; at = extent.end) receive(decode(data, at, extent), extent.end - at)
+    this.#chunks = at < data.length ? [data.subarray(at)] : []
+    this.#buffered = data.length - at
+    this.#needed = extent.end - at
+    if (this.#needed > MESSAGE_BYTES_MAX) throw new Error('a message exceeds 64 MiB')
+  }
+}
+
+module.exports = { MessageReader, unpack }

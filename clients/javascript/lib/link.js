@@ -1,0 +1,141 @@
+/**
+ * One connection to one server. Responses and notifications are delivered synchronously, in their order on the
+ * wire, and nothing is delivered after the link has closed.
+ */
+'use strict'
+
+const { nextTick } = require('node:process')
+const { MessageReader } = require('./decode')
+const { encodeBody } = require('./encode')
+const { TidelockError, createError, isRetryable, needsOtherServer } = require('./errors')
+const { retryDelay, sleep } = require('./time')
+
+const [RESPONSE, NOTIFICATION] = [1, 2]
+const REQUEST_START = 0x9400ce // an array of four, the type 0, and the marker of a 32-bit msgid
+const HEADER_BYTES = 7
+const OUTPUT_BYTES = 64 << 10
+
+class Link {
+  /** The server's optional features, from `hello`. */
+  features = new Set()
+  /** Why the link has closed, or null while it is open. */
+  error = null
+  #socket
+  #listener
+  #callbacks = new Map()
+  #msgid = 0
+  #closeReason = null
+  #output = Buffer.alloc(0)
+  #flushed = 0
+  #filled = 0
+
+  /**
+   * @param {import('node:net').Socket} socket
+   * @param {{ notified (link: Link, name: string, params: any[]): void, closed (link: Link): void }} listener
+   */
+  constructor (socket, listener) {
+    this.#socket = socket
+    this.#listener = listener
+    const reader = new MessageReader()
+    const receive = this.#receive.bind(this)
+    socket.setNoDelay(true).unref()
+    socket.on('error', error => this.close(this.#closeReason ?? error))
+    socket.on('close', () => this.close(this.#closeReason ?? new Error('the server closed the connection')))
+    socket.on('data', chunk => {
+      try {
+        reader.push(chunk, receive)
+      } catch (cause) {
+        this.close(new Error(`the server sent an invalid message (${cause.message})`, { cause }))
+      }
+    })
+  }
+
+  /**
+   * Sends a request. All requests of one event-loop turn share a system call.
+   * @param {Uint8Array} body
+   * @param {Uint8Array | null} tail the rest of the body
+   * @param {(error: any, result?: any, size?: number) => void} callback gets a TidelockError only from the server
+   */
+  send (body, tail, callback) {
+    if (this.error) return callback(this.#lost())
+    const size = HEADER_BYTES + body.length + (tail?.length ?? 0)
+    if (this.#filled + size > this.#output.length) {
+      this.#flush()
+      this.#output = Buffer.allocUnsafe(Math.max(size, OUTPUT_BYTES))
+      this.#flushed = this.#filled = 0
+    }
+    if (this.#filled === this.#flushed) nextTick(this.#flush)
+    this.#callbacks.set(this.#nextMsgid(), callback)
+    this.#output.writeUIntBE(REQUEST_START, this.#filled, 3)
+    this.#output.writeUInt32BE(this.#msgid, this.#filled + 3)
+    this.#output.set(body, this.#filled + HEADER_BYTES)
+    if (tail) this.#output.set(tail, this.#filled + HEADER_BYTES + body.length)
+    this.#filled += size
+  }
+
+  /** Sends a request once. */
+  ask (method, ...params) {
+    return new Promise((resolve, reject) => {
+      this.send(encodeBody(method, params), null, (error, result) => error ? reject(error) : resolve(result))
+    })
+  }
+
+  /** Retries a request for as long as this link lasts, even after a persistent rejection. */
+  async insist (method, ...params) {
+    while (true) {
+      try {
+        return await this.ask(method, ...params)
+      } catch (error) {
+        if (!(error instanceof TidelockError) || !isRetryable(error)) throw error
+        if (needsOtherServer(error)) this.close(error)
+        else await sleep(retryDelay(error))
+      }
+    }
+  }
+
+  /** Like `insist`, for a request whose result and errors do not matter. */
+  post (method, ...params) { this.insist(method, ...params).catch(() => {}) }
+
+  close (error) {
+    if (this.error) return
+    this.error = error
+    this.#socket.destroy()
+    this.#listener.closed(this)
+    const lost = this.#lost()
+    for (const callback of this.#callbacks.values()) callback(lost)
+    this.#callbacks.clear()
+  }
+
+  #lost () { return new Error(this.error.message, { cause: this.error }) }
+
+  /** After 2^30 requests the numbers start again, and skip the calls that are still waiting. */
+  #nextMsgid () {
+    do this.#msgid = this.#msgid % 0x3fffffff + 1
+    while (this.#callbacks.has(this.#msgid))
+    return this.#msgid
+  }
+
+  #flush = () => {
+    if (this.error || this.#flushed === this.#filled) return
+    this.#socket.write(this.#output.subarray(this.#flushed, this.#filled))
+    this.#flushed = this.#filled
+  }
+
+  #receive (message, size) {
+    if (this.error) return
+    if (message[0] === RESPONSE) {
+      const [, msgid, error, result] = message
+      const callback = this.#callbacks.get(msgid)
+      this.#callbacks.delete(msgid)
+      callback?.(error && createError(error.name, error.message, error.details), result, size)
+    } else if (message[0] !== NOTIFICATION) {
+      throw new Error('it is not MessagePack-RPC: check the port')
+    } else if (message[1] === 'closing') {
+      this.#closeReason = new Error(message[2][0]) // an error response may still follow
+    } else {
+      this.#listener.notified(this, message[1], message[2])
+    }
+  }
+}
+
+module.exports = { Link }

@@ -1,0 +1,128 @@
+/**
+ * Requests. A request is settled when its caller has an outcome, and finished when the servers need no further
+ * copy of it. A write that was sent must be finished even after its caller has left, because the servers process
+ * the writes of a session in sequence.
+ */
+'use strict'
+
+const { encodeTrusted, wireNumber } = require('./encode')
+const { now } = require('./time')
+
+const RETRY_LIMIT_MS = { busy: 10000, disk_full: 5000 }
+const IMPOSSIBLE_GUARD = [['/', 2n ** 63n - 1n]]
+
+class Request {
+  /** The position among the client's requests. */
+  order = 0
+  /** The link on which a copy awaits its response. */
+  link = null
+  settled = false
+  /** Whether the request is retried even after a persistent rejection. */
+  insists = false
+  /** Whether the server may keep the request for a long time. */
+  mayWait = false
+  /** Whether the caller has set a time limit, possibly an infinite one. */
+  hasLimit = false
+  /** @type {((result: any) => void) | undefined} Reverses a result that arrives after the caller has left. */
+  undo = undefined
+  /** @type {(result: any) => void} Is called synchronously, before any later message is handled. */
+  resolve = undefined
+  /** @type {(error: any) => void} */
+  reject = undefined
+  #cleanups = null
+
+  /** @param {Buffer | (() => Buffer)} body a function if the copies differ */
+  constructor (body) { this.body = body }
+
+  /** @returns {Uint8Array | null} the end of the next copy */
+  tail (_link) { return null }
+
+  onSettled (cleanup) { (this.#cleanups ??= []).push(cleanup) }
+
+  succeed (result) {
+    if (this.#settle()) this.resolve(result)
+    else this.undo?.(result)
+  }
+
+  fail (error) {
+    if (this.#settle()) this.reject(error)
+  }
+
+  #settle () {
+    if (this.settled) return false
+    this.settled = true
+    this.#cleanups?.forEach(cleanup => cleanup())
+    return true
+  }
+}
+
+/** A request that the session makes idempotent. */
+class Write extends Request {
+  /** @type {import('./session').Session | null} */
+  session = null
+  /** Is assigned when the first copy is sent, so that a write that is cancelled earlier leaves no gap. */
+  seq = 0
+  /** Whether a copy without a final response may still take effect. */
+  unsure = false
+  /** Whether the caller has cancelled the write or has run out of time. */
+  withdrawn = false
+  /** The rejection that ended the retries. */
+  abandonedFor = null
+  /** Whether the result is a grant, which is worthless after the session's deadline. */
+  acquires = false
+  /** Whether only a persistent rejection ends the retries. */
+  patient = false
+  /** When a waiting call stops waiting. */
+  waitUntil = Infinity
+  /** Calls with the same key wait for the same thing. */
+  waitKey = undefined
+  #rejectedAt = Infinity
+
+  constructor (method, { body, options }) {
+    super(body)
+    this.method = method
+    this.options = options
+  }
+
+  get maybeDone () { return this.unsure || (this.link !== null && !this.abandonedFor) }
+
+  tail (link) {
+    this.seq ||= this.session.begin()
+    const { session } = this
+    const options = Object.assign({}, this.options)
+    options.session = wireNumber(session.id)
+    options.seq = wireNumber(this.seq)
+    options.ack = wireNumber(session.ack())
+    if (this.waitUntil < Infinity) options.timeout_ms = wireNumber(Math.max(1, Math.ceil(this.waitUntil - now())))
+    if ((this.abandonedFor || this.withdrawn) && this.#canAbandon(link)) options.abandon = true
+    else if (this.abandonedFor) options.guard = IMPOSSIBLE_GUARD // has the same effect on an older server
+    return encodeTrusted(options)
+  }
+
+  /**
+   * Records a retryable error, and returns true if the write is abandoned from now on.
+   * @param {boolean} crowded whether the session has more waiting calls than a server accepts
+   */
+  rejected (link, error, crowded) {
+    if (!(error.code in RETRY_LIMIT_MS)) {
+      this.unsure = true
+      return false
+    }
+    this.#rejectedAt = Math.min(this.#rejectedAt, now())
+    if (this.abandonedFor || !this.#canAbandon(link) || !this.#shouldAbandon(error, crowded)) return false
+    this.abandonedFor = error
+    return true
+  }
+
+  #canAbandon (link) {
+    return !this.insists && link.features.has('abandon') && !this.method.startsWith('user.') // those lack the option
+  }
+
+  #shouldAbandon (error, crowded) {
+    if (error.details.persistent || this.withdrawn || now() + 200 >= this.waitUntil) return true
+    if (this.patient || (crowded && this.mayWait && error.code === 'busy')) return false
+    return now() - this.#rejectedAt >= RETRY_LIMIT_MS[error.code]
+  }
+}
+
+module.exports = { Request, Write }

@@ -1,0 +1,135 @@
+/**
+ * Keeps watches registered across connections.
+ *
+ * Invariants:
+ *   1. Each registration has a new number, so events of an earlier registration are never delivered.
+ *   2. A registration that is armed has received all events up to the link's position. One that is still
+ *      replaying, or that the server has dropped, is not advanced by the events of other watches.
+ *
+ * @typedef {object} Subscription
+ * @property {string} path
+ * @property {() => object} options returns the options of the next registration
+ * @property {(error: Error) => void} end
+ * @property {(kind: string, path: string, data: Buffer, zxid: number) => void} event
+ * @property {(result: any) => void} [armed]
+ * @property {(nodes: any[], zxid: number, more: boolean) => void} [page]
+ * @property {() => void} [delivered] follows the last event of a transaction
+ * @property {(zxid: number) => void} [interrupted] gets the zxid up to which an armed registration was complete
+ * @property {() => void} [lagged] precedes a new registration after the server has discarded the missed events
+ */
+'use strict'
+
+const { encodeBody } = require('./encode')
+const { Request } = require('./request')
+
+const EVENT_KINDS = new Set(['created', 'changed', 'deleted'])
+
+class Subscriptions {
+  #core
+  #registrations = new Map() // by subscription
+  #byNumber = new Map()
+  #numbers = 0
+  #position = 0
+
+  /** @param {import('./core').Core} core */
+  constructor (core) { this.#core = core }
+
+  get size () { return this.#registrations.size }
+
+  /** @param {Subscription} subscription */
+  add (subscription) {
+    const registration = { subscription, number: 0, isArmed: false, request: null }
+    const request = registration.request = new Request(() => {
+      this.#byNumber.delete(registration.number)
+      this.#byNumber.set(registration.number = ++this.#numbers, registration)
+      return encodeBody('watch', [subscription.path, registration.number, subscription.options()])
+    })
+    request.hasLimit = true
+    request.undo = () => this.#core.link.post('unwatch', registration.number)
+    request.resolve = result => {
+      registration.isArmed = true
+      subscription.armed?.(result)
+    }
+    request.reject = error => error && this.#failed(registration, error)
+    this.#registrations.set(subscription, registration)
+    this.#core.submit(request)
+  }
+
+  /** Stops a subscription without an error. It can be added again. */
+  remove (subscription) {
+    const registration = this.#registrations.get(subscription)
+    if (!registration) return
+    this.#forget(registration, this.#position)
+    if (registration.isArmed && !this.#core.isClosed) this.#core.link?.post('unwatch', registration.number)
+  }
+
+  /** Stops a subscription without an error, and keeps it in reach of `endAll`. */
+  pause (subscription) {
+    this.remove(subscription)
+    this.#registrations.set(subscription, { subscription, number: 0, isArmed: false, request: null })
+  }
+
+  endAll (error) {
+    for (const subscription of [...this.#registrations.keys()]) {
+      this.remove(subscription)
+      subscription.end(error)
+    }
+  }
+
+  disconnected () {
+    for (const registration of [...this.#byNumber.values()]) {
+      if (registration.isArmed) this.#renew(registration, this.#position)
+    }
+    this.#position = 0
+  }
+
+  notified (name, params) {
+    const [zxid] = params
+    if (name === 'events' || name === 'progress') this.#position = Math.max(this.#position, zxid)
+    if (name === 'events') this.#deliver(zxid, params[1])
+    if (name === 'nodes') this.#byNumber.get(params[1])?.subscription.page?.(params[2], zxid, params[3])
+    if (name !== 'lagged') return
+    for (const number of params[1]) {
+      const registration = this.#byNumber.get(number)
+      if (registration) this.#renew(registration, zxid)
+    }
+  }
+
+  #deliver (zxid, events) {
+    const receivers = new Set()
+    for (const [numbers, kind, path, data] of events) {
+      if (!EVENT_KINDS.has(kind)) continue
+      for (const number of Array.isArray(numbers) ? numbers : [numbers]) {
+        const subscription = this.#byNumber.get(number)?.subscription
+        subscription?.event(kind, path, data, zxid)
+        receivers.add(subscription)
+      }
+    }
+    for (const subscription of receivers) subscription?.delivered?.()
+  }
+
+  #forget (registration, position) {
+    const { subscription, request } = registration
+    this.#registrations.delete(subscription)
+    this.#byNumber.delete(registration.number)
+    if (registration.isArmed) subscription.interrupted?.(position)
+    if (!request) return
+    request.fail(null)
+    this.#core.dispatcher.withdraw(request)
+  }
+
+  #renew (registration, position) {
+    this.#forget(registration, position)
+    this.add(registration.subscription)
+  }
+
+  #failed (registration, error) {
+    const { subscription } = registration
+    this.#forget(registration, 0)
+    if (error.code !== 'lagged') return subscription.end(error)
+    subscription.lagged?.()
+    this.add(subscription)
+  }
+}
+
+module.exports = { Subscriptions }

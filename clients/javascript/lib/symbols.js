@@ -1,0 +1,14 @@
+'use strict'
+
+// Node.js defines the symbols of `using` from version 18.18. The fallbacks are those of the common transpilers.
+/** @type {typeof Symbol.dispose} */
+const dispose = Symbol.dispose ?? /** @type {any} */ (Symbol.for('Symbol.dispose'))
+/** @type {typeof Symbol.asyncDispose} */
+const asyncDispose = Symbol.asyncDispose ?? /** @type {any} */ (Symbol.for('Symbol.asyncDispose'))
+
+/** Keys of methods that only this package uses. */
+const getCore = Symbol('getCore')
+const interrupt = Symbol('interrupt')
+const surrender = Symbol('surrender')
+
+module.exports = { asyncDispose, dispose, getCore, interrupt, surrender }

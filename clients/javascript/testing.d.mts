@@ -1,0 +1,4 @@
+import * as all from './testing.js'
+
+export * from './testing.js'
+export default all

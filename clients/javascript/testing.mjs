@@ -1,0 +1,2 @@
+export * from './testing.js'
+export { default } from './testing.js'

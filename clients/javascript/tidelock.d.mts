@@ -1,0 +1,4 @@
+import * as all from './tidelock.js'
+
+export * from './tidelock.js'
+export default all

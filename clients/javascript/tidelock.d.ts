@@ -1,0 +1,439 @@
+/// <reference types="node" />
+/// <reference lib="esnext.disposable" />
+
+import { EventEmitter } from 'node:events'
+
+/** Bytes to store. A string is stored as UTF-8. */
+export type Data = string | Uint8Array | ArrayBuffer | DataView
+/** A 64-bit integer. Results are BigInts only beyond `Number.MAX_SAFE_INTEGER`. */
+export type Integer = number | bigint
+
+export interface ConnectOptions {
+  /** `host:port` or `unix:/path`. One server is enough. Default: the access file's, then `TIDELOCK_SERVERS`. */
+  servers?: string | readonly string[]
+  /** An access file or a CA certificate. Default: `TIDELOCK_ACCESS`. `false` also ignores `TIDELOCK_TLS`. */
+  access?: string | false
+  /** PEM files, used if the access file contains no certificate. Default: `TIDELOCK_TLS`. */
+  tls?: string | readonly string[]
+  /** The expected name of the cluster. */
+  cluster?: string
+  /** The session timeout in milliseconds, or `false` for a client that only reads and watches. Default: 10000. */
+  session?: number | false
+  /** Opens a new session when the current one expires. Default: later writes fail with `session_expired`. */
+  reopenSession?: boolean
+  /** The name that operators see. Default: `program@host:pid`. */
+  name?: string
+  /** Milliseconds to wait for the first server. Default: 10000. */
+  timeout?: number
+  /** Cancels the connection attempt. It has no effect on a connected client. */
+  signal?: AbortSignal
+}
+
+export interface StopOptions {
+  /** Ends the loop without an error. */
+  signal?: AbortSignal
+}
+
+export interface Limits {
+  /** Milliseconds after which the call fails with `timeout`, whether or not a server responds. */
+  timeout?: number
+  /** Cancels the call, which then fails with the signal's reason. */
+  signal?: AbortSignal
+}
+
+export interface ReadOptions extends Limits {
+  /** Default: `strong`, which is linearizable. */
+  consistency?: 'strong' | 'session' | 'bounded' | 'any'
+  at_least?: number
+  max_lag_ms?: number
+}
+
+/** A grant, or the path and token of another process's grant. */
+export interface Guard {
+  readonly path: string
+  readonly token: number
+}
+
+export interface WriteOptions extends Limits {
+  /** The write fails with `guard_failed` unless these grants are still held. */
+  guard?: Guard | readonly Guard[]
+}
+
+export interface VersionOptions extends WriteOptions {
+  /** The write fails unless this is the current version. */
+  version?: number
+}
+
+export interface CreateOptions extends WriteOptions {
+  /** Creates missing parents. */
+  parents?: boolean
+  /** The node is deleted when the session ends. */
+  ephemeral?: boolean
+  /** Appends an increasing number to the path. */
+  sequential?: boolean
+  /** The node is deleted together with its last child. */
+  container?: boolean
+  /** The node is deleted when it has no children and was unchanged for this long. */
+  ttl_ms?: number
+  /** An empty node replaces an ephemeral node for this long after its session has expired. */
+  linger_ms?: number
+}
+
+export interface WaitOptions extends WriteOptions {
+  /** Milliseconds to wait in the server's queue. With 0, the call succeeds only if it need not wait. */
+  wait?: number
+}
+
+export interface AcquireOptions extends WaitOptions {
+  /** Resolves to `null` instead of waiting. */
+  try?: boolean
+}
+
+export interface ReadWriteOptions extends AcquireOptions {
+  /** Lets this client acquire what it already holds. Otherwise, a second acquisition waits for the first. */
+  reentrant?: boolean
+}
+
+export interface LockOptions extends ReadWriteOptions {
+  /** Milliseconds for which the lock stays unavailable after it is lost, up to 60000. Default: 5000. */
+  delay?: number
+}
+
+export interface SemaphoreOptions extends AcquireOptions {
+  /** The total number of permits. The first caller must set it. */
+  limit?: number
+  /** The number of permits to acquire. Default: 1. */
+  weight?: number
+}
+
+/** Options of a call that waits, and so never resolves to `null`. */
+export type Waiting<Options> = Options & { try?: false }
+
+export interface Stat {
+  czxid: number
+  mzxid: number
+  pzxid: number
+  ctime: number
+  mtime: number
+  version: number
+  cversion: number
+  aversion: number
+  ephemeralOwner: number
+  dataLength: number
+  numChildren: number
+  ttl: number
+  container: boolean
+}
+
+export interface NodeData {
+  data: Buffer | null
+  version: number
+  /** Identifies this creation of the node. With the path, it can guard a write. */
+  token: number
+  stat: Stat
+}
+
+export interface ClientEvents {
+  /** The session has ended, and its grants and ephemeral nodes are lost. */
+  expired: [error: SessionExpiredError]
+  /** A session was opened after `connect` had returned. */
+  opened: [id: number]
+  /** The connection has failed. The session remains valid until its deadline. */
+  disconnected: [error: Error]
+  connected: []
+}
+
+/** Connects to a cluster, and opens a session unless `session` is `false`. A string is a list of servers. */
+export function connect (options?: ConnectOptions | string): Promise<Client>
+
+/** A connection to a cluster that moves between servers. One client can serve a whole process. */
+export class Client extends EventEmitter {
+  private constructor ()
+  /** The same as {@link connect}. */
+  static connect (options?: ConnectOptions | string): Promise<Client>
+
+  /** The ID of the newest session. */
+  readonly id: number | undefined
+  /** The session timeout that the servers have granted, in milliseconds. */
+  readonly timeout: number
+  readonly cluster: string
+  readonly hasSession: boolean
+  /** The error with which a write would fail now, or `null`. */
+  readonly over: TidelockError | null
+
+  on<Event extends keyof ClientEvents> (event: Event, listener: (...args: ClientEvents[Event]) => void): this
+  once<Event extends keyof ClientEvents> (event: Event, listener: (...args: ClientEvents[Event]) => void): this
+  off<Event extends keyof ClientEvents> (event: Event, listener: (...args: ClientEvents[Event]) => void): this
+
+  /** Opens a new session, unless the client has a live one. */
+  openSession (options?: Limits): Promise<void>
+  /** Closes the session, which releases its grants. It never fails, and waits for at most 3 seconds by default. */
+  close (options?: Limits): Promise<void>
+  [Symbol.asyncDispose] (): Promise<void>
+
+  /** Fails with `no_node` if the node does not exist. */
+  get (path: string, options?: ReadOptions): Promise<NodeData>
+  /** Resolves to `null` if the node does not exist. */
+  stat (path: string, options?: ReadOptions): Promise<Stat | null>
+  /** Resolves to the names of all children, in byte order. */
+  children (path: string, options?: ReadOptions): Promise<string[]>
+  /** Resolves to the final path. */
+  create (path: string, data?: Data | null, options?: CreateOptions): Promise<string>
+  /** Resolves to the new version. */
+  set (path: string, data: Data | null, options?: VersionOptions): Promise<number>
+  /** Deletes a node that has no children. */
+  delete (path: string, options?: VersionOptions): Promise<void>
+  /** Reports the existing nodes, and then every change. A watch needs no session. */
+  watch (path: string, options?: StopOptions & { recursive?: boolean }): Watch
+
+  /** Waits for an exclusive lock. */
+  lock (path: string, options?: Waiting<LockOptions>): Promise<Grant>
+  lock (path: string, options: LockOptions): Promise<Grant | null>
+  /** Acquires a lock and passes it to {@link Grant.use}. The limits apply only to the acquisition. */
+  withLock<T> (path: string, work: (lock: Grant) => T | PromiseLike<T>, options?: Waiting<LockOptions>): Promise<T>
+  withLock<T> (path: string, work: (lock: Grant) => T | PromiseLike<T>, options: LockOptions): Promise<T | null>
+  /** Waits for shared access to a read-write lock. */
+  readLock (path: string, options?: Waiting<ReadWriteOptions>): Promise<ReadLock>
+  readLock (path: string, options: ReadWriteOptions): Promise<ReadLock | null>
+  /** Waits for exclusive access to a read-write lock. */
+  writeLock (path: string, options?: Waiting<ReadWriteOptions>): Promise<WriteLock>
+  writeLock (path: string, options: ReadWriteOptions): Promise<WriteLock | null>
+  /** Waits for permits of a counting semaphore. */
+  semaphore (path: string, options?: Waiting<SemaphoreOptions>): Promise<Grant>
+  semaphore (path: string, options: SemaphoreOptions): Promise<Grant | null>
+
+  /** Campaigns once, and waits to be elected. Observers see `value`, such as an address. */
+  lead (path: string, value?: string, options?: Waiting<AcquireOptions>): Promise<Term>
+  lead (path: string, value: string | undefined, options: AcquireOptions): Promise<Term | null>
+  /**
+   * Runs `work` during each term. After a loss, it waits for `work` to settle and campaigns again, in a new session
+   * if necessary. If `work` settles during its term, the loop resigns and settles in the same way. `options.signal`
+   * and `close` abort `term.signal` and end the loop.
+   */
+  whileLeading<T> (
+    path: string, value: string, work: (term: Term) => T | PromiseLike<T>, options?: StopOptions
+  ): Promise<T | undefined>
+  /** Yields each leader's value, or `undefined` while there is none. Unlike {@link Election.follow}, it needs a session. */
+  leaders (path: string, options?: StopOptions): AsyncGenerator<string | undefined, void>
+
+  election (path: string): Election
+  config (path: string): Config
+  queue (path: string): Queue
+  counter (path: string): Counter
+  registry (path: string): Registry
+
+  /**
+   * Runs a recipe function as one transaction. In the result, valid UTF-8 is a string and other bytes are a Buffer.
+   * @param release the function that gets the result if it arrives after a cancellation or a timeout
+   */
+  call<Result = any> (name: string, args?: unknown, options?: WaitOptions, release?: string): Promise<Result>
+  /** Runs a recipe function read-only. It needs no session. */
+  query<Result = any> (name: string, args?: unknown, options?: ReadOptions): Promise<Result>
+  /** Sends a protocol method that changes nothing, such as `tree`. */
+  read<Result = any> (method: string, args: unknown[], options?: ReadOptions & Record<string, unknown>): Promise<Result>
+  /** Sends a protocol method that takes a session, such as `multi`. It is applied at most once. */
+  write<Result = any> (method: string, args: unknown[], options?: WriteOptions & Record<string, unknown>): Promise<Result>
+}
+
+/** Something that a session holds: a lock, permits, a term, a claim or a membership. */
+export class Grant implements Guard {
+  /** Tracks the result of a custom recipe. `releaseFunction` is called with its path and token. */
+  constructor (client: Client, grant: Guard, releaseFunction: string)
+  readonly client: Client
+  /** The path of the grant's node. */
+  readonly path: string
+  /** The fencing token, which is higher than that of every earlier holder. */
+  readonly token: number
+  /** False after a loss, and from the moment when a release starts. */
+  readonly held: boolean
+  /** Is aborted when the grant is lost or released. */
+  readonly signal: AbortSignal
+  /** Why the grant was lost (`no_node` or `session_expired`), or `null` if it is held or was released. */
+  readonly loss: TidelockError | null
+  /** Is harmless after a release or a loss. The limits end the waiting, but never the release itself. */
+  release (options?: Limits): Promise<void>
+  /** Runs `work` and then releases the grant. Fails with {@link LockLostError} if the grant was lost meanwhile. */
+  use<T> (work: (grant: this) => T | PromiseLike<T>): Promise<T>
+  /** Releases the grant. Fails with {@link LockLostError} if the grant was lost. */
+  [Symbol.asyncDispose] (): Promise<void>
+  toJSON (): Guard
+}
+
+export interface ReadLock extends Grant {
+  /** Exchanges this grant for exclusive access. A cancellation may release it, so check `held` afterwards. */
+  upgrade (options?: Waiting<AcquireOptions>): Promise<WriteLock>
+  upgrade (options: AcquireOptions): Promise<WriteLock | null>
+}
+
+export interface WriteLock extends Grant {
+  /** Exchanges this grant for shared access. A cancellation may release it, so check `held` afterwards. */
+  downgrade (options?: WriteOptions): Promise<ReadLock>
+}
+
+export interface Term extends Grant {
+  /** Changes the value that observers see. */
+  proclaim (value: string, options?: WriteOptions): Promise<void>
+}
+
+export interface Leader extends Guard {
+  value: string
+  session: number
+  /** Milliseconds since the Unix epoch. */
+  since: number
+}
+
+/** Observes an election. It needs no session. */
+export interface Election {
+  readonly path: string
+  leader (options?: ReadOptions): Promise<Leader | null>
+  /** Yields the current leader, and again after each change. Changes in quick succession may be merged. */
+  follow (options?: StopOptions): AsyncGenerator<Leader | null, void>
+}
+
+export interface ConfigVersion {
+  version: number
+  data: Buffer
+  zxid: number
+  /** Milliseconds since the Unix epoch. */
+  time: number
+  /** Whether versions before this one were discarded before the follower could read them. */
+  skipped: boolean
+  /** Whether the history has restarted, because the value was deleted or a backup was restored. */
+  anew: boolean
+}
+
+/** A versioned configuration value. `get` and `follow` need no session. */
+export interface Config {
+  readonly path: string
+  /** Resolves to the latest or the specified version, or to `null` if nothing is stored. */
+  get (options?: ReadOptions & { version?: number }): Promise<ConfigVersion | null>
+  /** Resolves to the new version number. A wrong `version` is refused with the reason `conflict`. */
+  put (data: Data, options?: VersionOptions & { keep?: number }): Promise<number>
+  /** Stores an old version's data as a new version, and resolves to its number. */
+  rollback (version: number, options?: WriteOptions): Promise<number>
+  /** Yields the latest version, and then every later version in order. */
+  follow (options?: StopOptions): AsyncGenerator<ConfigVersion, void>
+}
+
+/** A queue item that is delivered again unless `done` is called. */
+export interface Claim extends Grant {
+  readonly item: string
+  readonly data: Buffer
+  /** Removes the item permanently. Fails with {@link LockLostError} if the claim has ended. */
+  done (options?: Limits): Promise<void>
+  /** Returns the item to the front of the queue, as `release` does. */
+  giveBack (options?: Limits): Promise<void>
+}
+
+export interface Queue {
+  readonly path: string
+  /** Resolves to the item's name. Lower priorities come first (0 to 999, default 500). `max` limits the queue's size. */
+  add (data: Data, options?: WriteOptions & { priority?: number, max?: number }): Promise<string>
+  /** Waits for the next item, and removes it. */
+  take (options?: Waiting<AcquireOptions>): Promise<Buffer>
+  take (options: AcquireOptions): Promise<Buffer | null>
+  /** Waits for the next item, and claims it for this session. */
+  claim (options?: Waiting<AcquireOptions>): Promise<Claim>
+  claim (options: AcquireOptions): Promise<Claim | null>
+  state (options?: ReadOptions): Promise<{ size: number, claimed: number, abandoned: number, waiting: number }>
+}
+
+/** An atomic 64-bit counter. Each method resolves to the counter's value. */
+export interface Counter {
+  readonly path: string
+  get (options?: ReadOptions): Promise<Integer>
+  /** Adds `by` (default 1). A result outside `min` and `max` is refused with the reason `out_of_bounds`. */
+  add (by?: Integer, options?: WriteOptions & { min?: Integer, max?: Integer }): Promise<Integer>
+  /** If the value differs from `expected`, the call is refused with the reason `conflict`. */
+  set (value: Integer, options?: WriteOptions & { expected?: Integer }): Promise<Integer>
+  /** Waits until the value is at least `atLeast`. */
+  reach (atLeast: Integer, options?: WaitOptions): Promise<Integer>
+}
+
+export type MemberState = 'up' | 'draining' | 'down'
+
+export interface Member {
+  id: string
+  state: MemberState
+  data: string
+  session: number
+  token: number
+  /** Milliseconds since the Unix epoch. */
+  since: number
+}
+
+/** A registration that lasts until `release` or the end of the session. */
+export interface Membership extends Grant {
+  update (changes: { state?: MemberState, data?: string }, options?: WriteOptions): Promise<void>
+}
+
+/** The members of a service. `members` and `follow` need no session. */
+export interface Registry {
+  readonly path: string
+  /** If another session has the ID, the call is refused with the reason `taken`, unless `takeOver` is set. */
+  join (id: string, options?: WriteOptions & { data?: string, state?: MemberState, takeOver?: boolean }): Promise<Membership>
+  /** Resolves to all members, sorted by ID. */
+  members (options?: ReadOptions & { state?: MemberState }): Promise<Member[]>
+  /** Yields all members, and again after each change. Changes in quick succession may be merged. */
+  follow (options?: StopOptions & { state?: MemberState }): AsyncGenerator<Member[], void>
+}
+
+export interface WatchEvent {
+  /** `node` is an existing node, and `ready` follows the last one. After `lagged`, all nodes are reported again. */
+  kind: 'node' | 'ready' | 'created' | 'changed' | 'deleted' | 'lagged'
+  path: string
+  data: Buffer | null | undefined
+  zxid: number
+}
+
+/** A stream of events. Leaving a `for await` loop closes it. */
+export class Watch implements AsyncIterable<WatchEvent> {
+  private constructor ()
+  readonly path: string
+  next (): Promise<WatchEvent>
+  /** Resolves to `undefined` if no event arrives within the timeout. */
+  next (timeout: number | Limits): Promise<WatchEvent | undefined>
+  close (): void
+  [Symbol.asyncIterator] (): AsyncGenerator<WatchEvent, void>
+  [Symbol.dispose] (): void
+}
+
+/** The base class of this package's errors. */
+export class TidelockError extends Error {
+  constructor (code: string, message: string, details?: Record<string, any>)
+  /** The error's name in the error reference, such as `no_node`. */
+  readonly code: string
+  readonly details: Record<string, any>
+  /** After `timeout`, `session_expired` or `closed`: whether the write was sent, and so may have been applied. */
+  readonly maybeDone: boolean
+}
+
+export class BadVersionError extends TidelockError { readonly code: 'bad_version' }
+export class ClosedError extends TidelockError { readonly code: 'closed' }
+export class ConfigError extends TidelockError { readonly code: 'config' | 'tls_required' | 'wrong_cluster' }
+export class GuardFailedError extends TidelockError { readonly code: 'guard_failed' }
+export class InvalidArgumentError extends TidelockError { readonly code: 'bad_params' | 'bad_option' | 'bad_path' | 'too_large' }
+export class NodeExistsError extends TidelockError { readonly code: 'node_exists' }
+export class NoNodeError extends TidelockError { readonly code: 'no_node' }
+export class PermissionError extends TidelockError { readonly code: 'not_permitted' | 'bad_key' }
+export class SessionExpiredError extends TidelockError { readonly code: 'session_expired' }
+export class TimeoutError extends TidelockError { readonly code: 'timeout' }
+export class UnreachableError extends TidelockError { readonly code: 'unreachable' }
+
+/** A grant was lost while the application was using it. */
+export class LockLostError extends TidelockError {
+  readonly code: 'lock_lost'
+  readonly cause: TidelockError
+}
+
+/** A recipe has rejected the call. */
+export class RefusedError extends TidelockError {
+  readonly code: 'refused'
+  /** The recipe's own code, such as `conflict`. `details.value` has further fields. */
+  readonly reason: string | undefined
+}
+
+/** Encodes a value as MessagePack, with the same checks as the arguments of a call. */
+export function pack (value: unknown): Buffer
+/** Decodes the value at an offset, and returns it with the next offset. Incomplete data causes a RangeError. */
+export function unpack (data: Uint8Array, at?: number): [value: any, end: number]

@@ -1,0 +1,2 @@
+export * from './tidelock.js'
+export { default } from './tidelock.js'

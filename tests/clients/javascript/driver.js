@@ -1,0 +1,161 @@
+/** Lets the conformance suite drive the JavaScript client through its public API. */
+'use strict'
+
+const { once } = require('node:events')
+const readline = require('node:readline')
+const { NoNodeError, TidelockError, connect, pack, unpack } = require('tidelock')
+
+/** Items for the command `next`, from a source that runs until `stop`. */
+class Stream {
+  controller = new AbortController()
+  finished = null
+  #items = []
+  #error = null
+  #wake = null
+
+  put (item) {
+    this.#items.push(item)
+    this.#wake?.()
+  }
+
+  run (source) {
+    this.finished = source(this.controller.signal).catch(error => {
+      this.#error = error
+      this.#wake?.()
+    })
+  }
+
+  async next (ms) {
+    if (this.#items.length === 0 && !this.#error) {
+      let timer
+      await new Promise(resolve => { timer = setTimeout(this.#wake = resolve, ms) })
+      clearTimeout(timer)
+    }
+    if (this.#items.length === 0 && this.#error) throw this.#error
+    return this.#items.shift()
+  }
+
+  async stop () {
+    this.controller.abort()
+    await this.finished
+  }
+}
+
+let client
+const grants = new Map()
+const streams = new Map()
+const running = new Map()
+const given = value => value ?? undefined
+
+function openStream (key) {
+  const stream = new Stream()
+  streams.set(key, stream)
+  return stream
+}
+
+function keep (key, grant) {
+  if (!grant) return null
+  grants.set(key, grant)
+  return grant.data ? [grant.path, grant.token, grant.data] : [grant.path, grant.token]
+}
+
+const acquirers = {
+  lock: (path, o, limits) => client.lock(path, { ...limits, reentrant: given(o.reentrant), delay: given(o.delay_ms) }),
+  read: (path, o, limits) => client.readLock(path, { ...limits, reentrant: given(o.reentrant) }),
+  write: (path, o, limits) => client.writeLock(path, { ...limits, reentrant: given(o.reentrant) }),
+  semaphore: (path, o, limits) => client.semaphore(path, { ...limits, limit: given(o.limit), weight: given(o.weight) }),
+  claim: (path, o, limits) => client.queue(path).claim(limits),
+  join: (path, o, { signal, timeout }) => client.registry(path).join(o.id, { signal, timeout, data: given(o.data) })
+}
+
+// Each command gets its signal and its timeout as the first argument.
+const commands = {
+  async connect (_, { servers, session_ms: session, timeout_ms: timeout, cluster, access, reopen }) {
+    client = await connect({ servers, session: session === 0 ? false : session, timeout, cluster, access, reopenSession: reopen })
+    const events = openStream('session')
+    client.on('expired', () => events.put(['expired'])).on('opened', () => events.put(['opened']))
+  },
+  close: () => client.close(),
+  cancel: (_, number) => running.get(number)?.abort(new TidelockError('cancelled', 'the suite cancelled the command')),
+  within: (limits, timeout, name, ...args) => commands[name]({ ...limits, timeout }, ...args),
+  tasks: () => process.getActiveResourcesInfo().length,
+
+  create: (limits, path, data, options) => client.create(path, data, { ...options, ...limits }),
+  get: (limits, path) => client.get(path, limits).then(node => [node.data, node.version]),
+  set: (limits, path, data, version, guard) =>
+    client.set(path, data, { ...limits, version: given(version), guard: grants.get(guard) }),
+  delete: (limits, path) => client.delete(path, limits),
+  children: (limits, path) => client.children(path, limits),
+  call: (limits, name, args, guard) => client.call(name, args, { ...limits, guard: grants.get(guard) }),
+  unencodable: () => client.call('echo.back', { callback () {} }),
+
+  lock: async (limits, path, wait) => keep(path, await client.lock(path, { ...limits, wait: given(wait) })),
+  lead: async (limits, path, value, wait) => keep(path, await client.lead(path, value, { ...limits, wait: given(wait) })),
+  acquire: async (limits, kind, path, o) =>
+    keep(o.as ?? path, await acquirers[kind](path, o, { ...limits, wait: given(o.wait_ms), try: given(o.try) })),
+  release: (_, key) => grants.get(key).release(),
+  done: (_, key) => grants.get(key).done(),
+  held: (_, key) => grants.get(key).held,
+  async lost (_, key, wait) {
+    const grant = grants.get(key)
+    if (!grant.signal.aborted) await once(grant.signal, 'abort', { signal: AbortSignal.timeout(wait) }).catch(() => {})
+    return grant.signal.aborted ? grant.loss?.code : null
+  },
+
+  async queue_add (limits, path, data, priority) {
+    await client.queue(path).add(data, { ...limits, priority: given(priority) })
+  },
+  queue_take: (limits, path, wait) => client.queue(path).take({ ...limits, wait: given(wait) }),
+  config_put: (limits, path, data, version) => client.config(path).put(data, { ...limits, version: given(version) }),
+  async config_get (limits, path) {
+    const found = await client.config(path).get(limits)
+    if (!found) throw new NoNodeError('no_node', `${path} has no value`)
+    return [found.data, found.version]
+  },
+  counter_add: (limits, path, by) => client.counter(path).add(by, limits),
+  counter_get: (limits, path) => client.counter(path).get(limits),
+  members: async (limits, path) => (await client.registry(path).members(limits)).map(m => [m.id, m.data, m.state]),
+
+  watch (_, path, recursive) {
+    const watch = client.watch(path, { recursive })
+    streams.set(path, { next: ms => watch.next(ms).then(e => e && [e.kind, e.path, e.data]), stop: watch.close })
+  },
+  follow (_, path) {
+    const stream = openStream(path)
+    stream.run(async signal => {
+      for await (const v of client.config(path).follow({ signal })) {
+        stream.put(['version', path, v.data, v.version, v.skipped, v.anew])
+      }
+    })
+  },
+  while_leading (_, path, value) {
+    const stream = openStream(path)
+    stream.run(signal => client.whileLeading(path, value, async term => {
+      grants.set(path, term)
+      stream.put(['elected', path, term.token])
+      if (!term.signal.aborted) await once(term.signal, 'abort')
+      stream.put(['deposed', path, term.loss?.code])
+    }, { signal }))
+  },
+  next: (_, key, wait) => streams.get(key).next(wait),
+  stop: (_, key) => streams.get(key).stop()
+}
+
+async function execute (number, name, args) {
+  const controller = new AbortController()
+  running.set(number, controller)
+  try {
+    if (!Object.hasOwn(commands, name)) return [number, ['unknown_order', name], null]
+    return [number, null, await commands[name]({ signal: controller.signal }, ...args)]
+  } catch (error) {
+    if (!(error instanceof TidelockError)) throw error
+    return [number, [error.code, error.message, ...(error.reason ? [error.reason] : [])], null]
+  } finally {
+    running.delete(number)
+  }
+}
+
+readline.createInterface({ input: process.stdin }).on('line', async line => {
+  const [[number, name, ...args]] = unpack(Buffer.from(line, 'hex'))
+  process.stdout.write(pack(await execute(number, name, args)).toString('hex') + '\n')
+}).on('close', () => process.exit())
