@@ -9,7 +9,8 @@ not their timing. The test fails if:
 - a client receives a grant while the previous holder's `held` is still true;
 - a grant stays with nobody, or a waiter remains at the end;
 - a watch or a follower misses, repeats or reorders a change;
-- a queue item is lost, or an acknowledged increment is lost or applied twice;
+- a queue item is lost, or is delivered twice without an expired session;
+- an acknowledged increment is lost or applied twice;
 - a command hangs, fails with an unexpected error, or a library writes to stderr;
 - a driver ends with more threads, tasks or descriptors than it had after a short warm-up.
 """
@@ -316,8 +317,12 @@ class Run:
         self.counts["items"] = self.ticks
         self.counts["items delivered twice"] = len(self.taken) - self.ticks
         for client in self.clients:
+            for event in iter(lambda: client.do("next", "session", 1), None):
+                self.count("sessions " + event[0])
             assert self.counts["grants used by " + client.language], \
                 "%s never got a grant" % client.language
+        assert self.counts["items delivered twice"] <= self.counts["sessions expired"], \
+            "an item was delivered twice although no session expired"
 
 
 def growth(client: Client, before: Dict[str, int]) -> Optional[str]:
