@@ -3,106 +3,267 @@ import java.io.ByteArrayInputStream;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InputStreamReader;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import tidelock.Acquirable;
+import tidelock.SessionEvent;
+import tidelock.Subscription;
+import tidelock.Tidelock;
+import tidelock.TidelockException;
+import tidelock.WorkQueue;
 
-/** Lets conformance.py drive the Java client. orders.py says what comes and goes. */
+/** Runs the commands of the conformance suite with the Java client, each on its own thread. */
 public final class Driver {
-    private static volatile Tidelock client;
-    private static final Map<String, Tidelock.Grant> grants = new ConcurrentHashMap<>();
-    private static final Map<String, Tidelock.Watch> watches = new ConcurrentHashMap<>();
+    private final Map<Object, Thread> running = new ConcurrentHashMap<>();
+    private final Map<Object, Tidelock.Grant> grants = new ConcurrentHashMap<>();
+    private final Map<Object, Stream> streams = new ConcurrentHashMap<>();
+    private volatile Tidelock client;
 
-    private static Duration ms(Object given) {
-        return given == null ? null : Duration.ofMillis((Long) given);
+    private interface Source {
+        Object next(Duration wait) throws InterruptedException;
     }
 
-    private static List<Object> granted(String path, Tidelock.Grant grant) {
-        grants.put(path, grant);
-        return List.of(grant.path, grant.token);
-    }
+    private record Stream(Source source, Subscription subscription) { }
 
-    @SuppressWarnings("unchecked")
-    private static Object act(String name, List<?> args) throws InterruptedException {
-        if (name.equals("connect")) {
-            var where = (Map<String, Object>) args.get(0);
-            client = Tidelock.connect((String) where.get("servers"), (String) where.get("access"),
-                    (String) where.get("cluster"), ms(where.get("session_ms")), ms(where.get("timeout_ms")));
-            return null;
-        }
-        if (name.equals("close")) {
-            client.close();
-            return null;
-        }
-        var path = (String) args.get(0);
-        switch (name) {
-            case "create":
-                return client.create(path, args.get(1), (Map<String, Object>) args.get(2));
-            case "get":
-                var node = client.get(path);
-                return Arrays.asList(node.data(), node.version());
-            case "set":
-                var with = new HashMap<String, Object>();
-                if (args.get(2) != null) with.put("version", args.get(2));
-                if (args.get(3) != null) with.putAll(grants.get(args.get(3)).guard());
-                return client.set(path, args.get(1), with);
-            case "delete":
-                client.delete(path);
-                return null;
-            case "children":
-                return client.children(path);
-            case "call":
-                return client.call(path, args.get(1));
-            case "lock":
-                var wait = ms(args.get(1));
-                return granted(path, wait == null ? client.lock(path) : client.lock(path, wait));
-            case "lead":
-                return granted(path, client.lead(path, (String) args.get(1), ms(args.get(2))));
-            case "release":
-                grants.get(path).close();
-                return null;
-            case "held":
-                return grants.get(path).held();
-            case "lost":
-                var lost = new CountDownLatch(1);
-                grants.get(path).onLost(lost::countDown);
-                return lost.await((Long) args.get(1), TimeUnit.MILLISECONDS) ? grants.get(path).error().name : null;
-            case "watch":
-                watches.put(path, client.watch(path, (Boolean) args.get(1)));
-                return null;
-            case "next":
-                var event = watches.get(path).next(ms(args.get(1)));
-                return event == null ? null : Arrays.asList(event.kind(), event.path(), event.data());
-            default:
-                throw new IllegalArgumentException("this driver has no " + name);
+    /** An error that the suite expects where the client has no exception. */
+    @SuppressWarnings("serial")
+    private static final class Failure extends RuntimeException {
+        Failure(String name) {
+            super(name);
         }
     }
 
-    private static void answer(List<?> order) {
-        List<Object> answer;
-        try {
-            answer = Arrays.asList(order.get(0), null, act((String) order.get(1), order.subList(2, order.size())));
-        } catch (Tidelock.Refusal e) {
-            answer = Arrays.asList(order.get(0), List.of(e.name, e.getMessage()), null);
-        } catch (Exception e) {
-            answer = Arrays.asList(order.get(0), List.of("exception", e.toString()), null);
-        }
-        System.out.println(HexFormat.of().formatHex(Tidelock.pack(answer)));
-    }
+    private Driver() { }
 
+    /**
+     * Runs commands until the end of the input.
+     *
+     * @param args not used
+     * @throws IOException if the input is invalid
+     */
     public static void main(String[] args) throws IOException {
-        var in = new BufferedReader(new InputStreamReader(System.in));
-        for (var line = in.readLine(); line != null; line = in.readLine()) {
-            var raw = new ByteArrayInputStream(HexFormat.of().parseHex(line));
-            var order = (List<?>) Tidelock.unpack(new DataInputStream(raw));
-            new Thread(() -> answer(order)).start();
+        var driver = new Driver();
+        var in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.US_ASCII));
+        for (String line = in.readLine(); line != null; line = in.readLine()) {
+            var bytes = new ByteArrayInputStream(HexFormat.of().parseHex(line));
+            var command = (List<?>) Tidelock.unpack(new DataInputStream(bytes));
+            var thread = new Thread(() -> driver.respond(command));
+            driver.running.put(command.get(0), thread);
+            thread.start();
         }
         System.exit(0);
+    }
+
+    private void respond(List<?> command) {
+        Object value = null;
+        List<?> error = null;
+        try {
+            value = run(client, (String) command.get(1), command.subList(2, command.size()));
+        } catch (TidelockException.Refused e) {
+            error = Arrays.asList(e.name, e.getMessage(), e.code());
+        } catch (TidelockException e) {
+            error = List.of(e instanceof TidelockException.Cancelled ? "cancelled" : e.name, e.getMessage());
+        } catch (Failure e) {
+            error = List.of(e.getMessage(), e.getMessage());
+        } catch (InterruptedException | RuntimeException e) {
+            error = List.of("exception", e.toString());
+        }
+        running.remove(command.get(0));
+        System.out.println(HexFormat.of().formatHex(Tidelock.pack(Arrays.asList(command.get(0), error, value))));
+    }
+
+    private Object run(Tidelock c, String name, List<?> args) throws InterruptedException {
+        switch (name) {
+            case "connect" -> connect(map(args.get(0)));
+            case "close" -> c.close();
+            case "cancel" -> running.getOrDefault(args.get(0), Thread.currentThread()).interrupt();
+            case "unencodable" -> c.call("echo.back", Map.of("value", new Object()));
+            case "tasks" -> {
+                return Thread.activeCount();
+            }
+            case "within" -> {
+                return run(c.withTimeout(ms(args.get(0))), (String) args.get(1), args.subList(2, args.size()));
+            }
+            case "acquire" -> {
+                return acquire(c, (String) args.get(0), (String) args.get(1), map(args.get(2)));
+            }
+            default -> {
+                return runAt(c, name, args.isEmpty() ? null : (String) args.get(0), args);
+            }
+        }
+        return null;
+    }
+
+    private Object runAt(Tidelock c, String name, String path, List<?> args) throws InterruptedException {
+        Object second = args.size() > 1 ? args.get(1) : null;
+        Object third = args.size() > 2 ? args.get(2) : null;
+        return switch (name) {
+            case "create" -> c.create(path, second, map(third));
+            case "get" -> describe(c.get(path));
+            case "set" -> c.set(path, second, third == null ? Map.of() : Map.of("version", third), guard(args.get(3)));
+            case "children" -> c.children(path);
+            case "call" -> c.call(path, second, guard(third));
+            case "lock" -> keep(path, c.lock(path, ms(second)));
+            case "lead" -> keep(path, c.lead(path, (String) second, ms(third)));
+            case "held" -> grants.get(path).held();
+            case "lost" -> awaitLoss(grants.get(path), (Long) second);
+            case "next" -> streams.get(path).source().next(ms(second));
+            case "queue_take" -> c.queue(path).take(ms(second));
+            case "config_put" -> third == null ? c.config(path).put(second)
+                    : c.config(path).putIfVersion((Long) third, second);
+            case "config_get" -> c.config(path).get().map(found -> List.of(found.data(), found.version()))
+                    .orElseThrow(() -> new Failure("no_node"));
+            case "counter_add" -> c.counter(path).add((Long) second);
+            case "counter_get" -> c.counter(path).get();
+            case "members" -> c.registry(path).members().stream()
+                    .map(one -> List.of(one.id(), one.data(), one.state().name().toLowerCase(Locale.ROOT))).toList();
+            default -> {
+                runWithoutResult(c, name, path, second, third);
+                yield null;
+            }
+        };
+    }
+
+    private void runWithoutResult(Tidelock c, String name, String path, Object second, Object third) {
+        switch (name) {
+            case "delete" -> c.delete(path);
+            case "release" -> grants.get(path).release();
+            case "done" -> ((WorkQueue.Claim) grants.get(path)).done();
+            case "queue_add" -> c.queue(path).add(second, third == null ? 500 : ((Long) third).intValue());
+            case "watch" -> watch(c, path, (Boolean) second);
+            case "follow" -> follow(c, path);
+            case "while_leading" -> whileLeading(c, path, (String) second);
+            case "stop" -> streams.get(path).subscription().close();
+            default -> throw new Failure("unknown_order");
+        }
+    }
+
+    private void connect(Map<String, Object> options) {
+        var builder = Tidelock.builder().servers((String) options.get("servers")).access((String) options.get("access"))
+                .cluster((String) options.get("cluster")).connectTimeout(ms(options.get("timeout_ms")));
+        if (options.get("session_ms").equals(0L)) {
+            builder.withoutSession();
+        } else {
+            builder.session(ms(options.get("session_ms")));
+        }
+        if (Boolean.TRUE.equals(options.get("reopen"))) {
+            builder.reopenSession();
+        }
+        client = builder.connect();
+        var items = new LinkedBlockingQueue<>();
+        addStream("session", items, client.onSessionEvent(event -> {
+            if (event == SessionEvent.EXPIRED || event == SessionEvent.OPENED) {
+                items.add(List.of(event.name().toLowerCase(Locale.ROOT)));
+            }
+        }));
+    }
+
+    private Object acquire(Tidelock c, String kind, String path, Map<String, Object> options) {
+        Object key = options.getOrDefault("as", path);
+        if (kind.equals("join")) {
+            return keep(key, c.registry(path).join((String) options.get("id"), (String) options.get("data")));
+        }
+        Acquirable<?> source = sourceOf(c, kind, path, options);
+        if (Boolean.TRUE.equals(options.get("try"))) {
+            return source.tryAcquire().map(grant -> keep(key, grant)).orElse(null);
+        }
+        return keep(key, source.acquire(ms(options.get("wait_ms"))));
+    }
+
+    private static Acquirable<?> sourceOf(Tidelock c, String kind, String path, Map<String, Object> options) {
+        boolean reentrant = Boolean.TRUE.equals(options.get("reentrant"));
+        var shared = reentrant ? c.readWriteLock(path).reentrant() : c.readWriteLock(path);
+        var lock = reentrant ? c.mutex(path).reentrant() : c.mutex(path);
+        return switch (kind) {
+            case "lock" -> options.get("delay_ms") == null ? lock : lock.delay(ms(options.get("delay_ms")));
+            case "read" -> shared.readLock();
+            case "write" -> shared.writeLock();
+            case "semaphore" -> (options.get("limit") instanceof Long limit ? c.semaphore(path, limit)
+                    : c.semaphore(path)).weight(options.get("weight") instanceof Long weight ? weight : 1);
+            case "claim" -> c.queue(path).claims();
+            default -> throw new Failure("unknown_order");
+        };
+    }
+
+    private List<Object> keep(Object key, Tidelock.Grant grant) {
+        grants.put(key, grant);
+        var described = new ArrayList<Object>(List.of(grant.path, grant.token));
+        if (grant instanceof WorkQueue.Claim claim) {
+            described.add(claim.data());
+        }
+        return described;
+    }
+
+    private static String awaitLoss(Tidelock.Grant grant, long ms) throws InterruptedException {
+        var lost = new CountDownLatch(1);
+        grant.onLost(lost::countDown);
+        return lost.await(ms, TimeUnit.MILLISECONDS) ? grant.error().name : null;
+    }
+
+    private void watch(Tidelock c, String path, boolean recursive) {
+        var watch = c.watch(path, recursive);
+        streams.put(path, new Stream(wait -> {
+            var event = watch.next(wait);
+            return event == null ? null : Arrays.asList(event.kind(), event.path(), event.data());
+        }, watch::close));
+    }
+
+    private void follow(Tidelock c, String path) {
+        var items = new LinkedBlockingQueue<>();
+        addStream(path, items, c.config(path).follow(one -> items.add(
+                List.of("version", path, one.data(), one.version(), one.skipped(), one.anew()))).onError(items::add));
+    }
+
+    private void whileLeading(Tidelock c, String path, String value) {
+        var items = new LinkedBlockingQueue<>();
+        addStream(path, items, c.whileLeading(path, value, term -> {
+            grants.put(path, term);
+            items.add(List.of("elected", path, term.token));
+            try {
+                new CountDownLatch(1).await();
+            } finally {
+                items.add(Arrays.asList("deposed", path, term.error() == null ? null : term.error().name));
+            }
+        }).onError(items::add));
+    }
+
+    private void addStream(String key, BlockingQueue<Object> items, Subscription subscription) {
+        streams.put(key, new Stream(wait -> {
+            Object item = items.poll(wait.toNanos(), TimeUnit.NANOSECONDS);
+            if (item instanceof RuntimeException failure) {
+                throw failure;
+            }
+            return item;
+        }, subscription));
+    }
+
+    private Map<String, Object> guard(Object key) {
+        return key == null ? Map.of() : grants.get(key).guard();
+    }
+
+    private static List<Object> describe(Tidelock.Node node) {
+        return Arrays.asList(node.data(), node.version());
+    }
+
+    private static Duration ms(Object count) {
+        return count == null ? null : Duration.ofMillis((Long) count);
+    }
+
+    private static Map<String, Object> map(Object value) {
+        var copy = new HashMap<String, Object>();
+        ((Map<?, ?>) value).forEach((key, member) -> copy.put((String) key, member));
+        return copy;
     }
 }

@@ -1,0 +1,119 @@
+package tidelock;
+
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.PrivateKey;
+import java.security.cert.CertificateFactory;
+import java.security.cert.X509Certificate;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
+
+/** The settings, certificates and private key of access files and PEM files. Errors never quote their content. */
+final class AccessFile {
+    private static final int BYTES_MAX = 16 << 20;
+    private static final Pattern BLOCK =
+            Pattern.compile("-----BEGIN ([A-Z0-9 #]+)-----(.*?)-----END \\1-----", Pattern.DOTALL);
+    private static final Pattern SETTING = Pattern.compile("(?m)^[ \t]*(cluster|servers|key)[ \t]*=(.*)$");
+    private static final Pattern USER_KEY = Pattern.compile("[!-~&&[^.]]+\\.[!-~&&[^.]]+\\.[!-~]+");
+
+    final List<X509Certificate> certificates = new ArrayList<>();
+    PrivateKey privateKey;
+    private final Map<String, String> settings = new HashMap<>();
+    private String name;
+
+    /** Returns the value of cluster, servers or key, or null. */
+    String setting(String setting) {
+        return settings.get(setting);
+    }
+
+    /** Adds the content of one file. */
+    void read(String file) {
+        name = file;
+        String text = decode(load(file));
+        var blocks = BLOCK.matcher(text);
+        while (blocks.find()) {
+            readBlock(blocks.group(1), blocks.group(2));
+        }
+        String outside = blocks.replaceAll("\n");
+        if (outside.lines().anyMatch(line -> line.strip().startsWith("-----BEGIN "))) {
+            throw invalid("the file ends in the middle of a PEM block: copy the whole file");
+        }
+        for (var line = SETTING.matcher(outside); line.find();) {
+            settings.put(line.group(1), line.group(2).strip());
+        }
+        if (settings.containsKey("key") && !USER_KEY.matcher(settings.get("key")).matches()) {
+            throw invalid("the key is incomplete: it must be NAME.NUMBER.SECRET on one line");
+        }
+    }
+
+    /** Returns an error about the file that was read last. */
+    TidelockException invalid(String problem) {
+        return TidelockException.of("config", name + ": " + problem);
+    }
+
+    private byte[] load(String file) {
+        try {
+            var path = Path.of(file);
+            if (!Files.isRegularFile(path)) { // opening a pipe could block
+                throw invalid(Files.exists(path) ? "must be a regular file, because each connection reads it again"
+                        : "the file does not exist, or its directory is not accessible");
+            }
+            if (Files.size(path) > BYTES_MAX) {
+                throw invalid("the file is larger than 16 MiB: specify an access file or a PEM file");
+            }
+            return Files.readAllBytes(path);
+        } catch (IOException | InvalidPathException e) {
+            throw invalid("the file cannot be read: " + e);
+        }
+    }
+
+    private String decode(byte[] bytes) {
+        if (bytes.length >= 2) {
+            int first = bytes[0] & 0xff;
+            int second = bytes[1] & 0xff;
+            if (first >= 0xfe && second >= 0xfe || (first == 0) != (second == 0)) {
+                throw invalid("the file is encoded as UTF-16: save it as UTF-8");
+            }
+            if (first == 0x30 && second >= 0x80 && second <= 0x84) {
+                throw invalid("the file is in a binary format (PKCS#12, PKCS#7 or DER): convert it to PEM with "
+                        + "`openssl pkcs12 -nodes`, `openssl pkcs7 -print_certs` or `openssl x509 -inform der`");
+            }
+        }
+        return new String(bytes, StandardCharsets.UTF_8).replace("\ufeff", "");
+    }
+
+    private void readBlock(String label, String body) {
+        if (label.equals("PKCS7")) {
+            throw invalid("the file is in PKCS#7 format: convert it to PEM with `openssl pkcs7 -print_certs`");
+        }
+        try {
+            if (label.endsWith("CERTIFICATE")) {
+                var der = new ByteArrayInputStream(base64(body));
+                certificates.add((X509Certificate) CertificateFactory.getInstance("X.509").generateCertificate(der));
+            } else if (label.endsWith("PRIVATE KEY")) {
+                if (label.startsWith("ENCRYPTED") || body.contains("Proc-Type:")) {
+                    throw invalid("the private key is protected by a passphrase: remove it with `openssl pkey`");
+                }
+                if (privateKey != null) {
+                    throw invalid("more than one private key found: keep only one");
+                }
+                privateKey = PrivateKeys.parse(label, base64(body));
+            }
+        } catch (GeneralSecurityException | IllegalArgumentException e) {
+            throw invalid("the PEM block " + label + " is damaged or uses an unsupported algorithm");
+        }
+    }
+
+    private static byte[] base64(String body) {
+        return Base64.getDecoder().decode(body.replaceAll("\\s", ""));
+    }
+}

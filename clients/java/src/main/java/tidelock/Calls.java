@@ -1,0 +1,136 @@
+package tidelock;
+
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Function;
+import java.util.function.Supplier;
+
+/**
+ * Runs requests for the application, with a time limit and with cancellation.
+ *
+ * @param timeoutNanos the limit for requests that do not wait on the server
+ * @param limitsWaiting whether that limit also applies to calls that wait
+ */
+record Calls(Engine engine, long timeoutNanos, boolean limitsWaiting) {
+    /** About 70 years, which is safe to add to System.nanoTime(). */
+    static final long FOREVER = Long.MAX_VALUE / 4;
+    /** How long the local timer lets the server report the end of a wait itself. */
+    static final long GRACE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+
+    /** Converts a duration of any size. A negative duration means zero. */
+    static long nanos(Duration duration) {
+        return Math.max(0, Math.min(FOREVER, TimeUnit.NANOSECONDS.convert(duration)));
+    }
+
+    /** Returns the options for a wait, which is null for an unlimited wait. To a server, 0 would mean unlimited. */
+    static Map<String, Object> waiting(Duration wait) {
+        return wait == null || nanos(wait) == FOREVER ? Map.of()
+                : Map.of("timeout_ms", Math.max(1, TimeUnit.NANOSECONDS.toMillis(nanos(wait))));
+    }
+
+    static TidelockException interrupted() {
+        return TidelockException.of("interrupted", "the thread was interrupted");
+    }
+
+    private long limitOf(Request request) {
+        long limit = request.mayWait && !limitsWaiting ? FOREVER : timeoutNanos;
+        return request.waitMs == 0 ? limit : Math.min(limit, nanos(Duration.ofMillis(request.waitMs)) + GRACE_NANOS);
+    }
+
+    private void timeOut(Request request) {
+        synchronized (engine) {
+            String cause = engine.link == null || request.firstRejectedAt != null ? " (" + engine.trouble + ")" : "";
+            String name = request.function.isEmpty() ? request.method : request.function;
+            engine.requests.withdraw(request,
+                    TidelockException.of("timeout", name + " did not complete in time" + cause));
+        }
+    }
+
+    /** Blocks until the request completes. If the result and an interrupt coincide, the result is returned. */
+    Request.Reply run(Request request) {
+        if (Thread.currentThread().isInterrupted()) {
+            throw interrupted();
+        }
+        engine.requests.submit(request);
+        try {
+            return request.outcome.get(limitOf(request), TimeUnit.NANOSECONDS);
+        } catch (TimeoutException e) {
+            timeOut(request);
+        } catch (InterruptedException e) {
+            engine.requests.withdraw(request, interrupted());
+            Thread.currentThread().interrupt();
+        } catch (ExecutionException e) {
+            throw ((TidelockException) e.getCause()).copy();
+        }
+        return resultOf(request.outcome);
+    }
+
+    /** Returns the result of a completed future, or throws its error with the caller's stack trace. */
+    static <T> T resultOf(CompletableFuture<T> completed) {
+        try {
+            return completed.join();
+        } catch (CompletionException e) {
+            throw ((TidelockException) e.getCause()).copy();
+        }
+    }
+
+    /** Starts a request. Completing the future from outside, as by cancel or orTimeout, withdraws the request. */
+    <T> CompletableFuture<T> start(Supplier<Request> encode, Function<Request.Reply, T> convert) {
+        Request request;
+        try {
+            request = encode.get();
+            engine.requests.submit(request);
+        } catch (TidelockException e) {
+            return CompletableFuture.failedFuture(e);
+        }
+        var future = new CompletableFuture<T>();
+        var timer = engine.threads.schedule(limitOf(request), () -> timeOut(request));
+        request.outcome.whenComplete((reply, error) -> engine.threads.complete(() -> {
+            timer.cancel(false);
+            try {
+                if (error != null) {
+                    future.completeExceptionally(error);
+                } else if (!future.complete(convert.apply(reply))) {
+                    engine.holds.undo(request, reply);
+                }
+            } catch (RuntimeException e) {
+                future.completeExceptionally(e);
+            }
+        }));
+        future.whenComplete((value, error) -> {
+            if (!request.outcome.isDone()) {
+                engine.requests.withdraw(request, TidelockException.of("cancelled", "the future was cancelled"));
+            }
+        });
+        return future;
+    }
+
+    Object call(String function, Map<String, Object> args, Map<String, Object> options) {
+        return run(Request.call(function, args, options)).value();
+    }
+
+    /** Runs a read-only function. It needs no session. */
+    Object query(String function, Map<String, Object> args) {
+        return query(function, args, this::run);
+    }
+
+    /**
+     * Runs a function that must be safe to repeat. The config recipe has to write when it first sees a plain write
+     * of its node, which a query cannot do.
+     */
+    static Object query(String function, Map<String, Object> args, Function<Request, Request.Reply> runner) {
+        try {
+            return runner.apply(Request.read("query", function, args)).value();
+        } catch (TidelockException e) {
+            if (!e.name.equals("read_only")) {
+                throw e;
+            }
+            return runner.apply(Request.read("call", function, args)).value();
+        }
+    }
+}

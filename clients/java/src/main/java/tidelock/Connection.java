@@ -1,0 +1,233 @@
+package tidelock;
+
+import java.io.Closeable;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.net.InetSocketAddress;
+import java.net.Proxy;
+import java.net.Socket;
+import java.net.StandardProtocolFamily;
+import java.net.UnixDomainSocketAddress;
+import java.nio.ByteBuffer;
+import java.nio.channels.SocketChannel;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.msgpack.core.MessageInsufficientBufferException;
+import org.msgpack.core.MessagePack;
+import org.msgpack.core.MessageUnpacker;
+
+/**
+ * One connection to a server. Sending never blocks: one thread writes the queued requests in order, and one thread
+ * reads. Callers of {@link #send} and {@link #dispatch} hold the engine's lock.
+ */
+final class Connection {
+    private static final int BUFFER_BYTES = 64 << 10;
+
+    final Address address;
+    List<?> features = List.of();
+    /** The reason in the server's closing notification. */
+    String farewell;
+    /** The size of the message that was received last. */
+    int receivedBytes;
+    volatile long receivedAt = System.nanoTime();
+
+    private final Closeable transport;
+    private final Map<Integer, Handler> handlers = new HashMap<>();
+    private final ArrayDeque<Frame> outgoing = new ArrayDeque<>(); // guarded by its own monitor
+    private int lastId;
+    private volatile String closeReason;
+    private MessageUnpacker in;
+    private OutputStream out;
+
+    /** Receives the response to a request. Exactly one argument is null. It is not called if the connection fails. */
+    interface Handler {
+        void handle(Map<String, Object> result, TidelockException error);
+    }
+
+    private record Frame(int id, Message message, Message.Stamp stamp) { }
+
+    Connection(Address address) throws IOException {
+        this.address = address;
+        this.transport = address.isUnix() ? SocketChannel.open(StandardProtocolFamily.UNIX)
+                : new Socket(Proxy.NO_PROXY);
+    }
+
+    /** Blocks until the connection is established or another thread closes it. */
+    void open(Tls tls) throws IOException {
+        InputStream input;
+        if (transport instanceof Socket plain) {
+            plain.connect(new InetSocketAddress(address.host(), address.port()));
+            plain.setTcpNoDelay(true);
+            Socket socket = tls == null ? plain : tls.secure(plain, address);
+            input = socket.getInputStream();
+            out = socket.getOutputStream();
+        } else {
+            var channel = (SocketChannel) transport;
+            channel.connect(UnixDomainSocketAddress.of(address.host()));
+            input = new ChannelInput(channel);
+            out = new ChannelOutput(channel);
+        }
+        in = new MessagePack.UnpackerConfig().withBufferSize(BUFFER_BYTES).newUnpacker(new TimedInput(input));
+    }
+
+    void send(String method, Handler handler, Object... params) {
+        send(Message.read(method, Arrays.asList(params)), null, handler, false);
+    }
+
+    /** Queues a request. An urgent request overtakes those that have not been written yet. */
+    void send(Message message, Message.Stamp stamp, Handler handler, boolean urgent) {
+        var frame = new Frame(++lastId, message, stamp);
+        handlers.put(frame.id, handler);
+        synchronized (outgoing) {
+            if (urgent) {
+                outgoing.addFirst(frame);
+            } else {
+                outgoing.addLast(frame);
+            }
+            outgoing.notifyAll();
+        }
+    }
+
+    /** The body of the writing thread. */
+    void writeUntilClosed() {
+        var packer = new MessagePack.PackerConfig().withBufferSize(BUFFER_BYTES)
+                .withBufferFlushThreshold(BUFFER_BYTES).newPacker(out);
+        try {
+            for (var batch = nextBatch(); !batch.isEmpty(); batch = nextBatch()) {
+                for (Frame frame : batch) {
+                    frame.message.writeTo(packer, frame.id, frame.stamp);
+                }
+                packer.flush();
+            }
+        } catch (IOException e) {
+            return; // the reading thread sees the failure too, after the server's last message
+        } catch (InterruptedException e) {
+            close("the writing thread was interrupted");
+        }
+    }
+
+    private List<Frame> nextBatch() throws InterruptedException {
+        var batch = new ArrayList<Frame>();
+        synchronized (outgoing) {
+            while (outgoing.isEmpty() && !isClosed()) {
+                outgoing.wait();
+            }
+            for (int bytes = 0; bytes < BUFFER_BYTES && !outgoing.isEmpty() && !isClosed();) {
+                bytes += outgoing.getFirst().message.size();
+                batch.add(outgoing.removeFirst());
+            }
+        }
+        return batch;
+    }
+
+    /** Blocks until a message arrives. */
+    List<?> receive() throws IOException {
+        long before = in.getTotalReadBytes();
+        try {
+            if (Values.decode(in, Values.DEPTH_MAX) instanceof List<?> message && message.size() >= 3) {
+                receivedBytes = (int) (in.getTotalReadBytes() - before);
+                return message;
+            }
+        } catch (MessageInsufficientBufferException e) {
+            throw new IOException("the server closed the connection", e);
+        }
+        throw new IOException("the peer does not use Tidelock's client protocol: check the port");
+    }
+
+    /** Passes a response to its handler. */
+    void dispatch(List<?> response) {
+        Handler handler = handlers.remove(((Long) response.get(1)).intValue());
+        Object error = response.get(2);
+        if (handler != null && error != null) {
+            handler.handle(null, TidelockException.of(Values.text(error, "name"), Values.text(error, "message"),
+                    Values.map(error).get("details")));
+        } else if (handler != null) {
+            handler.handle(response.get(3) instanceof Map ? Values.map(response.get(3)) : Map.of(), null);
+        }
+    }
+
+    boolean isClosed() {
+        return closeReason != null;
+    }
+
+    String closeReason() {
+        return closeReason;
+    }
+
+    /** Closes the socket underneath TLS, because an orderly TLS shutdown can block. */
+    void close(String reason) {
+        synchronized (outgoing) {
+            if (closeReason == null) {
+                closeReason = reason;
+            }
+            outgoing.notifyAll();
+        }
+        try {
+            transport.close();
+        } catch (IOException e) {
+            return; // the descriptor is released even so
+        }
+    }
+
+    private abstract static class BulkInput extends InputStream {
+        @Override
+        public final int read() throws IOException {
+            byte[] one = new byte[1];
+            return read(one, 0, 1) < 0 ? -1 : one[0] & 0xff;
+        }
+    }
+
+    private final class TimedInput extends BulkInput {
+        private final InputStream source;
+
+        TimedInput(InputStream source) {
+            this.source = source;
+        }
+
+        @Override
+        public int read(byte[] bytes, int offset, int length) throws IOException {
+            int count = source.read(bytes, offset, length);
+            receivedAt = System.nanoTime();
+            return count;
+        }
+    }
+
+    /** In Java 17, the streams of java.nio.channels.Channels cannot read and write at the same time. */
+    private static final class ChannelInput extends BulkInput {
+        private final SocketChannel channel;
+
+        ChannelInput(SocketChannel channel) {
+            this.channel = channel;
+        }
+
+        @Override
+        public int read(byte[] bytes, int offset, int length) throws IOException {
+            return channel.read(ByteBuffer.wrap(bytes, offset, length));
+        }
+    }
+
+    private static final class ChannelOutput extends OutputStream {
+        private final SocketChannel channel;
+
+        ChannelOutput(SocketChannel channel) {
+            this.channel = channel;
+        }
+
+        @Override
+        public void write(int one) throws IOException {
+            write(new byte[] {(byte) one}, 0, 1);
+        }
+
+        @Override
+        public void write(byte[] bytes, int offset, int length) throws IOException {
+            for (var buffer = ByteBuffer.wrap(bytes, offset, length); buffer.hasRemaining();) {
+                channel.write(buffer);
+            }
+        }
+    }
+}

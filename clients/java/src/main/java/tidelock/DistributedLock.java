@@ -1,0 +1,48 @@
+package tidelock;
+
+import java.time.Duration;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+
+/** A fair, exclusive lock. By default it also excludes other threads that use the same client. */
+public final class DistributedLock extends Acquirable<Tidelock.Grant> {
+    private final boolean closeReportsLoss;
+
+    /**
+     * The current holder.
+     *
+     * @param session the ID of its session
+     * @param token its fencing token
+     */
+    public record Holder(long session, long token) { }
+
+    DistributedLock(Calls calls, Map<String, Object> args, boolean closeReportsLoss) {
+        super(calls, "lock.acquire", args, reply -> new Tidelock.Grant(calls, reply.hold(), closeReportsLoss));
+        this.closeReportsLoss = closeReportsLoss;
+    }
+
+    /**
+     * {@return a lock that the holder's session can acquire again} The lock is free when all these grants are released.
+     * The owner is the session and not the thread, so a re-entrant lock does not exclude threads of the same client.
+     */
+    public DistributedLock reentrant() {
+        return new DistributedLock(calls, Values.with(args, "reentrant", true), closeReportsLoss);
+    }
+
+    /**
+     * {@return a lock that stays unavailable for the given time after this holder has lost it}
+     *
+     * @param delay zero to one minute. Default: 5 seconds
+     */
+    public DistributedLock delay(Duration delay) {
+        return new DistributedLock(calls, Values.with(args, "delay", TimeUnit.MILLISECONDS.convert(delay)),
+                closeReportsLoss);
+    }
+
+    /** {@return the current holder, or nothing} */
+    public Optional<Holder> holder() {
+        return Optional.ofNullable(calls.query("lock.holder", Map.of("path", args.get("path"))))
+                .map(holder -> new Holder(Values.number(holder, "session"), Values.number(holder, "token")));
+    }
+}

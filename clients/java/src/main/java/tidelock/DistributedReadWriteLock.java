@@ -1,0 +1,33 @@
+package tidelock;
+
+import java.util.Map;
+
+/** A fair lock with any number of readers or one writer. */
+public final class DistributedReadWriteLock {
+    private final Calls calls;
+    private final Map<String, Object> args;
+
+    DistributedReadWriteLock(Calls calls, Map<String, Object> args) {
+        this.calls = calls;
+        this.args = args;
+    }
+
+    /** {@return a lock that the holder's session can acquire again} See {@link DistributedLock#reentrant}. */
+    public DistributedReadWriteLock reentrant() {
+        return new DistributedReadWriteLock(calls, Values.with(args, "reentrant", true));
+    }
+
+    /** {@return the shared side of the lock} */
+    public Acquirable<Tidelock.Grant> readLock() {
+        return side("rwlock.read");
+    }
+
+    /** {@return the exclusive side of the lock} */
+    public Acquirable<Tidelock.Grant> writeLock() {
+        return side("rwlock.write");
+    }
+
+    private Acquirable<Tidelock.Grant> side(String function) {
+        return new Acquirable<>(calls, function, args, reply -> new Tidelock.Grant(calls, reply.hold(), true));
+    }
+}

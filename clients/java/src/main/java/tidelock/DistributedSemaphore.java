@@ -1,0 +1,33 @@
+package tidelock;
+
+import java.util.Map;
+
+/** A fair counting semaphore. Each acquisition takes one permit unless it has a {@link #weight}. */
+public final class DistributedSemaphore extends Acquirable<Tidelock.Grant> {
+    DistributedSemaphore(Calls calls, Map<String, Object> args) {
+        super(calls, "semaphore.acquire", args, reply -> new Tidelock.Grant(calls, reply.hold(), true));
+    }
+
+    DistributedSemaphore withArgument(String name, long value) {
+        return new DistributedSemaphore(calls, Values.with(args, name, value));
+    }
+
+    /**
+     * {@return a semaphore whose acquisitions take several permits at once}
+     *
+     * @param permits at most the limit
+     */
+    public DistributedSemaphore weight(long permits) {
+        return withArgument("weight", permits);
+    }
+
+    /**
+     * Changes the limit for all clients. Holders keep their permits. An acquisition that specifies the old limit then
+     * fails with the code {@code conflict}, so use {@link Tidelock#semaphore(String)} for a limit that changes.
+     *
+     * @param limit the new total number of permits
+     */
+    public void resize(long limit) {
+        calls.call("semaphore.resize", Map.of("path", args.get("path"), "limit", limit), Map.of());
+    }
+}

@@ -1,0 +1,86 @@
+package tidelock;
+
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ThreadLocalRandom;
+
+/** Chooses the server and the credentials for each connection. Only the connecting thread uses it. */
+final class Endpoints {
+    private final Settings settings;
+    private List<Address> discovered = List.of();
+    private int turn = ThreadLocalRandom.current().nextInt(1 << 20);
+    private String cluster;
+    private long founding;
+    private long recoveries;
+
+    /** What one connection attempt needs. The key and the TLS configuration may be null. */
+    record Target(Address address, String key, Tls tls) {
+        @Override
+        public String toString() {
+            return address.toString(); // without the key
+        }
+    }
+
+    Endpoints(Settings settings) {
+        this.settings = settings;
+        this.cluster = settings.cluster();
+    }
+
+    /** Rereads the files, so that keys, certificates and servers can change, and picks the next server. */
+    Target next() {
+        var file = new AccessFile();
+        if (settings.access() != null) {
+            file.read(settings.access());
+        }
+        if (file.certificates.isEmpty() && settings.tls() != null) {
+            for (String name : settings.tls().split(",")) {
+                if (!name.isBlank()) {
+                    file.read(name.strip());
+                }
+            }
+        }
+        String listed = Settings.first(settings.servers(), file.setting("servers"), settings.defaultServers());
+        var servers = new LinkedHashSet<>(Address.parseList(listed == null ? "" : listed));
+        boolean hasFile = settings.access() != null || settings.tls() != null;
+        boolean onlyUnix = !servers.isEmpty() && servers.stream().allMatch(Address::isUnix);
+        Tls tls = hasFile && !onlyUnix ? new Tls(file) : null;
+        if (servers.isEmpty()) {
+            throw TidelockException.of("config", "no servers are specified: set TIDELOCK_SERVERS or TIDELOCK_ACCESS");
+        }
+        if (!onlyUnix) {
+            servers.addAll(discovered);
+        }
+        return new Target(new ArrayList<>(servers).get(Math.floorMod(turn++, servers.size())), file.setting("key"),
+                tls);
+    }
+
+    Map<String, Object> helloOptions(Target target) {
+        return Values.with(Values.with(Map.of("members", true), "cluster", cluster), "key", target.key());
+    }
+
+    /** Records the response to hello. Returns true if the cluster's history was replaced, as by a restore. */
+    boolean accept(Map<String, Object> hello) {
+        long newFounding = Values.number(hello, "founding");
+        long newRecoveries = Values.number(hello, "recoveries");
+        if (newFounding != 0 && newFounding == founding && newRecoveries < recoveries) {
+            throw TidelockException.of("wrong_cluster", "the server has the state from before a disaster recovery");
+        }
+        cluster = (String) hello.get("cluster");
+        discover(hello.get("members"));
+        if (newFounding == 0) {
+            return false;
+        }
+        boolean replaced = founding != 0 && (newFounding != founding || newRecoveries != recoveries);
+        founding = newFounding;
+        recoveries = newRecoveries;
+        return replaced;
+    }
+
+    void discover(Object members) {
+        discovered = Values.list(members).stream()
+                .flatMap(member -> Address.parse(Values.text(member, "client")).stream())
+                .filter(address -> !address.isWildcard() && !address.isUnix()).toList();
+    }
+}

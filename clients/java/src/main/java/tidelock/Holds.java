@@ -1,0 +1,190 @@
+package tidelock;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+
+/** Tracks the grants of the current session, detects their loss, and releases them. */
+final class Holds {
+    private static final long RESUBMIT_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+
+    private final Engine engine;
+    /** Re-entrant acquisitions share a token. */
+    private final Map<Long, List<Hold>> byToken = new HashMap<>();
+
+    Holds(Engine engine) {
+        this.engine = engine;
+    }
+
+    Hold add(Request request, Map<String, Object> result) {
+        var hold = new Hold(request, Values.map(result.get("value")));
+        byToken.computeIfAbsent(hold.token, token -> new ArrayList<>(1)).add(hold);
+        if (engine.closing) {
+            end(hold, Engine.closed());
+        } else if (!request.withdrawn) {
+            watch(hold);
+        }
+        return hold;
+    }
+
+    private List<Hold> all() {
+        return byToken.values().stream().flatMap(List::stream).toList();
+    }
+
+    /** Notifications are not repeated, so each connection checks every grant. */
+    void connected() {
+        all().forEach(this::watch);
+    }
+
+    private void watch(Hold hold) {
+        if (engine.link.features.contains("grant_watch")) {
+            engine.control(engine.link, "grant.watch", (result, error) -> {
+                if (error instanceof TidelockException.SessionExpired) {
+                    engine.sessions.endedByServer(hold.session.id);
+                } else if (error != null || !Values.flag(result, "held")) {
+                    end(hold, error != null ? error : deletion(hold));
+                }
+                hold.verified.complete(null);
+            }, hold.session.id, hold.path, hold.token);
+        } else if (hold.watcher == null) {
+            hold.watcher = Watcher.signalling(engine, hold.path, false, () -> compareToken(hold));
+            engine.watches.add(hold.watcher);
+            hold.verified.complete(null);
+        }
+    }
+
+    private void compareToken(Hold hold) {
+        if (engine.link == null || hold.ended.isDone()) {
+            return;
+        }
+        engine.control(engine.link, "stat", (result, error) -> {
+            if (error == null ? Values.number(result.get("stat"), "czxid") != hold.token
+                    : error instanceof TidelockException.NoNode) {
+                end(hold, deletion(hold));
+            }
+        }, hold.path);
+    }
+
+    private static TidelockException deletion(Hold hold) {
+        return TidelockException.of("no_node", "the grant " + hold.path + " was deleted");
+    }
+
+    /** Handles the notification ephemeral_deleted: [session, path, token, by_owner]. */
+    void deleted(List<?> params) {
+        for (Hold hold : List.copyOf(byToken.getOrDefault(params.get(2), List.of()))) {
+            if (hold.path.equals(params.get(1))) {
+                end(hold, Boolean.TRUE.equals(params.get(3)) ? null : deletion(hold));
+            }
+        }
+    }
+
+    /** Compares the clock, so that the result is right even if the timer is late, as after a pause. */
+    boolean isHeld(Hold hold) {
+        if (!hold.ended.isDone() && hold.session.nanosLeft() <= 0) {
+            synchronized (engine) {
+                engine.sessions.checkDeadline();
+            }
+        }
+        return !hold.ended.isDone();
+    }
+
+    void endAll(TidelockException cause) {
+        all().forEach(hold -> end(hold, cause));
+    }
+
+    private void end(Hold hold, TidelockException cause) {
+        if (!hold.ended.complete(cause)) {
+            return;
+        }
+        byToken.computeIfPresent(hold.token, (token, holds) -> holds.remove(hold) && holds.isEmpty() ? null : holds);
+        if (hold.watcher != null) {
+            hold.watcher.close();
+        }
+        hold.verified.complete(null);
+    }
+
+    /** Ends the hold by calling the function. The future has the function's result, or null if the hold had ended. */
+    CompletableFuture<Object> release(Hold hold, String function) {
+        synchronized (engine) {
+            var released = new CompletableFuture<Object>();
+            if (isHeld(hold)) {
+                end(hold, null); // before another client can acquire it
+                insist(hold.session, function, hold.releaseArgs, released);
+            } else {
+                released.complete(null);
+            }
+            return released;
+        }
+    }
+
+    /** Calls the function until the servers have the capacity for it, without blocking later writes meanwhile. */
+    private void insist(Session session, String function, Map<String, Object> args, CompletableFuture<Object> done) {
+        Runnable repeat = () -> engine.later(RESUBMIT_NANOS, () -> insist(session, function, args, done));
+        submit(session, Request.call(function, args, Map.of())).whenComplete((reply, error) -> {
+            if (error == null) {
+                done.complete(reply.value());
+            } else if (!(error instanceof TidelockException.Unavailable unavailable)) {
+                done.completeExceptionally(error);
+            } else if (unavailable.name.equals("disk_full") && Recipes.releaseNeedsSpace(function)) {
+                engine.later(0, () -> deleteNode(session, args, done, repeat)); // after the call's abandonment
+            } else {
+                repeat.run();
+            }
+        });
+    }
+
+    /** Deleting a grant's node needs no space, and ends the grant as the end of its session would. */
+    private void deleteNode(Session session, Map<String, Object> grant, CompletableFuture<Object> done,
+            Runnable otherwise) {
+        Map<String, Object> guard = Map.of("guard", List.of(List.of(grant.get("path"), grant.get("token"))));
+        submit(session, Request.write("delete", List.of(grant.get("path")), guard)).whenComplete((reply, error) -> {
+            if (error == null || error instanceof TidelockException.GuardFailed) {
+                done.complete(null);
+            } else {
+                otherwise.run();
+            }
+        });
+    }
+
+    /** Submits a write that is meaningless in any other session. */
+    private CompletableFuture<Request.Reply> submit(Session session, Request request) {
+        engine.sessions.checkDeadline();
+        if (engine.sessions.current != session) {
+            return CompletableFuture.failedFuture(engine.closing ? Engine.closed()
+                    : TidelockException.of("session_expired", "the session has ended"));
+        }
+        try {
+            engine.requests.submit(request);
+        } catch (TidelockException e) {
+            return CompletableFuture.failedFuture(e);
+        }
+        return request.outcome;
+    }
+
+    /** Gives back what a call has acquired, because its caller has left. This includes untyped calls. */
+    void undo(Request request, Request.Reply reply) {
+        synchronized (engine) {
+            if (!(reply.value() instanceof Map<?, ?> value)) {
+                return;
+            }
+            String release = Recipes.releaseOf(request.function);
+            if (request.function.equals("registry.join") && !value.get("token").equals(value.get("version"))) {
+                if (reply.hold() != null) { // the call only updated a membership that the session already had
+                    end(reply.hold(), null);
+                }
+            } else if (reply.hold() != null) {
+                release(reply.hold(), release);
+            } else if (release != null) {
+                insist(request.session, release, Map.of("path", value.get("path"), "token", value.get("token")),
+                        new CompletableFuture<>());
+            } else if (request.function.equals("queue.take") && request.path != null) {
+                int priority = Integer.parseInt(Values.text(value, "item").substring(0, 3));
+                insist(request.session, "queue.add", Map.of("path", request.path, "value", Values.bytes(value, "value"),
+                        "priority", priority), new CompletableFuture<>());
+            }
+        }
+    }
+}

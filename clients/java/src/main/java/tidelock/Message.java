@@ -1,0 +1,90 @@
+package tidelock;
+
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.msgpack.core.MessagePacker;
+
+/**
+ * An encoded request without the parts that differ between its copies: the message ID and the session's options.
+ * The caller's thread encodes it, so an invalid request fails before it has a sequence number.
+ *
+ * @param head the method and the arguments
+ * @param options the keys and values of the caller's options, without the guard
+ * @param guard the value of the option guard, or null
+ */
+record Message(byte[] head, byte[] options, int optionCount, byte[] guard) {
+    private static final int BYTES_MAX = (1 << 20) + 3072; // leaves room for the session's options
+    private static final int ARGUMENT_LEVELS = 14; // the message and its parameters use two of 16 levels
+    private static final byte[] NO_OPTIONS = {};
+    private static final Set<String> SET_PER_COPY = Set.of("session", "seq", "ack", "guard");
+    private static final byte[] FAILING_GUARD =
+            Values.encode(BYTES_MAX, out -> out.value(List.of(List.of("/", Long.MAX_VALUE)), 2));
+
+    /** How a copy of a write is prevented from taking effect. */
+    enum Abandon { NO, BY_OPTION, BY_GUARD }
+
+    /** The session's options for one copy of a write. */
+    record Stamp(long session, long seq, long ack, Abandon abandon) { }
+
+    /** Encodes a request that is sent without session options. */
+    static Message read(String method, List<?> params) {
+        return new Message(head(method, params, 0), NO_OPTIONS, 0, null);
+    }
+
+    /** Encodes a request that is sent with a {@link Stamp}. */
+    static Message write(String method, List<?> args, Map<String, Object> options) {
+        byte[] head = head(method, args, 1);
+        if (options.isEmpty()) {
+            return new Message(head, NO_OPTIONS, 0, null);
+        }
+        var names = options.keySet().stream().filter(name -> !SET_PER_COPY.contains(String.valueOf(name))).toList();
+        byte[] encoded = Values.encode(BYTES_MAX - head.length, out -> {
+            for (String name : names) {
+                out.value(name, 0);
+                out.value(options.get(name), ARGUMENT_LEVELS - 1);
+            }
+        });
+        byte[] guard = !options.containsKey("guard") ? null : Values.encode(BYTES_MAX - head.length - encoded.length,
+                out -> out.value(options.get("guard"), ARGUMENT_LEVELS - 1));
+        return new Message(head, encoded, names.size(), guard);
+    }
+
+    private static byte[] head(String method, List<?> args, int extra) {
+        if (method == null) {
+            throw Values.rejected("the method is null");
+        }
+        Object[] copy = args.toArray();
+        return Values.encode(BYTES_MAX, out -> {
+            out.value(method, 0);
+            out.packer().packArrayHeader(copy.length + extra);
+            for (Object arg : copy) {
+                out.value(arg, ARGUMENT_LEVELS);
+            }
+        });
+    }
+
+    int size() {
+        return head.length + options.length + (guard == null ? 0 : guard.length);
+    }
+
+    void writeTo(MessagePacker out, int id, Stamp stamp) throws IOException {
+        out.packArrayHeader(4).packInt(0).packLong(Integer.toUnsignedLong(id)).writePayload(head);
+        if (stamp == null) {
+            return;
+        }
+        byte[] sentGuard = stamp.abandon == Abandon.BY_GUARD ? FAILING_GUARD : guard;
+        boolean abandon = stamp.abandon == Abandon.BY_OPTION;
+        out.packMapHeader(optionCount + 3 + (sentGuard == null ? 0 : 1) + (abandon ? 1 : 0)).writePayload(options);
+        out.packString("session").packLong(stamp.session);
+        out.packString("seq").packLong(stamp.seq);
+        out.packString("ack").packLong(stamp.ack);
+        if (sentGuard != null) {
+            out.packString("guard").writePayload(sentGuard);
+        }
+        if (abandon) {
+            out.packString("abandon").packBoolean(true);
+        }
+    }
+}

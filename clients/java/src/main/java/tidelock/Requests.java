@@ -1,0 +1,265 @@
+package tidelock;
+
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Sends the application's requests until they have a final response.
+ *
+ * <ol>
+ * <li>A write gets its sequence number when it is first sent, and belongs to that session.
+ * <li>On every connection, writes are sent in the order of their numbers.
+ * <li>A write with a number is resent until it has a response, even if its caller has left.
+ * </ol>
+ */
+final class Requests {
+    /** How long a write is retried after these rejections. */
+    private static final Map<String, Long> RETRY_MS = Map.of("busy", 10_000L, "disk_full", 5_000L);
+    private static final long CANCEL_REPEAT_NANOS = TimeUnit.SECONDS.toNanos(1);
+    /** A grant that took longer than this may have been deleted while its response was in transit. */
+    private static final long FRESH_GRANT_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+
+    private final Engine engine;
+    private final Backlog writes = new Backlog();
+    private final Backlog reads = new Backlog();
+    private final Set<Request> sent = new LinkedHashSet<>();
+    /** Writes that wait for their retry. New writes wait behind them. */
+    private final TreeSet<Request> rejected = new TreeSet<>(Comparator.comparingLong(write -> write.seq));
+
+    Requests(Engine engine) {
+        this.engine = engine;
+    }
+
+    boolean isEmpty() {
+        return sent.isEmpty() && writes.isEmpty() && reads.isEmpty();
+    }
+
+    void submit(Request request) {
+        synchronized (engine) {
+            engine.activate();
+            if (request.isWrite) {
+                engine.sessions.admit(request);
+            }
+            backlogOf(request).add(request);
+            drain();
+        }
+    }
+
+    /** Fails the request for its caller and undoes what can be undone. Has no effect if the result came first. */
+    void withdraw(Request request, TidelockException reason) {
+        synchronized (engine) {
+            if (!request.outcome.completeExceptionally(reason)) {
+                return;
+            }
+            request.withdrawn = true;
+            if (request.copies == 0 || !request.isWrite) {
+                finish(request);
+                drain();
+            } else if (request.inFlight) {
+                cancel(request, request.copies);
+            }
+        }
+    }
+
+    private Backlog backlogOf(Request request) {
+        return request.isWrite ? writes : reads;
+    }
+
+    void drain() {
+        if (engine.link != null && engine.sessions.current != null && rejected.isEmpty()) {
+            for (Request write = writes.poll(); write != null; write = writes.poll()) {
+                write.session = engine.sessions.current;
+                write.seq = write.session.nextSeq();
+                write.firstSentAt = System.nanoTime();
+                sent.add(write);
+                transmit(write);
+            }
+        }
+        if (engine.link != null) {
+            for (Request read = reads.poll(); read != null; read = reads.poll()) {
+                sent.add(read);
+                transmit(read);
+            }
+        }
+    }
+
+    void connected() {
+        if (engine.closing) {
+            return;
+        }
+        sent.forEach(this::transmit);
+        drain();
+    }
+
+    void disconnected() {
+        rejected.clear();
+        for (Request request : sent) {
+            request.unsure |= request.inFlight;
+            request.inFlight = false;
+        }
+    }
+
+    private void transmit(Request request) {
+        Connection link = engine.link;
+        Message.Stamp stamp = null;
+        if (request.isWrite) {
+            stamp = request.session.stamp(request.seq, request.abandonedFor == null ? Message.Abandon.NO
+                    : link.features.contains("abandon") ? Message.Abandon.BY_OPTION : Message.Abandon.BY_GUARD);
+        }
+        request.copies++;
+        request.inFlight = true;
+        link.send(request.message, stamp, (result, error) -> received(link, request, result, error), false);
+        if (request.withdrawn && request.abandonedFor == null) {
+            cancel(request, request.copies);
+        }
+    }
+
+    /** A server ignores a cancellation for a call that it has not started, so the cancellation is repeated. */
+    private void cancel(Request call, int copy) {
+        if (call.mayWait && call.inFlight && call.copies == copy && !engine.closing) {
+            engine.control(engine.link, "call.cancel", (result, error) -> {
+                if (call.inFlight) {
+                    engine.later(CANCEL_REPEAT_NANOS, () -> cancel(call, copy));
+                }
+            }, call.session.id, call.seq);
+        }
+    }
+
+    private void received(Connection link, Request request, Map<String, Object> result, TidelockException error) {
+        if (!request.inFlight) {
+            return; // a withdrawn read, or a write of an expired session
+        }
+        request.inFlight = false;
+        if (error != null && (request.isWrite ? error.isRetryable() : error.isTemporary())) {
+            retry(link, request, error);
+            return;
+        }
+        finish(request);
+        if (request.isWrite) {
+            request.session.answered(request.seq, link.receivedBytes);
+        }
+        if (error == null) {
+            succeed(request, result);
+        } else {
+            fail(request, error);
+        }
+        drain();
+    }
+
+    private void succeed(Request request, Map<String, Object> result) {
+        Hold hold = request.acquires && result.get("value") != null ? engine.holds.add(request, result) : null;
+        var reply = new Request.Reply(result, hold);
+        Runnable deliver = () -> {
+            if (!request.outcome.complete(reply)) {
+                engine.holds.undo(request, reply);
+            }
+        };
+        if (hold != null && !request.withdrawn
+                && (request.copies > 1 || System.nanoTime() - request.firstSentAt > FRESH_GRANT_NANOS)) {
+            hold.verified.thenRun(deliver);
+        } else {
+            deliver.run();
+        }
+    }
+
+    private void fail(Request request, TidelockException error) {
+        boolean sessionEnded = request.isWrite && error instanceof TidelockException.SessionExpired;
+        boolean cancelled = error.name.equals("cancelled");
+        if (sessionEnded) {
+            engine.sessions.endedByServer(request.session.id);
+        }
+        if (engine.closing && (sessionEnded || cancelled)) {
+            request.outcome.completeExceptionally(Engine.closed());
+        } else if (request.abandonedFor != null && (cancelled || error instanceof TidelockException.GuardFailed)) {
+            request.outcome.completeExceptionally(request.abandonedFor);
+        } else {
+            request.outcome.completeExceptionally(error);
+        }
+    }
+
+    private void retry(Connection link, Request request, TidelockException error) {
+        if (!request.isWrite) {
+            engine.retry(link, error, () -> {
+                if (sent.contains(request)) {
+                    transmit(request);
+                }
+            });
+            return;
+        }
+        rejected.add(request);
+        if (!RETRY_MS.containsKey(error.name)) {
+            request.unsure = true;
+        } else if (link.features.contains("abandon") && shouldAbandon(request, error)) {
+            request.abandonedFor = error;
+            if (!request.unsure) { // otherwise only the final response shows what happened
+                request.outcome.completeExceptionally(error);
+            }
+            resendRejected();
+            return;
+        }
+        engine.retry(link, error, () -> {
+            if (rejected.contains(request)) {
+                resendRejected();
+            }
+        });
+    }
+
+    private void resendRejected() {
+        while (!rejected.isEmpty()) {
+            transmit(rejected.pollFirst());
+        }
+        drain();
+    }
+
+    private static boolean shouldAbandon(Request write, TidelockException error) {
+        long now = System.nanoTime();
+        if (write.firstRejectedAt == null) {
+            write.firstRejectedAt = now;
+        }
+        // The user methods lack the option abandon.
+        if (write.abandonedFor != null || Recipes.isRelease(write.function) || write.method.startsWith("user.")) {
+            return false;
+        }
+        boolean late = write.waitMs > 0 && TimeUnit.NANOSECONDS.toMillis(now - write.firstSentAt) >= write.waitMs;
+        if (!error.isTemporary() || write.withdrawn || late) {
+            return true;
+        }
+        return !write.function.equals("election.campaign")
+                && TimeUnit.NANOSECONDS.toMillis(now - write.firstRejectedAt) >= RETRY_MS.get(error.name);
+    }
+
+    private void finish(Request request) {
+        request.inFlight = false;
+        sent.remove(request);
+        backlogOf(request).remove(request);
+    }
+
+    /** Fails every pending write, because none may continue in another session. */
+    void failWrites(TidelockException error) {
+        rejected.clear();
+        failEach(sent.stream().filter(request -> request.isWrite).toList(), error);
+        failEach(writes.unsent(), error);
+    }
+
+    void failUnsent(TidelockException error) {
+        failEach(writes.unsent(), error);
+        failEach(reads.unsent(), error);
+    }
+
+    void failAll(TidelockException error) {
+        failWrites(error);
+        failEach(new ArrayList<>(sent), error);
+    }
+
+    private void failEach(Iterable<Request> requests, TidelockException error) {
+        for (Request request : requests) {
+            finish(request);
+            request.outcome.completeExceptionally(error);
+        }
+    }
+}

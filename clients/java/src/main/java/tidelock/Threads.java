@@ -1,0 +1,97 @@
+package tidelock;
+
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.ForkJoinPool;
+import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.SynchronousQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+
+/** The daemon threads of one client. Application code never runs on the timer or on a connection's threads. */
+final class Threads {
+    private final ScheduledThreadPoolExecutor timer = new ScheduledThreadPoolExecutor(1,
+            task -> daemon("tidelock-timer", task), new ThreadPoolExecutor.DiscardPolicy());
+    private final ExecutorService callbacks = new ThreadPoolExecutor(0, Integer.MAX_VALUE, 1, TimeUnit.SECONDS,
+            new SynchronousQueue<>(), task -> daemon("tidelock-callback", task),
+            (task, closedPool) -> start("tidelock-callback", task));
+    // One thread suffices: the pool adds another while a continuation waits for a future or for a blocking call.
+    private final ForkJoinPool completions = new ForkJoinPool(1, pool -> {
+        var thread = ForkJoinPool.defaultForkJoinWorkerThreadFactory.newThread(pool);
+        thread.setName("tidelock-async");
+        thread.setContextClassLoader(Thread.currentThread().getContextClassLoader());
+        return thread;
+    }, null, true);
+
+    Threads() {
+        timer.setRemoveOnCancelPolicy(true);
+        timer.setKeepAliveTime(10, TimeUnit.SECONDS);
+        timer.allowCoreThreadTimeOut(true);
+    }
+
+    private static Thread daemon(String name, Runnable task) {
+        var thread = new Thread(task, name);
+        thread.setDaemon(true);
+        return thread;
+    }
+
+    static Thread start(String name, Runnable task) {
+        var thread = daemon(name, task);
+        thread.start();
+        return thread;
+    }
+
+    /** Runs a task that never blocks after a delay, unless the client is closed by then. */
+    Future<?> schedule(long delayNanos, Runnable task) {
+        return timer.schedule(task, delayNanos, TimeUnit.NANOSECONDS);
+    }
+
+    /** Runs application code at once, independently of all other callbacks. */
+    void callback(Runnable task) {
+        callbacks.execute(task);
+    }
+
+    /** Completes an application's future, which runs its continuations. */
+    void complete(Runnable task) {
+        try {
+            completions.execute(task);
+        } catch (RejectedExecutionException closed) {
+            callback(task);
+        }
+    }
+
+    void shutDown() {
+        timer.shutdownNow();
+        callbacks.shutdown();
+        completions.shutdown();
+    }
+
+    /** Reports a failure for which the application has no handler. */
+    static void logUnhandled(Throwable failure) {
+        System.getLogger("tidelock").log(System.Logger.Level.WARNING, "Unhandled failure in a background task",
+                failure);
+    }
+
+    /** Waits for the future or the time limit. An interrupt does not end the wait, and its flag is preserved. */
+    static void awaitUninterruptibly(CompletableFuture<?> future, long nanos) {
+        long deadline = System.nanoTime() + nanos;
+        boolean interrupted = false;
+        for (boolean waiting = true; waiting;) {
+            try {
+                future.get(deadline - System.nanoTime(), TimeUnit.NANOSECONDS);
+                waiting = false;
+            } catch (ExecutionException | TimeoutException e) {
+                waiting = false;
+            } catch (InterruptedException e) {
+                interrupted = true;
+            }
+        }
+        if (interrupted) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}

@@ -1,0 +1,617 @@
+package tidelock;
+
+import java.io.DataInputStream;
+import java.io.EOFException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+import org.msgpack.core.MessageInsufficientBufferException;
+import org.msgpack.core.MessagePack;
+import org.msgpack.core.MessagePackException;
+import org.msgpack.core.buffer.InputStreamBufferInput;
+
+/**
+ * A client of a Tidelock cluster. Share one client among all threads of an application.
+ *
+ * <pre>{@code
+ * try (var client = Tidelock.builder().connect();
+ *         var lock = client.lock("/locks/report")) {
+ *     client.create("/report", "done", lock.guard()); // fails if the lock was lost
+ * }
+ * }</pre>
+ *
+ * <p>The client keeps its session alive on any server that it can reach. Each write is applied once, even if a
+ * connection or a server fails, and each read sees every write that completed before it.
+ *
+ * <p>A blocking method ends when its thread is interrupted: it throws {@link TidelockException.Cancelled} and keeps
+ * the interrupt flag set. After an interrupt or a timeout, the client withdraws a waiting call and releases a grant
+ * that arrives late. Any other write that was already sent may still be applied.
+ */
+public final class Tidelock implements AutoCloseable {
+    private final Calls calls;
+    /** False for the static connect methods, whose callers rely on a close() that ignores the loss of a lock. */
+    private final boolean closeReportsLoss;
+
+    /** The superclass of {@link TidelockException}. Catching either class catches every error of the client. */
+    @SuppressWarnings("serial")
+    public static class Refusal extends RuntimeException {
+        /** The error's name in the protocol, such as {@code no_node}. */
+        public final String name;
+        /** The error's details, possibly empty. For a recipe's error, {@code value} has the recipe's own details. */
+        public final Map<String, Object> details;
+
+        Refusal(String name, String message, Object details) {
+            super(message.startsWith(name) ? message : name + ": " + message);
+            this.name = name;
+            this.details = details instanceof Map ? Values.map(details) : Map.of();
+        }
+    }
+
+    /**
+     * The content of a node.
+     *
+     * @param data the node's data, or null if it was written as null
+     * @param version how often the data was changed
+     * @param token the number of the transaction that created the node
+     * @param stat all metadata, with the names of the protocol
+     */
+    public record Node(byte[] data, long version, long token, Map<String, Object> stat) {
+        static Node of(Request.Reply reply) {
+            var stat = Values.map(reply.result().get("stat"));
+            return new Node((byte[]) reply.result().get("data"), Values.number(stat, "version"),
+                    Values.number(stat, "czxid"), stat);
+        }
+    }
+
+    /**
+     * An event of a watch.
+     *
+     * @param kind {@code node} for each node that exists at first, then {@code ready}, then {@code created},
+     *     {@code changed} or {@code deleted}. After {@code lagged}, discard what you know: events were missed, and
+     *     the watch starts again with the existing nodes
+     * @param path the node's path
+     * @param data the node's data, or null
+     * @param zxid the number of the transaction
+     */
+    public record Event(String kind, String path, byte[] data, long zxid) { }
+
+    /** A queue of the changes at a path. It continues across connections and sessions. */
+    public interface Watch extends AutoCloseable {
+        /**
+         * Waits for the next event. After the last event of a watch that has ended, it throws the cause.
+         *
+         * @param wait the longest time to wait
+         * @return the event, or null if none arrived in time
+         * @throws InterruptedException if the thread is interrupted while it waits
+         */
+        Event next(Duration wait) throws InterruptedException;
+
+        /** Removes the watch. This method does not block. */
+        @Override
+        void close();
+    }
+
+    /** Something that the session holds until it is released or lost: a lock, a term, a claim or a membership. */
+    public static class Grant implements AutoCloseable {
+        /** The path of the node that represents the grant. */
+        public final String path;
+        /** The fencing token, which is higher than the token of every earlier holder. */
+        public final long token;
+
+        final Calls calls;
+        final Hold hold;
+        private final boolean closeReportsLoss;
+        private final AtomicBoolean closed = new AtomicBoolean();
+
+        Grant(Calls calls, Hold hold, boolean closeReportsLoss) {
+            this.path = hold.path;
+            this.token = hold.token;
+            this.calls = calls;
+            this.hold = hold;
+            this.closeReportsLoss = closeReportsLoss;
+        }
+
+        /** {@return the option that makes a write fail with {@code guard_failed} unless this grant is still held} */
+        public final Map<String, Object> guard() {
+            return Map.of("guard", List.of(List.of(path, token)));
+        }
+
+        /** {@return false once the grant is released or lost, or its session's deadline has passed on this machine} */
+        public final boolean held() {
+            return calls.engine().holds.isHeld(hold);
+        }
+
+        /**
+         * Runs the callback on another thread when the grant is lost, or now if it is already lost. The callback does
+         * not run if the grant is released or the client is closed first.
+         *
+         * @param callback for example, something that stops the work under the lock
+         */
+        public final void onLost(Runnable callback) {
+            hold.ended.thenAccept(cause -> {
+                if (cause != null) {
+                    calls.engine().threads.callback(callback);
+                }
+            });
+        }
+
+        /** {@return a new future that completes with the cause of the loss, and never completes after a release} */
+        public final CompletableFuture<TidelockException> lost() {
+            var lost = new CompletableFuture<TidelockException>();
+            onLost(() -> lost.complete(error()));
+            return lost;
+        }
+
+        /** {@return why the grant was lost, {@code no_node} or {@code session_expired}, or null if it was not lost} */
+        public final TidelockException error() {
+            return held() ? null : hold.ended.join();
+        }
+
+        /**
+         * Releases the grant, also on an interrupted thread. Releasing twice or after a loss has no effect. If no
+         * server responds within the client's timeout, the method returns and the release continues in the background.
+         */
+        public final void release() {
+            closed.set(true);
+            var released = calls.engine().holds.release(hold, hold.releaseFunction);
+            Threads.awaitUninterruptibly(released, calls.timeoutNanos());
+            try {
+                if (released.isDone()) {
+                    Calls.resultOf(released);
+                }
+            } catch (TidelockException.SessionExpired | TidelockException.Closed e) {
+                return; // the grant has ended with its session
+            }
+        }
+
+        /**
+         * Like {@link #release}, but reports that the grant was lost while the block ran. The methods {@code lock},
+         * {@code tryLock} and {@code lead} of a client from a static {@code connect} method omit that report.
+         *
+         * @throws TidelockException.LockLost if the grant was lost before this call
+         */
+        @Override
+        public final void close() {
+            if (closed.getAndSet(true)) {
+                return;
+            }
+            release();
+            if (closeReportsLoss && error() != null) {
+                throw lossError();
+            }
+        }
+
+        final TidelockException lossError() {
+            var lost = TidelockException.of("lock_lost", path + " is no longer held"
+                    + (error() == null ? "" : ": " + error().getMessage()));
+            lost.initCause(error());
+            return lost;
+        }
+
+        @Override
+        public final String toString() {
+            return "Grant[path=" + path + ", token=" + token + ", held=" + held() + "]";
+        }
+    }
+
+    Tidelock(Calls calls, boolean closeReportsLoss) {
+        this.calls = calls;
+        this.closeReportsLoss = closeReportsLoss;
+    }
+
+    /** {@return a builder, which is the recommended way to connect} */
+    public static TidelockBuilder builder() {
+        return new TidelockBuilder();
+    }
+
+    /** {@return a client with a 10-second session, configured by the environment as {@link #builder} describes} */
+    public static Tidelock connect() {
+        return connect(null);
+    }
+
+    /**
+     * {@return a client with a 10-second session}
+     *
+     * @param servers as for {@link TidelockBuilder#servers}
+     */
+    public static Tidelock connect(String servers) {
+        return new Tidelock(builder().servers(servers).open(), false);
+    }
+
+    /**
+     * {@return a client with a session}
+     *
+     * @param servers as for {@link TidelockBuilder#servers}
+     * @param access as for {@link TidelockBuilder#access}
+     * @param cluster as for {@link TidelockBuilder#cluster}
+     * @param session as for {@link TidelockBuilder#session}
+     * @param wait as for {@link TidelockBuilder#connectTimeout}
+     */
+    public static Tidelock connect(String servers, String access, String cluster, Duration session, Duration wait) {
+        return new Tidelock(builder().servers(servers).access(access).cluster(cluster).session(session)
+                .connectTimeout(wait).open(), false);
+    }
+
+    /**
+     * {@return a view of this client in which every call, including a call that waits, has the given timeout} The
+     * view shares the connection and the session, so closing it closes the client.
+     *
+     * @param timeout the time after which a call fails with {@link TidelockException.Timeout}
+     */
+    public Tidelock withTimeout(Duration timeout) {
+        return new Tidelock(new Calls(calls.engine(), Calls.nanos(timeout), true), closeReportsLoss);
+    }
+
+    /** {@return a view of this client whose methods return futures, for pipelining} */
+    public AsyncTidelock async() {
+        return new AsyncTidelock(calls);
+    }
+
+    /** {@return the ID of the live session, or 0 if there is none} */
+    public long sessionId() {
+        Session session = calls.engine().sessions.current;
+        return session == null || session.nanosLeft() <= 0 ? 0 : session.id;
+    }
+
+    /**
+     * Subscribes to changes of the connection and the session.
+     *
+     * @param listener receives one event at a time on a thread of the client, and may call the client
+     * @return the subscription, for removing the listener
+     */
+    public Subscription onSessionEvent(Consumer<SessionEvent> listener) {
+        calls.engine().sessions.listeners.add(listener);
+        return () -> calls.engine().sessions.listeners.remove(listener);
+    }
+
+    /**
+     * {@return the node}
+     *
+     * @param path the node's path
+     * @throws TidelockException.NoNode if it does not exist
+     */
+    public Node get(String path) {
+        return Node.of(calls.run(Request.read("get", path)));
+    }
+
+    /**
+     * {@return the node, or nothing if it does not exist}
+     *
+     * @param path the node's path
+     */
+    public Optional<Node> find(String path) {
+        try {
+            return Optional.of(get(path));
+        } catch (TidelockException.NoNode e) {
+            return Optional.empty();
+        }
+    }
+
+    /**
+     * {@return the names of all children of a node, in byte order}
+     *
+     * @param path the node's path
+     */
+    public List<String> children(String path) {
+        var names = new ArrayList<String>();
+        for (Map<String, Object> after = Map.of();; after = Map.of("after", names.get(names.size() - 1))) {
+            var page = read("children", path, after);
+            Values.list(page.get("children")).forEach(name -> names.add((String) name));
+            if (!Values.flag(page, "more")) {
+                return names;
+            }
+        }
+    }
+
+    /**
+     * Creates a node.
+     *
+     * @param path the node's path
+     * @param data a String, byte[], ByteBuffer or null
+     * @param options any {@link WriteOptions} and {@linkplain Grant#guard guards}
+     * @return the path, including the number of a sequential node
+     */
+    @SafeVarargs
+    @SuppressWarnings("varargs")
+    public final String create(String path, Object data, Map<String, Object>... options) {
+        return (String) write("create", Arrays.asList(path, data), options).get("path");
+    }
+
+    /**
+     * Replaces a node's data.
+     *
+     * @param path the node's path
+     * @param data a String, byte[], ByteBuffer or null
+     * @param options {@link WriteOptions#version} and {@linkplain Grant#guard guards}
+     * @return the new version
+     */
+    @SafeVarargs
+    @SuppressWarnings("varargs")
+    public final long set(String path, Object data, Map<String, Object>... options) {
+        return Values.number(write("set", Arrays.asList(path, data), options).get("stat"), "version");
+    }
+
+    /**
+     * Deletes a node that has no children.
+     *
+     * @param path the node's path
+     * @param options {@link WriteOptions#version} and {@linkplain Grant#guard guards}
+     */
+    @SafeVarargs
+    @SuppressWarnings("varargs")
+    public final void delete(String path, Map<String, Object>... options) {
+        write("delete", Arrays.asList(path), options);
+    }
+
+    /** {@return an empty transaction, which applies several writes atomically} */
+    public Transaction transaction() {
+        return new Transaction(calls);
+    }
+
+    /**
+     * Runs a recipe function as one transaction. The function may wait.
+     *
+     * @param function for example {@code limiter.take}
+     * @param args usually a Map. A value that cannot be sent without loss fails with {@code bad_params}
+     * @param options {@link WriteOptions#waitAtMost} and {@linkplain Grant#guard guards}
+     * @return null, Boolean, Long, Double, String, byte[], List or Map. A string that is not UTF-8 is a byte[]
+     */
+    @SafeVarargs
+    @SuppressWarnings("varargs")
+    public final Object call(String function, Object args, Map<String, Object>... options) {
+        return write("call", Arrays.asList(function, args), options).get("value");
+    }
+
+    /**
+     * Runs a recipe function that neither writes nor waits. It needs no session.
+     *
+     * @param function for example {@code lock.state}
+     * @param args as for {@link #call}
+     * @return as for {@link #call}
+     */
+    public Object query(String function, Object args) {
+        return read("query", function, args).get("value");
+    }
+
+    /**
+     * Sends any protocol method that is safe to repeat, such as {@code stat} or {@code tree}.
+     *
+     * @param method the method's name
+     * @param params its arguments, optionally followed by a map of options
+     * @return the result
+     */
+    public Map<String, Object> read(String method, Object... params) {
+        return calls.run(Request.read(method, params)).result();
+    }
+
+    /**
+     * Sends any protocol method that takes a session, such as {@code touch} or {@code delete_tree}.
+     *
+     * @param method the method's name
+     * @param args its arguments
+     * @param options its options
+     * @return the result
+     */
+    @SafeVarargs
+    @SuppressWarnings("varargs")
+    public final Map<String, Object> write(String method, List<?> args, Map<String, Object>... options) {
+        return calls.run(Request.write(method, args, WriteOptions.merge(options))).result();
+    }
+
+    /**
+     * Watches a path, whether or not a node exists there.
+     *
+     * @param path the path
+     * @param recursive whether to include all descendants
+     * @return the queue of events, which starts with the existing nodes
+     */
+    public Watch watch(String path, boolean recursive) {
+        var watcher = Watcher.storing(calls.engine(), path, recursive, () -> { });
+        calls.engine().watches.add(watcher);
+        return watcher;
+    }
+
+    /**
+     * Like {@link #watch(String, boolean)}, but passes each event to a listener.
+     *
+     * @param path the path
+     * @param recursive whether to include all descendants
+     * @param listener receives the events
+     * @return the follower, which runs until it is closed
+     */
+    public Follower watch(String path, boolean recursive, Consumer<Event> listener) {
+        return Follower.ofEvents(calls.engine(), path, recursive, listener);
+    }
+
+    /**
+     * Waits for a lock without a time limit. The lock is not re-entrant: a second acquisition waits for the first.
+     *
+     * @param path the lock's path
+     * @return the grant
+     */
+    public Grant lock(String path) {
+        return lock(path, null);
+    }
+
+    /**
+     * Waits for a lock.
+     *
+     * @param path the lock's path
+     * @param wait the longest wait, or null for no limit. Zero acquires only a free lock
+     * @return the grant
+     * @throws TidelockException.Timeout if the wait ends first
+     */
+    public Grant lock(String path, Duration wait) {
+        return plainLock(path).acquire(wait);
+    }
+
+    /**
+     * {@return the grant, or nothing if the lock is not free}
+     *
+     * @param path the lock's path
+     */
+    public Optional<Grant> tryLock(String path) {
+        return plainLock(path).tryAcquire();
+    }
+
+    private DistributedLock plainLock(String path) {
+        return new DistributedLock(calls, at(path), closeReportsLoss);
+    }
+
+    /**
+     * Campaigns once. {@link #whileLeading} also campaigns again after a loss.
+     *
+     * @param path the election's path
+     * @param value what observers see, such as this process's address
+     * @param wait the longest wait, or null for no limit
+     * @return the term
+     */
+    public Grant lead(String path, String value, Duration wait) {
+        return election(path).candidacy(value, closeReportsLoss).acquire(wait);
+    }
+
+    /**
+     * A shortcut for {@link Election#whileLeading}.
+     *
+     * @param path the election's path
+     * @param value what observers see, such as this process's address
+     * @param task the leader's work
+     * @return the loop, which runs until it is closed
+     */
+    public LeaderLoop whileLeading(String path, String value, LeaderLoop.Task task) {
+        return election(path).whileLeading(value, task);
+    }
+
+    /**
+     * {@return the exclusive lock at a path, with all its options}
+     *
+     * @param path the lock's path
+     */
+    public DistributedLock mutex(String path) {
+        return new DistributedLock(calls, at(path), true);
+    }
+
+    /**
+     * {@return the read-write lock at a path}
+     *
+     * @param path the lock's path
+     */
+    public DistributedReadWriteLock readWriteLock(String path) {
+        return new DistributedReadWriteLock(calls, at(path));
+    }
+
+    /**
+     * {@return the semaphore at a path}
+     *
+     * @param path the semaphore's path
+     * @param limit the total number of permits, on which all users must agree
+     */
+    public DistributedSemaphore semaphore(String path, long limit) {
+        return semaphore(path).withArgument("limit", limit);
+    }
+
+    /**
+     * {@return an existing semaphore, whatever its limit}
+     *
+     * @param path the semaphore's path
+     */
+    public DistributedSemaphore semaphore(String path) {
+        return new DistributedSemaphore(calls, at(path));
+    }
+
+    /**
+     * {@return the election at a path}
+     *
+     * @param path the election's path
+     */
+    public Election election(String path) {
+        return new Election(calls, at(path));
+    }
+
+    /**
+     * {@return the versioned configuration value at a path}
+     *
+     * @param path the value's path
+     */
+    public ConfigValue config(String path) {
+        return new ConfigValue(calls, at(path));
+    }
+
+    /**
+     * {@return the queue at a path}
+     *
+     * @param path the queue's path
+     */
+    public WorkQueue queue(String path) {
+        return new WorkQueue(calls, at(path));
+    }
+
+    /**
+     * {@return the counter at a path}
+     *
+     * @param path the counter's path
+     */
+    public SharedCounter counter(String path) {
+        return new SharedCounter(calls, at(path));
+    }
+
+    /**
+     * {@return the service registry at a path}
+     *
+     * @param path the registry's path
+     */
+    public ServiceRegistry registry(String path) {
+        return new ServiceRegistry(calls, at(path));
+    }
+
+    private static Map<String, Object> at(String path) {
+        if (path == null) {
+            throw Values.rejected("the path is null");
+        }
+        return Map.of("path", path);
+    }
+
+    /**
+     * Stops the leader loops, ends the watches and closes the session, which frees its grants at once. It works on an
+     * interrupted thread. It waits at most three seconds for the leaders' tasks, and three more for a server.
+     */
+    @Override
+    public void close() {
+        var stopped = calls.engine().loops.stream().map(LeaderLoop::stop).toArray(CompletableFuture<?>[]::new);
+        Threads.awaitUninterruptibly(CompletableFuture.allOf(stopped), Engine.CLOSE_NANOS);
+        Threads.awaitUninterruptibly(calls.engine().close(), Calls.FOREVER);
+    }
+
+    /**
+     * {@return a value in MessagePack}
+     *
+     * @param value as for the arguments of {@link #call}
+     */
+    public static byte[] pack(Object value) {
+        return Values.encode(Integer.MAX_VALUE, out -> out.value(value, Values.DEPTH_MAX));
+    }
+
+    /**
+     * Reads one MessagePack value, and nothing beyond it.
+     *
+     * @param in the source
+     * @return as for the result of {@link #call}
+     * @throws IOException if the input is incomplete or invalid
+     */
+    public static Object unpack(DataInputStream in) throws IOException {
+        try {
+            return Values.decode(MessagePack.newDefaultUnpacker(new InputStreamBufferInput(in, 1)), Values.DEPTH_MAX);
+        } catch (MessageInsufficientBufferException e) {
+            throw new EOFException("the input ends inside a value");
+        } catch (MessagePackException e) {
+            throw new IOException(e);
+        }
+    }
+}

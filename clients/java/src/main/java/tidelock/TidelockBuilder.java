@@ -1,0 +1,174 @@
+package tidelock;
+
+import java.time.Duration;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+
+/**
+ * The options of a new client. Without any, the client uses the environment variables {@code TIDELOCK_ACCESS},
+ * {@code TIDELOCK_SERVERS} and {@code TIDELOCK_TLS}. A builder is not safe for concurrent use.
+ */
+public final class TidelockBuilder {
+    private static final Duration TIMEOUT_BEYOND_SESSION = Duration.ofSeconds(20);
+
+    private String servers;
+    private String access = System.getenv("TIDELOCK_ACCESS");
+    private String tls = System.getenv("TIDELOCK_TLS");
+    private String cluster;
+    private String name;
+    private Duration session = Duration.ofSeconds(10);
+    private Duration connectTimeout = Duration.ofSeconds(10);
+    private Duration timeout;
+    private Settings.SessionMode mode = Settings.SessionMode.ONCE;
+
+    TidelockBuilder() { }
+
+    /**
+     * Sets the servers. One is enough, because the client discovers the others.
+     *
+     * @param list {@code HOST:PORT} or {@code unix:/PATH}, separated by commas. Default: the servers in the access
+     *     file, then {@code TIDELOCK_SERVERS}
+     * @return this builder
+     */
+    public TidelockBuilder servers(String list) {
+        servers = list;
+        return this;
+    }
+
+    /**
+     * Sets the access file, which enables TLS. The client reads it again for each connection.
+     *
+     * @param file an access file, or a PEM file with the cluster's CA. Default: {@code TIDELOCK_ACCESS}
+     * @return this builder
+     */
+    public TidelockBuilder access(String file) {
+        access = Settings.first(file, access);
+        return this;
+    }
+
+    /**
+     * Discards the access file and {@code TIDELOCK_TLS}, so that the client connects without TLS and without a key.
+     *
+     * @return this builder
+     */
+    public TidelockBuilder plaintext() {
+        access = null;
+        tls = null;
+        return this;
+    }
+
+    /**
+     * Rejects servers of any other cluster.
+     *
+     * @param clusterName the cluster's name. Default: the name that the first server reports
+     * @return this builder
+     */
+    public TidelockBuilder cluster(String clusterName) {
+        cluster = clusterName;
+        return this;
+    }
+
+    /**
+     * Sets the name under which operators see this client.
+     *
+     * @param clientName at most 63 printable ASCII characters. Default: {@code program@host:pid}
+     * @return this builder
+     */
+    public TidelockBuilder name(String clientName) {
+        name = clientName;
+        return this;
+    }
+
+    /**
+     * Sets the session timeout, after which others get the grants of a client that has failed.
+     *
+     * @param sessionTimeout 1 second to 10 minutes. Default: 10 seconds
+     * @return this builder
+     */
+    public TidelockBuilder session(Duration sessionTimeout) {
+        session = sessionTimeout;
+        return this;
+    }
+
+    /**
+     * Opens a new session whenever one has expired. By default, writes then fail with {@code session_expired}.
+     *
+     * @return this builder
+     * @see Tidelock#onSessionEvent
+     */
+    public TidelockBuilder reopenSession() {
+        mode = Settings.SessionMode.AFTER_EACH_EXPIRY;
+        return this;
+    }
+
+    /**
+     * Opens no session. Reads, watches and followers work; writes and acquisitions fail with {@code config}.
+     *
+     * @return this builder
+     */
+    public TidelockBuilder withoutSession() {
+        mode = Settings.SessionMode.NEVER;
+        return this;
+    }
+
+    /**
+     * Limits how long {@link #connect} waits for a server.
+     *
+     * @param limit default: 10 seconds
+     * @return this builder
+     */
+    public TidelockBuilder connectTimeout(Duration limit) {
+        connectTimeout = limit;
+        return this;
+    }
+
+    /**
+     * Limits every call except those that wait for other clients, which have their own limits.
+     *
+     * @param limit default: 20 seconds more than the session timeout
+     * @return this builder
+     * @see Tidelock#withTimeout
+     */
+    public TidelockBuilder timeout(Duration limit) {
+        timeout = limit;
+        return this;
+    }
+
+    /**
+     * Connects, and opens the session.
+     *
+     * @return the client
+     * @throws TidelockException if the options are invalid, a server rejects the client, or no server responds in time
+     */
+    public Tidelock connect() {
+        return new Tidelock(open(), true);
+    }
+
+    Calls open() {
+        if (Thread.currentThread().isInterrupted()) {
+            throw Calls.interrupted();
+        }
+        long limit = Calls.nanos(connectTimeout);
+        long timeoutNanos = timeout != null ? Calls.nanos(timeout)
+                : Calls.nanos(session) + TIMEOUT_BEYOND_SESSION.toNanos();
+        var engine = new Engine(new Settings(servers, Settings.first(access), Settings.first(tls),
+                System.getenv("TIDELOCK_SERVERS"), cluster, name, TimeUnit.NANOSECONDS.toMillis(Calls.nanos(session)),
+                mode));
+        engine.activate();
+        TidelockException failure;
+        try {
+            engine.started.get(limit, TimeUnit.NANOSECONDS);
+            return new Calls(engine, timeoutNanos, false);
+        } catch (ExecutionException e) {
+            failure = ((TidelockException) e.getCause()).copy();
+        } catch (TimeoutException e) {
+            failure = TidelockException.of("unreachable", engine.trouble);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            failure = Calls.interrupted();
+        }
+        engine.close();
+        throw failure;
+    }
+}

@@ -1,0 +1,87 @@
+package tidelock;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+
+/** Up to 1,024 operations that are applied together or not at all. It is not safe for concurrent use. */
+public final class Transaction {
+    private final Calls calls;
+    private final List<List<?>> operations = new ArrayList<>();
+
+    Transaction(Calls calls) {
+        this.calls = calls;
+    }
+
+    private Transaction add(Object... operation) {
+        operations.add(Arrays.asList(operation));
+        return this;
+    }
+
+    /**
+     * Creates a node.
+     *
+     * @param path the node's path
+     * @param data as for {@link Tidelock#create}
+     * @param options any {@link WriteOptions} for a new node
+     * @return this transaction
+     */
+    @SafeVarargs
+    @SuppressWarnings("varargs")
+    public final Transaction create(String path, Object data, Map<String, Object>... options) {
+        return add("create", path, data, WriteOptions.merge(options));
+    }
+
+    /**
+     * Replaces a node's data.
+     *
+     * @param path the node's path
+     * @param data as for {@link Tidelock#set}
+     * @return this transaction
+     */
+    public Transaction set(String path, Object data) {
+        return add("set", path, data);
+    }
+
+    /**
+     * Deletes a node that has no children.
+     *
+     * @param path the node's path
+     * @return this transaction
+     */
+    public Transaction delete(String path) {
+        return add("delete", path);
+    }
+
+    /**
+     * Requires a node to have a version.
+     *
+     * @param path the node's path
+     * @param version the version
+     * @return this transaction
+     */
+    public Transaction check(String path, long version) {
+        return add("check", path, version);
+    }
+
+    /**
+     * Requires a grant to be held.
+     *
+     * @param grant the grant
+     * @return this transaction
+     */
+    public Transaction guard(Tidelock.Grant grant) {
+        return add("guard", grant.path, grant.token);
+    }
+
+    /**
+     * Applies the operations. If one fails, {@code index} in the error's details is its position.
+     *
+     * @return the protocol's result for each operation
+     */
+    public List<Map<String, Object>> commit() {
+        var reply = calls.run(Request.write("multi", List.of(operations), Map.of()));
+        return Values.list(reply.result().get("results")).stream().map(Values::map).toList();
+    }
+}

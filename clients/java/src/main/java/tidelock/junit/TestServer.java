@@ -1,0 +1,158 @@
+package tidelock.junit;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import java.util.regex.Pattern;
+import tidelock.Tidelock;
+import tidelock.TidelockBuilder;
+
+/**
+ * A {@code tidelockd --dev} process with a free loopback port and a temporary data directory. The system property
+ * {@code tidelockd} or the environment variable {@code TIDELOCKD} names the binary; by default it is on the PATH.
+ */
+public final class TestServer implements AutoCloseable {
+    private static final Duration WAIT_MAX = Duration.ofSeconds(30);
+    private static final Pattern LISTENING = Pattern.compile("listening.* client=(\\S+)\\s");
+
+    private final Path directory;
+    private final List<String> flags;
+    private final Thread exitHook = new Thread(this::remove);
+    private volatile Process process;
+    private String address = "127.0.0.1:0";
+
+    private TestServer(Path directory, List<String> flags) {
+        this.directory = directory;
+        this.flags = flags;
+    }
+
+    /**
+     * Starts a server and waits until it listens.
+     *
+     * @param flags additional flags for tidelockd
+     * @return the server
+     */
+    public static TestServer start(String... flags) {
+        TestServer server;
+        try {
+            server = new TestServer(Files.createTempDirectory("tidelock-"), List.of(flags));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        Runtime.getRuntime().addShutdownHook(server.exitHook);
+        try {
+            server.restart();
+        } catch (RuntimeException e) {
+            server.close();
+            throw e;
+        }
+        return server;
+    }
+
+    /** {@return the server's address, as HOST:PORT} */
+    public String address() {
+        return address;
+    }
+
+    /** {@return a builder for a client of this server, which ignores the TIDELOCK environment variables} */
+    public TidelockBuilder builder() {
+        return Tidelock.builder().plaintext().servers(address);
+    }
+
+    /** {@return a builder for a client with every permission, even if the server requires authentication} */
+    public TidelockBuilder admin() {
+        return Tidelock.builder().plaintext().servers("unix:" + directory.resolve("data/admin.sock"));
+    }
+
+    /**
+     * Ends a client's session, and waits until that client has noticed it. Its grants are then lost, and its locks are
+     * free after their lock delay.
+     *
+     * @param client a client of this server that has a session
+     */
+    public void expireSession(Tidelock client) {
+        long session = client.sessionId();
+        if (session == 0) {
+            throw new IllegalStateException("the client has no session to expire");
+        }
+        try (var admin = admin().withoutSession().connect()) {
+            admin.read("session.end", session);
+        }
+        await(() -> client.sessionId() != session, "the client did not notice the end of its session");
+    }
+
+    /** Kills the server, as a crash would. Its data is kept for {@link #restart}. */
+    public void stop() {
+        if (process != null) {
+            process.destroyForcibly().onExit().join();
+        }
+    }
+
+    /** Stops the server if it is running, and starts it with the same address and data. */
+    public void restart() {
+        stop();
+        String binary = System.getProperty("tidelockd", System.getenv().getOrDefault("TIDELOCKD", "tidelockd"));
+        var command = new ArrayList<>(List.of(binary, "--dev", "--client", address, "--admin", "off",
+                "--data", directory.resolve("data").toString()));
+        command.addAll(flags);
+        try {
+            process = new ProcessBuilder(command).redirectErrorStream(true)
+                    .redirectOutput(directory.resolve("log").toFile()).start();
+        } catch (IOException e) {
+            throw new UncheckedIOException("cannot run " + binary + ": put it on the PATH or set TIDELOCKD", e);
+        }
+        await(() -> !process.isAlive() || LISTENING.matcher(log()).find(), "tidelockd did not start");
+        var listening = LISTENING.matcher(log());
+        if (!listening.find()) {
+            throw new IllegalStateException("tidelockd has exited:\n" + log());
+        }
+        address = listening.group(1);
+    }
+
+    /** {@return what the server has logged since its last start} */
+    public String log() {
+        try {
+            return new String(Files.readAllBytes(directory.resolve("log")), StandardCharsets.UTF_8);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private void await(BooleanSupplier condition, String failure) {
+        long deadline = System.nanoTime() + WAIT_MAX.toNanos();
+        while (!condition.getAsBoolean()) {
+            if (System.nanoTime() - deadline > 0) {
+                throw new IllegalStateException(failure + " within " + WAIT_MAX.toSeconds() + " seconds:\n" + log());
+            }
+            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(5));
+        }
+    }
+
+    /** Kills the server and deletes its data. */
+    @Override
+    public void close() {
+        if (Runtime.getRuntime().removeShutdownHook(exitHook)) {
+            remove();
+        }
+    }
+
+    private void remove() {
+        stop();
+        try (var files = Files.walk(directory)) {
+            for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
+                Files.delete(file);
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+}

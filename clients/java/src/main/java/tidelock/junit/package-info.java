@@ -1,0 +1,2 @@
+/** Runs a Tidelock server in tests. Only {@link tidelock.junit.TidelockExtension} needs JUnit. */
+package tidelock.junit;

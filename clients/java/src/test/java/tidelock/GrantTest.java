@@ -1,0 +1,134 @@
+package tidelock;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static tidelock.Support.assertFails;
+import static tidelock.Support.eventually;
+import static tidelock.Support.waiting;
+
+import java.time.Duration;
+import java.time.temporal.ChronoUnit;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import tidelock.junit.TestServer;
+import tidelock.junit.TidelockExtension;
+
+@ExtendWith(TidelockExtension.class)
+@Tag("server")
+class GrantTest {
+    private static TestServer server;
+
+    @BeforeAll
+    static void shareOneServer(TestServer shared) {
+        server = shared;
+    }
+
+    @Test
+    void closeReportsALossOnce(Tidelock client, Tidelock other) {
+        var lock = client.lock("/lost");
+        other.delete(lock.path);
+        assertEquals("no_node", lock.lost().join().name);
+        assertEquals("no_node", ((TidelockException) assertFails("lock_lost", lock::close).getCause()).name);
+        lock.close();
+    }
+
+    @Test
+    void aClientFromTheStaticConnectMethodClosesALostLockSilently() {
+        try (var client = Tidelock.connect(server.address());
+                var lock = client.lock("/classic")) {
+            server.expireSession(client);
+            assertFalse(lock.held());
+            assertEquals("session_expired", assertThrows(Tidelock.Refusal.class, () -> client.set("/", "")).name);
+        }
+    }
+
+    @Test
+    void closingTwiceReleasesOneReentrantHold(Tidelock client) {
+        var mutex = client.mutex("/reentrant").reentrant();
+        var outer = mutex.acquire(ChronoUnit.FOREVER.getDuration());
+        var inner = mutex.acquire();
+        inner.close();
+        inner.release();
+        assertEquals(outer.token, mutex.holder().orElseThrow().token());
+        assertTrue(outer.held());
+        assertNull(inner.error());
+    }
+
+    @Test
+    void anInterruptedThreadStartsNothingButCanClose(Tidelock client, Tidelock other) {
+        var lock = client.lock("/interrupted");
+        var second = client.lock("/interrupted-2");
+        Thread.currentThread().interrupt();
+        assertFails("interrupted", () -> client.create("/never", ""));
+        lock.close();
+        client.close();
+        assertTrue(Thread.interrupted());
+        assertFalse(second.held());
+        assertTrue(other.tryLock("/interrupted").isPresent() && other.tryLock("/interrupted-2").isPresent());
+        assertTrue(other.find("/never").isEmpty());
+    }
+
+    @Test
+    void cancelledFuturesLeaveNoLockAndNoWaiter(Tidelock client, Tidelock other) throws InterruptedException {
+        for (int i = 0; i < 100; i++) {
+            var future = client.mutex("/cancelled").acquireAsync();
+            if (i % 2 == 0) {
+                client.get("/"); // lets the grant race with the cancellation
+            }
+            if (!future.cancel(true)) {
+                future.join().close();
+            }
+        }
+        other.lock("/cancelled", Support.PATIENCE);
+        client.async().call("lock.acquire", Map.of("path", "/cancelled")).cancel(true);
+        client.counter("/barrier").add(1);
+        eventually(() -> waiting(other, "lock", "/cancelled") == 0);
+    }
+
+    @Test
+    void aCancelledUntypedTakeLosesNoItem(Tidelock client) throws InterruptedException {
+        int kept = 0;
+        for (int i = 0; i < 20; i++) {
+            client.queue("/untyped").add("item");
+            kept += client.async().call("queue.take", Map.of("path", "/untyped")).cancel(true) ? 1 : 0;
+        }
+        client.counter("/barrier").add(1);
+        int expected = kept;
+        eventually(() -> client.queue("/untyped").size() == expected);
+    }
+
+    @Test
+    void aWriteWithTwoGuardsNeedsBoth(Tidelock client) {
+        var first = client.lock("/first");
+        var second = client.lock("/second");
+        first.close();
+        assertFails("guard_failed", () -> client.create("/guarded", "", first.guard(), second.guard()));
+    }
+
+    @Test
+    void waitersBeyondTheServersLimitBlockNothing(Tidelock client) throws InterruptedException {
+        var lock = client.lock("/crowded");
+        var waiters = Stream.generate(client.mutex("/crowded")::acquireAsync).limit(4200).toList();
+        client.lock("/uncrowded").close();
+        assertEquals(4000, waiting(client, "lock", "/crowded"));
+        lock.close();
+        waiters.get(0).join().close();
+        eventually(() -> waiting(client, "lock", "/crowded") == 4000);
+        client.close();
+        eventually(() -> waiters.stream().allMatch(CompletableFuture::isDone));
+    }
+
+    @Test
+    void aZeroWaitAcquiresOnlyAFreeLock(Tidelock client) {
+        client.lock("/zero", Duration.ZERO);
+        assertFails("timeout", () -> client.lock("/zero", Duration.ZERO));
+    }
+}

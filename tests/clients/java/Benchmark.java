@@ -1,0 +1,96 @@
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
+import java.nio.charset.StandardCharsets;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Function;
+import tidelock.Tidelock;
+
+/** For each input line "OPERATION SECONDS", runs the operation for that long and prints its rate per second. */
+public final class Benchmark {
+    private static final int DEPTH = 64;
+    private static final int KEYS = 1024;
+
+    private Benchmark() { }
+
+    /**
+     * Measures set, get, lock or curator until the end of the input.
+     *
+     * @param args the address of a ZooKeeper server, for the operation curator
+     * @throws Exception if an operation fails
+     */
+    public static void main(String[] args) throws Exception {
+        var in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.US_ASCII));
+        byte[] value = new byte[100];
+        Callable<?> curator = args.length == 0 ? null : curatorLock(args[0]);
+        try (var client = Tidelock.builder().connect()) {
+            var async = client.async();
+            for (String line = in.readLine(); line != null; line = in.readLine()) {
+                String[] words = line.split(" ");
+                double seconds = Double.parseDouble(words[1]);
+                System.out.println(switch (words[0]) {
+                    case "set" -> pipelined(seconds, path -> async.set(path, value));
+                    case "get" -> pipelined(seconds, async::get);
+                    case "curator" -> repeated(seconds, curator);
+                    default -> repeated(seconds, () -> {
+                        client.lock("/benchmark").close();
+                        return null;
+                    });
+                });
+            }
+        }
+        System.exit(0);
+    }
+
+    /** Uses reflection, so that only this comparison needs Curator, and the linter does not. */
+    private static Callable<?> curatorLock(String address) throws ReflectiveOperationException {
+        Class<?> framework = Class.forName("org.apache.curator.framework.CuratorFramework");
+        Object retry = Class.forName("org.apache.curator.retry.RetryNTimes").getConstructor(int.class, int.class)
+                .newInstance(10, 100);
+        Object client = Class.forName("org.apache.curator.framework.CuratorFrameworkFactory")
+                .getMethod("newClient", String.class, Class.forName("org.apache.curator.RetryPolicy"))
+                .invoke(null, address, retry);
+        framework.getMethod("start").invoke(client);
+        Class<?> mutex = Class.forName("org.apache.curator.framework.recipes.locks.InterProcessMutex");
+        Object lock = mutex.getConstructor(framework, String.class).newInstance(client, "/benchmark");
+        var acquire = mutex.getMethod("acquire");
+        var release = mutex.getMethod("release");
+        return () -> {
+            acquire.invoke(lock);
+            return release.invoke(lock);
+        };
+    }
+
+    private static double repeated(double seconds, Callable<?> operation) throws Exception {
+        long start = System.nanoTime();
+        long count = 0;
+        for (; System.nanoTime() - start < seconds * 1e9; count++) {
+            operation.call();
+        }
+        return count * 1e9 / (System.nanoTime() - start);
+    }
+
+    /** Uses the nodes that `tidelock bench` has created. */
+    private static double pipelined(double seconds, Function<String, CompletableFuture<?>> operation)
+            throws Exception {
+        var window = new Semaphore(DEPTH);
+        var failure = new AtomicReference<Throwable>();
+        int[] next = {0};
+        double rate = repeated(seconds, () -> {
+            window.acquire();
+            return operation.apply("/bench/k-" + next[0]++ % KEYS).whenComplete((result, error) -> {
+                if (error != null) {
+                    failure.set(error);
+                }
+                window.release();
+            });
+        });
+        window.acquire(DEPTH);
+        if (failure.get() != null) {
+            throw new IllegalStateException(failure.get());
+        }
+        return rate;
+    }
+}
