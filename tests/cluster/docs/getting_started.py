@@ -21,7 +21,7 @@ BUILD = os.environ["TIDELOCK_BUILD"]
 CLIENTS = os.path.join(ROOT, "clients")
 MSGPACK = "-lmsgpack-c" if subprocess.call(["pkg-config", "--exists", "msgpack-c"]) == 0 \
     else "-lmsgpackc"  # the library was renamed in version 6
-TOOLS = {"python": "python3", "js": "node", "go": "go", "java": "javac"}
+TOOLS = {"python": "python3", "js": "node", "go": "go", "java": "mvn"}
 
 begin(200)
 cluster = Cluster(1)
@@ -65,8 +65,9 @@ def prepare(language: str) -> None:
     elif language == "java":
         for page in pages:
             write("First%s.java" % page.capitalize(), blocks(page, "java")[0])
-        execute("javac", "-d", ".", CLIENTS + "/java/Tidelock.java",
-                *["First%s.java" % page.capitalize() for page in pages])
+        libraries = execute(ROOT + "/tests/clients/java/run", "classpath").strip()
+        variables["CLASSPATH"] = os.pathsep.join([".", libraries])
+        execute("javac", *["First%s.java" % page.capitalize() for page in pages])
     elif language == "c":
         flags = ["-fsanitize=address,undefined"] if sanitizer() else []
         for page in pages:
