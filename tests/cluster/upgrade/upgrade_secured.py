@@ -37,8 +37,9 @@ class Worker(threading.Thread):
 
     def run(self) -> None:
         while not self.stopping:
-            for command in (["call", *WEB, "counter.add", '{"path": "/web/count", "by": 1}'],
-                            ["lock", *WEB, "/web/lock", "--", "true"]):
+            flags = [*WEB, "--timeout", "20000"]  # without it, a command fails during an election
+            for command in (["call", *flags, "counter.add", '{"path": "/web/count", "by": 1}'],
+                            ["lock", *flags, "/web/lock", "--", "true"]):
                 done = cluster.command(self.programs, *command)
                 if done.returncode != 0:
                     self.errors.append(done.stderr)
