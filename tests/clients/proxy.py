@@ -238,8 +238,10 @@ class Proxy:
             message[2][1] = [e + [None] * (4 - len(e)) + [UNKNOWN] for e in message[2][1]]
         return pack([2, "weather", ["calm", UNKNOWN]]) + pack(message)
 
-    def members(self, members: List[Dict[str, Any]]) -> List[Dict[str, Any]]:
+    def members(self, members: Any) -> Any:
         addresses = {server: listener.address for server, listener in self.listeners.items()}
+        if isinstance(members, dict):  # the short form, for a `hello` with the option `members`
+            return {number: addresses.get(client, "") for number, client in members.items()}
         return [dict(m, client=addresses.get(m["client"], "")) for m in members]
 
 
