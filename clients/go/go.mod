@@ -1,3 +1,7 @@
-module example
+module tidelock.invalid/tidelock.git/clients/go
 
 go 1.19
+
+require github.com/vmihailenco/msgpack/v5 v5.4.1
+
+require github.com/vmihailenco/tagparser/v2 v2.0.0 // indirect

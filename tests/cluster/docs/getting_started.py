@@ -56,12 +56,10 @@ def write(name: str, text: str) -> None:
 def prepare(language: str) -> None:
     """Writes the programs of all pages, and compiles them together."""
     if language == "go":
-        shutil.copytree(CLIENTS + "/go", folder + "/go")
         for page in pages:
-            write("go/first-%s/main.go" % page, blocks(page, "go")[0])
-        made = os.path.join(BUILD, "clients")  # where tests/cluster/clients/clients.sh has its own
-        execute("go", "build", "-o", folder + "/", "./first-...", cwd=folder + "/go", GOPROXY="off",
-                GOFLAGS="-mod=mod", GOCACHE=made + "/cache", GOPATH=made + "/path")
+            write("first-%s.go" % page, blocks(page, "go")[0])
+            subprocess.run([ROOT + "/tests/clients/go/run", "compat", "first-%s.go" % page],
+                           cwd=folder, stdout=subprocess.DEVNULL, check=True)
     elif language == "java":
         for page in pages:
             write("First%s.java" % page.capitalize(), blocks(page, "java")[0])

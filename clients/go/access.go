@@ -1,0 +1,126 @@
+package tidelock
+
+import (
+	"bytes"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+)
+
+const accessBytesMax = 16 << 20
+
+// access is the content of an access file.
+type access struct {
+	cluster, servers, key string
+	roots                 *x509.CertPool   // nil if the file has no CA
+	identity              *tls.Certificate // nil if the user has no certificate
+}
+
+// loadAccess reads an access file. Without one, or if it has no PEM blocks, the blocks come from
+// tlsPaths. No error contains text from a file, because any line may be part of a secret.
+func loadAccess(accessPath string, tlsPaths []string) (*access, error) {
+	a := &access{}
+	var blocks []*pem.Block
+	source := accessPath
+	if accessPath != "" {
+		var err error
+		if blocks, err = a.readFile(accessPath); err != nil {
+			return nil, withCause("config", accessPath, err)
+		}
+	}
+	if len(blocks) == 0 && len(tlsPaths) > 0 {
+		source = strings.Join(tlsPaths, ",")
+		for _, path := range tlsPaths {
+			more, err := a.readFile(path)
+			if err != nil {
+				return nil, withCause("config", path, err)
+			}
+			blocks = append(blocks, more...)
+		}
+	}
+	if err := a.useBlocks(blocks); err != nil {
+		return nil, newError("config", "%s: %v", source, err)
+	}
+	return a, nil
+}
+
+func (a *access) readFile(path string) ([]*pem.Block, error) {
+	info, err := os.Stat(path)
+	switch {
+	case err != nil:
+		return nil, errors.Unwrap(err) // the caller adds the path
+	case !info.Mode().IsRegular():
+		return nil, errors.New("must be a regular file, because it is read again for each connection")
+	case info.Size() > accessBytesMax:
+		return nil, errors.New("is larger than 16 MiB: specify an access file or a PEM certificate")
+	}
+	content, err := os.ReadFile(path)
+	if err != nil {
+		return nil, errors.Unwrap(err)
+	}
+	if err := checkEncoding(content); err != nil {
+		return nil, err
+	}
+	return a.parse(string(content))
+}
+
+// checkEncoding names the formats that other tools produce in place of PEM.
+func checkEncoding(content []byte) error {
+	switch {
+	case len(content) < 2:
+		return errors.New("the file is empty: create an access file with `tidelock user add`")
+	case content[0] == 0x30 && content[1] >= 0x80 && content[1] <= 0x84:
+		return errors.New("the file is binary (DER, PKCS#7 or PKCS#12): convert it to PEM with " +
+			"`openssl x509 -inform DER`, `openssl pkcs7 -print_certs` or `openssl pkcs12 -nodes`")
+	case bytes.HasPrefix(content, []byte{0xff, 0xfe}), bytes.HasPrefix(content, []byte{0xfe, 0xff}),
+		(content[0] == 0) != (content[1] == 0):
+		return errors.New("the file is encoded as UTF-16: save it as UTF-8 text with PEM blocks")
+	}
+	return nil
+}
+
+// parse takes the settings, which may be anywhere outside the PEM blocks, and returns the blocks.
+func (a *access) parse(text string) (blocks []*pem.Block, err error) {
+	// Concatenated files can have byte order marks in the middle, and may lack a final newline.
+	text = strings.NewReplacer("\ufeff", "\n", "\r\n", "\n", "\r", "\n",
+		"----------BEGIN ", "-----\n-----BEGIN ").Replace(text)
+	var block []byte // nil outside a block
+	for _, line := range strings.Split(text, "\n") {
+		line = strings.TrimSpace(line)
+		if block == nil && !strings.HasPrefix(line, "-----BEGIN ") {
+			a.setting(line)
+			continue
+		}
+		block = append(append(block, line...), '\n')
+		if strings.HasPrefix(line, "-----END ") {
+			decoded, _ := pem.Decode(block)
+			if decoded == nil {
+				return nil, fmt.Errorf("PEM block %d is damaged: copy the file again", len(blocks)+1)
+			}
+			blocks, block = append(blocks, decoded), nil
+		}
+	}
+	if block != nil {
+		return nil, errors.New("the file ends in the middle of a PEM block: copy the whole file")
+	}
+	return blocks, nil
+}
+
+func (a *access) setting(line string) {
+	name, value, found := strings.Cut(line, "=")
+	if !found {
+		return
+	}
+	switch value = strings.TrimSpace(value); strings.TrimSpace(name) {
+	case "cluster":
+		a.cluster = value
+	case "servers":
+		a.servers = value
+	case "key":
+		a.key = value
+	}
+}

@@ -1,0 +1,112 @@
+package tidelock
+
+import (
+	"context"
+	"time"
+)
+
+// confirmAfter is the age from which a grant is confirmed before the caller gets it. An older
+// response may have waited in a buffer while the grant was taken away.
+const confirmAfter = 100 * time.Millisecond
+
+// acquire calls a function that returns a grant. It returns no grant if the function returns nil.
+// If the grant was deleted before the caller could get it, acquire fails with ErrLockLost.
+func (c *Client) acquire(ctx context.Context, function string, args Map, with []Option) (*Grant, Map, error) {
+	r, err := newCall(function, args, with)
+	if err != nil {
+		return nil, nil, err
+	}
+	began := time.Now()
+	result, err := c.do(ctx, r)
+	value := asMap(result["value"])
+	if err != nil || value == nil {
+		return nil, nil, err
+	}
+	g, err := r.adoptGrant(ctx, began)
+	return g, value, err
+}
+
+// adoptGrant returns the grant in the result of a call that started at began.
+func (r *request) adoptGrant(ctx context.Context, began time.Time) (*Grant, error) {
+	g, err := r.session.newGrant(asMap(r.result["value"]), releaseFunctions[r.function])
+	if err == nil && time.Since(began) > confirmAfter {
+		err = g.confirm(ctx, r)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return g, nil
+}
+
+func (s *Session) newGrant(value Map, releaseFunction string) (*Grant, error) {
+	c := s.client
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !s.live() {
+		return nil, s.err
+	}
+	if c.closed != nil {
+		return nil, c.closed
+	}
+	g := &Grant{
+		Path: asString(value["path"]), Token: asInt(value["token"]),
+		session: s, releaseFunction: releaseFunction, confirmed: make(chan struct{}),
+	}
+	g.ctx, g.cancel = context.WithCancel(context.WithValue(context.Background(), ownContext{g}, true))
+	key := grantKey{g.Path, g.Token}
+	s.grants[key] = append(s.grants[key], g)
+	g.check()
+	return g, nil
+}
+
+// confirm waits for the grant's first check, within the limits of the call that acquired it.
+func (g *Grant) confirm(ctx context.Context, acquisition *request) error {
+	overdue, stop := acquisition.overdue()
+	defer stop()
+	select {
+	case <-g.confirmed:
+	case <-g.ctx.Done():
+	case <-ctx.Done():
+		g.startRelease(g.releaseFunction)
+		return ctx.Err()
+	case <-overdue:
+		g.startRelease(g.releaseFunction)
+		return errOverdue()
+	}
+	if g.Held() {
+		return nil
+	}
+	g.startRelease(g.releaseFunction)
+	if err := g.interruption(); err != nil && Name(err) != "no_node" {
+		return err
+	}
+	return g.lost(g.deleted())
+}
+
+// waitFor acquires a grant, and waits again if the grant is lost before the caller gets it.
+func (c *Client) waitFor(ctx context.Context, function string, args Map, with []Option) (*Grant, Map, error) {
+	if limit, limited := applyOptions(with)[waitKey].(time.Duration); limited {
+		until := time.Now().Add(limit)
+		with = append(with[:len(with):len(with)], func(options Map) { options[waitKey] = time.Until(until) })
+	}
+	for {
+		g, value, err := c.acquire(ctx, function, args, with)
+		if g == nil && err == nil {
+			return nil, nil, newError("bad_message", "%s returned no grant", function)
+		}
+		if Name(err) != "lock_lost" {
+			return g, value, err
+		}
+	}
+}
+
+func (c *Client) grant(ctx context.Context, function string, args Map, with []Option) (*Grant, error) {
+	g, _, err := c.waitFor(ctx, function, args, with)
+	return g, err
+}
+
+func (c *Client) tryGrant(ctx context.Context, function string, args Map, with []Option) (*Grant, bool, error) {
+	args["try"] = true
+	g, _, err := c.acquire(ctx, function, args, with)
+	return g, g != nil, err
+}

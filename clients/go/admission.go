@@ -1,0 +1,108 @@
+package tidelock
+
+import (
+	"container/list"
+	"reflect"
+)
+
+// A session can have 4,096 waiting calls. The server rejects a further call with busy, and all
+// later writes, including releases, then wait for that call's retries. The client therefore keeps
+// the excess calls in its own queues.
+const (
+	waitingCallsShared = 3072 // above this number, a path may have only one waiting call
+	waitingCallsMax    = 4000
+)
+
+// admission limits the calls that wait in the built-in recipes. Its lanes keep a crowded path from
+// delaying the calls for other paths.
+type admission struct {
+	admitted int
+	lanes    map[string]*lane
+	starved  []*lane // lanes that have queued calls but no admitted call
+}
+
+// lane holds the calls for one path in order of arrival.
+type lane struct {
+	admitted int
+	queue    list.List
+	starved  bool
+}
+
+// describeCall returns the path of a call, and whether the call may wait in a first-come,
+// first-served queue.
+func describeCall(function string, args any) (path string, contends bool) {
+	switch function {
+	case "lock.acquire", "rwlock.read", "rwlock.write", "semaphore.acquire", "election.campaign",
+		"queue.take", "queue.claim", "id.lease":
+	default:
+		return "", false
+	}
+	entries := asMap(args)
+	if v := reflect.ValueOf(args); entries == nil && v.Kind() == reflect.Map {
+		entries = Map{} // another map type, such as map[string]string
+		for entry := v.MapRange(); entry.Next(); {
+			entries[entry.Key().String()] = entry.Value().Interface()
+		}
+	}
+	return asString(entries["path"]), entries["try"] != true && entries["reentrant"] != true
+}
+
+func (s *Session) admit(r *request) {
+	a := &s.admission
+	if !r.contends {
+		r.enqueue(&s.unsent)
+		return
+	}
+	if a.lanes == nil {
+		a.lanes = map[string]*lane{}
+	}
+	if a.lanes[r.path] == nil {
+		a.lanes[r.path] = &lane{}
+	}
+	r.lane = a.lanes[r.path]
+	r.enqueue(&r.lane.queue)
+	s.advance(r.lane)
+}
+
+// advance admits as many calls of a lane as the limits allow.
+func (s *Session) advance(l *lane) {
+	a := &s.admission
+	for l.queue.Len() > 0 &&
+		(a.admitted < waitingCallsShared || l.admitted == 0 && a.admitted < waitingCallsMax) {
+		r := front(&l.queue)
+		r.dequeue()
+		r.enqueue(&s.unsent)
+		r.admitted = true
+		l.admitted++
+		a.admitted++
+		s.client.link.wakeWriter()
+	}
+	if l.admitted == 0 && l.queue.Len() > 0 && !l.starved {
+		l.starved = true
+		a.starved = append(a.starved, l)
+	}
+}
+
+func (s *Session) leaveLane(r *request) {
+	a := &s.admission
+	if r.admitted {
+		r.lane.admitted--
+		a.admitted--
+	}
+	for len(a.starved) > 0 && a.admitted < waitingCallsMax {
+		next := a.starved[0]
+		a.starved, next.starved = a.starved[1:], false
+		s.advance(next)
+	}
+	s.advance(r.lane)
+	if r.lane.admitted == 0 && r.lane.queue.Len() == 0 {
+		delete(a.lanes, r.path)
+	}
+}
+
+func (a *admission) queued() (all []*request) {
+	for _, l := range a.lanes {
+		all = append(all, requests(&l.queue)...)
+	}
+	return all
+}

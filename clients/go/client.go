@@ -1,0 +1,210 @@
+package tidelock
+
+import (
+	"container/list"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+)
+
+const (
+	defaultSessionTimeout = 10 * time.Second
+	defaultConnectTimeout = 10 * time.Second
+
+	// cleanupTimeout limits how long Close and the scoped methods wait for a server. The session's
+	// expiry releases whatever remains.
+	cleanupTimeout = 3 * time.Second
+)
+
+// Options configure a [Client]. The zero value takes the servers and credentials from the
+// environment.
+type Options struct {
+	// Servers lists addresses as "host:port,host:port" or "unix:/path". One address is enough,
+	// because the client discovers the others. The default is the list in the access file, and then
+	// $TIDELOCK_SERVERS.
+	Servers string
+
+	// Access is the path of an access file or of a CA certificate, and enables TLS. The file is read
+	// again for each connection. The default is $TIDELOCK_ACCESS, and then $TIDELOCK_TLS.
+	Access string
+
+	// Cluster is the expected name of the cluster. The default is the name that the first server
+	// reports.
+	Cluster string
+
+	// Session is the session timeout: how long the client's grants outlive its last contact with the
+	// cluster. The default is 10 seconds.
+	Session time.Duration
+
+	// ReopenSession opens a new session whenever the current session expires. Grants and ephemeral
+	// nodes are not restored.
+	ReopenSession bool
+
+	// NoSession connects without a session. Reads, watches and followers work, while writes and
+	// acquisitions fail with ErrConfig.
+	NoSession bool
+
+	// ClientName identifies the process to operators. The default is "program@host:pid".
+	ClientName string
+}
+
+// Client is a connection to a cluster. It reconnects and renews its session in the background
+// until [Client.Close] is called.
+type Client struct {
+	Options // the effective options; read-only
+
+	dialer    *dialer
+	lifetime  context.Context // done when the background goroutines must exit
+	stop      context.CancelFunc
+	stopped   chan struct{}
+	closeOnce sync.Once
+
+	// mu protects the fields below and all mutable state of the client's links, sessions, requests,
+	// grants and watches. It is never held during I/O or while application code runs.
+	mu        sync.Mutex
+	changed   broadcast // link, session or closed has changed
+	link      *link     // nil while disconnected
+	lastError error     // why the last connection failed
+	connected bool      // a handshake has succeeded at least once
+	closed    error     // set once the client accepts no more requests
+	session   *Session  // the newest session, which may be opening or may have ended
+	current   *Session  // the newest session that was opened
+	abandoned []*Session
+	reads     list.List // unsent requests that have no sequence number and outlive a connection
+	watches   map[*Watch]struct{}
+}
+
+// Connect connects to the cluster and opens a session. It tries the servers until ctx is done, or
+// for 10 seconds if ctx has no deadline, and then fails with [ErrUnreachable]. The context has no
+// effect on the client after Connect returns.
+func Connect(ctx context.Context, options Options) (*Client, error) {
+	if _, limited := ctx.Deadline(); !limited {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, defaultConnectTimeout)
+		defer cancel()
+	}
+	c, err := newClient(options)
+	if err != nil {
+		return nil, err
+	}
+	if err := ctx.Err(); err != nil {
+		c.stop()
+		return nil, connectError(err, err)
+	}
+	go c.maintainConnection()
+	if err := c.awaitConnection(ctx); err != nil {
+		go c.Close() // may have to wait for a session that is just being opened
+		return nil, err
+	}
+	return c, nil
+}
+
+func newClient(options Options) (*Client, error) {
+	if options.Session < 0 {
+		return nil, newError("config", "the session timeout %v is negative", options.Session)
+	}
+	if options.NoSession && options.ReopenSession {
+		return nil, newError("config", "NoSession and ReopenSession exclude each other")
+	}
+	if options.Session == 0 {
+		options.Session = defaultSessionTimeout
+	}
+	dialer, err := newDialer(&options)
+	if err != nil {
+		return nil, err
+	}
+	c := &Client{Options: options, dialer: dialer, stopped: make(chan struct{})}
+	c.lifetime, c.stop = context.WithCancel(context.Background())
+	c.watches = map[*Watch]struct{}{}
+	c.lastError = errors.New("no server responded")
+	if !options.NoSession {
+		c.session = newSession(c)
+	}
+	return c, nil
+}
+
+func (c *Client) awaitConnection(ctx context.Context) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for !c.connected && c.closed == nil {
+		if err := c.changed.wait(ctx, &c.mu); err != nil {
+			return connectError(err, c.lastError)
+		}
+	}
+	return c.closed
+}
+
+func connectError(contextError, cause error) error {
+	if errors.Is(contextError, context.Canceled) {
+		return contextError
+	}
+	return newError("unreachable", "%v", cause)
+}
+
+// Close closes the session, which releases its grants immediately, and stops the client's
+// goroutines. It waits for a server for at most 3 seconds. Pending and later calls fail with
+// [ErrClosed].
+func (c *Client) Close() {
+	c.closeOnce.Do(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), cleanupTimeout)
+		defer cancel()
+		c.mu.Lock()
+		if c.closed == nil {
+			c.closed = newError("closed", "the client was closed")
+		}
+		c.changed.notify()
+		for w := range c.watches {
+			w.end(c.closed)
+		}
+		if c.session != nil {
+			c.session.close(ctx)
+		}
+		c.dropLink(c.link, c.closed)
+		for c.reads.Len() > 0 {
+			c.finish(front(&c.reads), nil, c.closed)
+		}
+		c.mu.Unlock()
+		c.stop()
+		<-c.stopped
+	})
+}
+
+// String describes the client without its credentials.
+func (c *Client) String() string { return fmt.Sprintf("tidelock.Client(%s)", c.Servers) }
+
+// after runs action with the mutex held.
+func (c *Client) after(delay time.Duration, action func()) *time.Timer {
+	return time.AfterFunc(delay, func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		action()
+	})
+}
+
+// broadcast is a condition variable whose wait can be cancelled.
+type broadcast struct{ waiters chan struct{} }
+
+func (b *broadcast) notify() {
+	if b.waiters != nil {
+		close(b.waiters)
+		b.waiters = nil
+	}
+}
+
+// wait releases mu until the next notify, or until ctx is done.
+func (b *broadcast) wait(ctx context.Context, mu *sync.Mutex) error {
+	if b.waiters == nil {
+		b.waiters = make(chan struct{})
+	}
+	notified := b.waiters
+	mu.Unlock()
+	defer mu.Lock()
+	select {
+	case <-notified:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

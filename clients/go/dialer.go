@@ -1,0 +1,151 @@
+package tidelock
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+)
+
+const clientNameMax = 63
+
+// dialer opens connections. After Connect, only the goroutine that maintains the connection uses it.
+type dialer struct {
+	servers         serverList
+	serversFromFile bool
+	cluster         string
+	sessionTimeout  time.Duration
+	accessPath      string
+	tlsPaths        []string // used if there is no access file, or if it has no certificates
+	access          *access  // nil without TLS
+}
+
+// newDialer validates the options and fills in their defaults.
+func newDialer(o *Options) (*dialer, error) {
+	d := &dialer{cluster: o.Cluster, sessionTimeout: o.Session}
+	if path := firstNonEmpty(o.Access, os.Getenv("TIDELOCK_ACCESS")); path != "" {
+		d.accessPath = absolute(path)
+	}
+	for _, path := range strings.Split(os.Getenv("TIDELOCK_TLS"), ",") {
+		if path = strings.TrimSpace(path); path != "" {
+			d.tlsPaths = append(d.tlsPaths, absolute(path))
+		}
+	}
+	o.Access = firstNonEmpty(o.Access, os.Getenv("TIDELOCK_ACCESS"), os.Getenv("TIDELOCK_TLS"))
+	o.ClientName = clientName(o.ClientName)
+	if o.Access != "" {
+		var err error
+		if d.access, err = loadAccess(d.accessPath, d.tlsPaths); err != nil {
+			return nil, err
+		}
+		if o.Servers == "" && d.access.servers != "" {
+			o.Servers, d.serversFromFile = d.access.servers, true
+		}
+	}
+	o.Servers = firstNonEmpty(o.Servers, os.Getenv("TIDELOCK_SERVERS"))
+	if err := d.servers.configure(o.Servers); err != nil {
+		return nil, err
+	}
+	for _, address := range d.servers.configured {
+		if err := d.checkCA(address); err != nil {
+			return nil, err
+		}
+	}
+	return d, nil
+}
+
+func firstNonEmpty(values ...string) string {
+	for _, value := range values {
+		if value != "" {
+			return value
+		}
+	}
+	return ""
+}
+
+// absolute keeps a path valid after the process changes its working directory.
+func absolute(path string) string {
+	if full, err := filepath.Abs(path); err == nil {
+		return full
+	}
+	return path
+}
+
+// clientName returns a name that the server accepts. It shortens the default name before the
+// process ID.
+func clientName(name string) string {
+	suffix := ""
+	if name == "" {
+		program, _ := os.Executable()
+		host, _ := os.Hostname()
+		name, suffix = filepath.Base(program)+"@"+host, fmt.Sprintf(":%d", os.Getpid())
+	}
+	name = strings.Map(func(r rune) rune {
+		if r <= ' ' || r > '~' {
+			return '_'
+		}
+		return r
+	}, name)
+	if limit := clientNameMax - len(suffix); len(name) > limit {
+		name = name[:limit]
+	}
+	return name + suffix
+}
+
+func (d *dialer) checkCA(address string) error {
+	if d.access == nil || d.access.roots != nil || strings.HasPrefix(address, unixPrefix+"/") {
+		return nil
+	}
+	return newError("config", "%s has no CA certificate, and the key is never sent without TLS: "+
+		"append the cluster's ca.pem in PEM format", firstNonEmpty(d.accessPath, "TIDELOCK_TLS"))
+}
+
+// reload reads the access file again. While the file is missing or incomplete, for example during
+// its replacement, the previous contents stay in use.
+func (d *dialer) reload() {
+	if d.access == nil {
+		return
+	}
+	loaded, err := loadAccess(d.accessPath, d.tlsPaths)
+	if err != nil || loaded.roots == nil && d.access.roots != nil {
+		return
+	}
+	if !d.serversFromFile || loaded.servers == "" || d.servers.configure(loaded.servers) == nil {
+		d.access = loaded
+	}
+}
+
+// dial returns the connection, the socket below its TLS, and the key to send on it.
+func (d *dialer) dial(ctx context.Context, address string, deadline time.Time) (conn, socket net.Conn, key string, err error) {
+	d.reload()
+	if err := d.checkCA(address); err != nil {
+		return nil, nil, "", err
+	}
+	network := "tcp"
+	if strings.HasPrefix(address, unixPrefix+"/") {
+		network, address = "unix", strings.TrimPrefix(address, unixPrefix)
+	}
+	socket, err = (&net.Dialer{Deadline: deadline}).DialContext(ctx, network, address)
+	if err != nil || d.access == nil {
+		return socket, socket, "", err
+	}
+	if network == "unix" {
+		return socket, socket, d.access.key, nil
+	}
+	host, _, _ := net.SplitHostPort(address)
+	return tls.Client(socket, d.access.tlsConfig(host)), socket, d.access.key, nil
+}
+
+// classifyTLSError gives a name to the server's rejection of the client's certificate.
+func classifyTLSError(err error) error {
+	var alert *net.OpError
+	if errors.As(err, &alert) && alert.Op == "remote error" {
+		return newError("unreachable", "the server rejected the TLS handshake: %v", alert.Err)
+	}
+	return err
+}

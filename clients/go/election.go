@@ -1,0 +1,108 @@
+package tidelock
+
+import (
+	"context"
+	"time"
+)
+
+// Election elects one leader at a time, in the order in which the candidates arrive. A leader's
+// term is a [Grant], and releasing it resigns.
+type Election struct {
+	client *Client
+	path   string
+}
+
+// Leader describes the current leader of an election.
+type Leader struct {
+	Value   string // what the leader has published, such as its address
+	Session int64
+	Token   int64
+	Since   time.Time
+}
+
+// Election returns the election at path. It sends no request.
+func (c *Client) Election(path string) *Election { return &Election{c, path} }
+
+// Lead waits to be elected once. It is short for c.Election(path).Campaign(ctx, value).
+func (c *Client) Lead(ctx context.Context, path, value string) (*Grant, error) {
+	return c.Election(path).Campaign(ctx, value)
+}
+
+// WhileLeading runs task whenever this client leads the election at path. When a term is lost, it
+// cancels the task's context, waits for the task to return and campaigns again. It opens a new
+// session if necessary, and it continues through outages of any length.
+//
+// If task returns during its term, WhileLeading resigns and returns the task's error. It also
+// returns when ctx is done, when the client is closed, or when the cluster rejects the campaign.
+func (c *Client) WhileLeading(ctx context.Context, path, value string, task func(ctx context.Context, term *Grant) error) error {
+	for {
+		var term *Grant
+		_, err := c.OpenSession(ctx)
+		if err == nil {
+			term, err = c.Lead(ctx, path, value)
+		}
+		switch name := Name(err); {
+		case err == nil:
+			if err = term.Do(ctx, task); term.interruption() == nil {
+				return err
+			}
+		case name == "session_expired", name == "unreachable":
+		case name == "busy", name == "disk_full":
+			sleep(ctx, time.Second) // a limit is reached until something is freed
+		default:
+			return err
+		}
+	}
+}
+
+// Campaign waits to be elected, and publishes value to the observers.
+func (e *Election) Campaign(ctx context.Context, value string, with ...Option) (*Grant, error) {
+	return e.client.grant(ctx, "election.campaign", Map{"path": e.path, "value": value}, with)
+}
+
+// TryCampaign becomes the leader if that is possible without waiting.
+func (e *Election) TryCampaign(ctx context.Context, value string, with ...Option) (term *Grant, ok bool, err error) {
+	return e.client.tryGrant(ctx, "election.campaign", Map{"path": e.path, "value": value}, with)
+}
+
+// Proclaim changes the published value. It fails with [ErrNotLeader] if the term has ended.
+func (e *Election) Proclaim(ctx context.Context, term *Grant, value string) error {
+	args := Map{"path": e.path, "token": term.Token, "value": value}
+	_, err := e.client.call(ctx, "election.proclaim", args, nil)
+	return err
+}
+
+// Leader returns the current leader, or nil if there is none.
+func (e *Election) Leader(ctx context.Context) (*Leader, error) {
+	return e.leader(ctx, querier{client: e.client})
+}
+
+func (e *Election) leader(ctx context.Context, q querier) (*Leader, error) {
+	value, err := q.query(ctx, "election.observe", Map{"path": e.path})
+	if value["token"] == nil {
+		return nil, err
+	}
+	return &Leader{
+		asString(value["value"]), asInt(value["session"]), asInt(value["token"]), asTime(value["since"]),
+	}, nil
+}
+
+// Observe calls handle with the current leader, and again whenever the leader or its value changes.
+// The argument is nil while there is no leader. A state that lasts only briefly may be skipped.
+// Observe needs no session. It returns when ctx is done or an error occurs, including an error from
+// handle.
+func (e *Election) Observe(ctx context.Context, handle func(*Leader) error) error {
+	last := Leader{Token: -1}
+	return e.client.follow(ctx, e.path+"/leader", false, func(q querier) error {
+		leader, err := e.leader(ctx, q)
+		var current Leader
+		if leader != nil {
+			current = *leader
+		}
+		if err != nil || current == last {
+			return err
+		}
+		last = current
+		return handle(leader)
+	})
+}

@@ -1,0 +1,208 @@
+package tidelock
+
+import (
+	"bufio"
+	"container/list"
+	"errors"
+	"fmt"
+	"net"
+	"sort"
+	"sync"
+	"time"
+)
+
+var (
+	errLinkLost       = errors.New("the connection was lost")
+	errSessionChanged = errors.New("the connection was closed because its session has ended")
+)
+
+// link is one connection to a server. After the handshake it has one reader and one writer.
+type link struct {
+	conn     net.Conn
+	socket   net.Conn // below TLS; closing it never blocks
+	input    *bufio.Reader
+	decoder  *decoder
+	received int           // bytes; used only by the reader
+	silence  time.Duration // the longest time without input; 0 during the handshake
+	farewell error         // the reason in the notification closing; used only by the reader
+	features map[string]bool
+	session  *Session // nil if no session is attached
+
+	wake      *sync.Cond
+	err       error
+	lastID    uint32
+	pending   map[uint32]*request
+	upkeep    list.List // unsent requests that are scoped to this link
+	keepalive *time.Timer
+
+	lastWatch    int64
+	watches      map[int64]*Watch
+	grantWatches map[int64]*Grant
+	eventsZxid   int64 // all events up to this zxid have arrived for the established watches
+}
+
+func newLink(c *Client, conn, socket net.Conn) *link {
+	l := &link{
+		conn: conn, socket: socket, wake: sync.NewCond(&c.mu), features: map[string]bool{},
+		pending: map[uint32]*request{}, watches: map[int64]*Watch{}, grantWatches: map[int64]*Grant{},
+	}
+	l.input = bufio.NewReaderSize(l, 64<<10)
+	l.decoder = newDecoder(l.input)
+	return l
+}
+
+// Read feeds the input buffer.
+func (l *link) Read(buffer []byte) (int, error) {
+	if l.silence > 0 {
+		l.conn.SetReadDeadline(time.Now().Add(l.silence))
+	}
+	count, err := l.conn.Read(buffer)
+	l.received += count
+	return count, err
+}
+
+// message is a response or, if notification is set, a notification.
+type message struct {
+	id           uint32
+	result       Map
+	failure      *Error
+	notification string
+	params       []any
+	size         int
+}
+
+func (l *link) receive() (message, error) {
+	start := l.received - l.input.Buffered()
+	value, err := l.decoder.value(decodeDepthMax)
+	if err != nil && l.farewell != nil {
+		err = l.farewell
+	}
+	if err != nil {
+		return message{}, err
+	}
+	fields := asList(value)
+	m := message{size: l.received - l.input.Buffered() - start}
+	switch kind := asInt(at(fields, 0)); {
+	case kind == 1 && len(fields) >= 4:
+		m.id, m.result = uint32(asInt(fields[1])), asMap(fields[3])
+		if e := asMap(fields[2]); fields[2] != nil {
+			m.failure = &Error{asString(e["name"]), asString(e["message"]), asMap(e["details"])}
+		}
+	case kind == 2 && asString(at(fields, 1)) != "":
+		m.notification, m.params = asString(fields[1]), asList(at(fields, 2))
+		if m.notification == "closing" { // an error response may still follow
+			l.farewell = fmt.Errorf("the server closed the connection: %s", asString(at(m.params, 0)))
+		}
+	default:
+		return m, errors.New("the peer does not use the Tidelock protocol: check the address")
+	}
+	return m, nil
+}
+
+// read dispatches messages until the link fails.
+func (c *Client) read(l *link) {
+	for alive := true; alive; {
+		m, err := l.receive()
+		c.mu.Lock()
+		if err != nil {
+			c.dropLink(l, err)
+		} else if l.err == nil {
+			c.dispatch(l, &m)
+		}
+		alive = l.err == nil
+		c.mu.Unlock()
+	}
+}
+
+func (c *Client) dispatch(l *link, m *message) {
+	ownSession := l.session != nil && asInt(at(m.params, 0)) == l.session.id
+	switch m.notification {
+	case "":
+		if r := l.pending[m.id]; r != nil {
+			delete(l.pending, m.id)
+			c.handleResponse(l, r, m.result, m.failure, m.size)
+		}
+	case "members":
+		c.dialer.servers.learn(asList(at(m.params, 0)))
+	case "session_ended":
+		if ownSession {
+			l.session.end(newError("session_expired", "the cluster has ended the session"))
+		}
+	case "ephemeral_deleted":
+		if ownSession {
+			key := grantKey{asString(at(m.params, 1)), asInt(at(m.params, 2))}
+			l.session.grantDeleted(key, at(m.params, 3) == true)
+		}
+	case "nodes", "events", "progress", "lagged":
+		l.dispatchToWatches(m.notification, m.params)
+	}
+}
+
+// send queues a request that is scoped to this link.
+func (l *link) send(r *request) {
+	r.session = l.session
+	r.enqueue(&l.upkeep)
+	l.wakeWriter()
+}
+
+func (l *link) wakeWriter() {
+	if l != nil {
+		l.wake.Signal()
+	}
+}
+
+// dropLink closes a connection and schedules its unanswered requests for the next one.
+func (c *Client) dropLink(l *link, cause error) {
+	if l == nil || l.err != nil {
+		return
+	}
+	l.err, c.link = cause, nil
+	if cause != errSessionChanged {
+		c.lastError = fmt.Errorf("%s: %w", l.socket.RemoteAddr(), cause)
+	}
+	l.socket.Close()
+	l.keepalive.Stop()
+	l.wakeWriter()
+	for _, w := range l.watches {
+		w.detach()
+	}
+	unanswered := requests(&l.upkeep)
+	for _, r := range l.pending {
+		unanswered = append(unanswered, r)
+	}
+	sort.Slice(unanswered, func(i, j int) bool { return unanswered[i].seq < unanswered[j].seq })
+	for _, r := range unanswered {
+		r.sentOn, r.inDoubt = nil, true
+		if !r.finished {
+			c.requeue(l, r)
+		}
+	}
+}
+
+// keepAlive renews the session, or pings the server, after each interval. It drops the link if the
+// previous request is still unanswered by then.
+func (c *Client) keepAlive(l *link, interval time.Duration) {
+	answered := true
+	l.keepalive = c.after(interval, func() {
+		if !answered {
+			c.dropLink(l, errors.New("the server stopped responding"))
+		}
+		if l.err != nil {
+			return
+		}
+		answered = false
+		r, sent := newUpkeep("ping"), time.Now()
+		if l.session != nil {
+			r = newUpkeep("session.renew", l.session.id)
+		}
+		r.then = func(r *request) {
+			answered = true
+			if r.err == nil && l.session != nil {
+				l.session.extend(sent)
+			}
+		}
+		l.send(r)
+		l.upkeep.MoveToFront(r.element)
+		l.keepalive.Reset(interval)
+	})
+}

@@ -1,0 +1,76 @@
+package tidelock
+
+import "context"
+
+// Node is the content and the metadata of a node.
+type Node struct {
+	Data    []byte
+	Version int64 // the number of changes to Data
+	Token   int64 // the zxid of the transaction that created the node
+	Stat    Map   // all metadata, under the protocol's names
+}
+
+// Get returns a node. It fails with [ErrNoNode] if the node does not exist.
+func (c *Client) Get(ctx context.Context, path string) (Node, error) {
+	result, err := c.Read(ctx, "get", path)
+	if err != nil {
+		return Node{}, err
+	}
+	stat := asMap(result["stat"])
+	return Node{asBytes(result["data"]), asInt(stat["version"]), asInt(stat["czxid"]), stat}, nil
+}
+
+// Children returns the names of a node's children in byte order. A long list is read in pages, so
+// it is not an atomic snapshot.
+func (c *Client) Children(ctx context.Context, path string) (names []string, err error) {
+	for args := []any{path}; ; args = []any{path, Map{"after": names[len(names)-1]}} {
+		page, err := c.Read(ctx, "children", args...)
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range asList(page["children"]) {
+			names = append(names, asString(name))
+		}
+		if page["more"] != true || len(names) == 0 {
+			return names, nil
+		}
+	}
+}
+
+// Create creates a node and returns its path. data is a string, a []byte or nil.
+func (c *Client) Create(ctx context.Context, path string, data any, with ...Option) (string, error) {
+	result, err := c.Write(ctx, "create", []any{path, data}, with...)
+	return asString(result["path"]), err
+}
+
+// Set replaces a node's data and returns its new version. data is a string, a []byte or nil.
+func (c *Client) Set(ctx context.Context, path string, data any, with ...Option) (int64, error) {
+	result, err := c.Write(ctx, "set", []any{path, data}, with...)
+	return asInt(asMap(result["stat"])["version"]), err
+}
+
+// Delete deletes a node that has no children.
+func (c *Client) Delete(ctx context.Context, path string, with ...Option) error {
+	_, err := c.Write(ctx, "delete", []any{path}, with...)
+	return err
+}
+
+// Read sends any protocol method that changes nothing, such as "stat" or "tree". The last argument
+// may be a [Map] of options. Read needs no session. Like every read, it fails with [ErrUnreachable]
+// if no server can be reached for a whole session timeout.
+func (c *Client) Read(ctx context.Context, method string, args ...any) (Map, error) {
+	r, err := newRequest(method, args, nil)
+	if err != nil {
+		return nil, err
+	}
+	return c.do(ctx, r)
+}
+
+// Write sends any protocol method that takes a session, such as "multi" or "delete_tree".
+func (c *Client) Write(ctx context.Context, method string, args []any, with ...Option) (Map, error) {
+	r, err := newWrite(method, args, applyOptions(with))
+	if err != nil {
+		return nil, err
+	}
+	return c.do(ctx, r)
+}

@@ -1,0 +1,111 @@
+package tidelock
+
+import (
+	"strings"
+	"time"
+)
+
+// Option modifies a write or a recipe call. An option that does not apply to the method makes the
+// method fail; it is never ignored.
+type Option func(Map)
+
+// These keys never reach the server as protocol options.
+const (
+	argumentsKey = "(arguments)" // a Map that typed methods add to the recipe's arguments
+	waitKey      = "(wait)"      // a time.Duration
+)
+
+// With sets any option of the protocol, such as "version", "container" or "ttl_ms".
+func With(name string, value any) Option { return func(options Map) { options[name] = value } }
+
+// Version makes [Client.Set] or [Client.Delete] fail with [ErrBadVersion] unless the node has this
+// version.
+func Version(version int64) Option { return With("version", version) }
+
+// Parents makes [Client.Create] create missing parent nodes.
+func Parents() Option { return With("parents", true) }
+
+// Ephemeral makes [Client.Create] create a node that is deleted when the session ends.
+func Ephemeral() Option { return With("ephemeral", true) }
+
+// Sequential makes [Client.Create] append an increasing number to the path.
+func Sequential() Option { return With("sequential", true) }
+
+// TTL makes [Client.Create] create a node that is deleted after it has been unchanged and without
+// children for this long.
+func TTL(ttl time.Duration) Option { return With("ttl_ms", milliseconds(ttl)) }
+
+// Wait limits how long a call waits for a lock, a term or a queue item. The call then fails with
+// [ErrTimeout]. Unlike an expired context, a limit of 0 still acquires a free lock. If no server
+// responds, the call fails 500 ms after the limit.
+func Wait(limit time.Duration) Option { return With(waitKey, limit) }
+
+// Reentrant lets a session acquire a [Mutex] or an [RWMutex] that it already holds. Each
+// acquisition returns its own [Grant] with the same token. All goroutines of a client share its
+// session, so they no longer exclude each other.
+func Reentrant() Option { return argument("reentrant", true) }
+
+// Delay sets how long a [Mutex] stays unavailable after this holder has lost it. The default is 5
+// seconds, and the maximum is one minute.
+func Delay(delay time.Duration) Option { return argument("delay", milliseconds(delay)) }
+
+// Priority sets the priority for [Queue.Add], from 0 (first) to 999. The default is 500.
+func Priority(priority int) Option { return argument("priority", priority) }
+
+// Min makes [Counter.Add] fail with [ErrOutOfBounds] if the result would be below limit.
+func Min(limit int64) Option { return argument("min", limit) }
+
+// Max makes [Counter.Add] fail with [ErrOutOfBounds] if the result would be above limit. It makes
+// [Queue.Add] fail with [ErrFull] if the queue already has limit items.
+func Max(limit int64) Option { return argument("max", limit) }
+
+// Keep makes [Config.Put] set the number of retained versions, from 1 to 400. The default is 20.
+func Keep(versions int) Option { return argument("keep", versions) }
+
+// TakeOver makes [Registry.Join] replace another session's member that has the same ID.
+func TakeOver() Option { return argument("take_over", true) }
+
+// InState makes [Registry.Join] register the member in a state other than [StateUp].
+func InState(state MemberState) Option { return argument("state", state) }
+
+func argument(name string, value any) Option {
+	return func(options Map) {
+		if options[argumentsKey] == nil {
+			options[argumentsKey] = Map{}
+		}
+		asMap(options[argumentsKey])[name] = value
+	}
+}
+
+func applyOptions(with []Option) Map {
+	if len(with) == 0 {
+		return nil
+	}
+	options := Map{}
+	for _, option := range with {
+		if option != nil {
+			option(options)
+		}
+	}
+	return options
+}
+
+func checkOption(name string, value any) error {
+	if name == argumentsKey {
+		for argument := range asMap(value) {
+			return newError("bad_option", "the option %q does not apply to this method", argument)
+		}
+	}
+	if _, isDuration := value.(time.Duration); isDuration && strings.HasSuffix(name, "_ms") {
+		return newError("bad_option", "%s is a number of milliseconds: pass d.Milliseconds()", name)
+	}
+	return nil
+}
+
+// milliseconds rounds up, because the server gives 0 a special meaning.
+func milliseconds(d time.Duration) int64 {
+	if d%time.Millisecond > 0 {
+		return d.Milliseconds() + 1
+	}
+	return d.Milliseconds()
+}

@@ -1,0 +1,104 @@
+package tidelock
+
+import "context"
+
+// Queue is a priority queue. Items with the same priority are delivered in the order in which they
+// were added.
+type Queue struct {
+	client *Client
+	path   string
+}
+
+// Claim is a queue item that a worker is processing. The item is delivered again if the claim is
+// released or lost before [Claim.Done].
+type Claim struct {
+	*Grant
+	Item  string // the item's name, as returned by Queue.Add
+	Value []byte
+}
+
+// Queue returns the queue at path. It sends no request.
+func (c *Client) Queue(path string) *Queue { return &Queue{c, path} }
+
+// Add adds an item and returns its name. It accepts [Priority], [Max] and guards.
+func (q *Queue) Add(ctx context.Context, value []byte, with ...Option) (string, error) {
+	added, err := q.client.call(ctx, "queue.add", Map{"path": q.path, "value": value}, with)
+	return asString(added["item"]), err
+}
+
+// Claim waits for the next item and claims it. It accepts [Wait] and guards.
+func (q *Queue) Claim(ctx context.Context, with ...Option) (*Claim, error) {
+	g, value, err := q.client.waitFor(ctx, "queue.claim", Map{"path": q.path}, with)
+	return newClaim(g, value), err
+}
+
+// TryClaim claims the next item if that is possible without waiting.
+func (q *Queue) TryClaim(ctx context.Context, with ...Option) (claim *Claim, ok bool, err error) {
+	g, value, err := q.client.acquire(ctx, "queue.claim", Map{"path": q.path, "try": true}, with)
+	return newClaim(g, value), g != nil, err
+}
+
+func newClaim(g *Grant, value Map) *Claim {
+	if g == nil {
+		return nil
+	}
+	return &Claim{g, asString(value["item"]), asBytes(value["value"])}
+}
+
+// Take waits for the next item and removes it. If Take returns an error, it has removed no item. If
+// the session expires during the removal, the item may also be delivered to another worker. Use
+// [Queue.Claim] if an item must survive a crash of the worker.
+func (q *Queue) Take(ctx context.Context, with ...Option) ([]byte, error) {
+	for {
+		claim, err := q.Claim(ctx, with...)
+		if err != nil {
+			return nil, err
+		}
+		if taken, err := claim.take(ctx); err != nil {
+			return nil, err
+		} else if taken {
+			return claim.Value, nil
+		}
+	}
+}
+
+// take reports whether the item was removed or may have been removed.
+func (c *Claim) take(ctx context.Context) (bool, error) {
+	r := c.startRelease("queue.done")
+	select {
+	case <-r.done:
+	case <-ctx.Done():
+		return true, nil // the removal continues in the background
+	}
+	if r.err == nil {
+		return asMap(r.result["value"])["done"] == true, nil
+	}
+	if r.seq == 0 || r.fallback != nil { // the item stays in the queue
+		return false, r.err
+	}
+	return true, nil
+}
+
+// Len returns the number of items that are not claimed, including those that await redelivery.
+func (q *Queue) Len(ctx context.Context) (int64, error) {
+	state, err := q.client.query(ctx, "queue.state", Map{"path": q.path})
+	return asInt(state["size"]) + asInt(state["abandoned"]), err
+}
+
+// Done removes the item permanently. It fails with [ErrLockLost] if the claim was lost or released
+// before, in which case the item is delivered again. If ctx is done first, the removal continues in
+// the background.
+func (c *Claim) Done(ctx context.Context) error {
+	result, err := c.awaitRelease(ctx, "queue.done")
+	if cause := c.interruption(); cause != nil {
+		return c.lost(cause)
+	}
+	if err == nil && asMap(result["value"])["done"] != true {
+		return c.lost(c.deleted())
+	}
+	return err
+}
+
+// GiveBack releases the claim, so that the item is the next to be delivered. It does nothing after
+// [Claim.Done], so it can be deferred.
+func (c *Claim) GiveBack(ctx context.Context) error { return c.ReleaseContext(ctx) }

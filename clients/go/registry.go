@@ -1,0 +1,111 @@
+package tidelock
+
+import (
+	"context"
+	"reflect"
+	"time"
+)
+
+// MemberState indicates whether a member should receive work.
+type MemberState string
+
+// The states of a [Member].
+const (
+	StateUp       MemberState = "up"
+	StateDraining MemberState = "draining"
+	StateDown     MemberState = "down"
+)
+
+// Registry lists the live instances of a service.
+type Registry struct {
+	client *Client
+	path   string
+}
+
+// Member describes one instance in a [Registry].
+type Member struct {
+	ID      string
+	Data    string // what the member has published, such as its address
+	State   MemberState
+	Session int64
+	Token   int64
+	Since   time.Time
+}
+
+// Membership is this client's entry in a [Registry]. Releasing it leaves the registry.
+type Membership struct {
+	*Grant
+	ID       string
+	registry *Registry
+}
+
+// Registry returns the registry at path. It sends no request.
+func (c *Client) Registry(path string) *Registry { return &Registry{c, path} }
+
+// Join registers a member for the lifetime of the session. It fails with [ErrTaken] if another
+// session uses the ID. It accepts [TakeOver], [InState] and guards.
+func (r *Registry) Join(ctx context.Context, id, data string, with ...Option) (*Membership, error) {
+	g, err := r.client.grant(ctx, "registry.join", Map{"path": r.path, "id": id, "data": data}, with)
+	if err != nil {
+		return nil, err
+	}
+	return &Membership{g, id, r}, nil
+}
+
+// SetState changes the member's state. It fails with [ErrGuardFailed] if the membership has ended.
+func (m *Membership) SetState(ctx context.Context, state MemberState) error {
+	return m.update(ctx, "state", state)
+}
+
+// SetData changes the member's data. It fails with [ErrGuardFailed] if the membership has ended.
+func (m *Membership) SetData(ctx context.Context, data string) error {
+	return m.update(ctx, "data", data)
+}
+
+func (m *Membership) update(ctx context.Context, field string, value any) error {
+	args := Map{"path": m.registry.path, "id": m.ID, field: value}
+	_, err := m.registry.client.call(ctx, "registry.update", args, []Option{m.Guard()})
+	return err
+}
+
+// Members returns all members, ordered by ID. More than 200 members are read in pages, so the list
+// is then not an atomic snapshot.
+func (r *Registry) Members(ctx context.Context) ([]Member, error) {
+	return r.members(ctx, querier{client: r.client})
+}
+
+func (r *Registry) members(ctx context.Context, q querier) ([]Member, error) {
+	members := []Member{}
+	for args := (Map{"path": r.path}); ; {
+		page, err := q.query(ctx, "registry.list", args)
+		if err != nil {
+			return nil, err
+		}
+		for _, entry := range asList(page["members"]) {
+			m := asMap(entry)
+			members = append(members, Member{
+				ID: asString(m["id"]), Data: asString(m["data"]), State: MemberState(asString(m["state"])),
+				Session: asInt(m["session"]), Token: asInt(m["token"]), Since: asTime(m["since"]),
+			})
+		}
+		if page["more"] != true {
+			return members, nil
+		}
+		args["after"] = page["after"]
+	}
+}
+
+// Follow calls handle with the current members, and again whenever the list changes. A state that
+// lasts only briefly may be skipped. Follow needs no session. It returns when ctx is done or an
+// error occurs, including an error from handle.
+func (r *Registry) Follow(ctx context.Context, handle func([]Member) error) error {
+	var last []Member
+	return r.client.follow(ctx, r.path+"/members", true, func(q querier) error {
+		members, err := r.members(ctx, q)
+		if err != nil || reflect.DeepEqual(members, last) {
+			return err
+		}
+		last = append([]Member{}, members...)
+		return handle(members)
+	})
+}

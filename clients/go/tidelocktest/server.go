@@ -1,0 +1,174 @@
+// Package tidelocktest runs a real Tidelock server for a test.
+//
+//	func TestWorkerStopsWhenItsLockIsLost(t *testing.T) {
+//		server := tidelocktest.Start(t)
+//		client := server.Connect(t, tidelock.Options{})
+//		// Start the code under test with client.
+//		server.ExpireSession(t, client)
+//		// Check that it stops.
+//	}
+//
+// The server is the program that $TIDELOCKD names, or tidelockd on the PATH. It listens on a free
+// loopback port and keeps its data in a temporary directory.
+package tidelocktest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"testing"
+	"time"
+
+	tidelock "tidelock.invalid/tidelock.git/clients/go"
+)
+
+const (
+	timeout      = 30 * time.Second
+	pollInterval = 5 * time.Millisecond
+)
+
+var listening = regexp.MustCompile(`msg="listening" client=(\S+) `)
+
+// Server is a single-server cluster. Connect and ExpireSession may be called concurrently.
+type Server struct {
+	// Address is the value for Options.Servers or $TIDELOCK_SERVERS. It stays the same after Restart.
+	Address string
+
+	directory string
+	flags     []string
+	process   *os.Process // nil while the server is stopped
+	exited    chan struct{}
+}
+
+// Start starts a server that is removed when the test ends. flags are passed to tidelockd.
+func Start(t testing.TB, flags ...string) *Server {
+	t.Helper()
+	s, err := NewServer(flags...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(s.Close)
+	return s
+}
+
+// NewServer starts a server outside a test, for example in TestMain. Call [Server.Close] to remove
+// it.
+func NewServer(flags ...string) (*Server, error) {
+	directory, err := os.MkdirTemp("", "tidelock")
+	if err != nil {
+		return nil, err
+	}
+	s := &Server{Address: "127.0.0.1:0", directory: directory, flags: flags}
+	if err := s.start(); err != nil {
+		s.Close()
+		return nil, err
+	}
+	return s, nil
+}
+
+func (s *Server) start() error {
+	program := os.Getenv("TIDELOCKD")
+	if program == "" {
+		program = "tidelockd"
+	}
+	log, err := os.Create(filepath.Join(s.directory, "log"))
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	args := []string{"--dev", "--data", filepath.Join(s.directory, "data"), "--client", s.Address, "--admin", "off"}
+	command := exec.Command(program, append(args, s.flags...)...)
+	command.Stdout, command.Stderr = log, log
+	started, exited := make(chan error), make(chan struct{})
+	go supervise(command, started, exited)
+	if err := <-started; err != nil {
+		return fmt.Errorf("cannot start the server: install tidelockd or set TIDELOCKD: %w", err)
+	}
+	s.process, s.exited = command.Process, exited
+	return s.awaitAddress(log.Name())
+}
+
+func (s *Server) awaitAddress(logPath string) error {
+	deadline := time.After(timeout)
+	for {
+		log, _ := os.ReadFile(logPath)
+		if match := listening.FindSubmatch(log); match != nil {
+			s.Address = string(match[1])
+			return nil
+		}
+		select {
+		case <-time.After(pollInterval):
+			continue
+		case <-s.exited:
+		case <-deadline:
+		}
+		log, _ = os.ReadFile(logPath)
+		return fmt.Errorf("tidelockd did not start:\n%s", log)
+	}
+}
+
+// Connect returns a client that is closed when the test ends. It sets options.Servers. As in
+// production, an empty options.Access defaults to $TIDELOCK_ACCESS or $TIDELOCK_TLS, so unset them.
+func (s *Server) Connect(t testing.TB, options tidelock.Options) *tidelock.Client {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	options.Servers = s.Address
+	client, err := tidelock.Connect(ctx, options)
+	if err != nil {
+		t.Fatalf("cannot connect to the test server: %v", err)
+	}
+	t.Cleanup(client.Close)
+	return client
+}
+
+// ExpireSession ends the client's session on the server, and waits until the client has noticed.
+// As after a real expiry, its locks stay unavailable for their [tidelock.Delay].
+func (s *Server) ExpireSession(t testing.TB, client *tidelock.Client) {
+	t.Helper()
+	session := client.CurrentSession()
+	if session == nil {
+		t.Fatal("the client has no session")
+	}
+	admin := s.Connect(t, tidelock.Options{NoSession: true, Access: client.Access})
+	defer admin.Close()
+	ctx, cancel := context.WithTimeout(context.Background(), timeout+client.Session)
+	defer cancel()
+	_, err := admin.Read(ctx, "session.end", session.ID())
+	if err != nil && !errors.Is(err, tidelock.ErrSessionExpired) {
+		t.Fatalf("cannot end the session: %v", err)
+	}
+	select {
+	case <-session.Done():
+	case <-ctx.Done():
+		t.Fatal("the client did not notice the end of its session")
+	}
+}
+
+// Stop kills the server and keeps its data.
+func (s *Server) Stop() {
+	if s.process != nil {
+		s.process.Kill()
+		<-s.exited
+		s.process = nil
+	}
+}
+
+// Restart kills the server if it is running, and starts it again with the same data and address.
+func (s *Server) Restart(t testing.TB) {
+	t.Helper()
+	s.Stop()
+	if err := s.start(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Close kills the server and deletes its data.
+func (s *Server) Close() {
+	s.Stop()
+	os.RemoveAll(s.directory)
+}

@@ -1,0 +1,267 @@
+package main
+
+import (
+	"context"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	tidelock "tidelock.invalid/tidelock.git/clients/go"
+)
+
+// held is a grant in the driver's table.
+type held struct {
+	*tidelock.Grant
+	claim *tidelock.Claim
+}
+
+var (
+	current atomic.Pointer[tidelock.Client]
+	grants  sync.Map
+)
+
+func grantAt(key any) held {
+	grant, _ := grants.Load(key)
+	return grant.(held)
+}
+
+func duration(ms any) time.Duration { return time.Duration(ms.(int64)) * time.Millisecond }
+
+func text(value any) string {
+	found, _ := value.(string)
+	return found
+}
+
+func data(value any) []byte {
+	if binary, ok := value.([]byte); ok {
+		return binary
+	}
+	return []byte(text(value))
+}
+
+// wait and guard return nil, which is no option, for an omitted argument.
+func wait(ms any) tidelock.Option {
+	if ms == nil {
+		return nil
+	}
+	return tidelock.Wait(duration(ms))
+}
+
+func guard(key any) tidelock.Option {
+	if key == nil {
+		return nil
+	}
+	return grantAt(key).Guard()
+}
+
+func execute(ctx context.Context, name string, args []any) (any, error) {
+	args = append(args, nil, nil, nil) // for omitted arguments
+	c, path := current.Load(), text(args[0])
+	switch name {
+	case "connect":
+		return nil, connect(ctx, args[0].(tidelock.Map))
+	case "close":
+		c.Close()
+		return nil, nil
+	case "within":
+		ctx, cancel := context.WithTimeout(ctx, duration(args[0]))
+		defer cancel()
+		return execute(ctx, text(args[1]), args[2:])
+	case "tasks":
+		return runtime.NumGoroutine(), nil
+	case "unencodable":
+		return c.Call(ctx, "echo.back", tidelock.Map{"channel": make(chan int)})
+	case "create", "get", "set", "delete", "children":
+		return nodeCommand(ctx, c, name, path, args[1:])
+	case "lock", "lead", "acquire", "release", "done", "held", "lost":
+		return grantCommand(ctx, c, name, path, args[1:])
+	case "watch", "follow", "while_leading", "next", "stop":
+		return streamCommand(ctx, c, name, path, args[1:])
+	}
+	return recipeCommand(ctx, c, name, path, args[1:])
+}
+
+func connect(ctx context.Context, options tidelock.Map) error {
+	ctx, cancel := context.WithTimeout(ctx, duration(options["timeout_ms"]))
+	defer cancel()
+	c, err := tidelock.Connect(ctx, tidelock.Options{
+		Servers: text(options["servers"]), Access: text(options["access"]), Cluster: text(options["cluster"]),
+		Session: duration(options["session_ms"]), NoSession: duration(options["session_ms"]) == 0,
+		ReopenSession: options["reopen"] == true,
+	})
+	if err == nil {
+		current.Store(c)
+		streamSessions(c)
+	}
+	return err
+}
+
+func nodeCommand(ctx context.Context, c *tidelock.Client, name, path string, args []any) (any, error) {
+	switch name {
+	case "create":
+		var with []tidelock.Option
+		for option, value := range args[1].(tidelock.Map) {
+			with = append(with, tidelock.With(option, value))
+		}
+		return c.Create(ctx, path, args[0], with...)
+	case "get":
+		node, err := c.Get(ctx, path)
+		return []any{node.Data, node.Version}, err
+	case "set":
+		with := []tidelock.Option{guard(args[2])}
+		if args[1] != nil {
+			with = append(with, tidelock.Version(args[1].(int64)))
+		}
+		return c.Set(ctx, path, args[0], with...)
+	case "delete":
+		return nil, c.Delete(ctx, path)
+	}
+	return c.Children(ctx, path)
+}
+
+func grantCommand(ctx context.Context, c *tidelock.Client, name, path string, args []any) (any, error) {
+	switch name {
+	case "lock":
+		return acquire(ctx, c, "lock", path, tidelock.Map{"wait_ms": args[0]})
+	case "lead":
+		return acquire(ctx, c, "lead", path, tidelock.Map{"value": args[0], "wait_ms": args[1]})
+	case "acquire":
+		return acquire(ctx, c, path, text(args[0]), args[1].(tidelock.Map))
+	case "release":
+		return nil, grantAt(path).Release()
+	case "done":
+		return nil, grantAt(path).claim.Done(ctx)
+	case "held":
+		return grantAt(path).Held(), nil
+	}
+	grant := grantAt(path)
+	if args[0] != nil {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, duration(args[0]))
+		defer cancel()
+	}
+	select {
+	case <-grant.Context().Done():
+	case <-ctx.Done():
+	}
+	if grant.Context().Err() == nil {
+		return nil, nil
+	}
+	return errorName(grant.Err()), nil
+}
+
+func acquire(ctx context.Context, c *tidelock.Client, kind, path string, options tidelock.Map) (any, error) {
+	with := []tidelock.Option{wait(options["wait_ms"])}
+	if options["reentrant"] == true {
+		with = append(with, tidelock.Reentrant())
+	}
+	if options["delay_ms"] != nil {
+		with = append(with, tidelock.Delay(duration(options["delay_ms"])))
+	}
+	method := waitFor
+	if options["try"] == true {
+		method = try
+	}
+	grant, err := method(ctx, c, kind, path, options, with)
+	if grant.claim != nil {
+		grant.Grant = grant.claim.Grant
+	}
+	if grant.Grant == nil {
+		return nil, err
+	}
+	if key := text(options["as"]); key != "" {
+		path = key
+	}
+	grants.Store(path, grant)
+	if grant.claim != nil {
+		return []any{grant.Path, grant.Token, grant.claim.Value}, nil
+	}
+	return []any{grant.Path, grant.Token}, nil
+}
+
+func semaphore(c *tidelock.Client, path string, options tidelock.Map) (*tidelock.Semaphore, int64) {
+	limit, _ := options["limit"].(int64)
+	weight, given := options["weight"].(int64)
+	if !given {
+		weight = 1
+	}
+	return c.Semaphore(path, limit), weight
+}
+
+func waitFor(ctx context.Context, c *tidelock.Client, kind, path string, options tidelock.Map, with []tidelock.Option) (h held, err error) {
+	switch kind {
+	case "lock":
+		h.Grant, err = c.Mutex(path).Lock(ctx, with...)
+	case "lead":
+		h.Grant, err = c.Election(path).Campaign(ctx, text(options["value"]), with...)
+	case "read":
+		h.Grant, err = c.RWMutex(path).RLock(ctx, with...)
+	case "write":
+		h.Grant, err = c.RWMutex(path).Lock(ctx, with...)
+	case "semaphore":
+		s, weight := semaphore(c, path, options)
+		h.Grant, err = s.Acquire(ctx, weight, with...)
+	case "claim":
+		h.claim, err = c.Queue(path).Claim(ctx, with...)
+	case "join":
+		var member *tidelock.Membership
+		if member, err = c.Registry(path).Join(ctx, text(options["id"]), text(options["data"])); err == nil {
+			h.Grant = member.Grant
+		}
+	}
+	return h, err
+}
+
+func try(ctx context.Context, c *tidelock.Client, kind, path string, options tidelock.Map, with []tidelock.Option) (h held, err error) {
+	switch kind {
+	case "lock":
+		h.Grant, _, err = c.Mutex(path).TryLock(ctx, with...)
+	case "read":
+		h.Grant, _, err = c.RWMutex(path).TryRLock(ctx, with...)
+	case "write":
+		h.Grant, _, err = c.RWMutex(path).TryLock(ctx, with...)
+	case "semaphore":
+		s, weight := semaphore(c, path, options)
+		h.Grant, _, err = s.TryAcquire(ctx, weight, with...)
+	case "claim":
+		h.claim, _, err = c.Queue(path).TryClaim(ctx, with...)
+	}
+	return h, err
+}
+
+func recipeCommand(ctx context.Context, c *tidelock.Client, name, path string, args []any) (any, error) {
+	switch name {
+	case "call":
+		return c.Call(ctx, path, args[0], guard(args[1]))
+	case "queue_add":
+		var priority tidelock.Option
+		if args[1] != nil {
+			priority = tidelock.Priority(int(args[1].(int64)))
+		}
+		_, err := c.Queue(path).Add(ctx, data(args[0]), priority)
+		return nil, err
+	case "queue_take":
+		return c.Queue(path).Take(ctx, wait(args[0]))
+	case "config_put":
+		if args[1] != nil {
+			return c.Config(path).CompareAndPut(ctx, args[1].(int64), data(args[0]))
+		}
+		return c.Config(path).Put(ctx, data(args[0]))
+	case "config_get":
+		version, err := c.Config(path).Get(ctx)
+		return []any{version.Data, version.Version}, err
+	case "counter_add":
+		return c.Counter(path).Add(ctx, args[0].(int64))
+	case "counter_get":
+		return c.Counter(path).Get(ctx)
+	case "members":
+		members, err := c.Registry(path).Members(ctx)
+		var rows []any
+		for _, member := range members {
+			rows = append(rows, []any{member.ID, member.Data, member.State})
+		}
+		return rows, err
+	}
+	return nil, &tidelock.Error{Name: "unknown_order", Message: "this driver has no command " + name}
+}
