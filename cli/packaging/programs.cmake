@@ -29,5 +29,5 @@ install(DIRECTORY cli/packaging/monitoring DESTINATION ${CMAKE_INSTALL_DATADIR}/
         COMPONENT tidelock-server)
 
 # Python's folder has no place below /usr/local that is the same everywhere: for the package alone.
-install(FILES clients/python/tidelock.py DESTINATION lib/python3/dist-packages
-        COMPONENT python3-tidelock EXCLUDE_FROM_ALL)
+install(DIRECTORY clients/python/tidelock DESTINATION lib/python3/dist-packages
+        COMPONENT python3-tidelock EXCLUDE_FROM_ALL PATTERN __pycache__ EXCLUDE)

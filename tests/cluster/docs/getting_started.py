@@ -18,7 +18,6 @@ from tidelock import BIN, TIDELOCK, Cluster, begin, make_folder, rule, run, same
 
 ROOT = os.path.realpath(os.path.join(HERE, "../../.."))
 BUILD = os.environ["TIDELOCK_BUILD"]
-CLIENTS = os.path.join(ROOT, "clients")
 MSGPACK = "-lmsgpack-c" if subprocess.call(["pkg-config", "--exists", "msgpack-c"]) == 0 \
     else "-lmsgpackc"  # the library was renamed in version 6
 TOOLS = {"python": "python3", "js": "node", "go": "go", "java": "mvn"}
@@ -75,8 +74,6 @@ def prepare(language: str) -> None:
     elif language == "js":
         variables["NODE_PATH"] = subprocess.check_output(
             [ROOT + "/tests/clients/javascript/run", "path"], text=True).strip()
-    elif language == "python":
-        shutil.copy(os.path.join(CLIENTS, "python", "tidelock.py"), folder)
 
 
 def start(page: str, language: str) -> str:
@@ -87,10 +84,12 @@ def start(page: str, language: str) -> str:
         return execute("java", "-XX:TieredStopAtLevel=1", "First%s" % page.capitalize())
     if language == "c":
         return execute("./" + page)
-    program = {"python": "python3", "js": "node", "lua": "lua5.4"}[language]
     text = next(text for text in blocks(page, language) if "client" in text or "connect" in text)
     write("%s.%s" % (page, language), text)
-    return execute(program, "%s.%s" % (page, language))
+    if language == "python":
+        return execute("sh", "-c",
+                       execute(ROOT + "/tests/clients/python/run", "compat", page + ".python"))
+    return execute({"js": "node", "lua": "lua5.4"}[language], "%s.%s" % (page, language))
 
 
 def shell(page: str) -> str:

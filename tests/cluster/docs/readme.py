@@ -90,8 +90,10 @@ def the_first_screen_goes_as_shown():
 
 @rule
 def the_python_of_the_readme():
-    execute("python3", "-B", "-c", blocks("README.md", "python")[0],
-            env=dict(variables, PYTHONPATH=ROOT + "/clients/python"))
+    program = os.path.join(folder, "readme.py")
+    with open(program, "w", encoding="utf-8") as file:
+        file.write(blocks("README.md", "python")[0])
+    execute("sh", "-c", execute(ROOT + "/tests/clients/python/run", "compat", program))
     same(execute("tidelock", "get", "/ledger"), "paid", "what it wrote")
 
 

@@ -162,11 +162,11 @@ def a_stock_lua_finds_the_module() -> None:
 
 @rule
 def a_stock_python_finds_the_module() -> None:
-    use(["python3", "-c", """if True:
+    use(["/usr/bin/python3", "-B", "-c", """if True:
         import tidelock
         with tidelock.Client() as client, client.lock("/locks/python") as lock:
             client.create("/from-python", b"x", guard=lock)
-        """], PYTHONPATH=os.path.dirname(found("usr/lib/python3/dist-packages/tidelock.py")))
+        """], PYTHONPATH=os.path.dirname(found("usr/lib/python3/dist-packages/tidelock")))
 
 
 class Load(threading.Thread):

@@ -101,8 +101,10 @@ def the_released_one_file_clients_work_with_new_servers() -> None:
 
 @rule
 def the_new_python_client_works_with_released_servers() -> None:
+    # Outside its source tree, the released driver imports the new library.
+    driver = shutil.copy(os.path.join(OLD_SOURCE, "tests/clients/driver.py"), make_folder())
     check("python3", "-B", os.path.join(OLD_SOURCE, "tests/clients/conformance.py"),
-          "python3 -B '%s'" % os.path.join(NEW_SOURCE, "tests/clients/driver.py"),
+          check(os.path.join(NEW_SOURCE, "tests/clients/python/run"), "compat", driver).strip(),
           TIDELOCK_BUILD=build_with_server(OLD))
 
 

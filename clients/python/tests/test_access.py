@@ -1,0 +1,57 @@
+import asyncio
+
+import pytest
+
+import tidelock
+from tidelock._tls import verify_server
+
+
+@pytest.mark.parametrize("names, separator", [
+    ("web.crt web.key ca.crt", ""),
+    ("ca.crt former.crt web.key root.crt web.crt", "\ufeff# Zürich\nsubject=CN = x\n\ufeff"),
+])
+def test_both_clients_present_a_user_certificate(pki, secured, tmp_path, names, separator):
+    text = "".join(separator + pki[name] for name in names.split())
+    file = tmp_path / "web.access"
+    file.write_bytes(f"{text}servers = {secured.address}\n".replace("\n", " \r\n").encode())
+
+    async def connect():
+        async with tidelock.AsyncClient(access=file) as client:
+            await client.lock("/lock")
+
+    asyncio.run(connect())
+    with tidelock.Client(access=file) as client:
+        client.lock("/lock")
+
+
+def test_an_unusable_file_is_rejected_with_its_cause(pki, secured, tmp_path):
+    ca, file = pki["ca.crt"], tmp_path / "web.access"
+    for content, cause in [
+        (b"key = web.1.SECRET\n", "never sent without TLS"), (ca.encode("utf-16"), "UTF-16"),
+        (ca.encode("utf-16-be"), "UTF-16"), (b"\x30\x82\x01\x00", "PKCS#12"),
+        (ca.replace("CERTIFICATE", "PKCS7").encode(), "PKCS#7"), (ca[:200].encode(), "incomplete"),
+        ((ca[:100] + ca[-100:]).encode(), "damaged"),
+        ((ca + pki["web.key"]).encode(), "matches none"),
+        ((pki["web.crt"] + pki["web.key"]).encode(), "CA certificate is missing"),
+        ((ca + pki["web.key"].replace("PRIVATE", "ENCRYPTED PRIVATE")).encode(), "passphrase"),
+    ]:
+        file.write_bytes(content)
+        with pytest.raises(tidelock.ConfigError, match=cause) as caught:
+            tidelock.Client(secured.address, access=file)
+        assert "SECRET" not in str(caught.value)
+    for unreadable in (tmp_path, tmp_path / "absent"):
+        with pytest.raises(tidelock.ConfigError):
+            tidelock.Client(secured.address, access=unreadable)
+
+
+@pytest.mark.parametrize("kind, name, valid, invalid", [
+    ("DNS", "Locks.Example.com", "locks.EXAMPLE.com", "example.com"),
+    ("DNS", "*.example.com", "a.example.com", "a.b.example.com"),
+    ("IP Address", "0:0:0:0:0:0:0:1", "::1", "::2"),
+    ("DNS", "tidelock:server:prod", "tidelock:server:prod", "localhost"),
+])
+def test_a_certificate_is_valid_only_for_its_names(kind, name, valid, invalid):
+    certificate = {"subjectAltName": [(kind, name)]}
+    verify_server(certificate, valid, "")
+    with pytest.raises(tidelock.Unavailable):
+        verify_server(certificate, invalid, "")

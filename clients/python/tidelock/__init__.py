@@ -1,0 +1,39 @@
+"""Client for the Tidelock coordination service.
+
+    import tidelock
+
+    with tidelock.Client("10.0.0.1:7400,10.0.0.2:7400") as client:
+        with client.lock("/locks/report") as lock:        # waits until the lock is free
+            client.create("/report", "done", guard=lock)  # fails if the lock has been lost
+
+`Client` blocks, and `AsyncClient` has the same methods for asyncio. Both move to another server
+when one fails, and apply each write only once. Every failure is an `Error`.
+"""
+from ._core.codec import pack, unpack
+from ._operations import Guard
+from .async_client import AsyncClient
+from .async_grants import (Acquisition, AsyncClaim, AsyncGrant, AsyncLoopTerm, AsyncMembership,
+                           AsyncReadLock, AsyncTerm, AsyncWriteLock)
+from .async_recipes import AsyncConfig, AsyncCounter, AsyncQueue, AsyncRegistry
+from .async_watches import AsyncFollower, AsyncWatch
+from .cancel import CancelScope
+from .client import Client, Pending
+from .errors import (BadArgument, BadVersion, Cancelled, Closed, ConfigError, Error, Forked,
+                     GuardFailed, LockLost, NodeExists, NoNode, NotEmpty, NotPermitted, Refused,
+                     SessionExpired, Timeout, TooLarge, Unavailable)
+from .grants import Claim, Grant, LoopTerm, Membership, ReadLock, Term, WriteLock
+from .recipes import Config, Counter, Queue, Registry
+from .values import Data, Event, Leader, Member, Node, State, Version
+from .watches import Follower, Watch
+
+__all__ = [
+    "Acquisition", "AsyncClaim", "AsyncClient", "AsyncConfig", "AsyncCounter", "AsyncFollower",
+    "AsyncGrant", "AsyncLoopTerm", "AsyncMembership", "AsyncQueue", "AsyncReadLock",
+    "AsyncRegistry", "AsyncTerm", "AsyncWatch", "AsyncWriteLock", "BadArgument", "BadVersion",
+    "CancelScope", "Cancelled", "Claim", "Client", "Closed", "Config", "ConfigError", "Counter",
+    "Data", "Error", "Event", "Follower", "Forked", "Grant", "Guard", "GuardFailed", "Leader",
+    "LockLost", "LoopTerm", "Member", "Membership", "NoNode", "Node", "NodeExists", "NotEmpty",
+    "NotPermitted", "Pending", "Queue", "ReadLock", "Refused", "Registry", "SessionExpired",
+    "State", "Term", "Timeout", "TooLarge", "Unavailable", "Version", "Watch", "WriteLock", "pack",
+    "unpack",
+]

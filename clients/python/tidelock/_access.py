@@ -1,0 +1,128 @@
+"""Where the servers are and how to authenticate: options, the environment and access files."""
+from __future__ import annotations
+
+import os
+import re
+import socket
+import ssl
+import stat
+import sys
+from typing import Dict, List, Optional, Sequence, Tuple, Union
+
+from ._tls import BLOCK, make_context
+from .errors import Error, make_error
+
+Servers = Union[str, Sequence[str], None]
+File = Union[str, "os.PathLike[str]", None]
+
+DEFAULT_PORT = 7400
+FILE_BYTES_MAX = 16 << 20
+_ADDRESS = re.compile(r"(?:\[([0-9A-Fa-f:.]+(?:%\w+)?)\]|([^:\[\]/\x00-\x20]+))(?::([0-9]{1,5}))?")
+_SETTING = re.compile(r"^[ \t]*(\w+)[ \t]*=[ \t]*(.*?)[ \t\r]*$", re.M)
+
+
+class Target:
+    """One server, with the credentials for one connection to it."""
+
+    def __init__(self, address: str, servers: List[str], settings: Dict[str, str],
+                 context: Optional[ssl.SSLContext]) -> None:
+        self.servers = servers
+        self.key, self.cluster = settings.get("key", ""), settings.get("cluster", "")
+        self.unix_path = address[5:] if address.startswith("unix:") else ""
+        self.host, self.port = ("", 0) if self.unix_path else _split(address)
+        self.context = None if self.unix_path else context
+
+
+class Access:
+    """Rereads the access file for each connection, so that keys and CAs can be rotated."""
+
+    def __init__(self, servers: Servers, file: File) -> None:
+        # Paths are made absolute because the process may change its directory.
+        file = file or os.environ.get("TIDELOCK_ACCESS")
+        self.ca_files = [os.path.abspath(name.strip()) for name in
+                         os.environ.get("TIDELOCK_TLS", "").split(",") if name.strip()]
+        self.files = [os.path.abspath(file)] if file else self.ca_files
+        self.given = servers if isinstance(servers, str) else ",".join(servers or ())
+        self.fallback = os.environ.get("TIDELOCK_SERVERS", "")
+        self.cached: Optional[Tuple[bytes, ssl.SSLContext]] = None
+
+    def servers(self) -> List[str]:
+        """Checks the whole configuration, and returns the configured servers."""
+        servers, _, context = self._load()
+        for address in servers:
+            self._require_tls(address, context)
+        return servers
+
+    def target(self, address: str) -> Target:
+        servers, settings, context = self._load()
+        self._require_tls(address, context)
+        return Target(address, servers, settings, context)
+
+    def _load(self) -> Tuple[List[str], Dict[str, str], Optional[ssl.SSLContext]]:
+        text = b"\n".join(map(_read, self.files))
+        lines = BLOCK.sub(b"\n", text).decode("utf-8", "replace").replace("\ufeff", "")
+        settings = dict(_SETTING.findall(lines))
+        servers = _parse_servers(self.given or settings.get("servers") or self.fallback)
+        files = self.files
+        if b"-----BEGIN " not in text:
+            files, text = self.ca_files, b"\n".join(map(_read, self.ca_files))
+        if not text:
+            return servers, settings, None
+        cached = self.cached
+        # gevent may have replaced the class since then, in a worker of a preloaded application.
+        if not cached or cached[0] != text or type(cached[1]) is not ssl.SSLContext:
+            cached = self.cached = text, make_context(text, ", ".join(files))
+        return servers, settings, cached[1]
+
+    def _require_tls(self, address: str, context: Optional[ssl.SSLContext]) -> None:
+        if self.files and not context and not address.startswith("unix:"):
+            raise _config(f"{self.files[0]}: the CA certificate is missing, and a key is never "
+                          "sent without TLS: append the cluster's ca.pem, in PEM format")
+
+
+def _config(message: str) -> Error:
+    return make_error("config", message)
+
+
+def _read(file: str) -> bytes:
+    try:
+        if not stat.S_ISREG(os.stat(file).st_mode):
+            raise _config(f"{file} must be a regular file, because each connection rereads it")
+        with open(file, "rb") as opened:
+            data = opened.read(FILE_BYTES_MAX + 1)
+    except OSError as cause:
+        raise _config(f"{file}: {cause.strerror}") from cause
+    if len(data) > FILE_BYTES_MAX:
+        raise _config(f"{file} is larger than 16 MiB: specify an access file or a PEM file")
+    if data[:1] == b"\x30" and data[1:2] in (b"\x80", b"\x81", b"\x82", b"\x83"):
+        raise _config(f"{file} is in DER, PKCS#7 or PKCS#12 format: convert it to PEM with openssl")
+    if data[:2] in (b"\xff\xfe", b"\xfe\xff") or b"\0" in data[:2]:
+        raise _config(f"{file} is encoded as UTF-16: save it as UTF-8")
+    return data
+
+
+def _parse_servers(text: str) -> List[str]:
+    servers = [address for address in re.split(r"[\s,\ufeff]+", text) if address]
+    if not servers:
+        raise _config("no servers specified: pass servers=\"HOST:PORT\", or set TIDELOCK_SERVERS")
+    for address in servers:
+        if not address.startswith("unix:") or address == "unix:":
+            _split(address)
+    return servers
+
+
+def _split(address: str) -> Tuple[str, int]:
+    match = _ADDRESS.fullmatch(address)
+    port = int(match[3] or DEFAULT_PORT) if match else 0
+    if not match or not 0 < port < 65536:
+        raise _config(f"'{address}' is not a server address: use HOST:PORT or unix:PATH")
+    return match[1] or match[2], port
+
+
+def process_name(name: str) -> str:
+    """Returns the name that `tidelock why` shows: by default, program@host:pid."""
+    if not name:
+        program = os.path.basename(sys.argv[0] if getattr(sys, "argv", None) else "")
+        program = "python" if program in ("", "-", "-c", "__main__.py") else program
+        name = f"{program[:24]}@{socket.gethostname()[:29]}:{os.getpid()}"
+    return re.sub(r"[^!-~]", "_", name)[:63]

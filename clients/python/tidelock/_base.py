@@ -1,0 +1,132 @@
+"""The parts of the public classes that are the same with and without asyncio."""
+from __future__ import annotations
+
+from typing import Any, Dict, Optional, Union
+
+from . import _operations as ops
+from ._access import Access, File, Servers, process_name
+from ._core.engine import Engine
+from ._core.grants import Hold
+from ._core.request import Write
+from ._core.watches import Item, Subscription, event_size
+from ._loop_driver import LoopDriver
+from ._thread_driver import ThreadDriver
+from .errors import Error, copy_error, make_error
+from .values import Event, State
+
+Driver = Union[ThreadDriver, LoopDriver]
+
+
+class BaseClient:
+    def __init__(self, servers: Servers, access: File, cluster: str, session: Optional[float],
+                 timeout: float, request_timeout: Optional[float], reopen_session: bool,
+                 name: str) -> None:
+        self._options = ops.client_options(session, reopen_session, timeout, request_timeout)
+        self._access = Access(servers, access)
+        self._cluster, self._name = cluster, name
+        if not isinstance(cluster or "", str):
+            raise make_error("config", "cluster must be a str")
+
+    def _new_engine(self) -> Engine:
+        return Engine(self._options, self._access.servers(), self._cluster,
+                      process_name(self._name))
+
+    def _own_engine(self) -> Optional[Engine]:
+        raise NotImplementedError
+
+    @property
+    def state(self) -> State:
+        """The current state. A client that belongs to the parent process is `State.CLOSED`."""
+        engine = self._own_engine()
+        return engine.state if engine else State.CLOSED
+
+    @property
+    def session_id(self) -> Optional[int]:
+        """The ID of the current session, or None if there is none."""
+        engine = self._own_engine()
+        session = engine.session if engine else None
+        return session.id if session and session.is_alive() else None
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} {self.state.value}, session {self.session_id}>"
+
+
+class BaseGrant:
+    _driver: Driver
+    _hold: Hold
+
+    @property
+    def path(self) -> str:
+        """The path of the grant's node."""
+        return self._hold.path
+
+    @property
+    def token(self) -> int:
+        """The fencing token, which is higher than the token of every earlier holder."""
+        return self._hold.token
+
+    @property
+    def result(self) -> Dict[str, Any]:
+        """The complete result of the recipe function that returned the grant."""
+        return self._hold.value
+
+    @property
+    def held(self) -> bool:
+        """False once the grant is released or lost, or the session's local deadline has passed."""
+        return not self._driver.forked and ops.is_held(self._hold)
+
+    @property
+    def error(self) -> Optional[Error]:
+        """Why the grant was lost. It is None while the grant is held, and after a release."""
+        hold = self._hold
+        if self._driver.forked:
+            return make_error("forked", "the grant belongs to the parent process")
+        if hold.ended:
+            return hold.error
+        return None if hold.session.is_alive() else ops.loss(hold)
+
+    def check(self) -> None:
+        """Raises `LockLost` unless the grant is held."""
+        if not self.held:
+            raise ops.lock_lost(self._hold, self.error or make_error("closed", "it was released"))
+
+    def _release_call(self, timeout: Optional[float], function: str = "") -> Write:
+        write = self._hold.release_call(function)
+        write.deadline = ops.deadline(timeout)
+        return write
+
+    def _release_soon(self, function: str = "") -> None:
+        if not self._driver.forked and not self._hold.ended:
+            self._driver.post(self._driver.engine.release, self._hold,
+                              self._hold.release_call(function))
+
+    def _ends_term(self, error: Optional[BaseException]) -> bool:
+        """Whether an exception merely reports that this grant was lost."""
+        return isinstance(error, Error) and self.error is not None \
+            and error.name in ("lock_lost", "guard_failed", "session_expired")
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} {self.path} token={self.token} held={self.held}>"
+
+
+class BaseWatch:
+    def __init__(self, driver: Driver, subscription: Subscription) -> None:
+        driver.require_owner()
+        self._driver, self._subscription = driver, subscription
+        self.path, self.recursive = subscription.path, subscription.options["recursive"]
+        driver.post(driver.engine.watch, subscription)
+
+    def _accept(self, item: Item) -> Optional[Event]:
+        if isinstance(item, Event):
+            self._subscription.read_bytes += event_size(item)
+            return item
+        if item is None:
+            self._driver.post(self._driver.engine.watches.resume, self._subscription)
+            return None
+        self._subscription.deliver(item)  # for the next reader
+        raise copy_error(item)
+
+    def close(self) -> None:
+        """Stops the watch. Readers get the events that have already arrived, then `Closed`."""
+        if not self._driver.forked:
+            self._driver.post(self._driver.engine.watches.end, self._subscription)

@@ -1,0 +1,115 @@
+"""The grants that a session holds, and the detection of their loss."""
+from __future__ import annotations
+
+import functools
+from typing import TYPE_CHECKING, Any, Callable, Dict, List, Optional, Tuple
+
+from ..errors import Error, make_error
+from .connection import Connection
+from .request import Request, Write, cleanup_call
+from .session import Session
+
+if TYPE_CHECKING:
+    from .engine import Engine
+
+
+class Hold:
+    """One acquisition. Re-entrant acquisitions of a lock have the same path and token."""
+
+    def __init__(self, session: Session, value: Dict[str, Any], release: str) -> None:
+        self.session, self.value, self.release = session, value, release
+        self.path: str = value["path"]
+        self.token: int = value["token"]
+        self.ended = False
+        self.error: Optional[Error] = None  # stays None if this client ended the hold
+        self.converting = False  # an upgrade or downgrade is about to delete the node
+        self.listeners: List[Callable[[], None]] = []
+        self.watch = 0  # the number of its watch on a server without `grant.watch`
+
+    def subscribe(self, listener: Callable[[], None]) -> None:
+        if self.ended:
+            listener()
+        else:
+            self.listeners.append(listener)
+
+    def release_call(self, function: str = "") -> Write:
+        args = {"path": self.path, "token": self.token}
+        if self.release == "queue.give_back":
+            args["item"] = self.value["item"]  # saves the recipe a search
+        return cleanup_call(function or self.release, args)
+
+    def deleted(self) -> Error:
+        return make_error("no_node", f"the grant {self.path} was deleted")
+
+
+class Grants:
+    def __init__(self, engine: Engine) -> None:
+        self.engine = engine
+        self.holds: Dict[Tuple[str, int], List[Hold]] = {}
+        self.watched: Dict[int, Hold] = {}
+
+    def add(self, hold: Hold) -> None:
+        self.holds.setdefault((hold.path, hold.token), []).append(hold)
+        if self.engine.link.ready:
+            self._watch(hold, self.engine.link.ready)
+
+    def end(self, hold: Hold, error: Optional[Error]) -> None:
+        if hold.ended:
+            return
+        key = hold.path, hold.token
+        self.holds[key].remove(hold)
+        if not self.holds[key]:
+            del self.holds[key]
+        if self.watched.pop(hold.watch, None) and self.engine.link.ready:
+            self.engine.link.ready.upkeep("unwatch", hold.watch)
+        hold.error, hold.ended = error, True
+        listeners, hold.listeners = hold.listeners, []
+        for listener in listeners:
+            listener()
+
+    def end_all(self, error: Optional[Error]) -> None:
+        for hold in self._all():
+            self.end(hold, error)
+
+    def connected(self, connection: Connection) -> None:
+        """Notifications are not repeated, so each connection checks every grant."""
+        self.watched.clear()
+        for hold in self._all():
+            self._watch(hold, connection)
+
+    def node_deleted(self, path: str, token: int, by_owner: bool) -> None:
+        for hold in list(self.holds.get((path, token), ())):
+            self.end(hold, None if by_owner else hold.deleted())
+
+    def event(self, number: int, kind: str) -> None:
+        if kind == "deleted" and number in self.watched:
+            self._vanished(self.watched[number])
+
+    def lagged(self, number: int, connection: Connection) -> None:
+        if number in self.watched:
+            self._watch(self.watched.pop(number), connection)
+
+    def _all(self) -> List[Hold]:
+        return [hold for holds in self.holds.values() for hold in holds]
+
+    def _watch(self, hold: Hold, connection: Connection) -> None:
+        checked = functools.partial(self._checked, hold)
+        if "grant_watch" in connection.features:
+            connection.upkeep("grant.watch", hold.session.id, hold.path, hold.token, then=checked)
+        else:
+            hold.watch = self.engine.watches.next_number()
+            self.watched[hold.watch] = hold
+            connection.upkeep("watch", hold.path, hold.watch, then=checked)
+
+    def _checked(self, hold: Hold, request: Request) -> None:
+        if request.error:  # such as a missing permission to watch; the session's deadline applies
+            return
+        if request.method == "grant.watch":
+            exists = request.result["held"]
+        else:
+            exists = (request.result.get("stat") or {}).get("czxid") == hold.token
+        if not exists:
+            self._vanished(hold)
+
+    def _vanished(self, hold: Hold) -> None:
+        self.end(hold, None if hold.converting else hold.deleted())

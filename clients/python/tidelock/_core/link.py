@@ -1,0 +1,216 @@
+"""Keeps one server connected: choosing it, the handshake, renewals, and leaving a silent one."""
+from __future__ import annotations
+
+import functools
+import random
+from typing import TYPE_CHECKING, Any, Dict, List, Optional
+
+from ..errors import Error, make_error
+from .connection import Connection
+from .request import RETRY_HERE, Request, is_temporary, retry_delay
+from .session import Session
+from .timers import Timer, clock
+
+if TYPE_CHECKING:
+    from .engine import Engine
+
+PATIENCE_S = 3  # for each server if there is no session; rejecting a key takes one second
+PING_INTERVAL_S = 3
+
+
+class Link:
+    def __init__(self, engine: Engine, servers: List[str], cluster: str, name: str) -> None:
+        self.engine, self.timers = engine, engine.timers
+        self.configured, self.cluster, self.name = servers, cluster, name
+        self.discovered: List[str] = []
+        self.attempts = random.randrange(1000)
+        self.rejections = 0  # consecutive handshakes that failed with a permanent error
+        self.was_ready = False
+        self.trouble = "no server has responded yet"
+        self.connection: Optional[Connection] = None
+        self.ready: Optional[Connection] = None
+        self.pause: Optional[Timer] = None
+        self.opening = False  # `session.open` is in flight
+        self.abandoned: List[Session] = []  # expired by the local clock, and not yet closed
+
+    @property
+    def patience(self) -> float:
+        session = self.engine.session
+        return session.timeout / 6 + 0.2 if session else PATIENCE_S
+
+    def dial(self) -> None:
+        """Requests a connection from the driver, unless one exists or is about to be requested."""
+        if self.connection or self.pause or self.engine.stopped:
+            return
+        servers = self._servers()
+        self.attempts += 1
+        self.connection = Connection(servers[self.attempts % len(servers)])
+        self.expect_response(self.connection)
+
+    def established(self, connection: Connection, key: str, servers: List[str]) -> None:
+        """The driver has connected. `key` and `servers` come from the current access file."""
+        if connection is not self.connection:
+            return
+        self.configured = servers
+        options: Dict[str, Any] = {"members": True}
+        if self.cluster:
+            options["cluster"] = self.cluster
+        if key:
+            options["key"] = key
+        connection.upkeep("hello", 2, options, then=functools.partial(self._greeted, connection))
+
+    def failed(self, connection: Connection, cause: BaseException) -> None:
+        """The driver has lost the connection. An `Error` means that the server is unacceptable."""
+        if connection is not self.connection:
+            return
+        if isinstance(cause, Error):
+            self._rejected(cause)
+        else:
+            self.drop(connection.close_reason or str(cause) or type(cause).__name__)
+
+    def drop(self, reason: str) -> None:
+        connection = self.connection
+        if not connection:
+            return
+        self.trouble = f"{connection.address}: {reason}"
+        self.connection = self.ready = None
+        self.opening = False
+        self.timers.cancel(connection.limit)
+        self.timers.cancel(connection.heartbeat)
+        self.pause = self.timers.after(retry_delay(), self._redial)
+        self.engine.disconnected(connection)
+
+    def discover(self, members: List[Dict[str, Any]]) -> None:
+        addresses = [member["client"] for member in members]
+        self.discovered = [a for a in addresses if a and not a.startswith(("0.0.0.0:", "[::]:"))]
+
+    def expect_response(self, connection: Connection) -> None:
+        self.timers.cancel(connection.limit)
+        connection.limit = self.timers.after(self.patience, self._leave_silent_server)
+
+    def upkeep_answered(self, request: Request, connection: Connection, error: Optional[Error],
+                        result: Any) -> None:
+        """Retries the client's own requests. Only those that an application awaits can fail."""
+        may_fail = request.method in ("hello", "session.open", "watch")
+        if error and (is_temporary(error) or error.details.get("persistent") and not may_fail):
+            if is_temporary(error) and (error.name not in RETRY_HERE or request.method == "hello"):
+                self.drop(str(error))
+            else:
+                self.timers.after(retry_delay(error), lambda: self._repeat(request, connection))
+        else:
+            request.finish(result, error)
+
+    def open_session(self) -> None:
+        connection = self.ready
+        if not connection or self.opening:
+            return
+        self.opening = True
+        self.timers.cancel(connection.heartbeat)
+        self.expect_response(connection)
+        connection.upkeep("session.open", {"timeout_ms": self.engine.options.session_ms},
+                          then=functools.partial(self._opened, connection, clock()))
+
+    def abandon(self, session: Session) -> None:
+        """Closes a session that the servers may still consider alive, to free its locks."""
+        self.abandoned.append(session)
+        if self.ready:
+            self._close_abandoned(self.ready, session)
+
+    def _servers(self) -> List[str]:
+        return self.configured + [a for a in self.discovered if a not in self.configured]
+
+    def _redial(self) -> None:
+        self.pause = None
+        if self.abandoned or self.engine.needs_connection():
+            self.dial()
+
+    def _leave_silent_server(self) -> None:
+        self.drop("the server did not respond in time")
+
+    def _repeat(self, request: Request, connection: Connection) -> None:
+        if connection is self.connection:
+            connection.send(request, request.body)
+
+    def _rejected(self, error: Error) -> None:
+        self.drop(str(error))
+        self.rejections += 1
+        if error.name == "config" and self.was_ready:  # the access file is being replaced
+            return
+        if not self.was_ready or self.rejections > len(self._servers()) and not self.engine.session:
+            self.engine.fail_all(make_error(error.name, self.trouble, error.details))
+
+    def _greeted(self, connection: Connection, hello: Request) -> None:
+        if hello.error:
+            self._rejected(hello.error)
+            return
+        self.rejections = 0
+        self.cluster = hello.result["cluster"]  # detects an address that moves to another cluster
+        connection.features = frozenset(hello.result.get("features", ()))
+        self.discover(hello.result["members"])
+        session = self.engine.session
+        if session:
+            connection.upkeep("session.attach", session.id, session.secret,
+                              then=functools.partial(self._renewed, connection, session, clock()))
+        else:
+            self._responded(connection)
+        if "client_name" in connection.features:
+            connection.upkeep("client.name", self.name)
+
+    def _responded(self, connection: Connection) -> None:
+        if connection is not self.connection:
+            return
+        if not self.opening:
+            self.timers.cancel(connection.limit)
+            connection.limit = None
+            self._schedule_heartbeat(connection)
+        if not connection.ready:
+            connection.ready = self.was_ready = True
+            self.ready = connection
+            for session in self.abandoned:
+                self._close_abandoned(connection, session)
+            self.engine.connected(connection)
+
+    def _schedule_heartbeat(self, connection: Connection) -> None:
+        session = self.engine.session
+        when = session.until - session.timeout * 2 / 3 if session else clock() + PING_INTERVAL_S
+        self.timers.cancel(connection.heartbeat)
+        connection.heartbeat = self.timers.at(when, lambda: self._beat(connection))
+
+    def _beat(self, connection: Connection) -> None:
+        session = self.engine.session
+        self.expect_response(connection)
+        if session:
+            connection.upkeep("session.renew", session.id,
+                              then=functools.partial(self._renewed, connection, session, clock()))
+        else:
+            connection.upkeep("ping", then=lambda _: self._responded(connection))
+
+    def _renewed(self, connection: Connection, session: Session, sent: float,
+                 request: Request) -> None:
+        error = request.error
+        if session is self.engine.session:
+            if not error:
+                self.engine.extend_session(sent)
+            elif error.name in ("session_expired", "bad_secret"):
+                self.engine.end_session(error.message)
+            else:
+                self.drop(str(error))
+        self._responded(connection)
+
+    def _opened(self, connection: Connection, sent: float, request: Request) -> None:
+        self.opening = False
+        self.engine.session_opened(request, sent)
+        self._responded(connection)
+
+    def _close_abandoned(self, connection: Connection, session: Session) -> None:
+        def forget(_: Request) -> None:
+            if session in self.abandoned:
+                self.abandoned.remove(session)
+
+        def close(attach: Request) -> None:
+            if attach.error:
+                forget(attach)
+            else:
+                connection.upkeep("session.close", session.id, then=forget)
+
+        connection.upkeep("session.attach", session.id, session.secret, then=close)

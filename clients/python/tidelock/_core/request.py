@@ -1,0 +1,130 @@
+"""A request, from its encoding in the caller to its one outcome."""
+from __future__ import annotations
+
+import math
+import random
+import struct
+from typing import TYPE_CHECKING, Any, Callable, Dict, Optional, Sequence, Tuple
+
+from ..errors import Error, make_error
+from .codec import encode, pack, unpack
+
+if TYPE_CHECKING:
+    from .grants import Hold
+    from .timers import Timer
+
+RETRY_HERE = ("busy", "pending")
+RETRY_ELSEWHERE = ("no_quorum", "stopping", "disk_full", "closed", "not_attached")
+RETRIED = RETRY_HERE + RETRY_ELSEWHERE
+
+# A write is encoded with these placeholders as its last options, which are then cut off. Each
+# copy gets the real numbers appended, so a write is encoded only once.
+_PLACEHOLDERS = dict.fromkeys(("session", "seq", "ack"), (1 << 64) - 1)
+_NUMBERS = struct.Struct(">9sQ5sQ5sQ")
+_RESERVED = frozenset((*_PLACEHOLDERS, "abandon"))
+
+
+def is_temporary(error: Error) -> bool:
+    """Whether a retry can succeed, on this server or on another."""
+    return error.name in RETRIED and not error.details.get("persistent")
+
+
+def retry_delay(error: Optional[Error] = None) -> float:
+    delay_ms: float = error and error.details.get("retry_ms") or random.uniform(20, 200)
+    return delay_ms / 1000
+
+
+class Request:
+    """A request without a sequence number, which is safe to repeat."""
+
+    deadline: Optional[float] = None  # None selects the client's default
+    timer: Optional[Timer] = None
+    callback: Optional[Callable[[Request], None]] = None
+    finished = False
+    result: Any = None
+    error: Optional[Error] = None
+    upkeep = False  # sent by the engine itself, and valid on one connection only
+    insistent = False  # a write is sent even if its caller has left; a read outlasts the session
+    uncancellable = False  # the caller waits for it even in a cancelled scope
+    reports_expiry = False  # see Engine.expiry_reported
+
+    def __init__(self, method: str, args: Sequence[Any],
+                 options: Optional[Dict[str, Any]] = None) -> None:
+        self.method = method
+        self.body = encode(method, [*args, options] if options else [*args])
+
+    def finish(self, result: Any, error: Optional[Error] = None) -> None:
+        if self.finished:
+            return
+        self.result, self.error, self.finished = result, error, True
+        if self.callback:
+            self.callback(self)
+
+
+class Control(Request):
+    """A wait for a change of the engine's state. It is never sent."""
+
+    def __init__(self, method: str) -> None:
+        self.method, self.uncancellable = method, method == "close"
+
+
+class Write(Request):
+    """A request with a sequence number, which must get a response even if its caller is gone."""
+
+    function = ""  # of a recipe call
+    queue = ""  # the path of a `queue.take`, whose item may have to be put back
+    release = ""  # the function that releases what this call acquires
+    wants_hold = False  # the result is a Hold
+    replaces: Optional[Hold] = None  # the grant that this call converts
+    may_wait = False
+    opens_session = False
+    session = 0
+    seq = 0
+    withdrawn = False
+    unsure = False  # a copy without a response may still take effect
+    abandoned: Optional[Error] = None  # the rejection that ended the retries
+    rejected_at = math.inf
+    retry_at = 0.0
+    weight = 0  # its share of the session's window of bytes
+    is_filler = False
+    node: Optional[Tuple[str, int]] = None  # the grant, if deleting it can replace this call
+
+    def __init__(self, method: str, args: Sequence[Any], options: Dict[str, Any]) -> None:
+        if not _RESERVED.isdisjoint(options):
+            raise make_error("bad_option", "the client sets session, seq, ack and abandon itself")
+        self.method = method
+        self.body = _encode_write(method, args, options)
+
+    def numbered(self, ack: int) -> bytes:
+        return self.body + _NUMBERS.pack(b"\xa7session\xcf", self.session, b"\xa3seq\xcf", self.seq,
+                                         b"\xa3ack\xcf", ack)
+
+    def numbered_with(self, ack: int, options: Dict[str, Any]) -> bytes:
+        message = unpack(b"\x92" + self.numbered(ack))[0]
+        message[1][-1].update(options)
+        return pack(message)[1:]
+
+    def become_filler(self) -> None:
+        """Turns into a write that has no effect but uses up the sequence number."""
+        self.is_filler, self.method = True, "multi"
+        self.body = _encode_write("multi", [[["check", "/", -1]]], {})
+
+    def become_delete(self) -> None:
+        """Turns into the deletion of the grant, which needs no disk space."""
+        assert self.node
+        self.method, self.body = "delete", _encode_write("delete", self.node[:1],
+                                                         {"guard": [self.node]})
+        self.node = None
+
+
+def _encode_write(method: str, args: Sequence[Any], options: Dict[str, Any]) -> bytes:
+    return encode(method, [*args, {**options, **_PLACEHOLDERS}])[:-_NUMBERS.size]
+
+
+def cleanup_call(function: str, args: Dict[str, Any]) -> Write:
+    """Returns a call that gives something back. It is never withdrawn."""
+    write = Write("call", (function, args), {})
+    write.function, write.insistent, write.uncancellable = function, True, True
+    if function in ("queue.give_back", "registry.leave") and "token" in args:
+        write.node = args["path"], args["token"]
+    return write

@@ -1,0 +1,396 @@
+"""What each public method sends and returns, without I/O.
+
+An operation is a generator that yields requests and receives their results. The blocking client
+and the asyncio client run the same operations. Arguments are checked and encoded in the caller.
+"""
+from __future__ import annotations
+
+import math
+from typing import (Any, Dict, Generator, List, Optional, Protocol, Sequence, Tuple, TypeVar,
+                    Union)
+
+from ._core.engine import Options
+from ._core.grants import Hold
+from ._core.request import Control, Request, Write
+from ._core.timers import clock
+from .errors import Error, copy_error, make_error
+from .values import Data, Leader, Member, Node, Version
+
+T = TypeVar("T")
+Operation = Generator[Request, Any, T]
+
+# A server enforces `wait`. The local timer fires this much later, in case no server responds.
+WAIT_GRACE_S = 0.5
+FOREVER_S = 1e9  # longer time limits do not fit into every timer
+
+RELEASES = {
+    "lock.acquire": "lock.release",
+    "rwlock.read": "rwlock.release",
+    "rwlock.write": "rwlock.release",
+    "rwlock.upgrade": "rwlock.release",
+    "rwlock.downgrade": "rwlock.release",
+    "semaphore.acquire": "semaphore.release",
+    "election.campaign": "election.resign",
+    "queue.claim": "queue.give_back",
+    "registry.join": "registry.leave",
+    "id.lease": "id.release",
+}
+
+
+class HasToken(Protocol):
+    @property
+    def path(self) -> str:
+        ...
+
+    @property
+    def token(self) -> int:
+        ...
+
+
+OneGuard = Union[HasToken, Tuple[str, int]]
+Guard = Union[OneGuard, Sequence[OneGuard], None]
+"""A grant, a ``(path, token)`` pair, or a list of these."""
+
+
+# --- arguments ---
+
+
+def seconds(name: str, value: float, error: str = "bad_params") -> float:
+    if isinstance(value, bool) or not isinstance(value, (int, float)) or value != value:
+        raise make_error(error, f"{name} must be a number of seconds, not {value!r}")
+    return math.inf if value >= FOREVER_S else max(value, 0)
+
+
+def deadline(timeout: Optional[float]) -> Optional[float]:
+    return None if timeout is None else clock() + seconds("timeout", timeout)
+
+
+def client_options(session: Optional[float], reopen_session: bool, timeout: float,
+                   request_timeout: Optional[float]) -> Options:
+    session_s = min(seconds("session", session or 0, "config"), FOREVER_S)
+    if request_timeout is not None:
+        request_timeout = seconds("request_timeout", request_timeout, "config")
+    return Options(math.ceil(session_s * 1000), reopen_session and session_s > 0,
+                   math.inf if timeout is None else seconds("timeout", timeout, "config"),
+                   request_timeout)
+
+
+def _guards(guard: Any) -> List[List[Any]]:
+    if hasattr(guard, "token"):
+        return [[guard.path, guard.token]]
+    if not isinstance(guard, (list, tuple)):
+        raise make_error("bad_params", "a guard must be a grant or a (path, token) pair, not "
+                                       + type(guard).__name__)
+    if len(guard) == 2 and isinstance(guard[0], str):
+        return [list(guard)]
+    return [pair for one in guard for pair in _guards(one)]
+
+
+def _given(**args: Any) -> Dict[str, Any]:
+    return {name: value for name, value in args.items() if value is not None}
+
+
+def as_bytes(value: Union[str, bytes, None]) -> bytes:
+    """A recipe returns a string as text or as bytes, depending on its content."""
+    return value.encode("utf-8", "surrogateescape") if isinstance(value, str) else value or b""
+
+
+def as_text(value: Union[str, bytes]) -> str:
+    return value if isinstance(value, str) else value.decode("utf-8", "surrogateescape")
+
+
+# --- requests ---
+
+
+def read_request(method: str, args: Sequence[Any], options: Dict[str, Any],
+                 until: Optional[float]) -> Request:
+    request = Request(method, args, options)
+    request.deadline, request.reports_expiry = until, True
+    return request
+
+
+def write_request(method: str, args: Sequence[Any], options: Dict[str, Any], guard: Guard,
+                  timeout: Optional[float]) -> Write:
+    if guard:
+        options["guard"] = _guards(guard)
+    request = Write(method, args, options)
+    request.deadline = deadline(timeout)
+    if method == "call" and len(args) == 2 and isinstance(args[0], str):
+        request.function, request.may_wait = args[0], True
+        request.release = RELEASES.get(args[0], "")
+        if args[0] == "queue.take" and isinstance(args[1], dict):
+            request.queue = args[1].get("path", "")
+    return request
+
+
+def _waiting_call(function: str, args: Any, wait: Optional[float], guard: Guard = None,
+                  timeout: Optional[float] = None) -> Write:
+    limit = math.inf if wait is None else seconds("wait", wait)
+    options = {} if limit == math.inf else {"timeout_ms": max(1, int(limit * 1000))}
+    request = write_request("call", (function, args), options, guard, timeout)
+    request.deadline = min(request.deadline or math.inf, clock() + limit + WAIT_GRACE_S)
+    return request
+
+
+def single(request: Request) -> Operation[Any]:
+    return (yield request)
+
+
+def connect(timeout: float) -> Operation[None]:
+    request = Control("connect")
+    request.deadline = deadline(timeout)
+    yield request
+
+
+# --- nodes ---
+
+
+def get(path: str, options: Dict[str, Any], timeout: Optional[float]) -> Operation[Node]:
+    got = yield read_request("get", (path,), options, deadline(timeout))
+    return Node(got["data"], got["stat"]["version"], got["stat"]["czxid"], got["stat"])
+
+
+def exists(path: str, timeout: Optional[float]) -> Operation[bool]:
+    try:
+        yield read_request("stat", (path,), {}, deadline(timeout))
+    except Error as error:
+        if error.name != "no_node":
+            raise
+        return False
+    return True
+
+
+def children(path: str, timeout: Optional[float]) -> Operation[List[str]]:
+    names: List[str] = []
+    until = deadline(timeout)
+    while True:
+        page = yield read_request("children", (path,), {"after": names[-1]} if names else {}, until)
+        names += page["children"]
+        if not page["more"]:
+            return names
+
+
+def create(path: str, data: Data, options: Dict[str, Any], guard: Guard,
+           timeout: Optional[float]) -> Operation[str]:
+    created: str = (yield write_request("create", (path, data), options, guard, timeout))["path"]
+    return created
+
+
+def set_data(path: str, data: Data, version: int, guard: Guard,
+             timeout: Optional[float]) -> Operation[int]:
+    done = yield write_request("set", (path, data), {"version": version}, guard, timeout)
+    new_version: int = done["stat"]["version"]
+    return new_version
+
+
+def delete(path: str, version: int, guard: Guard, timeout: Optional[float]) -> Operation[None]:
+    yield write_request("delete", (path,), {"version": version}, guard, timeout)
+
+
+# --- recipes ---
+
+
+def call(function: str, args: Any, wait: Optional[float], back: str, guard: Guard,
+         timeout: Optional[float]) -> Operation[Any]:
+    request = _waiting_call(function, args, wait, guard, timeout)
+    request.release = back or request.release
+    return (yield request)["value"]
+
+
+def _update(function: str, args: Dict[str, Any], guard: Guard,
+            timeout: Optional[float]) -> Operation[Any]:
+    """Calls a function that never waits."""
+    request = write_request("call", (function, args), {}, guard, timeout)
+    request.may_wait = False
+    return (yield request)["value"]
+
+
+def query(function: str, args: Any, until: Optional[float]) -> Operation[Any]:
+    """Without a deadline of its own, a follower passes infinity and outlasts every outage."""
+    request = Request("query", (function, args))
+    request.deadline, request.insistent = until, until == math.inf
+    return (yield request)["value"]
+
+
+def acquire(function: str, args: Any, wait: Optional[float], release: str = "",
+            opens_session: bool = False) -> Operation[Hold]:
+    request = _waiting_call(function, args, wait)
+    request.release, request.opens_session = release or request.release, opens_session
+    if not request.release:
+        raise make_error("bad_params", f"pass the function that releases a grant of {function}")
+    hold = yield from _hold(request)
+    if not hold:
+        raise make_error("timeout", f"{function} returned no grant")
+    return hold
+
+
+def try_acquire(function: str, args: Dict[str, Any],
+                timeout: Optional[float]) -> Operation[Optional[Hold]]:
+    request = write_request("call", (function, {**args, "try": True}), {}, None, timeout)
+    request.may_wait = False
+    return _hold(request)
+
+
+def convert(function: str, hold: Hold, wait: Optional[float]) -> Operation[Hold]:
+    request = _waiting_call(function, {"path": hold.path, "token": hold.token}, wait)
+    request.replaces = hold
+    converted = yield from _hold(request)
+    assert converted
+    return converted
+
+
+def _hold(request: Write) -> Operation[Optional[Hold]]:
+    request.wants_hold = True
+    hold: Optional[Hold] = yield request
+    if hold and not is_held(hold):  # the process was paused after the response had arrived
+        if hold.ended and not hold.error:
+            raise make_error("closed", "the grant was released, or the client was closed")
+        cause = loss(hold)
+        raise cause if cause.name == "session_expired" else lock_lost(hold, cause)
+    return hold
+
+
+def lock_args(path: str, reentrant: bool, delay: Optional[float] = None) -> Dict[str, Any]:
+    delay_ms = None if delay is None else round(min(seconds("delay", delay), FOREVER_S) * 1000)
+    return _given(path=path, reentrant=reentrant or None, delay=delay_ms)
+
+
+def semaphore_args(path: str, limit: Optional[int], weight: int) -> Dict[str, Any]:
+    return _given(path=path, limit=limit, weight=weight)
+
+
+def is_held(hold: Hold) -> bool:
+    return not hold.ended and hold.session.is_alive()
+
+
+def loss(hold: Hold) -> Error:
+    """The reason why a hold that this client did not end is no longer held."""
+    return copy_error(hold.error) if hold.error else make_error(
+        "session_expired", "the session has ended: it was not renewed in time")
+
+
+def lock_lost(hold: Hold, cause: Error) -> Error:
+    error = make_error("lock_lost", f"{hold.path} was lost before its release ({cause})")
+    error.__cause__ = cause
+    return error
+
+
+def loss_before_release(hold: Hold, release: Write) -> Optional[Error]:
+    """Interprets a finished release. Raises errors that say nothing about the grant."""
+    error = release.error
+    if error and error.name not in ("session_expired", "guard_failed", "closed"):
+        raise error
+    value = release.result and release.result.get("value")
+    if error and error.name != "closed":
+        hold.error = error
+    elif isinstance(value, dict) and any(
+            value.get(field) is False for field in ("released", "resigned", "returned", "done")):
+        hold.error = hold.deleted()
+    return lock_lost(hold, loss(hold)) if hold.error else None
+
+
+def proclaim(hold: Hold, value: str, timeout: Optional[float]) -> Operation[None]:
+    args = {"path": hold.path, "token": hold.token, "value": value}
+    yield from _update("election.proclaim", args, None, timeout)
+
+
+def leader(path: str, until: Optional[float]) -> Operation[Optional[Leader]]:
+    seen = yield from query("election.observe", {"path": path}, until)
+    if not seen or "token" not in seen:
+        return None
+    value = seen.get("value")
+    return Leader(None if value is None else as_text(value), seen["token"], seen["session"])
+
+
+def config_query(function: str, args: Dict[str, Any], until: Optional[float]) -> Operation[Any]:
+    try:
+        return (yield from query(function, args, until))
+    except Error as error:
+        if error.name != "read_only":
+            raise
+    # The recipe must turn a plain write of the node into a version. That is safe to repeat.
+    request = Request("call", (function, args))
+    request.deadline, request.insistent = until, until == math.inf
+    return (yield request)["value"]
+
+
+def as_version(found: Dict[str, Any]) -> Version:
+    return Version(found["version"], as_bytes(found.get("data")), found["zxid"])
+
+
+def config_get(path: str, version: Optional[int],
+               timeout: Optional[float]) -> Operation[Optional[Version]]:
+    args = _given(path=path, version=version)
+    found = yield from config_query("config.get", args, deadline(timeout))
+    return as_version(found) if found else None
+
+
+def config_put(path: str, data: Data, version: Optional[int], keep: Optional[int], guard: Guard,
+               timeout: Optional[float]) -> Operation[int]:
+    args = _given(path=path, data=data, version=version, keep=keep)
+    stored: int = (yield from _update("config.put", args, guard, timeout))["version"]
+    return stored
+
+
+def config_rollback(path: str, version: int, guard: Guard,
+                    timeout: Optional[float]) -> Operation[int]:
+    args = {"path": path, "version": version}
+    stored: int = (yield from _update("config.rollback", args, guard, timeout))["version"]
+    return stored
+
+
+def queue_add(path: str, data: Data, priority: Optional[int], max_size: Optional[int],
+              guard: Guard, timeout: Optional[float]) -> Operation[str]:
+    args = _given(path=path, value=data, priority=priority, max=max_size)
+    item: str = (yield from _update("queue.add", args, guard, timeout))["item"]
+    return item
+
+
+def queue_size(path: str, timeout: Optional[float]) -> Operation[int]:
+    state = yield from query("queue.state", {"path": path}, deadline(timeout))
+    return int(state["size"] + state["abandoned"]) if state else 0
+
+
+def counter_get(path: str, timeout: Optional[float]) -> Operation[int]:
+    value: int = (yield from query("counter.get", {"path": path}, deadline(timeout)))["value"]
+    return value
+
+
+def counter_update(function: str, guard: Guard, timeout: Optional[float],
+                   **args: Any) -> Operation[int]:
+    value: int = (yield from _update(function, _given(**args), guard, timeout))["value"]
+    return value
+
+
+def counter_wait(path: str, at_least: int, wait: Optional[float]) -> Operation[int]:
+    request = _waiting_call("counter.wait", {"path": path, "at_least": at_least}, wait)
+    value: int = (yield request)["value"]["value"]
+    return value
+
+
+def join(path: str, member: str, data: str, state: str, take_over: bool,
+         timeout: Optional[float]) -> Operation[Hold]:
+    args = {"path": path, "id": member, "data": data, "state": state, "take_over": take_over}
+    request = write_request("call", ("registry.join", args), {}, None, timeout)
+    request.may_wait = False
+    hold = yield from _hold(request)
+    assert hold
+    return hold
+
+
+def member_update(hold: Hold, path: str, member: str, data: Optional[str], state: Optional[str],
+                  timeout: Optional[float]) -> Operation[None]:
+    args = _given(path=path, id=member, data=data, state=state)
+    yield from _update("registry.update", args, (hold.path, hold.token), timeout)
+
+
+def members(path: str, state: Optional[str], until: Optional[float]) -> Operation[List[Member]]:
+    found: List[Member] = []
+    after = None
+    while True:
+        page = yield from query("registry.list", _given(path=path, state=state, after=after), until)
+        found += [Member(m["id"], as_text(m.get("data", "")), m["state"], m["token"], m["session"])
+                  for m in page["members"]]
+        if not page["more"]:
+            return found
+        after = page["after"]

@@ -1,0 +1,294 @@
+"""The asyncio client."""
+from __future__ import annotations
+
+from typing import Any, AsyncIterator, Awaitable, Callable, Coroutine, List, Optional, TypeVar
+
+from . import _operations as ops
+from ._access import File, Servers
+from ._base import BaseClient
+from ._core.engine import Engine
+from ._core.request import Control
+from ._followers import LeaderSource
+from ._loop_driver import LoopDriver
+from ._operations import Guard, Operation
+from .async_grants import (Acquisition, AsyncGrant, AsyncLoopTerm, AsyncReadLock, AsyncTerm,
+                           AsyncWriteLock, acquisition)
+from .async_recipes import AsyncConfig, AsyncCounter, AsyncQueue, AsyncRegistry
+from .async_watches import AsyncFollower, AsyncWatch
+from .errors import Closed, LockLost, SessionExpired, make_error
+from .values import Data, Leader, Node, State
+
+T = TypeVar("T")
+C = TypeVar("C", bound="AsyncClient")
+
+
+class AsyncClient(BaseClient):
+    """A client for asyncio, with the arguments and methods of `Client`.
+
+    It connects in ``async with`` or `connect`, and then belongs to that event loop and process.
+    Cancelling a task cancels its call. The event loop renews the session, so blocking the loop for
+    two thirds of the session timeout can expire it.
+    """
+
+    def __init__(self, servers: Servers = "", *, access: File = "", cluster: str = "",
+                 session: Optional[float] = 10, timeout: float = 10,
+                 request_timeout: Optional[float] = None, reopen_session: bool = False,
+                 name: str = "") -> None:
+        super().__init__(servers, access, cluster, session, timeout, request_timeout,
+                         reopen_session, name)
+        self._driver: Optional[LoopDriver] = None
+
+    # --- session ---
+
+    async def connect(self, *, timeout: Optional[float] = None) -> None:
+        """Waits for a connection, and opens a new session if there is none.
+
+        It also reopens a client that was closed, or inherited from the parent process.
+        """
+        driver = self._driver
+        operation = ops.connect(self._options.timeout if timeout is None else timeout)
+        if driver and not (driver.forked or driver.engine.closing or driver.loop.is_closed()):
+            await driver.run(operation)
+            return
+        driver = self._driver = LoopDriver(self._new_engine(), self._access)
+        try:
+            await driver.run(operation)
+        except BaseException:
+            driver.post(driver.engine.close, Control("close"))
+            raise
+
+    def add_listener(self, listener: Callable[[State], object]) -> Callable[[], None]:
+        """Schedules `listener` on each change of `state`. Returns a function that removes it."""
+        driver = self._current()
+
+        def changed(state: State) -> None:
+            driver.loop.call_soon(listener, state)
+
+        driver.engine.listeners[changed] = None
+        return lambda: driver.engine.listeners.pop(changed, None)
+
+    async def close(self) -> None:
+        """Closes the session, which releases its grants immediately.
+
+        If no server responds within three seconds, the session is left to expire. In a child
+        process, this leaves the parent's session alone.
+        """
+        driver = self._driver
+        if driver and not driver.forked and not driver.loop.is_closed():
+            request = Control("close")
+            await driver.start(request, driver.engine.close, request)
+            await driver.wait_closed()
+
+    async def __aenter__(self: C) -> C:
+        await self.connect()
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    # --- nodes ---
+
+    async def get(self, path: str, *, timeout: Optional[float] = None, **options: Any) -> Node:
+        """Returns a node, or raises `NoNode`. The read is linearizable by default."""
+        return await self._run(ops.get(path, options, timeout))
+
+    async def exists(self, path: str, *, timeout: Optional[float] = None) -> bool:
+        """Returns whether the node exists."""
+        return await self._run(ops.exists(path, timeout))
+
+    async def children(self, path: str, *, timeout: Optional[float] = None) -> List[str]:
+        """Returns the names of a node's children, in byte order."""
+        return await self._run(ops.children(path, timeout))
+
+    async def create(self, path: str, data: Data = None, *, guard: Guard = None,
+                     timeout: Optional[float] = None, **options: Any) -> str:
+        """Creates a node and returns its path.
+
+        The options are `parents`, `ephemeral`, `sequential`, `container`, `ttl_ms` and `linger_ms`.
+        """
+        return await self._run(ops.create(path, data, options, guard, timeout))
+
+    async def set(self, path: str, data: Data, version: int = -1, guard: Guard = None, *,
+                  timeout: Optional[float] = None) -> int:
+        """Replaces a node's data and returns its new version. `version` -1 matches any version."""
+        return await self._run(ops.set_data(path, data, version, guard, timeout))
+
+    async def delete(self, path: str, version: int = -1, guard: Guard = None, *,
+                     timeout: Optional[float] = None) -> None:
+        """Deletes a node that has no children."""
+        await self._run(ops.delete(path, version, guard, timeout))
+
+    def watch(self, path: str, recursive: bool = False) -> AsyncWatch:
+        """Watches a node, or with `recursive` a subtree. The node need not exist."""
+        return AsyncWatch(self._current(), path, recursive, True)
+
+    # --- locks ---
+
+    def lock(self, path: str, wait: Optional[float] = None, *, reentrant: bool = False,
+             delay: Optional[float] = None) -> Acquisition[AsyncGrant]:
+        """Waits for an exclusive lock.
+
+        Without `reentrant`, a second acquisition by this client waits for the first one's release.
+        With it, all tasks of this client count as the same holder. `delay` is how long the lock
+        stays unavailable after a loss (default 5).
+        """
+        args = ops.lock_args(path, reentrant, delay)
+        return acquisition(self, AsyncGrant, ops.acquire("lock.acquire", args, wait))
+
+    async def try_lock(self, path: str, *, reentrant: bool = False, delay: Optional[float] = None,
+                       timeout: Optional[float] = None) -> Optional[AsyncGrant]:
+        """Like `lock`, but returns None if the lock is not free."""
+        args = ops.lock_args(path, reentrant, delay)
+        hold = await self._run(ops.try_acquire("lock.acquire", args, timeout))
+        return AsyncGrant(self, hold) if hold else None
+
+    def read_lock(self, path: str, wait: Optional[float] = None, *,
+                  reentrant: bool = False) -> Acquisition[AsyncReadLock]:
+        """Waits for shared access to a read-write lock."""
+        args = ops.lock_args(path, reentrant)
+        return acquisition(self, AsyncReadLock, ops.acquire("rwlock.read", args, wait))
+
+    async def try_read_lock(self, path: str, *, reentrant: bool = False,
+                            timeout: Optional[float] = None) -> Optional[AsyncReadLock]:
+        """Like `read_lock`, but returns None instead of waiting."""
+        hold = await self._run(
+            ops.try_acquire("rwlock.read", ops.lock_args(path, reentrant), timeout))
+        return AsyncReadLock(self, hold) if hold else None
+
+    def write_lock(self, path: str, wait: Optional[float] = None, *,
+                   reentrant: bool = False) -> Acquisition[AsyncWriteLock]:
+        """Waits for exclusive access to a read-write lock."""
+        args = ops.lock_args(path, reentrant)
+        return acquisition(self, AsyncWriteLock, ops.acquire("rwlock.write", args, wait))
+
+    async def try_write_lock(self, path: str, *, reentrant: bool = False,
+                             timeout: Optional[float] = None) -> Optional[AsyncWriteLock]:
+        """Like `write_lock`, but returns None instead of waiting."""
+        hold = await self._run(
+            ops.try_acquire("rwlock.write", ops.lock_args(path, reentrant), timeout))
+        return AsyncWriteLock(self, hold) if hold else None
+
+    def semaphore(self, path: str, limit: Optional[int] = None, *, weight: int = 1,
+                  wait: Optional[float] = None) -> Acquisition[AsyncGrant]:
+        """Waits for `weight` of a semaphore's `limit` permits. The first caller sets the limit."""
+        args = ops.semaphore_args(path, limit, weight)
+        return acquisition(self, AsyncGrant, ops.acquire("semaphore.acquire", args, wait))
+
+    async def try_semaphore(self, path: str, limit: Optional[int] = None, *, weight: int = 1,
+                            timeout: Optional[float] = None) -> Optional[AsyncGrant]:
+        """Like `semaphore`, but returns None instead of waiting."""
+        args = ops.semaphore_args(path, limit, weight)
+        hold = await self._run(ops.try_acquire("semaphore.acquire", args, timeout))
+        return AsyncGrant(self, hold) if hold else None
+
+    # --- elections ---
+
+    def lead(self, path: str, value: Optional[str] = None,
+             wait: Optional[float] = None) -> Acquisition[AsyncTerm]:
+        """Campaigns once and waits to be elected. Observers see `value`, such as an address."""
+        args = {"path": path, "value": value}
+        return acquisition(self, AsyncTerm, ops.acquire("election.campaign", args, wait))
+
+    async def try_lead(self, path: str, value: Optional[str] = None, *,
+                       timeout: Optional[float] = None) -> Optional[AsyncTerm]:
+        """Like `lead`, but returns None if there is a leader or another candidate."""
+        args = {"path": path, "value": value}
+        hold = await self._run(ops.try_acquire("election.campaign", args, timeout))
+        return AsyncTerm(self, hold) if hold else None
+
+    async def terms(self, path: str, value: Optional[str] = None) -> AsyncIterator[AsyncLoopTerm]:
+        """Yields each term that this client wins, until the client is closed.
+
+        Each iteration resigns the previous term and campaigns again. If the session has expired,
+        it opens a new one, which then serves the whole client.
+        """
+        args = {"path": path, "value": value}
+        while True:
+            try:
+                hold = await self._run(
+                    ops.acquire("election.campaign", args, None, opens_session=True))
+            except (SessionExpired, LockLost):
+                continue
+            except Closed:
+                return
+            term = AsyncLoopTerm(self, hold)
+            try:
+                yield term
+            finally:
+                term._release_soon()
+
+    async def while_leading(self, path: str, value: Optional[str],
+                            task: Callable[[AsyncTerm], Awaitable[object]]) -> None:
+        """Awaits `task` for each of `terms`. The loss of a term cancels the task."""
+        async for term in self.terms(path, value):
+            async with term:
+                await task(term)
+
+    async def leader(self, path: str, *, timeout: Optional[float] = None) -> Optional[Leader]:
+        """Returns the current leader, or None if there is none."""
+        return await self._run(ops.leader(path, ops.deadline(timeout)))
+
+    def observe(self, path: str) -> AsyncFollower[Optional[Leader]]:
+        """Delivers the result of `leader` now, and whenever it has changed."""
+        return AsyncFollower(self._current(), LeaderSource(path))
+
+    # --- other recipes ---
+
+    def config(self, path: str) -> AsyncConfig:
+        """Returns the configuration value at this path."""
+        return AsyncConfig(self, path)
+
+    def queue(self, path: str) -> AsyncQueue:
+        """Returns the queue at this path."""
+        return AsyncQueue(self, path)
+
+    def counter(self, path: str) -> AsyncCounter:
+        """Returns the counter at this path."""
+        return AsyncCounter(self, path)
+
+    def registry(self, path: str) -> AsyncRegistry:
+        """Returns the service registry at this path."""
+        return AsyncRegistry(self, path)
+
+    async def call(self, function: str, args: Any = None, wait: Optional[float] = None,
+                   back: str = "", *, guard: Guard = None, timeout: Optional[float] = None) -> Any:
+        """Runs a recipe function as one transaction and returns its result.
+
+        If the result arrives after a cancellation or timeout, it is passed to the function `back`.
+        Built-in recipes do not need this argument.
+        """
+        return await self._run(ops.call(function, args, wait, back, guard, timeout))
+
+    async def query(self, function: str, args: Any = None, *,
+                    timeout: Optional[float] = None) -> Any:
+        """Runs a read-only recipe function, which needs no session."""
+        return await self._run(ops.query(function, args, ops.deadline(timeout)))
+
+    def acquire(self, function: str, args: Any, wait: Optional[float] = None, *,
+                release: str = "") -> Acquisition[AsyncGrant]:
+        """Calls a function that returns ``{path, token}``. The function `release` gives it back."""
+        return acquisition(self, AsyncGrant, ops.acquire(function, args, wait, release))
+
+    # --- any protocol method ---
+
+    async def read(self, method: str, *args: Any,
+                   timeout: Optional[float] = None, **options: Any) -> Any:
+        """Sends a method that changes nothing, such as ``stat`` or ``tree``."""
+        return await self._run(
+            ops.single(ops.read_request(method, args, options, ops.deadline(timeout))))
+
+    async def write(self, method: str, *args: Any, guard: Guard = None,
+                    timeout: Optional[float] = None, **options: Any) -> Any:
+        """Sends a method that takes a session, such as ``multi`` or ``delete_tree``."""
+        return await self._run(ops.single(ops.write_request(method, args, options, guard, timeout)))
+
+    def _run(self, operation: Operation[T]) -> Coroutine[Any, Any, T]:
+        return self._current().run(operation)
+
+    def _own_engine(self) -> Optional[Engine]:
+        return self._driver.engine if self._driver and not self._driver.forked else None
+
+    def _current(self) -> LoopDriver:
+        if not self._driver:
+            raise make_error("closed", "the client is not connected: use `async with` or connect()")
+        return self._driver

@@ -1,0 +1,133 @@
+"""Typed interfaces of the asyncio client to configuration values, queues, counters, registries."""
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, List, Optional, Union
+
+from . import _operations as ops
+from ._followers import ConfigSource, MemberSource
+from ._operations import Guard
+from .async_grants import Acquisition, AsyncClaim, AsyncMembership, acquisition
+from .async_watches import AsyncFollower
+from .values import Member, Version
+
+if TYPE_CHECKING:
+    from .async_client import AsyncClient
+
+
+class _Recipe:
+    def __init__(self, client: AsyncClient, path: str) -> None:
+        self.client, self.path = client, path
+
+
+class AsyncConfig(_Recipe):
+    """A versioned configuration value."""
+
+    async def get(self, version: Optional[int] = None, *,
+                  timeout: Optional[float] = None) -> Optional[Version]:
+        """Returns the latest or the given version, or None if nothing was ever stored."""
+        return await self.client._run(ops.config_get(self.path, version, timeout))
+
+    async def put(self, data: Union[str, bytes], *, version: Optional[int] = None,
+                  keep: Optional[int] = None, guard: Guard = None,
+                  timeout: Optional[float] = None) -> int:
+        """Stores a new version and returns its number. `keep` versions are retained.
+
+        If `version` is not the latest one, it raises `Refused` with the code ``conflict``.
+        """
+        return await self.client._run(
+            ops.config_put(self.path, data, version, keep, guard, timeout))
+
+    async def rollback(self, version: int, *, guard: Guard = None,
+                       timeout: Optional[float] = None) -> int:
+        """Stores the data of an old version as a new version, and returns its number."""
+        return await self.client._run(ops.config_rollback(self.path, version, guard, timeout))
+
+    def follow(self, after: Optional[Version] = None) -> AsyncFollower[Version]:
+        """Delivers the latest version, or the one that follows `after`, then each later one."""
+        return AsyncFollower(self.client._current(), ConfigSource(self.path, after))
+
+
+class AsyncQueue(_Recipe):
+    """A priority queue."""
+
+    async def add(self, data: Union[str, bytes], *, priority: Optional[int] = None,
+                  max_size: Optional[int] = None, guard: Guard = None,
+                  timeout: Optional[float] = None) -> str:
+        """Adds an item and returns its name. Lower priorities (0 to 999, default 500) come first.
+
+        If the queue already has `max_size` items, it raises `Refused` with the code ``full``.
+        """
+        return await self.client._run(
+            ops.queue_add(self.path, data, priority, max_size, guard, timeout))
+
+    def claim(self, wait: Optional[float] = None) -> Acquisition[AsyncClaim]:
+        """Waits for the next item, which is delivered again unless the claim is marked done."""
+        return acquisition(self.client, AsyncClaim,
+                           ops.acquire("queue.claim", {"path": self.path}, wait))
+
+    async def try_claim(self, *, timeout: Optional[float] = None) -> Optional[AsyncClaim]:
+        """Like `claim`, but returns None if the queue is empty."""
+        hold = await self.client._run(ops.try_acquire("queue.claim", {"path": self.path}, timeout))
+        return AsyncClaim(self.client, hold) if hold else None
+
+    async def take(self, wait: Optional[float] = None) -> bytes:
+        """Waits for the next item and removes it. A cancelled call leaves the item in the queue.
+
+        The removal follows in the background. If the session ends first, the item is delivered
+        again.
+        """
+        claim = await self.claim(wait)
+        claim._release_soon("queue.done")
+        return claim.data
+
+    async def size(self, *, timeout: Optional[float] = None) -> int:
+        """Returns the number of items that await delivery."""
+        return await self.client._run(ops.queue_size(self.path, timeout))
+
+
+class AsyncCounter(_Recipe):
+    """An atomic 64-bit counter that starts at 0."""
+
+    async def get(self, *, timeout: Optional[float] = None) -> int:
+        """Returns the value."""
+        return await self.client._run(ops.counter_get(self.path, timeout))
+
+    async def add(self, by: int = 1, *, min: Optional[int] = None, max: Optional[int] = None,
+                  guard: Guard = None, timeout: Optional[float] = None) -> int:
+        """Returns the new value, or raises `Refused` with the code ``out_of_bounds``."""
+        return await self.client._run(ops.counter_update("counter.add", guard, timeout,
+                                                         path=self.path, by=by, min=min, max=max))
+
+    async def set(self, value: int, *, if_is: Optional[int] = None, guard: Guard = None,
+                  timeout: Optional[float] = None) -> None:
+        """Sets the value. Unless it is `if_is`, it raises `Refused` with the code ``conflict``."""
+        await self.client._run(ops.counter_update("counter.set", guard, timeout,
+                                                  path=self.path, value=value, if_is=if_is))
+
+    async def wait_for(self, at_least: int, wait: Optional[float] = None) -> int:
+        """Waits until the value reaches `at_least`, and returns it."""
+        return await self.client._run(ops.counter_wait(self.path, at_least, wait))
+
+
+class AsyncRegistry(_Recipe):
+    """A group of service instances, each of which is registered for as long as its session."""
+
+    def join(self, id: str, data: str = "", *, state: str = "up", take_over: bool = False,
+             timeout: Optional[float] = None) -> Acquisition[AsyncMembership]:
+        """Registers a member.
+
+        If another session has the ID, it raises `Refused` with the code ``taken``, unless
+        `take_over` is true.
+        """
+        return acquisition(self.client,
+                           lambda client, hold: AsyncMembership(client, hold, self.path, id),
+                           ops.join(self.path, id, data, state, take_over, timeout))
+
+    async def members(self, state: Optional[str] = None, *,
+                      timeout: Optional[float] = None) -> List[Member]:
+        """Returns all members, or those in one state, sorted by ID."""
+        return await self.client._run(ops.members(self.path, state, ops.deadline(timeout)))
+
+    def follow(self, state: Optional[str] = None) -> AsyncFollower[List[Member]]:
+        """Delivers the result of `members` now, and whenever it has changed."""
+        return AsyncFollower(self.client._current(), MemberSource(self.path, state))

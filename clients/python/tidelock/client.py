@@ -1,0 +1,354 @@
+"""The blocking client."""
+from __future__ import annotations
+
+import math
+import os
+from typing import Any, Callable, Dict, Iterator, List, Optional, TypeVar
+
+from . import _operations as ops
+from ._access import File, Servers
+from ._base import BaseClient
+from ._core.engine import Engine
+from ._core.request import Control, Request
+from ._followers import LeaderSource
+from ._operations import Guard, Operation
+from ._thread_driver import ThreadDriver, latch
+from .cancel import wait_slices
+from .errors import Closed, LockLost, SessionExpired, make_error
+from .grants import Grant, LoopTerm, ReadLock, Term, WriteLock
+from .recipes import Config, Counter, Queue, Registry
+from .values import Data, Leader, Node, State
+from .watches import Follower, Watch
+
+T = TypeVar("T")
+C = TypeVar("C", bound="Client")
+
+
+class Client(BaseClient):
+    """Connects to a cluster and opens a session. Threads and greenlets can share a client.
+
+    All durations are in seconds. `wait` limits how long a call waits for its turn, and `timeout`
+    limits any other call. Both raise `Timeout`.
+
+    Args:
+        servers: ``"host:port,host:port"`` or a list. Default: the access file's servers, or
+            ``$TIDELOCK_SERVERS``.
+        access: An access file, or a file with only the CA. Default: ``$TIDELOCK_ACCESS``, or
+            ``$TIDELOCK_TLS``.
+        cluster: The cluster's name. Servers of another cluster are rejected.
+        session: The session timeout, or None for a client that only reads and watches.
+        timeout: How long to wait for the first server.
+        request_timeout: The default `timeout` of calls.
+        reopen_session: Open a new session after an expiry, instead of failing later writes.
+        reopen_after_fork: In a child process, open a new connection and session on first use,
+            instead of raising `Forked`.
+        name: The name that operators see. Default: ``program@host:pid``.
+    """
+
+    def __init__(self, servers: Servers = "", *, access: File = "", cluster: str = "",
+                 session: Optional[float] = 10, timeout: float = 10,
+                 request_timeout: Optional[float] = None, reopen_session: bool = False,
+                 reopen_after_fork: bool = False, name: str = "") -> None:
+        super().__init__(servers, access, cluster, session, timeout, request_timeout,
+                         reopen_session, name)
+        self._reopen_after_fork = reopen_after_fork
+        self._successors: Dict[int, ThreadDriver] = {}  # by process ID
+        self._driver = ThreadDriver(self._new_engine(), self._access)
+        self._driver.start()
+        try:
+            self.connect()
+        except BaseException:
+            self._driver.post(self._driver.engine.close, Control("close"))
+            raise
+
+    # --- session ---
+
+    def connect(self, *, timeout: Optional[float] = None) -> None:
+        """Waits for a connection, and opens a new session if the previous one has expired."""
+        self._run(ops.connect(self._options.timeout if timeout is None else timeout))
+
+    def add_listener(self, listener: Callable[[State], object]) -> Callable[[], None]:
+        """Calls `listener` on each change of `state`. Returns a function that removes it.
+
+        Listeners run in order on the client's callback thread, and may use the client.
+        """
+        driver = self._current()
+
+        def changed(state: State) -> None:
+            driver.call_back(lambda: listener(state))
+
+        driver.post(driver.engine.listeners.__setitem__, changed, None)
+        return lambda: driver.post(driver.engine.listeners.pop, changed, None)
+
+    def close(self) -> None:
+        """Closes the session, which releases its grants immediately.
+
+        If no server responds within three seconds, the session is left to expire. In a child
+        process, this leaves the parent's session alone.
+        """
+        driver = self._driver
+        self._reopen_after_fork = False
+        if not driver.forked:
+            request = Control("close")
+            driver.perform(request, driver.engine.close, request)
+            driver.thread.join()
+
+    def __enter__(self: C) -> C:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    # --- nodes ---
+
+    def get(self, path: str, *, timeout: Optional[float] = None, **options: Any) -> Node:
+        """Returns a node, or raises `NoNode`. The read is linearizable by default."""
+        return self._run(ops.get(path, options, timeout))
+
+    def exists(self, path: str, *, timeout: Optional[float] = None) -> bool:
+        """Returns whether the node exists."""
+        return self._run(ops.exists(path, timeout))
+
+    def children(self, path: str, *, timeout: Optional[float] = None) -> List[str]:
+        """Returns the names of a node's children, in byte order."""
+        return self._run(ops.children(path, timeout))
+
+    def create(self, path: str, data: Data = None, *, guard: Guard = None,
+               timeout: Optional[float] = None, **options: Any) -> str:
+        """Creates a node and returns its path.
+
+        The options are `parents`, `ephemeral`, `sequential`, `container`, `ttl_ms` and `linger_ms`.
+        """
+        return self._run(ops.create(path, data, options, guard, timeout))
+
+    def set(self, path: str, data: Data, version: int = -1, guard: Guard = None, *,
+            timeout: Optional[float] = None) -> int:
+        """Replaces a node's data and returns its new version. `version` -1 matches any version."""
+        return self._run(ops.set_data(path, data, version, guard, timeout))
+
+    def delete(self, path: str, version: int = -1, guard: Guard = None, *,
+               timeout: Optional[float] = None) -> None:
+        """Deletes a node that has no children."""
+        self._run(ops.delete(path, version, guard, timeout))
+
+    def watch(self, path: str, recursive: bool = False) -> Watch:
+        """Watches a node, or with `recursive` a subtree. The node need not exist."""
+        return Watch(self._current(), path, recursive, True)
+
+    # --- locks ---
+
+    def lock(self, path: str, wait: Optional[float] = None, *, reentrant: bool = False,
+             delay: Optional[float] = None) -> Grant:
+        """Waits for an exclusive lock.
+
+        Without `reentrant`, a second acquisition by this client waits for the first one's release.
+        With it, all threads of this client count as the same holder. `delay` is how long the lock
+        stays unavailable after a loss (default 5).
+        """
+        args = ops.lock_args(path, reentrant, delay)
+        return Grant(self, self._run(ops.acquire("lock.acquire", args, wait)))
+
+    def try_lock(self, path: str, *, reentrant: bool = False, delay: Optional[float] = None,
+                 timeout: Optional[float] = None) -> Optional[Grant]:
+        """Like `lock`, but returns None if the lock is not free."""
+        args = ops.lock_args(path, reentrant, delay)
+        hold = self._run(ops.try_acquire("lock.acquire", args, timeout))
+        return Grant(self, hold) if hold else None
+
+    def read_lock(self, path: str, wait: Optional[float] = None, *,
+                  reentrant: bool = False) -> ReadLock:
+        """Waits for shared access to a read-write lock."""
+        args = ops.lock_args(path, reentrant)
+        return ReadLock(self, self._run(ops.acquire("rwlock.read", args, wait)))
+
+    def try_read_lock(self, path: str, *, reentrant: bool = False,
+                      timeout: Optional[float] = None) -> Optional[ReadLock]:
+        """Like `read_lock`, but returns None instead of waiting."""
+        hold = self._run(ops.try_acquire("rwlock.read", ops.lock_args(path, reentrant), timeout))
+        return ReadLock(self, hold) if hold else None
+
+    def write_lock(self, path: str, wait: Optional[float] = None, *,
+                   reentrant: bool = False) -> WriteLock:
+        """Waits for exclusive access to a read-write lock."""
+        args = ops.lock_args(path, reentrant)
+        return WriteLock(self, self._run(ops.acquire("rwlock.write", args, wait)))
+
+    def try_write_lock(self, path: str, *, reentrant: bool = False,
+                       timeout: Optional[float] = None) -> Optional[WriteLock]:
+        """Like `write_lock`, but returns None instead of waiting."""
+        hold = self._run(ops.try_acquire("rwlock.write", ops.lock_args(path, reentrant), timeout))
+        return WriteLock(self, hold) if hold else None
+
+    def semaphore(self, path: str, limit: Optional[int] = None, *, weight: int = 1,
+                  wait: Optional[float] = None) -> Grant:
+        """Waits for `weight` of a semaphore's `limit` permits. The first caller sets the limit."""
+        args = ops.semaphore_args(path, limit, weight)
+        return Grant(self, self._run(ops.acquire("semaphore.acquire", args, wait)))
+
+    def try_semaphore(self, path: str, limit: Optional[int] = None, *, weight: int = 1,
+                      timeout: Optional[float] = None) -> Optional[Grant]:
+        """Like `semaphore`, but returns None instead of waiting."""
+        args = ops.semaphore_args(path, limit, weight)
+        hold = self._run(ops.try_acquire("semaphore.acquire", args, timeout))
+        return Grant(self, hold) if hold else None
+
+    # --- elections ---
+
+    def lead(self, path: str, value: Optional[str] = None, wait: Optional[float] = None) -> Term:
+        """Campaigns once and waits to be elected. Observers see `value`, such as an address."""
+        args = {"path": path, "value": value}
+        return Term(self, self._run(ops.acquire("election.campaign", args, wait)))
+
+    def try_lead(self, path: str, value: Optional[str] = None, *,
+                 timeout: Optional[float] = None) -> Optional[Term]:
+        """Like `lead`, but returns None if there is a leader or another candidate."""
+        args = {"path": path, "value": value}
+        hold = self._run(ops.try_acquire("election.campaign", args, timeout))
+        return Term(self, hold) if hold else None
+
+    def terms(self, path: str, value: Optional[str] = None) -> Iterator[LoopTerm]:
+        """Yields each term that this client wins, until the client is closed.
+
+        Each iteration resigns the previous term and campaigns again. If the session has expired,
+        it opens a new one, which then serves the whole client.
+        """
+        args = {"path": path, "value": value}
+        while True:
+            try:
+                hold = self._run(ops.acquire("election.campaign", args, None, opens_session=True))
+            except (SessionExpired, LockLost):
+                continue
+            except Closed:
+                return
+            term = LoopTerm(self, hold)
+            try:
+                yield term
+            finally:
+                term._release_soon()
+
+    def while_leading(self, path: str, value: Optional[str],
+                      task: Callable[[Term], object]) -> None:
+        """Calls `task` for each of `terms`. The task must return once ``term.lost`` is set."""
+        for term in self.terms(path, value):
+            with term:
+                task(term)
+
+    def leader(self, path: str, *, timeout: Optional[float] = None) -> Optional[Leader]:
+        """Returns the current leader, or None if there is none."""
+        return self._run(ops.leader(path, ops.deadline(timeout)))
+
+    def observe(self, path: str) -> Follower[Optional[Leader]]:
+        """Delivers the result of `leader` now, and whenever it has changed."""
+        return Follower(self._current(), LeaderSource(path))
+
+    def leaders(self, path: str) -> Iterator[Optional[str]]:
+        """Like `observe`, but yields only each leader's value, and raises `Closed` at the end."""
+        with self.observe(path) as follower:
+            while True:
+                leader = follower.next()
+                yield leader.value if leader else None
+
+    # --- other recipes ---
+
+    def config(self, path: str) -> Config:
+        """Returns the configuration value at this path."""
+        return Config(self, path)
+
+    def queue(self, path: str) -> Queue:
+        """Returns the queue at this path."""
+        return Queue(self, path)
+
+    def counter(self, path: str) -> Counter:
+        """Returns the counter at this path."""
+        return Counter(self, path)
+
+    def registry(self, path: str) -> Registry:
+        """Returns the service registry at this path."""
+        return Registry(self, path)
+
+    def call(self, function: str, args: Any = None, wait: Optional[float] = None, back: str = "", *,
+             guard: Guard = None, timeout: Optional[float] = None) -> Any:
+        """Runs a recipe function as one transaction and returns its result.
+
+        If the result arrives after a cancellation or timeout, it is passed to the function `back`.
+        Built-in recipes do not need this argument.
+        """
+        return self._run(ops.call(function, args, wait, back, guard, timeout))
+
+    def query(self, function: str, args: Any = None, *, timeout: Optional[float] = None) -> Any:
+        """Runs a read-only recipe function, which needs no session."""
+        return self._run(ops.query(function, args, ops.deadline(timeout)))
+
+    def acquire(self, function: str, args: Any, wait: Optional[float] = None, *,
+                release: str = "") -> Grant:
+        """Calls a function that returns ``{path, token}``. The function `release` gives it back."""
+        return Grant(self, self._run(ops.acquire(function, args, wait, release)))
+
+    # --- any protocol method ---
+
+    def read(self, method: str, *args: Any, timeout: Optional[float] = None, **options: Any) -> Any:
+        """Sends a method that changes nothing, such as ``stat`` or ``tree``."""
+        return self._run(ops.single(ops.read_request(method, args, options, ops.deadline(timeout))))
+
+    def write(self, method: str, *args: Any, guard: Guard = None, timeout: Optional[float] = None,
+              **options: Any) -> Any:
+        """Sends a method that takes a session, such as ``multi`` or ``delete_tree``."""
+        return self._run(ops.single(ops.write_request(method, args, options, guard, timeout)))
+
+    def start_read(self, method: str, *args: Any, timeout: Optional[float] = None,
+                   **options: Any) -> Pending:
+        """Like `read`, but returns without waiting for the response."""
+        return Pending(self._current(),
+                       ops.read_request(method, args, options, ops.deadline(timeout)))
+
+    def start_write(self, method: str, *args: Any, guard: Guard = None,
+                    timeout: Optional[float] = None, **options: Any) -> Pending:
+        """Like `write`, but returns without waiting. Writes apply in the order of their start."""
+        return Pending(self._current(), ops.write_request(method, args, options, guard, timeout))
+
+    def _run(self, operation: Operation[T]) -> T:
+        return self._current().run(operation)
+
+    def _own_engine(self) -> Optional[Engine]:
+        return None if self._driver.forked else self._driver.engine
+
+    def _current(self) -> ThreadDriver:
+        if self._driver.forked:
+            if not self._reopen_after_fork:
+                self._driver.require_owner()
+            # A lock could have been held at the fork, so setdefault() picks one thread's driver.
+            driver = ThreadDriver(self._new_engine(), self._access)
+            self._driver = self._successors.setdefault(os.getpid(), driver)
+            if self._driver is driver:
+                driver.start()
+        return self._driver
+
+
+class Pending:
+    """A request that was started by `Client.start_read` or `Client.start_write`."""
+
+    def __init__(self, driver: ThreadDriver, request: Request) -> None:
+        self._driver, self._request, self._finished = driver, request, latch(request)
+        driver.post(driver.engine.submit, request)
+
+    def done(self) -> bool:
+        """Returns whether `result` would return immediately."""
+        return self._request.finished
+
+    def cancel(self) -> None:
+        """Makes `result` raise `Cancelled`, unless the response has already arrived."""
+        self._driver.require_owner()
+        self._driver.post(self._driver.engine.withdraw_unfinished, self._request)
+
+    def result(self, timeout: Optional[float] = None) -> Any:
+        """Waits for the response. If `timeout` passes first, the request continues."""
+        request = self._request
+        if not request.finished:
+            self._driver.require_owner()
+            slices = wait_slices(ops.deadline(timeout) or math.inf)
+            if not any(self._finished.acquire(timeout=seconds) for seconds in slices):
+                raise make_error("timeout", "no response has arrived yet")
+            self._finished.release()
+        if request.error:
+            raise request.error
+        return request.result

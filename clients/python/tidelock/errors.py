@@ -1,0 +1,128 @@
+"""Exceptions. Every failure is an `Error`, and the common ones have their own subclass."""
+from __future__ import annotations
+
+from typing import Any, Dict, Optional, Tuple, Type
+
+
+class Error(Exception):
+    """A failed call.
+
+    Attributes:
+        name: The stable name of the error, such as ``no_node``.
+        message: A description for people. It may change between releases.
+        details: Additional fields from the server, such as ``index`` or ``value``.
+        maybe_done: True if the write was sent and may have been applied, or may still be.
+    """
+
+    def __init__(self, name: str, message: str, details: Optional[Dict[str, Any]] = None) -> None:
+        super().__init__(message if message.startswith(name) else f"{name}: {message}")
+        self.name, self.message, self.details = name, message, details or {}
+        self.maybe_done = False
+
+    def __reduce__(self) -> Tuple[Any, ...]:
+        return type(self), (self.name, self.message, self.details), self.__dict__
+
+
+class NoNode(Error):
+    """The node does not exist."""
+
+
+class NodeExists(Error):
+    """The node already exists."""
+
+
+class BadVersion(Error):
+    """The node has a different version."""
+
+
+class NotEmpty(Error):
+    """The node has children."""
+
+
+class GuardFailed(Error):
+    """The write was rejected because its guard is no longer held."""
+
+
+class LockLost(Error):
+    """A grant was lost before it was released. ``__cause__`` is the reason."""
+
+
+class SessionExpired(Error):
+    """The session has expired, so its grants and ephemeral nodes are lost."""
+
+
+class Timeout(Error):
+    """The call's time limit has passed."""
+
+
+class Cancelled(Error):
+    """The call was cancelled."""
+
+
+class Refused(Error):
+    """A recipe rejected the call."""
+
+    @property
+    def code(self) -> Optional[str]:
+        """The recipe's own error code, such as ``conflict``, ``full`` or ``taken``."""
+        value = self.details.get("value")
+        return value.get("code") if isinstance(value, dict) else None
+
+
+class BadArgument(Error):
+    """An argument, option or path is invalid, or cannot be encoded."""
+
+
+class TooLarge(Error):
+    """The request or its result exceeds a size limit."""
+
+
+class NotPermitted(Error):
+    """The key is invalid, or its user lacks a permission."""
+
+
+class Unavailable(Error):
+    """No server can be reached, or the cluster cannot accept the request now."""
+
+
+class ConfigError(Error):
+    """The client's options or access file are invalid, or do not match the cluster."""
+
+
+class Closed(Error):
+    """The client or watch was closed."""
+
+
+class Forked(Error):
+    """The client was opened by the parent of this process."""
+
+
+_CLASSES: Dict[str, Type[Error]] = {
+    "no_node": NoNode,
+    "node_exists": NodeExists,
+    "bad_version": BadVersion,
+    "not_empty": NotEmpty,
+    "guard_failed": GuardFailed,
+    "lock_lost": LockLost,
+    "session_expired": SessionExpired,
+    "timeout": Timeout,
+    "cancelled": Cancelled,
+    "refused": Refused,
+    "too_large": TooLarge,
+    "closed": Closed,
+    "forked": Forked,
+    **dict.fromkeys(("bad_params", "bad_option", "bad_path"), BadArgument),
+    **dict.fromkeys(("not_permitted", "bad_key"), NotPermitted),
+    **dict.fromkeys(("unreachable", "no_quorum", "busy", "disk_full", "stale"), Unavailable),
+    **dict.fromkeys(("config", "wrong_cluster", "tls_required", "bad_protocol"), ConfigError),
+}
+
+
+def make_error(name: str, message: str, details: Optional[Dict[str, Any]] = None) -> Error:
+    """Returns an instance of the class for this name. An unknown name gives a plain `Error`."""
+    return _CLASSES.get(name, Error)(name, message, details)
+
+
+def copy_error(error: Error) -> Error:
+    """Each caller needs its own instance, because raising one modifies its traceback."""
+    return make_error(error.name, error.message, error.details)

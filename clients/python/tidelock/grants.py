@@ -1,0 +1,184 @@
+"""Grants of the blocking client: locks, terms, claims and memberships."""
+from __future__ import annotations
+
+import contextlib
+import functools
+import math
+import threading
+from typing import TYPE_CHECKING, Any, Callable, Dict, Optional, TypeVar, Union
+
+from . import _operations as ops
+from ._base import BaseGrant
+from ._core.grants import Hold
+from ._core.request import Control
+from ._thread_driver import ThreadDriver
+from .cancel import wait_slices
+from .errors import Error
+
+if TYPE_CHECKING:
+    from .client import Client
+
+G = TypeVar("G", bound="Grant")
+
+
+class Grant(BaseGrant):
+    """Something that a session holds, such as a lock. Pass it as the `guard` of a write.
+
+    Leaving a ``with`` block releases the grant, and raises `LockLost` if it was lost before.
+    `Client.acquire` returns the grants of custom recipes.
+    """
+
+    _driver: ThreadDriver
+
+    def __init__(self, client: Client, grant: Union[Hold, Dict[str, Any]], back: str = "") -> None:
+        self.client, self._driver = client, client._current()
+        if not isinstance(grant, Hold):  # the result of `call`
+            request = Control("adopt")
+            value = {"path": grant["path"], "token": grant["token"], **grant}
+            grant = self._driver.perform(request, self._driver.engine.adopt, request, value, back)
+        assert isinstance(grant, Hold)
+        self._hold, self.back = grant, grant.release
+        self._events: Dict[int, threading.Event] = {}
+
+    @property
+    def lost(self) -> threading.Event:
+        """An event that is set when the grant ends, by a loss or by its release."""
+        event = threading.Event()
+        if self._driver.forked:
+            event.set()
+            return event
+        if self._events.setdefault(0, event) is event:
+            self._driver.post(self._hold.subscribe, event.set)
+        if not self.held:
+            self._events[0].set()
+        return self._events[0]
+
+    def wait(self, timeout: Optional[float] = None) -> bool:
+        """Like ``lost.wait(timeout)``, but a `CancelScope` can interrupt it."""
+        until = ops.deadline(timeout) or math.inf
+        return any(self.lost.wait(seconds) for seconds in wait_slices(until))
+
+    def on_lost(self, callback: Callable[[Error], object]) -> None:
+        """Calls `callback` with the reason if the grant is lost, or already was.
+
+        The callback runs on the client's callback thread. A release does not call it.
+        """
+        def ended() -> None:
+            if self._hold.error:
+                self._driver.call_back(functools.partial(callback, self._hold.error))
+
+        self._driver.require_owner()
+        self._driver.post(self._hold.subscribe, ended)
+
+    def release(self, *, timeout: Optional[float] = None) -> None:
+        """Releases the grant. It does nothing if the grant was already released or lost.
+
+        After a `Timeout`, the release continues in the background.
+        """
+        self._end(timeout)
+
+    def close(self) -> None:
+        """The same as `release`."""
+        self._end(None)
+
+    def _end(self, timeout: Optional[float], function: str = "") -> Optional[Error]:
+        """Returns `LockLost` if the grant was lost before this release."""
+        if self._driver.forked:
+            return None
+        write = self._release_call(timeout, function)
+        try:
+            self._driver.perform(write, self._driver.engine.release, self._hold, write)
+        except Error:
+            if not write.finished:
+                raise
+        return ops.loss_before_release(self._hold, write)
+
+    def __enter__(self: G) -> G:
+        return self
+
+    def __exit__(self, kind: object, error: Optional[BaseException], trace: object) -> None:
+        if error:
+            with contextlib.suppress(Error):
+                self._end(None)
+            return
+        lost = self._end(None)
+        if lost:
+            raise lost
+
+
+class ReadLock(Grant):
+    """Shared access to a read-write lock."""
+
+    def upgrade(self, wait: Optional[float] = None) -> WriteLock:
+        """Waits for the other readers to leave, and replaces this grant with exclusive access."""
+        return WriteLock(self.client,
+                         self._driver.run(ops.convert("rwlock.upgrade", self._hold, wait)))
+
+
+class WriteLock(Grant):
+    """Exclusive access to a read-write lock."""
+
+    def downgrade(self, wait: Optional[float] = None) -> ReadLock:
+        """Replaces this grant with shared access, without letting another writer in."""
+        return ReadLock(self.client,
+                        self._driver.run(ops.convert("rwlock.downgrade", self._hold, wait)))
+
+
+class Term(Grant):
+    """The leadership of an election. Releasing it resigns."""
+
+    def proclaim(self, value: str, *, timeout: Optional[float] = None) -> None:
+        """Changes the value that observers see."""
+        self._driver.run(ops.proclaim(self._hold, value, timeout))
+
+
+class LoopTerm(Term):
+    """A term from `Client.terms`. Its loss ends the ``with`` block without an exception."""
+
+    def __exit__(self, kind: object, error: Optional[BaseException],  # type: ignore[override]
+                 trace: object) -> bool:
+        with contextlib.suppress(Error):
+            self._end(None)
+        return self._ends_term(error)
+
+
+class Claim(Grant):
+    """A queue item that is delivered again unless `done` is called. Releasing it gives it back.
+
+    A ``with`` block calls `done` if it ends normally, and `give_back` if it raises an exception.
+    """
+
+    @property
+    def data(self) -> bytes:
+        """The item's value."""
+        return ops.as_bytes(self.result["value"])
+
+    def done(self, *, timeout: Optional[float] = None) -> None:
+        """Removes the item permanently. Raises `LockLost` if another worker may get it."""
+        lost = self._end(timeout, "queue.done")
+        if lost:
+            raise lost
+
+    def give_back(self, *, timeout: Optional[float] = None) -> None:
+        """Returns the item to the front of the queue."""
+        self._end(timeout)
+
+    def __exit__(self, kind: object, error: Optional[BaseException], trace: object) -> None:
+        if error:
+            super().__exit__(kind, error, trace)
+        else:
+            self.done()
+
+
+class Membership(Grant):
+    """An entry in a service registry. Releasing it leaves the registry."""
+
+    def __init__(self, client: Client, hold: Hold, registry: str, id: str) -> None:
+        super().__init__(client, hold)
+        self._registry, self.id = registry, id
+
+    def update(self, *, data: Optional[str] = None, state: Optional[str] = None,
+               timeout: Optional[float] = None) -> None:
+        """Changes the member's data, or its state: ``up``, ``draining`` or ``down``."""
+        self._driver.run(
+            ops.member_update(self._hold, self._registry, self.id, data, state, timeout))

@@ -1,0 +1,130 @@
+"""Typed interfaces of the blocking client to configuration values, queues, counters, registries."""
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, List, Optional, Union
+
+from . import _operations as ops
+from ._followers import ConfigSource, MemberSource
+from ._operations import Guard
+from .grants import Claim, Membership
+from .values import Member, Version
+from .watches import Follower
+
+if TYPE_CHECKING:
+    from .client import Client
+
+
+class _Recipe:
+    def __init__(self, client: Client, path: str) -> None:
+        self.client, self.path = client, path
+
+
+class Config(_Recipe):
+    """A versioned configuration value."""
+
+    def get(self, version: Optional[int] = None, *,
+            timeout: Optional[float] = None) -> Optional[Version]:
+        """Returns the latest or the given version, or None if nothing was ever stored."""
+        return self.client._run(ops.config_get(self.path, version, timeout))
+
+    def put(self, data: Union[str, bytes], *, version: Optional[int] = None,
+            keep: Optional[int] = None, guard: Guard = None,
+            timeout: Optional[float] = None) -> int:
+        """Stores a new version and returns its number. `keep` versions are retained.
+
+        If `version` is not the latest one, it raises `Refused` with the code ``conflict``.
+        """
+        return self.client._run(ops.config_put(self.path, data, version, keep, guard, timeout))
+
+    def rollback(self, version: int, *, guard: Guard = None,
+                 timeout: Optional[float] = None) -> int:
+        """Stores the data of an old version as a new version, and returns its number."""
+        return self.client._run(ops.config_rollback(self.path, version, guard, timeout))
+
+    def follow(self, after: Optional[Version] = None) -> Follower[Version]:
+        """Delivers the latest version, or the one that follows `after`, then each later one."""
+        return Follower(self.client._current(), ConfigSource(self.path, after))
+
+
+class Queue(_Recipe):
+    """A priority queue."""
+
+    def add(self, data: Union[str, bytes], *, priority: Optional[int] = None,
+            max_size: Optional[int] = None, guard: Guard = None,
+            timeout: Optional[float] = None) -> str:
+        """Adds an item and returns its name. Lower priorities (0 to 999, default 500) come first.
+
+        If the queue already has `max_size` items, it raises `Refused` with the code ``full``.
+        """
+        return self.client._run(ops.queue_add(self.path, data, priority, max_size, guard, timeout))
+
+    def claim(self, wait: Optional[float] = None) -> Claim:
+        """Waits for the next item, which is delivered again unless the claim is marked done."""
+        hold = self.client._run(ops.acquire("queue.claim", {"path": self.path}, wait))
+        return Claim(self.client, hold)
+
+    def try_claim(self, *, timeout: Optional[float] = None) -> Optional[Claim]:
+        """Like `claim`, but returns None if the queue is empty."""
+        hold = self.client._run(ops.try_acquire("queue.claim", {"path": self.path}, timeout))
+        return Claim(self.client, hold) if hold else None
+
+    def take(self, wait: Optional[float] = None) -> bytes:
+        """Waits for the next item and removes it. A cancelled call leaves the item in the queue.
+
+        The removal follows in the background. If the session ends first, the item is delivered
+        again.
+        """
+        claim = self.claim(wait)
+        claim._release_soon("queue.done")
+        return claim.data
+
+    def size(self, *, timeout: Optional[float] = None) -> int:
+        """Returns the number of items that await delivery."""
+        return self.client._run(ops.queue_size(self.path, timeout))
+
+
+class Counter(_Recipe):
+    """An atomic 64-bit counter that starts at 0."""
+
+    def get(self, *, timeout: Optional[float] = None) -> int:
+        """Returns the value."""
+        return self.client._run(ops.counter_get(self.path, timeout))
+
+    def add(self, by: int = 1, *, min: Optional[int] = None, max: Optional[int] = None,
+            guard: Guard = None, timeout: Optional[float] = None) -> int:
+        """Returns the new value, or raises `Refused` with the code ``out_of_bounds``."""
+        return self.client._run(ops.counter_update("counter.add", guard, timeout,
+                                                   path=self.path, by=by, min=min, max=max))
+
+    def set(self, value: int, *, if_is: Optional[int] = None, guard: Guard = None,
+            timeout: Optional[float] = None) -> None:
+        """Sets the value. Unless it is `if_is`, it raises `Refused` with the code ``conflict``."""
+        self.client._run(ops.counter_update("counter.set", guard, timeout,
+                                            path=self.path, value=value, if_is=if_is))
+
+    def wait_for(self, at_least: int, wait: Optional[float] = None) -> int:
+        """Waits until the value reaches `at_least`, and returns it."""
+        return self.client._run(ops.counter_wait(self.path, at_least, wait))
+
+
+class Registry(_Recipe):
+    """A group of service instances, each of which is registered for as long as its session."""
+
+    def join(self, id: str, data: str = "", *, state: str = "up", take_over: bool = False,
+             timeout: Optional[float] = None) -> Membership:
+        """Registers a member.
+
+        If another session has the ID, it raises `Refused` with the code ``taken``, unless
+        `take_over` is true.
+        """
+        hold = self.client._run(ops.join(self.path, id, data, state, take_over, timeout))
+        return Membership(self.client, hold, self.path, id)
+
+    def members(self, state: Optional[str] = None, *,
+                timeout: Optional[float] = None) -> List[Member]:
+        """Returns all members, or those in one state, sorted by ID."""
+        return self.client._run(ops.members(self.path, state, ops.deadline(timeout)))
+
+    def follow(self, state: Optional[str] = None) -> Follower[List[Member]]:
+        """Delivers the result of `members` now, and whenever it has changed."""
+        return Follower(self.client._current(), MemberSource(self.path, state))

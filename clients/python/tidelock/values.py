@@ -1,0 +1,76 @@
+"""The plain values that calls accept and return."""
+from __future__ import annotations
+
+import enum
+from typing import Any, Dict, NamedTuple, Optional, Union
+
+Data = Union[str, bytes, bytearray, memoryview, None]
+"""The data of a node. Text is stored as UTF-8, and is read back as bytes."""
+
+
+class Node(NamedTuple):
+    """A node. `token` is the number of the transaction that created it."""
+
+    data: Optional[bytes]
+    version: int
+    token: int
+    stat: Dict[str, Any]
+
+
+class Event(NamedTuple):
+    """An event of a watch.
+
+    A watch starts with one ``node`` event for each existing node, followed by ``ready``. It then
+    reports ``created``, ``changed`` and ``deleted``. After ``lagged``, events were missed: discard
+    what you derived from the watch, which starts again with ``node`` events.
+    """
+
+    kind: str
+    path: str
+    data: Optional[bytes]
+    zxid: int
+
+
+class Version(NamedTuple):
+    """A version of a configuration value.
+
+    A follower sets `skipped` if earlier versions were no longer retained, and `anew` if the
+    version numbers have restarted because the value was deleted or restored from a backup.
+    """
+
+    version: int
+    data: bytes
+    zxid: int
+    skipped: bool = False
+    anew: bool = False
+
+
+class Leader(NamedTuple):
+    """The leader of an election, with the value that it has published."""
+
+    value: Optional[str]
+    token: int
+    session: int
+
+
+class Member(NamedTuple):
+    """A member of a service registry. `state` is ``up``, ``draining`` or ``down``."""
+
+    id: str
+    data: str
+    state: str
+    token: int
+    session: int
+
+
+class State(enum.Enum):
+    """The state of a client, as reported to its listeners."""
+
+    CONNECTED = "connected"
+    """A server is connected. After `EXPIRED`, this means that a new session has opened."""
+    SUSPENDED = "suspended"
+    """The client is reconnecting. Its grants stay held until the session's deadline."""
+    EXPIRED = "expired"
+    """The session has ended and its grants are lost. Reads and watches continue."""
+    CLOSED = "closed"
+    """The client was closed."""

@@ -1,0 +1,294 @@
+"""Lets the conformance suite drive the Python library. ../README.md defines the commands.
+
+It uses `AsyncClient`. With --blocking, it uses `Client` and runs each call in its own thread.
+"""
+import asyncio
+import contextlib
+import contextvars
+import inspect
+import sys
+import threading
+
+import tidelock
+
+BLOCKING = "--blocking" in sys.argv
+timeout = contextvars.ContextVar("timeout", default=None)
+
+
+def seconds(ms):
+    return None if ms is None else ms / 1000
+
+
+async def invoke(method, *args, **options):
+    """Calls a method of either client, within the limit of an enclosing `within` command."""
+    if timeout.get() is not None:
+        accepted = inspect.signature(method).parameters
+        options["timeout" if "timeout" in accepted else "wait"] = timeout.get()
+    if not BLOCKING:
+        return await method(*args, **options)
+    loop, scope = asyncio.get_running_loop(), tidelock.CancelScope()
+    outcome = loop.create_future()
+
+    def run():
+        try:
+            with scope:
+                loop.call_soon_threadsafe(outcome.set_result, method(*args, **options))
+        except Exception as error:
+            loop.call_soon_threadsafe(outcome.set_exception, error)
+
+    threading.Thread(target=run, daemon=True).start()
+    while not outcome.done():
+        try:
+            await asyncio.wait([outcome])
+        except asyncio.CancelledError:
+            scope.cancel()
+    return outcome.result()
+
+
+class Stream:
+    """Items that the driver itself produces, in any thread."""
+
+    def __init__(self):
+        self.loop, self.items, self.task = asyncio.get_running_loop(), asyncio.Queue(), None
+
+    def put(self, *item):
+        self.loop.call_soon_threadsafe(self.items.put_nowait, list(item))
+
+    async def next(self, wait):
+        with contextlib.suppress(asyncio.TimeoutError):
+            return await asyncio.wait_for(self.items.get(), max(wait, 0.001))
+
+    async def stop(self):
+        self.task.cancel()
+        await asyncio.wait([self.task])
+
+
+class WatchStream:
+    def __init__(self, source, describe):
+        self.source, self.describe = source, describe
+
+    async def next(self, wait):
+        with contextlib.suppress(tidelock.Timeout):
+            item = await invoke(self.source.next, wait)
+            return item and self.describe(item)
+
+    async def stop(self):
+        self.source.close()
+
+
+class Commands:
+    def __init__(self):
+        self.client, self.grants, self.streams, self.running = None, {}, {}, {}
+
+    async def connect(self, where):
+        options = dict(servers=where.get("servers", ""), access=where.get("access", ""),
+                       cluster=where.get("cluster", ""), session=seconds(where["session_ms"]),
+                       timeout=seconds(where["timeout_ms"]),
+                       reopen_session=where.get("reopen", False))
+        if BLOCKING:
+            self.client = await invoke(tidelock.Client, **options)
+        else:
+            self.client = await tidelock.AsyncClient(**options).__aenter__()
+        events, expired = Stream(), False
+        self.grants, self.streams = {}, {"session": events}
+
+        def changed(state):
+            nonlocal expired
+            if state is tidelock.State.EXPIRED or expired and state is tidelock.State.CONNECTED:
+                expired = not expired
+                events.put("expired" if expired else "opened")
+
+        self.client.add_listener(changed)
+
+    async def close(self):
+        await invoke(self.client.close)
+
+    async def within(self, ms, name, *args):
+        timeout.set(seconds(ms))
+        return await getattr(self, name)(*args)
+
+    async def cancel(self, number):
+        if number in self.running:
+            self.running[number].cancel()
+
+    async def tasks(self):
+        return len(asyncio.all_tasks()) + threading.active_count()
+
+    async def create(self, path, data, options):
+        return await invoke(self.client.create, path, data, **options)
+
+    async def get(self, path):
+        return (await invoke(self.client.get, path))[:2]
+
+    async def set(self, path, data, version, guard):
+        return await invoke(self.client.set, path, data, -1 if version is None else version,
+                            self.grants.get(guard))
+
+    async def delete(self, path):
+        await invoke(self.client.delete, path)
+
+    async def children(self, path):
+        return await invoke(self.client.children, path)
+
+    async def call(self, function, args, guard=None):
+        return await invoke(self.client.call, function, args, guard=self.grants.get(guard))
+
+    async def unencodable(self):
+        return await self.call("echo.back", {"value": object()})
+
+    async def lock(self, path, wait_ms):
+        return await self.acquire("lock", path, {"wait_ms": wait_ms})
+
+    async def lead(self, path, value, wait_ms):
+        return self.keep(path, await invoke(self.client.lead, path, value, wait=seconds(wait_ms)))
+
+    async def acquire(self, kind, path, options):
+        key, wait = options.pop("as", path), seconds(options.pop("wait_ms", None))
+        if kind == "join":
+            return self.keep(key, await invoke(self.client.registry(path).join, **options))
+        if "delay_ms" in options:
+            options["delay"] = seconds(options.pop("delay_ms"))
+        name = {"read": "read_lock", "write": "write_lock"}.get(kind, kind)
+        if options.pop("try", False):
+            name = "try_" + name
+        else:
+            options["wait"] = wait
+        if kind != "claim":
+            return self.keep(key, await invoke(getattr(self.client, name), path, **options))
+        claim = await invoke(getattr(self.client.queue(path), name), **options)
+        return claim and [*self.keep(key, claim), claim.data]
+
+    def keep(self, key, grant):
+        if grant:
+            self.grants[key] = grant
+        return grant and [grant.path, grant.token]
+
+    async def release(self, key):
+        await invoke(self.grants[key].release)
+
+    async def done(self, key):
+        await invoke(self.grants[key].done)
+
+    async def held(self, key):
+        return self.grants[key].held
+
+    async def lost(self, key, ms):
+        grant = self.grants[key]
+        if BLOCKING:
+            await invoke(grant.lost.wait, seconds(ms))
+        else:
+            with contextlib.suppress(asyncio.TimeoutError):
+                await asyncio.wait_for(grant.lost.wait(), seconds(ms))
+        return grant.error.name if grant.lost.is_set() and grant.error else None
+
+    async def queue_add(self, path, data, priority):
+        await invoke(self.client.queue(path).add, data, priority=priority)
+
+    async def queue_take(self, path, wait_ms):
+        return await invoke(self.client.queue(path).take, wait=seconds(wait_ms))
+
+    async def config_put(self, path, data, version):
+        return await invoke(self.client.config(path).put, data, version=version)
+
+    async def config_get(self, path):
+        found = await invoke(self.client.config(path).get)
+        if not found:
+            raise tidelock.NoNode("no_node", path)
+        return [found.data, found.version]
+
+    async def counter_add(self, path, by):
+        return await invoke(self.client.counter(path).add, by)
+
+    async def counter_get(self, path):
+        return await invoke(self.client.counter(path).get)
+
+    async def members(self, path):
+        return [member[:3] for member in await invoke(self.client.registry(path).members)]
+
+    async def watch(self, path, recursive):
+        self.streams[path] = WatchStream(self.client.watch(path, recursive), lambda e: e[:3])
+
+    async def follow(self, path):
+        # A follower queries only while it is read, so the driver reads ahead.
+        stream, follower = Stream(), self.client.config(path).follow()
+
+        async def read():
+            try:
+                while True:
+                    v = await invoke(follower.next)
+                    stream.put("version", path, v.data, v.version, v.skipped, v.anew)
+            except tidelock.Error as error:
+                stream.items.put_nowait(error)
+            finally:
+                follower.close()
+
+        stream.task, self.streams[path] = asyncio.ensure_future(read()), stream
+
+    async def while_leading(self, path, value):
+        stream = self.streams[path] = Stream()
+
+        @contextlib.contextmanager
+        def reported(term):
+            stream.put("elected", path, self.keep(path, term)[1])
+            try:
+                yield
+            finally:
+                stream.put("deposed", path, term.error and term.error.name)
+
+        async def lead(term):
+            with reported(term):
+                await term.lost.wait()
+
+        def lead_blocking(term):
+            with reported(term):
+                term.wait()
+
+        async def loop():
+            with contextlib.suppress(tidelock.Cancelled):
+                await invoke(self.client.while_leading, path, value,
+                             lead_blocking if BLOCKING else lead)
+
+        stream.task = asyncio.ensure_future(loop())
+
+    async def next(self, key, ms):
+        item = await self.streams[key].next(seconds(ms))
+        if isinstance(item, Exception):
+            raise item
+        return item
+
+    async def stop(self, key):
+        await self.streams.pop(key).stop()
+
+    async def execute(self, name, args):
+        if not hasattr(self, name):
+            raise tidelock.Error("unknown_order", f"this driver has no command '{name}'")
+        return await getattr(self, name)(*args)
+
+    def start(self, number, name, *args):
+        self.running[number] = asyncio.ensure_future(self.execute(name, args))
+        self.running[number].add_done_callback(lambda _: self.respond(number))
+
+    def respond(self, number):
+        error = value = None
+        try:
+            value = self.running.pop(number).result()
+        except asyncio.CancelledError:
+            error = ["cancelled", "the task was cancelled"]
+        except tidelock.Refused as refused:
+            error = [refused.name, str(refused), refused.code]
+        except tidelock.Error as failure:
+            error = [failure.name, str(failure)]
+        print(tidelock.pack([number, error, value]).hex(), flush=True)
+
+
+async def main():
+    commands, lines = Commands(), asyncio.StreamReader(1 << 26)
+    await asyncio.get_running_loop().connect_read_pipe(lambda: asyncio.StreamReaderProtocol(lines),
+                                                       sys.stdin)
+    async for line in lines:
+        commands.start(*tidelock.unpack(bytes.fromhex(line.decode()))[0])
+    for task in asyncio.all_tasks() - {asyncio.current_task()}:
+        task.cancel()
+
+
+asyncio.run(main())
