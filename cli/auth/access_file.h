@@ -1,5 +1,7 @@
-/* access_file.h -- the access file that `tidelock user add` writes: for its owner alone, and
- * never over another one, whose key could not be had back. */
+/* access_file.h -- writes the access file for `tidelock user add`.
+ *
+ * Only its owner can read the file. An existing file is never overwritten, because its
+ * key could not be recovered. */
 #ifndef CLI_AUTH_ACCESS_FILE_H
 #define CLI_AUTH_ACCESS_FILE_H
 

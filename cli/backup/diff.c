@@ -1,8 +1,8 @@
-/* diff.c -- `tidelock backup diff` and `get`: what stands in backups, without
- * restoring them.
+/* diff.c -- `tidelock backup diff` and `backup get`: reads backups without restoring
+ * them.
  *
- * The cells of a backup are in key order, so two are compared as they are read, whatever
- * their size: side by side, the one that is behind goes on. */
+ * The entries of a backup are in key order, so two backups of any size are compared in
+ * one merging pass. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <unistd.h>

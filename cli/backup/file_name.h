@@ -1,5 +1,5 @@
-/* file_name.h -- the names of backups in a folder: CLUSTER-20260131T140500Z.backup, with
- * the time of UTC at which it was taken. */
+/* file_name.h -- the file names of scheduled backups: CLUSTER-20260131T140500Z.backup.
+ * The time is when the backup was taken, in UTC. */
 #ifndef CLI_BACKUP_FILE_NAME_H
 #define CLI_BACKUP_FILE_NAME_H
 

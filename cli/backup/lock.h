@@ -1,4 +1,5 @@
-/* lock.h -- whose turn it is to take a backup: see scheduled.h. */
+/* lock.h -- the lock that lets only one machine take a scheduled backup. See
+ * scheduled.h. */
 #ifndef CLI_BACKUP_LOCK_H
 #define CLI_BACKUP_LOCK_H
 

@@ -1,4 +1,4 @@
-/* reader.h -- a backup that is read from a file, or for "-" from standard input. */
+/* reader.h -- reads a backup from a file, or from standard input if the name is "-". */
 #ifndef CLI_BACKUP_READER_H
 #define CLI_BACKUP_READER_H
 

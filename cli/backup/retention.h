@@ -1,6 +1,7 @@
-/* retention.h -- which backups of a folder are kept: "24h,14d,8w" is the newest of each
- * of the last 24 hours that have one, of 14 days and of 8 weeks, all by UTC. What no rule
- * keeps goes. Pure. */
+/* retention.h -- decides which backups in a directory are kept.
+ *
+ * "24h,14d,8w" keeps the newest backup from each of the last 24 hours, 14 days and 8
+ * weeks that have a backup, in UTC. A backup that no rule keeps is deleted. Pure. */
 #ifndef CLI_BACKUP_RETENTION_H
 #define CLI_BACKUP_RETENTION_H
 

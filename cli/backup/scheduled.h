@@ -1,8 +1,8 @@
-/* scheduled.h -- backups on a schedule: `tidelock backup save --dir D --keep RULES`.
+/* scheduled.h -- scheduled backups: `tidelock backup save --dir D --keep RULES`.
  *
- * Every machine may run it at the same time: one of them takes the backup. It holds
- * TAKER, an ephemeral node, meanwhile; LAST tells afterwards when that was, and who did it.
- */
+ * Every machine may run the command at the same time, and only one takes the backup.
+ * That machine holds the ephemeral node BACKUP_TAKER meanwhile. Afterwards, BACKUP_LAST
+ * records when the backup was taken and by whom. */
 #ifndef CLI_BACKUP_SCHEDULED_H
 #define CLI_BACKUP_SCHEDULED_H
 

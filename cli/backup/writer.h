@@ -1,8 +1,8 @@
-/* writer.h -- the file that a backup is written to.
+/* writer.h -- writes a backup file atomically.
  *
- * The bytes go to NAME.part, which takes the name when it is whole and on the disk: so
- * there is never half a backup of that name, and an older one stays until then. What is no
- * ordinary file, and "-", is written at once. */
+ * The data goes to NAME.part, which is renamed to NAME when it is complete and synced.
+ * An existing backup of that name stays intact until then. "-" and files that are not
+ * regular files are written directly. */
 #ifndef CLI_BACKUP_WRITER_H
 #define CLI_BACKUP_WRITER_H
 

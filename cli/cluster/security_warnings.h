@@ -1,5 +1,5 @@
-/* security_warnings.h -- what servers tell of who may come in: open ones on addresses that others can
- * reach, and certificates that end. */
+/* security_warnings.h -- warns about servers that other machines can reach without
+ * authentication, and about certificates that expire soon. */
 #ifndef CLI_CLUSTER_SECURITY_WARNINGS_H
 #define CLI_CLUSTER_SECURITY_WARNINGS_H
 

@@ -1,5 +1,5 @@
-/* status_checks.h -- what servers say of each other, and whether it makes one cluster: for
- * `tidelock status`, whose exit status is what people's checks go by. */
+/* status_checks.h -- cross-checks the status of all servers, to see whether they form
+ * one cluster. The result determines the exit status of `tidelock status`. */
 #ifndef CLI_CLUSTER_STATUS_CHECKS_H
 #define CLI_CLUSTER_STATUS_CHECKS_H
 

@@ -1,5 +1,5 @@
-/* broadcast.h -- one question to every server of the cluster, or to the one that leads,
- * about what only it knows. */
+/* broadcast.h -- sends one request to every server or to the leader, for data that is
+ * not replicated. */
 #ifndef CLI_COMMON_BROADCAST_H
 #define CLI_COMMON_BROADCAST_H
 

@@ -1,10 +1,9 @@
-/* credentials.h -- by which access file a command comes into a cluster, and which servers it
- * goes to when its flags name none.
+/* credentials.h -- chooses a command's access file and servers.
  *
- * --access, or else $TIDELOCK_ACCESS, names the file. Servers are, in this order, those of
- * --servers, of --access, of $TIDELOCK_SERVERS and of $TIDELOCK_ACCESS. Without any of them
- * root goes to the server of this machine, through its Unix socket, where root is
- * administrator. */
+ * --access names the access file, and otherwise $TIDELOCK_ACCESS does. The servers come
+ * from the first of --servers, --access, $TIDELOCK_SERVERS and $TIDELOCK_ACCESS that is
+ * set. If none is, root connects to the Unix socket of this machine's server, where it
+ * is an administrator. */
 #ifndef CLI_COMMON_CREDENTIALS_H
 #define CLI_COMMON_CREDENTIALS_H
 

@@ -1,8 +1,8 @@
-/* proctitle.h -- the words that ps(1) shows for a process.
+/* proctitle.h -- sets the command line that ps(1) shows for a process.
  *
- * A process that was forked shows those of its parent. `pkill -9 -f backup.sh` would so
- * kill not only `tidelock lock /l -- backup.sh`, but also those that are there to outlive
- * it. */
+ * A forked process inherits its parent's command line. `pkill -9 -f backup.sh` would
+ * then kill not only `tidelock lock /l -- backup.sh`, but also the supervising processes
+ * that must outlive it. */
 #ifndef CLI_COMMON_PROCTITLE_H
 #define CLI_COMMON_PROCTITLE_H
 

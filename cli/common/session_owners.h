@@ -1,4 +1,5 @@
-/* session_owners.h -- whose session is whose, as the servers that they are attached at know it. */
+/* session_owners.h -- finds the client that owns each session, by querying the servers
+ * that the sessions are attached to. */
 #ifndef CLI_COMMON_SESSION_OWNERS_H
 #define CLI_COMMON_SESSION_OWNERS_H
 

@@ -1,7 +1,7 @@
-/* std_fds.h -- standard input, output and error are there.
+/* std_fds.h -- ensures that standard input, output and error are open.
  *
- * A program may be started without them (`<&- >&- 2>&-`, as some daemons do). The next file
- * or socket would then get their numbers, and what is printed would go into it. */
+ * Some daemons start programs with these descriptors closed. The next file or socket
+ * would then get one of their numbers, and receive the program's output. */
 #ifndef CLI_COMMON_STD_FDS_H
 #define CLI_COMMON_STD_FDS_H
 

@@ -1,9 +1,9 @@
-/* stderr_queue.h -- lines on standard error that never hold up their writer.
+/* stderr_queue.h -- writes lines to standard error without blocking the caller.
  *
- * A terminal that is stopped, or a pipe that nobody reads, blocks write(2) for as long as
- * it likes. Whoever has a deadline to keep leaves his lines here: a thread writes them.
- * When too many wait, the next ones are dropped and counted. The thread begins with the
- * first line, and a process that forks begins anew. */
+ * A stopped terminal or a full pipe can block write(2) indefinitely. Code with a
+ * deadline therefore queues its lines here, and a thread writes them. If the queue is
+ * full, further lines are dropped and counted. The thread starts with the first line,
+ * and again in the child after a fork. */
 #ifndef CLI_COMMON_STDERR_QUEUE_H
 #define CLI_COMMON_STDERR_QUEUE_H
 

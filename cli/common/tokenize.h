@@ -1,6 +1,5 @@
-/* tokenize.h -- a line as the words that somebody means by it: 'as it is', "with \"
- * inside", a\ blank. As in every shell, without what those do beyond: no variables, no
- * patterns. Pure. */
+/* tokenize.h -- splits a line into words, with a shell's single quotes, double quotes
+ * and backslashes. It expands no variables or patterns. Pure. */
 #ifndef CLI_COMMON_TOKENIZE_H
 #define CLI_COMMON_TOKENIZE_H
 

@@ -1,4 +1,5 @@
-/* top_groups.h -- `tidelock top --by paths` and `--by recipes`: what is asked for most. */
+/* top_groups.h -- `tidelock top --by paths` and `--by recipes`: the paths and recipes
+ * that get the most requests. */
 #ifndef CLI_DIAGNOSE_TOP_GROUPS_H
 #define CLI_DIAGNOSE_TOP_GROUPS_H
 

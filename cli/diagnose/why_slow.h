@@ -1,5 +1,5 @@
-/* why_slow.h -- `tidelock why slow`: which requests took longest, and what went on meanwhile.
- */
+/* why_slow.h -- `tidelock why slow`: prints the slowest requests, and what happened
+ * while they ran. */
 #ifndef CLI_DIAGNOSE_WHY_SLOW_H
 #define CLI_DIAGNOSE_WHY_SLOW_H
 

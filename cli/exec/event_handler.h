@@ -1,7 +1,7 @@
-/* event_handler.h -- runs the command of `--exec` for one event, and ends it with us.
+/* event_handler.h -- runs the `--exec` command for one event.
  *
- * One runs at a time: the next begins when nothing that the last one started runs any more.
- * None outlives the watch, however that ends: it runs under guardians (guardian.h). */
+ * Commands run one at a time: the next starts after all processes of the previous one
+ * have exited. No command outlives the watch, because it is supervised (guardian.h). */
 #ifndef CLI_EXEC_EVENT_HANDLER_H
 #define CLI_EXEC_EVENT_HANDLER_H
 

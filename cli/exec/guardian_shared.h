@@ -1,5 +1,5 @@
-/* guardian_shared.h -- what the three processes of guardian.h share, and what each of them
- * does when it has to end the command by itself. */
+/* guardian_shared.h -- the memory that the three processes of guardian.h share, and the
+ * functions with which each of them can kill the command on its own. */
 #ifndef CLI_EXEC_GUARDIAN_SHARED_H
 #define CLI_EXEC_GUARDIAN_SHARED_H
 

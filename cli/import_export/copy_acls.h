@@ -1,5 +1,4 @@
-/* copy_acls.h -- the access lists that a cluster keeps for ZooKeeper's clients: which node
- * has which, and what has to be written so that it gets another one. */
+/* copy_acls.h -- reads and writes a cluster's ZooKeeper ACLs during a copy. */
 #ifndef CLI_IMPORT_EXPORT_COPY_ACLS_H
 #define CLI_IMPORT_EXPORT_COPY_ACLS_H
 

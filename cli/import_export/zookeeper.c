@@ -1,5 +1,5 @@
-/* zookeeper.c -- `tidelock import zookeeper` and `tidelock export zookeeper`: a tree moves
- * between an ensemble and our cluster, while both are in use. */
+/* zookeeper.c -- `tidelock import zookeeper` and `tidelock export zookeeper`: copies a
+ * tree between a ZooKeeper ensemble and a Tidelock cluster while both are in use. */
 #include <stdlib.h>
 
 #include "cli/commands.h"

@@ -1,5 +1,5 @@
-/* zookeeper_client.h -- a client of a ZooKeeper server that asks many things at once and waits
- * for their answers in turn: for copying a tree. It blocks, and sets no watches. */
+/* zookeeper_client.h -- a blocking ZooKeeper client for copying a tree. It pipelines
+ * requests, and sets no watches. */
 #ifndef CLI_IMPORT_EXPORT_ZOOKEEPER_CLIENT_H
 #define CLI_IMPORT_EXPORT_ZOOKEEPER_CLIENT_H
 

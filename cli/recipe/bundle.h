@@ -1,6 +1,8 @@
-/* bundle.h -- the recipes of one folder, which are tested, stored and put back as one.
- * Tests, NAME_test.lua, are none of them, nor are programs of clients, which require
- * "tidelock"; nor is what lies in folders below it. */
+/* bundle.h -- the recipes in one directory, which are tested, stored and rolled back
+ * together.
+ *
+ * A bundle excludes tests (NAME_test.lua), client programs (which require "tidelock")
+ * and subdirectories. */
 #ifndef CLI_RECIPE_BUNDLE_H
 #define CLI_RECIPE_BUNDLE_H
 

@@ -1,4 +1,4 @@
-/* bundle_store.h -- all recipes of a folder, stored or put back by one transaction. */
+/* bundle_store.h -- stores or rolls back all recipes of a bundle in one transaction. */
 #ifndef CLI_RECIPE_BUNDLE_STORE_H
 #define CLI_RECIPE_BUNDLE_STORE_H
 

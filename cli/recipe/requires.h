@@ -1,4 +1,5 @@
-/* requires.h -- the recipes that a file requires, from the folder where it lies. */
+/* requires.h -- finds the libraries that a recipe file requires, in the file's
+ * directory. */
 #ifndef CLI_RECIPE_REQUIRES_H
 #define CLI_RECIPE_REQUIRES_H
 

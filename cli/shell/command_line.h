@@ -1,9 +1,9 @@
-/* command_line.h -- a command line as it is being written: what each of its words stands for.
+/* command_line.h -- classifies the words of an unfinished command line.
  *
- * Completion and `tidelock shell` need that while the line may still be wrong; options.h,
- * which reads finished lines, tells of mistakes. All of it follows from the table of
- * commands: its usage lines name what a word is, "PATH [DATA|-]". Borrows the words; no
- * I/O. */
+ * Completion and `tidelock shell` need this while the line may still be invalid.
+ * options.h parses finished lines and reports errors. The kind of each word comes from
+ * the usage lines in the command table, such as "PATH [DATA|-]". The words are borrowed.
+ * No I/O. */
 #ifndef CLI_SHELL_COMMAND_LINE_H
 #define CLI_SHELL_COMMAND_LINE_H
 

@@ -1,5 +1,4 @@
-/* editor.h -- lines that somebody writes in a terminal: editing and history by libedit,
- * and what Tab does. */
+/* editor.h -- line editing, history and Tab completion in a terminal, using libedit. */
 #ifndef CLI_SHELL_EDITOR_H
 #define CLI_SHELL_EDITOR_H
 

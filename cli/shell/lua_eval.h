@@ -1,5 +1,5 @@
-/* lua_eval.h -- Lua within `tidelock shell`, on the live cluster: the client module is
- * there as `tidelock`, and a connection with a session as `c`. */
+/* lua_eval.h -- runs Lua in `tidelock shell`. The global `tidelock` is the client
+ * module, and `c` is a connection to the cluster with a session. */
 #ifndef CLI_SHELL_LUA_EVAL_H
 #define CLI_SHELL_LUA_EVAL_H
 

@@ -1,5 +1,5 @@
-/* path.h -- relative paths of `tidelock shell`: "limits", "../x" and "." below the
- * node that one stands at. Pure. */
+/* path.h -- resolves relative paths such as "limits", "../x" and "." against the current
+ * node of `tidelock shell`. Pure. */
 #ifndef CLI_SHELL_PATH_H
 #define CLI_SHELL_PATH_H
 

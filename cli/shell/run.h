@@ -1,4 +1,4 @@
-/* run.h -- one command of `tidelock shell`, as a process of its own. */
+/* run.h -- runs one command of `tidelock shell` in a child process. */
 #ifndef CLI_SHELL_RUN_H
 #define CLI_SHELL_RUN_H
 

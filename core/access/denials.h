@@ -1,8 +1,9 @@
-/* denials.h -- who was refused what, newest first: for administrators who give rights.
+/* denials.h -- the most recently denied requests, which show administrators what
+ * permissions are missing.
  *
- * Equal refusals are one row with a count. There are DENIALS_MAX rows; a new one takes the
- * place of that which was seen last the longest ago. Where a server only watches, these are
- * what it would refuse. Pure. */
+ * Identical denials share one row with a count. There are DENIALS_MAX rows, and a new
+ * row replaces the least recently seen. In permissive mode, the rows are the requests
+ * that would have been denied. Pure. */
 #ifndef CORE_ACCESS_DENIALS_H
 #define CORE_ACCESS_DENIALS_H
 

@@ -1,11 +1,11 @@
-/* permissions.h -- who may what in one state: the rules of those who ask, found by the number
- * that travels with their requests (principal.h), and kept until something below /tidelock/access
- * changes.
+/* permissions.h -- checks a principal's permissions in one state.
  *
- * The leader has them of its newest state, each server of what it has applied: what is
- * told, and whether it may be told, come from one state. Pure.
+ * Rules are looked up by the principal's number (principal.h), and cached until
+ * something below /tidelock/access changes. The leader checks against its newest state.
+ * Other servers check against their applied state, so a response and its authorization
+ * come from the same state. Pure.
  *
- * Invariant R1: an answer rests on the state as it is when it is asked for. */
+ * Invariant R1: a decision reflects the state at the time of the check. */
 #ifndef CORE_ACCESS_PERMISSIONS_H
 #define CORE_ACCESS_PERMISSIONS_H
 

@@ -1,13 +1,15 @@
-/* principal.h -- who asks: a name, by the number that travels with each request.
+/* principal.h -- identifies the sender of a request by a number that travels with the
+ * request.
  *
- * The server that holds a connection finds out once who is there, and stamps each request
- * with a number, `by`. It stays while the request is forwarded, held or waits; whoever
- * resolves it looks the number up in its newest state. So a deleted key counts for nothing
- * from that transaction on, and no server needs to know what another one has.
+ * The server that holds a connection authenticates it once, and stamps each request with
+ * a number, `by`. The number stays with the request while it is forwarded, held or
+ * waiting. The resolver looks the number up in its newest state. A deleted key is
+ * therefore invalid from that transaction on, and servers need not share their
+ * connection state.
  *
- *     0       asked at a server that wants no names: everything is allowed
- *     1       root, or the server's own user, over a Unix socket: `admin`
- *     2       at a server that wants names, one who has none: `anybody`
+ *     0       the server does not authenticate clients: everything is allowed
+ *     1       root or the server's own user, over a Unix socket: `admin`
+ *     2       an unauthenticated client of a server that authenticates: `anybody`
  *     others  a key or a certificate: the node /tidelock/access/keys/NUMBER
  *
  * Pure. */

@@ -1,6 +1,8 @@
-/* escape.h -- text that somebody gave, as a message shows it: on one line, with control
- * and invisible characters spelt out. A newline at the end of a value is found at once
- * then, and so is the blank without a break that came along with a text from a web page. */
+/* escape.h -- formats a user's text for a message: on one line, with control and
+ * invisible characters escaped.
+ *
+ * This reveals mistakes such as a trailing newline, or a no-break space copied from a
+ * web page. */
 #ifndef CORE_BASE_ESCAPE_H
 #define CORE_BASE_ESCAPE_H
 

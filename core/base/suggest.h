@@ -1,4 +1,4 @@
-/* suggest.h -- the word that somebody probably meant, among those that there are. */
+/* suggest.h -- finds the known word that is closest to a misspelled word. */
 #ifndef CORE_BASE_SUGGEST_H
 #define CORE_BASE_SUGGEST_H
 

@@ -1,5 +1,4 @@
-/* endpoints.h -- how a client gets to its servers, as its options say: which they are, by which
- * access file, with which CA. */
+/* endpoints.h -- derives a client's servers, access file and CA from its options. */
 #ifndef CORE_CLIENT_ENDPOINTS_H
 #define CORE_CLIENT_ENDPOINTS_H
 

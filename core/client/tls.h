@@ -1,8 +1,8 @@
-/* tls.h -- TLS of a client's connection, between its socket and the core.
+/* tls.h -- TLS for a client connection, between the socket and the protocol core.
  *
- * Which CA is trusted an option says, or else $TIDELOCK_TLS: one setting for the command
- * line, the library and the modules on it. The files are looked at for each connection, so
- * a new CA needs no restart. */
+ * An option names the trusted CA, and otherwise $TIDELOCK_TLS does. The same setting
+ * applies to the command line, the library and its language modules. The files are read
+ * for each connection, so a new CA needs no restart. */
 #ifndef CORE_CLIENT_TLS_H
 #define CORE_CLIENT_TLS_H
 

@@ -1,8 +1,9 @@
-/* stored_acl.h -- an access list of a node as the tree holds it: the data of a node of its own,
- * below STORED_ACL_ROOT. Servers judge by them, and copies of whole trees take them along.
+/* stored_acl.h -- the stored form of a node's ZooKeeper ACL: the data of a separate node
+ * below STORED_ACL_ROOT. Servers use it for authorization, and tree copies include it.
  *
- * It is made in the transaction that makes its node, and knows it by the czxid that both
- * share; or `later`, and then it names that czxid. The newest of a node counts. Pure. */
+ * An ACL that is created in the same transaction as its node identifies the node by
+ * their common czxid. An ACL that is created `later` contains the node's czxid. A node's
+ * newest ACL applies. Pure. */
 #ifndef CORE_JUTE_STORED_ACL_H
 #define CORE_JUTE_STORED_ACL_H
 

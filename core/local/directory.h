@@ -1,6 +1,8 @@
-/* directory.h -- the directory of a server within a program: its socket, and its data when that
- * is kept in memory. Only this user can enter it. Its lock tells that the program lives:
- * what killed ones have left is removed by the next. */
+/* directory.h -- the run-time directory of an embedded server. It contains the server's
+ * socket, and the data of an in-memory server.
+ *
+ * Only the current user can enter it. It is locked while the program runs, so the next
+ * program can remove the directories that killed programs left behind. */
 #ifndef CORE_LOCAL_DIRECTORY_H
 #define CORE_LOCAL_DIRECTORY_H
 

@@ -1,11 +1,12 @@
-/* format_version.h -- the level of all formats that the cluster stands at, and its lineage.
+/* format_version.h -- the cluster's format level and lineage, as stored in the state.
  *
- * Cell 'm' "level": level | founding u64 | recoveries. At level 1 there is no such cell,
- * and so no LINEAGE: which founding this state goes back to, and how often a survivor of a
- * lost majority has gone on alone since (core/server/recover.h). Of two states of one
- * founding the one with more recoveries counts.
+ * The entry 'm' "level" contains: level | founding u64 | recoveries. The lineage
+ * consists of the cluster ID (`founding`) and the number of recoveries from a lost
+ * quorum (core/server/recover.h). Of two states with the same cluster ID, the state with
+ * more recoveries supersedes the other. Level 1 has no such entry, and therefore no
+ * lineage.
  *
- * OP_LEVEL holds the same bytes; one that names level 1 takes the cell away. Pure. */
+ * OP_LEVEL contains the same bytes. An OP_LEVEL for level 1 deletes the entry. Pure. */
 #ifndef CORE_MACHINE_FORMAT_VERSION_H
 #define CORE_MACHINE_FORMAT_VERSION_H
 

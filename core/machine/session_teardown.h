@@ -1,13 +1,13 @@
-/* session_teardown.h -- how far the ends of large sessions have come, on every replica.
+/* session_teardown.h -- tracks the progress of closing large sessions, on every replica.
  *
- * A session with very many nodes ends in steps, in the order of their paths. Whoever leads
- * next goes on behind the last step that was applied: to look for the first node that is
- * left would pass the mark of each one that went before, a second for some hundred
- * thousand, and so long a pause costs the new leader its office.
+ * The nodes of a large session are deleted in steps, in path order. A new leader resumes
+ * after the last applied step. Searching for the first remaining node instead would scan
+ * the tombstones of all deleted nodes. That takes a second for a few hundred thousand
+ * nodes, which is long enough to lose leadership.
  *
- * Each step is a transaction that names the session and no seq, and begins with a delete.
- * What a server has not applied since it was started it does not know; then the leader
- * looks. */
+ * Each step is a transaction that has the session but no seq, and begins with a delete.
+ * A server knows only the steps that it has applied since it started. If the leader
+ * knows none, it searches. */
 #ifndef CORE_MACHINE_SESSION_TEARDOWN_H
 #define CORE_MACHINE_SESSION_TEARDOWN_H
 

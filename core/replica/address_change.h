@@ -1,5 +1,5 @@
-/* address_change.h -- a driver's word that a member is found at another address than the roster has.
- */
+/* address_change.h -- lets the driver report that a member was found at an address that
+ * differs from the membership record. */
 #ifndef CORE_REPLICA_ADDRESS_CHANGE_H
 #define CORE_REPLICA_ADDRESS_CHANGE_H
 

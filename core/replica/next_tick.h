@@ -1,9 +1,9 @@
-/* next_tick.h -- how soon a replica needs its next tick.
+/* next_tick.h -- computes when a replica needs its next tick.
  *
- * A process that wakes costs more than what it then does, and most servers have nothing to
- * do most of the time. So a driver may leave out the ticks in which nothing would be due:
- * it asks again after each turn, for whatever comes in may make the next tick due sooner.
- */
+ * Waking a process costs more than a tick does, and most servers are idle most of the
+ * time. A driver may therefore skip the ticks in which nothing is due. It must recompute
+ * the time after each loop iteration, because any input can make the next tick due
+ * sooner. */
 #ifndef CORE_REPLICA_NEXT_TICK_H
 #define CORE_REPLICA_NEXT_TICK_H
 

@@ -1,16 +1,15 @@
-/* state_repair.h -- a start whose state cannot be used: the state of another server takes its
- * place, before this one takes part in anything.
+/* state_repair.h -- replaces an unusable state with a peer's snapshot at startup, before
+ * the server participates in the cluster.
  *
- * The log is whole, and with it every promise and vote: it stays as it is. So nothing has
- * to be promised anew. This server only asks the others for their state, by the frames of
- * core/replica/snapshot.h, and answers nobody meanwhile. Then it starts as ever: from a
- * state at some slot, and the log above it.
+ * The log is intact and is kept, so all promises and votes remain valid. The server only
+ * requests a snapshot (core/replica/snapshot.h), and responds to no other messages
+ * meanwhile. It then starts normally, from the snapshot and the log after it.
  *
- *     DIR/state-coming   what comes; a start that is repeated begins it anew
- *     DIR/aside-.../     what was at DIR/state: nothing is deleted
+ *     DIR/state-coming   the incoming snapshot; a repeated start discards it
+ *     DIR/aside-.../     the previous DIR/state, which is never deleted
  *
- * When the log still has every slot from the first on, it gives the state back alone, and
- * nobody is asked. */
+ * If the log still has every slot from the first, the state is rebuilt from the log
+ * alone. */
 #ifndef CORE_SERVER_STATE_REPAIR_H
 #define CORE_SERVER_STATE_REPAIR_H
 

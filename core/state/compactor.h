@@ -1,18 +1,18 @@
-/* compactor.h -- a thread that has RocksDB forget what was deleted.
+/* compactor.h -- a thread that compacts RocksDB's tombstones.
  *
- * Internal to core/state. A deleted cell leaves a mark, and a seek passes all marks on its
- * way to the next key: a directory in which a million nodes stood costs the loop 0.4 s,
- * again after each start. RocksDB drops a mark when its file is merged with all below it,
- * which may be never. So after each write, and at the start, this thread looks for files
- * that are mostly marks, and has the stretch of keys that they cover merged, when that is
- * worth it:
+ * Internal to core/state. A seek scans every tombstone before the next live key. After a
+ * million children are deleted, that blocks the event loop for 0.4 s, and again after
+ * each restart. RocksDB drops a tombstone only when its file is compacted to the lowest
+ * level, which may never happen. After each write and at startup, this thread looks for
+ * files that consist mostly of tombstones. It compacts their key range if both
+ * conditions hold:
  *
- *     marks in the stretch >= COMPACTOR_TOMBSTONES_MIN, and at least one in COMPACTOR_SHARE of all its
- * cells
+ *     the range has at least COMPACTOR_TOMBSTONES_MIN tombstones
+ *     at least one in COMPACTOR_SHARE of its entries is a tombstone
  *
- * so each mark costs some cells that are written again, and no more. Nothing depends on it
- * but time. The thread also runs the compaction of reclaim.h. All calls come from the loop.
- */
+ * This limits how many entries are rewritten for each tombstone. Only performance
+ * depends on it. The thread also runs the compaction of reclaim.h. Only the event loop
+ * calls these functions. */
 #ifndef CORE_STATE_COMPACTOR_H
 #define CORE_STATE_COMPACTOR_H
 

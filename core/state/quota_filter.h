@@ -1,14 +1,16 @@
-/* quota_filter.h -- which cells may be there, of a kind of which there are few: quotas.
+/* quota_filter.h -- a filter that avoids disk lookups for quota entries that do not
+ * exist.
  *
- * Internal to core/state. While there is any quota, each node that comes or goes has every
- * ancestor asked for one, and itself. Mostly none of them has: with a thousand nodes to be
- * copied or deleted that made thousands of questions to the disk in one turn. So a mark is
- * kept for each cell that was there since the start; without a mark there is none.
+ * Internal to core/state. While any quota exists, creating or deleting a node looks for
+ * a quota on the node and on each ancestor. Most have none, so copying a thousand nodes
+ * would cause thousands of disk lookups in one loop iteration. The filter has a bit for
+ * every quota entry that has existed since the server started. If the bit is clear, the
+ * entry does not exist.
  *
- * Marks are never taken away: paths that had quotas once cost a question again.
+ * Bits are never cleared, so a path that once had a quota still costs a lookup.
  *
- * Invariant F1: whatever RocksDB holds of these cells is marked, or hidden by the layer
- * that is being written behind; quota_filter_note() comes before that layer goes. */
+ * Invariant F1: every quota entry in RocksDB has its bit set, or is hidden by the layer
+ * that is being flushed. quota_filter_note() is called before that layer is dropped. */
 #ifndef CORE_STATE_QUOTA_FILTER_H
 #define CORE_STATE_QUOTA_FILTER_H
 

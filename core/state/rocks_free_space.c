@@ -1,4 +1,5 @@
-/* rocks_free_space.c -- room on the disk: whether a write may be tried, and the reserve. */
+/* rocks_free_space.c -- checks whether the disk has enough free space for a write, and
+ * manages the reserved space. */
 #include "core/state/rocks_inside.h"
 
 #include <fcntl.h>

@@ -1,8 +1,7 @@
-/* rocks_out_of_memory.h -- RocksDB without memory: the process stops with one line that says so.
+/* rocks_out_of_memory.h -- logs one line and exits when RocksDB runs out of memory.
  *
- * Internal to core/state. RocksDB is written in C++, whose way to tell that memory cannot
- * be had is an exception, and no C code can meet one: it would end the process without a
- * word. */
+ * Internal to core/state. RocksDB reports a failed allocation with a C++ exception. C
+ * code cannot catch it, so the process would otherwise abort without a message. */
 #ifndef CORE_STATE_ROCKS_OUT_OF_MEMORY_H
 #define CORE_STATE_ROCKS_OUT_OF_MEMORY_H
 

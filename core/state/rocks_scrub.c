@@ -1,4 +1,4 @@
-/* rocks_scrub.c -- what is written, and what is read in the background, for scrub.h. */
+/* rocks_scrub.c -- feeds RocksDB's writes and background reads to scrub.h. */
 #include "core/base/os_time.h"
 #include "core/state/rocks_inside.h"
 

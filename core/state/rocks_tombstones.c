@@ -1,4 +1,5 @@
-/* rocks_tombstones.c -- where RocksDB keeps many marks of deletions, and how they go: rocks_compactor(). */
+/* rocks_tombstones.c -- finds the key ranges where RocksDB has many tombstones, and
+ * compacts them. See compactor.h. */
 #include <rocksdb/c.h>
 
 #include "core/base/check.h"

@@ -1,29 +1,30 @@
-/* scrub.h -- the state at rest is read in the background, all of it within a period, and
- * compared with the sum of what was written.
+/* scrub.h -- reads the whole on-disk state in the background once per period, and
+ * verifies its checksum.
  *
- * Internal to core/state. RocksDB's checksums show that a block rotted; they do not show
- * that a write was lost, or that a value was changed with everything around it. So the
- * state has a SUM
+ * Internal to core/state. RocksDB's checksums detect a corrupt block, but not a lost
+ * write or a block that was replaced by another valid block. The state therefore has its
+ * own checksum:
  *
- *     sum = h(key, value) of every cell, added up modulo 2^64
+ *     sum = the sum of h(key, value) over all entries, modulo 2^64
  *
- * that depends on the cells alone, and so is the same on all servers that stand at one
- * slot. Each write changes it by what it puts and by what that replaces. The reading goes
- * on in key order, a chunk at a time. What is written meanwhile behind the place that it
- * has reached counts in the part, too:
+ * It depends only on the entries, so it is equal on all servers at the same slot. Each
+ * write adds its new values and subtracts the values that it replaces. The scrub reads
+ * in key order, one chunk at a time, and computes:
  *
- *     part = h(key, value) of every cell up to `cursor`
+ *     part = the same sum over the entries up to `cursor`
  *
- * so at the last key both are equal, or the state is not what was written. No other thread
- * is held up, and no old file is kept for it.
+ * Concurrent writes before the cursor also update `part`. At the last key the two must
+ * be equal, or the state is corrupt. The scrub blocks no other thread and keeps no old
+ * files.
  *
- * DIR/sum holds sum and part beside a MARK, the hash of the cell that names the slot, for
- * the state before a write and after it, and the cursor: the next start takes the one that
- * fits, and reads on from there, so that a large state is read in the period also where
- * servers are restarted each day. When neither fits, as when an older program has written
- * since, the first reading finds the sum anew. The writing thread calls all of this.
+ * DIR/sum stores the cursor, and `sum` and `part` for the states before and after a
+ * write. Each pair has a MARK, the hash of the entry that contains the slot. After a
+ * restart, the scrub resumes from the pair that matches, so a large state is covered
+ * even if the server restarts daily. If neither matches, for example after an older
+ * version ran, the first pass recomputes the sum. Only the writer thread calls these
+ * functions.
  *
- * Invariant: A1 a state that is what was written is never found to differ. */
+ * Invariant A1: a state that equals what was written is never reported as corrupt. */
 #ifndef CORE_STATE_SCRUB_H
 #define CORE_STATE_SCRUB_H
 

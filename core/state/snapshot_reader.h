@@ -1,12 +1,13 @@
-/* snapshot_reader.h -- reads a copy of the state for a peer, one chunk ahead of the loop.
+/* snapshot_reader.h -- reads a snapshot for a peer, one chunk ahead of the event loop.
  *
- * Internal to core/state. A peer that lacks much gets all that is there, most of it from
- * the disk: the loop would wait for it at each chunk, and everybody with it. So a thread
- * reads the next chunk, and the loop takes it when it is there. Who does not ask before
- * gets it too, and waits.
+ * Internal to core/state. Most of a snapshot comes from disk, which would block the loop
+ * at every chunk. A thread therefore reads the next chunk, and the loop takes it when it
+ * is ready. A caller that does not check for readiness first blocks until the chunk is
+ * read.
  *
- * All functions are the loop's. The thread uses the copy only between snapshot_reader_ready() and
- * the end of that chunk; whoever needs the copy meanwhile waits for that. */
+ * Only the loop calls these functions. The thread uses the snapshot only between
+ * snapshot_reader_ready() and the end of that chunk. Other uses of the snapshot wait
+ * until then. */
 #ifndef CORE_STATE_SNAPSHOT_READER_H
 #define CORE_STATE_SNAPSHOT_READER_H
 

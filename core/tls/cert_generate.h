@@ -1,7 +1,7 @@
-/* cert_generate.h -- makes a CA, and certificates of servers by it.
+/* cert_generate.h -- generates a CA, and server certificates that it signs.
  *
- * The keys are of the curve P-256. Nothing ends unless it is asked to, and nothing has a
- * date that a machine with a dead clock would not have reached. */
+ * Keys use the curve P-256. Certificates do not expire unless that is requested, and
+ * they are valid even on a machine whose clock has been reset. */
 #ifndef CORE_TLS_CERT_GENERATE_H
 #define CORE_TLS_CERT_GENERATE_H
 

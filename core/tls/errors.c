@@ -1,4 +1,4 @@
-/* errors.c -- why a handshake has failed, for the person who has to mend it. */
+/* errors.c -- explains a failed handshake to the operator who must fix it. */
 #include <openssl/err.h>
 #include <stdio.h>
 

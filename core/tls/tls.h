@@ -1,18 +1,18 @@
-/* tls.h -- TLS 1.3 as bytes in, bytes out: one connection, without its socket.
+/* tls.h -- one TLS 1.3 connection that works on byte buffers, without a socket.
  *
- * Feed it what was received, and send what it gives back:
+ *     received bytes -> tls_open() -> plaintext, and sometimes records to send back
+ *     plaintext      -> tls_put()  -> records to send
  *
- *     received -> tls_open() -> what the other side said, and now and then an answer
- *     what is to be said -> tls_put() -> records
+ * The caller must send records in the order in which they were produced. tls_open() also
+ * performs the handshake, which takes a few tenths of a millisecond and touches only its
+ * own tls_conn. Any thread may therefore call it, one thread at a time. Sessions are
+ * never resumed and no data is sent before the handshake completes, so a revoked peer
+ * cannot reconnect. Only core/tls uses OpenSSL.
  *
- * Records leave in the order in which they were made, or the connection is lost. A
- * handshake is the work of tls_open(), some tenths of a millisecond of it, and touches
- * nothing but its seal: any thread may do it, one at a time. No session is resumed, and
- * nothing is sent before the handshake is done, so whoever is shut out stays out. core/tls
- * is all that knows of OpenSSL.
- *
- * Invariants: S1 nothing is opened before the other side has shown the certificate that its
- * kind must have. S2 after an error no byte is opened or made any more. */
+ * Invariants:
+ * S1  No data is decrypted before the other side has presented the certificate that its
+ *     kind requires.
+ * S2  After an error, no more data is decrypted or encrypted. */
 #ifndef CORE_TLS_TLS_H
 #define CORE_TLS_TLS_H
 

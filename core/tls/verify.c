@@ -1,4 +1,5 @@
-/* verify.c -- who the other side is: its chain, its dates, its role. */
+/* verify.c -- verifies the other side's certificate: its chain, validity period and
+ * role. */
 #include <openssl/x509v3.h>
 #include <stdio.h>
 #include <strings.h>

@@ -1,12 +1,13 @@
-/* io_budget.h -- how long one try at a transaction or a query may wait for the disk.
+/* io_budget.h -- limits how long one attempt at a transaction or query may block on the
+ * disk.
  *
- * Nobody knows beforehand what a function will read, and everybody waits while it reads. So
- * a try that has waited for some milliseconds GIVES WAY before its next read: it is
- * dropped, and made again in a later turn. What it has read is in memory then, so each try
- * gets further. Later tries are more patient, so that even one that reads other nodes each
- * time ends.
+ * A recipe's reads cannot be prefetched, and a cache miss blocks the event loop. After a
+ * few milliseconds of disk waits, the attempt is aborted before its next read and
+ * retried in a later loop iteration. The data that it read stays cached, so each retry
+ * gets further. The budget grows with every retry, so a recipe that reads different
+ * nodes each time still finishes.
  *
- * Pure: the lowest layer of the view does the measuring (kv.h). */
+ * Pure: the view's lowest layer measures the time (kv.h). */
 #ifndef CORE_TREE_IO_BUDGET_H
 #define CORE_TREE_IO_BUDGET_H
 

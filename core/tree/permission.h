@@ -1,7 +1,7 @@
-/* permission.h -- what somebody wants to do at a path, as those ask who read and write for them.
+/* permission.h -- the permissions that can be requested for a path, and the callback
+ * through which a transaction checks them.
  *
- * Who may what is core/access's matter. Here stands only how a transaction asks it, so that
- * the tree needs to know nothing of users. Pure. */
+ * core/access makes the decisions, so the tree does not depend on users. Pure. */
 #ifndef CORE_TREE_PERMISSION_H
 #define CORE_TREE_PERMISSION_H
 

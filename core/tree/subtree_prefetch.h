@@ -1,18 +1,17 @@
-/* subtree_prefetch.h -- reads a whole subtree some nodes at a time, before a transaction needs it.
+/* subtree_prefetch.h -- reads a subtree in small steps before a transaction needs it.
  *
- * A delete, a copy or a new quota may be about thousands of nodes that are not in memory,
- * and a transaction cannot stop half way. So one that meets many asks for a survey and is
- * dropped (ERR_PENDING). Surveys go on between the turns of others. Once this one is done,
- * the transaction is built anew: it finds the nodes in memory, and their paths without
- * looking for any.
+ * A delete, a copy or a new quota may involve thousands of uncached nodes, and a
+ * transaction cannot pause. A transaction that finds many nodes therefore requests a
+ * prefetch and is aborted with ERR_PENDING. The prefetch runs between other requests.
+ * When it is done, the transaction runs again, and finds the nodes cached and their
+ * paths already listed.
  *
- * The subtree may change meanwhile. A LIST of paths holds if every node of it is there and
- * none has gained or lost a child since the survey began (T1); else the transaction walks
- * for itself. A COUNT is kept true: what changes where the survey has been is added at
- * once.
+ * The subtree may change meanwhile. A LIST of paths remains valid if all its nodes exist
+ * and none has gained or lost a child since the prefetch began (T1). Otherwise the
+ * transaction walks the subtree itself. A COUNT stays exact, because changes to the part
+ * that was already read are added immediately.
  *
- * Nodes are read in the order of their keys, in which parents come before their children.
- * Pure. */
+ * Nodes are read in key order, in which parents precede their children. Pure. */
 #ifndef CORE_TREE_SUBTREE_PREFETCH_H
 #define CORE_TREE_SUBTREE_PREFETCH_H
 

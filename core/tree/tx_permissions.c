@@ -1,4 +1,4 @@
-/* Whose rights a transaction needs: see permission.h. */
+/* tx_permissions.c -- checks the permissions that a transaction needs. See permission.h. */
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/tree/lock_delay.h"

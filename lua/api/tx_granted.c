@@ -1,9 +1,9 @@
-/* tx:granted() of tx.h: the node of a grant, by its own path or by that of what was taken.
- * tx:delay(): how long the path of a deleted grant must stay free.
+/* tx_granted.c -- tx:granted() finds a grant's node by its own path or by the path of
+ * its lock. tx:delay() sets how long the path of a deleted grant must stay free.
  *
- * A token is the zxid of the transaction that made the node, which no index knows. Most who
- * give something back are its owner, and an index of their nodes there is; for the others
- * the children are looked through. */
+ * A token is the zxid that created the node, and there is no index by token. Most
+ * callers release their own grant, so the index of the session's nodes is searched
+ * first. Otherwise the children are scanned. */
 #include <lauxlib.h>
 
 #include "core/base/errors.h"

@@ -1,6 +1,6 @@
-/* tx:page(): children with their data and stat, as many as an answer holds. So a function
- * that lists something of any size is one line, and its caller asks again while there is
- * more. */
+/* tx_page.c -- tx:page() returns as many children, with their data and stat, as fit in
+ * one response. A recipe can thus list a directory of any size, and its client repeats
+ * the call while more remain. */
 #include <lauxlib.h>
 
 #include "core/base/limits.h"

@@ -1,9 +1,10 @@
-/* require "name" at the top of a recipe: runs another recipe's source in this one's state,
- * and gives what it returns. So recipes share code without a call.
+/* host_require.c -- `require "name"` at the top of a recipe. It runs another recipe's
+ * source in the same Lua state and returns the result, so recipes can share code without
+ * a call.
  *
- * The library is found as a recipe is (host_sources.c): as the transaction sees it, and for
- * a call that waits as it was when the call began. A state names all that was loaded into
- * it. */
+ * A library is looked up like a recipe (host_sources.c): in the transaction's view, or
+ * for a waiting call as it was when the call began. A Lua state records every source
+ * that was loaded into it. */
 #include <lauxlib.h>
 #include <string.h>
 

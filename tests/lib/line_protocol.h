@@ -1,22 +1,24 @@
-/* line_protocol.h -- a wire as small as one can be (core/server/clients/protocol.h): a request is a
- * line, and so is its answer. Its answers carry no number, so they leave in the order of
- * the requests; its first request opens the session that all others belong to; and some
- * failures are told by the end of the connection, as other protocols have it.
+/* line_protocol.h -- a minimal client protocol (core/server/clients/protocol.h), in
+ * which each request and each response is one line.
  *
- *     open               session ID SECRET   must come first, or
- *     take ID SECRET     session ID SECRET   which is lost to who had it
+ * Responses have no IDs, so they are sent in request order. The first request opens the
+ * session that all later requests use. Some failures are reported by closing the
+ * connection, as in other protocols.
+ *
+ *     open               session ID SECRET   must be the first request, or:
+ *     take ID SECRET     session ID SECRET   takes the session from its old connection
  *     set PATH DATA      ok
- *     must PATH DATA     ok                  refused, it ends the connection
- *     own PATH           ok                  creates it; it goes with the session
- *     get PATH           value DATA          no older than all that it was told
- *     sure PATH          value DATA          as the cluster has it now
- *     watch PATH         value DATA          and its next change: changed PATH
- *     long N, N bytes    no bad_params       they are not even kept
+ *     must PATH DATA     ok                  a rejection closes the connection
+ *     own PATH           ok                  creates an ephemeral node
+ *     get PATH           value DATA          not older than any earlier response
+ *     sure PATH          value DATA          a linearizable read
+ *     watch PATH         value DATA          and at the next change: changed PATH
+ *     long N, N bytes    no bad_params       the bytes are skipped
  *     nonsense           no bad_params
- *     fail               no busy             and the connection ends
- *     end                ok                  so does the session
+ *     fail               no busy             and closes the connection
+ *     end                ok                  closes the session and the connection
  *
- * A refusal is the line `no NAME`, of core/base/errors.h. */
+ * An error is the line `no NAME`, with a name from core/base/errors.h. */
 #ifndef TESTS_LIB_LINE_PROTOCOL_H
 #define TESTS_LIB_LINE_PROTOCOL_H
 

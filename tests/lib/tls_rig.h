@@ -1,7 +1,7 @@
-/* tls_rig.h -- certificates in files of a test's own, and two sides of one connection.
+/* tls_rig.h -- temporary certificate files, and both sides of one TLS connection.
  *
- * What one side sends lies in `wire` until the test gives it to the other one, so that it
- * can be cut, bent and added to. */
+ * One side's output stays in `wire` until the test passes it to the other side, so the
+ * test can truncate, change or extend it. */
 #ifndef TESTS_LIB_TLS_RIG_H
 #define TESTS_LIB_TLS_RIG_H
 

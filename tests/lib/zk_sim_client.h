@@ -1,10 +1,10 @@
-/* zk_sim_client.h -- a client that speaks ZooKeeper's protocol to a server of the simulator, and
- * what it was told as text.
+/* zk_sim_client.h -- a ZooKeeper client for a simulated server, which records what it
+ * receives as text.
  *
- * Requests are given by the types of their fields: s string, d buffer, n null, i int, l
- * long, w bool, v a list with one string, o an empty list, a the access list that is open
- * to all. What comes back reads "XID:ERROR" for a reply and "TYPE PATH" for an event, with
- * blanks between them; "expired" and "session" for the answer to a connect request. */
+ * A request is described by the types of its fields: s string, d buffer, n null, i int,
+ * l long, w bool, v a list with one string, o an empty list, a the ACL that allows
+ * everything. A reply is recorded as "XID:ERROR" and an event as "TYPE PATH", separated
+ * by spaces. The response to a connect request is "expired" or "session". */
 #ifndef TESTS_LIB_ZK_SIM_CLIENT_H
 #define TESTS_LIB_ZK_SIM_CLIENT_H
 

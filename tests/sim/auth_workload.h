@@ -1,14 +1,15 @@
-/* auth_workload.h -- users with names, whose rules and keys change all the while, and an
- * administrator who changes them. They live in clusters that judge (`access = closed`),
- * beside clients that may do all. Judged by permission_model.h:
+/* auth_workload.h -- a workload of users whose rules and keys an administrator changes
+ * continuously.
  *
- *     R1  what took effect was allowed by the rules of the state on which it was resolved,
- *         each op of it; what was refused for want of a right was not (access.md: A1)
- *     R2  every server, whatever it has applied, says of each path what the rules of just
- *         that state say (A2)
- *     R3  what nobody asks for goes on: tenure.h judges ends of sessions here too (A3)
- *     R4  no user has more sessions than its share, and the leader's ledger agrees with its
- *         state (core/machine/resolver/shares.h) */
+ * It runs in clusters with `access = closed`, alongside clients that have all
+ * permissions. permission_model.h is the reference for these checks:
+ *
+ *     R1  Every operation that took effect was allowed by the rules in the state where it
+ *         was resolved, and every denied request was not.
+ *     R2  Every server authorizes each path by the rules in its own applied state.
+ *     R3  Work that no client requested continues: tenure.h checks session expiry here too.
+ *     R4  No user has more sessions than its share, and the leader's ledger agrees with its
+ *         state (core/machine/resolver/shares.h). */
 #ifndef TESTS_SIM_AUTH_WORKLOAD_H
 #define TESTS_SIM_AUTH_WORKLOAD_H
 

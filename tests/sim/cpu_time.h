@@ -1,13 +1,14 @@
-/* cpu_time.h -- what a server's loop does takes time, in which nothing else happens there.
+/* cpu_time.h -- simulates the time that a server's event loop spends on its work, during
+ * which that server does nothing else.
  *
- * The time is counted here, by what can be seen from outside: transactions and their ops,
- * fuel that functions use, and reads of a cold disk. None of the budgets of the product is
- * asked.
+ * The time is computed from what is visible outside the server: transactions and their
+ * operations, the fuel that recipes use, and reads from a cold disk. It does not rely on
+ * the server's own budgets.
  *
- *     W3  no turn and no tick takes longer than CPU_TIME_US_MAX, whatever was asked
+ *     W3  No loop iteration and no tick takes longer than CPU_TIME_US_MAX, for any request.
  *
- * What frames of peers need has been read ahead of the loop, as core/server/loop/held.h
- * sees to; so has what a server reads when it starts, or what only a judge reads. */
+ * Some reads cost no time: those for peer messages, which core/server/loop/held.h
+ * prefetches, those at startup, and those of checkers. */
 #ifndef TESTS_SIM_CPU_TIME_H
 #define TESTS_SIM_CPU_TIME_H
 

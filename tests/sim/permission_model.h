@@ -1,9 +1,10 @@
-/* permission_model.h -- a rule book of the simulator's own: who might do what at which zxid.
+/* permission_model.h -- the simulator's independent model of which user may do what at
+ * each zxid.
  *
- * It draws the rules that an administrator writes, so it needs to read none of their text:
- * each text begins with its number. Who has which rules, and whose a key is, it notes from
- * the history. What they say is judged here line by line; nothing of core/access is used.
- */
+ * The model generates the rules that the administrator writes, and each rule text begins
+ * with its number, so the model never parses rules. It learns from the history which
+ * user has which rules and keys. It evaluates the rules line by line, without using
+ * core/access. */
 #ifndef TESTS_SIM_PERMISSION_MODEL_H
 #define TESTS_SIM_PERMISSION_MODEL_H
 

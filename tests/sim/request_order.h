@@ -1,9 +1,8 @@
-/* request_order.h -- whether a connection keeps the order of what is asked on it.
+/* request_order.h -- checks that a connection keeps its reads and writes in order.
  *
- * Reads behind writes, and writes behind reads: each is answered after all of the other
- * kind that were asked before it (G6). It reads the bytes of one connection in both
- * directions, so it knows what a client that asks again does not tell. Reads among
- * themselves, and writes, are judged elsewhere. */
+ * A read is answered after all earlier writes, and a write after all earlier reads (G6).
+ * The checker reads the connection's bytes in both directions, so it also sees retries
+ * that the client hides. Other checkers cover the order among reads and among writes. */
 #ifndef TESTS_SIM_REQUEST_ORDER_H
 #define TESTS_SIM_REQUEST_ORDER_H
 

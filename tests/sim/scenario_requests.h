@@ -1,5 +1,5 @@
-/* scenario_requests.h -- requests that a scenario makes itself, beside the clients, and their
- * answers. */
+/* scenario_requests.h -- the requests that a scenario sends directly, in addition to the
+ * simulated clients, and their responses. */
 #ifndef TESTS_SIM_SCENARIO_REQUESTS_H
 #define TESTS_SIM_SCENARIO_REQUESTS_H
 

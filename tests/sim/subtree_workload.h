@@ -1,5 +1,5 @@
-/* subtree_workload.h -- somebody who plants, counts, copies and fells trees that are too large for a
- * turn. */
+/* subtree_workload.h -- a workload that creates, counts, copies and deletes subtrees
+ * that are too large for one loop iteration. */
 #ifndef TESTS_SIM_SUBTREE_WORKLOAD_H
 #define TESTS_SIM_SUBTREE_WORKLOAD_H
 

@@ -1,8 +1,9 @@
-/* What the one who asks may do. Rights are asked for as the transaction is made
- * (core/tree/tx.h); here is who is asked about, and what becomes of a refusal.
+/* auth_check.c -- authorizes writes and calls.
  *
- * Nobody's right is needed for what nobody asks for: ends of sessions and of nodes,
- * clean-ups of calls, event functions. Their transactions name no one. */
+ * Permissions are checked while the transaction is built (core/tree/tx.h). This file
+ * selects the principal, and handles a denial. Work that no client requested needs no
+ * permission and has no principal: the expiry of sessions and nodes, the cleanup of
+ * calls, and triggers. */
 #include <stdio.h>
 
 #include "core/base/errors.h"

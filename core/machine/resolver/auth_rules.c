@@ -1,5 +1,5 @@
-/* What a write of a user's rules brings with it: they are checked before, so that nobody is
- * shut out by a slip of the pen, and what they replace is kept. */
+/* auth_rules.c -- handles writes to a user's permission rules. The rules are validated
+ * first, so that a typing error cannot lock users out, and the previous rules are kept. */
 #include "core/access/permissions.h"
 #include "core/base/errors.h"
 #include "core/machine/resolver/inside.h"

@@ -1,9 +1,10 @@
-/* auth_users.c -- users and their keys: nodes below /tidelock/access, made and deleted whole.
+/* auth_users.c -- creates and deletes users and their keys, which are nodes below
+ * /tidelock/access.
  *
- * The secret of a key is drawn by the server that was asked, which sends its hash alone. An
- * answer may be lost, and the request come again by another server, with another secret:
- * then the key gets that hash, too. So whichever answer arrives, its key is good; nobody
- * has the others. */
+ * The server that receives the request generates the key's secret, and sends only its
+ * hash to the leader. If the response is lost, the client may retry through another
+ * server, which generates another secret. The key then gets that hash too. The secret in
+ * whichever response arrives is therefore valid, and no client has the other secrets. */
 #include <stdio.h>
 
 #include "core/access/principal.h"

@@ -1,4 +1,5 @@
-/* reachable_members.h -- which members have answered a leader lately: messages pass both ways. */
+/* reachable_members.h -- the members that recently responded to the leader, which proves
+ * that messages pass in both directions. */
 #ifndef CORE_MACHINE_RESOLVER_REACHABLE_MEMBERS_H
 #define CORE_MACHINE_RESOLVER_REACHABLE_MEMBERS_H
 

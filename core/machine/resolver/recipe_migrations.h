@@ -1,19 +1,20 @@
-/* recipe_migrations.h -- functions of a recipe that bring its tree from one version to the next.
+/* recipe_migrations.h -- runs the functions that migrate a recipe's data from one
+ * version to the next.
  *
- * A recipe's field `on` says which version of its tree it is written for, and by which
- * function one comes there: { version = 2, migrate = "_to_2" }. When such a source takes
- * the place of an older one, the leader runs these functions, slice by slice, each a
- * transaction; calls of the recipe wait meanwhile (lua/host/host.c). What is under way stands in
- * the tree, so the next leader goes on:
+ * A recipe's `on` field declares the data version that the recipe expects, and the
+ * function that migrates to it: { version = 2, migrate = "_to_2" }. When such a source
+ * replaces an older source, the leader runs the functions in slices of one transaction
+ * each. Calls of the recipe wait meanwhile (lua/host/host.c). The progress is stored in
+ * the tree, so the next leader resumes it:
  *
- *     /tidelock/versions/<name>            of its tree, as text; none: 1
- *     /tidelock/migrations/<name>          there while one is under way: struct
- * migration_state /tidelock/migrations/<name>/<slice>  what that slice changed, as it was
- * before /tidelock/migrations/<name>.failed   why the newest one failed
+ *     /tidelock/versions/<name>            the data version, as text; 1 if absent
+ *     /tidelock/migrations/<name>          struct migration_state, during a migration
+ *     /tidelock/migrations/<name>/<slice>  the previous values of what the slice changed
+ *     /tidelock/migrations/<name>.failed   the reason for the latest failure
  *
- * Invariant: when a function fails, all slices are undone, the newest first, and the source
- * from before stands there again. Then, or when all is done, every call that waits runs
- * anew. */
+ * Invariant: if a function fails, all slices are undone in reverse order and the
+ * previous source is restored. After a failure or a success, every waiting call runs
+ * again. */
 #ifndef CORE_MACHINE_RESOLVER_RECIPE_MIGRATIONS_H
 #define CORE_MACHINE_RESOLVER_RECIPE_MIGRATIONS_H
 

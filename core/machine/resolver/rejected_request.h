@@ -1,15 +1,14 @@
-/* rejected_request.h -- a request that is refused before it did anything must not cost its session
- * the requests behind it, which wait for its seq.
+/* rejected_request.h -- keeps a rejected request from blocking the later requests of its
+ * session, which wait for its seq.
  *
- * Its seq is *passed*: noted as seen, without a result, as that of a call that waits. The
- * next one is in turn then. Whoever sends the same seq again, with the same request or a
- * mended one, has it resolved as if it came for the first time, and once: only then there
- * is a result.
+ * The seq is *passed*: it is recorded as seen but without a result, like the seq of a
+ * waiting call. The next request can then run. If the client resends that seq, with the
+ * same or a corrected request, it is resolved once as a new request, and only then has a
+ * result.
  *
- * A server that refuses a write before the leader saw it sends a request in its place that
- * does nothing but that: a multi of one check, that nothing stands at the empty path. A
- * leader that does not know the meaning refuses it for good, which passes the seq as well.
- * Pure. */
+ * A server that rejects a write before the leader has seen it sends a placeholder that
+ * only passes the seq. The placeholder is a multi that checks that no node exists at the
+ * empty path. An older leader rejects it permanently, which also passes the seq. Pure. */
 #ifndef CORE_MACHINE_RESOLVER_REJECTED_REQUEST_H
 #define CORE_MACHINE_RESOLVER_REJECTED_REQUEST_H
 

@@ -1,5 +1,6 @@
-/* The deadlines of sessions: what a new leader gives them, what renews them, and the marks
- * by which the log tells the next leader of those that are silent (idle_sessions.h). */
+/* session_renewals.c -- maintains session deadlines: their initial values at a new
+ * leader, their renewal, and the markers that report idle sessions to the next leader
+ * (idle_sessions.h). */
 #include "core/base/check.h"
 #include "core/machine/resolver/inside.h"
 #include "core/machine/resolver/shares.h"

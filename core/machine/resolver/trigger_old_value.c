@@ -1,6 +1,8 @@
-/* What a path held before each write of one transaction: the newest write of it among the
- * ops before, else what stood below the transaction. Most have one op, and cost nothing
- * here. */
+/* trigger_old_value.c -- finds the value that a path had before each write of a
+ * transaction, for triggers.
+ *
+ * That value comes from the latest earlier operation on the path, or else from the state
+ * before the transaction. Most transactions have one operation, and need no extra work. */
 #include "core/base/check.h"
 #include "core/machine/resolver/inside.h"
 

@@ -1,9 +1,10 @@
-/* What event functions make of an end that nobody can refuse: of a session, of a TTL.
+/* trigger_on_expiry.c -- runs triggers when a session ends or a TTL expires.
  *
- * Nobody judges it, and each function that follows has a transaction of its own: one that
- * fails loses what it wrote, and nothing else. What it writes is judged, and a refusal
- * undoes it; then others may follow that, in a transaction of their own again. Functions
- * that wake each other without end lose all of it. */
+ * These deletions cannot be rejected, so validating triggers do not run for them. Each
+ * reacting trigger runs in its own transaction, and a failure discards only that
+ * trigger's writes. Its writes are validated, and a rejection undoes them. They may fire
+ * further triggers, again in separate transactions. If triggers fire each other
+ * endlessly, all of their writes are discarded. */
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/machine/resolver/inside.h"

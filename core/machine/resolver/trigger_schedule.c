@@ -1,10 +1,12 @@
-/* Functions that run when it is time, once in the whole service: what a recipe's field `on`
- * gives with `every`. The leader runs them; when each ran last stands in the tree, written
- * by the same transaction, so that the next leader goes on from there.
+/* trigger_schedule.c -- runs scheduled triggers, which a recipe declares with `every` in
+ * its `on` field.
  *
- * They stand among the bindings (bindings.c) under a pattern that fits no path,
- * "/../<every>/<at>": so a server that does not know of times reads the others as ever.
- * Times are counted from midnight of 1970 by the leaders' wall clock, which never goes back
+ * Only the leader runs them. Each run stores its time in the tree, in the same
+ * transaction, so the next leader continues the schedule.
+ *
+ * Schedules are stored among the bindings (bindings.c) under the pattern
+ * "/../<every>/<at>". It matches no path, so older servers ignore it. Times are measured
+ * from the Unix epoch on the leaders' wall clock, which never goes backwards
  * (machine.h). */
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
-/* api_maintenance.h -- /api/care: what those who run a server look at now and then; and /api/busy:
- * what it is asked for. */
+/* api_maintenance.h -- the admin port's routes /api/care (maintenance information) and
+ * /api/busy (the most requested paths). */
 #ifndef CORE_SERVER_ADMIN_API_MAINTENANCE_H
 #define CORE_SERVER_ADMIN_API_MAINTENANCE_H
 

@@ -1,4 +1,5 @@
-/* http_conn.h -- one connection to the admin port: a request at a time, and its answer. */
+/* http_conn.h -- one HTTP connection to the admin port. It handles one request at a
+ * time. */
 #ifndef CORE_SERVER_ADMIN_HTTP_CONN_H
 #define CORE_SERVER_ADMIN_HTTP_CONN_H
 

@@ -1,5 +1,5 @@
-/* lock_holders.h -- who holds what: the ephemeral nodes that shipped recipes make, as people call
- * them. */
+/* lock_holders.h -- lists the holders of locks, elections and other grants, by reading
+ * the ephemeral nodes of the built-in recipes. */
 #ifndef CORE_SERVER_ADMIN_LOCK_HOLDERS_H
 #define CORE_SERVER_ADMIN_LOCK_HOLDERS_H
 

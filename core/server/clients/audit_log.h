@@ -1,17 +1,18 @@
-/* audit_log.h -- who did what, in lines that an auditor reads: DATA/audit at each server.
+/* audit_log.h -- writes the audit log, DATA/audit, on each server.
  *
  *     time=... zxid=812 user=web key=42 server=2 do=set path=/apps/web/colour result=ok
  *
- * The Paxos log is the trail, and has the number of who asked in each transaction
- * (`tidelockd log dump`). These lines are made of it, so every server has them all; those
- * of logins and of refused reads stand at the server where they were. By default there are
- * lines of what takes the right `admin`, of refusals and of logins; with `audit = writes`
- * of every transaction. Never of data.
+ * Lines are derived from the Paxos log, which records the principal of each transaction
+ * (`tidelockd log dump`), so every server has all of them. Logins and denied reads
+ * appear only on the server that handled them. By default the log contains logins,
+ * denials and actions that need the `admin` permission. With `audit = writes` it
+ * contains every transaction. It never contains node data.
  *
- * No request waits for a line. What was applied is looked at once it is; what found no
- * room, or was lost with the process, is made anew out of the log. Invariant A5: a
- * transaction has its lines, or lies within a line `missing from=ZXID to=ZXID`, since the
- * log was cut. */
+ * No request waits for the audit log. Lines that did not fit in the buffer, or were lost
+ * in a crash, are regenerated from the Paxos log.
+ *
+ * Invariant A5: every transaction has its lines, or is covered by a line `missing
+ * from=ZXID to=ZXID` because the Paxos log was truncated. */
 #ifndef CORE_SERVER_CLIENTS_AUDIT_LOG_H
 #define CORE_SERVER_CLIENTS_AUDIT_LOG_H
 

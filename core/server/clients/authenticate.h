@@ -1,19 +1,19 @@
-/* authenticate.h -- who is at the other end of a connection.
+/* authenticate.h -- determines the user of a connection.
  *
- * One name, by the first of these that it has:
+ * The first credential in this list that the connection has decides:
  *
- *     1 the key that its greeting brings
- *     2 its certificate: one of this cluster's servers has all there is anyway; another
- *       issuer's counts by its URI or DNS name, if some user has that
- *     3 the peer of a Unix socket: root and the server's own user may read the data
- *       directory, so they are `admin`
- *     4 none: `anybody`, where names are wanted
+ *     1  A key in its `hello`.
+ *     2  A certificate. This cluster's server certificate has all permissions. Any other
+ *        certificate identifies the user who has its URI or DNS name.
+ *     3  The peer of a Unix socket. Root and the server's own user can read the data
+ *        directory anyway, so they are `admin`.
+ *     4  No credential. If the server authenticates clients, the user is `anybody`.
  *
- * A key that does not fit is looked at again a second later, and refused only then: this
- * server may not have heard of a new one yet, and nobody tries many. Meanwhile the greeting
- * stays where it is and nothing else is taken from that connection.
+ * An unknown key is checked again a second later, and only then rejected. This gives a
+ * new key time to replicate, and slows down guessing. Meanwhile the `hello` stays in the
+ * input buffer, and no other message is taken from the connection.
  *
- * Invariant K1: until auth_hello() says who a connection is, it is nobody. */
+ * Invariant K1: a connection has no user until auth_hello() has identified it. */
 #ifndef CORE_SERVER_CLIENTS_AUTHENTICATE_H
 #define CORE_SERVER_CLIENTS_AUTHENTICATE_H
 

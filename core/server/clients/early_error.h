@@ -1,10 +1,11 @@
-/* early_error.h -- a write of a session that this server refuses by itself: an unknown option,
- * a value of a wrong type. No leader hears of it, and its session's next write would wait
- * for it.
+/* early_error.h -- handles a session's write that this server rejects itself, for
+ * example for an unknown option or a wrong type.
  *
- * So it stays a job, which passes its seq (core/machine/resolver/rejected_request.h) in its turn, and is
- * answered then, with what was wrong. When that is not possible now (no quorum, say), it is
- * answered so: the client sends it again, as it would a sound one. */
+ * The leader would never see that write, so the session's next write would wait for it
+ * forever. The write therefore remains a job that passes its seq
+ * (core/machine/resolver/rejected_request.h), and gets its error afterwards. If the seq
+ * cannot be passed, for example without a quorum, the client gets that error instead and
+ * retries as it would for a valid write. */
 #ifndef CORE_SERVER_CLIENTS_EARLY_ERROR_H
 #define CORE_SERVER_CLIENTS_EARLY_ERROR_H
 

@@ -1,10 +1,10 @@
-/* hot_paths.h -- which parts of the tree are asked about most.
+/* hot_paths.h -- estimates which parts of the tree get the most requests.
  *
- * One request in HOT_PATHS_SAMPLE is looked at. What it is about, a path's first three parts,
- * has one of HOT_PATHS_SLOTS; when all are taken the least asked one makes room, and the
- * newcomer goes on from its count: so whatever is asked often is there, and counted too
- * high at most by what stood in its place. Counting begins anew every HOT_PATHS_WINDOW_MS; what
- * is told is the last whole window. */
+ * One request in HOT_PATHS_SAMPLE is sampled. The first three components of its path
+ * occupy one of HOT_PATHS_SLOTS slots. If all slots are taken, the new path replaces the
+ * path with the lowest count and inherits that count. A frequent path is therefore
+ * always present, and is overestimated by at most the inherited count. Counts are reset
+ * every HOT_PATHS_WINDOW_MS, and reports cover the last complete window. */
 #ifndef CORE_SERVER_CLIENTS_HOT_PATHS_H
 #define CORE_SERVER_CLIENTS_HOT_PATHS_H
 

@@ -1,8 +1,8 @@
-/* job_builders.h -- what a client can ask for, as jobs: what every wire says in its own way, and
- * what the service has to understand.
+/* job_builders.h -- turns client requests into jobs, independently of the protocol.
  *
- * Each fills a job of dispatch_job(). Reads of the tree are the wire's own: it sets the
- * class, keeps what it needs in the body, and answers them itself (client_protocol.read). */
+ * Each function fills a job from dispatch_job(). Tree reads have no builder: the
+ * protocol handler sets the job's class, stores what it needs in the body, and serves
+ * the read itself (client_protocol.read). */
 #ifndef CORE_SERVER_CLIENTS_JOB_BUILDERS_H
 #define CORE_SERVER_CLIENTS_JOB_BUILDERS_H
 

@@ -1,7 +1,8 @@
-/* job_prefetch.h -- while the disk is cold (core/state/state.h), a request goes on only when
- * the cells that it will read have been read ahead. It stands in its connection's queue
- * meanwhile, or among the confirmed reads, and so do those behind it; other connections do
- * not notice. */
+/* job_prefetch.h -- delays a request until the entries that it will read have been
+ * prefetched, while the cache is cold (core/state/state.h).
+ *
+ * The request waits in its connection's queue or among its confirmed reads, and so do
+ * later requests of that connection. Other connections are not affected. */
 #ifndef CORE_SERVER_CLIENTS_JOB_PREFETCH_H
 #define CORE_SERVER_CLIENTS_JOB_PREFETCH_H
 

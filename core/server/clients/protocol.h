@@ -1,16 +1,17 @@
-/* protocol.h -- how one kind of clients speaks: its bytes, and no more. Order, waiting, shares,
- * bounds, sessions, watches and the hand-over are the same for all (service.h).
+/* protocol.h -- the interface of a client protocol handler. A handler only decodes and
+ * encodes messages. Ordering, limits, sessions, watches and leadership transfer are
+ * common to all protocols (service.h).
  *
- * A wire cuts messages off a connection's input and makes jobs of them (dispatch.h,
- * job_builders.h); the service starts each when its turn has come, and has the wire put into bytes
- * what came of it. A connection speaks the wire of the listener that it came by.
- * MessagePack-RPC is the one in msgpack/; tests/unit/server/t_client_protocol.c has the smallest that
- * there can be.
+ * A handler splits a connection's input into messages, and creates jobs from them
+ * (dispatch.h, job_builders.h). The service starts each job in order, and calls the
+ * handler to encode the outcome. A connection uses the protocol of the listener that
+ * accepted it. msgpack/ implements MessagePack-RPC, and tests/lib/line_protocol.h is a
+ * minimal example.
  *
- * What is told of a job goes into the `out` that is given. Everything else goes into
- * conn_out(), and only while a connection is spoken to: conn_hears(). A client that can be
- * told of a failure only by the end of its connection is told so: job.ends, or conn_end().
- * What it asked before that is answered, and what it asked behind it is not begun any more.
+ * A job's response goes into the given `out`. All other output goes into conn_out(), and
+ * only while conn_hears() is true. If the protocol can report a failure only by closing
+ * the connection, set job.ends or call conn_end(). Earlier requests are then still
+ * answered, and later requests are not started.
  *
  * Functions that are marked (opt) may be NULL. */
 #ifndef CORE_SERVER_CLIENTS_PROTOCOL_H

@@ -1,8 +1,8 @@
-/* read_auth.h -- what the client of a connection may do, by the state that this server has
- * applied: the one from which it answers.
+/* read_auth.h -- authorizes the requests that this server handles locally: reads,
+ * queries, watches and status requests.
  *
- * Writes and calls are judged by the leader. Here is what never gets there: reads, queries,
- * watches, and what a server tells of itself. */
+ * Permissions come from the same applied state that serves the request. The leader
+ * authorizes writes and calls (core/machine/resolver/auth_check.c). */
 #ifndef CORE_SERVER_CLIENTS_READ_AUTH_H
 #define CORE_SERVER_CLIENTS_READ_AUTH_H
 

@@ -1,8 +1,8 @@
-/* slow_log.h -- the requests that took longest lately, with what went on meanwhile: the
- * answer to "why was it slow".
+/* slow_log.h -- records the slowest recent requests and what happened while they ran,
+ * for `tidelock why slow`.
  *
- * Calls of recipes may wait for others because they are meant to; so they have places of
- * their own, and never push out the rest. */
+ * Recipe calls may wait by design. They have their own slots, so that they never
+ * displace other requests. */
 #ifndef CORE_SERVER_CLIENTS_SLOW_LOG_H
 #define CORE_SERVER_CLIENTS_SLOW_LOG_H
 

@@ -1,8 +1,9 @@
-/* backup_snapshot.h -- the copy of the state (core/state/state.h), lent to a backup while no peer
- * needs it.
+/* backup_snapshot.h -- lends the state's snapshot (core/state/state.h) to a backup while
+ * no peer needs it.
  *
- * A peer that lags comes first and takes it away: backup_snapshot_is_open() tells. All of it may also
- * be asked once the driver is closed; then nothing is lent. */
+ * A lagging peer has priority and takes the snapshot away, which
+ * backup_snapshot_is_open() reports. These functions may also be called after the driver
+ * has closed. No snapshot is available then. */
 #ifndef CORE_SERVER_LOOP_BACKUP_SNAPSHOT_H
 #define CORE_SERVER_LOOP_BACKUP_SNAPSHOT_H
 

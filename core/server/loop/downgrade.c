@@ -1,10 +1,11 @@
-/* downgrade.c -- the way back: what is stored here becomes readable for the version before.
+/* downgrade.c -- makes the stored data readable by the previous version after a
+ * rollback.
  *
- * Once the cluster stands at a lower level again, nothing of the higher one is written any
- * more. What was written stands in the log, which is kept for peers and watches, and is let
- * go for this once: the state at rest moves past it, then its files go (log_part()), and
- * then the identity says so. Whoever needs those slots gets a copy of the state, or hears
- * that it lags. */
+ * Once the cluster's format level is lowered, nothing is written in the higher format.
+ * The log still contains such entries, because it is kept for peers and watches. The
+ * server therefore flushes the state past them, deletes those log files (log_part()),
+ * and then records the lower level in its identity file. A peer that needs those slots
+ * gets a snapshot, and a watch gets `lagged`. */
 #include "core/base/log.h"
 #include "core/server/loop/driver_inside.h"
 

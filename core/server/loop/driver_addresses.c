@@ -1,4 +1,4 @@
-/* driver_addresses.c -- what the peers' connections have found out, for the replica. */
+/* driver_addresses.c -- passes address changes from the peer connections to the replica. */
 #include "core/replica/address_change.h"
 #include "core/server/loop/driver_inside.h"
 #include "core/server/net/clock.h"

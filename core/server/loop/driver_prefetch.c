@@ -1,4 +1,5 @@
-/* driver_prefetch.c -- what is read ahead of the loop while the disk is cold. */
+/* driver_prefetch.c -- prefetches the entries that the event loop will read, while the
+ * cache is cold. */
 #include "core/server/loop/cells.h"
 #include "core/server/loop/driver_inside.h"
 

@@ -1,4 +1,5 @@
-/* leader_history.h -- who led lately, as this server saw it, and how the one before went. */
+/* leader_history.h -- the recent leader changes that this server saw, and how each
+ * previous term ended. */
 #ifndef CORE_SERVER_LOOP_LEADER_HISTORY_H
 #define CORE_SERVER_LOOP_LEADER_HISTORY_H
 

@@ -1,4 +1,4 @@
-/* stats.h -- what can be seen of log and state, for those who look. */
+/* stats.h -- statistics of the log and the state, for status reports and metrics. */
 #ifndef CORE_SERVER_LOOP_STATS_H
 #define CORE_SERVER_LOOP_STATS_H
 

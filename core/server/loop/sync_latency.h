@@ -1,9 +1,9 @@
-/* sync_latency.h -- how long the log takes to have something on disk.
+/* sync_latency.h -- measures how long the log takes to make a write durable.
  *
- * It is measured where it happens, beside the loop: a loop that has much to do hears of it
- * late, and the disk is not to blame. One write is watched at a time, as a sync covers
- * many. Pure: times are inputs. sync_latency_durable() is for the log's thread, the others are for
- * the loop. */
+ * The end is measured on the log's thread, because a busy event loop would notice it
+ * late and blame the disk. One write is measured at a time, since one sync covers many
+ * writes. The log's thread calls sync_latency_durable(), and the event loop calls the
+ * other functions. Pure: times are inputs. */
 #ifndef CORE_SERVER_LOOP_SYNC_LATENCY_H
 #define CORE_SERVER_LOOP_SYNC_LATENCY_H
 

@@ -1,8 +1,8 @@
-/* counters.h -- what the loop counts for /metrics: plain integers, written where the thing
- * happens.
+/* counters.h -- the counters behind /metrics. They are plain integers, incremented where
+ * the event happens.
  *
- * What can be asked for when somebody looks is not here but in
- * core/server/admin/metrics_values.c. One set for each thread that runs a server. */
+ * Values that can be computed on demand are in core/server/admin/metrics_values.c. Each
+ * thread that runs a server has its own counters. */
 #ifndef CORE_SERVER_NET_COUNTERS_H
 #define CORE_SERVER_NET_COUNTERS_H
 

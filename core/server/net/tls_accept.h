@@ -1,15 +1,16 @@
-/* tls_accept.h -- what was received on a connection that somebody else has dialled, as it was
- * meant.
+/* tls_accept.h -- detects TLS on an accepted connection, and decrypts its input.
  *
- * One port takes plain connections and TLS: only TLS begins with byte 0x16, which no
- * message of ours does. Whoever reads gives all that it has received to tls_accept_take(), and
- * hears what was said; what it appends to `out` leaves in the same way.
+ * One port accepts both plaintext and TLS. Only TLS starts with the byte 0x16. The owner
+ * passes all received bytes to tls_accept_take(), and gets the plaintext in a callback.
+ * What it appends to `out` is encrypted if the input was.
  *
- *     FRESH   -> PLAIN [take]     the first byte is none of TLS, or there are no keys
- *     FRESH   -> SHAKING [take]
- *     SHAKING -> OPEN [on_shaken] the thread's last step is done (tls_handshake_thread.h). While it has
- * one nothing is read, so that what comes stays in the kernel any     -> CLOSED
- * [tls_accept_close] */
+ *     FRESH       -> PLAIN        the first byte is not TLS, or the server has no keys
+ *     FRESH       -> HANDSHAKING  the first byte is TLS
+ *     HANDSHAKING -> OPEN         the last step is done (tls_handshake_thread.h)
+ *     any         -> CLOSED       tls_accept_close()
+ *
+ * The socket is not read while the thread runs a step, so further input stays in the
+ * kernel. */
 #ifndef CORE_SERVER_NET_TLS_ACCEPT_H
 #define CORE_SERVER_NET_TLS_ACCEPT_H
 

@@ -1,9 +1,9 @@
-/* tls_handshake_thread.h -- a thread that shakes hands, so that the event loop need not.
+/* tls_handshake_thread.h -- runs TLS handshakes outside the event loop.
  *
- * A handshake costs as much as a hundred requests. One thread does one step at a time,
- * below the loop in priority: whoever is connected is served first, however many come.
- * Those that wait take turns by where they come from, so one address with thousands of them
- * holds up its own. The thread starts with the first handshake. */
+ * A handshake costs as much CPU as about 100 requests. One low-priority thread runs one
+ * step at a time, so a burst of new connections does not delay established connections.
+ * Pending handshakes are served round-robin by source address, so a flood from one
+ * address delays only that address. The thread starts with the first handshake. */
 #ifndef CORE_SERVER_NET_TLS_HANDSHAKE_THREAD_H
 #define CORE_SERVER_NET_TLS_HANDSHAKE_THREAD_H
 

@@ -1,16 +1,19 @@
-/* addresses.h -- servers move: where each member is found now.
+/* addresses.h -- finds each member's current address after servers have moved.
  *
- * The roster has an address for each (core/machine/roster.h). A server whose address
- * changed still finds those that did not move, and tells each of them where it is:
- * WIRE_PLACE, the second frame of who dialled. Where nobody can find anybody, as when all
- * have moved, the configuration's `members` say so. So a link tries, in turn: the roster's
- * address, what the server told of itself, what is configured here. Where it listens may be
- * another address, good inside a container only: it counts when nobody has listened at any
- * other for a while. Whoever answers must be
- * that member by its incarnation, so a wrong guess costs a connection.
+ * The membership record has an address for each member (core/machine/roster.h). A server
+ * that has moved can still reach the members that have not. It reports its new address
+ * in WIRE_PLACE, the second frame on a connection that it opens. If all servers have
+ * moved, the `members` setting supplies the addresses.
  *
- * The leader writes down in the roster where it has reached a member, when the roster's
- * address did not answer. So servers hear of it that were away, and those that join. */
+ * A link therefore tries the recorded address, then the reported address, then the
+ * configured address. The address that a member listens on may be valid only inside a
+ * container, so it is tried only after the others have failed for a while. The
+ * responding server must have the member's incarnation, so a wrong guess costs only a
+ * connection.
+ *
+ * When the leader reaches a member at a new address and the recorded address does not
+ * respond, it updates the membership record. Servers that were down or that join later
+ * learn the address from there. */
 #ifndef CORE_SERVER_PEERS_ADDRESSES_H
 #define CORE_SERVER_PEERS_ADDRESSES_H
 

@@ -1,4 +1,5 @@
-/* stats.h -- what can be seen of the connections between servers, for those who look. */
+/* stats.h -- statistics of the connections between servers, for status reports and
+ * metrics. */
 #ifndef CORE_SERVER_PEERS_STATS_H
 #define CORE_SERVER_PEERS_STATS_H
 

@@ -1,12 +1,13 @@
-/* bootstrap.h -- `found-or-join`: an empty directory with the flags of a founder.
+/* bootstrap.h -- `bootstrap = auto`: decides whether an initial member with an empty
+ * data directory creates a cluster or joins one.
  *
- * It starts as a founder, and a cluster is founded when all members say that they are new,
- * as ever (README.md). If one of them belongs to a cluster already and refuses this server,
- * whose directory was lost, the process begins anew, as one that joins there. It has
- * promised nothing to anybody by then.
+ * The server starts as an initial member, and a cluster is created once all members
+ * report that they are new (core/server/README.md). If a member already belongs to a
+ * cluster and rejects this server, whose data directory was lost, the process restarts
+ * and joins that cluster. It has made no Paxos promise by then.
  *
- * The new start is the same program with the same arguments and an environment variable:
- * nothing of what was opened for the first one is left. */
+ * The restart executes the same program with the same arguments and an additional
+ * environment variable, so nothing that the first start opened remains. */
 #ifndef CORE_SERVER_SETUP_BOOTSTRAP_H
 #define CORE_SERVER_SETUP_BOOTSTRAP_H
 

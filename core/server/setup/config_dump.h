@@ -1,4 +1,5 @@
-/* config_dump.h -- the configuration in force: each key, its value, and who said so. */
+/* config_dump.h -- lists the effective configuration: each key, its value, and where the
+ * value came from. */
 #ifndef CORE_SERVER_SETUP_CONFIG_DUMP_H
 #define CORE_SERVER_SETUP_CONFIG_DUMP_H
 

@@ -1,8 +1,9 @@
-/* datadir_copy.h -- the files of a copy of a data directory, for recover.h: in their place, and
- * of the right owner.
+/* datadir_copy.h -- installs a copy of a data directory with the correct owner, for
+ * recover.h.
  *
- * What the directory holds is set aside, and nothing is deleted. The identity comes last:
- * after a crash in between the directory is not started, and the copy is taken again. */
+ * The directory's current contents are moved aside, not deleted. The identity file is
+ * copied last. After a crash during the copy, the server therefore does not start from
+ * the directory, and the copy is repeated. */
 #ifndef CORE_SERVER_SETUP_DATADIR_COPY_H
 #define CORE_SERVER_SETUP_DATADIR_COPY_H
 

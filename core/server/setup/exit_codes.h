@@ -1,4 +1,4 @@
-/* exit_codes.h -- the statuses with which a server ends when it was not told to. */
+/* exit_codes.h -- the exit statuses of a server that stops because of an error. */
 #ifndef CORE_SERVER_SETUP_EXIT_CODES_H
 #define CORE_SERVER_SETUP_EXIT_CODES_H
 

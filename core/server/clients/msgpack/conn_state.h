@@ -1,4 +1,5 @@
-/* conn_state.h -- what the wire keeps: of each connection, and of all at one server. */
+/* conn_state.h -- the MessagePack handler's state for each connection and for the whole
+ * server. */
 #ifndef CORE_SERVER_CLIENTS_MSGPACK_CONN_STATE_H
 #define CORE_SERVER_CLIENTS_MSGPACK_CONN_STATE_H
 

@@ -1,5 +1,5 @@
-/* hello.h -- what a server says of itself and of its cluster: the answers to hello and
- * status, and the notification of members, to those that asked for it in hello. */
+/* hello.h -- describes the server and its cluster: the responses to `hello` and
+ * `status`, and membership notifications for clients that requested them in `hello`. */
 #ifndef CORE_SERVER_CLIENTS_MSGPACK_HELLO_H
 #define CORE_SERVER_CLIENTS_MSGPACK_HELLO_H
 

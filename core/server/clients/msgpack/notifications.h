@@ -1,4 +1,5 @@
-/* notifications.h -- what a connection is told that it did not ask for: see client_protocol. */
+/* notifications.h -- encodes the messages that the server sends without a request. See
+ * struct client_protocol. */
 #ifndef CORE_SERVER_CLIENTS_MSGPACK_NOTIFICATIONS_H
 #define CORE_SERVER_CLIENTS_MSGPACK_NOTIFICATIONS_H
 

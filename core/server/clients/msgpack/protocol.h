@@ -1,5 +1,5 @@
-/* protocol.h -- our own protocol: MessagePack-RPC (core/rpc). What a request becomes is
- * in requests.h, what it is answered with in answers.h, hello.h and inspect.h. */
+/* protocol.h -- the handler for the native protocol, MessagePack-RPC (core/rpc).
+ * requests.h decodes requests; answers.h, hello.h and inspect.h encode responses. */
 #ifndef CORE_SERVER_CLIENTS_MSGPACK_PROTOCOL_H
 #define CORE_SERVER_CLIENTS_MSGPACK_PROTOCOL_H
 

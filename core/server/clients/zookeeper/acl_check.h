@@ -1,5 +1,7 @@
-/* acl_check.h -- who asks, and what an access list lets them do. A list is kept as jute has
- * it: a count, and its entries. No list means that everybody may do everything. */
+/* acl_check.h -- a ZooKeeper client's identities, and what an ACL allows them.
+ *
+ * An ACL is kept in Jute encoding: a count, followed by the entries. A node without an
+ * ACL allows everything. */
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_ACL_CHECK_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_ACL_CHECK_H
 

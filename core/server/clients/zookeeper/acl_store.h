@@ -1,17 +1,19 @@
-/* acl_store.h -- which node has which access list.
+/* acl_store.h -- finds the ACL of a node.
  *
- * Lists are nodes below ACL_STORE_NODE, as old clusters can hold them: core/jute/stored_acl.h. Each
- * knows its node by czxid, also where the server has numbered the name. So a node that
- * somebody else deletes and makes anew has no list.
+ * ACLs are nodes below ACL_STORE_NODE, a form that older clusters can also store
+ * (core/jute/stored_acl.h). An ACL identifies its node by czxid, which works for
+ * sequential nodes too. A node that is deleted and created again through another
+ * protocol therefore has no ACL.
  *
- * Each server keeps those that it has read in an index, which it brings up to date before
- * it looks. An entry outlives its node there, for whoever is told of the node's end.
+ * Each server indexes the ACLs that it has read, and refreshes the index before a
+ * lookup. An index entry outlives its node, so that the node's deletion event can still
+ * be authorized.
  *
- * ACL_MARKER_NODE is made anew whenever a list is replaced, and with the first one. Rights are
- * judged by the state that is applied here, and the request is guarded with that node and
- * with those that were judged: where they have changed since, nothing is done and the
- * connection ends. While there are no lists that is one look at one node, for this server
- * and for the leader. */
+ * ACL_MARKER_NODE is created with the first ACL, and recreated whenever an ACL is
+ * replaced. This server checks permissions against its applied state, and guards the
+ * request with the marker and the checked nodes. If any of them has changed, the request
+ * does nothing and the connection closes. While there are no ACLs, the cost is one node
+ * lookup on this server and one on the leader. */
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_ACL_STORE_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_ACL_STORE_H
 

@@ -1,5 +1,5 @@
-/* conn_state.h -- what the wire keeps of each connection, and of all at one server; and the
- * head of every reply. */
+/* conn_state.h -- the ZooKeeper handler's state for each connection and for the whole
+ * server, and the header of every reply. */
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_CONN_STATE_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_CONN_STATE_H
 

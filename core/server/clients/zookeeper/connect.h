@@ -1,9 +1,10 @@
-/* connect.h -- the connect request, which opens a session or takes one over, and the life of
+/* connect.h -- handles the connect request, which opens or resumes a session, and renews
  * sessions.
  *
- * "Expired" ends a client for good, so it is said only when a majority has confirmed it; a
- * server that does not know closes the connection, and the client tries another one.
- * Whatever a client sends renews its session, which the leader is told once a second. */
+ * "Expired" is final for a client, so the server sends it only after a quorum has
+ * confirmed the expiry. A server that cannot confirm it closes the connection, and the
+ * client tries another server. Any message from a client renews its session. Renewals
+ * are sent to the leader once a second. */
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_CONNECT_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_CONNECT_H
 

@@ -1,6 +1,8 @@
-/* four_letter.h -- the four-letter words: a connection that begins with one gets a text and ends.
- * Monitors, shells and some clients read them, so their form is ZooKeeper's. What they show
- * is of this server, and of the connections of this port. */
+/* four_letter.h -- ZooKeeper's four-letter commands.
+ *
+ * A connection that starts with such a command gets a text response and is closed.
+ * Monitoring tools and some clients parse the text, so it has ZooKeeper's format. It
+ * describes this server and the connections to its ZooKeeper port. */
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_FOUR_LETTER_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_FOUR_LETTER_H
 

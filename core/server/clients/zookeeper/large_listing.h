@@ -1,12 +1,13 @@
-/* large_listing.h -- the names of very many children, for one reply.
+/* large_listing.h -- collects the names of a very large number of children for one
+ * reply.
  *
- * The request waits in its connection's input while each turn reads some of them. What
- * comes and goes meanwhile is told by a watch, and is put in or taken out: so in the end
- * they are the children as of that moment, and go on to be. They are kept a little longer,
- * since who asks for so many often asks again, and others do.
+ * The request waits in its connection's input while each loop iteration reads some
+ * names. A watch reports concurrent changes, which are applied to the list. The finished
+ * list therefore reflects one point in time, and stays current. It is cached briefly,
+ * because such requests are often repeated.
  *
- * A listing belongs to the connection that began it, by whose watch it lives. There are
- * ZK_LISTINGS_MAX at a time; who comes when there is no room for another one waits. */
+ * A listing belongs to the connection that started it and holds its watch. At most
+ * ZK_LISTINGS_MAX listings exist at a time, and further requests wait. */
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_LARGE_LISTING_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_LARGE_LISTING_H
 

@@ -1,6 +1,7 @@
-/* protocol.h -- ZooKeeper's client protocol: core/jute as bytes, and what its servers
- * do for clients that know no other way out, which is to close the connection.
- * docs/clients/zookeeper.md has what differs from them. */
+/* protocol.h -- the handler for ZooKeeper's client protocol (core/jute).
+ *
+ * Like a ZooKeeper server, it closes the connection when the protocol has no error for a
+ * failure. docs/clients/zookeeper.md lists the differences from ZooKeeper. */
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_PROTOCOL_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_PROTOCOL_H
 

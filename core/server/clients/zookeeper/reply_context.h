@@ -1,7 +1,7 @@
-/* reply_context.h -- what the answer to a write has to know of its request, which the log's result
- * does not tell: of a multi, which operations there were; of a create that has a seq, which
- * path. Notes are kept in the order of requests, so the one that is asked for is mostly the
- * first. */
+/* reply_context.h -- remembers the details of a write that its reply needs and the log's
+ * result lacks: the operations of a multi, and the path of a sequential create.
+ *
+ * Entries are kept in request order, so a lookup usually finds the first entry. */
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_REPLY_CONTEXT_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_REPLY_CONTEXT_H
 

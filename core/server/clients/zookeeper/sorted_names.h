@@ -1,5 +1,6 @@
-/* sorted_names.h -- very many names in byte order, as jute has a list of them: one more or less
- * moves some kilobytes, and all together are copied into a reply. Pure. */
+/* sorted_names.h -- a large set of names in byte order, stored in Jute encoding. An
+ * insertion or removal moves only a few kilobytes, and the whole set can be copied into
+ * a reply. Pure. */
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_SORTED_NAMES_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_SORTED_NAMES_H
 

@@ -1,4 +1,4 @@
-/* watch_report.h -- who watches what, for the words wchc and wchp. */
+/* watch_report.h -- lists the watches for the four-letter commands wchc and wchp. */
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_WATCH_REPORT_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_WATCH_REPORT_H
 

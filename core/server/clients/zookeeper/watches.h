@@ -1,7 +1,9 @@
-/* watches.h -- watches, as ZooKeeper's clients have them: by path and kind, without a number.
+/* watches.h -- ZooKeeper watches, which are identified by path and kind instead of a
+ * number.
  *
- * The id of each is made of both, so asking twice is one watch, and nothing has to be
- * remembered of them here. A one-shot watch and a lasting one on a path are two. */
+ * A watch's ID is derived from its path and kind. Setting a watch twice therefore gives
+ * one watch, and this module needs no state. A one-shot watch and a persistent watch on
+ * the same path are distinct. */
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_WATCHES_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_WATCHES_H
 

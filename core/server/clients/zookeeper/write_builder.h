@@ -1,9 +1,10 @@
-/* write_builder.h -- a write in the making: what is wanted, what has to hold for it, and what it
- * leaves behind; and whether its client may do it.
+/* write_builder.h -- builds the transaction for a ZooKeeper write, and checks the ACLs
+ * for it.
  *
- * Guards stand in front: the session lives, no access list was replaced since this server
- * looked, and the nodes that were judged are still those. What goes with the write stands
- * behind it: the lists of new nodes, and the end of those that go. */
+ * The transaction begins with guards: the session is alive, no ACL was replaced since
+ * this server checked, and the checked nodes are unchanged. The requested operations
+ * follow. The last operations create the ACLs of new nodes, and delete the ACLs of
+ * deleted nodes. */
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_WRITE_BUILDER_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_WRITE_BUILDER_H
 
