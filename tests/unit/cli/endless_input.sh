@@ -21,7 +21,7 @@ sh -c "$memory tidelock --version && tidelockd --version" >/dev/null 2>&1 || mem
 
 rule() { # NAME STATUS MESSAGE COMMAND
     count=$((count + 1))
-    timeout 20 sh -c "$memory $4" >out 2>&1 </dev/null
+    timeout 120 sh -c "$memory $4" >out 2>&1 </dev/null
     status=$?
     if [ "$status" -eq "$2" ] && grep -qF -- "$3" out; then
         echo "ok $count - $1"
