@@ -3,9 +3,10 @@ import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Semaphore;
-import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 import tidelock.Tidelock;
 
 /** For each input line "OPERATION SECONDS", runs the operation for that long and prints its rate per second. */
@@ -72,25 +73,28 @@ public final class Benchmark {
         return count * 1e9 / (System.nanoTime() - start);
     }
 
-    /** Uses the nodes that `tidelock bench` has created. */
-    private static double pipelined(double seconds, Function<String, CompletableFuture<?>> operation)
-            throws Exception {
-        var window = new Semaphore(DEPTH);
-        var failure = new AtomicReference<Throwable>();
-        int[] next = {0};
-        double rate = repeated(seconds, () -> {
-            window.acquire();
-            return operation.apply("/bench/k-" + next[0]++ % KEYS).whenComplete((result, error) -> {
-                if (error != null) {
-                    failure.set(error);
-                }
-                window.release();
-            });
-        });
-        window.acquire(DEPTH);
-        if (failure.get() != null) {
-            throw new IllegalStateException(failure.get());
+    /** Like `tidelock bench`, whose nodes it uses, starts the next operation when one completes. */
+    private static double pipelined(double seconds, Function<String, CompletableFuture<?>> operation) {
+        long start = System.nanoTime();
+        var count = new AtomicLong();
+        var chains = Stream.generate(CompletableFuture<Void>::new).limit(DEPTH).toList();
+        for (var chain : chains) {
+            chain(() -> operation.apply("/bench/k-" + count.getAndIncrement() % KEYS),
+                    start + (long) (seconds * 1e9), chain);
         }
-        return rate;
+        chains.forEach(CompletableFuture::join);
+        return count.get() * 1e9 / (System.nanoTime() - start);
+    }
+
+    private static void chain(Supplier<CompletableFuture<?>> operation, long end, CompletableFuture<Void> done) {
+        operation.get().whenComplete((result, error) -> {
+            if (error != null) {
+                done.completeExceptionally(error);
+            } else if (System.nanoTime() - end < 0) {
+                chain(operation, end, done);
+            } else {
+                done.complete(null);
+            }
+        });
     }
 }

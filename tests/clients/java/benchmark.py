@@ -8,6 +8,7 @@ from typing import Callable
 from examples import BIN, free_port, workspace, write
 from toolchain import HERE, application_path, compiled, execute, jars, joined
 
+NO_FILES = "-XX:-UsePerfData"
 PAIRS = 3
 SECONDS = 1
 WARMUP_SECONDS = 5  # for the JIT compiler
@@ -19,17 +20,12 @@ class Program:
     def __init__(self, libraries: list[Path], *args: str) -> None:
         classes = compiled("benchmark", [HERE / "Benchmark.java"], application_path())
         path = joined([classes, *application_path(), *libraries])
-        self.process = subprocess.Popen(["java", *quiet(), "-cp", path, "Benchmark", *args],
+        self.process = subprocess.Popen(["java", NO_FILES, "-cp", path, "Benchmark", *args],
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 
     def rate(self, operation: str, seconds: int = SECONDS) -> float:
         print(operation, seconds, file=self.process.stdin, flush=True)
         return float(self.process.stdout.readline())
-
-
-def quiet() -> list[str]:
-    """Returns JVM flags that keep ZooKeeper's logging out of the measurement."""
-    return ["-XX:-UsePerfData", "-Dlogback.configurationFile=%s" % (HERE / "logback.xml")]
 
 
 def compare(title: str, ours: Callable[[], float], theirs: Callable[[], float]) -> None:
@@ -58,7 +54,7 @@ def lock(directory: Path) -> None:
     port = free_port()
     config = write(directory / "zoo.cfg", "dataDir=%s/zookeeper\nclientPort=%d\n"
                    "clientPortAddress=127.0.0.1\nadmin.enableServer=false\n" % (directory, port))
-    with subprocess.Popen(["java", *quiet(), "-cp", joined(jars("curator")),
+    with subprocess.Popen(["java", NO_FILES, "-cp", joined(jars("curator")),
                            "org.apache.zookeeper.server.ZooKeeperServerMain", config]) as server:
         try:
             program = Program(jars("curator"), "127.0.0.1:%d" % port)

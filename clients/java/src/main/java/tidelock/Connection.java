@@ -4,6 +4,7 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Proxy;
 import java.net.Socket;
@@ -19,7 +20,6 @@ import java.util.List;
 import java.util.Map;
 import org.msgpack.core.MessageInsufficientBufferException;
 import org.msgpack.core.MessagePack;
-import org.msgpack.core.MessageUnpacker;
 
 /**
  * One connection to a server. Sending never blocks: one thread writes the queued requests in order, and one thread
@@ -41,7 +41,7 @@ final class Connection {
     private final ArrayDeque<Frame> outgoing = new ArrayDeque<>(); // guarded by its own monitor
     private int lastId;
     private volatile String closeReason;
-    private MessageUnpacker in;
+    private Decoder in;
     private OutputStream out;
 
     /** Receives the response to a request. Exactly one argument is null. It is not called if the connection fails. */
@@ -58,10 +58,11 @@ final class Connection {
     }
 
     /** Blocks until the connection is established or another thread closes it. */
-    void open(Tls tls) throws IOException {
+    void open(Tls tls, int round) throws IOException {
         InputStream input;
         if (transport instanceof Socket plain) {
-            plain.connect(new InetSocketAddress(address.host(), address.port()));
+            var resolved = InetAddress.getAllByName(address.host());
+            plain.connect(new InetSocketAddress(resolved[Math.floorMod(round, resolved.length)], address.port()));
             plain.setTcpNoDelay(true);
             Socket socket = tls == null ? plain : tls.secure(plain, address);
             input = socket.getInputStream();
@@ -72,7 +73,8 @@ final class Connection {
             input = new ChannelInput(channel);
             out = new ChannelOutput(channel);
         }
-        in = new MessagePack.UnpackerConfig().withBufferSize(BUFFER_BYTES).newUnpacker(new TimedInput(input));
+        in = new Decoder(
+                new MessagePack.UnpackerConfig().withBufferSize(BUFFER_BYTES).newUnpacker(new TimedInput(input)));
     }
 
     void send(String method, Handler handler, Object... params) {
@@ -127,10 +129,10 @@ final class Connection {
 
     /** Blocks until a message arrives. */
     List<?> receive() throws IOException {
-        long before = in.getTotalReadBytes();
+        long before = in.bytesRead();
         try {
-            if (Values.decode(in, Values.DEPTH_MAX) instanceof List<?> message && message.size() >= 3) {
-                receivedBytes = (int) (in.getTotalReadBytes() - before);
+            if (in.read() instanceof List<?> message && message.size() >= 3) {
+                receivedBytes = (int) (in.bytesRead() - before);
                 return message;
             }
         } catch (MessageInsufficientBufferException e) {

@@ -10,13 +10,18 @@ import java.util.concurrent.ThreadLocalRandom;
 final class Endpoints {
     private final Settings settings;
     private List<Address> discovered = List.of();
-    private int turn = ThreadLocalRandom.current().nextInt(1 << 20);
+    private final int firstServer = ThreadLocalRandom.current().nextInt(1 << 20);
+    private int attempts;
     private String cluster;
     private long founding;
     private long recoveries;
 
-    /** What one connection attempt needs. The key and the TLS configuration may be null. */
-    record Target(Address address, String key, Tls tls) {
+    /**
+     * What one connection attempt needs. The key and the TLS configuration may be null.
+     *
+     * @param round how often the list of servers was tried, which selects among the IP addresses of a host name
+     */
+    record Target(Address address, int round, String key, Tls tls) {
         @Override
         public String toString() {
             return address.toString(); // without the key
@@ -52,8 +57,8 @@ final class Endpoints {
         if (!onlyUnix) {
             servers.addAll(discovered);
         }
-        return new Target(new ArrayList<>(servers).get(Math.floorMod(turn++, servers.size())), file.setting("key"),
-                tls);
+        var address = new ArrayList<>(servers).get(Math.floorMod(firstServer + attempts, servers.size()));
+        return new Target(address, attempts++ / servers.size(), file.setting("key"), tls);
     }
 
     Map<String, Object> helloOptions(Target target) {

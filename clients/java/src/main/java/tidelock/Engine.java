@@ -173,7 +173,7 @@ final class Engine {
         var connection = new Connection(target.address());
         begin(connection);
         try {
-            connection.open(target.tls());
+            connection.open(target.tls(), target.round());
             Threads.start("tidelock-writer", connection::writeUntilClosed);
             synchronized (this) {
                 connection.send("hello", (hello, error) -> greeted(connection, hello, error), 2,

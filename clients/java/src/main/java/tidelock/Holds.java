@@ -10,8 +10,10 @@ import java.util.concurrent.TimeUnit;
 /** Tracks the grants of the current session, detects their loss, and releases them. */
 final class Holds {
     private static final long RESUBMIT_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+    private static final long WATCH_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
     private final Engine engine;
+    private final List<Hold> unwatched = new ArrayList<>();
     /** Re-entrant acquisitions share a token. */
     private final Map<Long, List<Hold>> byToken = new HashMap<>();
 
@@ -19,15 +21,24 @@ final class Holds {
         this.engine = engine;
     }
 
-    Hold add(Request request, Map<String, Object> result) {
+    /** Tracks a new grant. The check of a fresh grant is delayed, which saves it for locks that are held briefly. */
+    Hold add(Request request, Map<String, Object> result, boolean fresh) {
         var hold = new Hold(request, Values.map(result.get("value")));
         byToken.computeIfAbsent(hold.token, token -> new ArrayList<>(1)).add(hold);
         if (engine.closing) {
             end(hold, Engine.closed());
-        } else if (!request.withdrawn) {
+        } else if (!fresh) {
             watch(hold);
+        } else if (unwatched.add(hold) && unwatched.size() == 1) {
+            engine.later(WATCH_DELAY_NANOS, this::watchNew);
         }
         return hold;
+    }
+
+    private void watchNew() {
+        var holds = List.copyOf(unwatched);
+        unwatched.clear();
+        holds.stream().filter(hold -> engine.link != null && !hold.ended.isDone()).forEach(this::watch);
     }
 
     private List<Hold> all() {

@@ -152,15 +152,15 @@ final class Requests {
     }
 
     private void succeed(Request request, Map<String, Object> result) {
-        Hold hold = request.acquires && result.get("value") != null ? engine.holds.add(request, result) : null;
+        boolean fresh = request.copies == 1 && System.nanoTime() - request.firstSentAt < FRESH_GRANT_NANOS;
+        Hold hold = request.acquires && result.get("value") != null ? engine.holds.add(request, result, fresh) : null;
         var reply = new Request.Reply(result, hold);
         Runnable deliver = () -> {
             if (!request.outcome.complete(reply)) {
                 engine.holds.undo(request, reply);
             }
         };
-        if (hold != null && !request.withdrawn
-                && (request.copies > 1 || System.nanoTime() - request.firstSentAt > FRESH_GRANT_NANOS)) {
+        if (hold != null && !fresh && !request.withdrawn) {
             hold.verified.thenRun(deliver);
         } else {
             deliver.run();

@@ -607,7 +607,7 @@ public final class Tidelock implements AutoCloseable {
      */
     public static Object unpack(DataInputStream in) throws IOException {
         try {
-            return Values.decode(MessagePack.newDefaultUnpacker(new InputStreamBufferInput(in, 1)), Values.DEPTH_MAX);
+            return new Decoder(MessagePack.newDefaultUnpacker(new InputStreamBufferInput(in, 1))).read();
         } catch (MessageInsufficientBufferException e) {
             throw new EOFException("the input ends inside a value");
         } catch (MessagePackException e) {

@@ -10,9 +10,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.temporal.Temporal;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collection;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -21,16 +19,13 @@ import java.util.UUID;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.msgpack.core.MessageBufferPacker;
-import org.msgpack.core.MessageFormat;
 import org.msgpack.core.MessagePack;
 import org.msgpack.core.MessagePacker;
-import org.msgpack.core.MessageUnpacker;
 
-/** Converts between Java values and MessagePack. A value that would lose information is rejected. */
+/** Encodes Java values as MessagePack, rejecting those that would lose information, and accesses decoded values. */
 final class Values {
     /** The nesting limit for values that are not part of a request. */
     static final int DEPTH_MAX = 256;
-    private static final int PAYLOAD_BYTES_MAX = 64 << 20;
     private static final MessagePack.PackerConfig SMALL_BUFFERS = new MessagePack.PackerConfig().withBufferSize(256);
 
     private Values() { }
@@ -151,62 +146,6 @@ final class Values {
 
     static TidelockException rejected(String message) {
         return TidelockException.of("bad_params", message);
-    }
-
-    /** Reads one value as null, Boolean, Long, Double, String, byte[], List or Map. */
-    static Object decode(MessageUnpacker in, int levels) throws IOException {
-        if (levels < 0) {
-            throw new IOException("a received value is nested too deeply");
-        }
-        var format = in.getNextFormat();
-        return switch (format.getValueType()) {
-            case NIL -> {
-                in.unpackNil();
-                yield null;
-            }
-            case BOOLEAN -> in.unpackBoolean();
-            // Unsigned identifiers above Long.MAX_VALUE keep their 64 bits.
-            case INTEGER -> format == MessageFormat.UINT64
-                    ? in.unpackBigInteger().longValue() : in.unpackLong();
-            case FLOAT -> in.unpackDouble();
-            case STRING -> textOrBytes(payload(in, in.unpackRawStringHeader()));
-            case BINARY -> payload(in, in.unpackBinaryHeader());
-            case ARRAY -> decodeList(in, levels);
-            case MAP -> decodeMap(in, levels);
-            case EXTENSION -> throw new IOException("the protocol does not use MessagePack extension types");
-        };
-    }
-
-    private static List<Object> decodeList(MessageUnpacker in, int levels) throws IOException {
-        var elements = new ArrayList<Object>();
-        for (int left = in.unpackArrayHeader(); left > 0; left--) {
-            elements.add(decode(in, levels - 1));
-        }
-        return elements;
-    }
-
-    private static Map<Object, Object> decodeMap(MessageUnpacker in, int levels) throws IOException {
-        int size = in.unpackMapHeader();
-        var members = new HashMap<Object, Object>(Math.min(size, 1024) * 2);
-        for (int i = 0; i < size; i++) {
-            Object key = decode(in, levels - 1);
-            members.put(key instanceof byte[] bytes ? ByteBuffer.wrap(bytes) : String.valueOf(key),
-                    decode(in, levels - 1));
-        }
-        return members;
-    }
-
-    private static byte[] payload(MessageUnpacker in, int size) throws IOException {
-        if (size > PAYLOAD_BYTES_MAX) {
-            throw new IOException("a received value exceeds 64 MiB");
-        }
-        return in.readPayload(size);
-    }
-
-    private static Object textOrBytes(byte[] bytes) {
-        var text = new String(bytes, StandardCharsets.UTF_8);
-        boolean intact = text.indexOf('\ufffd') < 0 || Arrays.equals(text.getBytes(StandardCharsets.UTF_8), bytes);
-        return intact ? text : bytes;
     }
 
     @SuppressWarnings("unchecked")
