@@ -31,6 +31,17 @@ def test_a_loss_does_not_hide_the_exception_of_the_block(server, client, path):
         raise KeyError
 
 
+def test_a_deletion_that_overtakes_the_response_is_detected(client, other, path, monkeypatch):
+    client.lock(path + "-first")
+    grants = client._driver.engine.grants
+    add = grants.add
+    monkeypatch.setattr(grants, "node_deleted", lambda *_: None)
+    monkeypatch.setattr(grants, "add", lambda hold: (other.delete(hold.path), add(hold)))
+    with pytest.raises(tidelock.LockLost), client.lock(path) as lock:
+        monkeypatch.undo()
+        assert lock.wait(20)
+
+
 def test_a_release_is_not_a_loss(client, path):
     with client.lock(path) as lock:
         lock.check()

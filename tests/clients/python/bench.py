@@ -89,7 +89,8 @@ def compare_locks():
         kazoo = KazooClient(options.zookeeper)
         kazoo.start()
         lock = kazoo.Lock("/lock")  # reusing the object is kazoo's fastest form
-        lock_and_release(lambda: lock)  # warms up the JVM
+        for _ in range(5):  # warms up the JVM
+            lock_and_release(lambda: lock)
         contenders = {"kazoo": lambda: lock_and_release(lambda: lock), **contenders}
     compare("lock and release", contenders)
 

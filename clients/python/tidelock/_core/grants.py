@@ -12,6 +12,10 @@ from .session import Session
 if TYPE_CHECKING:
     from .engine import Engine
 
+# One `grant.watch` subscribes a connection to all deletions in a session. Later ones only detect a
+# deletion that overtook the grant's response, so they wait, and a brief hold needs none.
+CHECK_DELAY_S = 0.01
+
 
 class Hold:
     """One acquisition. Re-entrant acquisitions of a lock have the same path and token."""
@@ -47,10 +51,16 @@ class Grants:
         self.engine = engine
         self.holds: Dict[Tuple[str, int], List[Hold]] = {}
         self.watched: Dict[int, Hold] = {}
+        self.subscribed: Optional[Session] = None  # on the current connection
+        self.unchecked: List[Hold] = []
 
     def add(self, hold: Hold) -> None:
         self.holds.setdefault((hold.path, hold.token), []).append(hold)
-        if self.engine.link.ready:
+        if self.subscribed is hold.session:
+            if not self.unchecked:
+                self.engine.timers.after(CHECK_DELAY_S, self._check_later)
+            self.unchecked.append(hold)
+        elif self.engine.link.ready:
             self._watch(hold, self.engine.link.ready)
 
     def end(self, hold: Hold, error: Optional[Error]) -> None:
@@ -74,6 +84,7 @@ class Grants:
     def connected(self, connection: Connection) -> None:
         """Notifications are not repeated, so each connection checks every grant."""
         self.watched.clear()
+        self.subscribed, self.unchecked = None, []
         for hold in self._all():
             self._watch(hold, connection)
 
@@ -92,9 +103,16 @@ class Grants:
     def _all(self) -> List[Hold]:
         return [hold for holds in self.holds.values() for hold in holds]
 
+    def _check_later(self) -> None:
+        holds, self.unchecked = self.unchecked, []
+        for hold in holds:
+            if not hold.ended and self.engine.link.ready:
+                self._watch(hold, self.engine.link.ready)
+
     def _watch(self, hold: Hold, connection: Connection) -> None:
         checked = functools.partial(self._checked, hold)
         if "grant_watch" in connection.features:
+            self.subscribed = hold.session
             connection.upkeep("grant.watch", hold.session.id, hold.path, hold.token, then=checked)
         else:
             hold.watch = self.engine.watches.next_number()
