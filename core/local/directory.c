@@ -7,12 +7,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "core/base/errors.h"
 #include "core/base/os_file.h"
+#include "core/base/os_lock.h"
 
 #define ROOM_NAME "tidelock-local-"
 
@@ -23,12 +23,11 @@ static int lock_of(const char *path)
     const int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 
     if (fd < 0) return -1;
-    if (flock(fd, LOCK_EX | LOCK_NB) == 0 && fstat(fd, &held) == 0 &&
-        held.st_uid == geteuid() && stat(path, &there) == 0 &&
-        there.st_ino == held.st_ino) {
+    if (os_lock_try(fd) && fstat(fd, &held) == 0 && held.st_uid == geteuid() &&
+        stat(path, &there) == 0 && there.st_ino == held.st_ino) {
         return fd;
     }
-    close(fd);
+    os_lock_close(fd);
     return -1;
 }
 
@@ -47,7 +46,7 @@ static void remove_left(const char *base)
         const int fd = lock_of(path);
         if (fd < 0) continue;
         os_remove_tree(path);
-        close(fd);
+        os_lock_close(fd);
     }
     closedir(dir);
 }
@@ -90,5 +89,5 @@ int local_directory_make(struct local_directory *r, char *why, size_t why_size)
 void local_directory_remove(struct local_directory *r)
 {
     os_remove_tree(r->path);
-    close(r->lock);
+    os_lock_close(r->lock);
 }

@@ -1,5 +1,6 @@
 /* A server in threads of the program: opened, shared by the program's clients, and stopped.
  */
+#include <locale.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
@@ -71,8 +72,15 @@ static void *run(void *arg)
                                      .ctx = l };
     char why[CONFIG_WHY_MAX] = "";
     bool removed;
+    /* Recipes must format, parse and sort as on any server, whatever the application's locale. */
+    const locale_t c_locale = newlocale(LC_ALL_MASK, "C", (locale_t) 0);
+
+    CHECK(c_locale != (locale_t) 0);
+    uselocale(c_locale);
     const int code = serve(&l->config, &host, &removed, why);
 
+    uselocale(LC_GLOBAL_LOCALE);
+    freelocale(c_locale);
     pthread_mutex_lock(&changes_lock);
     l->ended = true;
     l->code = code;
@@ -87,7 +95,8 @@ static void *run(void *arg)
 static int configure(struct tl_local *l, char *why)
 {
     char client[LOCAL_DIRECTORY_PATH_MAX + 32], data[CONFIG_PATH_MAX + 16];
-    char *args[] = { "local", "--dev", client, data, "--log-level=error", NULL };
+    char *args[] = { "local", "--dev", "--admin=off", client, data, "--log-level=error",
+                     NULL };
 
     snprintf(client, sizeof client, "--client=unix:%s/socket", l->room.path);
     snprintf(data, sizeof data, "--data=%s%s",
@@ -197,6 +206,25 @@ static void in_child(void)
     broken = false;
 }
 
+static pid_t first_server_pid; /* under `all_lock`; 0: no server has run yet */
+
+/* RocksDB's static destructors join its threads, which hangs or crashes in a forked child. This
+ * handler is registered after them, so it runs before them and ends such a child. */
+static void on_process_exit(int status, void *unused)
+{
+    (void) unused;
+    if (getpid() == first_server_pid) return;
+    (void) fflush(NULL);
+    _exit(status);
+}
+
+static void protect_children_at_exit(void)
+{
+    if (first_server_pid != 0) return;
+    first_server_pid = getpid();
+    CHECK(on_exit(on_process_exit, NULL) == 0);
+}
+
 static void begin_once(void)
 {
     log_set_level(LOG_ERROR);
@@ -220,6 +248,7 @@ int tl_local_open(const char *place, struct tl_local **local,
     if (*local == NULL)
         code = is_broken() ? refuse_broken(why) : open_new(place, local, why);
     if (code == 0) {
+        protect_children_at_exit();
         (*local)->users++;
         snprintf(address, LOCAL_ADDRESS_MAX, "unix:%s/socket", (*local)->room.path);
     }

@@ -8,7 +8,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -17,6 +16,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/os_file.h"
+#include "core/base/os_lock.h"
 
 enum { LEFT_BYTES = 4 << 20 };
 
@@ -67,7 +67,7 @@ int log_files_open(struct log_files *f, const char *dir, bool create)
     if (err != 0) return err;
     f->dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (f->dir_fd < 0) return failed();
-    if (create && flock(f->dir_fd, LOCK_EX | LOCK_NB) != 0) {
+    if (create && !os_lock_try(f->dir_fd)) {
         err = failed();
         close(f->dir_fd);
         f->dir_fd = -1;
@@ -80,7 +80,7 @@ int log_files_open(struct log_files *f, const char *dir, bool create)
 
 void log_files_close(struct log_files *f)
 {
-    if (f->dir_fd >= 0) close(f->dir_fd);
+    if (f->dir_fd >= 0) os_lock_close(f->dir_fd);
     free(f->dir);
     *f = (struct log_files){ .dir_fd = -1 };
 }

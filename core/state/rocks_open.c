@@ -11,7 +11,6 @@
 
 #include "core/base/check.h"
 #include "core/base/log.h"
-#include "core/state/rocks_out_of_memory.h"
 
 enum {
     BLOCK_CACHE_BYTES = 4 << 20,  /* small: the cells in use are in our own cache */
@@ -269,7 +268,6 @@ int rocks_open(struct rocks *r, const char *dir, char *why, size_t why_size)
 {
     char *error = NULL;
 
-    rocks_out_of_memory_watch();
     block_signal_of_limit();
     *r = (struct rocks){ .dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC) };
     set_options(r);

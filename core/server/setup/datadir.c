@@ -5,7 +5,6 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -13,6 +12,7 @@
 #include "core/base/errors.h"
 #include "core/base/log.h"
 #include "core/base/os_file.h"
+#include "core/base/os_lock.h"
 #include "core/server/setup/join.h"
 
 static void path_of(const struct datadir *d, const char *name, char *out, size_t size)
@@ -61,7 +61,7 @@ static int lock_take(struct datadir *d, char *why)
     path_of(d, "lock", path, sizeof path);
     d->lock = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (d->lock < 0) return os_fail(why, CONFIG_WHY_MAX, path, "open it");
-    if (flock(d->lock, LOCK_EX | LOCK_NB) != 0) {
+    if (!os_lock_try(d->lock)) {
         int code = lock_refused(d, path, why);
         close(d->lock);
         return code;
@@ -317,5 +317,5 @@ void datadir_close(struct datadir *d)
 {
     identity_release_space(&d->identity);
     if (d->temporary) os_remove_tree(d->path);
-    close(d->lock);
+    os_lock_close(d->lock);
 }

@@ -3,8 +3,11 @@
  * Method: the client library as a program uses it. Children tell by their exit status what
  * they saw, as the line of the first statement that did not hold. */
 #include <dirent.h>
+#include <dlfcn.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -195,6 +198,84 @@ static void signals_stay_the_programs(void)
     tl_close(c);
 }
 
+static void it_opens_no_network_socket(void)
+{
+    tl_client *c = NULL;
+    int found = 0;
+
+    IS(open_at("local:", &c), TL_OK);
+    for (int fd = STDERR_FILENO + 1; fd < 1024; fd++) {
+        int domain = AF_UNIX;
+
+        (void) getsockopt(fd, SOL_SOCKET, SO_DOMAIN, &domain,
+                          &(socklen_t){ sizeof domain });
+        found += domain != AF_UNIX;
+    }
+    IS(found, 0);
+    tl_close(c);
+}
+
+static void the_cxx_handlers_stay_the_programs(void)
+{
+    void *library = dlopen("libstdc++.so.6", RTLD_NOW | RTLD_GLOBAL);
+    void *(*get_new_handler)(void);
+    tl_client *c = NULL;
+
+    *(void **) &get_new_handler = dlsym(library, "_ZSt15get_new_handlerv");
+    IS(open_at("local:", &c), TL_OK);
+    OK(get_new_handler() == NULL);
+    tl_close(c);
+}
+
+/* Leaves a child that lives until the pipe `arg` is closed, and dies without closing the server. */
+static void fork_and_die(void *arg)
+{
+    const int *ends = arg;
+    tl_client *c = NULL;
+    int ready[2];
+    char byte;
+
+    HOLDS(pipe(ready) == 0 && open_at(in_folder, &c) == TL_OK);
+    if (fork() == 0) {
+        close(ends[1]);
+        close(ready[1]);
+        _exit(read(ends[0], &byte, 1) != 0);
+    }
+    close(ready[1]);
+    HOLDS(read(ready[0], &byte, 1) == 0);
+}
+
+static void a_child_does_not_keep_the_directory_of_a_dead_parent(void)
+{
+    tl_client *c = NULL;
+    int ends[2];
+
+    IS(pipe(ends), 0);
+    IS(child(fork_and_die, ends), 0);
+    IS(open_at(in_folder, &c), TL_OK);
+    tl_close(c);
+    close(ends[0]);
+    close(ends[1]);
+}
+
+static void exit_with_7(void *unused)
+{
+    (void) unused;
+    exit(7);
+}
+
+static void a_child_can_exit(void)
+{
+    tl_client *c = NULL;
+
+    IS(open_at("local:", &c), TL_OK);
+    fflush(stdout); /* the child would print it again */
+    IS(child(exit_with_7, NULL), W_EXITCODE(7, 0));
+    tl_close(c);
+    fflush(stdout);
+    IS(child(exit_with_7, NULL), W_EXITCODE(7, 0));
+}
+
 static void a_place_that_is_none_is_named(void)
 {
     tl_client *c = NULL;
@@ -221,6 +302,10 @@ int main(void)
     TEST(a_directory_is_used_by_one_program);
     TEST(a_child_has_its_own_and_the_parent_goes_on);
     TEST(signals_stay_the_programs);
+    TEST(it_opens_no_network_socket);
+    TEST(the_cxx_handlers_stay_the_programs);
+    TEST(a_child_does_not_keep_the_directory_of_a_dead_parent);
+    TEST(a_child_can_exit);
     TEST(a_place_that_is_none_is_named);
     TEST(nothing_is_left);
     (void) os_remove_tree(folder);
