@@ -31,15 +31,24 @@ static uint64_t keys_print;           /* of their files */
 
 static bool load(char why[CLIENT_TLS_WHY_MAX])
 {
-    if (f == NULL) f = &tl_seal_functions;
-    if (f != NULL) return true;
-    void *library = dlopen(TLS_LIBRARY, RTLD_NOW | RTLD_LOCAL);
+    const struct tls_functions *found = &tl_seal_functions;
 
-    if (library != NULL) f = dlsym(library, "tl_seal_functions");
     if (f != NULL) return true;
-    snprintf(why, CLIENT_TLS_WHY_MAX,
-             "TLS needs " TLS_LIBRARY ", which is installed with tidelock: %s", dlerror());
-    return false;
+    void *library = found == NULL ? dlopen(TLS_LIBRARY, RTLD_NOW | RTLD_LOCAL) : NULL;
+
+    if (library != NULL) found = dlsym(library, "tl_seal_functions");
+    if (found == NULL) {
+        snprintf(why, CLIENT_TLS_WHY_MAX,
+                 "TLS needs " TLS_LIBRARY ", which is installed with tidelock: %s",
+                 dlerror());
+    } else if (found->size < sizeof *found) {
+        snprintf(why, CLIENT_TLS_WHY_MAX,
+                 TLS_LIBRARY
+                 " is older than this libtidelock: install the same version of both");
+    } else {
+        f = found;
+    }
+    return f != NULL;
 }
 
 /* What the files were when they were read. */
@@ -114,8 +123,10 @@ static struct secure *secure_begin(const struct access *a, const char *files,
     s->tls_conn = f->create(own, TLS_CLIENT, host);
     f->keys_drop(own);
     if (a != NULL) f->expect(s->tls_conn, a->cluster, last_part(files));
-    (void) f->begin(s->tls_conn, &s->wire); /* nothing was received that could be wrong */
-    return s;
+    if (f->begin(s->tls_conn, &s->wire)) return s;
+    snprintf(why, CLIENT_TLS_WHY_MAX, "%s", f->why(s->tls_conn));
+    client_tls_free(s);
+    return NULL;
 }
 
 struct secure *client_tls_new(const char *files, const char *host,

@@ -26,9 +26,16 @@ struct tls_conn {
     char cluster[TLS_CLUSTER_MAX + 1], by[TEXT_MAX / 4]; /* tls_expect(); "": any */
     struct bytes in; /* what is at hand, within tls_open() */
     struct buf *out; /* within a call */
-    bool has_begun, was_heard, is_ready, rests, is_server, failed;
+    bool has_begun, was_heard, is_ready, rests, is_server, failed, closed;
     char why[TLS_WHY_MAX];
 };
+
+/* --- tls.c --- */
+
+/* False once OpenSSL has freed its global state in exit(). That happens only if the application
+ * initialized OpenSSL first. */
+bool tls_library_ready(void);
+#define TLS_LIBRARY_GONE "OpenSSL is not available because the process is exiting"
 
 /* --- verify.c: who the other side is, and what is wrong with certificates --- */
 

@@ -13,6 +13,7 @@
 #include "core/base/hash.h"
 #include "core/base/os_file.h"
 #include "core/base/os_input.h"
+#include "core/base/pem.h"
 #include "core/tls/inside.h"
 
 enum { DAY_S = 86400, PATH_MAX_SHOWN = 200, CHAIN_BYTES_MAX = 32 << 10 };
@@ -102,6 +103,7 @@ static bool read_pem(struct load *l, const char *file, FILE *f)
 
 static bool read_text(struct load *l, const char *name, struct bytes text)
 {
+    if (pem_wrong_format(text) != NULL) return refuse(l, name, pem_wrong_format(text));
     FILE *f = text.len == 0 ? NULL : fmemopen((void *) (uintptr_t) text.ptr, text.len, "r");
 
     if (f == NULL) return refuse(l, name, "is empty");
@@ -298,6 +300,10 @@ static struct tls_keys *keys_of(struct load *l)
 
 struct tls_keys *tls_keys_read(const struct tls_source *from, char why[TLS_WHY_MAX])
 {
+    if (!tls_library_ready()) {
+        snprintf(why, TLS_WHY_MAX, "%s", TLS_LIBRARY_GONE);
+        return NULL;
+    }
     struct load l = { .from = from, .why = why, .certificates = sk_X509_new_null() };
     struct tls_keys *k = NULL;
 
@@ -321,7 +327,7 @@ struct tls_keys *tls_keys_hold(struct tls_keys *k)
 void tls_keys_drop(struct tls_keys *k)
 {
     if (k == NULL || atomic_fetch_sub(&k->holders, 1) != 1) return;
-    SSL_CTX_free(k->context);
+    if (tls_library_ready()) SSL_CTX_free(k->context);
     free(k->peers);
     free(k);
 }

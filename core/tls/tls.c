@@ -69,6 +69,22 @@ static BIO *wire_new(struct tls_conn *s)
 
 /* --- a connection --- */
 
+/* A client's thread keeps running during exit(), so OpenSSL must not clean up there. */
+bool tls_library_ready(void)
+{
+    return OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL) == 1;
+}
+
+static bool is_usable(struct tls_conn *s)
+{
+    if (s->failed || (s->ssl != NULL && tls_library_ready())) return !s->failed;
+    s->failed = true;
+    snprintf(s->why, sizeof s->why, "%s",
+             tls_library_ready() ? "OpenSSL could not create a connection"
+                                 : TLS_LIBRARY_GONE);
+    return false;
+}
+
 static bool accepts(enum tls_kind kind)
 {
     return kind == TLS_PEER_ACCEPTS || kind == TLS_SERVICE;
@@ -81,8 +97,8 @@ struct tls_conn *tls_new(struct tls_keys *keys, enum tls_kind kind, const char *
     s->keys = tls_keys_hold(keys);
     s->kind = kind;
     if (host != NULL) s->host = strcpy(mem_alloc(strlen(host) + 1), host);
-    s->ssl = SSL_new(keys->context);
-    CHECK(s->ssl != NULL);
+    if (tls_library_ready()) s->ssl = SSL_new(keys->context);
+    if (!is_usable(s)) return s;
     CHECK(SSL_set_app_data(s->ssl, s) == 1);
     BIO *bio = wire_new(s);
     SSL_set_bio(s->ssl, bio, bio);
@@ -101,7 +117,7 @@ struct tls_conn *tls_new(struct tls_keys *keys, enum tls_kind kind, const char *
 void tls_free(struct tls_conn *s)
 {
     if (s == NULL) return;
-    SSL_free(s->ssl);
+    if (tls_library_ready()) SSL_free(s->ssl);
     tls_keys_drop(s->keys);
     free(s->host);
     free(s);
@@ -158,8 +174,8 @@ static bool open_records(struct tls_conn *s, struct buf *plain)
         if (done != 1) {
             const int error = SSL_get_error(s->ssl, done);
 
-            return error == SSL_ERROR_WANT_READ || error == SSL_ERROR_ZERO_RETURN ||
-                   fail(s);
+            s->closed = error == SSL_ERROR_ZERO_RETURN;
+            return error == SSL_ERROR_WANT_READ || s->closed || fail(s);
         }
         plain->len += got;
         if (s->in.len == 0 && SSL_has_pending(s->ssl) == 0) return true;
@@ -169,6 +185,7 @@ static bool open_records(struct tls_conn *s, struct buf *plain)
 bool tls_begin(struct tls_conn *s, struct buf *out)
 {
     CHECK(!accepts(s->kind));
+    if (!is_usable(s)) return false;
     enter(s, (struct bytes){ 0 }, out);
     return leave(s, shake(s));
 }
@@ -182,7 +199,7 @@ static bool begins_tls(struct bytes in)
 
 bool tls_open(struct tls_conn *s, struct bytes in, struct buf *plain, struct buf *answer)
 {
-    if (s->failed) return false;
+    if (!is_usable(s)) return false;
     if (in.len == 0) return true;
     if (!s->has_begun) s->was_heard = begins_tls(in);
     s->has_begun = true;
@@ -196,12 +213,24 @@ bool tls_put(struct tls_conn *s, struct bytes plain, struct buf *out)
     size_t written;
 
     CHECK(s->is_ready);
-    if (s->failed) return false;
+    if (!is_usable(s)) return false;
     if (plain.len == 0) return true;
     enter(s, (struct bytes){ 0 }, out);
     if (SSL_write_ex(s->ssl, plain.ptr, plain.len, &written) != 1) return leave(s, fail(s));
     CHECK(written == plain.len); /* the wire takes all */
     return leave(s, true);
+}
+
+bool tls_is_closed(const struct tls_conn *s)
+{
+    return s->closed;
+}
+
+void tls_close(struct tls_conn *s, struct buf *out)
+{
+    if (!is_usable(s)) return;
+    enter(s, (struct bytes){ 0 }, out);
+    (void) leave(s, SSL_shutdown(s->ssl) >= 0);
 }
 
 void tls_release_buffers(struct tls_conn *s)

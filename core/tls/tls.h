@@ -46,6 +46,10 @@ bool tls_open(struct tls_conn *s, struct bytes wire, struct buf *plain, struct b
 /* Appends the records of `plain`. Only once the seal is ready. False: as above. */
 bool tls_put(struct tls_conn *s, struct bytes plain, struct buf *wire);
 
+/* The other side has sent close_notify. Respond with tls_close(), which appends the last record. */
+bool tls_is_closed(const struct tls_conn *s);
+void tls_close(struct tls_conn *s, struct buf *wire);
+
 /* Nothing has come or gone for a while: gives back 34 KB, which a busy connection needs. */
 void tls_release_buffers(struct tls_conn *s);
 

@@ -4,6 +4,7 @@
 
 #include "core/base/suggest.h"
 #include "core/base/escape.h"
+#include "core/base/pem.h"
 
 struct access_parser {
     struct access *a;
@@ -114,6 +115,7 @@ static bool take_line(struct access_parser *p, struct bytes line)
     const uint8_t *equals = line.len == 0 ? NULL : memchr(line.ptr, '=', line.len);
 
     if (line.len == 0 || line.ptr[0] == '#') return true;
+    if (equals == NULL && p->a->pem.len > 0) return true; /* a CA bundle's own headings */
     if (equals == NULL) {
         return refuse(
             p, "expected `name = value`, a comment that begins with #, or a PEM block");
@@ -129,12 +131,21 @@ static bool take_line(struct access_parser *p, struct bytes line)
     return pass_over(p, name);
 }
 
+/* Concatenated files may each begin with a byte order mark. */
+static struct bytes without_bom(struct bytes text)
+{
+    const bool has_bom = bytes_begin_with(text, bytes_str("\xef\xbb\xbf"));
+
+    return has_bom ? bytes_of(text.ptr + 3, text.len - 3) : text;
+}
+
 static bool take_lines(struct access_parser *p, struct bytes text)
 {
     bool in_pem = false;
 
     while (text.len > 0) {
-        const struct bytes at = text, line = trim(bytes_cut(&text, '\n'));
+        const struct bytes at = without_bom(text),
+                           line = trim(without_bom(bytes_cut(&text, '\n')));
 
         p->line++;
         if (bytes_begin_with(line, bytes_str("-----BEGIN "))) {
@@ -156,8 +167,8 @@ bool access_parse(struct bytes text, struct access *a, char why[ACCESS_WHY_MAX])
     struct access_parser p = { .a = a, .why = why };
 
     *a = (struct access){ 0 };
-    if (bytes_begin_with(text, bytes_str("\xef\xbb\xbf")))
-        text = bytes_of(text.ptr + 3, text.len - 3);
+    if (pem_wrong_format(text) != NULL) return refuse(&p, pem_wrong_format(text));
+    text = without_bom(text);
     if (text.len == 0) {
         return refuse(&p,
                       "the file is empty: create an access file with `tidelock user add`");

@@ -152,7 +152,13 @@ static void on_heard(void *ctx, struct bytes said)
 
 static void on_no_tls(void *ctx, const char *why)
 {
-    conn_reject(ctx, why);
+    struct conn *c = ctx;
+
+    if (tls_is_closed(c->tls_accept.tls_conn)) {
+        conn_close(c); /* an orderly end, as at the end of the stream */
+    } else {
+        conn_reject(c, why);
+    }
 }
 
 /* While its handshake waits for a turn. */

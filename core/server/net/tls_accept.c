@@ -28,6 +28,16 @@ void tls_accept_drop(struct handshake *s)
     step_free(CONTAINER_OF(s, struct step, shake));
 }
 
+/* RFC 8446, section 6.1. Responses that are ready go out before the alert. */
+static void answer_close_notify(struct tls_accept *g)
+{
+    if (g->state != TLS_ACCEPT_OPEN || !tls_is_closed(g->tls_conn)) return;
+    (void) out_flush(g->out);
+    tls_close(g->tls_conn, out_wire(g->out));
+    (void) out_flush(g->out);
+    g->owner->failed(g->ctx, "the other side has closed the connection");
+}
+
 /* What has come of a handshake is little, and only what moves it on counts as a sign of
  * life. */
 static void go_on(struct tls_accept *g, const struct handshake *s)
@@ -47,6 +57,7 @@ static void go_on(struct tls_accept *g, const struct handshake *s)
     }
     g->owner->reads(g->ctx, true);
     if (s->said.len > 0) g->owner->heard(g->ctx, buf_bytes(&s->said));
+    answer_close_notify(g);
 }
 
 static void on_shaken(struct handshake *shake)
@@ -119,6 +130,7 @@ static void open_records(struct tls_accept *g, struct bytes received)
     if (room->len > 0) g->owner->heard(g->ctx, buf_bytes(room));
     if (!works && g->state == TLS_ACCEPT_OPEN)
         g->owner->failed(g->ctx, tls_error(g->tls_conn));
+    answer_close_notify(g);
 }
 
 void tls_accept_take(struct tls_accept *g, struct bytes received)
