@@ -10,6 +10,7 @@ set(CMAKE_C_EXTENSIONS OFF)
 option(TIDELOCK_PROGRAMS "Build servers, command line and Lua module" ${PROJECT_IS_TOP_LEVEL})
 option(TIDELOCK_TESTS "Build tests, examples and the simulator, too" ${PROJECT_IS_TOP_LEVEL})
 set(TIDELOCK_LUA_INCLUDE "" CACHE PATH "Without programs: the Lua module, for the headers in this folder")
+option(TIDELOCK_TLS "Without programs: link TLS into the client library, which needs OpenSSL" ON)
 option(TIDELOCK_INSTALL "Install what is built" ${PROJECT_IS_TOP_LEVEL})
 option(TIDELOCK_SANITIZE "Build with AddressSanitizer and UndefinedBehaviorSanitizer" OFF)
 option(TIDELOCK_SMALL_LIMITS "Shrink every limit, so that tests reach each of them" OFF)
@@ -75,6 +76,17 @@ set_target_properties(tl_base tl_rpc tl_client PROPERTIES INTERPROCEDURAL_OPTIMI
 foreach(layer base rpc client)
   target_compile_options(tl_${layer} PRIVATE -fno-lto)
 endforeach()
+# An installation loads TLS from libtidelock-tls.so.0. A build without the programs has it linked in.
+if(TIDELOCK_PROGRAMS OR TIDELOCK_TLS)
+  pkg_check_modules(TL_OPENSSL IMPORTED_TARGET openssl>=3.0)
+  if(NOT TL_OPENSSL_FOUND)
+    message(FATAL_ERROR "OpenSSL 3 was not found: install its headers (Debian: libssl-dev). "
+                        "The client library alone also builds without TLS: set TIDELOCK_TLS=OFF")
+  endif()
+  tidelock_layer(tls core/tls tl_base PkgConfig::TL_OPENSSL Threads::Threads)
+  # Programs that have it find it: core/client/tls.c asks for it by a weak symbol.
+  target_link_options(tl_tls INTERFACE -Wl,-u,tl_seal_functions)
+endif()
 include(cli/packaging/client.cmake)
 if(NOT TIDELOCK_PROGRAMS)
   if(TIDELOCK_LUA_INCLUDE)
@@ -85,15 +97,11 @@ endif()
 
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv)
 pkg_check_modules(LUA REQUIRED IMPORTED_TARGET lua5.4)
-pkg_check_modules(OPENSSL REQUIRED IMPORTED_TARGET openssl>=3.0)
 find_library(ROCKSDB_LIB rocksdb REQUIRED)
 
-tidelock_layer(tls core/tls tl_base PkgConfig::OPENSSL Threads::Threads)
-# Programs that have it find it: core/client/tls.c asks for it by a weak symbol.
-target_link_options(tl_tls INTERFACE -Wl,-u,tl_seal_functions)
-# The others load it, when TLS is asked for.
+# Programs without tl_tls load it, when TLS is asked for.
 add_library(tidelock-tls SHARED $<TARGET_OBJECTS:tl_tls> $<TARGET_OBJECTS:tl_base>)
-target_link_libraries(tidelock-tls PRIVATE PkgConfig::OPENSSL PkgConfig::TL_XXHASH Threads::Threads)
+target_link_libraries(tidelock-tls PRIVATE PkgConfig::TL_OPENSSL PkgConfig::TL_XXHASH Threads::Threads)
 set_target_properties(tidelock-tls PROPERTIES VERSION ${PROJECT_VERSION} SOVERSION 0)
 
 tidelock_layer(paxos core/paxos tl_base)

@@ -1,9 +1,11 @@
 -- In a checkout, for any Lua from 5.1 on:  luarocks --lua-version 5.1 make
+-- The project has no public host yet, so the URL below is a placeholder. For `luarocks install`, map
+-- it to your copy:  git config --global url.URL.insteadOf https://tidelock.invalid/tidelock.git
 -- It needs cmake, pkg-config, and the headers of msgpack-c, xxhash and OpenSSL.
 rockspec_format = "3.0"
 package = "tidelock"
 version = "scm-1"
-source = { url = "git+file://." }
+source = { url = "git+https://tidelock.invalid/tidelock.git" }
 description = {
   summary = "Client of the Tidelock coordination service",
   detailed = "Locks with fencing tokens, elections, watched configuration, queues, and your own transactions.",

@@ -4,12 +4,23 @@
 # Either holds the layers that it stands on in one object, of which only tl_* can be seen: a
 # program may have a buf_clear() or error_text() of its own.
 set(client_objects $<TARGET_OBJECTS:tl_client> $<TARGET_OBJECTS:tl_rpc> $<TARGET_OBJECTS:tl_base>)
+set(client_layers tl_client tl_rpc tl_base)
+set(client_links ${TL_MSGPACK_LINK_LIBRARIES})
+set(client_installed_links ${TL_MSGPACK_LIBRARIES})
+if(TIDELOCK_TLS AND NOT TIDELOCK_PROGRAMS)
+  set_target_properties(tl_tls PROPERTIES INTERPROCEDURAL_OPTIMIZATION OFF)
+  target_compile_options(tl_tls PRIVATE -fno-lto)
+  list(APPEND client_objects $<TARGET_OBJECTS:tl_tls>)
+  list(APPEND client_layers tl_tls)
+  list(APPEND client_links ${TL_OPENSSL_LINK_LIBRARIES})
+  list(APPEND client_installed_links ${TL_OPENSSL_LIBRARIES})
+endif()
 set(client_object ${PROJECT_BINARY_DIR}/libtidelock.o)
 add_custom_command(
   OUTPUT ${client_object}
   COMMAND ${CMAKE_LINKER} -r -o ${client_object} ${client_objects}
   COMMAND ${CMAKE_OBJCOPY} --wildcard --keep-global-symbol=tl_* ${client_object}
-  DEPENDS tl_client tl_rpc tl_base COMMAND_EXPAND_LISTS VERBATIM)
+  DEPENDS ${client_layers} COMMAND_EXPAND_LISTS VERBATIM)
 add_custom_target(tidelock-object DEPENDS ${client_object})
 set_source_files_properties(${client_object} PROPERTIES EXTERNAL_OBJECT ON GENERATED ON)
 
@@ -24,12 +35,12 @@ foreach(library tidelock-client tidelock-shared)
   target_include_directories(${library} INTERFACE $<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/include>)
 endforeach()
 target_link_libraries(tidelock-client INTERFACE
-  "$<BUILD_INTERFACE:${TL_MSGPACK_LINK_LIBRARIES}>" "$<INSTALL_INTERFACE:${TL_MSGPACK_LIBRARIES}>"
+  "$<BUILD_INTERFACE:${client_links}>" "$<INSTALL_INTERFACE:${client_installed_links}>"
   pthread)
 
 # Its code stays loaded, since the thread of a look-up may outlive dlclose().
 set(version_script ${PROJECT_SOURCE_DIR}/core/client/tidelock.map)
-target_link_libraries(tidelock-shared PRIVATE ${TL_MSGPACK_LINK_LIBRARIES} pthread)
+target_link_libraries(tidelock-shared PRIVATE ${client_links} pthread)
 target_link_options(tidelock-shared PRIVATE -Wl,--version-script=${version_script}
                                             -Wl,-Bsymbolic-functions -Wl,-z,nodelete)
 set_target_properties(tidelock-shared PROPERTIES VERSION ${PROJECT_VERSION} SOVERSION 0

@@ -23,11 +23,10 @@ function(tidelock_lua_module target folder)
 endfunction()
 
 if(TIDELOCK_LUA_INCLUDE) # for LuaRocks: one file, with TLS in it
-  pkg_check_modules(OPENSSL REQUIRED IMPORTED_TARGET openssl>=3.0)
-  tidelock_layer(tls core/tls tl_base PkgConfig::OPENSSL Threads::Threads)
   tidelock_lua_module(tidelock-lua lua ${TIDELOCK_LUA_INCLUDE})
-  target_link_libraries(tidelock-lua PRIVATE tl_tls)
-  target_link_options(tidelock-lua PRIVATE -Wl,-u,tl_seal_functions)
+  if(TIDELOCK_TLS)
+    target_link_libraries(tidelock-lua PRIVATE tl_tls)
+  endif()
   return()
 endif()
 
