@@ -200,8 +200,9 @@ void answer_read_whole(struct answer *a, const msgpack_object *object)
     if (a->result.code == 0) value_read(a, object);
 }
 
-static void answer_fail(struct answer *a, int code, const char *message)
+void answer_fail(struct answer *a, int code, const char *message)
 {
+    a->result.lock = NULL;
     a->result.code = code;
     a->result.message = message;
     a->result.name = error_name(code);
@@ -211,6 +212,7 @@ void answer_read_grant(struct answer *a, const tl_client *c, const msgpack_objec
 {
     const msgpack_object *value = rpc_member(object, "value");
     const struct bytes path = prefix_strip(c, rpc_bytes(rpc_member(value, "path")));
+    const struct bytes item = rpc_bytes(rpc_member(value, "value"));
 
     if (a->result.code != 0) return;
     if (value == NULL || value->type == MSGPACK_OBJECT_NIL) {
@@ -221,6 +223,8 @@ void answer_read_grant(struct answer *a, const tl_client *c, const msgpack_objec
         memcpy(a->lock.path, path.ptr, path.len);
         a->lock.token = rpc_uint(rpc_member(value, "token"), 0);
         a->result.lock = &a->lock;
+        a->result.data = text_of(&a->data, item);
+        a->result.len = item.len;
     }
 }
 

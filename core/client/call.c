@@ -11,6 +11,8 @@
 
 #define SLOT_BITS 20 /* the core's handles have a slot below; ours have slot 0 */
 
+enum { WAIT_GRACE_MS = 500 }; /* for the server's response after a wait limit has passed */
+
 /* --- building --- */
 
 void call_begin(struct client_call *call, tl_client *c, enum method method)
@@ -24,6 +26,7 @@ void call_begin(struct client_call *call, tl_client *c, enum method method)
     *call = (struct client_call){ .client = c,
                            .request = { .method = method, .write = write },
                            .timeout_ms = limit_of_ms(c->timeout_ms),
+                           .stop_after_ms = NEVER_MS,
                            .reads = c->reads,
                            .max_lag_ms = c->max_lag_ms };
 }
@@ -108,32 +111,49 @@ void call_guard(struct client_call *call, const tl_guard *guard)
     pack_uint(b, guard->token);
 }
 
-/* Built-in recipes give a grant back through a function of one of these names. */
-static bool is_release(const char *function)
-{
-    const char *dot = function == NULL ? NULL : strchr(function, '.');
-
-    return dot != NULL && (strcmp(dot, ".release") == 0 || strcmp(dot, ".resign") == 0);
-}
-
 void call_function(struct client_call *call, tl_client *c, enum method method,
                    const char *function)
 {
     call_begin(call, c, method);
-    if (is_release(function)) call->request.on_rejected = CLIENT_RETRY_ALWAYS;
-    if (function == NULL) call_fail(call, ERR_NO_FUNCTION, NULL);
-    pack_cstr(call_arg(call), function == NULL ? "" : function);
+    if (function == NULL) {
+        call_fail(call, ERR_NO_FUNCTION, NULL);
+        function = "";
+    }
+    call->release = function_release(function);
+    if (call->release == RELEASE_PLAIN) call->request.on_rejected = CLIENT_RETRY_ALWAYS;
+    if (method == METHOD_CALL) call->give_back = grant_release_of(function);
+    pack_cstr(call_arg(call), function);
 }
 
-void call_give_back(struct client_call *call, tl_client *c, const char *function,
-                    const tl_guard *grant)
+void call_recipe(struct client_call *call, tl_client *c, enum method method, const char *function,
+                 const char *path, uint32_t more)
 {
-    call_function(call, c, METHOD_CALL, function);
-    pack_map(call_arg(call), 2);
-    pack_cstr(&call->params, "path");
-    call_put_path(call, &call->params, grant->path);
-    pack_cstr(&call->params, "token");
-    pack_uint(&call->params, grant->token);
+    call_function(call, c, method, function);
+    pack_map(call_arg(call), 1 + more);
+    call_put_path(call, call_member(call, "path"), path);
+    if (method == METHOD_QUERY) call_reads(call);
+}
+
+struct buf *call_member(struct client_call *call, const char *name)
+{
+    pack_cstr(&call->params, name);
+    return &call->params;
+}
+
+void call_member_bytes(struct client_call *call, const char *name, const void *data, size_t len)
+{
+    if (data == NULL && len != 0) call_fail(call, ERR_BAD_PARAMS, "data is NULL, but len is not 0");
+    if (len > REQUEST_BYTES_MAX) call_fail(call, ERR_TOO_LARGE, REQUEST_BYTES_TOLD);
+    pack_bin(call_member(call, name),
+             data == NULL || call->code != 0 ? BYTES_LIT("") : bytes_of(data, len));
+}
+
+/* Only an acquisition also gets a local timer, because only its late result can be undone. */
+void call_wait_limit(struct client_call *call, uint32_t wait_ms)
+{
+    if (wait_ms == 0 || wait_ms == TL_FOREVER) return;
+    pack_uint(call_option(call, "timeout_ms"), wait_ms);
+    if (call->give_back != NULL) call->stop_after_ms = (uint64_t) wait_ms + WAIT_GRACE_MS;
 }
 
 static void call_fini(struct client_call *call)
@@ -145,26 +165,25 @@ static void call_fini(struct client_call *call)
 /* --- asking --- */
 
 struct asking {
-    struct list link; /* of the client's `refused`; else alone */
+    struct list link; /* of the client's `refused` or `limited`; else alone */
     tl_client *client;
     uint64_t handle;
+    uint64_t core_handle; /* differs once a rejected release has become a delete */
+    struct buf node;      /* the path of the grant that this delete would remove; empty: none */
+    uint64_t token;
     const char *give_back;
-    bool whole;
+    bool reads_grant, reentrant, whole, is_pause, is_release;
+    bool abandoned;  /* cancelled: a grant that still arrives is given back */
     tl_done_fn done; /* NULL: nobody wants to know */
     void *ctx;
-    int code; /* refused */
+    uint64_t scope;   /* its ID; 0: none */
+    uint64_t stop_ms; /* it then ends with stop_code; NEVER_MS */
+    int stop_code;
+    bool in_core;    /* else it ends with what follows */
+    int code;
     const char *why;
+    bool maybe_done;
 };
-
-/* A grant that nobody wants is a lock that nobody would give back. */
-static void grant_give_back(const struct asking *a, const tl_lock *lock)
-{
-    const tl_guard grant = { lock->path, lock->token };
-    struct client_call call;
-
-    call_give_back(&call, a->client, a->give_back, &grant);
-    call_ask(&call, NULL, NULL);
-}
 
 /* What this client was told of, for reads that must not go back behind it. */
 static void zxid_note(tl_client *c, uint64_t zxid)
@@ -174,51 +193,198 @@ static void zxid_note(tl_client *c, uint64_t zxid)
     }
 }
 
+static void grant_check(const struct asking *a, struct answer *answer, const msgpack_object *result)
+{
+    answer_read_grant(answer, a->client, result);
+    if (answer->result.lock == NULL) return;
+    if (!session_covers(a->client, answer->lock.token)) {
+        answer_fail(answer, ERR_SESSION_EXPIRED, client_error_text(ERR_SESSION_EXPIRED));
+    } else if (a->reentrant && a->done != NULL) {
+        grant_count_hold(a->client, &answer->result);
+    }
+}
+
+static void asking_free(struct asking *a)
+{
+    buf_fini(&a->node);
+    free(a);
+}
+
+static void asking_finish(struct asking *a, int code, const char *message,
+                          const msgpack_object *result)
+{
+    const struct client_end own_end = { .maybe_done = a->maybe_done };
+    struct answer answer;
+
+    list_remove(&a->link);
+    if (a->client->inherited) { /* whoever asked is in the parent */
+        asking_free(a);
+        return;
+    }
+    answer_init(&answer, code, message, a->in_core ? client_core_end(a->client->core) : &own_end);
+    answer_fill(&answer, a->client, result);
+    zxid_note(a->client, answer.result.zxid);
+    if (a->whole) answer_read_whole(&answer, result);
+    if (a->reads_grant) grant_check(a, &answer, result);
+    if (a->done != NULL) {
+        a->done(a->ctx, &answer.result);
+    } else if (code == 0 && (a->abandoned || a->reads_grant) && a->give_back != NULL) {
+        grant_return_late(a->client, a->give_back, result);
+    }
+    answer_fini(&answer);
+    asking_free(a);
+}
+
+/* The caller of a release expects a value. A grant that is gone needs no release. */
+static void delete_ended(void *ctx, int code, const char *message, const msgpack_object *result)
+{
+    static const msgpack_object_kv value = {
+        .key = { .type = MSGPACK_OBJECT_STR, .via.str = { sizeof "value" - 1, "value" } },
+        .val = { .type = MSGPACK_OBJECT_MAP }
+    };
+    msgpack_object_kv member = value;
+    const msgpack_object empty = { .type = MSGPACK_OBJECT_MAP, .via.map = { 1, &member } };
+    const bool is_gone = code == 0 || code == ERR_GUARD_FAILED || code == ERR_NO_NODE;
+
+    asking_finish(ctx, is_gone ? 0 : code, message, is_gone ? &empty : result);
+}
+
 /* The completion of all that we ask of the core. */
 static void asking_ended(void *ctx, int code, const char *message,
                          const msgpack_object *result)
 {
     struct asking *a = ctx;
-    struct answer answer;
+    tl_client *c = a->client;
 
-    if (a->client->inherited) { /* whoever asked is in the parent */
-        free(a);
+    if (a->node.len == 0 || (code != ERR_DISK_FULL && code != ERR_BUSY) || c->inherited) {
+        asking_finish(a, code, message, result);
         return;
     }
-    answer_init(&answer, code, message, a->code != 0 ? NULL : client_core_end(a->client->core));
-    answer_fill(&answer, a->client, result);
-    zxid_note(a->client, answer.result.zxid);
-    if (a->whole) answer_read_whole(&answer, result);
-    if (a->give_back != NULL) answer_read_grant(&answer, a->client, result);
-    if (a->done != NULL) {
-        a->done(a->ctx, &answer.result);
-    } else if (answer.result.lock != NULL) {
-        grant_give_back(a, answer.result.lock);
-    }
-    answer_fini(&answer);
-    free(a);
+    list_remove(&a->link);
+    list_push(&c->limited, &a->link); /* where its handle is still found */
+    a->core_handle = grant_delete(c, buf_bytes(&a->node), a->token, delete_ended, a);
 }
 
-static uint64_t refuse(tl_client *c, struct asking *a)
-{
-    a->handle = (uint64_t) ++c->refused_serial << SLOT_BITS;
-    list_push(&c->refused, &a->link);
-    return a->handle;
-}
-
+/* A callback may cancel one that is due after it, so each stays in the list until it ends. */
 void call_refused_end(tl_client *c)
 {
-    struct list due;
+    size_t due = 0;
 
-    list_init(&due);
-    list_splice(&due, &c->refused);
-    while (!list_empty(&due)) {
-        struct asking *a = LIST_FIRST(&due, struct asking, link);
+    LIST_EACH(at, &c->refused) due++;
+    while (due-- > 0) {
+        struct asking *a = LIST_FIRST(&c->refused, struct asking, link);
 
-        list_remove(&a->link);
-        asking_ended(a, a->code, a->why, NULL);
+        asking_finish(a, a->code, a->why, NULL);
     }
 }
+
+/* --- stopping a request early --- */
+
+/* The request's callback is not called any more. */
+static void asking_abandon(struct asking *a)
+{
+    struct client_core *core = a->client->core;
+
+    list_remove(&a->link);
+    if (a->in_core && a->give_back != NULL) {
+        a->done = NULL;
+        a->abandoned = true;
+        client_core_withdraw(core, client_now_ms(), a->handle);
+        return;
+    }
+    if (a->in_core) client_core_cancel(core, a->core_handle);
+    asking_free(a);
+}
+
+/* The caller gets `code` in the next turn. A release goes on, or the grant would stay held. */
+static void asking_stop(struct asking *a, int code)
+{
+    tl_client *c = a->client;
+    struct asking *end = mem_alloc(sizeof *end);
+
+    *end = (struct asking){ .client = c, .handle = a->handle, .done = a->done, .ctx = a->ctx,
+                            .code = code,
+                            .maybe_done = a->in_core &&
+                                          (a->is_release ||
+                                           client_core_request_sent(c->core, a->handle)) };
+    list_init(&end->link);
+    list_push(&c->refused, &end->link);
+    if (a->in_core && a->is_release) {
+        a->done = NULL;
+        list_remove(&a->link);
+    } else {
+        asking_abandon(a);
+    }
+}
+
+void calls_expire(tl_client *c)
+{
+    if (c->limited_due_ms == NEVER_MS) return;
+    const uint64_t now_ms = client_now_ms();
+
+    if (now_ms < c->limited_due_ms) return;
+    c->limited_due_ms = NEVER_MS;
+    LIST_EACH_SAFE(at, after, &c->limited) {
+        struct asking *a = CONTAINER_OF(at, struct asking, link);
+
+        if (now_ms >= a->stop_ms) {
+            asking_stop(a, a->stop_code);
+        } else if (a->stop_ms < c->limited_due_ms) {
+            c->limited_due_ms = a->stop_ms;
+        }
+    }
+}
+
+void calls_cancel_scope(tl_client *c, uint64_t scope_id)
+{
+    LIST_EACH_SAFE(at, after, &c->limited) {
+        struct asking *a = CONTAINER_OF(at, struct asking, link);
+
+        if (a->scope == scope_id) asking_stop(a, ERR_CANCELLED);
+    }
+}
+
+void calls_end_unsent(tl_client *c)
+{
+    LIST_EACH_SAFE(at, after, &c->limited) {
+        struct asking *a = CONTAINER_OF(at, struct asking, link);
+
+        if (a->is_pause) asking_stop(a, ERR_CLOSED);
+    }
+    call_refused_end(c);
+}
+
+static struct asking *asking_find(struct list *list, uint64_t handle)
+{
+    LIST_EACH(at, list) {
+        struct asking *a = CONTAINER_OF(at, struct asking, link);
+
+        if (a->handle == handle) return a;
+    }
+    return NULL;
+}
+
+static struct asking *pending_find(tl_client *c, uint64_t handle)
+{
+    struct asking *a = client_core_request_of(c->core, handle, asking_ended);
+
+    return a != NULL ? a : asking_find(&c->limited, handle);
+}
+
+void tl_cancel(tl_client *c, uint64_t handle)
+{
+    if (c->inherited || handle == 0) return;
+    client_lock(c);
+    struct asking *refused = asking_find(&c->refused, handle);
+    struct asking *a = pending_find(c, handle);
+
+    if (refused != NULL) refused->done = NULL;
+    if (a != NULL && (refused == NULL || !a->is_release)) asking_abandon(a);
+    turn_wake(c);
+    client_unlock(c);
+}
+
+/* --- starting a request --- */
 
 /* For the core, to which 0 is no limit. */
 static uint64_t core_limit(uint64_t limit_ms)
@@ -234,12 +400,54 @@ static uint64_t core_ask(struct client_call *call, struct asking *a)
     r->options = buf_bytes(&call->options);
     r->limit_ms = core_limit(call->limit_ms == 0 ? call->timeout_ms : call->limit_ms);
     r->send_limit_ms = call->persists ? 0 : core_limit(call->timeout_ms);
-    if (call->persists && r->on_rejected == CLIENT_RETRY_BRIEFLY) {
+    if (call->persists && call->release == RELEASE_NOT) {
         r->on_rejected = CLIENT_RETRY_UNLESS_PERSISTENT;
     }
     r->done = asking_ended;
     r->ctx = a;
-    return client_core_request(call->client->core, client_now_ms(), r);
+    a->in_core = true;
+    if (call->release == RELEASE_CREATES) (void) grant_of_params(r->params, &a->node, &a->token);
+    return a->core_handle = client_core_request(call->client->core, client_now_ms(), r);
+}
+
+/* A scope's deadline replaces the client's timeout. */
+static void take_limits(struct client_call *call, struct asking *a, const tl_scope *scope)
+{
+    const int ended = tl_scope_error(scope);
+
+    if (call->stop_after_ms != NEVER_MS) a->stop_ms = client_now_ms() + call->stop_after_ms;
+    if (scope == NULL) return;
+    a->scope = scope->id;
+    if (scope->deadline_ms < a->stop_ms) {
+        a->stop_ms = scope->deadline_ms;
+        a->stop_code = ERR_TIMEOUT;
+    }
+    if (a->is_release || (scope->deadline_ms != NEVER_MS && !call->own_timeout)) {
+        call->timeout_ms = call->limit_ms = CALL_LIMIT_NONE;
+    }
+    if (ended != 0 && !a->is_release) call_fail(call, ended, NULL);
+}
+
+static uint64_t asking_start(struct client_call *call, struct asking *a)
+{
+    tl_client *c = call->client;
+    const tl_scope *scope = call->persists ? NULL : scope_current();
+
+    take_limits(call, a, scope);
+    a->code = call->code;
+    a->why = call->why;
+    const uint64_t handle = a->handle = call->code == 0 && !call->is_pause
+                                            ? core_ask(call, a)
+                                            : (uint64_t) ++c->refused_serial << SLOT_BITS;
+
+    if (call->code != 0) {
+        list_push(&c->refused, &a->link);
+    } else if (a->scope != 0 || a->stop_ms != NEVER_MS || a->is_pause) {
+        list_push(&c->limited, &a->link);
+        if (a->stop_ms < c->limited_due_ms) c->limited_due_ms = a->stop_ms;
+        if (a->is_release && tl_scope_error(scope) != 0) asking_stop(a, tl_scope_error(scope));
+    }
+    return handle;
 }
 
 uint64_t call_ask(struct client_call *call, tl_done_fn done, void *ctx)
@@ -253,44 +461,18 @@ uint64_t call_ask(struct client_call *call, tl_done_fn done, void *ctx)
         struct asking *a = mem_alloc(sizeof *a);
 
         *a = (struct asking){ .client = c, .give_back = call->give_back,
-                              .whole = call->whole, .done = done,
-                              .ctx = ctx, .code = call->code, .why = call->why };
+                              .reads_grant = call->reads_grant, .reentrant = call->reentrant,
+                              .whole = call->whole, .is_pause = call->is_pause,
+                              .is_release = call->release != RELEASE_NOT,
+                              .done = done, .ctx = ctx, .stop_ms = NEVER_MS,
+                              .stop_code = call->is_pause ? 0 : ERR_TIMEOUT };
         list_init(&a->link);
-        handle = call->code == 0 ? core_ask(call, a) : refuse(c, a);
+        handle = asking_start(call, a);
         turn_wake(c);
     }
     client_unlock(c);
     call_fini(call);
     return handle;
-}
-
-static struct asking *refused_find(tl_client *c, uint64_t handle)
-{
-    LIST_EACH(at, &c->refused) {
-        struct asking *a = CONTAINER_OF(at, struct asking, link);
-
-        if (a->handle == handle) return a;
-    }
-    return NULL;
-}
-
-void tl_cancel(tl_client *c, uint64_t handle)
-{
-    if (c->inherited) return;
-    client_lock(c);
-    struct asking *refused = refused_find(c, handle);
-    struct asking *a = client_core_request_of(c->core, handle, asking_ended);
-
-    if (refused != NULL) refused->done = NULL;
-    if (a != NULL && a->give_back != NULL) {
-        a->done = NULL;
-        client_core_withdraw(c->core, client_now_ms(), handle);
-    } else if (a != NULL) {
-        client_core_cancel(c->core, handle);
-        free(a);
-    }
-    turn_wake(c);
-    client_unlock(c);
 }
 
 void call_withdraw(tl_client *c, uint64_t handle)
@@ -309,14 +491,20 @@ struct waiter {
     unsigned interrupts; /* of the client, when it began */
     bool ended;
     tl_result result; /* its code, message, name and maybe_done */
-    char message[256], name[64];
+    char message[256], name[64], recipe_code[64];
 };
 
 static void waiting_ended(void *ctx, const tl_result *r)
 {
     struct waiter *w = ctx;
+    const char *code;
+    size_t len;
 
     out_copy(w->out, r);
+    if (r->code != 0 && tl_value_text(r->value, r->value_len, "code", &code, &len) &&
+        len < sizeof w->recipe_code) {
+        memcpy(w->recipe_code, code, len);
+    }
     snprintf(w->message, sizeof w->message, "%s", r->message);
     snprintf(w->name, sizeof w->name, "%s", r->name);
     w->result = (tl_result){ .code = r->code, .message = w->message, .name = w->name,
@@ -329,9 +517,13 @@ void calls_interrupt(tl_client *c)
 {
     LIST_EACH(at, &c->waiting) {
         struct waiter *w = CONTAINER_OF(at, struct waiter, link);
-        const bool sent = client_core_request_sent(c->core, w->handle);
 
         if (w->ended || w->interrupts == atomic_load(&c->interrupts)) continue;
+        struct asking *a = pending_find(c, w->handle);
+        const bool goes_on = a != NULL && a->is_release;
+        const bool sent = goes_on || client_core_request_sent(c->core, w->handle);
+
+        if (goes_on && a->done != NULL) asking_stop(a, ERR_CANCELLED);
         tl_cancel(c, w->handle);
         waiting_ended(w,
                       &(tl_result){ .code = ERR_CANCELLED,
@@ -342,8 +534,7 @@ void calls_interrupt(tl_client *c)
     }
 }
 
-/* Under the lock. Nobody would ever answer: why; else NULL. */
-static const char *cannot_wait(const tl_client *c)
+const char *call_cannot_wait(const tl_client *c)
 {
     if (!c->has_thread) return "this client has no background thread: use the _async calls";
     return c->in_turn ? "a callback must not block: use the _async calls" : NULL;
@@ -362,7 +553,7 @@ int call_wait(struct client_call *call, const struct call_out *out)
         return client_fail(ERR_FORKED, NULL);
     }
     client_lock(c);
-    const char *why = cannot_wait(c);
+    const char *why = call_cannot_wait(c);
 
     if (why != NULL) {
         call_fini(call);
@@ -376,7 +567,28 @@ int call_wait(struct client_call *call, const struct call_out *out)
     w.ended = w.handle == 0;
     while (!w.ended) client_wait(c, &w.ended_signal, NEVER_MS);
     list_remove(&w.link);
+    const bool is_stale = w.result.code == 0 && out->lock != NULL &&
+                          !session_covers(c, out->lock->token); /* this thread woke up late */
+
     client_unlock(c);
     pthread_cond_destroy(&w.ended_signal);
-    return w.result.code == 0 ? 0 : client_fail_as(&w.result);
+    if (is_stale) {
+        *out->lock = (tl_lock){ 0 };
+        return client_fail(ERR_SESSION_EXPIRED, NULL);
+    }
+    if (w.result.code == 0) return 0;
+    (void) client_fail_as(&w.result);
+    client_note_recipe_code(w.recipe_code);
+    return w.result.code;
+}
+
+int call_wait_number(struct client_call *call, const char *name, int64_t *number)
+{
+    void *value = NULL;
+    size_t len = 0;
+    const int code = call_wait(call, &(struct call_out){ .value = &value, .value_len = &len });
+
+    if (code == 0 && number != NULL && !tl_value_number(value, len, name, number)) *number = 0;
+    tl_free(value);
+    return code;
 }

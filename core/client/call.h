@@ -16,6 +16,12 @@
 /* A limit of none: the call takes as long as it takes. */
 #define CALL_LIMIT_NONE UINT64_MAX
 
+enum release {
+    RELEASE_NOT = 0,
+    RELEASE_PLAIN,   /* it only deletes, so it is retried until it succeeds */
+    RELEASE_CREATES, /* it needs disk space; if it is rejected, the grant's node is deleted instead */
+};
+
 struct client_call {
     tl_client *client;
     struct client_request request;
@@ -24,11 +30,16 @@ struct client_call {
     uint64_t limit_ms;     /* 0: timeout_ms; or CALL_LIMIT_NONE */
     tl_reads reads;        /* the client's, or the caller's own */
     uint32_t max_lag_ms;
-    uint32_t lock_delay_ms, depth; /* as in tl_call_options */
+    uint32_t depth; /* as in tl_call_options */
     bool reentrant;
     bool whole;            /* the result itself is the value */
-    bool persists;         /* also before it is first sent */
+    bool persists;         /* also before it is first sent; belongs to no scope */
+    bool own_timeout;      /* timeout_ms is the caller's own, so a scope does not replace it */
+    bool is_pause;         /* nothing is sent: it succeeds after stop_after_ms */
+    uint64_t stop_after_ms; /* then it is cancelled and ends with ERR_TIMEOUT; NEVER_MS */
     const char *give_back; /* answers with a grant; the function to return it; else NULL */
+    enum release release;
+    bool reads_grant;      /* the caller gets that grant as a tl_lock */
     int code;              /* it will not be asked, but end with this; 0 = none */
     const char *why;       /* constant; NULL: the code's text */
 };
@@ -41,16 +52,59 @@ struct buf *call_option(struct client_call *call, const char *name); /* and into
 void call_guard(struct client_call *call, const tl_guard *guard);    /* NULL: none */
 void call_reads(struct client_call *call); /* a read: says how new it must be */
 /* What the caller gave; before anything that depends on it. NULL: nothing. */
-enum { USES_READS = 1, USES_LOCK = 2, USES_DEPTH = 4 };
+enum { USES_READS = 1, USES_LOCK = 2, USES_DEPTH = 4, USES_CALL = 8 };
 void call_options(struct client_call *call, const tl_call_options *options, unsigned uses);
 uint64_t limit_of_ms(uint32_t ms); /* TL_FOREVER is CALL_LIMIT_NONE */
 void call_fail(struct client_call *call, int code, const char *why); /* the first one counts */
 /* A recipe's function, by METHOD_CALL or METHOD_QUERY, its args still to be packed. */
 void call_function(struct client_call *call, tl_client *c, enum method method,
                    const char *function);
-/* lock.release and election.resign: {path, token}. */
+/* The same for a built-in recipe. The args are a map of `path` and `more` further members, which
+ * the caller packs with call_member(). */
+void call_recipe(struct client_call *call, tl_client *c, enum method method, const char *function,
+                 const char *path, uint32_t more);
+struct buf *call_member(struct client_call *call, const char *name); /* pack one value into it */
+/* A member that is a byte string: data NULL is empty, and is rejected unless len is 0. */
+void call_member_bytes(struct client_call *call, const char *name, const void *data, size_t len);
+/* A call's limit on the server; 0 and TL_FOREVER: none. */
+void call_wait_limit(struct client_call *call, uint32_t wait_ms);
+/* call_wait() for a result that is a map with the integer `name`. `number` may be NULL. */
+int call_wait_number(struct client_call *call, const char *name, int64_t *number);
+
+/* --- grants.c --- */
+
+/* The function that returns what the built-in `function` grants; NULL: it grants nothing. */
+const char *grant_release_of(const char *function);
+enum release function_release(const char *function);
+/* Reads the grant from the params of a RELEASE_CREATES call. False: they name no grant's node. */
+bool grant_of_params(struct bytes params, struct buf *path, uint64_t *token);
+/* Under the lock: asks the core for a guarded delete of the grant's node. Returns the handle. */
+uint64_t grant_delete(tl_client *c, struct bytes path, uint64_t token, client_done_fn done, void *ctx);
+/* As call_recipe(), for an acquisition. `flags` are TL_TRY and TL_REENTRANT. */
+void call_acquire(struct client_call *call, tl_client *c, const char *function, const char *path,
+                  uint32_t more, unsigned flags);
+/* A release: {path, token}. The grant stops counting as held. */
 void call_give_back(struct client_call *call, tl_client *c, const char *function,
                     const tl_guard *grant);
+int grant_release(tl_client *c, const char *function, const tl_lock *grant);
+/* The same, but the release goes on in the background when the caller's time is up. */
+int grant_release_surely(tl_client *c, const char *function, const tl_lock *grant);
+uint64_t grant_release_async(tl_client *c, const char *function, const tl_lock *grant,
+                             tl_done_fn done, void *ctx);
+/* Under the lock: returns the grant in `result`, which its caller no longer wants. */
+void grant_return_late(tl_client *c, const char *function, const msgpack_object *result);
+/* Under the lock: a re-entrant acquisition has succeeded. */
+void grant_count_hold(tl_client *c, const tl_result *r);
+
+/* --- leader.c --- */
+
+enum { CAMPAIGN_PAUSE_MS = 500 }; /* of a leader loop, after a rejected campaign */
+
+void call_campaign(struct client_call *call, tl_client *c, const char *path, const char *value,
+                   unsigned flags);
+bool campaign_may_succeed_later(int code);
+
+/* --- call.c --- */
 
 uint64_t call_ask(struct client_call *call, tl_done_fn done, void *ctx);
 /* Those that wait end with ERR_CANCELLED. */
@@ -71,6 +125,8 @@ struct call_out {
     tl_nodes **nodes;
     uint64_t *nodes_count;
 };
+/* Under the lock. Nobody would ever answer: why; else NULL. */
+const char *call_cannot_wait(const tl_client *c);
 /* Returns the code; it and the message are this thread's last failure. */
 int call_wait(struct client_call *call, const struct call_out *out);
 
@@ -91,6 +147,7 @@ void answer_init(struct answer *a, int code, const char *message,
 /* `object`: the result, or the details of the failure; may be NULL. */
 void answer_fill(struct answer *a, const tl_client *c, const msgpack_object *object);
 void answer_read_whole(struct answer *a, const msgpack_object *object);
+void answer_fail(struct answer *a, int code, const char *message);
 void answer_read_grant(struct answer *a, const tl_client *c, const msgpack_object *object);
 void answer_fini(struct answer *a);
 void out_copy(const struct call_out *out, const tl_result *r);

@@ -91,6 +91,7 @@ void object_close(struct object *o)
     if (!o->closed) {
         o->closed = true;
         if (!c->inherited) o->kind->end(o);
+        c->objects_closed |= c->in_turn;
         if (!c->in_turn) object_free(o); /* else one of its callbacks may be running */
     }
     client_unlock(c);
@@ -98,6 +99,8 @@ void object_close(struct object *o)
 
 void objects_sweep(tl_client *c)
 {
+    if (!c->objects_closed) return;
+    c->objects_closed = false;
     LIST_EACH_SAFE(at, after, &c->objects) {
         struct object *o = CONTAINER_OF(at, struct object, link);
 
@@ -125,6 +128,7 @@ void objects_session_over(tl_client *c)
 
 void client_memory_free(tl_client *c)
 {
+    buf_fini(&c->extra_holds);
     free(c->prefix);
     free(c->tls);
     free(c->access);
@@ -136,7 +140,7 @@ static void client_free(tl_client *c)
 {
     client_lock(c);
     c->freeing = c->in_turn = true;
-    call_refused_end(c);
+    calls_end_unsent(c);
     connection_close(&c->connection);
     objects_free(c);
     client_unlock(c);
@@ -188,7 +192,7 @@ static void client_end(tl_client *c, bool closes_session)
         client_unlock(c);
         return;
     }
-    c->ending = true;
+    c->ending = c->session_ended = true;
     if (closes_session && c->has_session) session_close(c);
     c->stopping = true;
     turn_wake(c);
@@ -318,6 +322,7 @@ static const char *options_wrong(const tl_options *o)
     if (session_ms == 0 && o->session_file != NULL) {
         return "session_file requires a session";
     }
+    if (session_ms == 0 && o->reopen_session) return "reopen_session requires a session";
     if (o->prefix != NULL && !prefix_is_good(o->prefix)) {
         return "prefix must be a path such as \"/a/b\", without \".\" or \"..\" components "
                "or a trailing slash";
@@ -333,6 +338,7 @@ static tl_client *client_new(const tl_options *o)
 
     c->timeout_ms = o->timeout_ms == 0 ? TIMEOUT_MS_DEFAULT : o->timeout_ms;
     c->has_session = o->session_timeout_ms != 0;
+    c->reopens = o->reopen_session != 0;
     c->reads = o->reads;
     c->max_lag_ms = o->max_lag_ms;
     c->prefix = text_dup(o->prefix == NULL ? "" : o->prefix);
@@ -345,6 +351,8 @@ static tl_client *client_new(const tl_options *o)
     list_init(&c->waiting);
     list_init(&c->sibling);
     list_init(&c->refused);
+    list_init(&c->limited);
+    c->limited_due_ms = NEVER_MS;
     list_init(&c->objects);
     return c;
 }
@@ -356,6 +364,7 @@ static void connection_begin(tl_client *c, const tl_options *o, const struct ser
                                                .name = o->name,
                                                .session_timeout_ms = o->session_timeout_ms,
                                                .replaces = *former,
+                                               .closes_expired = true,
                                                .seed = os_seed() };
 
     connection_open(&c->connection, servers, &config);

@@ -8,6 +8,9 @@
  *     session.c   the session's state, told as it changes
  *     failure.c   codes and the last message of each thread
  *     call.c      building a request; asking it, with a callback or waiting
+ *     scope.c     the calling thread's deadline and cancellation
+ *     grants.c    what every acquisition and release has in common
+ *     locks.c leader.c queue.c counter.c registry.c   typed calls of the built-in recipes
  *     answer.c    a completion's result, as the program gets it
  *     nodes.c many.c recipes.c   the calls, each blocking and not
  *     watch.c lock_watch.c election.c observer.c config.c   what lives on a client and tells of changes
@@ -38,6 +41,11 @@ struct tl_client {
 
     uint32_t timeout_ms;
     bool has_session, has_thread;
+    bool reopens;         /* options.reopen_session */
+    bool reopen_wanted;   /* once, as soon as the expiry has been reported */
+    bool session_ended;   /* by the application: no other session is opened */
+    uint64_t zxid_expired; /* a grant with a token up to this belongs to an expired session */
+    struct buf extra_holds; /* the token of each re-entrant hold beyond a grant's first */
     tl_reads reads;
     uint32_t max_lag_ms;
     _Atomic uint64_t zxid_newest; /* of all answers; written under the lock */
@@ -72,7 +80,10 @@ struct tl_client {
     struct list waiting;    /* the calls that wait: struct waiter */
     struct list refused; /* asked, but no server will be: struct asking */
     uint32_t refused_serial;
+    struct list limited; /* requests with a scope or a deadline: struct asking */
+    uint64_t limited_due_ms; /* their earliest deadline; may be early */
     struct list objects; /* struct object */
+    bool objects_closed; /* some wait for objects_sweep() */
 };
 
 /* --- an object that lives on a client: an election, an observer, a follower --- */
@@ -118,6 +129,13 @@ void turn_wake(tl_client *c);
 
 /* --- call.c --- */
 void call_refused_end(tl_client *c); /* tells the callers of what could not be asked */
+void calls_end_unsent(tl_client *c); /* the same when the client is freed; pauses end too */
+/* Stops the requests whose deadline has passed; their callers hear of it in call_refused_end(). */
+void calls_expire(tl_client *c);
+void calls_cancel_scope(tl_client *c, uint64_t scope_id);
+
+/* --- scope.c --- */
+const tl_scope *scope_current(void); /* NULL: none */
 
 /* --- lock_watch.c --- */
 /* Under the lock: client_core_grant_watch() of a lock as the program sees it. */
@@ -126,10 +144,15 @@ struct client_grant *grant_watch(tl_client *c, const tl_lock *lock, client_grant
 /* --- session.c --- */
 /* Tells what is new; the time at which there may be something, if nothing comes. */
 uint64_t session_tell(tl_client *c);
+/* Under the lock: whether the session that received this token is certainly alive. */
+bool session_covers(tl_client *c, uint64_t token);
+/* Under the lock: tl_reopen_session() without setting the thread's last failure. */
+int session_reopen(tl_client *c);
 
 /* --- failure.c --- */
 int client_fail(int code, const char *message); /* returns code; message NULL: its text */
 int client_fail_as(const tl_result *r);         /* the same, of an answer */
+void client_note_recipe_code(const char *code); /* adds to the last failure */
 /* Flags that mean nothing. Functions of the first release let them pass, and programs rely on
  * that; with TIDELOCK_DEBUG in the environment they are named on stderr. */
 void client_warn_flags(const char *what, unsigned unknown);

@@ -6,6 +6,8 @@
  *     LEADING -> RESIGNING [tl_election_resign]
  *     LEADING, RESIGNING -> IDLE [election_over]   resigned, ended by others, or expired
  *
+ * A loop goes on from IDLE to STANDING by itself [stand_again].
+ *
  * What the program is told comes last in each function: it may close the election. */
 #include <stdlib.h>
 
@@ -26,6 +28,8 @@ struct tl_election {
     uint64_t asked;   /* STANDING: the campaign; RESIGNING: the resignation */
     struct client_grant *grant; /* LEADING: watches the leader's node */
     bool withdrawn;   /* STANDING: the program wants no more of it */
+    bool is_loop;
+    bool resigned;    /* a loop rests until tl_election_stand() */
 };
 
 static void ask_nothing(tl_election *e)
@@ -36,11 +40,38 @@ static void ask_nothing(tl_election *e)
     e->asked = 0;
 }
 
+static void election_stand(tl_election *e);
+static void election_over(tl_election *e, int code, const char *message);
+
+static void stand_again(void *ctx, const tl_result *r)
+{
+    tl_election *e = ctx;
+    const int code = r->code != 0 ? r->code : session_reopen(e->object.client);
+
+    e->asked = 0;
+    if (code == 0) {
+        election_stand(e);
+    } else {
+        election_over(e, code, tl_error_text(code));
+    }
+}
+
+/* A loop reports the end of a term, but not a failed campaign that it repeats. */
 static void election_over(tl_election *e, int code, const char *message)
 {
+    const bool led = e->state == ELECTION_LEADING;
+    const bool repeats = e->is_loop && !e->resigned && !e->object.closed &&
+                         !e->object.client->session_ended &&
+                         (code == ERR_NO_NODE ? led : campaign_may_succeed_later(code));
+
     ask_nothing(e);
     e->state = ELECTION_IDLE;
-    if (e->object.closed) return;
+    if (repeats) {
+        const bool at_once = led || code == ERR_SESSION_EXPIRED;
+
+        e->asked = tl_sleep_async(e->object.client, at_once ? 0 : CAMPAIGN_PAUSE_MS, stand_again, e);
+    }
+    if (e->object.closed || (repeats && !led)) return;
     e->fn(e->ctx, &(tl_term){ .leads = false, .code = code, .message = message });
 }
 
@@ -115,20 +146,11 @@ static void election_stand(tl_election *e)
     tl_client *c = e->object.client;
     struct client_call call;
 
-    call_function(&call, c, METHOD_CALL, "election.campaign");
-    if (!c->has_session) call_fail(&call, ERR_CONFIG, "an election needs a session");
-    call.give_back = "election.resign";
-    call.limit_ms = CALL_LIMIT_NONE;
+    ask_nothing(e);
+    call_campaign(&call, c, e->path, e->value, 0);
     call.persists = true;
-    pack_map(call_arg(&call), e->value == NULL ? 1 : 2);
-    pack_cstr(&call.params, "path");
-    call_put_path(&call, &call.params, e->path);
-    if (e->value != NULL) {
-        pack_cstr(&call.params, "value");
-        pack_cstr(&call.params, e->value);
-    }
     e->state = ELECTION_STANDING;
-    e->withdrawn = false;
+    e->withdrawn = e->resigned = false;
     e->asked = call_ask(&call, on_campaign, e);
 }
 
@@ -166,8 +188,8 @@ static const struct object_kind election_kind = { .session_over = election_sessi
                                                   .end = election_end,
                                                   .free = election_free };
 
-int tl_election_open(tl_client *c, const char *path, const char *value, tl_election_fn fn,
-                     void *ctx, tl_election **election)
+static int election_open(tl_client *c, const char *path, const char *value, tl_election_fn fn,
+                         void *ctx, bool is_loop, tl_election **election)
 {
     tl_election *e;
 
@@ -180,12 +202,25 @@ int tl_election_open(tl_client *c, const char *path, const char *value, tl_elect
     e->value = value == NULL ? NULL : text_dup(value);
     e->fn = fn;
     e->ctx = ctx;
+    e->is_loop = is_loop;
     client_lock(c);
     object_add(&e->object, c, &election_kind);
     election_stand(e);
     client_unlock(c);
     *election = e;
     return 0;
+}
+
+int tl_election_open(tl_client *c, const char *path, const char *value, tl_election_fn fn,
+                     void *ctx, tl_election **election)
+{
+    return election_open(c, path, value, fn, ctx, false, election);
+}
+
+int tl_election_open_loop(tl_client *c, const char *path, const char *value, tl_election_fn fn,
+                          void *ctx, tl_election **election)
+{
+    return election_open(c, path, value, fn, ctx, true, election);
 }
 
 void tl_election_stand(tl_election *e)
@@ -200,7 +235,10 @@ void tl_election_resign(tl_election *e)
 {
     if (e->object.client->inherited) return;
     client_lock(e->object.client);
-    if (e->state == ELECTION_STANDING) {
+    e->resigned = true;
+    if (e->state == ELECTION_IDLE) {
+        ask_nothing(e);
+    } else if (e->state == ELECTION_STANDING) {
         e->withdrawn = true;
         call_withdraw(e->object.client, e->asked);
     } else if (e->state == ELECTION_LEADING) {

@@ -50,14 +50,14 @@ SAME(UNREACHABLE);
 SAME(CLOSED);
 SAME(FORKED);
 
-static _Thread_local char last_message[256], last_name[64];
+static _Thread_local char last_message[256], last_name[64], last_recipe_code[64];
 static _Thread_local bool last_maybe_done;
 
 const char *client_error_text(int code)
 {
     if (code != ERR_SESSION_EXPIRED) return error_text(code);
     return "the session has expired, and its locks and ephemeral nodes are gone: close "
-           "this client and open a new one";
+           "this client and open a new one, or reopen its session";
 }
 
 void client_warn_flags(const char *what, unsigned unknown)
@@ -71,6 +71,7 @@ int client_fail_as(const tl_result *r)
     snprintf(last_message, sizeof last_message, "%s", r->message);
     snprintf(last_name, sizeof last_name, "%s", r->name);
     last_maybe_done = r->maybe_done;
+    last_recipe_code[0] = '\0';
     return r->code;
 }
 
@@ -80,6 +81,16 @@ int client_fail(int code, const char *message)
         .code = code,
         .message = message == NULL ? client_error_text(code) : message,
         .name = error_name(code) });
+}
+
+void client_note_recipe_code(const char *code)
+{
+    snprintf(last_recipe_code, sizeof last_recipe_code, "%s", code);
+}
+
+const char *tl_recipe_code(void)
+{
+    return last_recipe_code;
 }
 
 const char *tl_last_name(void)

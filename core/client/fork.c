@@ -91,7 +91,7 @@ void inherited_free(tl_client *c)
 {
     turn_close(c);
     if (c->torn) return;
-    call_refused_end(c);
+    calls_end_unsent(c);
     connection_close(&c->connection);
     objects_free(c);
     session_file_close(&c->session_file);

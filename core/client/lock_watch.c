@@ -7,7 +7,9 @@
 struct tl_lock_watcher {
     struct object object;
     struct client_grant *grant;
+    uint64_t token;
     bool ended;
+    int code; /* once it has ended */
     tl_lock_end_fn fn;
     void *ctx;
 };
@@ -18,14 +20,9 @@ static void on_end(void *ctx, int code)
 
     if (w->ended) return;
     w->ended = true;
+    w->code = code;
     if (w->fn != NULL && !w->object.closed && !w->object.client->inherited)
         w->fn(w->ctx, code);
-}
-
-static void watcher_session_over(struct object *o)
-{
-    on_end(CONTAINER_OF(o, tl_lock_watcher, object),
-           client_core_session_closing(o->client->core) ? 0 : ERR_SESSION_EXPIRED);
 }
 
 static void watcher_end(struct object *o)
@@ -34,6 +31,13 @@ static void watcher_end(struct object *o)
 
     client_grant_free(w->grant);
     w->grant = NULL;
+}
+
+static void watcher_session_over(struct object *o)
+{
+    watcher_end(o);
+    on_end(CONTAINER_OF(o, tl_lock_watcher, object),
+           client_core_session_closing(o->client->core) ? 0 : ERR_SESSION_EXPIRED);
 }
 
 static void watcher_free(struct object *o)
@@ -60,13 +64,6 @@ struct client_grant *grant_watch(tl_client *c, const tl_lock *lock, client_grant
     return g;
 }
 
-static bool session_is_live(tl_client *c)
-{
-    const tl_session_state state = tl_session(c);
-
-    return state == TL_SESSION_OK || state == TL_SESSION_JEOPARDY;
-}
-
 int tl_lock_watch(tl_client *c, const tl_lock *lock, tl_lock_end_fn fn, void *ctx,
                   tl_lock_watcher **watcher)
 {
@@ -75,11 +72,14 @@ int tl_lock_watch(tl_client *c, const tl_lock *lock, tl_lock_end_fn fn, void *ct
     if (lock == NULL || lock->path[0] != '/') return client_fail(ERR_BAD_PATH, NULL);
     if (!c->has_session) return client_fail(ERR_CONFIG, "a lock needs a session");
     client_lock(c);
-    const int code = c->freeing ? ERR_CLOSED : session_is_live(c) ? 0 : ERR_SESSION_EXPIRED;
+    const int code = c->freeing                       ? ERR_CLOSED
+                     : session_covers(c, lock->token) ? 0
+                                                      : ERR_SESSION_EXPIRED;
 
     if (code == 0) {
         tl_lock_watcher *w = mem_zalloc(sizeof *w);
 
+        w->token = lock->token;
         w->fn = fn;
         w->ctx = ctx;
         object_add(&w->object, c, &watcher_kind);
@@ -97,11 +97,41 @@ bool tl_lock_held(tl_lock_watcher *w)
 
     if (c->inherited) return false;
     client_lock(c);
-    const bool held =
-        !w->ended && session_is_live(c) && !client_core_session_closing(c->core);
+    const bool held = !w->ended && !client_grant_is_releasing(w->grant) &&
+                      session_covers(c, w->token) && !client_core_session_closing(c->core);
 
     client_unlock(c);
     return held;
+}
+
+/* Under the lock. Returns 0 while the caller should keep waiting. */
+static int wait_error(const tl_client *c, unsigned interrupts, uint64_t until_ms)
+{
+    if (atomic_load(&c->interrupts) != interrupts) return ERR_CANCELLED;
+    if (tl_scope_error(scope_current()) != 0) return tl_scope_error(scope_current());
+    return client_now_ms() >= until_ms ? ERR_TIMEOUT : 0;
+}
+
+int tl_lock_wait(tl_lock_watcher *w, uint32_t wait_ms)
+{
+    tl_client *c = w->object.client;
+    const unsigned interrupts = atomic_load(&c->interrupts);
+    const tl_scope *scope = scope_current();
+    uint64_t until_ms =
+        wait_ms == 0 || wait_ms == TL_FOREVER ? NEVER_MS : client_now_ms() + wait_ms;
+
+    if (c->inherited) return client_fail(ERR_FORKED, NULL);
+    if (scope != NULL && scope->deadline_ms < until_ms) until_ms = scope->deadline_ms;
+    client_lock(c);
+    const char *why = call_cannot_wait(c);
+    int code = why == NULL ? 0 : ERR_CONFIG;
+
+    while (code == 0 && !w->ended && (code = wait_error(c, interrupts, until_ms)) == 0) {
+        client_wait(c, &c->turned, until_ms);
+    }
+    if (code == 0) code = w->code;
+    client_unlock(c);
+    return code == 0 ? 0 : client_fail(code, why);
 }
 
 void tl_lock_unwatch(tl_lock_watcher *w)

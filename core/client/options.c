@@ -49,6 +49,9 @@ static const char *useless(const tl_call_options *o, unsigned uses)
     if ((uses & USES_LOCK) == 0 && (o->delay_ms != 0 || o->reentrant)) {
         return "delay_ms and reentrant apply only to locks";
     }
+    if ((uses & USES_CALL) == 0 && o->without_session) {
+        return "without_session applies only to recipe calls";
+    }
     return (uses & USES_DEPTH) == 0 && o->depth != 0 ? "depth applies only to tree reads"
                                                      : NULL;
 }
@@ -64,13 +67,14 @@ void call_options(struct client_call *call, const tl_call_options *options, unsi
     }
     why = useless(options, uses);
     if (!is_zero((const char *) (options + 1), (const char *) options + options->size) ||
-        !is_zero((const char *) options->reserved, (const char *) (options + 1))) {
+        !is_zero((const char *) options->reserved,
+                 (const char *) &options->without_session)) {
         why = "an option is set that this version of libtidelock does not support";
     }
     if (why != NULL) call_fail(call, ERR_BAD_OPTION, why);
+    call->own_timeout = options->timeout_ms != 0;
     if (options->timeout_ms != 0) call->timeout_ms = limit_of_ms(options->timeout_ms);
     if ((uses & USES_READS) != 0) take_reads(call, options);
-    call->lock_delay_ms = options->delay_ms;
-    call->reentrant = options->reentrant;
     call->depth = options->depth;
+    if (options->without_session) call->request.write = false;
 }

@@ -8,11 +8,6 @@ static bool is_without_limit(uint32_t wait_ms)
     return wait_ms == 0 || wait_ms == TL_FOREVER;
 }
 
-static void call_wait_limit(struct client_call *call, uint32_t wait_ms)
-{
-    if (!is_without_limit(wait_ms)) pack_uint(call_option(call, "timeout_ms"), wait_ms);
-}
-
 static void build_query(struct client_call *call, tl_client *c, const char *function,
                         const tl_call_options *options)
 {
@@ -33,7 +28,7 @@ static void call_args(struct client_call *call, struct bytes args)
 static void build_call(struct client_call *call, const tl_guard *guard, struct bytes args,
                        uint32_t wait_ms, const tl_call_options *options)
 {
-    call_options(call, options, 0);
+    call_options(call, options, USES_CALL);
     call_args(call, args);
     call_wait_limit(call, wait_ms);
     call_guard(call, guard);
@@ -112,38 +107,18 @@ uint64_t tl_query_async(tl_client *c, const char *function, const void *args,
 
 /* --- the lock --- */
 
-static uint32_t put_flag(struct buf *b, const char *name, bool on)
-{
-    if (!on) return 0;
-    pack_cstr(b, name);
-    pack_bool(b, true);
-    return 1;
-}
-
-/* Without a limit of its own: a call that was given up here could still be granted the
- * lock, and nobody would know. It ends by the server's limit, or with the session. */
 static void build_lock(struct client_call *call, tl_client *c, const char *path, bool try_only,
                        const tl_call_options *options)
 {
-    struct buf more = { 0 };
-    uint32_t count;
+    const bool is_sound = options != NULL && options->size >= sizeof *options;
+    const uint32_t delay_ms = is_sound ? options->delay_ms : 0;
+    const unsigned flags =
+        (try_only ? TL_TRY : 0u) | (is_sound && options->reentrant ? TL_REENTRANT : 0u);
 
-    call_function(call, c, METHOD_CALL, "lock.acquire");
-    if (!c->has_session) call_fail(call, ERR_CONFIG, "a lock needs a session");
+    call_acquire(call, c, "lock.acquire", path, delay_ms != 0, flags);
     call_options(call, options, USES_LOCK);
-    call->give_back = "lock.release";
-    call->limit_ms = CALL_LIMIT_NONE;
-    count = put_flag(&more, "try", try_only) + put_flag(&more, "reentrant", call->reentrant);
-    if (call->lock_delay_ms != 0) {
-        pack_cstr(&more, "delay");
-        pack_uint(&more, call->lock_delay_ms == TL_NO_DELAY ? 0 : call->lock_delay_ms);
-        count++;
-    }
-    pack_map(call_arg(call), 1 + count);
-    pack_cstr(&call->params, "path");
-    call_put_path(call, &call->params, path);
-    buf_put_bytes_raw(&call->params, buf_bytes(&more));
-    buf_fini(&more);
+    if (delay_ms == 0) return;
+    pack_uint(call_member(call, "delay"), delay_ms == TL_NO_DELAY ? 0 : delay_ms);
 }
 
 int tl_lock_acquire_as(tl_client *c, const char *path, uint32_t wait_ms,
@@ -207,21 +182,13 @@ uint64_t tl_lock_try_async(tl_client *c, const char *path, tl_done_fn done, void
 
 int tl_lock_release(tl_client *c, const tl_lock *lock)
 {
-    const tl_guard grant = { lock->path, lock->token };
-    struct client_call call;
-
-    call_give_back(&call, c, "lock.release", &grant);
-    return call_wait(&call, &(struct call_out){ 0 });
+    return grant_release(c, "lock.release", lock);
 }
 
 uint64_t tl_lock_release_async(tl_client *c, const tl_lock *lock, tl_done_fn done,
                                void *ctx)
 {
-    const tl_guard grant = { lock->path, lock->token };
-    struct client_call call;
-
-    call_give_back(&call, c, "lock.release", &grant);
-    return call_ask(&call, done, ctx);
+    return grant_release_async(c, "lock.release", lock, done, ctx);
 }
 
 /* --- a configuration value --- */
@@ -229,35 +196,22 @@ uint64_t tl_lock_release_async(tl_client *c, const tl_lock *lock, tl_done_fn don
 static void build_put(struct client_call *call, tl_client *c, const char *path, struct bytes data,
                       int64_t version)
 {
-    call_function(call, c, METHOD_CALL, "config.put");
-    pack_map(call_arg(call), version == -1 ? 2 : 3);
-    pack_cstr(&call->params, "path");
-    call_put_path(call, &call->params, path);
-    pack_cstr(&call->params, "data");
-    pack_bin(&call->params, data.ptr == NULL ? BYTES_LIT("") : data);
-    if (version == -1) return;
-    pack_cstr(&call->params, "version");
-    pack_int(&call->params, version);
+    call_recipe(call, c, METHOD_CALL, "config.put", path, version == -1 ? 1 : 2);
+    call_member_bytes(call, "data", data.ptr, data.len);
+    if (version != -1) pack_int(call_member(call, "version"), version);
 }
 
 int tl_config_put(tl_client *c, const char *path, const void *data, size_t len,
                   int64_t version, const tl_guard *guard, uint64_t *stored)
 {
-    void *value = NULL;
-    size_t value_len = 0;
     int64_t number = 0;
     struct client_call call;
 
     build_put(&call, c, path, bytes_of(data, len), version);
     call_guard(&call, guard);
-    const int code =
-        call_wait(&call, &(struct call_out){ .value = &value, .value_len = &value_len });
+    const int code = call_wait_number(&call, "version", &number);
 
-    if (stored != NULL && code == 0) {
-        (void) tl_value_number(value, value_len, "version", &number);
-        *stored = (uint64_t) number;
-    }
-    tl_free(value);
+    if (stored != NULL && code == 0) *stored = (uint64_t) number;
     return code;
 }
 
@@ -278,16 +232,9 @@ static int ask_version(tl_client *c, const char *path, uint64_t version, bool wr
 {
     struct client_call call;
 
-    if (writes) call_function(&call, c, METHOD_CALL, "config.get");
-    if (!writes) build_query(&call, c, "config.get", NULL);
+    call_recipe(&call, c, writes ? METHOD_CALL : METHOD_QUERY, "config.get", path, version != 0);
     call.request.write = false;
-    pack_map(call_arg(&call), version == 0 ? 1 : 2);
-    pack_cstr(&call.params, "path");
-    call_put_path(&call, &call.params, path);
-    if (version != 0) {
-        pack_cstr(&call.params, "version");
-        pack_uint(&call.params, version);
-    }
+    if (version != 0) pack_uint(call_member(&call, "version"), version);
     return call_wait(&call, out);
 }
 

@@ -3,6 +3,8 @@
  * core takes no answer that comes later. */
 #include "core/client/client.h"
 
+#include "core/base/errors.h"
+
 static tl_session_state session_state(const tl_client *c, uint64_t now_ms)
 {
     if (!c->has_session) return TL_SESSION_NONE;
@@ -22,6 +24,23 @@ static int over_code(const tl_client *c)
     return client_core_ready(c->core) < 0 ? client_core_ready(c->core) : ERR_SESSION_EXPIRED;
 }
 
+/* Only after the objects have heard of the expiry, because they hold the old session's grants. */
+static void reopen(tl_client *c)
+{
+    c->reopen_wanted = false;
+    if (c->session_ended || !client_core_reopen_session(c->core)) return;
+    c->told = TL_SESSION_OPENING;
+    turn_wake(c);
+}
+
+static void end_grants(tl_client *c)
+{
+    c->zxid_expired = c->zxid_newest;
+    buf_clear(&c->extra_holds);
+    objects_session_over(c);
+}
+
+/* The next session starts before the callbacks run, so that their writes belong to it. */
 static void tell(tl_client *c, tl_session_state state)
 {
     const int code = state == TL_SESSION_OVER ? over_code(c) : 0;
@@ -31,6 +50,8 @@ static void tell(tl_client *c, tl_session_state state)
                                      .code = code,
                                      .message = code == 0 ? "" : client_error_text(code) };
 
+    if (state == TL_SESSION_OVER) end_grants(c);
+    if (state == TL_SESSION_OVER && (c->reopens || c->reopen_wanted)) reopen(c);
     if (c->on_session != NULL) c->on_session(c->session_ctx, state);
     if (c->on_session_event != NULL) c->on_session_event(c->session_ctx, &event);
 }
@@ -49,12 +70,18 @@ uint64_t session_tell(tl_client *c)
     const tl_session_state before = c->told;
 
     if (c->inherited) return NEVER_MS;
-    c->told = session_state(c, client_now_ms());
+    const tl_session_state state = session_state(c, client_now_ms());
+
+    /* The deadline has passed since the core's tick: the next turn ends the session. */
+    if (state == TL_SESSION_OVER && !client_core_session_over(c->core) &&
+        client_core_ready(c->core) >= 0) {
+        return 0;
+    }
+    c->told = state;
     if (before == TL_SESSION_OPENING && client_core_session(c->core) != 0) note(c);
     if (c->told != before && before != TL_SESSION_OVER) {
         const bool saved = before == TL_SESSION_JEOPARDY && c->told == TL_SESSION_OK;
 
-        if (c->told == TL_SESSION_OVER) objects_session_over(c);
         tell(c, saved ? TL_SESSION_SAFE : c->told);
     }
     return c->told == TL_SESSION_OK ? client_core_jeopardy_ms(c->core) : NEVER_MS;
@@ -92,7 +119,38 @@ void tl_end_session(tl_client *c)
 {
     if (c->inherited) return;
     client_lock(c);
+    c->session_ended = true;
     client_core_close_session(c->core, client_now_ms());
     turn_wake(c);
     client_unlock(c);
+}
+
+bool session_covers(tl_client *c, uint64_t token)
+{
+    const tl_session_state state = session_state(c, client_now_ms());
+
+    return (state == TL_SESSION_OK || state == TL_SESSION_JEOPARDY) && token > c->zxid_expired;
+}
+
+int session_reopen(tl_client *c)
+{
+    if (c->inherited) return ERR_FORKED;
+    if (!c->has_session) return ERR_CONFIG;
+    if (c->session_ended) return ERR_CLOSED;
+    if (client_core_ready(c->core) < 0) return client_core_ready(c->core);
+    if (c->told == TL_SESSION_OVER) {
+        reopen(c);
+    } else if (session_state(c, client_now_ms()) == TL_SESSION_OVER) {
+        c->reopen_wanted = true;
+    }
+    return 0;
+}
+
+int tl_reopen_session(tl_client *c)
+{
+    client_lock(c);
+    const int code = session_reopen(c);
+    client_unlock(c);
+    if (code == ERR_CONFIG) return client_fail(code, "the client was opened without a session");
+    return code == 0 ? 0 : client_fail(code, NULL);
 }

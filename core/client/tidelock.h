@@ -123,6 +123,8 @@ const char *tl_last_name(void);
 /* Whether what failed may have been done all the same, or may yet be: it was sent, and no
  * answer came. False: it was refused, or never sent. */
 bool tl_maybe_done(void);
+/* After TL_REFUSED: the recipe's own code, such as "conflict". "" if it gave none. */
+const char *tl_recipe_code(void);
 void tl_free(void *ptr);      /* NULL is fine */
 
 /* --- a client --- */
@@ -136,7 +138,7 @@ typedef enum tl_session_state {
     TL_SESSION_JEOPARDY, /* not renewed for half of its time: it may still be saved */
     TL_SESSION_SAFE,     /* only told, never a state: it was in jeopardy, and now is OK */
     TL_SESSION_OVER,     /* expired: its local deadline passed, or a server
-                          * said so. Final */
+                          * said so. Final, unless the session is reopened */
 } tl_session_state;
 
 /* Told as the state changes, OPENING left out. OVER comes at the local deadline at the
@@ -182,7 +184,8 @@ typedef struct tl_options {
     const char *tls;                      /* see below; NULL: $TIDELOCK_TLS; "": none */
     const char *name;                     /* for `tidelock top`; NULL: program@host:pid */
     const char *access;                   /* see below; NULL: $TIDELOCK_ACCESS; "": none */
-    uint64_t reserved[12];                /* zero */
+    uint64_t reopen_session;              /* 1: tl_reopen_session() after every expiry */
+    uint64_t reserved[11];                /* zero */
 } tl_options;
 
 /* `access` names the access file that `tidelock user add` wrote: the servers' addresses (used when
@@ -230,11 +233,39 @@ void tl_close(tl_client *c);
 void tl_abandon(tl_client *c);
 /* Begins to close the session, and returns at once. */
 void tl_end_session(tl_client *c);
+/* Opens a new session if the current one has expired, and returns at once. Later writes wait for
+ * the new session. The old session's grants stay lost, and its writes are never resent.
+ * TL_CONFIG: the client has no session. TL_CLOSED: the application has ended the session. */
+int tl_reopen_session(tl_client *c);
 
 /* Every call that waits in another function of this client, on whatever thread, ends with
  * TL_CANCELLED; a lock that was granted meanwhile is given back. Also what tl_close() waits
  * for. A call that begins later is none of them. Any time, also in a signal handler. */
 void tl_interrupt(tl_client *c);
+
+/* A scope gives a deadline and a cancellation to every call, blocking or not, that a thread
+ * starts while it uses the scope. The deadline replaces the client's timeout. Watches and objects
+ * do not belong to a scope.
+ *
+ * A call then ends with TL_TIMEOUT or TL_CANCELLED, even if no server responds. A write that was
+ * not sent has no effect. A write that was sent is applied at most once (tl_maybe_done). A waiting
+ * call is withdrawn, a grant that arrives late is released, and a release goes on in the
+ * background. A scope owns no memory, and need not outlive the calls that were started in it. */
+typedef struct tl_scope {
+    uint64_t id, deadline_ms, cancelled, reserved; /* private */
+} tl_scope;
+
+/* The deadline is `timeout_ms` from now; 0 or TL_FOREVER: none. */
+void tl_scope_init(tl_scope *scope, uint32_t timeout_ms);
+/* Sets the calling thread's scope (NULL: none), and returns the previous one. */
+tl_scope *tl_scope_use(tl_scope *scope);
+/* Ends the scope's pending calls on this client, and all its later calls. Any thread may call it,
+ * but not a signal handler. */
+void tl_scope_cancel(tl_client *c, tl_scope *scope);
+/* 0, TL_CANCELLED or TL_TIMEOUT. Accepts NULL. */
+int tl_scope_error(const tl_scope *scope);
+/* A pause that ends early, with an error, like any other call. */
+int tl_sleep(tl_client *c, uint32_t ms);
 
 /* After a fork() the client is the parent's, which goes on with it. In the child all functions
  * of the client end at once: with TL_FORKED, those that return no code with "none", 0, -1, or
@@ -424,13 +455,81 @@ typedef struct tl_lock {
 } tl_lock;
 
 /* wait_ms: 0 = without limit; TL_TIMEOUT when it passed. Never TL_PENDING: once it was
- * sent it ends when a server has answered or the session is over, so that no grant is lost.
+ * sent it ends when a server has answered, the session is over, or 500 ms after `wait_ms`. A
+ * grant that arrives later is released.
  * The lock is held until it is released, its node is deleted, or the session is over:
  * tl_lock_watch() reports each of these. */
 int tl_lock_acquire(tl_client *c, const char *path, uint32_t wait_ms, tl_lock *lock);
 /* TL_REFUSED at once when somebody holds it. */
 int tl_lock_try(tl_client *c, const char *path, tl_lock *lock);
 int tl_lock_release(tl_client *c, const tl_lock *lock);
+
+/* --- other grants. They need a session, and work like the lock: `wait_ms`, guards and
+ * tl_lock_watch() --- */
+
+/* TL_TRY: TL_REFUSED instead of waiting. TL_REENTRANT, for read-write locks: as in
+ * tl_call_options. */
+enum { TL_TRY = 1, TL_REENTRANT = 2 };
+
+int tl_rwlock_read(tl_client *c, const char *path, uint32_t wait_ms, unsigned flags,
+                   tl_lock *lock);
+int tl_rwlock_write(tl_client *c, const char *path, uint32_t wait_ms, unsigned flags,
+                    tl_lock *lock);
+int tl_rwlock_release(tl_client *c, const tl_lock *lock);
+
+/* Takes `weight` (0 = 1) of `limit` permits. `limit` may be 0 once the semaphore exists. */
+int tl_semaphore_acquire(tl_client *c, const char *path, uint32_t limit, uint32_t weight,
+                         uint32_t wait_ms, unsigned flags, tl_lock *permit);
+int tl_semaphore_release(tl_client *c, const tl_lock *permit);
+
+/* Campaigns for one term. `value` is published to observers, and may be NULL. See also
+ * tl_while_leading(). */
+int tl_lead(tl_client *c, const char *path, const char *value, uint32_t wait_ms, unsigned flags,
+            tl_lock *term);
+int tl_resign(tl_client *c, const tl_lock *term);
+
+/* --- a queue: recipe "queue" --- */
+
+/* `priority` is 0 (first) to 999, or -1 for the default of 500. */
+int tl_queue_add(tl_client *c, const char *path, const void *data, size_t len, int priority,
+                 const tl_guard *guard);
+/* Waits for an item, which is delivered again if the session ends before tl_queue_done(). `data`
+ * ends with a zero byte beyond len. */
+int tl_queue_claim(tl_client *c, const char *path, uint32_t wait_ms, unsigned flags,
+                   tl_lock *claim, char **data, size_t *len);
+int tl_queue_done(tl_client *c, const tl_lock *claim);
+int tl_queue_give_back(tl_client *c, const tl_lock *claim);
+/* tl_queue_claim() and tl_queue_done(). If it fails, the item stays in the queue. */
+int tl_queue_take(tl_client *c, const char *path, uint32_t wait_ms, unsigned flags, char **data,
+                  size_t *len);
+
+/* --- a counter: recipe "counter". A missing one is 0; `value` may be NULL --- */
+
+int tl_counter_add(tl_client *c, const char *path, int64_t by, const tl_guard *guard,
+                   int64_t *value);
+int tl_counter_set(tl_client *c, const char *path, int64_t value, const tl_guard *guard);
+int tl_counter_get(tl_client *c, const char *path, int64_t *value);
+
+/* --- a service registry: recipe "registry" --- */
+
+typedef struct tl_member {
+    const char *id;
+    const char *state; /* "up", "draining" or "down" */
+    const char *data;  /* ends with a zero byte beyond len */
+    size_t len;
+    uint64_t session;
+    uint64_t reserved[3];
+} tl_member;
+
+/* The membership is a grant of the session. TL_REFUSED: another session has this ID. */
+int tl_registry_join(tl_client *c, const char *path, const char *id, const char *data,
+                     tl_lock *membership);
+/* A `state` or `data` of NULL stays unchanged. TL_GUARD_FAILED: the membership is lost. */
+int tl_registry_update(tl_client *c, const tl_lock *membership, const char *state,
+                       const char *data);
+int tl_registry_leave(tl_client *c, const tl_lock *membership);
+/* All members, sorted by ID. One tl_free() frees the array and its strings. */
+int tl_registry_members(tl_client *c, const char *path, tl_member **members, size_t *count);
 
 /* --- a configuration value with versions: recipe "config" --- */
 
@@ -551,6 +650,45 @@ uint64_t tl_call_async(tl_client *c, const char *function, const void *args,
 uint64_t tl_query_async(tl_client *c, const char *function, const void *args,
                         size_t args_len, tl_done_fn done, void *ctx);
 
+/* A grant is in result.lock, and a claimed item in result.data. */
+uint64_t tl_rwlock_read_async(tl_client *c, const char *path, uint32_t wait_ms, unsigned flags,
+                              tl_done_fn done, void *ctx);
+uint64_t tl_rwlock_write_async(tl_client *c, const char *path, uint32_t wait_ms, unsigned flags,
+                               tl_done_fn done, void *ctx);
+uint64_t tl_rwlock_release_async(tl_client *c, const tl_lock *lock, tl_done_fn done, void *ctx);
+uint64_t tl_semaphore_acquire_async(tl_client *c, const char *path, uint32_t limit,
+                                    uint32_t weight, uint32_t wait_ms, unsigned flags,
+                                    tl_done_fn done, void *ctx);
+uint64_t tl_semaphore_release_async(tl_client *c, const tl_lock *permit, tl_done_fn done,
+                                    void *ctx);
+uint64_t tl_lead_async(tl_client *c, const char *path, const char *value, uint32_t wait_ms,
+                       unsigned flags, tl_done_fn done, void *ctx);
+uint64_t tl_resign_async(tl_client *c, const tl_lock *term, tl_done_fn done, void *ctx);
+uint64_t tl_queue_add_async(tl_client *c, const char *path, const void *data, size_t len,
+                            int priority, const tl_guard *guard, tl_done_fn done, void *ctx);
+uint64_t tl_queue_claim_async(tl_client *c, const char *path, uint32_t wait_ms, unsigned flags,
+                              tl_done_fn done, void *ctx);
+uint64_t tl_queue_done_async(tl_client *c, const tl_lock *claim, tl_done_fn done, void *ctx);
+uint64_t tl_queue_give_back_async(tl_client *c, const tl_lock *claim, tl_done_fn done,
+                                  void *ctx);
+/* result.value: a map with "value" */
+uint64_t tl_counter_add_async(tl_client *c, const char *path, int64_t by, const tl_guard *guard,
+                              tl_done_fn done, void *ctx);
+uint64_t tl_counter_set_async(tl_client *c, const char *path, int64_t value,
+                              const tl_guard *guard, tl_done_fn done, void *ctx);
+uint64_t tl_counter_get_async(tl_client *c, const char *path, tl_done_fn done, void *ctx);
+uint64_t tl_registry_join_async(tl_client *c, const char *path, const char *id,
+                                const char *data, tl_done_fn done, void *ctx);
+uint64_t tl_registry_update_async(tl_client *c, const tl_lock *membership, const char *state,
+                                  const char *data, tl_done_fn done, void *ctx);
+uint64_t tl_registry_leave_async(tl_client *c, const tl_lock *membership, tl_done_fn done,
+                                 void *ctx);
+/* result.value: a map with the array "members", and with "after" unless this is the last page.
+ * `after` NULL: the first page. */
+uint64_t tl_registry_page_async(tl_client *c, const char *path, const char *after,
+                                tl_done_fn done, void *ctx);
+uint64_t tl_sleep_async(tl_client *c, uint32_t ms, tl_done_fn done, void *ctx);
+
 uint64_t tl_status_async(tl_client *c, tl_done_fn done, void *ctx);
 uint64_t tl_members_async(tl_client *c, tl_done_fn done, void *ctx);
 uint64_t tl_quotas_async(tl_client *c, tl_done_fn done, void *ctx);
@@ -578,7 +716,9 @@ typedef struct tl_call_options {
     uint32_t depth;          /* of a tree: so many levels below the node; 0 = all */
     bool reentrant;          /* a lock that this client's session holds is granted once more,
                               * under the same token, and is to be released as often */
-    bool reserved[7];
+    bool reserved[6];
+    bool without_session;    /* of a call: it is resent like a read, so it may run more than once
+                              * and cannot wait, but it works after the session has expired */
 } tl_call_options;
 #define TL_NO_DELAY UINT32_MAX
 
@@ -703,11 +843,24 @@ typedef void (*tl_lock_end_fn)(void *ctx, int code);
  * Fails with TL_SESSION_EXPIRED if the session has already ended. */
 int tl_lock_watch(tl_client *c, const tl_lock *lock, tl_lock_end_fn fn, void *ctx,
                   tl_lock_watcher **watcher);
-/* False once the lock's end is known. It does not contact a server. A loss takes time to be
- * reported, so writes should still carry the lock as a guard. */
+/* False once the lock's last release has started or its loss is known. It does not contact a
+ * server. A loss takes time to be reported, so writes should still carry the lock as a guard. */
 bool tl_lock_held(tl_lock_watcher *w);
+/* Blocks until the lock ends, and returns the callback's `code`. TL_TIMEOUT after `wait_ms`
+ * (0 = without limit) and TL_CANCELLED say nothing about the lock. */
+int tl_lock_wait(tl_lock_watcher *w, uint32_t wait_ms);
 /* Frees the watcher without releasing the lock; `fn` is not called any more. Accepts NULL. */
 void tl_lock_unwatch(tl_lock_watcher *w);
+
+/* The work of one term. It should return soon after tl_lock_held() turns false or the thread's
+ * scope ends. It returns true to campaign again, and false to stop the loop. */
+typedef bool (*tl_leader_task)(void *ctx, const tl_lock *term, tl_lock_watcher *watcher);
+
+/* The leader loop: campaigns, runs `task` on the calling thread, resigns, and campaigns again. It
+ * outlasts any outage and reopens an expired session. Returns 0 when the task stops it, TL_CANCELLED
+ * or TL_TIMEOUT by tl_interrupt() or the scope, or a permanent error. */
+int tl_while_leading(tl_client *c, const char *path, const char *value, tl_leader_task task,
+                     void *ctx);
 
 /* A candidate in an election (recipe "election"). Needs a session. */
 typedef struct tl_election tl_election;
@@ -726,6 +879,10 @@ typedef void (*tl_election_fn)(void *ctx, const tl_term *term);
  * it, such as an address; NULL: nothing. */
 int tl_election_open(tl_client *c, const char *path, const char *value, tl_election_fn fn,
                      void *ctx, tl_election **election);
+/* The leader loop without blocking: after `fn` has heard that a term is lost, the candidate stands
+ * again, in a new session if necessary. tl_election_resign() and a permanent error stop it. */
+int tl_election_open_loop(tl_client *c, const char *path, const char *value, tl_election_fn fn,
+                          void *ctx, tl_election **election);
 /* Stands again after a term or a candidacy is over; else it does nothing. */
 void tl_election_stand(tl_election *e);
 /* Ends the term or the candidacy; fn tells when that is so. */

@@ -139,28 +139,39 @@ static void do_what_is_due(tl_client *c)
     call_refused_end(c);
     connection_tick(&c->connection, client_now_ms());
 
-    const uint64_t session_ms = session_tell(c);
+    uint64_t next_ms = session_tell(c);
 
     if (c->inherited) return; /* a callback forked */
     connection_flush(&c->connection);
     objects_sweep(c);
     connection_await(&c->connection, client_now_ms(), (epoll_data_t){ .u32 = SOURCE_SOCKET });
-    timer_await(c, session_ms < c->connection.next_ms ? session_ms : c->connection.next_ms);
+    if (c->limited_due_ms < next_ms) next_ms = c->limited_due_ms;
+    timer_await(c, next_ms < c->connection.next_ms ? next_ms : c->connection.next_ms);
 }
 
-void turn_run(tl_client *c, int wait_ms)
+/* Deadlines come first, so that a new connection does not send a request that has timed out. */
+static void turn_take(tl_client *c, const struct epoll_event *events, int count)
 {
-    struct epoll_event events[EVENTS_MAX];
-
-    CHECK(!c->in_turn);
-    if (wait_ms != 0) client_unlock(c);
-    const int count = epoll_wait(c->fd, events, EVENTS_MAX, wait_ms);
-    if (wait_ms != 0) client_lock(c);
     c->in_turn = true;
+    calls_expire(c);
     for (int i = 0; i < count && !c->inherited; i++) take_event(c, &events[i]);
     if (c->inherited) return;
     calls_interrupt(c);
     do_what_is_due(c);
     c->in_turn = false;
     pthread_cond_broadcast(&c->turned);
+}
+
+/* What callbacks ask for does not belong to the scope of the thread that runs the turn. */
+void turn_run(tl_client *c, int wait_ms)
+{
+    struct epoll_event events[EVENTS_MAX];
+    tl_scope *outer = tl_scope_use(NULL);
+
+    CHECK(!c->in_turn);
+    if (wait_ms != 0) client_unlock(c);
+    const int count = epoll_wait(c->fd, events, EVENTS_MAX, wait_ms);
+    if (wait_ms != 0) client_lock(c);
+    turn_take(c, events, count);
+    (void) tl_scope_use(outer);
 }

@@ -50,7 +50,8 @@ static bool is_named(lua_State *L, int index, const char *const *names)
 
 void options_check(lua_State *L, int arg, const char *const *names)
 {
-    if (lua_isnoneornil(L, arg)) return;
+    if (lua_isnone(L, arg)) lua_settop(L, arg); /* what is pushed later is no argument */
+    if (lua_isnil(L, arg)) return;
     if (!lua_istable(L, arg)) refuse(L, arg, "options", "a table", arg);
     lua_pushnil(L);
     while (lua_next(L, arg) != 0) {
@@ -99,7 +100,10 @@ const char *option_text(lua_State *L, int arg, const char *name)
 {
     if (!option_push(L, arg, name)) return NULL;
     if (!is_text(L, -1)) refuse(L, arg, name, "a string", -1);
-    return text_at(L, -1);
+    if (strlen(lua_tostring(L, -1)) != lua_rawlen(L, -1)) {
+        luaL_argerror(L, arg, lua_pushfstring(L, "%s must not contain a zero byte", name));
+    }
+    return lua_tostring(L, -1);
 }
 
 const tl_guard *option_guard(lua_State *L, int arg, tl_guard *guard)

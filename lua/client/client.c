@@ -28,16 +28,18 @@ tl_client *client_open(lua_State *L, int index)
     return c->tl;
 }
 
-tl_client *ask_begin(lua_State *L, int index)
+tl_client *ask_begin(lua_State *L, int options)
 {
-    const struct client *c = luaL_checkudata(L, index, CLIENT);
+    const struct client *c = luaL_checkudata(L, 1, CLIENT);
 
+    (void) tl_scope_use(option_scope(L, options));
     wait_begin(&c->tl, NULL);
     return c->tl;
 }
 
 int ask_end(lua_State *L, int code)
 {
+    (void) tl_scope_use(NULL);
     wait_end(L);
     return code;
 }
@@ -62,40 +64,40 @@ static int push_value(lua_State *L, struct scratch *s, struct bytes packed)
     return 1;
 }
 
-/* A value that is nil leaves nothing for assert(): with the option `null` it is null. */
-static int push_answer(lua_State *L, struct scratch *s, struct bytes packed, bool null)
+tl_call_options recipe_options(lua_State *L, int arg, bool *null, uint32_t *wait_ms)
 {
-    const int count = push_value(L, s, packed);
+    static const char *const names[] = { "wait_ms", "timeout_ms",      "guard", "null",
+                                         "scope",   "without_session", NULL };
 
-    if (count > 1 || !null || !lua_isnil(L, -1)) return count;
-    codec_push_null(L);
-    return 1;
+    options_check(L, arg, names);
+    *wait_ms = option_ms(L, arg, "wait_ms");
+    *null = option_flag(L, arg, "null");
+    return (tl_call_options){ .size = sizeof(tl_call_options),
+                              .timeout_ms = option_ms(L, arg, "timeout_ms"),
+                              .without_session = option_flag(L, arg, "without_session") };
 }
 
 static int client_call(lua_State *L)
 {
-    static const char *const names[] = { "wait_ms", "timeout_ms", "guard", "null", NULL };
     const char *function = argument_text(L, 2, "function");
     size_t len = 0;
+    uint32_t wait_ms;
+    bool null;
     tl_guard guard;
 
     lua_settop(L, 4);
-    options_check(L, 4, names);
-    const uint32_t wait_ms = option_ms(L, 4, "wait_ms");
-    const bool null = option_flag(L, 4, "null");
-    const tl_call_options how = { .size = sizeof how,
-                                  .timeout_ms = option_ms(L, 4, "timeout_ms") };
+    const tl_call_options how = recipe_options(L, 4, &null, &wait_ms);
     const tl_guard *guarded = option_guard(L, 4, &guard);
     struct scratch *s = scratch_push(L);
     codec_encode(L, 3, &s->packed);
-    tl_client *tl = ask_begin(L, 1);
+    tl_client *tl = ask_begin(L, 4);
     const int code =
         ask_end(L, tl == NULL ? TL_CLOSED
                                : tl_call_as(tl, function, s->packed.ptr, s->packed.len,
                                             wait_ms, guarded, &how, &s->got, &len));
 
     if (code != 0) return fail_with_details(L, code, s, len);
-    return push_answer(L, s, bytes_of(s->got, len), null);
+    return codec_push_result(L, s, bytes_of(s->got, len), null);
 }
 
 static int client_query(lua_State *L)
@@ -111,14 +113,14 @@ static int client_query(lua_State *L)
     const bool null = option_flag(L, 4, "null");
     struct scratch *s = scratch_push(L);
     codec_encode(L, 3, &s->packed);
-    tl_client *tl = ask_begin(L, 1);
+    tl_client *tl = ask_begin(L, 4);
     const int code =
         ask_end(L, tl == NULL ? TL_CLOSED
                                : tl_query_as(tl, function, s->packed.ptr, s->packed.len,
                                              &how, &s->got, &len));
 
     if (code != 0) return fail_with_details(L, code, s, len);
-    return push_answer(L, s, bytes_of(s->got, len), null);
+    return codec_push_result(L, s, bytes_of(s->got, len), null);
 }
 
 /* In C, a delay of 0 is the usual one. */
@@ -133,7 +135,7 @@ static uint32_t option_delay(lua_State *L, int arg)
 tl_call_options lock_options(lua_State *L, int arg, bool *try_only, uint32_t *wait_ms)
 {
     static const char *const names[] = { "wait_ms",   "try",        "delay_ms",
-                                         "reentrant", "timeout_ms", NULL };
+                                         "reentrant", "timeout_ms", "scope", NULL };
 
     options_check(L, arg, names);
     *wait_ms = option_ms(L, arg, "wait_ms");
@@ -152,7 +154,7 @@ static int client_lock_acquire(lua_State *L)
     bool try_only;
     tl_lock lock;
     const tl_call_options how = lock_options(L, 3, &try_only, &wait_ms);
-    tl_client *tl = ask_begin(L, 1);
+    tl_client *tl = ask_begin(L, 3);
     int code = TL_CLOSED;
 
     if (tl != NULL && try_only) code = tl_lock_try_as(tl, path, &how, &lock);
@@ -168,9 +170,12 @@ static int client_lock_acquire(lua_State *L)
 /* What it tells of itself: a map. */
 static int ask_service(lua_State *L, int (*ask)(tl_client *, void **, size_t *))
 {
+    static const char *const names[] = { "scope", NULL };
+
+    options_check(L, 2, names);
     struct scratch *s = scratch_push(L);
     size_t len = 0;
-    tl_client *tl = ask_begin(L, 1);
+    tl_client *tl = ask_begin(L, 2);
     const int code = ask_end(L, tl == NULL ? TL_CLOSED : ask(tl, &s->got, &len));
 
     if (code != 0) return fail(L, code);
@@ -211,6 +216,7 @@ static int client_path(lua_State *L)
 static int client_session(lua_State *L)
 {
     static const char *const states[] = { [TL_SESSION_NONE] = "none",
+                                          [TL_SESSION_OPENING] = "opening",
                                           [TL_SESSION_OK] = "ok",
                                           [TL_SESSION_JEOPARDY] = "jeopardy",
                                           [TL_SESSION_OVER] = "over" };
@@ -226,15 +232,33 @@ static int client_session(lua_State *L)
     return 3;
 }
 
+static int push_done(lua_State *L, int code)
+{
+    if (code != 0) return fail(L, code);
+    lua_pushboolean(L, true);
+    return 1;
+}
+
 static int client_reachable(lua_State *L)
 {
     tl_client *tl = client_open(L, 1);
 
-    if (tl == NULL) return fail_plainly(L, TL_CLOSED);
-    const int code = tl_reachable(tl);
-    if (code != 0) return fail(L, code);
-    lua_pushboolean(L, true);
-    return 1;
+    return push_done(L, tl == NULL ? TL_CLOSED : tl_reachable(tl));
+}
+
+static int client_reopen_session(lua_State *L)
+{
+    tl_client *tl = client_open(L, 1);
+
+    return push_done(L, tl == NULL ? TL_CLOSED : tl_reopen_session(tl));
+}
+
+static int client_sleep(lua_State *L)
+{
+    const uint32_t ms = argument_sleep(L);
+    tl_client *tl = ask_begin(L, 3);
+
+    return push_done(L, ask_end(L, tl == NULL ? TL_CLOSED : tl_sleep(tl, ms)));
 }
 
 static int client_close(lua_State *L)
@@ -294,6 +318,7 @@ static tl_options connect_options(lua_State *L)
     static const char *const names[] = { "servers",      "cluster",    "session",
                                          "session_file", "timeout_ms", "prefix",
                                          "reads",        "max_lag_ms", "tls", "name", "access",
+                                         "reopen_session",
                                          NULL };
     tl_options o = { 0 };
 
@@ -305,6 +330,7 @@ static tl_options connect_options(lua_State *L)
     options_check(L, 1, names);
     o.session_timeout_ms = option_session(L, 1);
     o.timeout_ms = (uint32_t) option_integer(L, 1, "timeout_ms", 0, UINT32_MAX);
+    o.reopen_session = option_flag(L, 1, "reopen_session");
     o.session_file = option_text(L, 1, "session_file");
     o.cluster = option_text(L, 1, "cluster");
     o.name = option_text(L, 1, "name");
@@ -385,6 +411,8 @@ void client_setup(lua_State *L, int module)
         { "call", client_call },       { "query", client_query },
         { "status", client_status },   { "members", client_members },
         { "quotas", client_quotas },
+        { "scope", scope_new },        { "sleep", client_sleep },
+        { "reopen_session", client_reopen_session },
         { "watch_lock", watch_new_of_lock },
         { "watch", watch_new },        { "lock_acquire", client_lock_acquire },
         { "session", client_session }, { "close", client_close },

@@ -2,11 +2,12 @@
  * value looks the same on both sides: null keeps a nil's place in an array; array{} marks
  * an empty table as an array; a table with the keys 1..n is an array, any other a map.
  *
- * A string that is not plain ASCII goes as bin, since str must be UTF-8; a recipe sees no
+ * A string that is not valid UTF-8 goes as bin, and any other as str; a recipe sees no
  * difference. What comes was scanned by the client before: its depth has a limit. */
 #include <lauxlib.h>
 #include <math.h>
 
+#include "core/base/utf8.h"
 #include "lua/client/module.h"
 
 #define CODEC_ARRAY "tidelock.array"
@@ -52,11 +53,10 @@ static void encode_value(lua_State *L, int index, msgpack_packer *pk, int depth)
 
 static void encode_string(lua_State *L, int index, msgpack_packer *pk)
 {
-    size_t len, plain = 0;
+    size_t len;
     const char *s = lua_tolstring(L, index, &len);
 
-    while (plain < len && (unsigned char) s[plain] < 0x80) plain++;
-    if (plain == len) {
+    if (utf8_is_text(bytes_of(s, len))) {
         msgpack_pack_str(pk, len);
         msgpack_pack_str_body(pk, s, len);
     } else {
@@ -188,6 +188,7 @@ static void push_object(lua_State *L, const msgpack_object *o);
 static void push_array(lua_State *L, const msgpack_object_array *a)
 {
     lua_createtable(L, (int) a->size, 0);
+    if (a->size == 0) luaL_setmetatable(L, CODEC_ARRAY); /* or it would go back as a map */
     for (uint32_t i = 0; i < a->size; i++) {
         push_object(L, &a->ptr[i]);
         if (lua_isnil(L, -1)) {
@@ -235,17 +236,59 @@ static void push_object(lua_State *L, const msgpack_object *o)
     }
 }
 
-bool codec_push(lua_State *L, struct scratch *s, struct bytes packed)
+static bool unpack(lua_State *L, struct scratch *s, struct bytes packed, msgpack_object *object)
 {
-    msgpack_object object;
     size_t end = 0;
 
     s->zone = msgpack_zone_new(MSGPACK_ZONE_CHUNK_SIZE);
     if (s->zone == NULL) luaL_error(L, "not enough memory");
-    if (msgpack_unpack((const char *) packed.ptr, packed.len, &end, s->zone, &object) !=
-        MSGPACK_UNPACK_SUCCESS) {
-        return false;
-    }
+    return msgpack_unpack((const char *) packed.ptr, packed.len, &end, s->zone, object) ==
+           MSGPACK_UNPACK_SUCCESS;
+}
+
+bool codec_push(lua_State *L, struct scratch *s, struct bytes packed)
+{
+    msgpack_object object;
+
+    if (!unpack(L, s, packed, &object)) return false;
     push_object(L, &object);
     return true;
+}
+
+/* Before Lua 5.3, every number is a double. */
+static bool has_exact_integers(const msgpack_object *o)
+{
+    const int64_t whole_max = INT64_C(1) << 53;
+    bool exact = true;
+
+    if (o->type == MSGPACK_OBJECT_POSITIVE_INTEGER) return o->via.u64 <= (uint64_t) whole_max;
+    if (o->type == MSGPACK_OBJECT_NEGATIVE_INTEGER) return o->via.i64 >= -whole_max;
+    for (uint32_t i = 0; o->type == MSGPACK_OBJECT_ARRAY && i < o->via.array.size; i++) {
+        exact = exact && has_exact_integers(&o->via.array.ptr[i]);
+    }
+    for (uint32_t i = 0; o->type == MSGPACK_OBJECT_MAP && i < o->via.map.size; i++) {
+        exact = exact && has_exact_integers(&o->via.map.ptr[i].key) &&
+                has_exact_integers(&o->via.map.ptr[i].val);
+    }
+    return exact;
+}
+
+int codec_push_result(lua_State *L, struct scratch *s, struct bytes packed, bool null)
+{
+    msgpack_object object = { .type = MSGPACK_OBJECT_NIL };
+
+    if (packed.ptr != NULL && !unpack(L, s, packed, &object)) return fail_plainly(L, TL_BAD_MESSAGE);
+    if (LUA_VERSION_NUM < 503 && !has_exact_integers(&object)) {
+        return fail_with(L, "too_large",
+                         "the function succeeded, but its result has an integer beyond 2^53, which "
+                         "this Lua would round: use Lua 5.3 or later, or return it as a string",
+                         true);
+    }
+    if (null && object.type == MSGPACK_OBJECT_NIL) {
+        codec_push_null(L);
+    } else {
+        push_object(L, &object);
+    }
+    scratch_drop(s);
+    return 1;
 }

@@ -17,8 +17,9 @@ struct lua_answer {
     enum lua_answer_kind kind;
     int code;
     char name[64]; /* of a failure; with its text in `text` */
-    bool maybe_done, more;
-    char *text; /* data, names, a value, a path; NULL: none */
+    bool maybe_done, more, null;
+    struct buf details; /* of a failure */
+    char *text;         /* data, names, a value, a path; NULL: none */
     size_t len, count;
     tl_stat stat;
     tl_lock lock;
@@ -39,6 +40,7 @@ struct answers *answers_new(void)
 
 static void answer_free(struct lua_answer *a)
 {
+    buf_fini(&a->details);
     free(a->text);
     free(a);
 }
@@ -112,6 +114,7 @@ static void on_done(void *ctx, const tl_result *r)
     } else {
         strncpy(a->name, r->name, sizeof a->name - 1);
         keep(a, r->message, strlen(r->message));
+        if (r->value != NULL) buf_put(&a->details, r->value, r->value_len);
     }
     *a->in->end = a;
     a->in->end = &a->next;
@@ -130,6 +133,7 @@ static struct lua_answer *expect(struct answers *in, enum lua_answer_kind kind)
 
 static int started(lua_State *L, struct lua_answer *a, uint64_t handle)
 {
+    (void) tl_scope_use(NULL);
     if (handle == 0) {
         answer_free(a);
         return fail_plainly(L, TL_CLOSED);
@@ -138,16 +142,25 @@ static int started(lua_State *L, struct lua_answer *a, uint64_t handle)
     return 1;
 }
 
-/* Sends it, if the client is open. EXPRESSION is a call that has `tl` and `a`. */
-#define START(kind, expression)                                                            \
+/* Sends it, if the client is open, in the scope of the options at `options`. EXPRESSION is a call
+ * that has `tl` and `a`. */
+#define START(kind, options, expression)                                                   \
     do {                                                                                   \
+        tl_scope *scope = option_scope(L, options);                                        \
         tl_client *tl = client_open(L, 1);                                                 \
                                                                                            \
         if (tl == NULL) return fail_plainly(L, TL_CLOSED);                                 \
         struct lua_answer *a = expect(client_answers(L, 1), kind);                         \
                                                                                            \
+        (void) tl_scope_use(scope);                                                        \
         return started(L, a, expression);                                                  \
     } while (0)
+
+static struct lua_answer *with_null(struct lua_answer *a, bool null)
+{
+    a->null = null;
+    return a;
+}
 
 static int loop_get(lua_State *L)
 {
@@ -157,7 +170,7 @@ static int loop_get(lua_State *L)
 
     options_check(L, 3, names);
     option_reads(L, 3, &how);
-    START(DATA, tl_get_as_async(tl, path, &how, on_done, a));
+    START(DATA, 3, tl_get_as_async(tl, path, &how, on_done, a));
 }
 
 static int loop_stat(lua_State *L)
@@ -168,12 +181,12 @@ static int loop_stat(lua_State *L)
 
     options_check(L, 3, names);
     option_reads(L, 3, &how);
-    START(STAT, tl_get_stat_as_async(tl, path, &how, on_done, a));
+    START(STAT, 3, tl_get_stat_as_async(tl, path, &how, on_done, a));
 }
 
 static int loop_set(lua_State *L)
 {
-    static const char *const names[] = { "version", "guard", NULL };
+    static const char *const names[] = { "version", "guard", "scope", NULL };
     const char *path = argument_text(L, 2, "path");
     const struct bytes data = argument_data(L, 3, "data");
     tl_guard guard;
@@ -181,13 +194,15 @@ static int loop_set(lua_State *L)
     options_check(L, 4, names);
     const lua_Integer version = option_integer(L, 4, "version", -1, INT32_MAX);
     const tl_guard *guarded = option_guard(L, 4, &guard);
-    START(STAT, tl_set_async(tl, path, data.ptr, data.len, version, guarded, on_done, a));
+    START(STAT, 4,
+          tl_set_async(tl, path, data.ptr, data.len, version, guarded, on_done, a));
 }
 
 static int loop_create(lua_State *L)
 {
-    static const char *const names[] = { "ephemeral", "sequential", "parents", "container",
-                                         "ttl_ms",    "linger_ms",  "guard",   NULL };
+    static const char *const names[] = { "ephemeral", "sequential", "parents",
+                                         "container", "ttl_ms",     "linger_ms",
+                                         "guard",     "scope",      NULL };
     const char *path = argument_text(L, 2, "path");
     struct bytes data = { 0 };
     tl_guard guard;
@@ -196,20 +211,20 @@ static int loop_create(lua_State *L)
     options_check(L, 4, names);
     const tl_creation how = create_options(L, 4);
     const tl_guard *guarded = option_guard(L, 4, &guard);
-    START(PATH,
+    START(PATH, 4,
           tl_create_as_async(tl, path, data.ptr, data.len, &how, guarded, on_done, a));
 }
 
 static int loop_delete(lua_State *L)
 {
-    static const char *const names[] = { "version", "guard", NULL };
+    static const char *const names[] = { "version", "guard", "scope", NULL };
     const char *path = argument_text(L, 2, "path");
     tl_guard guard;
 
     options_check(L, 3, names);
     const lua_Integer version = option_integer(L, 3, "version", -1, INT32_MAX);
     const tl_guard *guarded = option_guard(L, 3, &guard);
-    START(DONE, tl_delete_async(tl, path, version, guarded, on_done, a));
+    START(DONE, 3, tl_delete_async(tl, path, version, guarded, on_done, a));
 }
 
 static int loop_children(lua_State *L)
@@ -222,40 +237,41 @@ static int loop_children(lua_State *L)
     option_reads(L, 3, &how);
     const unsigned limit = (unsigned) option_integer(L, 3, "limit", 0, UINT32_MAX);
     const char *after = option_text(L, 3, "after");
-    START(NAMES, tl_children_as_async(tl, path, after, limit, &how, on_done, a));
+    START(NAMES, 3, tl_children_as_async(tl, path, after, limit, &how, on_done, a));
 }
 
 static int loop_call(lua_State *L)
 {
-    static const char *const names[] = { "wait_ms", "timeout_ms", "guard", NULL };
     const char *function = argument_text(L, 2, "function");
+    uint32_t wait_ms;
+    bool null;
     tl_guard guard;
 
     lua_settop(L, 4);
-    options_check(L, 4, names);
-    const uint32_t wait_ms = option_ms(L, 4, "wait_ms");
-    const tl_call_options how = { .size = sizeof how,
-                                  .timeout_ms = option_ms(L, 4, "timeout_ms") };
+    const tl_call_options how = recipe_options(L, 4, &null, &wait_ms);
     const tl_guard *guarded = option_guard(L, 4, &guard);
     struct scratch *s = scratch_push(L);
     codec_encode(L, 3, &s->packed);
-    START(VALUE, tl_call_as_async(tl, function, s->packed.ptr, s->packed.len, wait_ms,
-                                  guarded, &how, on_done, a));
+    START(VALUE, 4,
+          tl_call_as_async(tl, function, s->packed.ptr, s->packed.len, wait_ms, guarded,
+                           &how, on_done, with_null(a, null)));
 }
 
 static int loop_query(lua_State *L)
 {
-    static const char *const names[] = { OPTIONS_OF_READS, NULL };
+    static const char *const names[] = { OPTIONS_OF_READS, "null", NULL };
     const char *function = argument_text(L, 2, "function");
     tl_call_options how;
 
     lua_settop(L, 4);
     options_check(L, 4, names);
     option_reads(L, 4, &how);
+    const bool null = option_flag(L, 4, "null");
     struct scratch *s = scratch_push(L);
     codec_encode(L, 3, &s->packed);
-    START(VALUE,
-          tl_query_as_async(tl, function, s->packed.ptr, s->packed.len, &how, on_done, a));
+    START(VALUE, 4,
+          tl_query_as_async(tl, function, s->packed.ptr, s->packed.len, &how, on_done,
+                            with_null(a, null)));
 }
 
 static int loop_lock(lua_State *L)
@@ -265,33 +281,39 @@ static int loop_lock(lua_State *L)
     uint32_t wait_ms;
     const tl_call_options how = lock_options(L, 3, &try_only, &wait_ms);
 
-    START(GRANT, try_only ? tl_lock_try_as_async(tl, path, &how, on_done, a)
-                          : tl_lock_acquire_as_async(tl, path, wait_ms, &how, on_done, a));
+    START(GRANT, 3,
+          try_only ? tl_lock_try_as_async(tl, path, &how, on_done, a)
+                   : tl_lock_acquire_as_async(tl, path, wait_ms, &how, on_done, a));
+}
+
+static int loop_sleep(lua_State *L)
+{
+    const uint32_t ms = argument_sleep(L);
+
+    START(DONE, 3, tl_sleep_async(tl, ms, on_done, a));
 }
 
 /* --- answers --- */
 
-static int push_value(lua_State *L, const struct lua_answer *a)
+static int push_failure(lua_State *L, const struct lua_answer *a)
 {
-    if (a->text == NULL) {
-        lua_pushnil(L);
-        return 1;
-    }
     struct scratch *s = scratch_push(L);
 
-    if (!codec_push(L, s, bytes_of(a->text, a->len)))
-        return fail_plainly(L, TL_BAD_MESSAGE);
+    (void) fail_with(L, a->name, a->text, a->maybe_done);
+    if (a->details.len > 0 && codec_push(L, s, buf_bytes(&a->details))) {
+        lua_setfield(L, -2, "details");
+    }
     scratch_drop(s);
-    return 1;
+    return 2;
 }
 
 /* What the method returns that waits. */
 static int push_answer(lua_State *L, const struct lua_answer *a)
 {
-    if (a->code != 0) return fail_with(L, a->name, a->text, a->maybe_done);
+    if (a->code != 0) return push_failure(L, a);
     switch (a->kind) {
     case VALUE:
-        return push_value(L, a);
+        return codec_push_result(L, scratch_push(L), bytes_of(a->text, a->len), a->null);
     case DONE:
         lua_pushboolean(L, 1);
         return 1;
@@ -366,11 +388,17 @@ void loop_setup(lua_State *L, int module)
         { "answer", loop_answer },       { NULL, NULL },
     };
     static const luaL_Reg starts[] = {
-        { "get", loop_get },           { "stat", loop_stat },
-        { "set", loop_set },           { "create", loop_create },
-        { "delete", loop_delete },     { "children", loop_children },
-        { "call", loop_call },         { "query", loop_query },
-        { "lock_acquire", loop_lock }, { NULL, NULL },
+        { "get", loop_get },
+        { "stat", loop_stat },
+        { "set", loop_set },
+        { "create", loop_create },
+        { "delete", loop_delete },
+        { "children", loop_children },
+        { "call", loop_call },
+        { "query", loop_query },
+        { "lock_acquire", loop_lock },
+        { "sleep", loop_sleep },
+        { NULL, NULL },
     };
 
     luaL_newlib(L, functions);

@@ -137,6 +137,7 @@ int luaopen_tidelock(lua_State *L)
     meta_setup(L, SCRATCH, "__gc", scratch_collect);
     meta_setup(L, FAILURE, "__tostring", failure_text);
     watch_setup(L);
+    scope_setup(L);
     lua_newtable(L);
     const int module = lua_gettop(L);
 

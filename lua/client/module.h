@@ -61,7 +61,7 @@ const char *option_text(lua_State *L, int arg, const char *name); /* NULL: not g
 const tl_guard *option_guard(lua_State *L, int arg, tl_guard *guard);
 
 /* Options of one call: those of any that reads, and a time limit. */
-#define OPTIONS_OF_READS "reads", "max_lag_ms", "timeout_ms"
+#define OPTIONS_OF_READS "reads", "max_lag_ms", "timeout_ms", "scope"
 void option_reads(lua_State *L, int arg, tl_call_options *how);
 /* Milliseconds: not given is 0, as in C, and 0 as short as can be. */
 uint32_t option_ms(lua_State *L, int arg, const char *name);
@@ -74,18 +74,33 @@ void codec_setup(lua_State *L, int module); /* module.null, module.array */
 void codec_encode(lua_State *L, int index, struct buf *out);
 /* Pushes the value in `packed`; false: there is none. */
 bool codec_push(lua_State *L, struct scratch *s, struct bytes packed);
+/* Pushes a recipe's result, or a failure if this Lua cannot represent it, and returns the number
+ * of values. With `null`, a result of nil becomes tidelock.null. */
+int codec_push_result(lua_State *L, struct scratch *s, struct bytes packed, bool null);
+
+/* --- scopes, see scope.c --- */
+
+void scope_setup(lua_State *L);
+int scope_new(lua_State *L); /* client:scope(timeout_ms) */
+/* The option `scope`, which stays on the stack; NULL: not given, or `arg` is 0. */
+tl_scope *option_scope(lua_State *L, int arg);
+lua_Integer scope_left_ms(const tl_scope *scope); /* -1: it is NULL or has no deadline */
+uint32_t argument_sleep(lua_State *L);            /* of client:sleep(ms, options) */
 
 /* --- clients and watches --- */
 
 /* The client at `index`; NULL after close(). Borrowed until Lua runs again. */
 tl_client *client_open(lua_State *L, int index);
 /* The same for a call that may wait, and the end of that call, whose code it returns: between
- * them a signal ends it, and nothing of Lua runs. */
-tl_client *ask_begin(lua_State *L, int index);
+ * them a signal ends it, and nothing of Lua runs. The client is argument 1, and the call belongs
+ * to the scope in the options at `options` (0: there are none). */
+tl_client *ask_begin(lua_State *L, int options);
 int ask_end(lua_State *L, int code);
 void client_setup(lua_State *L, int module); /* module.connect, module.methods */
 /* Options of a lock, at `arg`. */
 tl_call_options lock_options(lua_State *L, int arg, bool *try_only, uint32_t *wait_ms);
+/* Options of client:call, at `arg`, other than the guard. */
+tl_call_options recipe_options(lua_State *L, int arg, bool *null, uint32_t *wait_ms);
 /* Begins to end all sessions, on any thread. */
 void clients_end_sessions(void);
 

@@ -192,7 +192,7 @@ static int push_failed(lua_State *L, int code, int failed)
 /* multi(ops, {timeout_ms}) -> array of what each op tells, zxid */
 int client_multi(lua_State *L)
 {
-    static const char *const names[] = { "timeout_ms", NULL };
+    static const char *const names[] = { "timeout_ms", "scope", NULL };
     uint64_t zxid = 0;
     int failed = -1;
 
@@ -215,7 +215,7 @@ int client_multi(lua_State *L)
     }
     struct scratch *s = scratch_push(L);
     tl_nodes *nodes = NULL;
-    tl_client *tl = ask_begin(L, 1);
+    tl_client *tl = ask_begin(L, AT_OPTIONS);
     const int code = ask_end(
         L, tl == NULL ? TL_CLOSED
                       : tl_multi_as(tl, ops, (size_t) count, &how, &nodes, &zxid, &failed));

@@ -27,7 +27,7 @@ static int client_get(lua_State *L)
     options_check(L, 3, names);
     option_reads(L, 3, &how);
     struct scratch *s = scratch_push(L);
-    tl_client *tl = ask_begin(L, 1);
+    tl_client *tl = ask_begin(L, 3);
     char *data = NULL;
     size_t len = 0;
     tl_stat stat;
@@ -54,7 +54,7 @@ static int client_stat(lua_State *L)
 
     options_check(L, 3, names);
     option_reads(L, 3, &how);
-    tl_client *tl = ask_begin(L, 1);
+    tl_client *tl = ask_begin(L, 3);
     tl_stat stat;
     const int code =
         ask_end(L, tl == NULL ? TL_CLOSED : tl_get_stat_as(tl, path, &how, &stat));
@@ -66,7 +66,7 @@ static int client_stat(lua_State *L)
 
 static int client_set(lua_State *L)
 {
-    static const char *const names[] = { "version", "guard", NULL };
+    static const char *const names[] = { "version", "guard", "scope", NULL };
     const char *path = argument_text(L, 2, "path");
     const struct bytes data = argument_data(L, 3, "data");
     tl_guard guard;
@@ -75,7 +75,7 @@ static int client_set(lua_State *L)
     options_check(L, 4, names);
     const lua_Integer version = option_integer(L, 4, "version", -1, INT32_MAX);
     const tl_guard *guarded = option_guard(L, 4, &guard);
-    tl_client *tl = ask_begin(L, 1);
+    tl_client *tl = ask_begin(L, 4);
     const int code = ask_end(
         L, tl == NULL ? TL_CLOSED
                       : tl_set(tl, path, data.ptr, data.len, version, guarded, &stat));
@@ -103,8 +103,9 @@ tl_creation create_options(lua_State *L, int arg)
 
 static int client_create(lua_State *L)
 {
-    static const char *const names[] = { "ephemeral", "sequential", "parents", "container",
-                                         "ttl_ms",    "linger_ms",  "guard",   NULL };
+    static const char *const names[] = { "ephemeral", "sequential", "parents",
+                                         "container", "ttl_ms",     "linger_ms",
+                                         "guard",     "scope",      NULL };
     const char *path = argument_text(L, 2, "path");
     struct bytes data = { 0 };
     char *created = NULL;
@@ -116,7 +117,7 @@ static int client_create(lua_State *L)
     const tl_creation how = create_options(L, 4);
     const tl_guard *guarded = option_guard(L, 4, &guard);
     struct scratch *s = scratch_push(L);
-    tl_client *tl = ask_begin(L, 1);
+    tl_client *tl = ask_begin(L, 4);
     const int code = ask_end(L, tl == NULL ? TL_CLOSED
                                            : tl_create_as(tl, path, data.ptr, data.len,
                                                           &how, guarded, &created, &stat));
@@ -131,14 +132,14 @@ static int client_create(lua_State *L)
 
 static int client_delete(lua_State *L)
 {
-    static const char *const names[] = { "version", "guard", NULL };
+    static const char *const names[] = { "version", "guard", "scope", NULL };
     const char *path = argument_text(L, 2, "path");
     tl_guard guard;
 
     options_check(L, 3, names);
     const lua_Integer version = option_integer(L, 3, "version", -1, INT32_MAX);
     const tl_guard *guarded = option_guard(L, 3, &guard);
-    tl_client *tl = ask_begin(L, 1);
+    tl_client *tl = ask_begin(L, 3);
     const int code =
         ask_end(L, tl == NULL ? TL_CLOSED : tl_delete(tl, path, version, guarded));
 
@@ -171,7 +172,7 @@ static int client_children(lua_State *L)
     const unsigned limit = (unsigned) option_integer(L, 3, "limit", 0, UINT32_MAX);
     const char *after = option_text(L, 3, "after");
     struct scratch *s = scratch_push(L);
-    tl_client *tl = ask_begin(L, 1);
+    tl_client *tl = ask_begin(L, 3);
     const int code = ask_end(
         L, tl == NULL ? TL_CLOSED
                       : tl_children_as(tl, path, after, limit, &how, &list, &count, &more));
@@ -188,14 +189,14 @@ static int client_children(lua_State *L)
 
 static int client_touch(lua_State *L)
 {
-    static const char *const names[] = { "guard", NULL };
+    static const char *const names[] = { "guard", "scope", NULL };
     const char *path = argument_text(L, 2, "path");
     tl_guard guard;
     tl_stat stat;
 
     options_check(L, 3, names);
     const tl_guard *guarded = option_guard(L, 3, &guard);
-    tl_client *tl = ask_begin(L, 1);
+    tl_client *tl = ask_begin(L, 3);
     const int code =
         ask_end(L, tl == NULL ? TL_CLOSED : tl_touch(tl, path, guarded, &stat));
 
@@ -206,14 +207,14 @@ static int client_touch(lua_State *L)
 
 static int client_delete_tree(lua_State *L)
 {
-    static const char *const names[] = { "guard", NULL };
+    static const char *const names[] = { "guard", "scope", NULL };
     const char *path = argument_text(L, 2, "path");
     uint64_t deleted = 0;
     tl_guard guard;
 
     options_check(L, 3, names);
     const tl_guard *guarded = option_guard(L, 3, &guard);
-    tl_client *tl = ask_begin(L, 1);
+    tl_client *tl = ask_begin(L, 3);
     const int code =
         ask_end(L, tl == NULL ? TL_CLOSED : tl_delete_tree(tl, path, guarded, &deleted));
 
@@ -224,14 +225,14 @@ static int client_delete_tree(lua_State *L)
 
 static int client_copy(lua_State *L)
 {
-    static const char *const names[] = { "guard", NULL };
+    static const char *const names[] = { "guard", "scope", NULL };
     const char *from = argument_text(L, 2, "from"), *to = argument_text(L, 3, "to");
     uint64_t copied = 0;
     tl_guard guard;
 
     options_check(L, 4, names);
     const tl_guard *guarded = option_guard(L, 4, &guard);
-    tl_client *tl = ask_begin(L, 1);
+    tl_client *tl = ask_begin(L, 4);
     const int code =
         ask_end(L, tl == NULL ? TL_CLOSED : tl_copy(tl, from, to, guarded, &copied));
 
@@ -272,7 +273,7 @@ static int client_tree(lua_State *L)
     const char *after = option_text(L, 3, "after");
     const bool data = option_flag(L, 3, "data");
     struct scratch *s = scratch_push(L);
-    tl_client *tl = ask_begin(L, 1);
+    tl_client *tl = ask_begin(L, 3);
     const int code = ask_end(
         L, tl == NULL ? TL_CLOSED
                       : tl_tree_as(tl, path, after, limit, data, &how, &nodes, &more));
@@ -292,13 +293,13 @@ static int client_tree(lua_State *L)
 /* quota(path, {nodes, bytes}): left out or 0 is no bound */
 static int client_quota(lua_State *L)
 {
-    static const char *const names[] = { "nodes", "bytes", NULL };
+    static const char *const names[] = { "nodes", "bytes", "scope", NULL };
     const char *path = argument_text(L, 2, "path");
 
     options_check(L, 3, names);
     const uint64_t nodes = (uint64_t) option_integer(L, 3, "nodes", 0, LUA_MAXINTEGER);
     const uint64_t bytes = (uint64_t) option_integer(L, 3, "bytes", 0, LUA_MAXINTEGER);
-    tl_client *tl = ask_begin(L, 1);
+    tl_client *tl = ask_begin(L, 3);
     const int code =
         ask_end(L, tl == NULL ? TL_CLOSED : tl_quota_set(tl, path, nodes, bytes));
 

@@ -9,7 +9,9 @@
 -- and may have been done all the same. A wrong type of argument raises an error.
 -- With a session, each write is done once, whatever server fails meanwhile; code "pending"
 -- says that it goes on in the background, "session_expired" that locks and ephemeral nodes
--- are gone: connect anew.
+-- are gone: connect anew, or reopen the session.
+--
+-- Every method that can wait accepts options.scope: see client:scope.
 --
 -- Null data (a node without any) is tidelock.null, never nil. tidelock.version is the library's,
 -- "0.1.0". Of a time limit 0 is as short as can be, and tidelock.forever none.
@@ -58,23 +60,16 @@ local function check_options(options, kinds)
   return options
 end
 
-local WAIT <const> = { wait_ms = "integer" }
-
--- The options of each client.
-local connect <const>, options_of <const> = tidelock.connect, setmetatable({}, { __mode = "k" })
-
-function tidelock.connect(options)
-  local c <const>, err <const> = connect(options)
-  if c then options_of[c] = options or {} end
-  return c, err
+-- The options of a method that can wait.
+local function accepts(kinds)
+  kinds.scope = "userdata"
+  return kinds
 end
 
-local function without_session(c)
-  local options <const> = {}
-  for name, value in pairs(options_of[c]) do options[name] = value end
-  options.session, options.session_file = nil, nil
-  return options
-end
+local PLAIN <const> = accepts {}
+local GUARDED <const> = accepts { guard = "table" }
+local WAIT <const> = accepts { wait_ms = "integer" }
+local ACQUIRE <const> = accepts { wait_ms = "integer", try = "boolean" }
 
 --- Connect, and open a session if one is asked for.
 -- @function tidelock.connect
@@ -87,6 +82,7 @@ end
 --                            and writes done once
 -- @param options.session_file  where the session is noted, for the case that the program
 --                            dies: its next start ends it there and need not wait for it
+-- @param options.reopen_session  true: open a new session whenever one has expired
 -- @param options.cluster     the name of the cluster that it must be
 -- @param options.tls         a file with the CA of the servers: connections are encrypted
 --                            then; left out: $TIDELOCK_TLS
@@ -209,6 +205,8 @@ end
 --                         an empty array where {} is an empty map
 -- @param options.wait_ms  how long it may wait on the server; left out: without limit
 -- @param options.guard    as in set
+-- @param options.without_session  true: resend it like a read. It may run more than once and
+--                         cannot wait, but it works after the session has expired
 -- @param options.null     true: an answer of nil becomes tidelock.null, for assert()
 -- @param options.timeout_ms
 -- @return what it answered (which may be nil, without an err), or nil, err
@@ -255,8 +253,23 @@ end
 
 --- How the session does.
 -- @function client:session
--- @return "none", "ok", "jeopardy" (not renewed for half its time) or "over"; milliseconds
+-- @return "none", "opening", "ok", "jeopardy" (not renewed for half its time) or "over"; milliseconds
 --         for which it certainly lives; its number
+
+--- Open a new session if the current one has expired. Later writes wait for it.
+-- @function client:reopen_session
+-- @return true, or nil, err
+
+--- A deadline and a cancellation for the calls that get it as options.scope. Such a call fails with
+-- "timeout" or "cancelled" even if no server responds, and leaves no grant or waiter behind.
+-- @function client:scope
+-- @param timeout_ms  from now; left out: no deadline
+-- @return a scope with the methods cancel(), error() and left_ms()
+
+--- Pause. In an event loop, only the calling coroutine is suspended.
+-- @function client:sleep
+-- @param ms
+-- @return true, or nil, err
 
 --- Close: the session ends, and what was bound to it goes at once. Every method then fails
 -- with code "closed".
@@ -277,23 +290,28 @@ end
 -- --- following ---
 
 -- An iterator that tells whatever `look` finds, at once and after each change at `path`. `look`
--- returns nil when there is nothing new; or nil, err.
-local function follow(client, path, options, look)
+-- gets the options for its reads, which outlast any outage. It returns nil when there is nothing new; or nil, err.
+local function follow(client, path, options, scope, look)
   local watch
   local closer <const> = setmetatable({}, { __close = function()
     if watch then watch:close() end
   end })
+  local function fail(err)
+    if watch then watch:close() end
+    watch = nil
+    error(err, 0)
+  end
   local function wait_for_change()
     local event, err
     if not watch then watch, err = client:watch(path, options) end
-    if watch then event, err = watch:next() end -- the first one: the watch is armed
-    if not event then error(err, 0) end
+    if watch then event, err = watch:next(nil, { scope = scope }) end -- the first one: the watch is armed
+    if not event then fail(err) end
     while watch:next(0) do end -- one look finds what all of them tell
   end
   return function()
     while true do
-      local found <const>, err <const> = look()
-      if err then error(err, 0) end
+      local found <const>, err <const> = look({ scope = scope, timeout_ms = tidelock.forever })
+      if err then fail(err) end
       if found then return found end
       wait_for_change()
     end
@@ -315,18 +333,18 @@ local loss_watch <const> = setmetatable({}, { __mode = "k" })
 local releasing <const> = setmetatable({}, { __mode = "k" })
 
 -- Releases or resigns. A grant whose release was certainly rejected is still held.
-local function give_back(grant, name)
+-- A release that may still take effect is not repeated, because it would end another re-entrant hold.
+local function give_back(grant, name, flag, options)
+  if grant[flag] or releasing[grant] then return true end
   releasing[grant] = true
-  local done <const>, err <const> = grant.client:call(name, grant_of(grant))
+  local done <const>, err <const> = grant.client:call(name, grant_of(grant), options)
   releasing[grant] = nil
-  if done or err.maybe_done then loss_watch[grant]:close() end
-  return done, err
-end
-
-local function watch_for_loss(grant)
-  local c <const> = grant.client
-  loss_watch[grant] = watch_lock(c.raw or c, grant.path, grant.token)
-  return grant
+  if done or err.maybe_done then
+    loss_watch[grant]:close()
+    grant[flag] = true
+  end
+  if not done then return nil, err end
+  return true
 end
 
 --- Whether a lock or a leadership is still held, as far as this client knows. It does not contact
@@ -336,9 +354,10 @@ end
 --         or "closed" after this client released it
 local function held(self)
   if releasing[self] then return false, failure("closed", "it is being released") end
+  local state <const> = self.client:session() -- first, because a new session may open meanwhile
   local _, err = loss_watch[self]:next(0)
   if err.code ~= "timeout" then return false, err end
-  if self.client:session() == "over" then
+  if state == "over" then
     return false, failure("session_expired", "the session has expired")
   end
   return true
@@ -346,20 +365,57 @@ end
 
 --- Wait until a lock or a leadership ends.
 -- @function lock:wait_lost
--- @param timeout_ms  default: no limit. In an event loop it can only be 0 or left out
+-- @param timeout_ms  default: no limit
 -- @return the err that held() returns; or nil, err with code "timeout" if it is still held
-local function wait_lost(self, timeout_ms)
+local function wait_lost(self, timeout_ms, options)
   local watch = loss_watch[self]
   if self.client.raw then watch = wrap_watch(self.client, watch) end
-  local _, err = watch:next(timeout_ms)
+  local _, err = watch:next(timeout_ms, options)
   if err.code == "timeout" or err.code == "cancelled" then return nil, err end
   return err
 end
 
+-- The process may have been paused past the session's deadline since the grant arrived.
+local function granted(class, grant)
+  local c <const> = grant.client
+  loss_watch[grant] = watch_lock(c.raw or c, grant.path, grant.token)
+  local _, err = held(grant)
+  if err and err.code == "session_expired" then return nil, err end
+  return setmetatable(grant, class)
+end
+
+-- Calls a function that returns a grant. `taken` describes a failed `try`.
+local function acquire(c, class, name, path, args, given, taken)
+  local full <const>, why <const> = c:path(path)
+  if not full then return nil, why end
+  if c:session() == "none" then return nil, failure("config", name .. " needs a session") end
+  args.path, args.try = full, given.try
+  local grant <const>, err <const> = c:call(name, args, { wait_ms = given.wait_ms, scope = given.scope })
+  if err then return nil, err end
+  if not grant then return nil, failure("refused", taken .. " at " .. path) end
+  grant.client, grant.path = c, below_prefix(c, grant.path)
+  return granted(class, grant)
+end
+
+--- Give the lock back. Doing it twice is no error.
+-- @function lock:release
+-- @return true, or nil, err
+local function grant_class(release_function)
+  local class <const> = { held = held, wait_lost = wait_lost }
+  class.__index = class
+  function class:release(options)
+    return give_back(self, release_function, "released", check_options(options, PLAIN))
+  end
+  -- What cannot be released now, is when the session ends.
+  function class:__close()
+    self:release()
+  end
+  return class
+end
+
 -- --- locks ---
 
-local lock <const> = { held = held, wait_lost = wait_lost }
-lock.__index = lock
+local lock <const> = grant_class("lock.release")
 
 --- Take a lock, waiting for it if need be.
 -- @param path             the lock's directory
@@ -373,25 +429,44 @@ lock.__index = lock
 -- @return a lock {path, token}, to be used as guard; <close> releases it, the collector does
 --         not: else it is held until the session ends. Or nil, err
 function client:lock(path, options)
-  local acquire <const> = self.raw and self.lock_acquire or lock_acquire
-  local granted <const>, token <const> = acquire(self, path, options)
-  if not granted then return nil, token end
-  return watch_for_loss(setmetatable({ client = self, path = granted, token = token }, lock))
+  local take <const> = self.raw and self.lock_acquire or lock_acquire
+  local node <const>, token <const> = take(self, path, options)
+  if not node then return nil, token end
+  return granted(lock, { client = self, path = node, token = token })
 end
 
---- Give the lock back. Doing it twice is no error.
--- @return true, or nil, err
-function lock:release()
-  if self.released then return true end
-  local done <const>, err <const> = give_back(self, "lock.release")
-  if not done then return nil, err end
-  self.released = true
-  return true
+local rwlock <const>, permit <const> = grant_class("rwlock.release"), grant_class("semaphore.release")
+local RWLOCK <const> = accepts { wait_ms = "integer", try = "boolean", reentrant = "boolean" }
+local SEMAPHORE <const> = accepts { wait_ms = "integer", try = "boolean", limit = "integer", weight = "integer" }
+
+--- Take a read-write lock for shared access.
+-- @param options.wait_ms, options.try, options.reentrant  as in lock
+-- @return a grant with the methods of a lock, or nil, err
+function client:read_lock(path, options)
+  check(path, "string", "path")
+  local given <const> = check_options(options, RWLOCK)
+  return acquire(self, rwlock, "rwlock.read", path, { reentrant = given.reentrant }, given,
+                 "a writer holds or awaits the lock")
 end
 
--- What cannot be released now, is when the session ends.
-function lock:__close()
-  self:release()
+--- The same for exclusive access.
+function client:write_lock(path, options)
+  check(path, "string", "path")
+  local given <const> = check_options(options, RWLOCK)
+  return acquire(self, rwlock, "rwlock.write", path, { reentrant = given.reentrant }, given,
+                 "another client holds or awaits the lock")
+end
+
+--- Take permits of a semaphore.
+-- @param options.limit   the total number of permits; the first caller must give it
+-- @param options.weight  how many to take; left out: 1
+-- @param options.wait_ms, options.try  as in lock
+-- @return a grant with the methods of a lock, or nil, err
+function client:semaphore(path, options)
+  check(path, "string", "path")
+  local given <const> = check_options(options, SEMAPHORE)
+  return acquire(self, permit, "semaphore.acquire", path, { limit = given.limit, weight = given.weight },
+                 given, "too few permits are free")
 end
 
 -- --- elections ---
@@ -408,39 +483,68 @@ end
 
 --- Stand for election and wait to be elected.
 -- @param value            what others shall see of us, such as an address
--- @param options.wait_ms  how long to wait: err.code is "timeout" then. With "pending" no
---                         server could answer and we may still be elected: close the client
+-- @param options.wait_ms  how long to wait: err.code is "timeout" then
 -- @param options.try      true: do not wait; err.code is "refused" while another one leads
 -- @return a leadership {path, token, value}, to be used as guard; <close> resigns. Or nil,
 --         err
 function election:campaign(value, options)
   check_optional(value, "string", "value")
-  local given <const> = check_options(options, { wait_ms = "integer", try = "boolean" })
-  local won <const>, err <const> = self.client:call("election.campaign",
-    { path = self.client:path(self.path), value = value, try = given.try },
-    { wait_ms = given.wait_ms })
-  if err then return nil, err end
-  if not won then return nil, failure("refused", "another candidate is the leader at " .. self.path) end
-  won.client = self.client
-  won.path = below_prefix(self.client, won.path)
-  return watch_for_loss(setmetatable(won, leadership))
+  return acquire(self.client, leadership, "election.campaign", self.path, { value = value },
+                 check_options(options, ACQUIRE), "another candidate is the leader")
+end
+
+local CAMPAIGN_PAUSE_MS <const> = 500
+local MAY_SUCCEED_LATER <const> = { unreachable = true, no_quorum = true, busy = true, disk_full = true,
+                                    resting = true }
+
+-- Lua 5.1 cannot yield across pcall, unlike LuaJIT. There, an error of the task does not resign.
+local function run_task(c, task, term)
+  if c.raw and _VERSION == "Lua 5.1" and not rawget(_G, "jit") then return true, task(term) end
+  return pcall(task, term)
+end
+
+--- The leader loop: campaign, run the task, resign, and campaign again. It outlasts any outage, and
+-- reopens an expired session.
+-- @param value  as in campaign
+-- @param task   function(term). It should return soon after term:held() turns false or the scope
+--               ends. It returns false to stop the loop. An error is raised again after resigning
+-- @return true when the task has stopped the loop; or nil, err when the scope has ended or the
+--         error is permanent
+function election:while_leading(value, task, options)
+  check_optional(value, "string", "value")
+  check(task, "function", "task")
+  local c <const>, given <const> = self.client, check_options(options, PLAIN)
+  while true do
+    local term, err = c:reopen_session()
+    if term then term, err = self:campaign(value, given) end
+    if term then
+      local ran <const>, result <const> = run_task(c, task, term)
+      if term:held() then term:resign(given) else loss_watch[term]:close() end
+      if not ran then error(result, 0) end
+      if result == false then return true end
+    elseif MAY_SUCCEED_LATER[err.code] then
+      local slept <const>, why <const> = c:sleep(CAMPAIGN_PAUSE_MS, given)
+      if not slept then return nil, why end
+    elseif err.code ~= "session_expired" then
+      return nil, err
+    end
+  end
 end
 
 --- Who leads: at once, or when there is something new.
+-- @function election:observe
 -- @param after            nil: do not wait. Else the `after` of the last answer; 0: until
 --                         one leads
 -- @param options.wait_ms  how long to wait
 -- @return {value, token, path, session, since, after}; {after = 0} when nobody leads; or
 --         nil, err
-function election:observe(after, options)
-  check_optional(after, "integer", "after")
-  check_options(options, WAIT)
+local function observe(self, after, options)
   local args <const> = { path = self.client:path(self.path), after = after }
   local leader, err
   if after then
     leader, err = self.client:call("election.observe", args, options)
   else
-    leader, err = self.client:query("election.observe", args)
+    leader, err = self.client:query("election.observe", args, options)
   end
   if err then return nil, err end
   if not leader then return { after = 0 } end
@@ -448,13 +552,19 @@ function election:observe(after, options)
   return leader
 end
 
+function election:observe(after, options)
+  check_optional(after, "integer", "after")
+  local given <const> = check_options(options, WAIT)
+  return observe(self, after, after and given or { scope = given.scope })
+end
+
 --- Each leader in turn, the one of now first: `for leader in e:leaders() do`. It waits for
 -- as long as it takes, and needs no session; an error is raised.
 -- @return an iterator of what observe() returns, without the moments when nobody leads
-function election:leaders()
+function election:leaders(options)
   local after = 0
-  return follow(self.client, self.path .. "/leader", {}, function()
-    local leader <const>, err <const> = self:observe()
+  return follow(self.client, self.path .. "/leader", {}, check_options(options, PLAIN).scope, function(how)
+    local leader <const>, err <const> = observe(self, nil, how)
     if not leader then return nil, err end
     if not leader.token or leader.after == after then return nil end
     after = leader.after
@@ -464,10 +574,10 @@ end
 
 --- Show another value.
 -- @return true, or nil, err: code "refused" when we do not lead any more
-function leadership:proclaim(value)
+function leadership:proclaim(value, options)
   check(value, "string", "value")
   local done <const>, err <const> = self.client:call("election.proclaim",
-    { path = self.client:path(self.path), token = self.token, value = value })
+    { path = self.client:path(self.path), token = self.token, value = value }, check_options(options, PLAIN))
   if not done then return nil, err end
   self.value = value
   return true
@@ -475,12 +585,8 @@ end
 
 --- Step down: the next candidate is elected. Doing it twice is no error.
 -- @return true, or nil, err
-function leadership:resign()
-  if self.resigned then return true end
-  local done <const>, err <const> = give_back(self, "election.resign")
-  if not done then return nil, err end
-  self.resigned = true
-  return true
+function leadership:resign(options)
+  return give_back(self, "election.resign", "resigned", check_options(options, PLAIN))
 end
 
 -- What cannot be resigned now, is when the session ends.
@@ -493,17 +599,18 @@ end
 local config <const> = {}
 config.__index = config
 
--- A value that was written past the recipe first has to become a version: by a call. After an
--- expired session a client can call no more, so another one does.
-local function read(client, name, args)
-  local found, err = client:query(name, args)
-  if err and err.code == "read_only" then found, err = client:call(name, args) end
-  if not err or err.code ~= "session_expired" or client.raw then return found, err end
-  local plain <const>, why <const> = tidelock.connect(without_session(client))
-  if not plain then return nil, why end
-  found, err = plain:call(name, args)
-  plain:close()
-  return found, err
+-- A value that was written past the recipe first has to become a version: by a call. That call
+-- can be repeated, and must work after the session has expired.
+local function read(client, name, args, how)
+  local found <const>, err <const> = client:query(name, args, how)
+  if not err or err.code ~= "read_only" then return found, err end
+  return client:call(name, args, { scope = how.scope, timeout_ms = how.timeout_ms, without_session = true })
+end
+
+local function read_version(self, version, how)
+  local found <const>, err <const> = read(self.client, "config.get", { path = self.full, version = version }, how)
+  if found or err then return found, err end
+  return nil, failure("no_node", "no value has been stored at " .. self.path)
 end
 
 --- A value with numbered versions, by the path of its node.
@@ -516,37 +623,37 @@ end
 -- @param data             a string
 -- @param options.version  refused unless this is the newest version (0: there is none)
 -- @param options.keep     how many versions to keep from now on
+-- @param options.guard    as in set
 -- @return {version, zxid}, or nil, err
 function config:put(data, options)
   check(data, "string", "data")
-  local given <const> = check_options(options, { version = "integer", keep = "integer" })
+  local given <const> = check_options(options, accepts { version = "integer", keep = "integer", guard = "table" })
   return self.client:call("config.put", { path = self.full, data = data,
-                                          version = given.version, keep = given.keep })
+                                          version = given.version, keep = given.keep },
+                          { scope = given.scope, guard = given.guard })
 end
 
 --- A version and its value.
 -- @param version  left out: the newest
 -- @return {version, data, zxid, time, size, session}, or nil, err: code "no_node" when
 --         nothing was ever stored, "refused" when that version is not kept
-function config:get(version)
+function config:get(version, options)
   check_optional(version, "integer", "version")
-  local found <const>, err <const> =
-    read(self.client, "config.get", { path = self.full, version = version })
-  if found or err then return found, err end
-  return nil, failure("no_node", "no value has been stored at " .. self.path)
+  return read_version(self, version, check_options(options, PLAIN))
 end
 
 --- The kept versions without their values, the oldest first.
 -- @return array of {version, zxid, time, size, session}, or nil, err
-function config:versions()
-  return read(self.client, "config.versions", { path = self.full })
+function config:versions(options)
+  return read(self.client, "config.versions", { path = self.full }, check_options(options, PLAIN))
 end
 
 --- Store the value of a kept version once more, as a new version.
 -- @return {version, zxid}, or nil, err
-function config:rollback(version)
+function config:rollback(version, options)
   check(version, "integer", "version")
-  return self.client:call("config.rollback", { path = self.full, version = version })
+  return self.client:call("config.rollback", { path = self.full, version = version },
+                          check_options(options, GUARDED))
 end
 
 --- The version after the one that you have, waiting for it if need be.
@@ -565,14 +672,14 @@ end
 
 -- What is to be told after `have`: an array of versions; or nil, err. Who is too far behind is
 -- told the newest one next.
-local function read_newer(self, have)
+local function read_newer(self, have, how)
   local found <const>, err <const> = read(self.client, "config.history",
-    { path = self.full, after = have.version, zxid = have.zxid })
+    { path = self.full, after = have.version, zxid = have.zxid }, how)
   if not found then return nil, err end
   local versions <const> = found.versions
   if not versions[1] then return versions end
   if found.skipped then
-    local newest <const>, why <const> = self:get()
+    local newest <const>, why <const> = read_version(self, nil, how)
     if not newest then return nil, why end
     newest.skipped, newest.anew = true, found.anew
     return { newest }
@@ -586,19 +693,19 @@ end
 -- error is raised.
 -- @param after  left out: begin with the newest. Else the version that you have, as for watch
 -- @return an iterator of what watch() returns
-function config:follow(after)
+function config:follow(after, options)
   local have = type(after) == "number" and { version = after } or after
   local read_ahead = {}
-  return follow(self.client, self.path, {}, function()
+  return follow(self.client, self.path, {}, check_options(options, PLAIN).scope, function(how)
     local found, err
     if not have then
-      found, err = self:get()
+      found, err = read_version(self, nil, how)
       if err and err.code ~= "no_node" then return nil, err end
       have = found or { version = 0 }
       return found
     end
     if not read_ahead[1] then
-      found, err = read_newer(self, have)
+      found, err = read_newer(self, have, how)
       if err then return nil, err end
       read_ahead = found
     end
@@ -613,17 +720,180 @@ end
 -- @param member  its name, a string
 -- @return an iterator of {data, new, version, ...}; while new is true the value is rolled out,
 --         and has no version yet
-function config:follow_as(member)
+function config:follow_as(member, options)
   check(member, "string", "member")
   local after = 0
-  return follow(self.client, self.path, { recursive = true }, function()
+  return follow(self.client, self.path, { recursive = true }, check_options(options, PLAIN).scope, function(how)
     local value <const>, err <const> =
-      read(self.client, "rollout.get", { path = self.full, member = member })
+      read(self.client, "rollout.get", { path = self.full, member = member }, how)
     if not value then return nil, err end
     if value.after == after then return nil end
     after = value.after
     return value
   end)
+end
+
+-- --- queues ---
+
+local queue <const>, claim <const> = {}, grant_class("queue.give_back")
+queue.__index, claim.give_back = queue, claim.release
+
+--- A work queue, by its directory.
+function client:queue(path)
+  check(path, "string", "path")
+  return setmetatable({ client = self, path = path, full = self:path(path) }, queue)
+end
+
+--- Add an item.
+-- @param value             a string
+-- @param options.priority  0 (first) to 999; left out: 500
+-- @param options.max       refused if the queue already has so many items
+-- @param options.guard     as in set
+-- @return the item's name, or nil, err
+function queue:add(value, options)
+  check(value, "string", "value")
+  local given <const> = check_options(options, accepts { priority = "integer", max = "integer", guard = "table" })
+  local added <const>, err <const> = self.client:call("queue.add",
+    { path = self.full, value = value, priority = given.priority, max = given.max },
+    { scope = given.scope, guard = given.guard })
+  if not added then return nil, err end
+  return added.item
+end
+
+--- Wait for an item, which is delivered again unless claim:done() is called.
+-- @param options.wait_ms, options.try  as in lock
+-- @return a claim {value, item, path, token} with the methods of a lock; release(), give_back() and
+--         <close> return the item to the queue. Or nil, err
+function queue:claim(options)
+  return acquire(self.client, claim, "queue.claim", self.path, {}, check_options(options, ACQUIRE),
+                 "the queue is empty")
+end
+
+--- Remove the claimed item for good.
+-- @return true, or nil, err
+function claim:done(options)
+  return give_back(self, "queue.done", "released", check_options(options, PLAIN))
+end
+
+--- Wait for an item and remove it. If this fails, the item stays in the queue.
+-- @param options  as in claim
+-- @return the item's value, or nil, err
+function queue:take(options)
+  local claimed <const>, err <const> = self:claim(options)
+  if not claimed then return nil, err end
+  local done <const>, why <const> = claimed:done { scope = options and options.scope or self.client:scope() }
+  if done or why.maybe_done then return claimed.value end
+  return nil, why
+end
+
+-- --- counters ---
+
+local counter <const> = {}
+counter.__index = counter
+
+--- An atomic counter, by the path of its node. A missing counter is 0.
+function client:counter(path)
+  check(path, "string", "path")
+  return setmetatable({ client = self, path = path, full = self:path(path) }, counter)
+end
+
+local function value_of(result, err)
+  if not result then return nil, err end
+  return result.value
+end
+
+--- Add to the counter.
+-- @param by             left out: 1
+-- @param options.guard  as in set
+-- @return the new value, or nil, err
+function counter:add(by, options)
+  check_optional(by, "integer", "by")
+  return value_of(self.client:call("counter.add", { path = self.full, by = by }, check_options(options, GUARDED)))
+end
+
+--- Set the counter.
+-- @return the new value, or nil, err
+function counter:set(value, options)
+  check(value, "integer", "value")
+  return value_of(self.client:call("counter.set", { path = self.full, value = value },
+                                   check_options(options, GUARDED)))
+end
+
+--- The counter's value, or nil, err.
+function counter:get(options)
+  return value_of(self.client:query("counter.get", { path = self.full }, check_options(options, PLAIN)))
+end
+
+-- --- service registries ---
+
+local registry <const>, membership <const> = {}, grant_class("registry.leave")
+registry.__index, membership.leave = registry, membership.release
+
+--- A service registry, by its directory.
+function client:registry(path)
+  check(path, "string", "path")
+  return setmetatable({ client = self, path = path, full = self:path(path) }, registry)
+end
+
+--- Become a member for as long as the session lives.
+-- @param id             unique in the registry
+-- @param data           what others see, such as an address
+-- @param options.state  "up" (the default), "draining" or "down"
+-- @return a membership with the methods of a lock, and update() and leave(); or nil, err
+function registry:join(id, data, options)
+  check(id, "string", "id")
+  check_optional(data, "string", "data")
+  local given <const> = check_options(options, accepts { state = "string" })
+  local joined <const>, err <const> = acquire(self.client, membership, "registry.join", self.path,
+                                              { id = id, data = data, state = given.state }, given)
+  if joined then joined.id, joined.registry = id, self end
+  return joined, err
+end
+
+--- Change this member's state or data.
+-- @param changes  {state, data}; what is left out stays
+-- @return true, or nil, err: code "guard_failed" when the membership is lost
+function membership:update(changes, options)
+  local new <const> = check_options(changes, { state = "string", data = "string" })
+  local done <const>, err <const> = self.client:call("registry.update",
+    { path = self.registry.full, id = self.id, state = new.state, data = new.data },
+    { scope = check_options(options, PLAIN).scope, guard = self })
+  if not done then return nil, err end
+  return true
+end
+
+-- Returns the members and the version of the first page; or nil, err.
+local function list_members(self, how)
+  local members <const>, version, after = {}, nil, nil
+  repeat
+    local page <const>, err <const> = self.client:query("registry.list", { path = self.full, after = after }, how)
+    if not page then return nil, err end
+    for _, member in ipairs(page.members) do members[#members + 1] = member end
+    version, after = version or page.version, page.after
+  until not page.more
+  return members, version
+end
+
+--- All members, sorted by ID.
+-- @return an array of {id, state, data, session, token, since}, or nil, err
+function registry:members(options)
+  local members <const>, err <const> = list_members(self, check_options(options, PLAIN))
+  if not members then return nil, err end
+  return members
+end
+
+--- The members now and after each change: `for members in r:follow() do`. It needs no session; an
+-- error is raised.
+function registry:follow(options)
+  local told
+  return follow(self.client, self.path .. "/members", { recursive = true }, check_options(options, PLAIN).scope,
+    function(how)
+      local members <const>, version <const> = list_members(self, how)
+      if not members then return nil, version end
+      if version == told then return nil end
+      told = version
+      return members
+    end)
 end
 
 -- --- event loops ---
@@ -675,7 +945,7 @@ for _, name in ipairs { "tree", "multi", "copy", "touch", "delete_tree", "quota"
   end
 end
 
-for _, name in ipairs { "session", "path", "reachable" } do
+for _, name in ipairs { "session", "path", "reachable", "scope", "reopen_session" } do
   local method <const> = client[name]
   evented[name] = function(self, ...) return method(self.raw, ...) end
 end
@@ -707,11 +977,30 @@ function evented:fd()
   return loop.fd(self.raw)
 end
 
+--- Call fn("expired") or fn("opened") from process() when a session has expired, or another one
+-- has been opened in its place.
+function evented:on_session(fn)
+  check_optional(fn, "function", "fn")
+  self.session_fn = fn
+end
+
+local function report_session(self)
+  local state <const>, _, id = self:session()
+  local live <const> = (state == "ok" or state == "jeopardy") and id or nil
+  local before <const>, fn <const> = self.live_session, self.session_fn
+  if not state or live == before then return end
+  local is_first <const> = not self.had_session
+  self.live_session, self.had_session = live, true
+  if fn and before then fn("expired") end
+  if fn and live and not is_first then fn("opened") end
+end
+
 --- Do what there is to do, and resume the coroutines that have an answer.
 -- @return true; or nil, err when the client is over, and to be closed
 function evented:process()
   local done <const>, err <const> = loop.process(self.raw)
   deliver(self)
+  report_session(self)
   return done, err
 end
 
@@ -726,19 +1015,33 @@ function evented:__tostring()
   return tostring(self.raw)
 end
 
---- As the watch of a client; next() has no time limit but 0.
+--- As the watch of a client.
 function evented:watch(path, options)
   local raw <const>, err <const> = client.watch(self.raw, path, options)
   if not raw then return nil, err end
   return wrap_watch(self, raw)
 end
 
-function evented_watch:next(timeout_ms)
-  if timeout_ms and timeout_ms ~= 0 then error("in an event loop, the timeout of next() must be 0 or omitted", 2) end
+-- process() resumes every coroutine that watches, so a timer only has to make it run in time.
+local function start_timer(c, ms)
+  local timer <const> = { scope = c:scope() }
+  local ticket <const> = loop.starts.sleep(c.raw, ms, { scope = timer.scope })
+  if ticket then c.waiting[ticket] = coroutine.create(function() timer.fired = true end) end
+  return timer
+end
+
+function evented_watch:next(timeout_ms, options)
+  check_optional(timeout_ms, "integer", "timeout_ms")
+  local scope <const>, timer = check_options(options, PLAIN).scope, nil
   while true do
-    local event <const>, err <const> = self.raw:next(0)
-    if event or err.code ~= "timeout" or timeout_ms then return event, err end
+    local event <const>, err <const> = self.raw:next(0, options)
+    local limit_ms <const> = math.min(timeout_ms or tidelock.forever, scope and scope:left_ms() or tidelock.forever)
+    if event or err.code ~= "timeout" or limit_ms == 0 or timer and timer.fired then
+      if timer then timer.scope:cancel() end
+      return event, err
+    end
     table.insert(self.client.watching, this_coroutine())
+    if not timer and limit_ms < tidelock.forever then timer = start_timer(self.client, limit_ms) end
     coroutine.yield()
   end
 end

@@ -222,14 +222,21 @@ static bool is_inherited(const struct lua_watch *w)
 
 static int watch_next(lua_State *L)
 {
+    static const char *const names[] = { "scope", NULL };
     struct lua_watch *w = luaL_checkudata(L, 1, WATCH);
-    const lua_Integer timeout_ms = luaL_optinteger(L, 2, -1);
+    lua_Integer timeout_ms = luaL_optinteger(L, 2, -1);
+
+    options_check(L, 3, names);
+    const tl_scope *scope = option_scope(L, 3);
+    const lua_Integer left_ms = scope_left_ms(scope);
     struct scratch *s = scratch_push(L);
     int code;
 
     luaL_argcheck(L, timeout_ms >= -1 && timeout_ms <= UINT32_MAX, 2,
                   "timeout_ms must be 0 to 4294967295");
     if (is_inherited(w)) return fail_plainly(L, TL_FORKED);
+    if (tl_scope_error(scope) != 0) return fail_plainly(L, tl_scope_error(scope));
+    if (left_ms >= 0 && (timeout_ms < 0 || left_ms < timeout_ms)) timeout_ms = left_ms;
     wait_begin(NULL, &w->came);
     struct lua_told *t = wait_event(w, timeout_ms == TL_FOREVER ? -1 : timeout_ms, &code);
 

@@ -50,7 +50,7 @@ void control_hello(struct client_core *c, uint64_t now_ms)
     }
 }
 
-static void control_open(struct client_core *c, uint64_t now_ms)
+void control_open(struct client_core *c, uint64_t now_ms)
 {
     control_begin(c, now_ms, CONTROL_OPEN, METHOD_SESSION_OPEN);
     pack_array(&c->out, 1);
@@ -152,12 +152,12 @@ void stage_session(struct client_core *c, uint64_t now_ms)
 {
     c->control_retry_ms = NEVER;
     c->stage = CLIENT_SESSION;
-    if (takeover_is_due(c)) {
+    if (takeover_is_due(c) && !c->opened) {
         takeover_begin(c, now_ms);
         return;
     }
     if (c->closing && c->session == 0) session_end(c); /* none was opened */
-    if (c->timeout_wanted_ms == 0 || c->session_over) {
+    if (c->timeout_wanted_ms == 0 || c->session_over || (c->session == 0 && c->opened)) {
         stage_ready(c, now_ms);
     } else if (c->session == 0) {
         control_open(c, now_ms);
@@ -275,6 +275,9 @@ static int session_refused(struct client_core *c, uint64_t now_ms, enum control 
 
     if (code_is_for_now(code) && !over_share) {
         control_again(c, now_ms, code);
+    } else if (control == CONTROL_OPEN && c->opened) { /* reads and watches must continue */
+        c->trouble = code;
+        c->control_retry_ms = now_ms + REOPEN_RETRY_MS;
     } else if (control == CONTROL_OPEN) {
         core_end(c, code);
     } else if (code == ERR_SESSION_EXPIRED || code == ERR_BAD_SECRET) {
@@ -331,10 +334,11 @@ int control_answered(struct client_core *c, uint64_t now_ms, enum control contro
     }
     if (!asked) return 0;
     c->control_asked[control] = false;
-    if (c->session_over && control == CONTROL_ATTACH) {
+    if (!session_lives(c) && control == CONTROL_ATTACH) {
         stage_ready(c, now_ms);
         return 0;
     }
+    if (c->session == 0 && (control == CONTROL_RENEW || control == CONTROL_ACK)) return 0;
     if (control == CONTROL_TAKE || control == CONTROL_CLEAR) {
         takeover_answered(c, now_ms, control, code);
         return 0;
@@ -409,9 +413,10 @@ static void control_retry_tick(struct client_core *c, uint64_t now_ms)
 
 void control_tick(struct client_core *c, uint64_t now_ms)
 {
-    if (now_ms >= session_deadline_ms(c)) session_end(c);
+    session_check_deadline(c, now_ms);
     if (c->stage == CLIENT_DOWN) return;
     control_retry_tick(c, now_ms);
+    if (reopen_is_due(c)) reopen_step(c, now_ms);
     if (now_ms >= renew_at_ms(c) && c->control_retry_ms == NEVER) {
         control_renew(c, now_ms);
     }
@@ -433,6 +438,7 @@ uint64_t control_next_ms(const struct client_core *c)
     uint64_t next = session_deadline_ms(c);
 
     if (c->stage == CLIENT_DOWN) return next;
+    if (reopen_is_due(c)) return 0;
     if (c->control_retry_ms == NEVER) next = earlier(next, renew_at_ms(c));
     next = earlier(next, look_at_ms(c));
     next = earlier(next, c->control_retry_ms);
@@ -444,11 +450,12 @@ void client_core_close_session(struct client_core *c, uint64_t now_ms)
 {
     if (c->closing || c->session_over || c->timeout_wanted_ms == 0) return;
     c->closing = true;
-    if (c->ended != 0 || (c->session == 0 && c->stage != CLIENT_SESSION)) {
+    if (c->ended != 0 ||
+        (c->session == 0 && c->stage != CLIENT_SESSION && !c->control_asked[CONTROL_OPEN])) {
         session_end(c); /* none was opened, or none can be closed */
         return;
     }
-    if (c->stage == CLIENT_READY) {
+    if (c->stage == CLIENT_READY && c->session != 0) {
         control_close(c, now_ms, CONTROL_CLOSE, c->session);
     }
 }

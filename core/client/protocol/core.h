@@ -34,6 +34,9 @@
  * so that what it held is free and none of its writes in flight can have any effect by the
  * time we are ready.
  *
+ * After the session's end the connection stays. client_core_reopen_session() starts another
+ * session on it, to which later writes belong.
+ *
  * Watches without a session keep the connection honest by a small strong read now and then:
  * it finds a server that is cut off or silent, and tells how far events are complete.
  *
@@ -77,6 +80,7 @@ struct client_core_config {
     struct client_session replaces; /* closed first; it may be over already */
     struct client_session resumes;  /* gone on with, to renew and to close it; no writes */
     uint64_t resumes_until_ms;      /* its deadline as far as is known */
+    bool closes_expired;            /* close a session that expired only by the local clock */
     client_members_fn members;      /* may be NULL */
     void *members_ctx;
     uint64_t seed;                  /* jitter of retries */
@@ -232,6 +236,9 @@ struct client_grant;
 struct client_grant *client_core_grant_watch(struct client_core *c, uint64_t now_ms,
                                              struct bytes path, uint64_t token,
                                              client_grant_fn fn, void *ctx);
+/* Marks every watch of this grant, because its release is about to be sent. */
+void client_core_grant_releasing(struct client_core *c, struct bytes path, uint64_t token);
+bool client_grant_is_releasing(const struct client_grant *g);
 /* Accepts NULL. It may be called after the core is freed. */
 void client_grant_free(struct client_grant *g);
 
@@ -255,5 +262,9 @@ uint64_t client_core_jeopardy_ms(const struct client_core *c);
 size_t client_core_in_flight(const struct client_core *c);
 /* Sends session.close; client_core_session_over() turns true when it is answered. */
 void client_core_close_session(struct client_core *c, uint64_t now_ms);
+/* Replaces an expired session: later writes wait until a server has opened the new one. The
+ * caller must have freed the old session's grant watches. Returns false if the session has not
+ * expired, or if the core has ended. */
+bool client_core_reopen_session(struct client_core *c);
 
 #endif

@@ -15,6 +15,7 @@ struct client_grant {
     struct client_core *core;
     uint64_t token;
     uint64_t watch, check; /* handles of the ordinary watch and of a request; 0: none */
+    bool releasing;
     client_grant_fn fn;
     void *ctx;
     size_t path_len;
@@ -163,6 +164,23 @@ void grants_deleted_came(struct client_core *c, const msgpack_object *params)
     while ((g = find(c, rpc_bytes(&at[1]), rpc_uint(&at[2], 0))) != NULL) {
         report(g, rpc_is_true(&at[3]) ? 0 : ERR_NO_NODE);
     }
+}
+
+void client_core_grant_releasing(struct client_core *c, struct bytes path, uint64_t token)
+{
+    if (c->grants_by_token.count == 0) return;
+    struct table_link *at = table_chain(&c->grants_by_token, hash_u64(token, 0));
+
+    for (; at != NULL; at = at->next) {
+        struct client_grant *g = CONTAINER_OF(at, struct client_grant, by_token);
+
+        if (g->token == token && bytes_equal(path_of(g), path)) g->releasing = true;
+    }
+}
+
+bool client_grant_is_releasing(const struct client_grant *g)
+{
+    return g->releasing;
 }
 
 void grants_end_all(struct client_core *c, int code)

@@ -135,7 +135,7 @@ int client_core_input(struct client_core *c, uint64_t now_ms, struct bytes bytes
     size_t done = 0, len = 0;
     int rc = 0;
 
-    if (now_ms >= session_deadline_ms(c)) session_end(c); /* a late answer saves nothing */
+    session_check_deadline(c, now_ms); /* a late answer saves nothing */
     c->quiet_since_ms = c->now_ms = now_ms;
     buf_put_bytes_raw(&c->in, bytes);
     while (rc == 0) {

@@ -3,6 +3,7 @@
  *     core.c      the connection's life, time, and what may be asked of the core
  *     control.c   hello, the session's life, renewals, ping: the core's own requests
  *     takeover.c  the end of a forerunner's session, before ours is opened
+ *     reopen.c    closing an expired session and opening the next, while reads continue
  *     requests.c  the callers' requests: sending, retrying, ending
  *     acks.c      selective acknowledgement of results
  *     grant.c     detecting the loss of a grant
@@ -60,6 +61,7 @@ enum {
     /* A write is abandoned when servers have rejected it for this long. */
     DISK_FULL_RETRY_MS = 5000,
     BUSY_RETRY_MS = 10000, /* only without a time limit */
+    REOPEN_RETRY_MS = 1000, /* after a lasting rejection, such as a user's session limit */
     STAY_MS = 500, /* on a server without a quorum: elections last about as long */
 };
 
@@ -172,7 +174,7 @@ struct client_core {
     struct buf secret;
     uint64_t timeout_ms;  /* as granted */
     uint64_t renewed_ms;  /* when the last answered renewal was sent */
-    bool session_over, session_gone, closing;
+    bool session_over, session_gone, closing, closes_expired;
     uint64_t seq_next;
 
     uint64_t former; /* a forerunner's session that is to be closed; 0 = none */
@@ -212,6 +214,7 @@ void control_attach(struct client_core *c, uint64_t now_ms, enum control control
                     uint64_t session, struct bytes secret);
 void control_close(struct client_core *c, uint64_t now_ms, enum control control,
                    uint64_t session);
+void control_open(struct client_core *c, uint64_t now_ms);
 void control_again(struct client_core *c, uint64_t now_ms, int code); /* after a pause */
 void stage_session(struct client_core *c, uint64_t now_ms);
 void control_hello(struct client_core *c, uint64_t now_ms);
@@ -243,6 +246,11 @@ bool takeover_is_due(const struct client_core *c);
 void takeover_begin(struct client_core *c, uint64_t now_ms);
 void takeover_answered(struct client_core *c, uint64_t now_ms, enum control control,
                        int code);
+
+/* --- reopen.c --- */
+void session_check_deadline(struct client_core *c, uint64_t now_ms);
+bool reopen_is_due(const struct client_core *c);
+void reopen_step(struct client_core *c, uint64_t now_ms);
 
 /* --- requests.c --- */
 struct kept_request *request_of_msgid(struct client_core *c, uint32_t msgid);

@@ -114,10 +114,27 @@ static void put_member(struct buf *b, const char *name, uint64_t v)
     pack_uint(b, v);
 }
 
+/* A server without the option `abandon` uses up the seq when a guard fails. No transaction has
+ * created the root, so no token matches it. */
+static void put_abandon(const struct client_core *c, struct buf *b)
+{
+    pack_cstr(b, c->can_abandon ? "abandon" : "guard");
+    if (c->can_abandon) {
+        pack_bool(b, true);
+        return;
+    }
+    pack_array(b, 1);
+    pack_array(b, 2);
+    pack_cstr(b, "/");
+    pack_uint(b, INT64_MAX);
+}
+
 static void request_send(struct client_core *c, uint64_t now_ms, struct kept_request *r)
 {
     const bool of_session = is_of_session(c, r);
-    const uint32_t options = r->options_count + (of_session ? 3 : 0) + (r->abandoned != 0);
+    const bool with_own = r->abandoned == 0 || c->can_abandon; /* they may have a guard, too */
+    const uint32_t options =
+        (with_own ? r->options_count : 0) + (of_session ? 3 : 0) + (r->abandoned != 0);
 
     core_asked(c, now_ms);
     if (of_session && r->seq == 0) r->seq = c->seq_next++;
@@ -125,7 +142,7 @@ static void request_send(struct client_core *c, uint64_t now_ms, struct kept_req
     pack_array(&c->out, r->args_count + (options > 0));
     buf_put(&c->out, r->packed, r->args_len);
     if (options > 0) pack_map(&c->out, options);
-    buf_put(&c->out, r->packed + r->args_len, r->options_len);
+    if (with_own) buf_put(&c->out, r->packed + r->args_len, r->options_len);
     if (of_session) {
         CHECK(ack_now(c) < r->seq); /* B3 */
         put_member(&c->out, "session", c->session);
@@ -133,10 +150,7 @@ static void request_send(struct client_core *c, uint64_t now_ms, struct kept_req
         put_member(&c->out, "ack", ack_now(c));
         acks_sent(c, ack_now(c));
     }
-    if (r->abandoned != 0) {
-        pack_cstr(&c->out, "abandon");
-        pack_bool(&c->out, true);
-    }
+    if (r->abandoned != 0) put_abandon(c, &c->out);
     r->sent = true;
     r->sent_ms = now_ms;
     r->sends++;
@@ -147,7 +161,8 @@ static void request_send(struct client_core *c, uint64_t now_ms, struct kept_req
 static bool may_send(const struct client_core *c, uint64_t now_ms, const struct kept_request *r)
 {
     if (c->stage != CLIENT_READY || r->sent || r->verdict != 0) return false;
-    return is_of_session(c, r) ? c->writes_retry_ms == NEVER : now_ms >= r->retry_ms;
+    if (!is_of_session(c, r)) return now_ms >= r->retry_ms;
+    return c->session != 0 && c->writes_retry_ms == NEVER;
 }
 
 static void due_set(struct client_core *c, uint64_t at_ms)
@@ -472,7 +487,7 @@ static bool should_abandon(const struct client_core *c, uint64_t now_ms,
 
     if (!c->can_abandon || r->abandoned != 0 || r->on_rejected == CLIENT_RETRY_ALWAYS) return false;
     if (r->method == METHOD_USER_ADD || r->method == METHOD_USER_REMOVE) return false;
-    if (c->end.persistent) return true;
+    if (c->end.persistent || r->withdrawn) return true;
     if (r->on_rejected == CLIENT_RETRY_UNLESS_PERSISTENT) return false;
     if (c->writes_retry_ms + RETRY_MS_MIN >= r->due_ms) return true;
     if (code == ERR_DISK_FULL) return rejected_for_ms >= DISK_FULL_RETRY_MS;
@@ -538,7 +553,9 @@ void request_answered(struct client_core *c, uint64_t now_ms, struct kept_reques
         write_retry(c, now_ms, r, code, message);
         return;
     }
-    if (!r->write && code_is_for_now(code) && !c->end.persistent) {
+    /* Giving up the check of a grant would report a loss that has not happened. */
+    if (!r->write && code_is_for_now(code) &&
+        (!c->end.persistent || r->method == METHOD_GRANT_WATCH)) {
         request_retry(c, now_ms, r, code);
         return;
     }

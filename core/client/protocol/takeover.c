@@ -27,6 +27,6 @@ void takeover_answered(struct client_core *c, uint64_t now_ms, enum control cont
     } else {
         c->former = 0;
         c->trouble = 0;
-        stage_session(c, now_ms);
+        if (c->stage == CLIENT_SESSION) stage_session(c, now_ms);
     }
 }

@@ -95,6 +95,36 @@ collectgarbage()
 collectgarbage()
 refused("no_node", c:get(BASE .. "/gone"))
 
+-- A scope ends a blocking call, and an integer that this Lua would round is rejected.
+refused("timeout", c:queue(BASE .. "/jobs"):take { scope = c:scope(20) })
+local stopped = c:scope()
+stopped:cancel()
+refused("cancelled", c:create(BASE .. "/never", "", { scope = stopped }))
+refused("no_node", c:get(BASE .. "/never"))
+local counter = c:counter(BASE .. "/count")
+same(counter:set(9007199254740992), 9007199254740992)
+if _VERSION < "Lua 5.3" then refused("too_large", counter:add()) end
+
+-- Typed recipes, and a leader loop whose task stops it or fails.
+local jobs, group = c:queue(BASE .. "/jobs"), c:registry(BASE .. "/group")
+assert(jobs:add("\255"))
+assert(assert(jobs:claim()):give_back())
+same(jobs:take { try = true }, "\255")
+local member, changes = assert(group:join("a", "here")), group:follow()
+same(changes()[1].state, "up")
+assert(member:update { state = "down" })
+same(changes()[1].state, "down")
+assert(member:leave())
+same(#changes(), 0)
+local office, terms = c:election(BASE .. "/loop"), 0
+same(office:while_leading("me", function()
+  terms = terms + 1
+  return terms < 2
+end), true)
+same(terms, 2)
+same(pcall(office.while_leading, office, "me", error), false)
+same(office:observe().token, nil, "the leader after the task has failed")
+
 assert(c:close())
 refused("closed", c:get("/"))
 print("all is well")

@@ -1,0 +1,212 @@
+/* grants.c -- what the acquisitions and releases of all built-in recipes have in common. */
+#include "core/client/call.h"
+
+static const struct {
+    const char *acquire, *release;
+} GRANTS[] = {
+    { "lock.acquire", "lock.release" },
+    { "rwlock.read", "rwlock.release" },
+    { "rwlock.write", "rwlock.release" },
+    { "semaphore.acquire", "semaphore.release" },
+    { "election.campaign", "election.resign" },
+    { "queue.claim", "queue.give_back" },
+    { "registry.join", "registry.leave" },
+    { "id.lease", "id.release" },
+};
+
+enum { GRANTS_COUNT = sizeof GRANTS / sizeof GRANTS[0] };
+
+const char *grant_release_of(const char *function)
+{
+    for (size_t i = 0; i < GRANTS_COUNT; i++) {
+        if (strcmp(GRANTS[i].acquire, function) == 0) return GRANTS[i].release;
+    }
+    return NULL;
+}
+
+/* The suffixes also cover copies of the built-in recipes that have another name. */
+enum release function_release(const char *function)
+{
+    const char *dot = strchr(function, '.');
+
+    if (dot == NULL) return RELEASE_NOT;
+    if (strcmp(function, "queue.give_back") == 0 ||
+        strcmp(function, "registry.leave") == 0) {
+        return RELEASE_CREATES;
+    }
+    const bool is_plain = strcmp(dot, ".release") == 0 || strcmp(dot, ".resign") == 0 ||
+                          strcmp(function, "queue.done") == 0;
+
+    return is_plain ? RELEASE_PLAIN : RELEASE_NOT;
+}
+
+/* --- acquiring --- */
+
+/* Once the call is sent, the client's timeout no longer applies: it may wait for any time. */
+void call_acquire(struct client_call *call, tl_client *c, const char *function,
+                  const char *path, uint32_t more, unsigned flags)
+{
+    const bool try_only = (flags & TL_TRY) != 0, reentrant = (flags & TL_REENTRANT) != 0;
+
+    call_recipe(call, c, METHOD_CALL, function, path, more + try_only + reentrant);
+    if (!c->has_session) call_fail(call, ERR_CONFIG, "a lock needs a session");
+    if ((flags & ~(unsigned) (TL_TRY | TL_REENTRANT)) != 0) {
+        call_fail(call, ERR_BAD_OPTION, "flags may only combine TL_TRY and TL_REENTRANT");
+    }
+    call->reads_grant = true;
+    call->reentrant = reentrant;
+    call->limit_ms = CALL_LIMIT_NONE;
+    if (try_only) pack_bool(call_member(call, "try"), true);
+    if (reentrant) pack_bool(call_member(call, "reentrant"), true);
+}
+
+/* A new grant's token is the zxid of the transaction that grants it. */
+void grant_count_hold(tl_client *c, const tl_result *r)
+{
+    if (r->lock->token != r->zxid) buf_put_u64(&c->extra_holds, r->lock->token);
+}
+
+/* --- releasing --- */
+
+static bool drop_extra_hold(tl_client *c, uint64_t token)
+{
+    struct buf *holds = &c->extra_holds;
+
+    for (size_t at = 0; at < holds->len; at += sizeof token) {
+        if (get_u64(holds->ptr + at) != token) continue;
+        holds->len -= sizeof token;
+        memmove(holds->ptr + at, holds->ptr + holds->len, sizeof token);
+        return true;
+    }
+    return false;
+}
+
+/* Another client may get the grant before this one receives the response to its release. */
+static void mark_releasing(tl_client *c, const tl_guard *grant)
+{
+    struct buf path = { 0 };
+
+    prefix_put(c, &path, grant->path);
+    client_lock(c);
+    if (!c->inherited && !c->freeing && !drop_extra_hold(c, grant->token)) {
+        client_core_grant_releasing(c->core, buf_bytes(&path), grant->token);
+    }
+    client_unlock(c);
+    buf_fini(&path);
+}
+
+void call_give_back(struct client_call *call, tl_client *c, const char *function,
+                    const tl_guard *grant)
+{
+    call_recipe(call, c, METHOD_CALL, function, grant->path, 1);
+    pack_uint(call_member(call, "token"), grant->token);
+    if (call->code == 0) mark_releasing(c, grant);
+}
+
+int grant_release(tl_client *c, const char *function, const tl_lock *grant)
+{
+    struct client_call call;
+
+    call_give_back(&call, c, function, &(tl_guard){ grant->path, grant->token });
+    return call_wait(&call, &(struct call_out){ 0 });
+}
+
+int grant_release_surely(tl_client *c, const char *function, const tl_lock *grant)
+{
+    struct client_call call;
+
+    call_give_back(&call, c, function, &(tl_guard){ grant->path, grant->token });
+    call.stop_after_ms = call.timeout_ms;
+    call.timeout_ms = CALL_LIMIT_NONE;
+    return call_wait(&call, &(struct call_out){ 0 });
+}
+
+uint64_t grant_release_async(tl_client *c, const char *function, const tl_lock *grant,
+                             tl_done_fn done, void *ctx)
+{
+    struct client_call call;
+
+    call_give_back(&call, c, function, &(tl_guard){ grant->path, grant->token });
+    return call_ask(&call, done, ctx);
+}
+
+/* The path is used as the server sent it, because an untyped call may be outside the prefix. */
+void grant_return_late(tl_client *c, const char *function, const msgpack_object *result)
+{
+    const msgpack_object *value = rpc_member(result, "value");
+    const struct bytes path = rpc_bytes(rpc_member(value, "path"));
+    const uint64_t token = rpc_uint(rpc_member(value, "token"), 0);
+    /* A repeated join returns the membership that the application already has. */
+    const bool is_rejoin = token != rpc_uint(rpc_member(value, "version"), token);
+    struct client_call call;
+
+    if (path.ptr == NULL || is_rejoin) return;
+    call_function(&call, c, METHOD_CALL, function);
+    pack_map(call_arg(&call), 2);
+    pack_str(call_member(&call, "path"), path);
+    pack_uint(call_member(&call, "token"), token);
+    call.limit_ms = CALL_LIMIT_NONE;
+    call.persists = true;
+    (void) call_ask(&call, NULL, NULL);
+}
+
+/* --- releasing without disk space --- */
+
+static bool parent_is(struct bytes path, const char *name)
+{
+    const uint8_t *slash = path.len == 0 ? NULL : memrchr(path.ptr, '/', path.len);
+    const size_t len = strlen(name);
+
+    return slash != NULL && (size_t) (slash - path.ptr) >= len &&
+           memcmp(slash - len, name, len) == 0;
+}
+
+/* The function's name is a short string, whose first byte holds its length. */
+bool grant_of_params(struct bytes params, struct buf *path, uint64_t *token)
+{
+    const size_t name_len = 1u + (params.ptr[0] & 0x1fu);
+    const struct bytes args = bytes_of(params.ptr + name_len, params.len - name_len);
+    const char *text;
+    size_t len;
+    int64_t number;
+
+    if (!tl_value_text(args.ptr, args.len, "path", &text, &len) ||
+        !tl_value_number(args.ptr, args.len, "token", &number)) {
+        return false;
+    }
+    const struct bytes node = bytes_of(text, len);
+
+    if (!parent_is(node, "/claims") && !parent_is(node, "/members")) return false;
+    buf_put_bytes_raw(path, node);
+    *token = (uint64_t) number;
+    return true;
+}
+
+uint64_t grant_delete(tl_client *c, struct bytes path, uint64_t token, client_done_fn done,
+                      void *ctx)
+{
+    struct buf params = { 0 }, options = { 0 };
+
+    pack_str(&params, path);
+    pack_cstr(&options, "guard");
+    pack_array(&options, 1);
+    pack_array(&options, 2);
+    pack_str(&options, path);
+    pack_uint(&options, token);
+    const uint64_t handle =
+        client_core_request(c->core, client_now_ms(),
+                            &(struct client_request){ .method = METHOD_DELETE,
+                                                      .write = true,
+                                                      .on_rejected = CLIENT_RETRY_ALWAYS,
+                                                      .params = buf_bytes(&params),
+                                                      .args_count = 1,
+                                                      .options = buf_bytes(&options),
+                                                      .options_count = 1,
+                                                      .done = done,
+                                                      .ctx = ctx });
+
+    buf_fini(&params);
+    buf_fini(&options);
+    turn_wake(c);
+    return handle;
+}

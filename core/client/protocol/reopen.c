@@ -1,0 +1,56 @@
+/* reopen.c -- closes an expired session and opens its successor.
+ *
+ * Both steps need a quorum, so they run in the stage CLIENT_READY, where they do not delay reads
+ * and watches. The old session is closed first: its locks are then free, and none of its writes
+ * can be applied after a write of the new session. */
+#include "core/client/protocol/inside.h"
+
+/* The servers may keep the session for much longer, for example after they have restarted. */
+void session_check_deadline(struct client_core *c, uint64_t now_ms)
+{
+    if (now_ms < session_deadline_ms(c)) return;
+    if (c->closes_expired) {
+        c->former = c->session;
+        buf_clear(&c->former_secret);
+        buf_put_bytes_raw(&c->former_secret, buf_bytes(&c->secret));
+    }
+    session_end(c);
+}
+
+bool client_core_reopen_session(struct client_core *c)
+{
+    if (!c->session_over || c->closing || c->ended != 0) return false;
+    c->session = c->renewed_ms = 0;
+    c->session_over = c->session_gone = false;
+    c->seq_next = 1;
+    c->acks = (struct acks){ .due_ms = NEVER };
+    return true;
+}
+
+/* A response does not name its session, so the old session's responses must arrive first. */
+static bool awaits_response(const struct client_core *c)
+{
+    const bool *asked = c->control_asked;
+
+    return asked[CONTROL_TAKE] || asked[CONTROL_CLEAR] || asked[CONTROL_OPEN] ||
+           asked[CONTROL_RENEW] || asked[CONTROL_ACK];
+}
+
+bool reopen_is_due(const struct client_core *c)
+{
+    const bool opening = c->timeout_wanted_ms != 0 && c->session == 0 && !c->session_over;
+
+    return (opening || takeover_is_due(c)) && c->stage == CLIENT_READY && c->ended == 0 &&
+           c->control_retry_ms == NEVER && !c->wants_other && !awaits_response(c);
+}
+
+void reopen_step(struct client_core *c, uint64_t now_ms)
+{
+    if (c->closing && c->session == 0 && !c->session_over) {
+        session_end(c);
+    } else if (takeover_is_due(c)) {
+        takeover_begin(c, now_ms);
+    } else {
+        control_open(c, now_ms);
+    }
+}
