@@ -61,3 +61,13 @@ add_subdirectory(fuzz)
 add_executable(tidelockd-crashing ${CMAKE_SOURCE_DIR}/cli/tidelockd/tidelockd.c lib/crash_hook/crash_hook.c)
 set_target_properties(tidelockd-crashing PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 target_link_libraries(tidelockd-crashing tl_server -Wl,--wrap=quarantine_enter)
+
+# The C client's driver for the conformance suite. It links the shared library, as an application does.
+file(GLOB driver_sources CONFIGURE_DEPENDS clients/c/*.c)
+add_executable(client-driver ${driver_sources})
+set_target_properties(client-driver PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+target_link_libraries(client-driver tidelock-shared PkgConfig::TL_MSGPACK Threads::Threads)
+# Unlike RUNPATH, the older RPATH also applies when the library loads its TLS part.
+target_link_options(client-driver PRIVATE LINKER:--disable-new-dtags)
+add_dependencies(client-driver tidelock-tls)
+add_dependencies(t_client_scopes tidelock-local)

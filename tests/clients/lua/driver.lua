@@ -1,0 +1,300 @@
+-- driver.lua -- lets the conformance suite drive the Lua client; ../README.md lists the commands.
+--
+-- Each command runs in a coroutine of an event-loop client, and in a scope of its own.
+local tidelock <const> = require "tidelock"
+local uv <const> = require "luv"
+local wire <const> = require "wire"
+local binary <const>, list <const> = wire.binary, wire.list
+
+local c, poll
+local grants, streams = {}, {}
+local scopes <const>, commands <const> = {}, {}
+local tasks = 0
+
+local function must(value, err, ...)
+  if value == nil and err then error(err, 0) end
+  return value, err, ...
+end
+
+local function spawn(task)
+  tasks = tasks + 1
+  assert(coroutine.resume(coroutine.create(function()
+    task()
+    tasks = tasks - 1
+  end)))
+end
+
+-- Suspends the coroutine until `ready` is true, for at most `ms`.
+local function await(ready, ms)
+  local this <const>, timer <const>, deadline <const> = coroutine.running(), uv.new_timer(), uv.hrtime() + ms * 1e6
+  while not ready() and uv.hrtime() < deadline do
+    timer:start(2, 0, function() assert(coroutine.resume(this)) end)
+    coroutine.yield()
+  end
+  timer:close()
+end
+
+-- --- the client ---
+
+-- The module takes a file with only CA certificates as `tls`, and one with credentials as `access`.
+local function has_credentials(path)
+  local file <close> = io.open(path, "rb")
+  local text <const> = file and file:read("a")
+  return not text or text:find("key = ", 1, true) or text:find("PRIVATE KEY", 1, true)
+end
+
+function commands.close()
+  if not poll then return end
+  poll:close()
+  poll = nil
+  c:close()
+end
+
+function commands.connect(_, where)
+  commands.close()
+  local is_ca <const> = where.access and not has_credentials(where.access)
+  c = must(tidelock.open { servers = where.servers, cluster = where.cluster, session = where.session_ms,
+                           timeout_ms = where.timeout_ms, reopen_session = where.reopen,
+                           access = not is_ca and where.access or "", tls = is_ca and where.access or "" })
+  local events <const> = {}
+  grants, streams = {}, { session = events }
+  c:on_session(function(kind) table.insert(events, list(kind)) end)
+  poll = uv.new_poll(c:fd())
+  poll:start("r", function() c:process() end)
+
+  local reached, err
+  await(function()
+    reached, err = c:reachable()
+    return reached or err.code ~= "pending" and err.code ~= "unreachable" and err.code ~= "no_quorum"
+  end, where.timeout_ms)
+  if reached then return end
+  commands.close()
+  error(err.code == "pending" and { code = "unreachable", message = err.message } or err, 0)
+end
+
+function commands.cancel(_, number)
+  if scopes[number] then scopes[number]:cancel() end
+end
+
+function commands.tasks()
+  return tasks
+end
+
+-- --- nodes and calls ---
+
+function commands.create(scope, path, data, options)
+  options.scope = scope
+  return (must(c:create(path, data, options)))
+end
+
+function commands.get(scope, path)
+  local data <const>, stat <const> = must(c:get(path, { scope = scope }))
+  return list(binary(data), stat.version)
+end
+
+function commands.set(scope, path, data, version, guard)
+  return must(c:set(path, data, { scope = scope, version = version, guard = grants[guard] })).version
+end
+
+function commands.delete(scope, path)
+  must(c:delete(path, { scope = scope }))
+end
+
+function commands.children(scope, path)
+  local names <const>, more = list(), true
+  while more do
+    local page
+    page, more = must(c:children(path, { scope = scope, after = names[#names] }))
+    table.move(page, 1, #page, #names + 1, names)
+  end
+  names.n = #names
+  return names
+end
+
+function commands.call(scope, name, args, guard)
+  return (must(c:call(name, args, { scope = scope, guard = grants[guard] })))
+end
+
+function commands.unencodable(scope)
+  return commands.call(scope, "echo.back", { print })
+end
+
+-- --- grants ---
+
+local function keep(key, grant, item)
+  grants[key] = grant
+  return item and list(grant.path, grant.token, binary(item)) or list(grant.path, grant.token)
+end
+
+local ACQUIRE <const> = {
+  lock = function(path, options) return c:lock(path, options) end,
+  read = function(path, options) return c:read_lock(path, options) end,
+  write = function(path, options) return c:write_lock(path, options) end,
+  semaphore = function(path, options) return c:semaphore(path, options) end,
+  claim = function(path, options) return c:queue(path):claim(options) end,
+  join = function(path, options) return c:registry(path):join(options.id, options.data, { scope = options.scope }) end,
+}
+
+function commands.acquire(scope, kind, path, options)
+  local key <const> = options.as or path
+  options.as, options.scope = nil, scope
+  local grant <const>, err <const> = ACQUIRE[kind](path, options)
+  if options.try and err and err.code == "refused" and not err.details then return nil end
+  must(grant, err)
+  return keep(key, grant, kind == "claim" and grant.value)
+end
+
+function commands.lock(scope, path, wait_ms)
+  return commands.acquire(scope, "lock", path, { wait_ms = wait_ms })
+end
+
+function commands.lead(scope, path, value, wait_ms)
+  return keep(path, (must(c:election(path):campaign(value, { scope = scope, wait_ms = wait_ms }))))
+end
+
+function commands.release(scope, key)
+  local grant <const> = grants[key]
+  local done <const>, err <const> = (grant.release or grant.resign)(grant, { scope = scope })
+  if not done and err.code ~= "session_expired" then error(err, 0) end
+end
+
+function commands.done(scope, key)
+  must(grants[key]:done { scope = scope })
+end
+
+function commands.held(_, key)
+  return (grants[key]:held())
+end
+
+local function loss_name(err)
+  return err and err.code ~= "closed" and err.code or nil
+end
+
+function commands.lost(_, key, wait_ms)
+  return loss_name((grants[key]:wait_lost(wait_ms)))
+end
+
+-- --- recipes ---
+
+function commands.queue_add(scope, path, item, priority)
+  must(c:queue(path):add(item, { scope = scope, priority = priority }))
+end
+
+function commands.queue_take(scope, path, wait_ms)
+  return binary((must(c:queue(path):take { scope = scope, wait_ms = wait_ms })))
+end
+
+function commands.config_put(scope, path, data, version)
+  return must(c:config(path):put(data, { scope = scope, version = version })).version
+end
+
+function commands.config_get(scope, path)
+  local found <const> = must(c:config(path):get(nil, { scope = scope }))
+  return list(binary(found.data), found.version)
+end
+
+function commands.counter_add(scope, path, by)
+  return (must(c:counter(path):add(by, { scope = scope })))
+end
+
+function commands.counter_get(scope, path)
+  return (must(c:counter(path):get { scope = scope }))
+end
+
+function commands.members(scope, path)
+  local rows <const> = {}
+  for i, member in ipairs((must(c:registry(path):members { scope = scope }))) do
+    rows[i] = list(member.id, member.data, member.state)
+  end
+  return list(table.unpack(rows))
+end
+
+-- --- streams ---
+
+-- Runs `produce(emit, options)` until the stream is stopped or fails.
+local function start_stream(key, produce)
+  local stream <const> = { scope = c:scope() }
+  streams[key] = stream
+  spawn(function()
+    local ran <const>, err <const> =
+      pcall(produce, function(...) table.insert(stream, list(...)) end, { scope = stream.scope })
+    stream.ended, stream.error = true, not ran and err or nil
+  end)
+end
+
+function commands.watch(_, path, recursive)
+  local watch <const> = must(c:watch(path, { recursive = recursive, snapshot = true, value = true }))
+  start_stream(path, function(emit, options)
+    local _ <close> = watch
+    while true do
+      local event <const> = must(watch:next(nil, options))
+      if event.kind ~= "armed" then emit(event.kind, event.path, binary(event.data)) end
+    end
+  end)
+end
+
+function commands.follow(_, path)
+  start_stream(path, function(emit, options)
+    for v in c:config(path):follow(nil, options) do
+      emit("version", path, binary(v.data), v.version, v.skipped == true, v.anew == true)
+    end
+  end)
+end
+
+function commands.while_leading(_, path, value)
+  start_stream(path, function(emit, options)
+    must(c:election(path):while_leading(value, function(term)
+      grants[path] = term
+      emit("elected", path, term.token)
+      emit("deposed", path, loss_name((term:wait_lost(nil, options))))
+    end, options))
+  end)
+end
+
+function commands.next(_, key, wait_ms)
+  local stream <const> = streams[key]
+  await(function() return stream[1] or stream.ended end, wait_ms)
+  return (must(table.remove(stream, 1), stream.error))
+end
+
+function commands.stop(_, key)
+  local stream <const> = streams[key]
+  stream.scope:cancel()
+  await(function() return stream.ended end, math.huge)
+  streams[key] = nil
+end
+
+-- --- the loop ---
+
+-- The module raises a string for a value that it cannot encode.
+local function describe(err)
+  if type(err) == "string" then return list(err:find("args must") and "bad_params" or "driver_error", err) end
+  return list(err.code, err.message, type(err.details) == "table" and err.details.code or nil)
+end
+
+local function run(line)
+  local words <const> = wire.decode(line)
+  local number <const>, timed <const> = words[1], words[2] == "within"
+  local at <const> = timed and 4 or 2
+  local command <const> = commands[words[at]] or function() error({ code = "unknown_order", message = words[at] }) end
+  scopes[number] = c and c:scope(timed and words[3] or nil)
+  spawn(function()
+    local done <const>, result <const> = pcall(command, scopes[number], table.unpack(words, at + 1, at + 4))
+    scopes[number] = nil
+    io.write(wire.encode(done and list(number, nil, result) or list(number, describe(result), nil)), "\n")
+    io.flush()
+  end)
+end
+
+local input <const>, pending = uv.new_pipe(), ""
+input:open(0)
+input:read_start(function(_, chunk)
+  if not chunk then os.exit(0) end
+  pending = pending .. chunk
+  while pending:find("\n", 1, true) do
+    local line
+    line, pending = pending:match("^([^\n]*)\n(.*)$")
+    run(line)
+  end
+end)
+uv.run()
