@@ -153,6 +153,13 @@ static void client_free(tl_client *c)
     client_memory_free(c);
 }
 
+/* An embedded server stops in exit(), possibly before a handler closes this client. */
+static bool local_server_is_gone(const tl_client *c)
+{
+    return c->local.server != NULL &&
+           connection_trouble(&c->connection, client_now_ms()) == ERR_UNREACHABLE;
+}
+
 /* Under the lock: waits for the answer for as long as a call may take. */
 static void session_close(tl_client *c)
 {
@@ -163,7 +170,7 @@ static void session_close(tl_client *c)
     client_core_close_session(c->core, client_now_ms());
     turn_wake(c);
     while (!c->inherited && !client_core_session_over(c->core) && (now = client_now_ms()) < until &&
-           atomic_load(&c->interrupts) == interrupts) {
+           atomic_load(&c->interrupts) == interrupts && !local_server_is_gone(c)) {
         if (c->has_thread) {
             client_wait(c, &c->turned, until);
         } else {

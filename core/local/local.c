@@ -12,12 +12,15 @@
 #include "core/base/errors.h"
 #include "core/base/list.h"
 #include "core/base/log.h"
+#include "core/base/os_time.h"
 #include "core/client/local_library.h"
 #include "core/local/directory.h"
 #include "core/server/serve.h"
 
 /* In memory, where a container may have 64 MB, less is kept for watches that come back. */
 enum { MEMORY_SEGMENT_BYTES = 1 << 20, MEMORY_KEEP_BYTES = 4 << 20 };
+
+enum { EXIT_LOCK_MS = 2000 };
 
 struct tl_local {
     struct list link;
@@ -27,7 +30,7 @@ struct tl_local {
     struct config config;
     struct stopper stopper;
     pthread_t thread;
-    bool has_thread;
+    bool has_thread, stopped;
     bool listens, ended; /* under `changes_lock`, as is what follows */
     int code;
     char why[CONFIG_WHY_MAX];
@@ -208,17 +211,41 @@ static void in_child(void)
 
 static pid_t first_server_pid; /* under `all_lock`; 0: no server has run yet */
 
-/* RocksDB's static destructors join its threads, which hangs or crashes in a forked child. This
- * handler is registered after them, so it runs before them and ends such a child. */
+static bool exiting; /* under `all_lock` */
+
+static void stop(struct tl_local *l)
+{
+    if (l->stopped) return;
+    l->stopped = true;
+    (void) stopper_ask(&l->stopper, SIGTERM);
+    (void) await(l, &l->ended);
+}
+
+/* The lock is not awaited for long, because a signal handler may have called exit() under it. */
+static void stop_all(void)
+{
+    const struct timespec until = os_after_ms(CLOCK_REALTIME, EXIT_LOCK_MS);
+
+    if (pthread_mutex_timedlock(&all_lock, &until) != 0) return;
+    exiting = true;
+    LIST_EACH(at, &all) stop(CONTAINER_OF(at, struct tl_local, link));
+    pthread_mutex_unlock(&all_lock);
+}
+
+/* This handler is registered after RocksDB's static destructors, so it runs before them. They
+ * would crash a running server. In a forked child, they would join threads that do not exist. */
 static void on_process_exit(int status, void *unused)
 {
     (void) unused;
-    if (getpid() == first_server_pid) return;
+    if (getpid() == first_server_pid) {
+        stop_all();
+        return;
+    }
     (void) fflush(NULL);
     _exit(status);
 }
 
-static void protect_children_at_exit(void)
+static void handle_exit(void)
 {
     if (first_server_pid != 0) return;
     first_server_pid = getpid();
@@ -245,10 +272,15 @@ int tl_local_open(const char *place, struct tl_local **local,
     }
     pthread_mutex_lock(&all_lock);
     *local = find(place);
-    if (*local == NULL)
+    if (exiting) {
+        snprintf(why, LOCAL_WHY_MAX, "the process is exiting");
+        *local = NULL;
+        code = ERR_CLOSED;
+    } else if (*local == NULL) {
         code = is_broken() ? refuse_broken(why) : open_new(place, local, why);
+    }
     if (code == 0) {
-        protect_children_at_exit();
+        handle_exit();
         (*local)->users++;
         snprintf(address, LOCAL_ADDRESS_MAX, "unix:%s/socket", (*local)->room.path);
     }
@@ -261,8 +293,7 @@ void tl_local_close(struct tl_local *l)
     pthread_mutex_lock(&all_lock);
     if (--l->users == 0) {
         list_remove(&l->link);
-        (void) stopper_ask(&l->stopper, SIGTERM);
-        (void) await(l, &l->ended);
+        stop(l);
         discard(l);
     }
     pthread_mutex_unlock(&all_lock);

@@ -264,6 +264,38 @@ static void exit_with_7(void *unused)
     exit(7);
 }
 
+static tl_client *exiting_client;
+
+static void write_again(void *ctx, const tl_result *result)
+{
+    static const char data[200000];
+
+    (void) result;
+    tl_create_async(ctx, "/n", data, sizeof data, TL_SEQUENTIAL, NULL, write_again, ctx);
+}
+
+static void close_late(void)
+{
+    usleep(300000); /* RocksDB's destructors have run by now */
+    tl_close(exiting_client);
+}
+
+static void exit_while_writing(void *unused)
+{
+    (void) unused;
+    HOLDS(atexit(close_late) == 0 && open_at("local:", &exiting_client) == TL_OK);
+    write_again(exiting_client, NULL);
+    usleep(200000);
+    exit(7);
+}
+
+/* It runs first, because only the process that starts the first server runs all exit handlers. */
+static void a_program_can_exit_while_its_server_is_busy(void)
+{
+    fflush(stdout);
+    IS(child(exit_while_writing, NULL), W_EXITCODE(7, 0));
+}
+
 static void a_child_can_exit(void)
 {
     tl_client *c = NULL;
@@ -296,6 +328,7 @@ int main(void)
 {
     OK(scratch_make(folder, sizeof folder, "t_local"));
     snprintf(in_folder, sizeof in_folder, "local:%s", folder);
+    TEST(a_program_can_exit_while_its_server_is_busy);
     TEST(it_does_what_a_server_does);
     TEST(clients_of_a_program_share_it_until_the_last_one_has_gone);
     TEST(what_was_acknowledged_in_a_directory_outlives_a_kill);
