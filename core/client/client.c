@@ -225,7 +225,11 @@ int tl_reachable(tl_client *c)
     if (c->inherited) return client_fail(ERR_FORKED, NULL);
     client_lock(c);
     const int code = connection_trouble(&c->connection, client_now_ms());
-    snprintf(why, sizeof why, "%s", c->connection.dial.why);
+    const char *cause = c->connection.dial.why;
+
+    if (code == ERR_BAD_KEY || code == ERR_BUSY) cause = c->connection.shut_out_why;
+    if (client_core_ready(c->core) == ERR_BUSY) cause = client_core_parted(c->core);
+    snprintf(why, sizeof why, "%s", cause);
     client_unlock(c);
     if (code == 0) return 0;
     if (code == ERR_PENDING && why[0] == '\0') {
