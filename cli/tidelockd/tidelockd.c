@@ -13,7 +13,6 @@
 #include "core/server/recover.h"
 #include "core/server/restore.h"
 #include "core/server/server.h"
-#include "core/state/rocks_out_of_memory.h"
 
 enum { EXIT_USAGE = 2 };
 
@@ -216,7 +215,7 @@ int main(int argc, char **argv)
     const char *first = argc > 1 ? argv[1] : "";
 
     std_fds_open();
-    rocks_out_of_memory_watch();
+    server_handle_out_of_memory();
     if (strcmp(first, "log") == 0) return log_command(argc, argv);
     if (strcmp(first, "recover") == 0) return recover_command(argc, argv);
     if (strcmp(first, "restore") == 0) return restore_command(argc, argv);

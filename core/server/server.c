@@ -12,6 +12,7 @@
 #include "core/server/setup/bootstrap.h"
 #include "core/server/serve.h"
 #include "core/server/signals.h"
+#include "core/state/rocks_out_of_memory.h"
 #include "core/state/state.h"
 
 /* The exit status of a start that failed. */
@@ -89,4 +90,9 @@ int server_run(struct config *config)
     log_finish();
     if (code != 0) return status_of(code);
     return ended ? EXIT_FAILURE : EXIT_SUCCESS;
+}
+
+void server_handle_out_of_memory(void)
+{
+    rocks_out_of_memory_watch();
 }

@@ -14,4 +14,8 @@
  * something first, each after one line that says why. */
 int server_run(struct config *config);
 
+/* Makes a failed allocation in RocksDB end the process with a log message. This replaces
+ * process-wide handlers, so an embedded server does without it. */
+void server_handle_out_of_memory(void);
+
 #endif
