@@ -78,6 +78,10 @@ FetchContent_MakeAvailable(tidelock)"
 try "find_package() has tidelock::client" project "find_package(tidelock 0.1 REQUIRED)" tidelock::client
 try "find_package() has the archive" project "find_package(tidelock REQUIRED)" tidelock::client-static
 try "add_subdirectory() has tidelock::client" project "add_subdirectory($checkout tidelock)" tidelock::client
+has_tls() {
+    ldd "$dir/build/program" | grep libssl
+}
+try "a build within another project has TLS linked in" has_tls
 if git rev-parse --git-dir >"$dir/out" 2>&1; then
     try "FetchContent has tidelock::client, shared if asked for" project "set(BUILD_SHARED_LIBS ON)
 $fetch" tidelock::client

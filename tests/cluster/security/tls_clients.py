@@ -66,6 +66,14 @@ def the_command_line_needs_the_ca_alone() -> None:
 
 
 @rule
+def close_notify_is_answered() -> None:
+    with Sealed(cluster.addresses[0]) as c:
+        c.call("ping")
+        assert isinstance(c.socket, ssl.SSLSocket)
+        same(c.socket.unwrap().recv(1), b"", "what follows the server's close_notify")
+
+
+@rule
 def each_thing_that_does_not_fit_is_named() -> None:
     fails(cluster.servers, None, "accepts only TLS connections")
     fails(cluster.servers, os.path.join(other, "ca.pem"), "was issued by an untrusted CA")
