@@ -253,7 +253,7 @@ class Connection:
         self.proxy, self.server, self.sockets = proxy, server, (client, upstream)
         self.client: Any = TlsStream(client, proxy.tls[0], True) if proxy.tls else client
         self.upstream: Any = TlsStream(upstream, proxy.tls[1], False) if proxy.tls else upstream
-        self.pending: Dict[int, Request] = {}
+        self.pending: Dict[int, List[Request]] = {}  # the C client shares a msgid among cancels
         self.lost: Optional[Request] = None
         self.held: Optional[bytearray] = None
         self.lock, self.closed = threading.Lock(), False
@@ -302,7 +302,7 @@ class Connection:
             if request.method == "hello":
                 raise OSError("the connection is rejected")
             return
-        self.pending[message[1]] = request
+        self.pending.setdefault(message[1], []).append(request)
         if self.proxy.loses(request):
             self.lost = request
         if request.method == "session.open" and self.proxy.client_session_ms:
@@ -313,7 +313,7 @@ class Connection:
         if message[:2] == [1, OWN_MSGID]:
             return
         if message[0] == 1:
-            request = self.pending.pop(message[1])
+            request = self.pending[message[1]].pop(0)
             if request is self.lost:
                 raise OSError("the response is lost together with the connection")
             request.error, request.result, request.done = message[2], message[3], True

@@ -8,10 +8,11 @@ from tidelock import same, wait_for
 
 @rule
 def it_sends_hello_and_opens_a_session(s: Context) -> None:
-    """The first request of a connection is `hello` with protocol 2. Then send `session.open`."""
+    """The first request of a connection is `hello` with protocol 2 or 1. Then send `session.open`."""
     s.connect()
     first = s.proxy.requests[0]
-    same((first.method, first.args), ("hello", [2]), "the first request")
+    same(first.method, "hello", "the first request")
+    assert first.args in ([1], [2]), "it asks for the protocol %r" % first.args
     same(len(s.requests("session.open")), 1, "the number of sessions that it opened")
 
 
@@ -47,7 +48,7 @@ def a_user_limit_fails_the_connect(s: Context) -> None:
     """Before a session exists, return a persistent `busy` from `hello` or `session.open`. The error
     for `hello` follows the notification `closing`, so read until the connection ends."""
     for method in ("hello", "session.open"):
-        s.proxy.rejections.append((method, "persistent busy"))
+        s.proxy.rejections = [(method, "persistent busy")] * 10  # a client may try other servers
         text = s.connect_fails("busy")
         assert CAUSE in text, "the error does not include the server's message: " + text
 

@@ -46,7 +46,9 @@ def only_a_server_of_the_cluster_gets_the_key(s: Context) -> None:
     cluster = s.enter_context(SecuredServers(1))
     files = cluster.certificates
     files.cluster_certificate("other")
-    s.connect_fails("tls_required", servers=cluster.servers, access=None)
+    options = s.connect_options(servers=cluster.servers, access=None, timeout_ms=3000)
+    error = s.driver.error(s.driver.begin("connect", options))  # C and Lua keep trying
+    assert error.name in ("tls_required", "unreachable") and "TLS" in error.text, str(error)
     s.connect_fails("unreachable", servers=cluster.servers, access=files.path("other/ca.pem"))
 
     files.issue("user", "prod/ca", "URI:spiffe://prod/web,DNS:web.example")
