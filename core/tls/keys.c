@@ -246,8 +246,11 @@ static bool use_own(struct load *l, struct tls_keys *k)
         return refuse(l, l->from->files, text);
     }
     const STACK_OF(X509) *chain = X509_STORE_CTX_get0_chain(verify);
+    /* OpenSSL keeps one chain per key type, and adds to that of the current certificate. */
+    const bool usable = SSL_CTX_use_certificate(k->context, l->own) == 1 &&
+                        SSL_CTX_use_PrivateKey(k->context, l->key) == 1;
 
-    for (int i = 0; i < sk_X509_num(chain); i++) {
+    for (int i = 0; usable && i < sk_X509_num(chain); i++) {
         X509 *x = sk_X509_value(chain, i);
         const int64_t ends_s = left_s(x) > never_s ? INT64_MAX : time(NULL) + left_s(x);
         const bool is_root = X509_check_issued(x, x) == X509_V_OK;
@@ -256,8 +259,7 @@ static bool use_own(struct load *l, struct tls_keys *k)
         if (i > 0 && !is_root) CHECK(SSL_CTX_add1_chain_cert(k->context, x) == 1);
     }
     X509_STORE_CTX_free(verify);
-    if (SSL_CTX_use_certificate(k->context, l->own) == 1 &&
-        SSL_CTX_use_PrivateKey(k->context, l->key) == 1) {
+    if (usable) {
         judge_cluster(l->own, k->cluster);
         return true;
     }
