@@ -9,7 +9,8 @@ import threading
 
 from tidelock import Incomplete, free_port, pack, unpack
 
-CODES = {"node_exists": -2, "not_all_ready": -39, "bad_params": -41}
+CODES = {"no_node": -1, "node_exists": -2, "bad_version": -3, "stale": -35, "not_all_ready": -39,
+         "unknown_method": -40, "bad_params": -41, "damaged": -61, "not_permitted": -67}
 
 
 class ScriptedServer:
@@ -19,6 +20,7 @@ class ScriptedServer:
                        "applied": 50, "chosen": 50, "level": 1, "level_newest": 1,
                        "level_stored": 1, "uptime_ms": 10**6, "version": "9.%d" % node}
         self.member = {"kind": "voter", "chosen": 50, "answers": True}
+        self.results = {}  # for each method, its result or a function of its parameters
         self.listener = socket.create_server(("127.0.0.1", free_port()))
         self.address = "127.0.0.1:%d" % self.listener.getsockname()[1]
         threading.Thread(target=self.accept, daemon=True).start()
@@ -65,6 +67,9 @@ class ScriptedServer:
             if name is not None:
                 return {"code": CODES[name], "name": name, "message": "scripted",
                         "details": None}, None
+        if method in self.results:
+            result = self.results[method]
+            return None, result(*params) if callable(result) else result
         if method == "upgrade":
             self.cluster.set(level=params[0])
         return None, {"id": 7, "secret": bytes(16), "timeout_ms": 150000, "zxid": 1}
@@ -88,6 +93,10 @@ class ScriptedCluster:
     def set(self, **status):
         for server in self.servers.values():
             server.status.update(status)
+
+    def respond(self, method, result):
+        for server in self.servers.values():
+            server.results[method] = result
 
     def received(self, method):
         return [(node, params) for node, name, params in self.requests if name == method]

@@ -19,7 +19,7 @@ begin(60)
 folder = make_folder()
 FILE = os.path.join(folder, "file")
 cluster = Cluster(3)
-client = Session(cluster.addresses)
+client = Session(cluster.addresses, 60000)  # it is not renewed between rules
 tokens: List[int] = []
 
 

@@ -1,0 +1,149 @@
+"""user_commands.py -- what `tidelock user` requests, prints and writes.
+
+Method: scripted servers (tests/lib/scripted_cluster.py). tests/cluster/security checks what real
+servers do with these requests.
+"""
+import os
+import resource
+import signal
+import subprocess
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
+from command import (CONFLICT, FAILED, NOT_PERMITTED, OK, UNREACHABLE, USAGE,  # noqa: E402
+                     answers, cli, fails, prints)
+from scripted_cluster import ScriptedCluster  # noqa: E402
+from tidelock import TIDELOCK, begin, make_folder, rule, run, same  # noqa: E402
+
+begin(60)
+ADDED = {"number": 4, "key": "KEY", "cluster": "prod", "ca": "CA\n"}
+
+
+def start(count=1, **status):
+    os.chdir(make_folder())
+    cluster = ScriptedCluster(count, **status)
+    cluster.respond("user.add", ADDED)
+    os.environ["TIDELOCK_SERVERS"] = cluster.addresses
+    return cluster
+
+
+def last_request(cluster, method):
+    """Its arguments, and its options without those of the session."""
+    *arguments, options = cluster.received(method)[-1][1]
+    return arguments, {k: v for k, v in options.items() if k not in ("session", "seq", "ack")}
+
+
+@rule
+def add_writes_a_private_access_file_with_all_that_a_client_needs():
+    cluster = start(2)
+    prints("ann.access\n", "user", "add", "ann", "--note", "two\nlines", "--admin", "--ttl", "5000")
+    same(last_request(cluster, "user.add"),
+         (["ann"], {"admin": True, "note": "two\nlines", "ttl_ms": 5000}))
+    with open("ann.access", encoding="utf-8") as file:
+        title, *lines = file.read().splitlines()
+    assert title.startswith("# Tidelock access file for ann."), title
+    same(lines, ["# two lines", "cluster = prod", "servers = " + cluster[1].address, "key = KEY",
+                 "CA"])
+    same(os.stat("ann.access").st_mode & 0o777, 0o600, "its mode")
+
+
+@rule
+def add_prints_the_file_name_as_text_or_json_or_the_file_itself():
+    cluster = start()
+    same(answers("user", "add", "ann", "--to", "a"), {"name": "ann", "number": 4, "file": "a"})
+    same(answers("user", "add", "ann", "--cert", "a.b"), {"name": "ann", "number": 4, "file": None})
+    same(last_request(cluster, "user.add"), (["ann"], {"cert": "a.b"}))
+    prints("", "user", "add", "ann", "--cert", "a.b")
+    status, out, _ = cli("user", "add", "ann", "--to", "-")
+    same((status, out.splitlines()[1:]),
+         (OK, ["cluster = prod", "servers = " + cluster.addresses, "key = KEY", "CA"]))
+    same(os.listdir(), ["a"], "the files")
+
+
+@rule
+def add_warns_if_the_servers_have_no_tls():
+    start().respond("user.add", dict(ADDED, ca="", cluster=""))
+    status, out, err = cli("user", "add", "ann", "--to", "-")
+    same((status, "cluster =" in out, "do not use TLS" in err), (OK, False, True), err)
+
+
+@rule
+def add_requests_no_key_that_it_could_not_store():
+    cluster = start()
+    prints("ann.access\n", "user", "add", "ann")
+    fails(CONFLICT, "ann.access already exists", "user", "add", "ann")
+    fails(FAILED, "none/a: No such file", "user", "add", "ann", "--to", "none/a")
+    fails(USAGE, "a user name must be", "user", "add", "a/b")
+    same(len(cluster.received("user.add")), 1, "the number of requests")
+
+
+@rule
+def a_failed_add_leaves_neither_a_file_nor_a_key():
+    def forbid_writes():
+        signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
+        resource.setrlimit(resource.RLIMIT_FSIZE, (0, 0))
+    cluster = start()
+    done = subprocess.run([TIDELOCK, "user", "add", "ann"], preexec_fn=forbid_writes, text=True,
+                          capture_output=True, check=False)
+    same((done.returncode, done.stdout, "ann.access: " in done.stderr), (FAILED, "", True))
+    same(last_request(cluster, "user.remove"), (["ann"], {"key": 4}))
+    cluster.errors["user.add"] = ["not_permitted"]
+    fails(NOT_PERMITTED, "scripted", "user", "add", "ann")
+    cluster[1].stop()
+    fails(UNREACHABLE, "unreachable", "user", "add", "ann", "--timeout", "100")
+    same(os.listdir(), [], "the files")
+
+
+@rule
+def the_first_user_raises_the_format_level_to_2_and_no_further():
+    cluster = start(level_newest=3)
+    cluster.errors = {"user.add": ["not_all_ready"] * 2, "upgrade": ["not_all_ready"]}
+    status, _, err = cli("user", "add", "ann")
+    same((status, err.count("raised the cluster's format level to 2")), (OK, 1), err)
+    same([params[0] for _, params in cluster.received("upgrade")], [2, 2], "the levels")
+    cluster.set(level_newest=2)
+    cluster.errors = {"user.add": ["not_all_ready"], "upgrade": ["not_permitted"]}
+    fails(NOT_PERMITTED, "scripted", "user", "add", "bob")
+
+
+@rule
+def remove_names_the_user_and_optionally_one_key():
+    cluster = start()
+    for flags, options in (((), {}), (("--key", "3"), {"key": 3})):
+        prints("", "user", "remove", "ann", *flags)
+        same(last_request(cluster, "user.remove"), (["ann"], options))
+
+
+@rule
+def list_prints_each_users_rules_and_keys():
+    cluster = start()
+    users = {"users": [
+        {"name": "ann", "rules": ["allow read /a", "deny read /a/b"], "keys": [
+            {"number": 3, "created_ms": 1000, "note": ""},
+            {"number": 4, "created_ms": 2000, "until_ms": 3000, "note": "laptop"}]},
+        {"name": "bob"}]}
+    cluster.respond("user.list", users)
+    prints("ann\n    allow read /a\n    deny read /a/b\n    key 3 created 1970-01-01T00:00:01Z\n"
+           "    key 4 created 1970-01-01T00:00:02Z, until 1970-01-01T00:00:03Z: laptop\nbob\n",
+           "user", "list")
+    same(answers("user", "list", "ann"), users)
+    same(last_request(cluster, "user.list"), ([], {"user": "ann"}))
+
+
+@rule
+def refused_merges_the_servers_reports_and_lists_the_newest_first():
+    def row(user, seconds, count, needs=""):
+        return {"time_ms": seconds * 1000, "count": count, "user": user, "do": "get", "path": "/a",
+                "needs": needs}
+    cluster = start(3)
+    cluster[1].results["user.refused"] = {"refused": [row("ann", 1, 7), row("bob", 3, 1, "x")]}
+    cluster[2].results["user.refused"] = {"refused": [row("ann", 2, 5), row("bob", 1, 2, "x"),
+                                                      row("eve", 4, 1)]}
+    same(answers("user", "refused"),
+         {"refused": [row("eve", 4, 1), row("bob", 3, 2, "x"), row("ann", 2, 7)]})
+    prints("1970-01-01T00:00:02Z      7  ann: get /a\n", "user", "refused", "ann")
+    prints("1970-01-01T00:00:03Z      2  bob: get /a  requires: x\n", "user", "refused", "bob")
+    same(answers("user", "refused", "nobody"), {"refused": []})
+
+
+run()

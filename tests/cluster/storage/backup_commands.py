@@ -1,0 +1,226 @@
+"""backup_commands.py -- what `tidelock backup` prints, and how it chooses and changes servers.
+
+Method: one real server provides the data. For retries, scripted servers
+(tests/lib/scripted_cluster.py) replay its responses and inject errors.
+"""
+import fcntl
+import json
+import os
+import socket
+import subprocess
+import sys
+import time
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
+from command import NOT_FOUND, OK, UNREACHABLE, USAGE, answers, cli, fails, prints  # noqa: E402
+from scripted_cluster import ScriptedCluster  # noqa: E402
+from tidelock import (TIDELOCK, TIDELOCKD, Connection, Server, Session, begin,  # noqa: E402
+                      free_port, make_folder, refusal, rule, run, same)
+
+begin(60)
+os.chdir(make_folder())
+address = os.environ["TIDELOCK_SERVERS"] = "127.0.0.1:%d" % free_port()
+peer = "127.0.0.1:%d" % free_port()
+Server("--id", "2", "--data", "data", "--client", address, "--peer", peer, "--cluster", "prod",
+       "--admin", "off").wait_serving(address)
+native = Connection(address)
+for path, data in (("/a", None), ("/a/again", b"1"), ("/a/data", b"1"), ("/a/gone", b""),
+                   ("/a/null", None), ("/a/same", b"\xff"), ("/z", bytes(600000)),
+                   ("/zz", bytes(600000))):
+    native.call("create", path, data)
+prints("", "quota", "/a", "--nodes", "100")
+prints("", "backup", "save", "before")
+
+
+def read(name):
+    with open(name, "rb") as file:
+        return file.read()
+
+
+def fails_with(text, *words):
+    status, out, err = cli(*words)
+    same((status != OK, out, text in err), (True, "", True), "%s: %s" % (words, err))
+
+
+@rule
+def save_show_and_verify_describe_the_backup_alike():
+    head, status = answers("backup", "save", "same"), native.call("status")
+    same([answers("backup", verb, "same") for verb in ("show", "verify")], [head, head])
+    same(answers("backup", "verify", "-", data=read("same")), head)
+    expected = {"cluster": "prod", "node": 2, "slot": status["applied"], "zxid": status["zxid"],
+                "nodes": 9, "quotas": 1, "level": status["level"], "version": status["version"],
+                "members": [{"id": 2, "kind": "voter", "peer": peer, "client": address}]}
+    same({key: head[key] for key in expected}, expected)
+    when = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(head["time_ms"] // 1000))
+    prints(("cluster   prod\ntime      {when}, of the newest change\nzxid      {zxid}\n"
+            "slot      {slot}\ndigest    {digest}\ntree      9 nodes, {bytes} bytes, 1 quotas\n"
+            "written   by server 2, version {version}, level {level}\nserver 2  voter {address}\n")
+           .format(when=when, address=address, **head), "backup", "show", "same")
+
+
+@rule
+def get_prints_one_nodes_data_exactly():
+    prints("1", "backup", "get", "before", "/a/data")
+    for path, value in (("/a/data", {"data": "1"}), ("/a/null", {"data": None}),
+                        ("/a/same", {"data_base64": "/w=="})):
+        same(answers("backup", "get", "before", path), {"path": path, **value})
+    for path in ("/a/b", "/zzz", "/zz/z/z"):
+        fails(NOT_FOUND, path, "backup", "get", "before", path)
+
+
+@rule
+def diff_lists_created_deleted_and_changed_nodes_within_a_path():
+    for request in (("delete", "/a/again"), ("create", "/a/again", b"1"), ("set", "/a/data", b"2"),
+                    ("delete", "/a/gone"), ("create", "/a/new", b""), ("set", "/a/null", b""),
+                    ("set", "/a/same", b"\xff"), ("create", "/zz/last", b"")):
+        native.call(*request)
+    prints("", "backup", "save", "after")
+    prints("~ /a/again\n~ /a/data\n- /a/gone\n+ /a/new\n~ /a/null\n+ /zz/last\n",
+           "backup", "diff", "before", "after")
+    prints("- /zz/last\n", "backup", "diff", "after", "before", "/zz")
+    changes = json.loads(cli("-o", "json", "backup", "diff", "before", "after", "/a")[1])
+    same(changes[1:4], [{"change": change, "path": "/a/" + name} for change, name in
+                        (("changed", "data"), ("deleted", "gone"), ("created", "new"))])
+    same(answers("backup", "diff", "before", "same"), [])
+
+
+@rule
+def every_reader_rejects_a_missing_or_truncated_file_and_an_invalid_path():
+    with open("cut", "wb") as file:
+        file.write(read("before")[:700000])
+    for name, text in (("missing", "missing: cannot open it"), ("cut", "cut: ")):
+        for words in (("verify", name), ("get", name, "/zz"), ("diff", name, "before"),
+                      ("diff", "before", name)):
+            fails_with(text, "backup", *words)
+    fails_with("cannot open it", "backup", "show", "missing")
+    fails_with("bad_path", "backup", "get", "before", "a")
+    fails_with("bad_path", "backup", "diff", "before", "after", "/a/")
+
+
+@rule
+def save_needs_exactly_one_destination_that_it_can_write():
+    for words in ((), ("file", "--dir", "d"), ("file", "--keep", "1h"),
+                  ("--dir", "d", "--keep", "1"), ("--dir", "d", "--archive", "a"),
+                  ("file", "--servers", "127.0.0.1:port")):
+        same(cli("backup", "save", *words)[0], USAGE, "the exit status of %s" % (words,))
+    fails_with("cannot create it", "backup", "save", "missing/file")
+    fails_with("cannot create it", "backup", "save", "--dir", "missing/directory")
+    fails_with("cannot open it", "backup", "save", "data")
+    with open("busy.part", "wb") as other:
+        fcntl.flock(other, fcntl.LOCK_EX)
+        fails_with("in_use", "backup", "save", "busy")
+        other.write(bytes(2000000))
+    prints("", "backup", "save", "busy")
+    piped = subprocess.run([TIDELOCK, "-o", "json", "backup", "save", "-"], capture_output=True,
+                           check=True).stdout
+    assert read("busy") == piped == read("after")
+    same(os.stat("before").st_mode & 0o777, 0o600, "the mode of a backup")
+
+
+@rule
+def a_scheduled_backup_is_recorded_and_skipped_while_another_one_runs():
+    for _ in range(2):
+        path = cli("backup", "save", "--dir", "scheduled")[1].strip()
+        note = json.loads(native.call("get", "/tidelock/backup/last")["data"])
+        same(("scheduled/" + note["file"], note["bytes"]), (path, len(read(path))))
+    other = Session([address])
+    other.write("create", "/tidelock/backup/taker", socket.gethostname().encode(), ephemeral=True)
+    status, out, err = cli("backup", "save", "--dir", "skipped")
+    same((status, out, "skipped" in err, os.listdir("skipped")), (OK, "", True, []), err)
+
+
+@rule
+def a_server_gives_its_snapshot_to_one_reader_at_a_time():
+    with Connection(address) as first:
+        slot = first.call("backup.read")["slot"]
+        same([refusal(native, "backup.read"), refusal(first, "backup.read", slot=slot + 1),
+              refusal(first, "backup.read", slot=slot)], ["busy", "stale", "ok"])
+    prints("", "backup", "save", "released")
+    same(refusal(native, "backup.read", slot=slot), "stale")
+
+
+def replaying_cluster():
+    """Three servers that respond to `backup.read` as the real server does now."""
+    head, chunks, cluster = native.call("backup.read"), {}, ScriptedCluster(3)
+
+    def respond(options=None):
+        if not options:
+            return head
+        if options["after"] not in chunks:
+            chunks[options["after"]] = native.call("backup.read", **options)
+        return chunks[options["after"]]
+    cluster.respond("backup.read", respond)
+    prints("", "backup", "save", "expected", "--servers", cluster.addresses)
+    return cluster
+
+
+def sources(cluster):
+    """The servers at which a backup was started since the last call."""
+    nodes = [node for node, params in cluster.received("backup.read") if not params]
+    cluster.requests.clear()
+    return nodes
+
+
+@rule
+def save_prefers_the_most_current_follower_and_confirms_its_state():
+    cluster = replaying_cluster()
+    same([method for _, method, _ in cluster.requests[:2]], ["stat", "backup.read"])
+    same(sources(cluster), [2])
+    cluster[1].status["applied"], cluster[3].status["applied"] = 60, 51
+    prints("", "backup", "save", "file", "--any", "--servers", cluster.addresses)
+    same((cluster.received("stat"), sources(cluster)), ([], [3]))
+    for server in cluster.servers.values():
+        server.stop()
+    fails(UNREACHABLE, "unreachable", "backup", "save", "file", "--servers", cluster.addresses)
+
+
+@rule
+def save_starts_again_at_the_next_server_at_most_five_times():
+    cluster = replaying_cluster()
+    save = ("backup", "save", "retried", "--servers", cluster.addresses)
+    sources(cluster)
+    cluster[3].stop()
+    cluster.errors["backup.read"] = [None, None, "stale", "damaged"]
+    status, _, err = cli(*save)
+    same((status, err.count("restarting the backup"), sources(cluster)), (OK, 2, [2, 1, 2]), err)
+    for errors, text, attempts in ((["stale"] * 9, "stale", 5), (["not_permitted"], "scripted", 1),
+                                   (["unknown_method"], "does not support backups", 1)):
+        cluster.errors["backup.read"] = errors
+        fails_with(text, *save)
+        same(len(sources(cluster)), attempts, "the attempts after " + text)
+    assert read("retried") == read("expected") and not os.path.exists("retried.part")
+    cluster.errors["backup.read"] = [None, None, "stale"]
+    done = subprocess.run([TIDELOCK, "backup", "save", "-", *save[3:]], capture_output=True,
+                          check=False)
+    same((done.returncode != OK, sources(cluster)), (True, [2]), "a backup to a pipe")
+
+
+@rule
+def restore_rejects_invalid_flags_and_existing_data():
+    def restore(*words):
+        return subprocess.run([TIDELOCKD, "restore", *words], input=read("before"),
+                              capture_output=True, check=False)
+    base = ("--from", "before", "--data", "restored")
+    for words, status, text in (
+            (base[2:], 2, "usage"), (base[:2], 2, "--data DIR"), (base + ("--archive",), 2, "path"),
+            *((base + ("--to-zxid", zxid), 2, "number") for zxid in ("0", "-1", "1x", "9" * 30)),
+            *((base + ("--to-time", when), 2, "UTC time")
+              for when in ("noon", "2026-01-31T14:05+01", "1970-01-01 00:00")),
+            (base + ("--to-zxid", "1", "--to-time", "2026-01-31 14:05"), 2, "usage"),
+            (base + ("--id", "1", "--join", address), 2, "join"),
+            (base + ("--cluster", "test"), 1, "backup of the cluster prod"),
+            (base + ("--to-zxid", "1"), 1, "older backup"),
+            (("--from", "data", *base[2:]), 1, "is a directory"),
+            (("--from", "missing", *base[2:]), 1, "cannot open it"),
+            (("--from", "cut", *base[2:]), 1, "cut: "),
+            (("--from", "before", "--data", "scheduled"), 1, "is not empty")):
+        done = restore(*words)
+        same((done.returncode, text in done.stderr.decode()), (status, True), (words, done.stderr))
+    os.mkdir("restored/lost+found")
+    head = answers("backup", "show", "before")
+    done = restore("--from", "-", *base[2:], "--cluster", "prod", "--to-zxid", str(head["zxid"]))
+    when = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(head["time_ms"] // 1000))
+    assert f"prod as of {when}: 9 nodes, zxid {head['zxid']}\nserver 1 " in done.stdout.decode()
+
+
+run()
