@@ -85,3 +85,33 @@ test("now never goes back, and the clock knows nothing of leaps", function(t)
   t:leap(600000)
   t:ok(both(t, "call")[2] <= after[2] + 50)
 end)
+
+local function scheduled(every, at, comment)
+  return ('return { on = { { every = %d, at = %d, run = "f" } }, f = function(tx, e) ' ..
+    'tx:create("/more/", "" .. e.missed, { sequential = true, parents = true }) end } -- %s')
+    :format(every, at, comment or "")
+end
+
+test("a schedule needs at least a second, and an offset within its period", function(t)
+  for _, case in ipairs { { 999, 0 }, { 1000, 1000 }, { 1000, -1 } } do
+    local _, why = pcall(t.create, t, "/tidelock/recipes/more", scheduled(case[1], case[2]))
+    t:ok(tostring(why):find("on: ", 1, true), why)
+  end
+  t:create("/tidelock/recipes/more", scheduled(1000, 0))
+  t:advance(3500)
+  t:ok(#t:children("/more") >= 3)
+end)
+
+test("a new source keeps the time of the last run only if it has a schedule", function(t)
+  local path <const> = "/tidelock/recipes/more"
+  t:create(path, scheduled(60000, 0))
+  t:advance(1000)
+  local last <const> = t:get("/tidelock/times/more/f")
+  t:leap(180000)
+  t:set(path, scheduled(60000, 0, "changed"))
+  t:advance(2000)
+  t:equal(t:get("/more/0000000000"), "2")
+  t:ok(t:get("/tidelock/times/more/f") ~= last)
+  t:set(path, 'return { on = { { path = "/other/*", react = "f" } }, f = function() end }')
+  t:equal(t:exists("/tidelock/times/more"), false)
+end)

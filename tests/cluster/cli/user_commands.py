@@ -10,8 +10,8 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from command import (CONFLICT, FAILED, NOT_PERMITTED, OK, UNREACHABLE, USAGE,  # noqa: E402
-                     answers, cli, fails, prints)
+from command import (CONFLICT, FAILED, NOT_FOUND, NOT_PERMITTED, OK, UNREACHABLE,  # noqa: E402
+                     USAGE, answers, cli, fails, prints)
 from scripted_cluster import ScriptedCluster  # noqa: E402
 from tidelock import TIDELOCK, begin, make_folder, rule, run, same  # noqa: E402
 
@@ -144,6 +144,60 @@ def refused_merges_the_servers_reports_and_lists_the_newest_first():
     prints("1970-01-01T00:00:02Z      7  ann: get /a\n", "user", "refused", "ann")
     prints("1970-01-01T00:00:03Z      2  bob: get /a  requires: x\n", "user", "refused", "bob")
     same(answers("user", "refused", "nobody"), {"refused": []})
+
+
+def with_rules(**texts):
+    cluster = start()
+    cluster.respond("get", lambda path, *_: {"data": texts[os.path.basename(path)].encode(),
+                                             "stat": {"version": 6}})
+    return cluster
+
+
+@rule
+def allow_and_deny_change_one_line_at_the_version_that_they_read():
+    old = 'allow read "/a \\" #b"  # why\n'
+    cluster = with_rules(ann=old)
+    for words, text in ((("allow", "write", "/c"), old + "allow write /c\n"),
+                        (("deny", "read", "/c\\ d", "--only"), old + 'deny read "/c\\\\ d" only\n'),
+                        (("allow", "read", '/a " #b', "--remove"), "")):
+        prints("", "user", words[0], "ann", *words[1:])
+        (path, data), options = last_request(cluster, "set")
+        same((path, data or b"", options),
+             ("/tidelock/access/users/ann", text.encode(), {"version": 6}))
+    prints("", "user", "allow", "ann", "read", '/a " #b')
+    fails(NOT_FOUND, "has no rule `deny read /x`", "user", "deny", "ann", "read", "/x", "--remove")
+    same(len(cluster.received("set")), 3, "the number of writes")
+
+
+@rule
+def allow_tries_ten_times_against_concurrent_changes_and_explains_errors():
+    cluster = with_rules(ann="")
+    allow = ("user", "allow", "ann", "read", "/a")
+    for conflicts, status in ((9, OK), (10, CONFLICT)):
+        cluster.errors["set"] = ["bad_version"] * conflicts
+        same(cli(*allow)[0], status, "the exit status after %d conflicts" % conflicts)
+    for error, status, text in (("no_node", NOT_FOUND, "there is no user ann"),
+                                ("bad_params", USAGE, "scripted"),
+                                ("not_permitted", NOT_PERMITTED, "scripted")):
+        cluster.errors["get"] = [error] * 2
+        fails(status, text, *allow, "--remove")
+        fails(status, text, "user", "can", *allow[2:])
+    fails(USAGE, "not a valid user name", "user", "allow", "a/b", "read", "/a")
+    fails(USAGE, "must begin with /", "user", "can", "ann", "read", "a")
+
+
+@rule
+def can_names_the_deciding_rule_or_the_missing_one():
+    with_rules(ann="like bob\ndeny read /a/b\nallow lock /l\n", bob="allow read /a\n")
+    for right, path, status, text in (
+            ("read", "/a/c", OK, "yes, by: allow read /a"),
+            ("read", "/a/b", NOT_PERMITTED, "no, by: deny read /a/b"),
+            ("write", "/a", NOT_PERMITTED, "no, requires: allow write /a"),
+            ("lock", "/l/x", OK, "yes, by: allow lock /l"),
+            ("queue", "/l/x", NOT_PERMITTED, "no, requires: allow queue /l/x")):
+        same(cli("user", "can", "ann", right, path), (status, text + "\n", ""))
+    same(answers("user", "can", "ann", "read", "/a"),
+         {"can": True, "rule": "allow read /a", "needs": None})
 
 
 run()

@@ -5,6 +5,7 @@ Method: one server, and tables of requests with the error or the reply that each
 import base64
 import hashlib
 import os
+import socket
 import struct
 import sys
 
@@ -298,6 +299,20 @@ def a_multi_returns_the_result_of_each_operation_or_marks_the_one_that_failed():
                           (("//x/..", OPEN), NO_NODE)):
         got = reply(zk.MULTI, check, head(zk.CREATE), failing[0], "", failing[1], 0, check, END)
         same(got, pack(*(pack(head(-1, c), c) for c in (OK, code, -2)), END), failing[0])
+
+
+@rule
+def a_session_timeout_is_clamped_and_requests_may_follow_the_connect_at_once():
+    granted = []
+    for asked in (1, 2**31 - 1):
+        raw = logged_in()
+        raw.drop()
+        raw.sock, raw.zxid = socket.create_connection(("127.0.0.1", int(port.split(":")[1])), 5), 0
+        raw.send(struct.pack(">iqiq", 0, 0, asked, 0) + zk.text(None))
+        xids = [raw.ask(zk.CREATE, zk.create("/early-", flags=3)) for _ in range(2)]
+        granted.append(struct.unpack_from(">ii", raw.frame())[1])
+        same([raw.answer(xid)[0] for xid in xids], [OK, OK])
+    assert 1 < granted[0] < 30000 < granted[1] < 2**31 - 1, granted
 
 
 run()

@@ -23,7 +23,7 @@ class Site:
     def __init__(self):
         self.folder, self.address = make_folder(), "127.0.0.1:%d" % free_port()
         self.archive, self.backups = self.folder + "/archive", self.folder + "/backups"
-        self.server = None
+        self.server, self.source = None, ("--archive", self.archive)
 
     def start(self, data="data", *flags):
         self.server = Server("--id", "1", "--data", f"{self.folder}/{data}", "--admin", "off",
@@ -54,7 +54,7 @@ class Site:
         """Returns the restored names, or the error message."""
         data = "restored-%d" % len(os.listdir(self.folder))
         done = subprocess.run([TIDELOCKD, "restore", "--from", max(glob.glob(self.backups + "/*")),
-                               "--archive", self.archive, "--client", self.address,
+                               *self.source, "--client", self.address,
                                "--data", f"{self.folder}/{data}", *flags],
                               capture_output=True, text=True, check=False)
         if done.returncode != 0:
@@ -140,6 +140,11 @@ def a_restore_to_a_time_omits_later_writes():
     site.stop()
     target = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(second))
     same(site.restore("--to-time", target), "ab", "the restored nodes")
+    config = site.folder + "/tidelockd.conf"
+    with open(config, "w", encoding="utf-8") as file:
+        file.write("archive = %s\n" % site.archive)
+    site.source = ("--config", config)
+    same(site.restore("--to-time", target), "ab", "the nodes from the configured archive")
 
 
 @rule

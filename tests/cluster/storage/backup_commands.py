@@ -6,6 +6,7 @@ Method: one real server provides the data. For retries, scripted servers
 import fcntl
 import json
 import os
+import re
 import socket
 import subprocess
 import sys
@@ -139,7 +140,7 @@ def a_server_gives_its_snapshot_to_one_reader_at_a_time():
     same(refusal(native, "backup.read", slot=slot), "stale")
 
 
-def replaying_cluster():
+def replaying_cluster(alter=bytes):
     """Three servers that respond to `backup.read` as the real server does now."""
     head, chunks, cluster = native.call("backup.read"), {}, ScriptedCluster(3)
 
@@ -147,7 +148,8 @@ def replaying_cluster():
         if not options:
             return head
         if options["after"] not in chunks:
-            chunks[options["after"]] = native.call("backup.read", **options)
+            chunk = native.call("backup.read", **options)
+            chunks[options["after"]] = dict(chunk, cells=alter(chunk["cells"]))
         return chunks[options["after"]]
     cluster.respond("backup.read", respond)
     prints("", "backup", "save", "expected", "--servers", cluster.addresses)
@@ -193,6 +195,20 @@ def save_starts_again_at_the_next_server_at_most_five_times():
     done = subprocess.run([TIDELOCK, "backup", "save", "-", *save[3:]], capture_output=True,
                           check=False)
     same((done.returncode != OK, sources(cluster)), (True, [2]), "a backup to a pipe")
+
+
+@rule
+def verify_finds_contents_that_contradict_the_totals_despite_valid_checksums():
+    native.call("create", "/q1", b"")
+    native.call("create", "/q1/inside", b"")
+    prints("", "quota", "/q1", "--nodes", "100")
+    for alter, text in (
+            # The node moves out of the quota's subtree.
+            (lambda cells: re.sub(rb"q1(.inside)", rb"q2\1", cells), "the quota on /q1"),
+            # The header counts a node that is now an entry of another kind.
+            (lambda cells: re.sub(rb"n(.{1,4}zz.last)", rb"o\1", cells), "totals are")):
+        replaying_cluster(alter)
+        fails_with(text, "backup", "verify", "expected")
 
 
 @rule

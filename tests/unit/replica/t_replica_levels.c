@@ -182,6 +182,38 @@ static void an_upgrade_waits_for_a_learner_that_is_unreachable(void)
     end();
 }
 
+static void after_a_rollback_each_replica_names_the_last_slot_of_the_higher_level(void)
+{
+    begin_at_level(1);
+    all_speak(2);
+    IS(finish(1), 0);
+    trio_create(t, 1, "/x");
+    spread();
+    const uint64_t written = trio_status(t, 1).applied;
+
+    IS(replica_level_slot(trio_replica(t, 1)), 0);
+    const uint64_t tag =
+        trio_submit(t, 1, &(struct request){ .kind = REQUEST_LEVEL, .level.number = 1 });
+    spread();
+    IS(code(tag), 0);
+    const uint64_t rolled_back = trio_status(t, 1).applied;
+
+    trio_create(t, 1, "/y");
+    spread();
+    for (uint32_t id = 1; id <= 3; id++) {
+        struct replica *r = trio_replica(t, id);
+
+        OK(replica_level_slot(r) >= written && replica_level_slot(r) <= rolled_back);
+        IS(trio_status(t, id).level_used, 2);
+        OK(!replica_speaks(r, id % 3 + 1, 1));
+        replica_level_settle(r);
+        IS(trio_status(t, id).level_used, 1);
+        IS(replica_level_slot(r), 0);
+        OK(replica_speaks(r, id % 3 + 1, 1));
+    }
+    end();
+}
+
 int main(void)
 {
     TEST(a_new_cluster_starts_at_the_newest_level_of_its_oldest_member);
@@ -192,5 +224,6 @@ int main(void)
     TEST(at_the_first_level_everybody_is_heard_whatever_he_speaks);
     TEST(an_upgrade_waits_for_a_learner_that_runs_an_older_version);
     TEST(an_upgrade_waits_for_a_learner_that_is_unreachable);
+    TEST(after_a_rollback_each_replica_names_the_last_slot_of_the_higher_level);
     return tap_done();
 }

@@ -250,6 +250,40 @@ static void a_quota_with_wrong_counts_is_found(void)
     buf_fini(&path);
 }
 
+static void each_field_of_the_header_survives_and_a_cut_header_is_rejected(void)
+{
+    const struct backup_head head = { .cluster = "c",
+                                      .build = "b",
+                                      .founding = 1,
+                                      .node = 2,
+                                      .slot = 3,
+                                      .zxid = 4,
+                                      .time_ms = 5,
+                                      .clock_ms = 6,
+                                      .digest = 7,
+                                      .tally = { .nodes = 8, .bytes = 9, .quotas = 10 },
+                                      .level = {
+                                          .number = 2, .founding = 11, .recoveries = 12 } };
+    struct backup_head read, invalid = head;
+    struct buf bytes = { 0 }, again = { 0 };
+
+    backup_head_encode(&bytes, &head);
+    IS(backup_head_decode(buf_bytes(&bytes), &read), 0);
+    backup_head_encode(&again, &read);
+    OK(bytes_equal(buf_bytes(&bytes), buf_bytes(&again)));
+    for (size_t len = 0; len < bytes.len; len++)
+        IS(backup_head_decode(bytes_of(bytes.ptr, len), &read), ERR_BAD_MESSAGE);
+    for (int field = 0; field < 2; field++) {
+        invalid.slot = field == 0 ? 0 : head.slot;
+        invalid.time_ms = field == 0 ? head.time_ms : -1;
+        buf_clear(&bytes);
+        backup_head_encode(&bytes, &invalid);
+        IS(backup_head_decode(buf_bytes(&bytes), &read), ERR_BAD_MESSAGE);
+    }
+    buf_fini(&bytes);
+    buf_fini(&again);
+}
+
 int main(void)
 {
     fill();
@@ -261,6 +295,7 @@ int main(void)
     TEST(one_of_a_later_version_is_told_from_a_damaged_one);
     TEST(a_quota_with_wrong_counts_is_found);
     TEST(cells_that_are_missing_or_not_in_order_are_refused);
+    TEST(each_field_of_the_header_survives_and_a_cut_header_is_rejected);
     buf_fini(&file);
     machine_fini(&machine);
     kv_overlay_fini(&state);

@@ -1,0 +1,80 @@
+/* t_sorted_names.c -- the set of names behind a large ZooKeeper listing stays sorted and
+ * complete.
+ *
+ * Method: random insertions and removals, compared with an array of flags. The set grows
+ * over many blocks, becomes empty, and grows again. */
+#include "core/base/hash.h"
+#include "core/server/clients/zookeeper/sorted_names.h"
+#include "tests/lib/tap.h"
+
+enum { NAMES = 3000, STEPS = 12000 };
+
+static struct zk_names set;
+static bool present[NAMES];
+
+/* Names sort by their number and differ in length. Valid until the next call. */
+static struct bytes name_of(uint64_t number)
+{
+    static char text[64];
+
+    snprintf(text, sizeof text, "%04u%.*s", (unsigned) number, (int) (number % 29),
+             "-----------------------------");
+    return bytes_str(text);
+}
+
+static void check_set(void)
+{
+    struct buf got = { 0 }, expected = { 0 };
+    int count = 0;
+
+    for (uint64_t i = 0; i < NAMES; i++) {
+        if (present[i]) jute_put_bytes(&expected, name_of(i));
+        count += present[i];
+    }
+    zk_names_copy(&set, &got);
+    OK(bytes_equal(buf_bytes(&got), buf_bytes(&expected)));
+    IS(set.count, count);
+    IS(set.bytes, expected.len);
+    buf_fini(&got);
+    buf_fini(&expected);
+}
+
+static void change(uint64_t number, bool add)
+{
+    (add ? zk_names_put : zk_names_take_out)(&set, name_of(number));
+    present[number] = add;
+}
+
+static void the_set_has_exactly_the_names_that_were_added_and_not_removed(void)
+{
+    const uint64_t seed = tap_seed(1);
+
+    for (uint64_t i = 1; i < NAMES; i += 3) {
+        zk_names_append(&set, name_of(i));
+        present[i] = true;
+    }
+    for (uint64_t round = 0; round < 2; round++) {
+        for (uint64_t step = 0; step < STEPS; step++) {
+            const uint64_t random = hash_u64(round * STEPS + step, seed);
+
+            if (step % 500 == 0) check_set();
+            change(random % NAMES, (random >> 32) % 4 != 0);
+        }
+        for (uint64_t i = 0; i < NAMES; i++) {
+            change((i + NAMES / 2) % NAMES, false);
+            if (i % 500 == 0) check_set();
+        }
+        change(0, false);
+        check_set();
+    }
+    change(7, true);
+    zk_names_fini(&set);
+    present[7] = false;
+    check_set();
+}
+
+int main(void)
+{
+    TEST(the_set_has_exactly_the_names_that_were_added_and_not_removed);
+    return tap_done();
+}
