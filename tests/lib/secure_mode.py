@@ -6,6 +6,7 @@ tidelock.py calls this module, so tests need no changes.
 """
 import atexit
 import fnmatch
+import functools
 import os
 import shutil
 import ssl
@@ -18,6 +19,7 @@ OWN_SETTINGS = {
     "security/*": "it tests the security settings",
     "upgrade/*": "it runs release 0.1.0, which has no TLS",
     "docs/*": "it runs the manual's commands as printed",
+    "api/protocol_basics.py": "it uses third-party RPC clients that have no TLS",
     "bench/*": "it starts other coordination services, which have no TLS here",
 }
 
@@ -33,40 +35,44 @@ def is_enabled():
     return True
 
 
-class Open:
-    """The default: changes nothing."""
+class Mode:
+    """Changes nothing unless the switch applies to this test."""
 
-    flags = ()
-
-    def wrap(self, connection):
-        return connection
-
-    def admit_dev(self, directory):
-        pass
-
-
-class Secure:
     def __init__(self, tidelock):
+        self.enabled = is_enabled()
+        if not self.enabled:
+            return
         directory = tempfile.mkdtemp(prefix="tidelock-test-keys-")
         atexit.register(shutil.rmtree, directory, ignore_errors=True)
         subprocess.run([tidelock, "cert", "new", "tidelock"], cwd=directory, check=True,
                        stdout=subprocess.DEVNULL)
-        self.pem = os.path.join(directory, "server.pem")
-        os.chmod(directory, 0o755)  # some tests run programs as another user
-        os.chmod(self.pem, 0o644)
-        self.flags = ("--tls", self.pem, "--access", "closed")
+        self.pem = os.environ["TIDELOCK_ACCESS"] = os.path.join(directory, "server.pem")
         self.context = ssl.create_default_context(cafile=os.path.join(directory, "ca.pem"))
         self.context.check_hostname = False
         self.context.load_cert_chain(self.pem)
-        os.environ["TIDELOCK_ACCESS"] = self.pem
+
+    @property
+    def flags(self):
+        return ("--tls", self.pem, "--access", "closed") if self.enabled else ()
 
     def wrap(self, connection):
-        return self.context.wrap_socket(connection)
+        return self.context.wrap_socket(connection) if self.enabled else connection
 
     def admit_dev(self, directory):
         """`tidelock dev` uses only the access file in the cluster's directory."""
-        shutil.copy(self.pem, os.path.join(directory, "dev.access"))
+        if self.enabled:
+            shutil.copy(self.pem, os.path.join(directory, "dev.access"))
 
-
-def choose(tidelock):
-    return Secure(tidelock) if is_enabled() else Open()
+    def off(self, rule):
+        """A decorator for a rule that is about open servers, and starts its own."""
+        @functools.wraps(rule)
+        def without_security():
+            enabled, self.enabled = self.enabled, False
+            os.environ.pop("TIDELOCK_ACCESS", None)
+            try:
+                rule()
+            finally:
+                self.enabled = enabled
+                if enabled:
+                    os.environ["TIDELOCK_ACCESS"] = self.pem
+        return without_security

@@ -29,7 +29,7 @@ if not os.environ.get("TIDELOCK_BUILD"):
 BIN = os.path.join(os.environ["TIDELOCK_BUILD"], "bin")
 TIDELOCK = os.path.join(BIN, "tidelock")
 TIDELOCKD = os.path.join(BIN, "tidelockd")
-SECURITY = secure_mode.choose(TIDELOCK)
+SECURITY = secure_mode.Mode(TIDELOCK)
 
 # --- MessagePack ---
 

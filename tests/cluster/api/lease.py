@@ -121,7 +121,8 @@ def a_leader_answers_reads_without_the_others_for_a_while():
     def alone():
         leader = cluster.leader()
         others = [cluster.pid(n) for n in cluster.others(leader)]
-        with Connection(cluster.nodes[leader], 0.03) as c:
+        with Connection(cluster.nodes[leader]) as c:
+            c.socket.settimeout(0.03)
             try:
                 for pid in others:
                     os.kill(pid, signal.SIGSTOP)

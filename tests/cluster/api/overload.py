@@ -10,8 +10,9 @@ import select
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import (Closed, Cluster, Connection, Refused, Server, begin, free_port,
-                      make_folder, memory_kb, pack, refusal, rule, run, same, wait_for)
+from tidelock import (
+    SECURITY, Closed, Cluster, Connection, Refused, Server, begin, free_port, make_folder,
+    memory_kb, pack, refusal, rule, run, same, wait_for)
 
 CALLS, STEPS = 1500, 50000  # at once on one connection; of the loop in each
 NODE_BYTES = 500000
@@ -169,6 +170,7 @@ class From(Connection):
 
 
 @rule
+@SECURITY.off
 def connections_without_end_leave_room_for_other_addresses():
     client = "127.0.0.1:%d" % free_port()
     server = Server("--id", "1", "--data", os.path.join(make_folder(), "d"), "--client",

@@ -306,6 +306,8 @@ def a_waiting_lock_call_outlives_the_leader_and_is_granted_once():
         waiter.drop()
         first = waiter.insist("call", "lock.acquire", {"path": "/locks/c"}, **waiting)
     cluster.restart(leader)
+    with cluster.connect(leader) as restarted:
+        wait_for(lambda: refusal(restarted, "stat", "/") == "ok", "it has found the leader")
     with attach(cluster.nodes[leader], waiter) as other:
         same(other.call("call", "lock.acquire", {"path": "/locks/c"}, **waiting), first,
              "the result on a third server")

@@ -12,8 +12,9 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import (TIDELOCK, Connection, Server, Skip, begin, free_port, make_folder, rule, run,
-                      same, wait_for)
+from tidelock import (
+    SECURITY, TIDELOCK, Connection, Server, Skip, begin, free_port, make_folder, rule, run, same,
+    wait_for)
 
 begin(60)
 folder = make_folder()
@@ -136,6 +137,7 @@ def others_are_kept_out_by_them():
 
 
 @rule
+@SECURITY.off
 def a_sighup_is_answered_in_the_log_and_changes_nothing():
     s = server(place)
     s.wait_serving(place)
