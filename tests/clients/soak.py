@@ -1,6 +1,8 @@
 """soak.py -- runs all client libraries together on a secured cluster, under random faults.
 
-usage: TIDELOCK_BUILD=build [SEED=N] python3 tests/clients/soak.py SECONDS [LANGUAGE...]
+usage: TIDELOCK_BUILD=build [SEED=N] python3 tests/clients/soak.py SECONDS [DRIVER...]
+
+DRIVER is a language or NAME=COMMAND. The default is all six languages.
 
 Faults: servers are killed and paused, clients are paused, sessions are ended, and calls are
 cancelled or time out. The seed determines the sequence of faults and of each worker's choices, but
@@ -103,7 +105,7 @@ class Run:
                 work(random.Random("%d %s" % (SEED, name)), *args)
             except Exception:  # pylint: disable=broad-except
                 self.violations.append("%s: %s" % (name, traceback.format_exc()))
-                print("# %s %s failed" % (time.strftime("%X"), name), flush=True)
+                print("# %s %s failed\n" % (time.strftime("%X"), name), end="", flush=True)
                 self.stopping.set()
         thread = threading.Thread(target=run, daemon=True)
         thread.start()
@@ -340,7 +342,8 @@ def main() -> None:
     if len(sys.argv) < 2 or not sys.argv[1].isdigit():
         sys.exit(__doc__)
     seconds = int(sys.argv[1])
-    commands = {language: run_script(language, "driver") for language in sys.argv[2:] or LANGUAGES}
+    commands = {name: command or run_script(name, "driver")
+                for name, _, command in (arg.partition("=") for arg in sys.argv[2:] or LANGUAGES)}
     begin(seconds + 300)
     print("1..1\n# SEED=%d" % SEED, flush=True)
     cluster = SecuredServers(3)
