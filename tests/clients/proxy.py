@@ -240,7 +240,7 @@ class Proxy:
 
     def members(self, members: Any) -> Any:
         addresses = {server: listener.address for server, listener in self.listeners.items()}
-        if isinstance(members, dict):  # the short form, for a `hello` with the option `members`
+        if isinstance(members, dict):  # protocol 1
             return {number: addresses.get(client, "") for number, client in members.items()}
         return [dict(m, client=addresses.get(m["client"], "")) for m in members]
 
