@@ -7,7 +7,6 @@ const { Request, Write } = require('./request')
 const { duration, now } = require('./time')
 
 const WAIT_GRACE_MS = 500 // lets the server's response arrive, so that a wait of 0 still gets a free lock
-const WAIT_MAX_MS = 2 ** 42 // more than a century
 const WAIT_KEY_BYTES_MAX = 2048
 const NO_LIMITS = {}
 
@@ -62,9 +61,16 @@ function createWrite (method, args, { guard = null, ...options }) {
   return new Write(method, encodeWrite(method, args, options))
 }
 
-/** Deletes an ephemeral node unless it was replaced. Like a release, this is never abandoned. */
-function deleteOwnNode (core, { path, token }) {
-  return core.run(Object.assign(createWrite('delete', [path], { guard: { path, token } }), { insists: true }), NO_LIMITS)
+/** Deletes an ephemeral node unless it was replaced. Returns false if it was gone. This is never abandoned. */
+async function deleteOwnNode (core, { path, token }) {
+  const request = Object.assign(createWrite('delete', [path], { guard: { path, token } }), { insists: true })
+  try {
+    await core.run(request, NO_LIMITS)
+    return true
+  } catch (error) {
+    if (error.code === 'guard_failed') return false
+    throw error
+  }
 }
 
 /** Runs a write that cleans up after another one. If it fails, the end of the session has the same effect. */
@@ -109,7 +115,7 @@ async function call (core, name, args, allOptions, { release = RELEASE_OF.get(na
   const waitMs = duration('wait', wait === undefined ? options.timeout_ms || undefined : wait)
   const timeoutMs = duration('timeout', timeout)
   const request = createWrite('call', [name, args], options)
-  if (Math.min(waitMs, timeoutMs) < WAIT_MAX_MS) request.waitUntil = now() + Math.min(waitMs, timeoutMs)
+  request.waitUntil = now() + Math.min(waitMs, timeoutMs)
   request.insists = ONLY_DELETES.test(name)
   request.patient = name === 'election.campaign'
   request.acquires = Boolean(release)
@@ -128,8 +134,7 @@ async function endGrant (core, name, grant) {
   } catch (error) {
     // Giving an item back and leaving a registry need disk space. The recipes treat a deleted node like a crash.
     if (!isRetryable(error) || core.isClosed) throw error
-    await deleteOwnNode(core, grant)
-    return true
+    return deleteOwnNode(core, grant)
   }
 }
 

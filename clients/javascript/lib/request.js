@@ -9,6 +9,7 @@ const { encodeTrusted, wireNumber } = require('./encode')
 const { now } = require('./time')
 
 const RETRY_LIMIT_MS = { busy: 10000, disk_full: 5000 }
+const SERVER_WAIT_MAX_MS = 86400000 // a longer wait is ended by the local timer
 const IMPOSSIBLE_GUARD = [['/', 2n ** 63n - 1n]]
 
 class Request {
@@ -93,7 +94,8 @@ class Write extends Request {
     options.session = wireNumber(session.id)
     options.seq = wireNumber(this.seq)
     options.ack = wireNumber(session.ack())
-    if (this.waitUntil < Infinity) options.timeout_ms = wireNumber(Math.max(1, Math.ceil(this.waitUntil - now())))
+    const waitMs = this.waitUntil < Infinity ? Math.max(1, Math.ceil(this.waitUntil - now())) : Infinity
+    if (waitMs <= SERVER_WAIT_MAX_MS) options.timeout_ms = waitMs
     if ((this.abandonedFor || this.withdrawn) && this.#canAbandon(link)) options.abandon = true
     else if (this.abandonedFor) options.guard = IMPOSSIBLE_GUARD // has the same effect on an older server
     return encodeTrusted(options)
