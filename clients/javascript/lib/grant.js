@@ -5,7 +5,7 @@ const { inspect } = require('node:util')
 const { createError } = require('./errors')
 const { deletedError } = require('./holdings')
 const { RELEASE_OF, call, endGrant } = require('./operations')
-const { asyncDispose, getCore, interrupt, surrender } = require('./symbols')
+const { asyncDispose, getCore, interrupt, replaced, surrender } = require('./symbols')
 const { waitFor } = require('./time')
 
 const lostError = (path, cause) => createError('lock_lost', `the grant ${path} was lost (${cause.message})`, undefined, { cause })
@@ -71,6 +71,12 @@ class Grant {
   }
 
   [interrupt] (reason) { this.#holding.interrupt(reason) }
+
+  /** Ends a grant that was exchanged for another. An older server reports the exchange like a loss. */
+  [replaced] () {
+    this.#core.holdings.end(this.#holding, null)
+    this.#holding.loss = null
+  }
 
   /**
    * Ends the grant with a recipe function, once: a second release would end another re-entrant hold.

@@ -9,6 +9,7 @@ const asyncDispose = Symbol.asyncDispose ?? /** @type {any} */ (Symbol.for('Symb
 /** Keys of methods that only this package uses. */
 const getCore = Symbol('getCore')
 const interrupt = Symbol('interrupt')
+const replaced = Symbol('replaced')
 const surrender = Symbol('surrender')
 
-module.exports = { asyncDispose, dispose, getCore, interrupt, surrender }
+module.exports = { asyncDispose, dispose, getCore, interrupt, replaced, surrender }

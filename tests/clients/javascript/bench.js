@@ -17,9 +17,10 @@ const median = values => values.sort((a, b) => a - b)[values.length >> 1]
 async function measureJavaScript (operation) {
   let count = 0
   const start = performance.now()
-  const end = start + SECONDS * 1000
+  let isRunning = true
+  setTimeout(() => { isRunning = false }, SECONDS * 1000)
   await Promise.all(Array.from({ length: DEPTH }, async () => {
-    while (performance.now() < end) await operation(KEYS[count++ % KEYS.length])
+    while (isRunning) await operation(KEYS[count++ % KEYS.length])
   }))
   return count / (performance.now() - start) * 1000
 }

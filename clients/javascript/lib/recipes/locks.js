@@ -3,7 +3,7 @@
 
 const { Grant, acquire } = require('../grant')
 const { splitOptions } = require('../operations')
-const { getCore } = require('../symbols')
+const { replaced } = require('../symbols')
 const { createError } = require('../errors')
 
 /** Exchanges a grant of a read-write lock for one of the other mode. */
@@ -12,7 +12,7 @@ async function exchange (grant, name, allOptions, GrantClass, names) {
   if (!grant.held) throw grant.loss ?? createError('released', `this client released the grant ${path}`)
   const [args, options] = splitOptions({ path, token }, allOptions, names)
   const next = await acquire(client, name, args, options, GrantClass)
-  if (next) client[getCore]().holdings.deleted(path, token, true)
+  if (next) grant[replaced]()
   return next
 }
 
