@@ -14,6 +14,7 @@ const [RESPONSE, NOTIFICATION] = [1, 2]
 const REQUEST_START = 0x9400ce // an array of four, the type 0, and the marker of a 32-bit msgid
 const HEADER_BYTES = 7
 const OUTPUT_BYTES = 64 << 10
+const BATCH_MAX = 32 // the server starts on these requests while the application prepares more
 
 class Link {
   /** The server's optional features, from `hello`. */
@@ -28,6 +29,7 @@ class Link {
   #output = Buffer.alloc(0)
   #flushed = 0
   #filled = 0
+  #batched = 0
 
   /**
    * @param {import('node:net').Socket} socket
@@ -51,7 +53,7 @@ class Link {
   }
 
   /**
-   * Sends a request. All requests of one event-loop turn share a system call.
+   * Sends a request. Requests of one event-loop turn are written in batches.
    * @param {Uint8Array} body
    * @param {Uint8Array | null} tail the rest of the body
    * @param {(error: any, result?: any, size?: number) => void} callback gets a TidelockError only from the server
@@ -71,6 +73,7 @@ class Link {
     this.#output.set(body, this.#filled + HEADER_BYTES)
     if (tail) this.#output.set(tail, this.#filled + HEADER_BYTES + body.length)
     this.#filled += size
+    if (++this.#batched === BATCH_MAX) this.#flush()
   }
 
   /** Sends a request once. */
@@ -119,6 +122,7 @@ class Link {
     if (this.error || this.#flushed === this.#filled) return
     this.#socket.write(this.#output.subarray(this.#flushed, this.#filled))
     this.#flushed = this.#filled
+    this.#batched = 0
   }
 
   #receive (message, size) {

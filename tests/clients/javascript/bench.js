@@ -8,17 +8,18 @@ const { execFile } = require('node:child_process')
 const { promisify } = require('node:util')
 const { startServer } = require('tidelock/testing')
 
-const [DEPTH = 64, SECONDS = 1, ROUNDS = 3] = process.argv.slice(2).map(Number)
+const [DEPTH = 64, SECONDS = 1, ROUNDS = 5] = process.argv.slice(2).map(Number)
+const WARMUP_SECONDS = 3
 const KEYS = Array.from({ length: 1024 }, (_, i) => `/javascript/k-${i}`)
 const VALUE = Buffer.alloc(100, 'x')
 
 const median = values => values.sort((a, b) => a - b)[values.length >> 1]
 
-async function measureJavaScript (operation) {
+async function measureJavaScript (operation, seconds) {
   let count = 0
   const start = performance.now()
   let isRunning = true
-  setTimeout(() => { isRunning = false }, SECONDS * 1000)
+  setTimeout(() => { isRunning = false }, seconds * 1000)
   await Promise.all(Array.from({ length: DEPTH }, async () => {
     while (isRunning) await operation(KEYS[count++ % KEYS.length])
   }))
@@ -36,11 +37,11 @@ async function main () {
   const client = await server.connect()
   await Promise.all(KEYS.map(key => client.create(key, VALUE, { parents: true })))
   for (const [op, operation] of Object.entries({ set: key => client.set(key, VALUE), get: key => client.get(key) })) {
-    await measureJavaScript(operation) // lets the compiler optimize
+    await measureJavaScript(operation, WARMUP_SECONDS) // lets the compiler optimize
     const [c, javascript] = [[], []]
     for (let round = 0; round < ROUNDS; round++) {
       c.push(await measureC(server.servers, op))
-      javascript.push(await measureJavaScript(operation))
+      javascript.push(await measureJavaScript(operation, SECONDS))
     }
     const [ours, theirs] = [javascript, c].map(rates => Math.round(median(rates)))
     console.log(`${op}, depth ${DEPTH}: C ${theirs}/s, JavaScript ${ours}/s (${Math.round(100 * ours / theirs)} %)`)
