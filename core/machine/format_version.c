@@ -11,6 +11,7 @@ void format_version_encode(struct buf *out, const struct format_version *l)
     buf_put_uint(out, l->number);
     buf_put_u64(out, l->founding);
     buf_put_uint(out, l->recoveries);
+    if (l->created_at_0_3) buf_put_u8(out, 1);
 }
 
 int format_version_decode(struct bytes bytes, struct format_version *l)
@@ -25,6 +26,8 @@ int format_version_decode(struct bytes bytes, struct format_version *l)
     l->founding = read_u64(&r);
     const uint64_t recoveries = read_uint(&r);
     l->recoveries = (uint32_t) recoveries;
+    l->created_at_0_3 = number >= LEVEL_0_3 && reader_left(&r) > 0;
+    if (l->created_at_0_3 && read_u8(&r) != 1) return ERR_BAD_MESSAGE;
     return reader_done(&r) && recoveries <= UINT32_MAX ? 0 : ERR_BAD_MESSAGE;
 }
 

@@ -6,6 +6,8 @@
  * more recoveries supersedes the other. Level 1 has no such entry, and therefore no
  * lineage.
  *
+ * From level 3 on, a byte with the value 1 follows if `created_at_0_3` is set.
+ *
  * OP_LEVEL contains the same bytes. An OP_LEVEL for level 1 deletes the entry. Pure. */
 #ifndef CORE_MACHINE_FORMAT_VERSION_H
 #define CORE_MACHINE_FORMAT_VERSION_H
@@ -18,6 +20,7 @@ struct format_version {
     uint32_t number;   /* LEVEL_FIRST where there is no cell */
     uint64_t founding; /* 0 at level 1 */
     uint32_t recoveries;
+    bool created_at_0_3; /* the cluster has never had a level below LEVEL_0_3 */
 };
 
 void format_version_encode(struct buf *out, const struct format_version *l); /* appends */

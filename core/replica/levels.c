@@ -106,7 +106,9 @@ struct format_version levels_initial(const struct replica *r)
     const uint32_t common = common_level(r);
 
     if (common <= LEVEL_FIRST) return (struct format_version){ .number = LEVEL_FIRST };
-    return (struct format_version){ .number = common, .founding = r->config.founding };
+    return (struct format_version){ .number = common,
+                                    .founding = r->config.founding,
+                                    .created_at_0_3 = common >= LEVEL_0_3 };
 }
 
 /* Before the leader resolves: who could follow it to the next level. */

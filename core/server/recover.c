@@ -164,9 +164,8 @@ static int make_roster(struct recovery *r)
     return 0;
 }
 
-static uint64_t next_zxid(uint64_t zxid, uint32_t level, int64_t time_ms)
+static uint64_t next_zxid(uint64_t zxid, bool is_short, int64_t time_ms)
 {
-    const bool is_short = level >= LEVEL_0_3 && zxid < RECOVER_SHORT_ZXID_MAX;
     const int64_t passed_ms = time_ms - (is_short ? RECOVER_SHORT_EPOCH_MS : RECOVER_EPOCH_MS);
     const uint64_t rate = is_short ? RECOVER_SHORT_ZXIDS : RECOVER_ZXIDS;
     const uint64_t by_time = passed_ms > 0 ? (uint64_t)passed_ms * rate : 0;
@@ -208,7 +207,7 @@ static int write_state(struct recovery *r)
         end_sessions(&r->machine);
     }
     machine_refound(&r->machine, &r->roster,
-                    next_zxid(r->machine.zxid, r->machine.level.number, time_ms));
+                    next_zxid(r->machine.zxid, r->machine.level.created_at_0_3, time_ms));
     state_flush(r->state, slot);
     while (state_flushed(r->state) < slot) {
         state_turn(r->state, slot);

@@ -24,11 +24,10 @@ enum { RECOVER_NUMBER_LEAP = 1000 };
 #define RECOVER_ZXIDS 1024
 #define RECOVER_EPOCH_MS INT64_C(1577836800000) /* 2020 */
 /* LuaJIT, Lua 5.1 and awk print 14 digits of a number. At this lower rate, zxids keep to 14 digits
- * until 2038. Release 0.2.0 has restored only at the higher rate, so that rate stays for states
- * that it can read, and for states that already have longer zxids. */
+ * until 2038. A cluster must use one rate for all its backups, or a later restore could give lower
+ * zxids. Release 0.2.0 uses the higher rate, so only clusters that were created later use this one. */
 #define RECOVER_SHORT_ZXIDS 256
 #define RECOVER_SHORT_EPOCH_MS INT64_C(1767225600000) /* 2026 */
-#define RECOVER_SHORT_ZXID_MAX UINT64_C(100000000000000)
 
 struct recover_ask {
     const char *data;
