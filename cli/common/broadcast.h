@@ -6,18 +6,19 @@
 #include "cli/common/options.h"
 #include "cli/common/remote.h"
 
-/* Asks all of --servers and all members that these name; `fn` is called with each answer,
- * and with each page of one that has a `next`. Returns 0 when one answered at least, else
- * the exit status, and it was told. */
+/* Queries the servers in --servers and every member that they report. Calls `fn` for
+ * each response, and for each page of a response that has `next`. Returns 0 if at least
+ * one server responded. Otherwise prints the error and returns the exit status. */
 int broadcast_request(const struct options *o, enum method method, remote_result_fn fn,
                       void *ctx);
 
-/* The same without a word about errors; how many answered, -1: --servers cannot be read. */
+/* Like broadcast_request(), but prints no errors. Returns the number of servers that
+ * responded, or -1 if --servers is invalid. */
 int broadcast_receive(const struct options *o, enum method method, remote_result_fn fn,
                       void *ctx);
 
-/* Opens the server that leads, and no other. Returns 0, or the exit status, and it was
- * told; remote_close() is due after 0 only. */
+/* Connects to the leader only. Returns 0, or prints the error and returns the exit
+ * status. Call remote_close() only after success. */
 int broadcast_open_leader(const struct options *o, struct remote *remote);
 
 #endif

@@ -1,20 +1,20 @@
-/* columns.h -- what people see who look at a terminal: names side by side, and colours.
+/* columns.h -- terminal output: names in columns, and colours.
  *
- * Scripts get neither: where standard output is no terminal, names come a line each.
- * Colours are also left out when $NO_COLOR is set to anything, or $TERM is "dumb". */
+ * If standard output is not a terminal, names are printed one per line without colours.
+ * Colours are also off if $NO_COLOR has any value, or $TERM is "dumb". */
 #ifndef CLI_COMMON_COLUMNS_H
 #define CLI_COMMON_COLUMNS_H
 
 #include "core/base/bytes.h"
 
-unsigned columns_of_terminal(void); /* of standard output; 0: it is none */
+unsigned columns_of_terminal(void); /* standard output's width; 0: not a terminal */
 bool columns_coloured(void);
 
-/* `names`, as buf_put_bytes() each, in as many columns as fit, read downwards. */
+/* Lays out `names`, each encoded with buf_put_bytes(), in as many columns as fit. The
+ * order runs down each column. */
 void columns_put(struct buf *out, struct bytes names, unsigned width);
 
-/* Appends text that holds whatever a user put there; control characters are shown, not
- * obeyed. */
+/* Appends arbitrary user text, with control characters escaped. */
 void columns_put_visible(struct buf *out, struct bytes text);
 
 #endif

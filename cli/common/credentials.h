@@ -9,10 +9,10 @@
 
 #include "cli/common/options.h"
 
-/* Before a command runs. A file that is of no use is told of by credentials_check() only: not
- * every command needs it. */
+/* Call before a command runs. An invalid file is reported only by credentials_check(),
+ * because some commands do not need it. */
 void credentials_take(struct options *o);
-/* False: servers cannot be asked, with one line in `why`. */
+/* Returns false, with one line in `why`, if the credentials cannot be used. */
 bool credentials_check(char *why, size_t size);
 
 #endif

@@ -1,10 +1,10 @@
-/* interrupt.h -- INT, TERM, HUP and QUIT end a command after it has given back what it
- * held.
+/* interrupt.h -- lets a command release its resources before it exits on INT, TERM, HUP
+ * or QUIT.
  *
- * While signals are caught the first one only notes itself and wakes whoever waits in
- * interrupt_poll(). Another one after more than a moment, or two seconds without anybody
- * who takes notice, end the process as if nothing had been caught. Signals that our caller
- * ignores (nohup) stay ignored. */
+ * While signals are caught, the first signal is only recorded and wakes
+ * interrupt_poll(). The process exits as if nothing were caught if another signal
+ * arrives more than a moment later, or if the first is not noticed within two seconds.
+ * Signals that the parent process ignores (nohup) stay ignored. */
 #ifndef CLI_COMMON_INTERRUPT_H
 #define CLI_COMMON_INTERRUPT_H
 
@@ -13,17 +13,17 @@
 void interrupt_catch(void);
 void interrupt_release(void);
 
-/* From now on a pipe behind standard output that nobody reads any more counts as SIGPIPE,
- * also before something is printed: `tidelock watch /a | head -1` ends. */
+/* From now on, a pipe on standard output that has lost its reader counts as SIGPIPE,
+ * even before the next write. This makes `tidelock watch /a | head -1` exit. */
 void interrupt_without_reader(void);
 
-/* As poll(2), for up to 4; a signal that came before it wakes it, too. */
+/* Like poll(2), for up to 4 descriptors. Also returns if a signal arrived earlier. */
 int interrupt_poll(struct pollfd *fds, unsigned count, int timeout_ms);
-/* The signal that came, 0: none. */
+/* Returns the signal that arrived, or 0. */
 int interrupt_came(void);
-/* It came, and was taken in another way. */
+/* Records a signal that the caller received by other means. */
 void interrupt_note(int signo);
-/* Ends the process by the signal that came, so that a shell sees how it ended. */
+/* Terminates the process with the signal that arrived, so that a shell sees the cause. */
 _Noreturn void interrupt_end(void);
 
 #endif

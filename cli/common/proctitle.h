@@ -6,10 +6,10 @@
 #ifndef CLI_COMMON_PROCTITLE_H
 #define CLI_COMMON_PROCTITLE_H
 
-/* First thing in main(): a copy of argv to work with, for as long as the process lives,
- * since the words are shown from where they stand. */
+/* Call first in main(). Returns a copy of argv that lasts for the life of the process.
+ * Use the copy, because the title overwrites the original. */
 char **proctitle_take(char **argv);
-/* Shows `name` alone; nothing happens without proctitle_take(). */
+/* Sets the title to just `name`. Does nothing without proctitle_take(). */
 void proctitle_set(const char *name);
 
 #endif

@@ -1,7 +1,7 @@
-/* progress.h -- tells on standard error how far something is that takes long.
+/* progress.h -- reports the progress of a long operation on standard error.
  *
- * Nothing is said before two seconds. Then a terminal shows one line that is renewed, and
- * anything else gets a line each ten seconds. */
+ * Nothing is printed for the first two seconds. Then a terminal shows one line that is
+ * updated in place, and any other output gets a line every ten seconds. */
 #ifndef CLI_COMMON_PROGRESS_H
 #define CLI_COMMON_PROGRESS_H
 
@@ -11,11 +11,11 @@
 struct progress {
     const char *command, *what; /* "saved" */
     uint64_t begun_ms, told_ms;
-    bool renews; /* a line stands on the terminal */
+    bool renews; /* the terminal shows a progress line */
 };
 
 void progress_begin(struct progress *p, const char *command, const char *what);
-/* `done` of `all` nodes, and so many bytes; all 0: not known. */
+/* Reports `done` of `all` nodes, and `bytes`. `all` is 0 if the total is unknown. */
 void progress_tell(struct progress *p, uint64_t done, uint64_t all, uint64_t bytes);
 void progress_end(struct progress *p);
 

@@ -10,11 +10,11 @@ struct session_owners {
     struct buf list; /* of struct owner in session_owners.c */
 };
 
-void session_owners_fetch(
-    struct session_owners *w,
-    const struct options *o); /* zeroed before; servers that are away say nothing */
+/* The struct must be zeroed; unreachable servers are skipped. */
+void session_owners_fetch(struct session_owners *w, const struct options *o);
 void session_owners_fini(struct session_owners *w);
-/* " (etl@host-9:812 at 10.0.3.9:50112)"; nothing when it is not known. */
+/* Appends text like " (etl@host-9:812 at 10.0.3.9:50112)", or nothing if the owner is
+ * unknown. */
 void session_owners_put(const struct session_owners *w, uint64_t session, struct buf *out);
 
 #endif

@@ -9,9 +9,9 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-/* First thing in main(). What is missing becomes a /dev/null that refuses what it was meant
- * for: reads of standard input and writes to standard output fail. What is said on standard
- * error is lost. */
+/* Call first in main(). Opens /dev/null for each closed descriptor, in a mode that makes
+ * reads from standard input and writes to standard output fail. Output to standard error
+ * is discarded. */
 static inline void std_fds_open(void)
 {
     static const int modes[] = { O_WRONLY, O_RDONLY, O_RDWR };
@@ -19,7 +19,8 @@ static inline void std_fds_open(void)
     /* In this order: open() takes the lowest free number. */
     for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
         if (fcntl(fd, F_GETFD) >= 0 || errno != EBADF) continue;
-        if (open("/dev/null", modes[fd]) != fd) _exit(1); /* nobody could be told why */
+        /* There is nowhere to report it. */
+        if (open("/dev/null", modes[fd]) != fd) _exit(1);
     }
 }
 

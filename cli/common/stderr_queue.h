@@ -7,11 +7,11 @@
 #ifndef CLI_COMMON_STDERR_QUEUE_H
 #define CLI_COMMON_STDERR_QUEUE_H
 
-/* The line `tidelock: <command>: <text>`, cut where it is too long. */
+/* Queues the line `tidelock: <command>: <text>`, truncated if it is too long. */
 void stderr_queue_put(const char *command, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* Waits until all lines are written, for so long at most. */
+/* Waits until all lines are written, for at most `limit_ms`. */
 void stderr_queue_flush(unsigned limit_ms);
 
 #endif

@@ -8,19 +8,19 @@
 enum { SHELL_WORDS_MAX = 2048 };
 
 struct shell_words {
-    char *at[SHELL_WORDS_MAX + 1]; /* ended by NULL */
+    char *at[SHELL_WORDS_MAX + 1]; /* NULL-terminated */
     size_t count;
-    bool goes_on; /* the line ends within the last word; a new word begins else */
-    size_t last;  /* where it begins in the line */
+    bool goes_on; /* the line ends inside the last word; otherwise a new word begins */
+    size_t last;  /* that word's offset in the line */
     char *text;   /* owns the words */
 };
 
-/* Returns NULL, or what is wrong with the line: the words up to there are filled in all the
- * same. shell_words_free() is due in any case. */
+/* Returns NULL, or a description of the syntax error. The words before an error are
+ * still filled in. Always call shell_words_free(). */
 const char *shell_words_split(struct shell_words *w, const char *line);
 void shell_words_free(struct shell_words *w);
 
-/* Appends the word so that it is read as this one word again. */
+/* Appends the word, quoted so that it parses back as the same single word. */
 void shell_words_quote(struct buf *out, struct bytes word);
 
 #endif

@@ -16,25 +16,25 @@ struct denial_row {
     uint64_t by; /* core/access/principal.h */
     char right[DENIAL_WORD_MAX];
     struct buf path;
-    int64_t time_ms; /* UTC, of the last time */
+    int64_t time_ms; /* UTC, of the latest denial */
     uint64_t count;
-    uint64_t told; /* of them, for whoever writes them down */
+    uint64_t told; /* how many of them the audit log has recorded */
     uint64_t hash; /* 0: the row is free */
     uint64_t order;
 };
 
 struct denials {            /* zeroed */
     int64_t now_ms;         /* UTC: the owner sets it */
-    uint64_t orders;        /* given out */
-    struct denial_row *row; /* DENIALS_MAX, once there is one */
+    uint64_t orders;        /* how many `order` values were assigned */
+    struct denial_row *row; /* DENIALS_MAX rows, allocated on first use */
 };
 
 void denials_fini(struct denials *r);
 
-/* `r` NULL: nobody wants to know. */
+/* Does nothing if `r` is NULL. */
 void denials_add(struct denials *r, uint64_t by, const char *right, struct bytes path);
 
-/* The next older one; `after` NULL: the newest. NULL at the end. */
+/* Returns the next older row, or NULL at the end. Pass NULL to get the newest row. */
 struct denial_row *denials_next(const struct denials *r, const struct denial_row *after);
 
 #endif

@@ -1,17 +1,17 @@
-/* key.h -- a key as its owner has it, and as the cluster keeps it.
+/* key.h -- the two forms of an access key: the owner's and the cluster's.
  *
- * The owner has one line, `web.42.SECRET`: a user's name, the key's number, and 256 bits
- * that a server drew, in URL-safe Base64 without padding. The cluster has a node,
- * /tidelock/access/keys/42, whose text says whose it is. It holds the secret's SHA-256 and
- * never the secret:
+ * The owner has one line, `web.42.SECRET`: the user name, the key number, and 256 random
+ * bits from a server, in URL-safe Base64 without padding. The cluster has a node,
+ * /tidelock/access/keys/42, whose text names the owner. It contains the SHA-256 of the
+ * secret, never the secret itself:
  *
  *     user web
- *     hash 9F86D081...      one, or one for each try of an `add` whose answer was lost
- *     cert spiffe://a/web   in place of hashes: who shows a certificate of this name
+ *     hash 9F86D081...      one, plus one per retry of an `add` whose response was lost
+ *     cert spiffe://a/web   instead of hashes: the name in the user's certificate
  *     note laptop
- *     until 1798761600000   milliseconds of UTC; what ends it is the node's TTL
+ *     until 1798761600000   UTC milliseconds; the node's TTL enforces the expiry
  *
- * Lines that a version does not know are left alone. Pure. */
+ * Unknown lines are ignored. Pure. */
 #ifndef CORE_ACCESS_KEY_H
 #define CORE_ACCESS_KEY_H
 
@@ -27,7 +27,7 @@ enum {
     KEY_LINE_MAX = ACCESS_NAME_MAX + 1 + 20 + 1 + 43,
 };
 
-/* Letters, digits, _ and -: one part of a path, and one word of a line. */
+/* Allows letters, digits, _ and -, so a name is one path component and one word. */
 bool access_name_fits(struct bytes name);
 
 struct access_key {
@@ -36,7 +36,7 @@ struct access_key {
     uint8_t secret[KEY_SECRET_BYTES];
 };
 
-bool key_read(struct bytes line, struct access_key *k); /* false: these bytes are no key */
+bool key_read(struct bytes line, struct access_key *k); /* false: not a valid key */
 void key_put(struct buf *out, const struct access_key *k);
 
 struct key_record {
@@ -46,7 +46,7 @@ struct key_record {
     uint64_t until_ms; /* 0: never */
 };
 
-/* False: no user's name, or a line that does not fit. */
+/* Returns false if the user name is missing or a line is invalid. */
 bool key_record_read(struct bytes text, struct key_record *r);
 void key_record_put(struct buf *out, const struct key_record *r);
 bool key_record_fits(const struct key_record *r, struct bytes hash);

@@ -13,17 +13,18 @@
 #include "core/access/rules.h"
 #include "core/access/principal.h"
 
-struct permissions_of; /* one who asked before */
+struct permissions_of; /* the cached rules of one principal */
 
 struct permissions {
     struct kv_view *state;
     enum access_mode mode;
-    struct denials *denials; /* the caller's to set; NULL: nobody wants to know */
-    uint64_t changed;        /* of rights_at(), when these were read */
+    struct denials *denials; /* set by the caller; NULL: denials are not recorded */
+    uint64_t changed;        /* `changed` at the time when the cache was filled */
     struct permissions_of *known;
     uint32_t count, size;
     struct permissions_checker {
-        struct permission_request ask; /* first: its functions have nothing else */
+        /* Must be first: its callbacks get no other context. */
+        struct permission_request ask;
         const struct permissions_of *of;
         uint64_t recipe;
         struct denials *denials;
@@ -35,18 +36,19 @@ void permissions_init(struct permissions *r, struct kv_view *state, enum access_
 void permissions_fini(struct permissions *r);
 void permissions_forget(struct permissions *r);
 
-/* For one transaction, or one read, of `by`; `recipe`: whose function is called, null for
- * none. `changed`: struct tree_tally's, of that state. NULL: everything is allowed.
- * Borrowed until the next call of any of these. */
+/* Prepares the checks for one transaction or read by `by`. `recipe` is the recipe being
+ * called, or null. `changed` comes from the state's struct tree_tally. Returns NULL if
+ * everything is allowed. The result is valid until the next call into this module. */
 struct permission_request *permissions_check(struct permissions *r, uint64_t changed,
                                              uint64_t by, struct bytes recipe);
 
-/* These two are about the latest permissions_check(), which did not return NULL. False: the server
- * is closed, and no rule of the caller could allow the recipe's functions anything. */
+/* These two refer to the latest permissions_check(), which must not have returned NULL.
+ * The first returns false if the server is closed and no rule of the caller could allow
+ * the recipe's functions anything. */
 bool permissions_may_call(const struct permissions *r);
 void permissions_note_denied_call(struct permissions *r, struct bytes recipe);
 
-/* It has a name; or it has none, and rules say what such may do. */
+/* True if the principal is authenticated, or if rules exist for unauthenticated clients. */
 bool permissions_known(struct permissions *r, uint64_t changed, uint64_t by);
 
 /* The name of the user whose shares (user_shares.h) a request of `by` draws on. Empty if
@@ -54,17 +56,16 @@ bool permissions_known(struct permissions *r, uint64_t changed, uint64_t by);
  * Borrowed like the result of permissions_check(). */
 struct bytes permissions_limited_user(struct permissions *r, uint64_t changed, uint64_t by);
 
-/* The transaction since which these rights are what they are; 0: as long as anybody can
- * tell. */
+/* Returns the transaction that last changed these permissions, or 0 if none is known. */
 uint64_t permissions_since(struct permissions *r, uint64_t changed, uint64_t by);
 
-/* For a person: of a user, by name. */
+/* The explanation of a decision about a named user, for display. */
 struct permissions_verdict {
     bool can;
-    struct buf rule;  /* which allowed or denied it; empty: none did */
-    struct buf needs; /* ... and the rule that would allow it */
+    struct buf rule;  /* the rule that allowed or denied it; empty: none */
+    struct buf needs; /* the rule that would allow it */
 };
-/* `word`: a right; or a recipe, which wants to read, create, write and delete. */
+/* `word` is a permission or a recipe. A recipe needs read, create, write and delete. */
 void permissions_explain(struct permissions *r, struct bytes user, struct bytes word,
                          struct bytes path, struct permissions_verdict *v);
 

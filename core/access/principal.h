@@ -34,33 +34,33 @@ enum {
     PRINCIPAL_KEYS_FIRST = 3
 };
 
-/* How a server treats those who come; the leader judges by its own. */
+/* How a server controls access. The leader applies its own mode. */
 enum access_mode {
     ACCESS_OPEN = 0, /* everything is allowed */
-    ACCESS_WATCH,    /* ... and what `closed` would refuse is noted */
+    ACCESS_WATCH,    /* everything is allowed; what `closed` would deny is recorded */
     ACCESS_CLOSED,
 };
 
 const char *access_mode_name(enum access_mode mode); /* "open" */
 
 struct access_principal {
-    uint64_t key; /* as it travels: `by` */
+    uint64_t key; /* the number in requests: `by` */
     char name[ACCESS_NAME_MAX + 1];
-    bool admin; /* UNASKED, ADMIN: may do everything, whatever the rules say */
+    bool admin; /* the principals 0 and 1 may do everything, regardless of rules */
 };
 
-/* Who that number is in this state. False: its key is gone, and it may do nothing at all;
- * the name is "" then. */
+/* Looks up the principal with this number. Returns false if its key was deleted. It then
+ * has no permissions, and its name is "". */
 bool principal_find(struct kv_view *v, uint64_t key, struct access_principal *who);
 
-/* Of a key's node; the path is put into `out` (cleared first). */
+/* Replaces the content of `out` with the path of a key's node. */
 void principal_key_path(struct buf *out, uint64_t number);
 bool principal_key_read(struct kv_view *v, uint64_t number, struct key_record *r);
 
-/* Of the node that leads from a certificate's name to its key's number. False: no node can
- * be called so. */
+/* The same for the node that maps a certificate's name to its key number. Returns false
+ * if the name cannot be a node's name. */
 bool principal_cert_path(struct buf *out, struct bytes cert);
-/* 0: nobody has that name. */
+/* Returns the key number for this certificate name, or 0 if there is none. */
 uint64_t principal_cert_find(struct kv_view *v, struct bytes cert);
 
 #endif

@@ -1,12 +1,13 @@
-/* rules.h -- what one user may do: the rules of rule.h, ready to be asked for each request.
+/* rules.h -- one user's rules (rule.h), compiled for fast permission checks.
  *
- * A rule holds for its node and all below it. What any rule allows is allowed, unless one
- * denies it; no order, no longest match. Where a rule names a recipe, its functions may
- * read, create, write and delete for the user. `admin` allows all of that, too; quotas, and
- * whatever lies below /tidelock, take it.
+ * A rule applies to its node and everything below it. An action is allowed if any rule
+ * allows it and no rule denies it. Neither order nor the longest match matters. If a
+ * rule names a recipe, that recipe's functions may read, create, write and delete on
+ * behalf of the user. `admin` also allows all of these, and is required for quotas and
+ * for everything below /tidelock.
  *
- * The rules are a tree of the parts of paths, so an answer takes as long as a path has
- * parts, however many rules there are. Pure. */
+ * The rules form a tree of path components, so the cost of a check depends on the depth
+ * of the path and not on the number of rules. Pure. */
 #ifndef CORE_ACCESS_RULES_H
 #define CORE_ACCESS_RULES_H
 
@@ -14,42 +15,43 @@
 
 struct rules;
 
-/* What rules need to know of the state around them. */
+/* The lookups in the state that rules depend on. */
 struct rules_source {
     void *ctx;
-    /* There is a recipe of that name. NULL: any name will do. */
+    /* Whether a recipe with this name exists. If NULL, every name is accepted. */
     bool (*is_recipe)(void *ctx, struct bytes name);
     /* The text of another user's rules, borrowed until the next call; false: no such user.
      */
     bool (*text_of)(void *ctx, struct bytes user, struct bytes *text);
 };
 
-/* Whether this text may be stored as the rules of `user`. False: `why` (cleared first)
- * names the line, the word, and what to do. */
+/* Whether this text is valid as the rules of `user`. If not, `why` (cleared first) names
+ * the line, the word and the remedy. */
 bool rules_check(struct bytes text, struct bytes user, const struct rules_source *source,
                  struct buf *why);
 
-/* With those of whom it is like. What cannot be read any more, for it was stored before
- * that was checked, gives NULL: such a user may nothing. */
+/* Compiles the rules, including those inherited with `like`. Returns NULL for invalid
+ * text, which may have been stored before validation existed. Such a user has no
+ * permissions. */
 struct rules *rules_new(struct bytes text, struct bytes user,
                         const struct rules_source *source);
 void rules_free(struct rules *r);
 bool rules_are_empty(const struct rules *r); /* they allow nothing, anywhere */
 
-/* What rules say of the calls of one recipe: 0 when none names it. */
+/* Returns the value that represents a recipe in these rules, or 0 if no rule names it. */
 uint64_t rules_recipe(const struct rules *r, struct bytes name);
 
 /* Some rule allows a permission, or this recipe (from rules_recipe()), at some path. */
 bool rules_allow_some(const struct rules *r, uint64_t recipe);
 
-/* `recipe`: as rules_recipe() said, 0 for what the user asks for by itself. */
+/* `recipe` comes from rules_recipe(), or is 0 for the user's direct requests. */
 bool rules_may(const struct rules *r, uint64_t recipe, enum permission right,
                struct bytes path);
-/* A rule denies to read it. */
+/* True if a rule denies reading the path. */
 bool rules_hide(const struct rules *r, uint64_t recipe, struct bytes path);
 
-/* The rule that allowed it, or that denied it, as it stands in the text: null bytes, when
- * none allows it. Slow: it reads all rules. */
+/* Returns the text of the rule that allowed or denied the action, or null bytes if no
+ * rule allows it. This is slow, because it scans all rules. */
 struct bytes rules_why(const struct rules *r, uint64_t recipe, enum permission right,
                        struct bytes path);
 

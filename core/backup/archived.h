@@ -1,5 +1,5 @@
-/* archived.h -- the files of an archive by their names: FOUNDING-FIRST-LAST.archive, the
- * cluster's founding in hex and the slots as numbers of 20 digits. */
+/* archived.h -- the names of archive files: ID-FIRST-LAST.archive. ID is the cluster ID
+ * (`founding`) in hexadecimal, and FIRST and LAST are 20-digit slot numbers. */
 #ifndef CORE_BACKUP_ARCHIVED_H
 #define CORE_BACKUP_ARCHIVED_H
 
@@ -10,7 +10,7 @@ enum { ARCHIVED_NAME_MAX = 80 };
 
 void archived_name(char name[ARCHIVED_NAME_MAX], uint64_t founding, uint64_t first,
                    uint64_t last);
-/* False: it is no file of that cluster's archive. */
+/* Returns false if the file does not belong to this cluster's archive. */
 bool archived_read(const char *name, uint64_t founding, uint64_t *first, uint64_t *last);
 
 #endif

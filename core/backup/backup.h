@@ -1,22 +1,22 @@
-/* backup.h -- a backup: the whole state of a cluster as it stood at one slot, in a file.
+/* backup.h -- the backup file format: a cluster's whole state at one slot.
  *
- * Records (records.h) of "tidelock backup 1":
+ * The file consists of records (records.h) under the line "tidelock backup 1":
  *
- *     1  head    what it is a backup of: struct backup_head
- *     2  cells   key and value of each by buf_put_bytes(), in key order over all records
+ *     1  head    describes the backup: struct backup_head
+ *     2  cells   keys and values (buf_put_bytes()), in key order across all records
  *     3  counts  cells | bytes of keys and values
  *     0  the end
  *
  *     head: cluster bytes | founding u64 | node | build bytes | slot | zxid | time_ms |
- *     clock_ms | digest u64 | nodes | bytes | quotas | level | founding of the lineage u64
- * | recoveries | roster bytes
+ *           clock_ms | digest u64 | nodes | bytes | quotas | level |
+ *           founding of the lineage u64 | recoveries | roster bytes
  *
- * The cells are those of docs/internals/formats.md at the level that the head names; the
- * head repeats what some of them say, so that a backup can be judged by its first kilobyte.
- * Pure.
+ * Cells are the key-value entries of docs/internals/formats.md, at the format level in
+ * the head. The head repeats some of their content, so that the first kilobyte is enough
+ * to assess a backup. Pure.
  *
- * Invariants: B1 what was read to its end without a code is every cell of one state, and
- * that state's own place is the head's. */
+ * Invariant B1: a backup that was read to its end without an error contains every entry
+ * of one state, and that state's applied position equals the head's. */
 #ifndef CORE_BACKUP_BACKUP_H
 #define CORE_BACKUP_BACKUP_H
 
@@ -27,8 +27,8 @@ enum { BACKUP_NAME_MAX = 64 };
 
 struct backup_head {
     char cluster[BACKUP_NAME_MAX + 1], build[BACKUP_NAME_MAX + 1];
-    uint64_t founding; /* of the cluster's data directories */
-    uint32_t node;     /* who gave it */
+    uint64_t founding; /* the cluster ID in the data directories */
+    uint32_t node;     /* the server that supplied it */
     uint64_t slot, zxid;
     int64_t time_ms; /* of the newest change */
     uint64_t clock_ms, digest;
@@ -37,8 +37,9 @@ struct backup_head {
     struct roster roster;
 };
 
-/* Fills in what the state says of itself: its cells are read by `get`, which clears `value`
- * first. ERR_NO_NODE: nothing was applied yet; ERR_DAMAGED, ERR_OTHER_VERSION. */
+/* Fills in the head from the state's own metadata. `get` reads an entry, and clears
+ * `value` first. Fails with ERR_NO_NODE if nothing was applied yet, or with ERR_DAMAGED
+ * or ERR_OTHER_VERSION. */
 typedef bool (*backup_get_fn)(void *ctx, struct bytes key, struct buf *value);
 int backup_describe(struct backup_head *h, backup_get_fn get, void *ctx);
 void backup_head_encode(struct buf *out, const struct backup_head *h); /* appends */
@@ -57,8 +58,8 @@ struct backup_in {
 /* As records_open(), and reads the head. */
 int backup_open(struct backup_in *r, records_read_fn read, void *ctx);
 void backup_close(struct backup_in *r);
-/* The next chunk of cells, borrowed until the next call; an empty one at the end, where all
- * was found to be there. ERR_DAMAGED, ERR_IO. */
+/* Reads the next chunk of entries, which is valid until the next call. An empty chunk
+ * means that the backup has ended and is complete. Fails with ERR_DAMAGED or ERR_IO. */
 int backup_next(struct backup_in *r, struct bytes *cells);
 
 #endif

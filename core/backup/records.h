@@ -1,14 +1,14 @@
-/* records.h -- files of records whose hashes hang together: a backup's, and an archive's.
+/* records.h -- files of hash-chained records, used for backups and archives.
  *
  *     line     "tidelock WHAT VERSION\n"
  *     record   kind u8 | length u32 | body | hash u64        any number of them
- *     the end  a record of kind 0 without a body, and nothing behind it
+ *     the end  a record of kind 0 without a body; nothing may follow it
  *
- * Each hash goes on from the one before, and the first from that of the line. So whatever
- * is cut, altered, left out or put elsewhere is found, and where. The hash is not
- * cryptographic: it finds accidents, not forgers.
+ * Each hash is seeded with the previous hash, and the first with the hash of the line.
+ * Truncated, altered, missing and reordered data is therefore detected and located. The
+ * hash is not cryptographic: it detects accidents, not forgery.
  *
- * Pure: bytes are read by a function that the caller gives. */
+ * Pure: the caller supplies the function that reads bytes. */
 #ifndef CORE_BACKUP_RECORDS_H
 #define CORE_BACKUP_RECORDS_H
 
@@ -33,7 +33,7 @@ void records_end(struct records_out *w, struct buf *out);
 
 /* --- reading --- */
 
-/* Reads up to `len` bytes, 1 at least; 0: the end; -1: it failed, and errno says why. */
+/* Reads 1 to `len` bytes. Returns their number, 0 at the end, or -1 with errno. */
 typedef long (*records_read_fn)(void *ctx, uint8_t *to, size_t len);
 
 struct records_in {
@@ -42,19 +42,20 @@ struct records_in {
     const char *what; /* "backup" */
     uint64_t at;      /* where the next record begins */
     uint64_t chain;
-    struct buf body;           /* of the last one */
-    char why[RECORDS_WHY_MAX]; /* of what failed: one line for a person, with the place */
+    struct buf body;           /* of the latest record */
+    char why[RECORDS_WHY_MAX]; /* one line that describes the error and its offset */
 };
 
-/* `version_max`: up to which the caller can read. 0; ERR_DAMAGED: it is no such file;
- * ERR_OTHER_VERSION: it is one of a later version; ERR_IO. */
+/* `version_max` is the newest version that the caller can read. Returns 0, ERR_DAMAGED
+ * if the file is not of this kind, ERR_OTHER_VERSION if its version is newer, or ERR_IO. */
 int records_open(struct records_in *r, records_read_fn read, void *ctx, const char *what,
                  unsigned version_max);
 void records_close(struct records_in *r);
-/* The next record, borrowed until the one after it. RECORD_END comes only where the file
- * ends. ERR_DAMAGED, ERR_IO. */
+/* Reads the next record, which is valid until the next call. RECORD_END is returned only
+ * at the end of the file. Fails with ERR_DAMAGED or ERR_IO. */
 int records_next(struct records_in *r, uint8_t *kind, struct bytes *body);
-/* For whoever finds that a body makes no sense: ERR_DAMAGED, and `why` names the place. */
+/* For a caller that finds a body invalid. Returns ERR_DAMAGED, and puts the offset into
+ * the error message. */
 int records_refuse(struct records_in *r, const char *why);
 
 #endif

@@ -1,14 +1,15 @@
-/* slots.h -- a part of an archive: what was chosen in some slots, one after the other, in a
- * file.
+/* slots.h -- one archive file: the chosen proposals of consecutive slots.
  *
- * With a backup that stands at one of these slots, or right before the first, any later
- * moment can be restored. Records (records.h) of "tidelock archive 1":
+ * Together with a backup taken at one of these slots, or just before the first, it can
+ * restore any later point in time. It consists of records (records.h) under the line
+ * "tidelock archive 1":
  *
  *     1  head  cluster bytes | founding u64 | first slot
- *     2  slot  reign.round | reign.node | reign_first | members: number | voters | learners
- * | batch bytes, null: none                            the next one with each 0  the end
+ *     2  slot  reign.round | reign.node | reign_first |
+ *              members: number | voters | learners | batch bytes, null if there is none
+ *     0  the end
  *
- * Pure. */
+ * Each slot record is for the slot after the previous one. Pure. */
 #ifndef CORE_BACKUP_SLOTS_H
 #define CORE_BACKUP_SLOTS_H
 
@@ -33,7 +34,7 @@ struct slots_in {
 
 int slots_open(struct slots_in *r, records_read_fn read, void *ctx);
 void slots_close(struct slots_in *r);
-/* The next one; the caller has a reference to its batch. *slot is 0 at the end. */
+/* Reads the next slot. The caller gets a reference to its batch. *slot is 0 at the end. */
 int slots_next(struct slots_in *r, uint64_t *slot, struct proposal *p);
 
 #endif

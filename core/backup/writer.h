@@ -1,7 +1,6 @@
-/* writer.h -- puts a backup together: backup.h has its format. Bytes are appended to `out`.
+/* writer.h -- encodes a backup in the format of backup.h, by appending to `out`.
  *
- * What it is a backup of comes as bytes, so whoever writes one need know nothing of a
- * state. Pure. */
+ * The head is passed as bytes, so the caller needs no knowledge of the state. Pure. */
 #ifndef CORE_BACKUP_WRITER_H
 #define CORE_BACKUP_WRITER_H
 
@@ -15,11 +14,12 @@ struct backup_out {
 };
 
 void backup_begin(struct backup_out *w, struct buf *out, struct bytes head);
-/* Of one chunk of the state. ERR_BAD_MESSAGE: they are no cells. */
+/* Adds one chunk of the state. Returns ERR_BAD_MESSAGE if its entries are malformed. */
 int backup_put(struct backup_out *w, struct buf *out, struct bytes cells);
 void backup_end(struct backup_out *w, struct buf *out);
 
-/* Takes the next cell off `r`; false at the end, and when there is none: then it is bad. */
+/* Reads the next entry from `r`. Returns false at the end, or for a malformed entry,
+ * which also marks `r` as bad. */
 bool backup_cell_next(struct reader *r, struct bytes *key, struct bytes *value);
 
 #endif

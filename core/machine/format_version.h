@@ -17,28 +17,28 @@
 #include "core/tree/tx.h"
 
 struct format_version {
-    uint32_t number;   /* LEVEL_FIRST where there is no cell */
+    uint32_t number;   /* LEVEL_FIRST if there is no entry */
     uint64_t founding; /* 0 at level 1 */
     uint32_t recoveries;
     bool created_at_0_3; /* the cluster has never had a level below LEVEL_0_3 */
 };
 
 void format_version_encode(struct buf *out, const struct format_version *l); /* appends */
-/* ERR_BAD_MESSAGE. ERR_OTHER_VERSION for a level above LEVEL_NEWEST, which l->number names.
- */
+/* Fails with ERR_BAD_MESSAGE, or with ERR_OTHER_VERSION for a level above LEVEL_NEWEST.
+ * l->number is then that level. */
 int format_version_decode(struct bytes bytes, struct format_version *l);
 
-/* The cell's. ERR_DAMAGED, ERR_OTHER_VERSION. */
+/* Reads the stored entry. Fails with ERR_DAMAGED or ERR_OTHER_VERSION. */
 int format_version_read(struct kv_view *v, struct format_version *l);
-/* The cell, of whom an op puts; the same for the leader's pending state and for apply. */
+/* Updates the entry for an OP_LEVEL, in the leader's pending state or the applied state. */
 void format_version_apply(struct kv_overlay *o, uint64_t zxid, struct bytes level);
 /* Stores the level in an empty state before machine_init(), without a transaction. For
  * in-memory clusters, which have no bootstrap. */
 void format_version_preset(struct kv_overlay *o, uint32_t number);
 void format_version_put(struct tx *t, const struct format_version *l);
 
-/* For who moves cells without a machine: the level that this cell names, 0 if it is another
- * cell. */
+/* For code that copies entries without a state machine. Returns the level if this is the
+ * level entry, and otherwise 0. */
 uint32_t format_version_peek(struct bytes key, struct bytes value);
 
 #endif

@@ -26,23 +26,23 @@
 #include "core/machine/batch.h"
 
 struct idle_sessions {
-    struct table marks; /* of the newest reign, by session */
+    struct table marks; /* of the newest term, by session */
     struct list all;
-    bool saw_reign;    /* begin, */
-    uint64_t reign_ms; /* ... at this time of the service's clock */
+    bool saw_reign;    /* this replica saw that term begin */
+    uint64_t reign_ms; /* the service time at which it began */
 };
 
 void idle_sessions_init(struct idle_sessions *s);
 void idle_sessions_fini(struct idle_sessions *s);
-/* `to` was just initialized, and gets the marks; `from` has none afterwards. */
+/* Moves the markers to `to`, which must be newly initialized. `from` is left empty. */
 void idle_sessions_move(struct idle_sessions *from, struct idle_sessions *to);
 
-/* As they are applied. */
+/* Call these as batches are applied. */
 void idle_sessions_new_term(struct idle_sessions *s, uint64_t clock_ms);
 void idle_sessions_txn(struct idle_sessions *s,
-                       const struct txn *t); /* of a session, without a seq */
+                       const struct txn *t); /* `t` has a session and no seq */
 
-/* False: it has no mark. */
+/* Returns false if the session has no marker. */
 bool idle_sessions_since(const struct idle_sessions *s, uint64_t session,
                          uint64_t *since_ms);
 

@@ -1,14 +1,14 @@
-/* service_clock.h -- what time it is between two batches, as one replica can tell it.
+/* service_clock.h -- one replica's estimate of the service time between two batches.
  *
- * A batch tells the time (machine.h), and nobody writes one only for that. So each replica
- * counts what has passed since the newest one that it applied, while somebody leads:
- * queries see time go on, and a new leader takes up the service's clock where the one
- * before it left, not where it wrote last. What a restarted server did not see is lost to
- * it: while a node is about to expire, the leader writes the time down now and then
- * (expiring.c).
+ * Each batch carries the time (machine.h), but batches are not written just to advance
+ * it. Each replica therefore measures the time since its newest applied batch, while
+ * there is a leader. Queries thus see time advance, and a new leader resumes the clock
+ * from the end of the previous term instead of from its last write. A restarted server
+ * loses the time that it did not observe, so the leader periodically records the time
+ * while a node is waiting to expire (expiring.c).
  *
- * It is never ahead of what the leader would say, but for the moment in which a dead one
- * is not missed yet. */
+ * The estimate is never ahead of the leader's clock, except between a leader's failure
+ * and its detection. */
 #ifndef CORE_MACHINE_SERVICE_CLOCK_H
 #define CORE_MACHINE_SERVICE_CLOCK_H
 
@@ -18,21 +18,21 @@
 #include "core/base/limits.h"
 
 struct service_clock {
-    uint64_t told_ms;   /* by the newest batch */
-    uint64_t passed_ms; /* since, with a leader */
+    uint64_t told_ms;   /* the time in the newest batch */
+    uint64_t passed_ms; /* elapsed since then, while there was a leader */
     uint64_t at_ms;     /* monotonic: of the newest step */
     int64_t wall_ms;
 };
 
-/* A batch was applied. It may tell the same time as the one before it, when its leader knew
- * of nothing that had passed: time goes on from there all the same. */
+/* Call when a batch is applied. It may carry the same time as the previous batch, if its
+ * leader observed no elapsed time. The clock still continues from that value. */
 static inline void service_clock_tell(struct service_clock *c)
 {
     c->told_ms = UINT64_MAX;
 }
 
-/* With each tick. `told_ms` is the clock of the newest batch applied; `led`: somebody
- * leads. A process that stood still does not know what it missed. */
+/* Call on each tick. `told_ms` is the time in the newest applied batch, and `led` is
+ * true while there is a leader. A process that was paused cannot know what it missed. */
 static inline void service_clock_step(struct service_clock *c, uint64_t told_ms,
                                       uint64_t now_ms, int64_t wall_ms, bool led)
 {
@@ -45,7 +45,7 @@ static inline void service_clock_step(struct service_clock *c, uint64_t told_ms,
     c->wall_ms = wall_ms;
 }
 
-/* The service's clock now; `told_ms` as above. */
+/* Returns the current service time. `told_ms` is as above. */
 static inline uint64_t service_clock_ms(const struct service_clock *c, uint64_t told_ms)
 {
     return told_ms == c->told_ms ? told_ms + c->passed_ms : told_ms;

@@ -13,7 +13,7 @@
 
 #include "core/base/bytes.h"
 
-enum { SESSION_TEARDOWN_MAX = 16 }; /* at a time; of more, the oldest are forgotten */
+enum { SESSION_TEARDOWN_MAX = 16 }; /* tracked at once; the oldest are dropped */
 
 struct session_teardown {
     struct teardown_entry {
@@ -24,11 +24,12 @@ struct session_teardown {
 };
 
 void session_teardown_fini(struct session_teardown *e);
-/* A step with these ops was applied, of a session that is over and not gone. */
+/* Records an applied step of a session that has ended but is not yet fully deleted. */
 void session_teardown_step(struct session_teardown *e, uint64_t session, struct bytes ops);
 void session_teardown_over(struct session_teardown *e,
-                           uint64_t session); /* also when nothing is known of it */
-/* No node of that session is left before this path; empty: nobody knows. Borrowed. */
+                           uint64_t session); /* the session need not be tracked */
+/* Returns a path before which the session has no nodes left, or an empty path if that is
+ * unknown. The result is borrowed. */
 struct bytes session_teardown_path(const struct session_teardown *e, uint64_t session);
 
 #endif

@@ -10,16 +10,16 @@
 #include "core/base/bytes.h"
 
 struct tls_cert_request {
-    const char *cluster;     /* the role; NULL: none, as other issuers make them */
+    const char *cluster;     /* for the role; NULL: no role, as from other issuers */
     const char *host;        /* a DNS name; NULL: none */
-    int64_t from_s, until_s; /* of UTC; 0: from ever, for ever */
+    int64_t from_s, until_s; /* UTC; 0: no limit */
 };
 
-/* PEM; what holds a key is to be wiped by its owner: tls_wipe(). `cluster`: of its name.
- */
+/* The output is PEM. The caller must wipe buffers that hold a key with tls_wipe().
+ * `cluster` is used in the CA's name. */
 void tls_make_ca(const char *cluster, struct buf *key, struct buf *certificate);
-/* Key and certificate, by the CA whose key and certificate these are. False: they are none.
- */
+/* Generates a key and a certificate signed by the given CA. Returns false if the CA's
+ * key or certificate is invalid. */
 bool tls_make_server(const struct tls_cert_request *order, struct bytes ca_key,
                      struct bytes ca_certificate, struct buf *out);
 void tls_wipe(struct buf *b); /* overwrites and frees */

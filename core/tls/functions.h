@@ -1,7 +1,7 @@
-/* functions.h -- core/tls as a table, for libtidelock: it loads this part when TLS is
- * asked for, so that programs without it need no OpenSSL.
+/* functions.h -- the functions of core/tls as a table. libtidelock loads it only when
+ * TLS is requested, so other applications do not need OpenSSL.
  *
- * It only grows at its end: the two may be of different releases. */
+ * Add fields only at the end, because the two libraries may be from different releases. */
 #ifndef CORE_TLS_FUNCTIONS_H
 #define CORE_TLS_FUNCTIONS_H
 
@@ -10,9 +10,9 @@
 #define TLS_LIBRARY "libtidelock-tls.so.0"
 
 struct tls_functions {
-    size_t size; /* of this struct, in the library that has it */
+    size_t size; /* of this struct in the library that provides it */
     bool (*file_next)(const char **files, char path[TLS_PATH_MAX]);
-    /* Of a client: the files need no more than a CA. */
+    /* For a client, so the files need only contain a CA. */
     struct tls_keys *(*keys_read)(const char *files, char why[TLS_WHY_MAX]);
     struct tls_keys *(*keys_hold)(struct tls_keys *k);
     void (*keys_drop)(struct tls_keys *k);
@@ -24,7 +24,7 @@ struct tls_functions {
     bool (*put)(struct tls_conn *s, struct bytes plain, struct buf *wire);
     bool (*is_ready)(const struct tls_conn *s);
     const char *(*why)(const struct tls_conn *s);
-    /* As keys_read, of PEM that was read already; `name` stands in `why`. */
+    /* Like keys_read, for PEM that is already in memory. `name` is used in `why`. */
     struct tls_keys *(*keys_take)(const char *name, struct bytes pem,
                                   char why[TLS_WHY_MAX]);
     void (*expect)(struct tls_conn *s, const char *cluster, const char *by);

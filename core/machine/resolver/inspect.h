@@ -1,5 +1,5 @@
-/* inspect.h -- the resolver looked into: which calls wait, and what a call would do.
- * Changes nothing, and is asked between two requests. */
+/* inspect.h -- inspects the resolver: which calls are waiting, and what a call would do.
+ * These functions change nothing, and must be called between requests. */
 #ifndef CORE_MACHINE_RESOLVER_INSPECT_H
 #define CORE_MACHINE_RESOLVER_INSPECT_H
 
@@ -10,17 +10,17 @@
 struct waiting_call {
     struct bytes recipe, function, args;
     uint64_t session, seq;
-    int64_t since_ms; /* UTC: since when this leader has had it wait */
-    uint64_t version; /* zxid of the recipe's source that it runs; 0: a shipped one */
-    bool replaced;    /* ... which is not the newest any more */
+    int64_t since_ms; /* UTC: when it began to wait at this leader */
+    uint64_t version; /* zxid of the recipe source that it runs; 0: built-in */
+    bool replaced;    /* that source is no longer the newest */
     struct buf paths; /* what it waits for, each as buf_put_bytes() */
 };
 typedef void (*waiting_fn)(void *ctx, const struct waiting_call *call);
 /* In the order in which they began to wait, within each session. */
 void resolver_each_waiting(struct resolver *r, waiting_fn each, void *ctx);
 
-/* What a call would do that came now, from a session of its own, with all that event
- * functions make of it. */
+/* What a call would do if it arrived now from a new session, including the effects of
+ * triggers. */
 struct explained {
     struct result
         result; /* value, or code, message and details; borrowed until the next run */
@@ -29,11 +29,13 @@ struct explained {
     uint64_t within_ms;
     struct buf paths; /* WAIT: for these, each as buf_put_bytes() */
     struct buf ops;   /* what it would write: op.h */
-    struct buf woken; /* "recipe.function" of the calls that would run for it, the same */
+    /* "recipe.function" of each call that it would wake, encoded like `paths`. */
+    struct buf woken;
     uint64_t fuel;
 };
-/* `out` begins zeroed and ends by explained_fini(). On a server that does not lead: on the
- * applied state, and nobody is woken. False: it gave way, as queries_run() does. */
+/* `out` must be zeroed, and released with explained_fini(). A follower uses the applied
+ * state and reports no woken calls. Returns false if the run yielded, as in
+ * queries_run(). */
 bool resolver_explain(struct resolver *r, const struct query *query, struct explained *out);
 void explained_fini(struct explained *e);
 

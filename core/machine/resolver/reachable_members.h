@@ -5,7 +5,7 @@
 
 #include "core/machine/resolver/resolver.h"
 
-/* The leader itself among them; of no use elsewhere. */
+/* Includes the leader itself. The result is meaningful only on the leader. */
 nodes_set resolver_set_reachable(const struct resolver *r);
 
 #endif

@@ -22,17 +22,17 @@
 
 struct resolver;
 
-/* In the transaction at hand, which puts a source with these bindings. 0; ERR_REFUSED while
- * one is under way, and for a source older than the tree; ERR_NOT_ALL_READY at level 1:
- * r->tx.why says more. */
+/* Call within the transaction that stores a source with these bindings. Returns 0,
+ * ERR_REFUSED if a migration is in progress or the source is older than the data, or
+ * ERR_NOT_ALL_READY at level 1. r->tx.why has the details. */
 int migration_begin(struct resolver *r, struct bytes name, struct bytes bindings,
                     bool replaces);
-/* A source may not be removed meanwhile either: 0 or ERR_REFUSED. */
+/* A source cannot be deleted during its migration either. Returns 0 or ERR_REFUSED. */
 int migration_allows(struct resolver *r, struct bytes name);
 
 bool migration_is_on(struct kv_view *v, struct bytes name);
 
-/* As much as there is room for. */
+/* Runs as many slices as the batch has capacity for. */
 void migrations_run(struct resolver *r);
 
 #endif

@@ -28,7 +28,7 @@ bool request_is_rejected(const struct request *q);
 #define ABANDON_SESSION UINT64_MAX
 bool request_is_abandoned(const struct request *q);
 
-/* Answers with a code that is stored nowhere; the seq, if there is one, is passed. */
+/* Responds with an error that is not stored, and passes the seq if there is one. */
 void txn_skip_rejected(struct resolver *r, const struct asker *a, int code,
                        struct bytes detail);
 

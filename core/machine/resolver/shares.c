@@ -1,6 +1,7 @@
-/* The leader's ledger of what each user holds in the whole cluster. It lives in memory
- * only. A new leader counts the sessions again while it takes them over (session_renewals.c), and
- * counts waiting calls as their servers resend them. */
+/* shares.c -- the leader's ledger of what each user holds in the whole cluster.
+ *
+ * It exists only in memory. A new leader recounts the sessions while it takes them over
+ * (session_renewals.c), and counts waiting calls as their servers resend them. */
 #include "core/machine/resolver/shares.h"
 
 #include "core/base/check.h"

@@ -1,8 +1,10 @@
 /* shares.h -- what the resolver charges to a user's shares (core/access/user_shares.h).
  *
- * Invariants: U1 once a leader has taken over all sessions, a user's SHARE_SESSIONS is the
- * number of its live sessions in the pending state. U2 its SHARE_WAITING_CALLS and
- * SHARE_WAITING_BYTES cover exactly its waiting calls and held requests. */
+ * Invariants:
+ *   U1  Once a leader has taken over all sessions, a user's SHARE_SESSIONS is the number
+ *       of its live sessions in the pending state.
+ *   U2  A user's SHARE_WAITING_CALLS and SHARE_WAITING_BYTES cover exactly its waiting
+ *       calls and held requests. */
 #ifndef CORE_MACHINE_RESOLVER_SHARES_H
 #define CORE_MACHINE_RESOLVER_SHARES_H
 

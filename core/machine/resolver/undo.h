@@ -1,8 +1,8 @@
-/* undo.h -- what a transaction replaces, kept so that a later one can put it back. For
- * nodes that people have; the service's own have their bookkeeping elsewhere.
+/* undo.h -- records what a transaction overwrites, so that a later transaction can
+ * restore it. This covers user nodes only. The service's own nodes are tracked
+ * elsewhere.
  *
- *     change = kind u8 | path | data before, null for none | whether it was a container u8
- */
+ *     change = kind u8 | path | previous data, or null | whether it was a container u8 */
 #ifndef CORE_MACHINE_RESOLVER_UNDO_H
 #define CORE_MACHINE_RESOLVER_UNDO_H
 
@@ -10,12 +10,12 @@
 
 struct resolver;
 
-/* Appends all changes of the transaction at hand. 0, or a code for what could not be
- * brought back; r->tx.why says more. */
+/* Appends all changes of the current transaction. Returns 0, or an error code if a
+ * change could not be undone later. r->tx.why has the details. */
 int changes_keep(struct resolver *r, struct buf *kept);
 
-/* The newest first, into the transaction at hand. Where others wrote since, as far as it
- * goes. */
+/* Undoes the changes in the current transaction, newest first. Nodes that others have
+ * written since are restored as far as possible. */
 void changes_undo(struct resolver *r, struct bytes kept);
 
 #endif

@@ -1,4 +1,5 @@
-/* upgrade.c -- changes of the level: up by one once every member can, and back. */
+/* upgrade.c -- changes the format level: raises it by one once every member supports
+ * that, or rolls it back. */
 #include <stdio.h>
 
 #include "core/base/check.h"

@@ -18,15 +18,15 @@
 
 #include "core/server/clients/service_state.h"
 
-/* When the driver is open, and before anybody comes. */
+/* Call after the driver is opened and before clients connect. */
 void audit_log_open(struct service *s, const char *data);
 void audit_log_close(struct service *s);
 
 void audit_log_txn(struct service *s, const struct txn *t, uint64_t zxid);
 void audit_log_turn(struct service *s);
-bool audit_log_again(const struct service *s); /* another turn is due for it */
+bool audit_log_again(const struct service *s); /* it needs another loop iteration */
 
-/* Somebody said who they are; `result`: "ok", or the name of the error. */
+/* Records an authentication attempt. `result` is "ok" or the name of the error. */
 void audit_log_login(const struct conn *c, const char *result);
 
 #endif

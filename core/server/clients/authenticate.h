@@ -27,27 +27,30 @@ enum { AUTH_RECHECK_MS = 1000 };
     "this server requires authentication: give the client an access file, which an "       \
     "administrator creates with `tidelock user add`"
 
-/* 0: it is greeted from now on. ERR_PENDING: the wire says nothing, and gets the same
- * message again unless the connection ends. Else the wire refuses it, with `*why`, and the
- * connection ends behind that: ERR_TLS_REQUIRED, ERR_BAD_KEY, ERR_BUSY (admission.h).
- * `key`: null, if none was given. */
+/* Authenticates a connection. `key` is null if the client sent none. Returns:
+ *
+ *     0            The handshake is complete.
+ *     ERR_PENDING  The handler must not respond. It gets the same message again, unless
+ *                  the connection closes.
+ *     otherwise    ERR_TLS_REQUIRED, ERR_BAD_KEY or ERR_BUSY (admission.h). The handler
+ *                  sends the error with `*why`, and the connection then closes. */
 int auth_hello(struct conn *c, struct bytes key, const char **why);
 void auth_sweep(struct conn *c, uint64_t now_ms);
 
-/* Until it has said who it is. */
+/* Sets the principal that applies until the connection authenticates. */
 void auth_init(struct conn *c);
 
-/* The number that its requests travel with. */
+/* Returns the principal number that the connection's requests carry. */
 uint64_t auth_principal(const struct conn *c);
-/* ... and the flow in which they take turns with those of others: core/replica/fair.h. */
+/* Returns the fair-queue flow of the connection's requests (core/replica/fair.h). */
 uint64_t auth_flow(const struct conn *c);
-/* Whoever opened a session with a name is the only one who may attach it. */
+/* A session that an authenticated user opened can be attached only by that user. */
 bool auth_owns(const struct conn *c, uint64_t session);
-/* Where names are wanted it has none, and nobody has allowed anything to `anybody`: it may
- * say hello and ping, and little else. */
+/* True if authentication is required, the connection has no user, and `anybody` has no
+ * permissions. Such a connection may send little more than hello and ping. */
 bool auth_is_unauthenticated(const struct conn *c);
 
-/* Once a turn: connections whose key is gone end. */
+/* Call once per loop iteration. Closes the connections whose key was deleted. */
 void auth_turn(struct service *s);
 
 #endif

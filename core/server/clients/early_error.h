@@ -17,12 +17,11 @@ struct early_error {
     char why[200];
 };
 
-/* Makes the job one that passes the seq of `r`, of which session, seq and ack count. */
+/* Turns the job into one that passes the seq of `r`. Only session, seq and ack are used. */
 void early_error_take(struct job *j, const struct request *r, int code, const char *why);
-/* The same for a job with a sound request, whose body was counted. */
+/* The same for a job with a valid request, whose body is already counted. */
 void early_error_make(struct job *j, int code, const char *why);
-/* What such a job is answered with, instead of `code`, with which it ended; NULL: with
- * that. */
+/* Returns the error to send for a job that ended with `code`, or NULL to send `code`. */
 const struct early_error *early_error_answer(const struct job *j, int code);
 
 #endif

@@ -18,7 +18,7 @@ enum {
 };
 
 struct hot_path {
-    uint32_t asked; /* of those looked at */
+    uint32_t asked; /* sampled requests */
     uint32_t len;
     uint8_t path[HOT_PATHS_PATH_BYTES];
 };
@@ -30,14 +30,14 @@ struct hot_paths_window {
 };
 
 struct hot_paths {
-    uint32_t asked; /* of all time */
-    uint32_t now;   /* which window is filled */
+    uint32_t asked; /* all requests so far */
+    uint32_t now;   /* the window being filled */
     struct hot_paths_window windows[2];
 };
 
-/* With each request; `about` is no path, or one that may be cut anywhere. */
+/* Call for each request. `about` may be truncated anywhere, and need not be a path. */
 void hot_paths_note(struct hot_paths *b, struct bytes about, uint64_t now_ms);
-/* What can be told now. The window that is filled, while there is no whole one. */
+/* Returns the last complete window, or the current window if none is complete yet. */
 const struct hot_paths_window *hot_paths_report(struct hot_paths *b, uint64_t now_ms);
 
 #endif

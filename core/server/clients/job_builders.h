@@ -12,22 +12,23 @@
 
 /* --- sessions --- */
 
-/* SESSION_TIMEOUT_MIN_MS to _MAX_MS (CHECK); the secret is drawn here. */
+/* The timeout must be within SESSION_TIMEOUT_MIN_MS to _MAX_MS (CHECK). Generates the
+ * session's secret. */
 void job_build_open(struct job *j, uint64_t timeout_ms);
 /* The secret has SESSION_SECRET_BYTES (CHECK). */
 void job_build_attach(struct job *j, uint64_t session, struct bytes secret);
-void job_build_renew(struct job *j, uint64_t session); /* one that is attached */
+void job_build_renew(struct job *j, uint64_t session); /* must be attached */
 void job_build_close(struct job *j, uint64_t session); /* likewise */
 
-/* --- what goes through the log --- */
+/* --- requests that go through the log --- */
 
 /* Any other request; its session, if it names one, has to be attached. */
 void job_build_write(struct job *j, const struct request *r);
 
-/* --- a recipe's function, to read only --- */
+/* --- read-only recipe calls --- */
 
 void job_build_query(struct job *j,
-                     const struct query *q); /* the class stays the wire's to say */
+                     const struct query *q); /* the handler sets the job's class */
 struct query query_of(const struct job *j);  /* borrowed */
 
 /* --- watches --- */
@@ -38,7 +39,8 @@ struct watch_args {
     bool data, children, recursive, once, value, snapshot;
     bool resumes; /* `since` was given */
 };
-/* One (WATCHES), or several that have `since` in common (WATCHES_MANY), one call each. */
+/* Adds one watch to a job of kind WATCHES or WATCHES_MANY. For WATCHES_MANY, call it
+ * once per watch. All these watches share `since`. */
 void job_build_watch(struct job *j, enum job_kind kind, const struct watch_args *args);
 
 struct watch_list {

@@ -28,63 +28,66 @@ struct conn;
 struct service;
 
 enum frame_result {
-    FRAME_COMPLETE = 1, /* a whole message stands at the front */
-    FRAME_INCOMPLETE,   /* the beginning of one: wait */
-    FRAME_INVALID, /* never one: the wire has said what is to say, the connection ends */
+    FRAME_COMPLETE = 1, /* the input starts with a complete message */
+    FRAME_INCOMPLETE,   /* the input starts with part of a message: wait */
+    /* Invalid input: the handler has sent any error, and the connection closes. */
+    FRAME_INVALID,
 };
 
 struct client_protocol {
     const char *name;
-    /* How a job's method is called in /metrics, of so many that there are; none: they are
-     * not counted. */
+    /* The name of a job's method in /metrics, and the number of methods. Without names,
+     * jobs are not counted. */
     const char *(*method_name)(uint32_t method);
     uint32_t methods_count;
-    /* Answers leave in the order of the requests, whatever is done first: replies.h. */
+    /* Responses are sent in request order, whichever job finishes first: replies.h. */
     bool in_order;
-    /* What a connection is told that says nothing for CONN_HELLO_MS, or not what comes
-     * first. It counts as greeted once auth_hello() says so. */
+    /* The error text for a connection that sends nothing for CONN_HELLO_MS, or does not
+     * start with the handshake. The handshake is complete once auth_hello() succeeds. */
     const char *greet_first;
 
-    /* --- its own memory, zeroed: of each connection (conn.own), of all at one server ---
-     */
+    /* --- the handler's zeroed memory: per connection (conn.own) and per server --- */
     size_t conn_bytes, service_bytes;
     void (*open)(struct service *s, void *all); /* (opt) */
     void (*close)(void *all);                   /* (opt) */
     void (*conn_open)(struct conn *c);          /* (opt) */
     void (*conn_close)(struct conn *c);         /* (opt) */
-    void (*turn)(struct service *s, void *all); /* (opt) once a turn: news for many */
+    /* (opt) once per loop iteration, for notifications to many clients. */
+    void (*turn)(struct service *s, void *all);
 
-    /* --- in --- */
-    /* `in` begins where a message begins. WHOLE: *len is its length. */
+    /* --- input --- */
+    /* `in` starts at a message boundary. With FRAME_COMPLETE, *len is the message's
+     * length. */
     enum frame_result (*cut)(struct conn *c, struct bytes in, size_t *len);
     /* (opt) True: this complete message cannot be taken yet. It is offered again when the
      * connection is woken. */
     bool (*must_wait)(struct conn *c, struct bytes message);
-    /* One whole message. False: it is none of the wire, as FRAME_INVALID. */
+    /* Takes one complete message. False: it is invalid, as with FRAME_INVALID. */
     bool (*take)(struct conn *c, struct bytes message);
-    /* (opt) What is left in `in` is the beginning of a message: the wire may shorten it,
-     * and have the next conn.skips bytes of the input dropped. */
+    /* (opt) `in` contains only the start of a message. The handler may shorten it, and
+     * set conn.skips to discard that many further bytes of input. */
     void (*keep)(struct conn *c, struct buf *in);
 
-    /* --- out: what came of a job --- */
-    /* `why` NULL: the code says it all. */
+    /* --- output: the outcome of a job --- */
+    /* `why` is NULL if the code needs no explanation. */
     void (*refuse)(struct buf *out, struct job *j, int code, const char *why);
-    /* Of a write, a call, a query; refused (result.code) or not. */
+    /* Encodes the result of a write, a call or a query, which may be an error
+     * (result.code). */
     void (*result)(struct buf *out, struct job *j, const struct result *r);
-    /* A read, from the state as it is now. 0, or the code that it was refused with. */
+    /* Serves a read from the applied state. Returns 0, or the error code that it sent. */
     int (*read)(struct buf *out, struct job *j);
-    /* (opt) Of a QUERY: job.explains. False: it gave way, and has put nothing. */
+    /* (opt) For a QUERY with job.explains. False: it yielded without writing anything. */
     bool (*explain)(struct buf *out, const struct job *j);
-    /* While the disk is cold: which cells a read will read; or, of a WALK, the same reads
-     * on a thread, from `disk`. (opt) */
+    /* (opt) Used while the cache is cold. They return the entries that a read will need
+     * or, for a WALK, perform the same reads from `disk` on a worker thread. */
     struct will_read (*reads)(const struct job *j);
     void (*touch)(const struct job *j, struct kv_view *disk);
 
-    /* --- out: what nobody asked for --- */
-    /* What one transaction means to the connection's watches. */
+    /* --- output: notifications --- */
+    /* Encodes the events of one transaction for the connection's watches. */
     void (*events)(struct conn *c, uint64_t zxid, const struct changes *changes,
                    const struct watch_firing *firings, size_t count);
-    /* These watches are gone; everything up to `zxid` was told. */
+    /* These watches were dropped. All events up to `zxid` were delivered. */
     void (*lagged)(struct conn *c, uint64_t zxid, const uint64_t *ids, size_t count);
     /* (opt) Nodes of a snapshot that a watch asked for: page_node_next(). */
     void (*page)(struct conn *c, uint64_t id, uint64_t zxid, struct bytes nodes,
@@ -94,7 +97,7 @@ struct client_protocol {
     void (*ended)(struct conn *c, uint64_t session); /* (opt) an attached session ended */
     /* (opt) A node of an attached session was deleted: attached_report_deletes(). */
     void (*deleted)(struct conn *c, const struct deleted_ephemeral *node, bool by_owner);
-    void (*send_close_reason)(struct conn *c, const char *why); /* (opt) its last words */
+    void (*send_close_reason)(struct conn *c, const char *why); /* (opt) before closing */
 };
 
 #endif

@@ -10,27 +10,28 @@
 #include "core/base/limits.h"
 #include "core/server/clients/conn.h"
 
-/* For one read; NULL: it may see all. Borrowed until anybody else is asked about. */
+/* The permissions for one read, or NULL if everything is allowed. The result is valid
+ * until the next check for any connection. */
 struct permission_request *conn_authorize(const struct conn *c);
 
-/* A list that leaves out what is hidden from its reader: whether this one is, and how much
- * was passed over. */
+/* Filters a listing by its reader's permissions, and counts the skipped nodes. */
 struct hidden {
-    struct permission_request *who; /* NULL: nothing is */
+    struct permission_request *who; /* NULL: nothing is hidden */
     uint32_t count;
 };
-/* More of it on one page are too much work for nothing: ERR_TOO_LARGE. */
+/* A page that would skip more nodes wastes too much work, and fails with ERR_TOO_LARGE. */
 enum { HIDDEN_MAX = LIMIT(5000, 50) };
-/* `name_only`: who may read the parent sees it, unless a rule denies it. */
+/* With `name_only`, a reader of the parent sees the node unless a rule denies it. */
 bool hidden_is(struct hidden *h, struct bytes path, bool name_only);
 
-/* It has a name, or somebody gave rights to those who have none. */
+/* True if the connection is authenticated, or unauthenticated clients have permissions. */
 bool conn_is_known(const struct conn *c);
 bool conn_administers(const struct conn *c);
 /* As permissions_limited_user(). */
 struct bytes conn_limited_user(const struct conn *c);
 
-/* The transaction since which it may what it may; 0: it was never otherwise. */
+/* Returns the transaction that last changed the connection's permissions, or 0 if none
+ * did. */
 uint64_t conn_permissions_since(const struct conn *c);
 
 #endif

@@ -1,29 +1,32 @@
-/* replies.h -- where the answer to a job goes.
+/* replies.h -- routes a job's response to its connection.
  *
- * Mostly into its connection's output, at once. But some wires know a request by its place
- * alone (client_protocol.in_order): there an answer is kept until all before it have left.
- * Writes are done together all the same; a read runs when its turn to be answered has come
- * (dispatch.c), so an event that it would show has always been told before it.
+ * Usually the response goes directly into the connection's output. Some protocols match
+ * responses to requests only by position (client_protocol.in_order). There, a response
+ * is buffered until all earlier responses are sent. Writes still run concurrently. A
+ * read runs only when its response is next (dispatch.c), so any change that it shows has
+ * already been sent as an event.
  *
- * Invariant: R1 on such a wire the answers are those of requests 1, 2, 3, ... */
+ * Invariant R1: with such a protocol, responses are sent for requests 1, 2, 3, ... in
+ * order. */
 #ifndef CORE_SERVER_CLIENTS_REPLIES_H
 #define CORE_SERVER_CLIENTS_REPLIES_H
 
 #include "core/server/clients/conn.h"
 
-/* True: all before it are answered, or nobody asks for an order. */
+/* True if all earlier requests are answered, or the protocol requires no order. */
 static inline bool reply_is_due(const struct job *j)
 {
     return !j->conn->wire->in_order || j->number == j->conn->answered_count + 1;
 }
 
-/* To append the answer to; reply_end() follows before the next one. */
+/* Returns the buffer for the response. Call reply_end() before beginning another
+ * response. */
 struct buf *reply_begin(struct job *j);
-/* Where `in_order` is asked for. True: its answer has left. False: it is kept, and so is
- * the job, which leaves its list. */
+/* For `in_order` protocols. True: the response was sent. False: the response and the job
+ * are kept, and the job is removed from its list. */
 bool reply_end(struct job *j);
-/* Behind an answer that has left: the next job whose answer leaves with it, which is over
- * now; NULL: there is none. */
+/* Call after a response was sent. Sends the next buffered response if it is now due, and
+ * returns its finished job. Otherwise returns NULL. */
 struct job *reply_next(struct conn *c);
 
 #endif

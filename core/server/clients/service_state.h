@@ -22,22 +22,22 @@ enum {
     CONNS_MAX = 10000,
     CONNS_FILES_KEPT =
         1024, /* descriptors for the log, the state and peers; or half of all */
-    CONNS_ADMIN_MORE = 64,       /* beyond all others, for administrators */
-    CONNS_ADDRESS_PERCENT = 75,  /* of all connections, for one address */
-    CONNS_PENDING_PERCENT = 25,  /* ... for those that have not authenticated yet, */
-    CONNS_PENDING_MIN = 64,      /* and this many even on a full server */
-    SERVICE_IN_MAX = 64 << 20,   /* messages that are not whole yet, of all connections */
-    SERVICE_OUT_MAX = 256 << 20, /* unread output of all connections */
-    CONN_JOBS_MAX = LIMIT(4096, 64),     /* asked and not answered: then stop reading */
+    CONNS_ADMIN_MORE = 64,           /* beyond all others, for administrators */
+    CONNS_ADDRESS_PERCENT = 75,      /* of all connections, for one address */
+    CONNS_PENDING_PERCENT = 25,      /* ... for those that have not authenticated yet, */
+    CONNS_PENDING_MIN = 64,          /* and this many even on a full server */
+    SERVICE_IN_MAX = 64 << 20,       /* incomplete messages of all connections */
+    SERVICE_OUT_MAX = 256 << 20,     /* unread output of all connections */
+    CONN_JOBS_MAX = LIMIT(4096, 64), /* unanswered requests: then stop reading */
     CONN_OUT_AIM = LIMIT(1 << 20, 4096), /* unread output: then stop reading */
     CONN_OUT_MAX = 64 << 20,             /* unread output: then close */
     CONN_SESSIONS_MAX = LIMIT(1024, 8),
-    CONN_HELLO_MS = 10000,   /* from connecting to being greeted */
+    CONN_HELLO_MS = 10000,   /* to complete the handshake */
     CONN_SILENT_MS = 30000,  /* within a message */
     CONN_MESSAGE_MS = 60000, /* from its first byte to its last, while it is read */
-    CONN_UNREAD_MS = 60000,  /* output of which nothing is read */
-    CONN_RESTS_MS = 5000,    /* silence, until what only a busy one needs is given back */
-    CONN_PARTING_MS = 3000,  /* for the client to notice that we have said our last */
+    CONN_UNREAD_MS = 60000,  /* without any output being read */
+    CONN_RESTS_MS = 5000,    /* idle time after which spare memory is released */
+    CONN_PARTING_MS = 3000,  /* for the client to notice our shutdown */
 };
 
 struct pending_address;
@@ -69,22 +69,22 @@ struct attached {
 /* --- owned by audit_log.h --- */
 
 struct audit_log {
-    struct audit_files *files; /* NULL: there is no audit */
+    struct audit_files *files; /* NULL: the audit log is off */
     bool writes;               /* every transaction */
-    bool behind;               /* it goes on out of the log */
-    uint64_t zxid;             /* the newest that was looked at */
-    uint64_t safe;             /* ... when lines were handed over last */
-    uint64_t told;             /* the newest that a line names */
+    bool behind;               /* it is catching up from the Paxos log */
+    uint64_t zxid;             /* the newest transaction examined */
+    uint64_t safe;             /* `zxid` when lines were last passed to the writer */
+    uint64_t told;             /* the newest transaction that has a line */
     uint64_t marked_ms, swept_ms;
-    bool lost;      /* lines of logins and refusals, which nobody can make anew */
-    struct buf due; /* transactions of this turn: zxid and txn, each */
+    bool lost;      /* login or denial lines were lost; they cannot be regenerated */
+    struct buf due; /* this iteration's transactions: zxid and txn each */
     struct buf lines;
 };
 
 /* --- owned by handover.h --- */
 
 struct handover {
-    uint64_t tag; /* of the job that asks for it; 0: nobody does */
+    uint64_t tag; /* of the job that requested the transfer; 0: none */
     uint64_t until_ms;
 };
 
@@ -99,12 +99,12 @@ enum {
 struct slow_request {
     uint64_t ended_ms; /* of the loop's clock */
     uint64_t took_us;
-    uint64_t queued_us; /* of it: before the server took it up */
+    uint64_t queued_us; /* the part spent waiting to start */
     const char *method; /* static */
     int code;
-    uint32_t leaders; /* how often the leader changed meanwhile, */
-    uint32_t stalls;  /* and turns of the loop that took too long */
-    uint32_t disk_us; /* what the log needed to reach the disk, at its end */
+    uint32_t leaders; /* leader changes during the request */
+    uint32_t stalls;  /* loop iterations that stalled during it */
+    uint32_t disk_us; /* the log's sync latency when it ended */
     char address[64];
     char name[64];
     uint32_t about_len;
@@ -130,7 +130,7 @@ struct user_load {
     /* SHARE_WAITING_CALLS and SHARE_WAITING_BYTES count all calls in flight here, because
      * only the leader knows which of them wait. */
     struct user_usage usage;
-    struct share turn;    /* its work in the current turn */
+    struct share turn;    /* its work in the current loop iteration */
     uint64_t input_bytes; /* received, and not yet taken as messages */
     uint64_t rate_credit; /* in thousandths of a request */
     uint64_t rate_ms;     /* when the credit was last raised */
@@ -144,8 +144,8 @@ struct user_loads {
     struct table orphans;      /* by tag */
     struct list orphans_all;
     uint64_t orphan_bytes;
-    uint64_t now_ms;     /* of this turn, by the replica's clock */
-    uint64_t writers[2]; /* the last two keys that wrote in this turn; 0: none */
+    uint64_t now_ms;     /* of this iteration, by the replica's clock */
+    uint64_t writers[2]; /* the last two keys that wrote in this iteration; 0: none */
     uint64_t logged_hits[SHARE_KINDS], logged_ms[SHARE_KINDS];
 };
 
@@ -165,10 +165,10 @@ struct conn_load {
 
 enum { ENTRANCES_MAX = 8 };
 
-struct protocol_listener {              /* a wire that is spoken here */
+struct protocol_listener {              /* a protocol that this server offers */
     const struct client_protocol *wire; /* NULL: free */
-    void *all;                          /* the wire's own memory at this server */
-    uint64_t *answers; /* how many, by method and code: protocol_listener_responses() */
+    void *all;                          /* the handler's per-server memory */
+    uint64_t *answers; /* counts by method and code: protocol_listener_responses() */
 };
 
 enum { CODES_MAX = 128 }; /* of core/base/errors.h, without their sign */
@@ -180,7 +180,7 @@ protocol_listener_responses(const struct protocol_listener *protocol_listener,
     return &protocol_listener->answers[method * CODES_MAX + (uint32_t) -code];
 }
 
-struct entrance { /* a listener, and what those speak who come by it */
+struct entrance { /* a listener and its protocol */
     union {
         uv_stream_t stream;
         uv_tcp_t tcp;
@@ -194,98 +194,100 @@ struct conn {
     struct service *service;
     const struct client_protocol *wire;
     const struct protocol_listener *protocol_listener;
-    void *all;          /* as in its speech */
+    void *all;          /* as in its protocol_listener */
     struct list member; /* of service->conns */
-    struct list wake;   /* of service->wakes: something may go on */
+    struct list wake;   /* of service->wakes: it may be able to continue */
     union {             /* a TCP connection or a Unix socket's */
         uv_stream_t stream;
         uv_tcp_t tcp;
         uv_pipe_t pipe;
     };
     struct out out;
-    struct tls_accept tls_accept; /* what was received, as it was meant */
+    struct tls_accept tls_accept; /* detects TLS and decrypts the input */
     struct buf in;
-    uint64_t skips; /* bytes still to come that nobody reads */
+    uint64_t skips; /* bytes of future input to discard */
     bool greeted, reading, shaking, doomed, ending, closing;
-    bool one_by_one; /* its wire has it: no message is taken while a job is not answered */
+    bool one_by_one; /* set by the handler: take no message while a job is unanswered */
     uint64_t opened_ms, heard_ms;
-    uint64_t message_ms; /* when the message began that is not whole yet */
-    uint64_t moved_ms;   /* when something of the output was last seen to be read */
-    size_t unread;       /* what was left of it then, */
-    uint64_t written;    /* and how much was written before */
+    uint64_t message_ms;            /* when the incomplete message began */
+    uint64_t moved_ms;              /* when the client was last seen to read output */
+    size_t unread;                  /* the output that remained at that time */
+    uint64_t written;               /* the bytes written before that time */
     size_t in_counted, out_counted; /* in the service's sums */
     struct share share;
     struct conn_admission admission;
     struct conn_load load;
-    size_t job_bytes;            /* of its jobs, as jobs.bytes has them */
+    size_t job_bytes;            /* of its jobs, as counted in jobs.bytes */
     uint64_t number;             /* from 1: its flow (core/replica/fair.h) */
-    struct access_principal who; /* authenticate.h, */
-    uint64_t doubted_ms;         /* since when its key is in doubt; 0: it is not */
+    struct access_principal who; /* authenticate.h */
+    uint64_t doubted_ms;         /* when its key was found to be unknown; 0: it was not */
     bool was_doubted;
-    uint64_t reviewed_zxid; /* of the rights by which its watches were judged last */
-    uint8_t address[16];    /* of the client, without its port; 0: on this machine */
-    char name[64];          /* as it calls itself; mostly program@host:pid */
-    uint64_t work;          /* of all time, in units of share.h */
-    uint64_t parting_ms;    /* since when it is only drained; 0 = not parting */
+    /* Of the permissions that its watches were last checked against. */
+    uint64_t reviewed_zxid;
+    uint8_t address[16]; /* of the client, without its port; 0: on this machine */
+    char name[64];       /* chosen by the client; usually program@host:pid */
+    uint64_t work;       /* in total, in units of share.h */
+    uint64_t parting_ms; /* since when it is only drained; 0 = not parting */
     uv_shutdown_t parting;
     struct list queued, started, confirmed, answered; /* of jobs: J1 */
-    uint64_t asked_count, answered_count;             /* of all time */
+    uint64_t asked_count, answered_count;             /* totals */
     uint64_t last; /* the number of the job that ends it (job.ends); 0: none */
     uint32_t jobs, reads, writes; /* reads, writes: started and confirmed, not calls */
-    uint32_t calls;               /* started; they may wait long, */
-    size_t call_bytes;            /* so what they hold stops nothing else */
-    uint32_t aheads;              /* of its jobs: JOB_ASKED_AHEAD */
-    size_t event_bytes;           /* of events in `out`, at most */
-    uint64_t progress_ms, progress_zxid; /* of the last mark: watches.c */
+    uint32_t calls;               /* started; they may wait for a long time */
+    /* Counted separately, so that calls block no other request. */
+    size_t call_bytes;
+    uint32_t aheads;                     /* of its jobs: JOB_ASKED_AHEAD */
+    size_t event_bytes;                  /* of events in `out`, at most */
+    uint64_t progress_ms, progress_zxid; /* of the last progress notification: watches.c */
     struct list sessions;                /* of struct attachment */
     uint32_t sessions_count;
-    max_align_t own[]; /* the wire's memory */
+    max_align_t own[]; /* the handler's per-connection memory */
 };
 
 struct service {
     uv_loop_t *loop;
     const struct config *config; /* borrowed */
     struct driver *driver;       /* borrowed */
-    struct keyring *keyring; /* borrowed, set before anybody comes; NULL: there is no TLS */
+    struct keyring *keyring; /* borrowed, and set before clients connect; NULL: no TLS */
     struct entrance entrances[ENTRANCES_MAX];
     struct protocol_listener protocol_listeners[ENTRANCES_MAX];
     uint32_t entrances_count; /* open */
     uv_timer_t sweep;
     void (*on_conn_close)(struct conn *c); /* releases what higher modules hold for it */
     uint64_t quarantine_log_ms; /* no rejection of a quarantined request is logged before */
-    bool names_travel;          /* with requests: authenticate.h */
-    uint64_t keys_changed;      /* the zxid at which keys were made or deleted last */
+    bool names_travel;          /* requests carry their principal: authenticate.h */
+    uint64_t keys_changed;      /* the last zxid that created or deleted a key */
     struct denials denials;
     struct user_shares user_shares;
     struct user_loads loads;
     struct audit_log audit_log;
     bool stopping;
-    bool installing; /* its state is about to be replaced by a peer's */
+    bool installing; /* a peer's snapshot is about to replace the state */
     struct list conns, wakes, dirties;
     uint32_t conns_count, conns_max;
     struct admission admission;
     uint64_t conns_ever;
     uint64_t started_ms;
-    uint64_t now_us; /* of this turn; 0: nobody has asked for it yet */
+    uint64_t now_us; /* of this iteration; 0: not read yet */
     struct shares shares;
-    size_t in_bytes, out_bytes; /* of all connections: not whole yet, unread */
-    struct list queries;        /* jobs put off: query_queue.h */
+    size_t in_bytes, out_bytes; /* incomplete input and unread output of all connections */
+    struct list queries;        /* deferred jobs: query_queue.h */
     struct attached attached;
-    struct buf
-        announced; /* session, zxid, ...: attached here, and not told to others yet */
+    /* Pairs of session and zxid: attached here, but not yet announced to other servers. */
+    struct buf announced;
     struct jobs jobs;
     struct hot_paths busy;
     struct slow_log slowest;
     struct feed feed;  /* its watches */
     struct buf page;   /* nodes of a snapshot: watches.h */
-    struct buf chosen; /* of events: what one client may be told */
+    struct buf chosen; /* the events that one client may see */
     uint32_t page_nodes;
     struct handover handover;
     uint8_t *read_buffer;
-    struct buf early; /* an answer whose turn has not come: replies.h */
+    struct buf early; /* a response that is not due yet: replies.h */
 };
 
-/* Read once a turn: for what is only counted. */
+/* Reads the clock once per loop iteration. Use it only for statistics. */
 uint64_t service_now_us(struct service *s);
 
 #endif

@@ -8,9 +8,9 @@
 
 #include "core/server/clients/service_state.h"
 
-/* As a job ends. */
+/* Call when a job ends. */
 void slow_log_note(struct slow_log *s, const struct job *j);
-/* Calls `fn` with each that is not too old, in any order. */
+/* Calls `fn` for each recent entry, in no particular order. */
 typedef void (*slow_log_fn)(void *ctx, const struct slow_request *r, bool is_call);
 void slow_log_each(const struct slow_log *s, uint64_t now_ms, slow_log_fn fn, void *ctx);
 

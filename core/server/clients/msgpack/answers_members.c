@@ -1,5 +1,4 @@
-/* answers_members.c -- the members of the cluster as clients are told them: see answers.h.
- */
+/* answers_members.c -- encodes the cluster's membership for clients. See answers.h. */
 #include <stdio.h>
 
 #include "core/base/check.h"

@@ -1,4 +1,4 @@
-/* answers_reads.c -- what is answered from the state as it is: see answers.h. */
+/* answers_reads.c -- serves reads from the applied state. See answers.h. */
 #include "core/base/check.h"
 #include "core/server/clients/read_auth.h"
 #include "core/server/clients/msgpack/answers.h"

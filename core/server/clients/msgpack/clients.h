@@ -1,5 +1,6 @@
-/* clients.h -- who is connected here, and whose session is whose: client.name, client.list,
- * session.list. Lists come in pages, so that no turn is long. */
+/* clients.h -- the methods client.name, client.list and session.list, which describe
+ * connected clients and their sessions. Lists are paginated to keep loop iterations
+ * short. */
 #ifndef CORE_SERVER_CLIENTS_MSGPACK_CLIENTS_H
 #define CORE_SERVER_CLIENTS_MSGPACK_CLIENTS_H
 

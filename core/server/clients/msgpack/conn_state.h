@@ -11,14 +11,14 @@ struct msgpack_conn {
     struct rpc_scan scan;
     bool oversized; /* the message at the front is too large: oversized.h */
     bool wants_members;
-    uint8_t proto; /* what it speaks, once greeted */
+    uint8_t proto; /* the protocol version, after the handshake */
 };
 
 struct msgpack_all {
     struct requests requests;
-    uint64_t members_told; /* version of the members' list */
+    uint64_t members_told; /* the version of the member list that it was sent */
     msgpack_zone zone;
-    struct rpc_values values; /* of the message at hand */
+    struct rpc_values values; /* of the current message */
     struct buf scratch;
     struct backups backups;
 };

@@ -1,4 +1,4 @@
-/* fields.h -- one member of a map: its name, and its value. */
+/* fields.h -- encodes one field of a map: its name and its value. */
 #ifndef CORE_SERVER_CLIENTS_MSGPACK_FIELDS_H
 #define CORE_SERVER_CLIENTS_MSGPACK_FIELDS_H
 
@@ -28,7 +28,7 @@ static inline void put_str(struct buf *out, const char *name, const char *value)
     pack_cstr(out, value);
 }
 
-struct list_out { /* a list whose length is known at its end */
+struct list_out { /* a list whose length is not known in advance */
     struct buf items;
     uint32_t count;
 };

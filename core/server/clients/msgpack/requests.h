@@ -1,10 +1,11 @@
-/* requests.h -- from a checked message's values to a job: what the replica is asked.
+/* requests.h -- converts the values of a validated message into a job for the replica.
  *
- * Refuses only what makes no sense whatever the state is (options that do not fit each
- * other, an op without a path). All else, malformed paths included, is refused by the
- * leader, so that the refusal is stored under the session's seq like any other answer: a
- * seq that never reached the leader would leave a gap that holds up all after it.
- * Pure but for the secret of a new session, which the operating system draws. */
+ * It rejects only requests that are invalid in any state, such as conflicting options or
+ * an operation without a path. The leader rejects everything else, including malformed
+ * paths, so that the error is stored under the session's seq like any other result. A
+ * seq that never reached the leader would leave a gap that blocks all later requests.
+ *
+ * Pure, except that the secret of a new session comes from the operating system. */
 #ifndef CORE_SERVER_CLIENTS_MSGPACK_REQUESTS_H
 #define CORE_SERVER_CLIENTS_MSGPACK_REQUESTS_H
 
@@ -12,16 +13,17 @@
 #include "core/server/clients/job_builders.h"
 #include "core/server/loop/cells.h"
 
-struct requests { /* work space, zeroed */
+struct requests { /* scratch space, initially zeroed */
     struct buf wants, args;
 };
 void requests_fini(struct requests *q);
 
-/* Fills `j`, whose method is set and is not answered at once (protocol.c).
- * ERR_BAD_PARAMS, ERR_BAD_OPTION, ERR_TOO_LARGE, ERR_OTHER_LEVEL with values->why. */
+/* Fills `j`, whose method is set and is not one that protocol.c answers immediately.
+ * Fails with ERR_BAD_PARAMS, ERR_BAD_OPTION, ERR_TOO_LARGE or ERR_OTHER_LEVEL, and sets
+ * values->why. */
 int request_to_job(struct requests *q, struct rpc_values *values, struct job *j);
 
-/* The arguments of a read, out of its job's body; borrowed. */
+/* The arguments of a read, borrowed from its job's body. */
 struct read_args {
     struct bytes path, after;
     uint64_t limit;

@@ -1,4 +1,4 @@
-/* requests_calls.c -- recipes' functions: calls, cancels, queries. */
+/* requests_calls.c -- builds the jobs for recipe calls, cancellations and queries. */
 #include "core/server/clients/msgpack/requests_inside.h"
 
 enum { CALL_TIMEOUT_MAX_MS = 24 * 3600 * 1000 };

@@ -1,5 +1,4 @@
-/* requests_members.c -- from the values of the member methods to what the leader is asked:
- * see requests.h. */
+/* requests_members.c -- builds the jobs for the member methods. See requests.h. */
 #include "core/server/clients/conn.h"
 #include "core/server/clients/msgpack/requests_inside.h"
 #include "core/server/net/address.h"

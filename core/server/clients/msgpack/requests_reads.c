@@ -1,4 +1,4 @@
-/* requests_reads.c -- reads. */
+/* requests_reads.c -- builds the jobs for reads. */
 #include "core/server/clients/msgpack/requests_inside.h"
 
 int requests_consistency(struct rpc_values *v, const struct rpc_value *level, struct job *j)

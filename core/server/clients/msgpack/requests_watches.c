@@ -1,4 +1,4 @@
-/* requests_watches.c -- watches, one or many at a time. */
+/* requests_watches.c -- builds the jobs that set one or several watches. */
 #include <stdio.h>
 
 #include "core/server/clients/msgpack/requests_inside.h"

@@ -1,8 +1,8 @@
 /* rules.h -- the methods user.allow, user.deny and user.can.
  *
- * A rule is a line of the text that the node of a user holds. This server reads the text,
- * changes it, and has it written on condition that it is still the same: the leader checks
- * it as it does whoever writes it. */
+ * A rule is one line of the text in a user's node. This server reads and edits the text,
+ * and writes it on condition that it is unchanged. The leader validates it like any
+ * other write to that node. */
 #ifndef CORE_SERVER_CLIENTS_MSGPACK_RULES_H
 #define CORE_SERVER_CLIENTS_MSGPACK_RULES_H
 

@@ -1,5 +1,5 @@
-/* traffic.h -- the answers to `top` and `slow`: what is asked about most, and what took
- * long. */
+/* traffic.h -- the methods `top` and `slow`, which report the most frequent and the
+ * slowest requests. */
 #ifndef CORE_SERVER_CLIENTS_MSGPACK_TRAFFIC_H
 #define CORE_SERVER_CLIENTS_MSGPACK_TRAFFIC_H
 

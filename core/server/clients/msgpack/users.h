@@ -1,8 +1,8 @@
-/* users.h -- the methods user.add, user.remove and user.list: names, and the keys by which
- * their owners are known (core/access/key.h).
+/* users.h -- the methods user.add, user.remove and user.list, which manage users and
+ * their keys (core/access/key.h).
  *
- * A key's secret is drawn here, by the server that was asked. It goes into one answer, and
- * nowhere else: the leader gets its hash. */
+ * The server that receives the request generates the key's secret. The secret appears in
+ * one response and nowhere else. The leader gets only its hash. */
 #ifndef CORE_SERVER_CLIENTS_MSGPACK_USERS_H
 #define CORE_SERVER_CLIENTS_MSGPACK_USERS_H
 
@@ -12,10 +12,10 @@
 #include "core/server/clients/job.h"
 
 int users_request(struct rpc_values *v, struct job *j);
-/* What became of an add or a remove. */
+/* Encodes the result of an add or a remove. */
 void users_answer(struct buf *out, struct job *j, const struct result *r);
 void users_list(struct buf *out, const struct job *j);
-/* What this server has refused, or would have. */
+/* Reports the requests that this server denied, or would have denied. */
 void users_refused(struct conn *c, uint32_t msgid, const struct rpc_values *v,
                    struct buf *out);
 

@@ -16,19 +16,20 @@ enum zk_right {
     ZK_ALL_PERMISSIONS = 31
 };
 
-/* What a client gives as a list, as it is kept: "auth" stands for whom the client is, and
- * equal entries for one. Appends nothing for a list that is open to all. False: it is none.
- */
+/* Converts a client's ACL to the stored form: expands "auth" to the client's identities
+ * and removes duplicates. Appends nothing for an ACL that is open to all. Returns false
+ * if the ACL is invalid. */
 bool zk_acl_take(const struct conn *c, const struct jute_list *given, struct buf *out);
-/* `acl` of length 0: there is no list. `rights`: any of them. */
+/* True if the ACL grants any of `permissions`. An empty `acl` means that there is no
+ * ACL. */
 bool zk_acl_allows(const struct conn *c, struct bytes acl, unsigned permissions);
-/* As getACL tells it; `hides`: without the hashes of passwords. */
+/* Appends the ACL as getACL returns it. `hides` omits the password hashes. */
 void zk_acl_put(struct buf *out, struct bytes acl, bool hides);
-void zk_acl_put_open(struct buf *out, int32_t permissions); /* that everybody has */
+void zk_acl_put_open(struct buf *out, int32_t permissions); /* grants them to everyone */
 
-/* Somebody says who they are. False: not by this scheme. */
+/* Adds an identity to the connection. Returns false if the scheme does not accept it. */
 bool zk_identify(struct conn *c, struct bytes scheme, struct bytes id);
-/* Whom the connection is, as whoAmI has it. */
+/* Appends the connection's identities as whoAmI returns them. */
 void zk_put_ids(struct buf *out, const struct conn *c);
 
 #endif

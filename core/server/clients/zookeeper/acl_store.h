@@ -29,21 +29,21 @@ struct zk_stored_acl {
     struct table_link by_czxid, by_path;
     struct list member;        /* of all, the oldest first */
     uint64_t czxid;            /* of the node */
-    uint64_t number;           /* its own node's name */
-    struct jute_stored_acl is; /* which borrows from */
+    uint64_t number;           /* the name of the ACL's own node */
+    struct jute_stored_acl is; /* borrows from the next field */
     uint8_t bytes[];
 };
 
 void zk_acl_store_init(struct zk_acl_store *l, uint64_t seed);
 void zk_acl_store_fini(struct zk_acl_store *l);
 
-/* Reads what is new in the state, whose newest transaction is `zxid`. False: there are no
- * lists. */
+/* Indexes the new ACLs in the state, whose newest transaction is `zxid`. Returns false
+ * if there are no ACLs. */
 bool zk_acl_store_refresh(struct zk_acl_store *l, struct kv_view *v, uint64_t zxid);
-/* The newest of this node; NULL: it has none. After zk_acl_store_refresh(). */
+/* Returns the node's newest ACL, or NULL. Call zk_acl_store_refresh() first. */
 const struct zk_stored_acl *zk_stored_acl_of(const struct zk_acl_store *l,
                                              struct bytes path, uint64_t czxid);
-/* Of the node that stood there last. */
+/* The same for the node that was at this path most recently. */
 const struct zk_stored_acl *zk_stored_acl_at(const struct zk_acl_store *l,
                                              struct bytes path);
 

@@ -10,13 +10,14 @@
 
 #include "core/server/clients/zookeeper/conn_state.h"
 
-/* False: it is no connect request. */
+/* Returns false if the message is not a connect request. */
 bool zk_connect_request(struct conn *c, struct bytes message);
 void zk_connect_opened(struct buf *out, struct job *j, const struct result *r);
 int zk_connect_attached(struct buf *out, struct job *j);
 void zk_connect_rejected(struct buf *out, struct job *j, int code);
 
-/* For client_protocol.turn: renews sessions, and lets go whom this server cannot serve. */
+/* For client_protocol.turn: renews sessions, and disconnects the clients that this
+ * server cannot serve. */
 void zk_look_after(struct service *s, void *all);
 
 #endif

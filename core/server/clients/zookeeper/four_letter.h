@@ -8,7 +8,7 @@
 
 #include "core/server/clients/zookeeper/conn_state.h"
 
-/* False: it is none. */
+/* Returns false if `four` is not a command. */
 bool zk_four_letter(struct conn *c, struct bytes four);
 
 #endif

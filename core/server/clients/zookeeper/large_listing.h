@@ -14,23 +14,24 @@
 #include "core/server/clients/zookeeper/conn_state.h"
 
 enum {
-    ZK_NAMES_AT_ONCE = LIMIT(2000, 50), /* more are gathered: near 5 ms */
+    /* Longer lists are collected in steps; about 5 ms. */
+    ZK_NAMES_AT_ONCE = LIMIT(2000, 50),
     ZK_LISTINGS_MAX = 4,
     ZK_LISTING_BYTES_MAX = LIMIT(32 << 20, 64 << 10),
 };
 
-/* True: this request, the next one of its connection, needs names that are not at hand yet.
- * It is looked at again in the next turn. */
+/* True if this request, the next on its connection, needs names that are not collected
+ * yet. It is checked again in the next loop iteration. */
 bool zk_listing_waits(struct conn *c, struct bytes message);
 bool zk_listing_is_whole(const struct conn *c, struct bytes path);
-/* Appends the names at `path`, as jute has them; how many, or why not. */
+/* Appends the names at `path` in Jute encoding. Returns their number, or one of these. */
 enum { ZK_NOT_GATHERED = -1, ZK_TOO_LARGE = -2 };
 int32_t zk_listing_put(struct buf *out, struct conn *c, struct bytes path);
 
-/* True: the watch is a listing's, which has taken in what it tells. */
+/* True if the watch belongs to a listing, which has then applied the event. */
 bool zk_listing_on_event(struct conn *c, uint64_t id, uint64_t zxid,
                          const struct changes *changes);
-/* True: none of the watches that are gone was a client's. */
+/* True if none of the dropped watches belonged to a client. */
 bool zk_listing_lagged(struct conn *c, const uint64_t *ids, size_t count);
 
 void zk_listings_turn(struct service *s, struct zk_all *all);

@@ -1,14 +1,16 @@
-/* reads.h -- what is answered from the applied state. Replies never go back in time, since
- * this state does not, and a connection begins with a confirmed one; that is all that
- * ZooKeeper's clients are promised of reads, so none but sync asks a majority. */
+/* reads.h -- serves ZooKeeper reads from the applied state.
+ *
+ * Replies never go back in time, because the applied state only advances and a
+ * connection starts from a confirmed state. ZooKeeper guarantees no more than that for
+ * reads, so only sync contacts a quorum. */
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_READS_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_READS_H
 
 #include "core/server/clients/zookeeper/conn_state.h"
 
-/* `body`: what stands behind the head. */
+/* `body` is the request after its header. */
 void zk_read_ask(struct job *j, int32_t type, struct bytes body);
-/* An answer that is known already, but must not pass those before it. */
+/* Queues an error that is already known, but must not overtake earlier replies. */
 void zk_refuse_ask(struct job *j, int error);
 
 int zk_read(struct buf *out, struct job *j);

@@ -10,10 +10,10 @@
 struct zk_reply_context {
     uint64_t number;  /* of the job */
     uint32_t count;   /* of its operations */
-    uint32_t failing; /* the one that this server refuses by itself, */
-    int32_t error;    /* with this; 0: there is none */
-    uint32_t wants;   /* ... and the number of the want that fails in its place */
-    uint32_t bytes;   /* of the items behind it */
+    uint32_t failing; /* the operation that this server itself rejects */
+    int32_t error;    /* the error for that operation; 0: none is rejected */
+    uint32_t wants;   /* the index of the `want` that fails in its place */
+    uint32_t bytes;   /* of the items that follow */
 };
 
 struct zk_reply_context_item {
@@ -24,7 +24,8 @@ struct zk_reply_context_item {
 void zk_reply_context_put(struct conn *c, const struct zk_reply_context *note,
                           struct bytes items);
 void zk_reply_context_put_item(struct buf *items, int32_t type, struct bytes path);
-/* Takes it out; its items are borrowed until the next call. False: there is none. */
+/* Removes and returns an entry. Its items are valid until the next call. Returns false
+ * if there is no such entry. */
 bool zk_reply_context_take(struct conn *c, uint64_t number, struct zk_reply_context *note,
                            struct reader *items);
 struct zk_reply_context_item zk_reply_context_item_next(struct reader *items);

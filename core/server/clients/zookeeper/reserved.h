@@ -1,6 +1,7 @@
-/* reserved.h -- the paths that mean something: /zookeeper, which ZooKeeper's clients expect
- * and which is not there before one of them creates a node below it; and /tidelock, which
- * they must not see, since some empty the whole tree. */
+/* reserved.h -- the paths that get special treatment.
+ *
+ * ZooKeeper clients expect /zookeeper, which is not stored until a client creates a node
+ * below it. /tidelock is hidden from them, because some clients delete the whole tree. */
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_RESERVED_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_RESERVED_H
 
@@ -11,34 +12,36 @@ struct zk_node {
     struct stat_view stat;
     struct bytes data, acl;           /* acl_check.h */
     const struct zk_stored_acl *list; /* or NULL */
-    bool given; /* clients know it as one that was always there: zk_node_put_stat() */
+    bool given; /* clients see it as a node that always existed: zk_node_put_stat() */
 };
 
 /* What a client sees at this path. "" is the root. */
 bool zk_node_read(struct conn *c, struct bytes path, struct zk_node *n);
-/* The names of its children, as jute has them; how many; or -1: too many. */
+/* Appends the children's names in Jute encoding. Returns their number, or -1 if there
+ * are too many. */
 int32_t zk_children_put(struct buf *out, struct kv_view *v, struct bytes path);
-/* Of these those that are no nodes yet. */
+/* The same for only those children that are not stored as nodes yet. */
 int32_t zk_missing_put(struct buf *out, struct kv_view *v, struct bytes path);
 bool zk_child_is_hidden(struct bytes path, struct bytes name);
 
-/* How many nodes it sees below; or -1: too many. */
+/* Returns the number of visible descendants, or -1 if there are too many. */
 int32_t zk_count_below(struct kv_view *v, struct bytes path);
 
 /* /zookeeper, /zookeeper/quota and /zookeeper/config: always there. */
 bool zk_path_is_special(struct bytes path);
-bool zk_path_is_config(struct bytes path); /* which everybody may read only */
+bool zk_path_is_config(struct bytes path); /* it is read-only for everyone */
 
 /* --- paths of writes --- */
 
-/* A path that a node can have, by ZooKeeper's rules; `sequential`: with a number behind it.
- */
+/* Checks a path by ZooKeeper's rules. With `sequential`, a number will be appended to
+ * it. */
 bool zk_path_is_valid(struct bytes path, bool sequential, struct buf *scratch);
-/* Ours, which clients neither see nor change. */
+/* True for Tidelock's own paths, which these clients can neither see nor change. */
 bool zk_path_is_hidden(struct bytes path);
-/* What is refused before anything is looked up. */
+/* True for a path that is rejected before any lookup. */
 bool zk_path_is_malformed(struct bytes path);
-/* The part before the last slash; "/" of a child of the root. The path has one. */
+/* Returns the part before the last slash, or "/" for a child of the root. The path must
+ * contain a slash. */
 struct bytes zk_path_parent(struct bytes path);
 
 void zk_put_stat(struct buf *out, const struct stat_view *s);

@@ -6,16 +6,16 @@
 
 #include "core/jute/jute.h"
 
-struct zk_names { /* zeroed: none */
+struct zk_names { /* zeroed: empty */
     struct buf *blocks;
     size_t blocks_count, blocks_size, bytes;
     int32_t count;
 };
 
-void zk_names_fini(struct zk_names *n); /* none are left, and it can go on */
-void zk_names_append(struct zk_names *n, struct bytes name);   /* it is behind all others */
-void zk_names_put(struct zk_names *n, struct bytes name);      /* there already: fine */
-void zk_names_take_out(struct zk_names *n, struct bytes name); /* not there: fine */
+void zk_names_fini(struct zk_names *n); /* leaves it empty and usable */
+void zk_names_append(struct zk_names *n, struct bytes name);   /* it must sort last */
+void zk_names_put(struct zk_names *n, struct bytes name);      /* it may exist already */
+void zk_names_take_out(struct zk_names *n, struct bytes name); /* it may be absent */
 void zk_names_copy(const struct zk_names *n, struct buf *out); /* appends them */
 
 #endif

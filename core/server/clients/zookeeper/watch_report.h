@@ -4,8 +4,7 @@
 
 #include "core/server/clients/zookeeper/conn_state.h"
 
-/* Sorted, each pair once: sessions with the paths that they watch, or the other way round.
- */
+/* Appends sorted, distinct pairs: sessions with their watched paths, or the reverse. */
 void zk_put_watch_report(struct buf *out, struct conn *c, bool sessions_first);
 
 #endif

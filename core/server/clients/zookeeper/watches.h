@@ -13,7 +13,7 @@ enum zk_watch {
     ZK_WATCH_LISTING, /* the server's own: large_listing.h */
     ZK_WATCH_CHILDREN,
     ZK_WATCH_DATA,
-    ZK_WATCH_PERSISTENT, /* the node and its children, again and again */
+    ZK_WATCH_PERSISTENT, /* the node and its children; fires repeatedly */
     ZK_WATCH_RECURSIVE,  /* the node and all below it */
 };
 
@@ -21,14 +21,14 @@ enum zk_watch {
  * the server has too many, the connection ends. */
 int zk_watch(struct job *j, struct bytes path, enum zk_watch kind);
 
-/* The same for a listing, of all that happens to the children. */
+/* The same for a listing, which watches every change to the children. */
 bool zk_watch_listing(struct conn *c, struct bytes path);
 uint64_t zk_watch_id(const struct conn *c, struct bytes path, enum zk_watch kind);
 
-/* What section 11 of the protocol has as numbers. */
+/* Decode the protocol's numeric watch modes and types. */
 int zk_add_watch(struct job *j, const struct jute_ask *ask);
 int zk_check_watches(struct job *j, const struct jute_ask *ask, bool removes);
-/* Tells what was missed, and arms the rest. */
+/* Sends the events that the client missed, and sets the remaining watches. */
 bool zk_set_watches(struct buf *out, struct job *j, const struct jute_ask *ask);
 
 void zk_events(struct conn *c, uint64_t zxid, const struct changes *changes,

@@ -18,9 +18,9 @@ struct zk_part {
 
 struct zk_write_ops {
     struct zk_part guards, ops, behind;
-    struct buf made; /* nodes that are new in it: path and list, each as buf_put_bytes() */
-    bool ephemeral, loose; /* loose: not all that has to hold is a guard to the tree */
-    bool alone; /* what its client asks behind it is judged only when it is done */
+    struct buf made; /* the nodes that it creates: path and ACL, each by buf_put_bytes() */
+    bool ephemeral, loose; /* loose: the guards do not cover every precondition */
+    bool alone; /* the client's later requests are checked only after this one completes */
 };
 
 void zk_part_add(struct zk_part *p, const struct want *w);
@@ -32,14 +32,14 @@ int zk_build_create(struct conn *c, struct zk_write_ops *wants, const struct wan
 int zk_build_delete(struct conn *c, struct zk_write_ops *wants, struct bytes path);
 int zk_build_node(struct conn *c, struct zk_write_ops *wants, struct bytes path,
                   unsigned permissions);
-/* Another list for a node that is there; or the error that setACL ends with. */
+/* Replaces the ACL of an existing node, or returns the error for setACL. */
 int zk_build_acl(struct conn *c, struct zk_write_ops *wants, const struct jute_ask *ask,
                  struct bytes acl);
 
-/* Once in the life of a cluster, mostly: makes the mark of acl_store.h, if it is not there. */
+/* Creates the marker of acl_store.h if it is missing, usually once per cluster. */
 void zk_found(struct conn *c);
-/* True: it has to wait until what was asked before is answered, since that may make the
- * node whose list it needs. */
+/* True if the write must wait until earlier requests are answered, because they may
+ * create the node whose ACL it needs. */
 bool zk_write_waits(struct conn *c, struct bytes message);
 
 #endif
