@@ -15,20 +15,21 @@ struct user_access_file {
     int fd;
 };
 
-/* What stands in it; borrowed. */
+/* The content of the file. All members are borrowed. */
 struct user_access {
     struct bytes name, note, cluster, key,
         ca; /* note, cluster, ca: empty where there is none */
     const struct servers *servers;
 };
 
-/* Makes it, empty, before there is a key that could be lost: --to, or NAME.access here. The
- * exit status; an error was told. */
+/* Creates the empty file before the key exists, so that the key cannot be lost. The path
+ * is --to, or NAME.access in the current directory. Prints any error, and returns the
+ * exit status. */
 int user_access_file_make(const struct options *o, const char *name,
                           struct user_access_file *f);
-/* Fills it, or takes it away when it cannot. The exit status. */
+/* Writes the file, or deletes it if that fails. Returns the exit status. */
 int user_access_file_fill(const struct options *o, struct user_access_file *f,
                           const struct user_access *a);
-void user_access_file_drop(struct user_access_file *f); /* there is no key for it */
+void user_access_file_drop(struct user_access_file *f); /* if no key was created */
 
 #endif

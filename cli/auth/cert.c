@@ -1,5 +1,5 @@
-/* cert.c -- `tidelock cert new`: a CA, and the one file that serves all servers of a
- * cluster. Nothing here needs a server. */
+/* cert.c -- `tidelock cert new`: creates a CA, and one certificate file for all servers
+ * of a cluster. It needs no running server. */
 #include "cli/auth/cert.h"
 
 #include <errno.h>

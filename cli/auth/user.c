@@ -1,7 +1,6 @@
-/* user.c -- `tidelock user add` and `user remove`: who may come in, and by which keys.
+/* user.c -- `tidelock user add` and `user remove`: manages users and their keys.
  *
- * A server draws the key and tells it once, so the file that is to have it is made before.
- */
+ * A server generates the key and returns it only once, so its file is created first. */
 #include <stdio.h>
 #include <unistd.h>
 

@@ -1,7 +1,8 @@
-/* user_can.c -- `tidelock user can`: whether a user may do something, and by which rule.
+/* user_can.c -- `tidelock user can`: shows whether a user may do something, and which
+ * rule decides.
  *
- * Judged by what judges the requests, core/access/rules, from the rules as they stand now.
- */
+ * It uses the current rules, and the same code that authorizes requests
+ * (core/access/rules.h). */
 #include <stdio.h>
 
 #include "cli/common/ask.h"

@@ -1,4 +1,4 @@
-/* user_list.c -- `tidelock user list`: who there is, what they may do, and their keys. */
+/* user_list.c -- `tidelock user list`: lists the users with their permissions and keys. */
 #include <stdio.h>
 
 #include "cli/common/ask.h"

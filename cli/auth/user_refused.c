@@ -1,8 +1,8 @@
-/* user_refused.c -- `tidelock user refused`: who was refused what, or would have been by a
- * closed server.
+/* user_refused.c -- `tidelock user refused`: lists the requests that were denied, or
+ * that a closed server would have denied.
  *
- * Each server tells what it has refused. What several tell of, they tell of the same
- * requests. */
+ * Each server reports its own denials. If several servers report the same denial, they
+ * refer to the same requests. */
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -1,8 +1,8 @@
-/* user_rules.c -- `tidelock user allow` and `user deny`: one line of the text in which a
- * user's rules stand, /tidelock/access/users/NAME.
+/* user_rules.c -- `tidelock user allow` and `user deny`: edits one line of a user's
+ * rules in /tidelock/access/users/NAME.
  *
- * The text is read, and written if nobody has changed it meanwhile; the servers check it.
- */
+ * The text is read, and written back only if it has not changed. The servers validate
+ * it. */
 #include <stdio.h>
 
 #include "cli/common/ask.h"

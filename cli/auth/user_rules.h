@@ -1,5 +1,4 @@
-/* user_rules.h -- the text in which a user's rules stand, as the commands read and change
- * it. */
+/* user_rules.h -- reads and edits the text of a user's rules for the `user` commands. */
 #ifndef CLI_AUTH_USER_RULES_H
 #define CLI_AUTH_USER_RULES_H
 
@@ -14,11 +13,12 @@ struct user_text {
 int user_text_read(const struct options *o, struct remote *remote, struct bytes name,
                    struct user_text *t);
 
-/* Adds the rule, or takes it out however it is written there; all other lines stay as they
- * are. False: there is nothing to do. `rule`: its words with one blank between them. */
+/* Adds the rule, or removes it however it is spelled in the text. Other lines are
+ * unchanged. Returns false if there is nothing to do. The words of `rule` are separated
+ * by single spaces. */
 bool user_rule_change(struct buf *text, struct bytes rule, bool removes);
 
-/* Tells of an error of such a request; the exit status. */
+/* Prints the error of such a request, and returns the exit status. */
 int user_fail(const struct options *o, int code, const char *name, const char *message);
 
 #endif

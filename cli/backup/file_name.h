@@ -7,11 +7,11 @@
 
 enum { BACKUP_FILE_NAME_MAX = 256 };
 
-/* The cluster as it stands in names, from what a backup says of itself; letters, digits,
- * and '_' for the rest. */
+/* Derives the CLUSTER part of a file name from a backup's head. Characters other than
+ * letters and digits become '_'. */
 void backup_cluster_of(struct bytes head, char cluster[BACKUP_FILE_NAME_MAX]);
 void backup_name_write(char name[BACKUP_FILE_NAME_MAX], const char *cluster, int64_t time);
-/* False: it is no backup of this cluster. */
+/* Returns false if the name is not that of a backup of this cluster. */
 bool backup_name_read(const char *name, const char *cluster, int64_t *time);
 
 #endif

@@ -7,13 +7,14 @@
 
 struct backup_lock {
     const struct options *o;
-    struct remote remote; /* with the session that has the turn */
+    struct remote remote; /* with the session that holds the lock */
 };
 
-/* Returns 0; *taken: somebody else has it, and nothing is to be done. Else the exit status
- * of what was told. backup_lock_end() is due after 0 with *taken false. */
+/* Returns 0, and sets *taken if another client has the lock and there is nothing to do.
+ * On failure, prints the error and returns the exit status. Call backup_lock_end() after
+ * a result of 0 with *taken false. */
 int backup_lock_take(struct backup_lock *t, const struct options *o, bool *taken);
-/* Notes that it was done, with `text`, if that is not NULL. */
+/* Releases the lock. If `text` is not NULL, records the completed backup with that text. */
 void backup_lock_end(struct backup_lock *t, const char *text);
 
 #endif

@@ -14,11 +14,10 @@ struct backup_file {
     struct progress progress;
 };
 
-/* All return 0, or the exit status of what was told: the file, the place and what is wrong.
- */
+/* All return 0, or print the file name, offset and cause and return the exit status. */
 int backup_file_open(struct backup_file *f, const struct options *o, const char *name);
 int backup_file_next(struct backup_file *f, struct bytes *cells); /* as backup_next() */
 int backup_file_fail(struct backup_file *f, int code);            /* f->in.records.why */
-void backup_file_close(struct backup_file *f); /* also when it is closed, or all zero */
+void backup_file_close(struct backup_file *f); /* it may be closed already, or zeroed */
 
 #endif

@@ -19,9 +19,9 @@ struct retention_rules {
     size_t count;
 };
 
-/* h, d and w; false: the text names no rules. */
+/* Accepts the units h, d and w. Returns false if the text is not a list of rules. */
 bool retention_parse(const char *text, struct retention_rules *rules);
-/* `times`: seconds of UTC, the newest first. */
+/* `times` are UTC seconds, newest first. */
 void retention_choose(const struct retention_rules *rules, const int64_t *times,
                       size_t count, bool *kept);
 

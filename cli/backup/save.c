@@ -1,9 +1,9 @@
 /* save.c -- `tidelock backup save FILE`.
  *
- * The state comes from a server that follows, so that the leader has nothing to do with it,
- * in chunks, and no faster than SPEED: others use that server, too. What is held there may
- * be taken away for a server that lags, or the server may go: then it begins anew, maybe
- * with another. */
+ * The state is read from a follower to spare the leader. It is read in chunks and no
+ * faster than SPEED, because the follower has other clients. If the follower needs its
+ * snapshot for a lagging peer, or goes down, the backup starts again, possibly from
+ * another server. */
 #include "cli/backup/save.h"
 
 #include <poll.h>

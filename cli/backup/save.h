@@ -4,8 +4,9 @@
 
 #include "cli/backup/writer.h"
 
-/* From the server that can best spare it, into an open target. Returns 0, with what it is a
- * backup of (core/backup/backup.h) in `head`, or the exit status of what was told. */
+/* Copies the state from the server that can best spare the load into an open target.
+ * Returns 0 and the backup's head (core/backup/backup.h) in `head`, or prints the error
+ * and returns the exit status. */
 int backup_save(const struct options *o, struct backup_output *target, struct buf *head);
 
 #endif

@@ -8,23 +8,24 @@
 
 #include "cli/common/options.h"
 
-/* `cannot WHAT`, by errno: the exit status. */
+/* Prints "cannot WHAT" with the cause from errno, and returns the exit status. */
 int backup_print_summary(const struct options *o, const char *name, const char *what);
 
 struct backup_output {
     const struct options *o;
     const char *name;
-    char part[4096]; /* "": it is written at once */
+    char part[4096]; /* "": the target is written directly */
     int fd;
     uint64_t bytes;
-    uint64_t synced; /* of them, on the disk already */
+    uint64_t synced; /* how many of them are on disk */
 };
 
 int backup_output_open(struct backup_output *t, const struct options *o, const char *name);
 int backup_output_write(struct backup_output *t, struct bytes bytes);
-/* Forgets what was written; false: it is out already. */
+/* Discards what was written. Returns false if the output cannot be taken back. */
 bool backup_output_restart(struct backup_output *t);
 int backup_output_keep(struct backup_output *t);
-void backup_output_drop(struct backup_output *t); /* the part goes; also after a failure */
+/* Deletes NAME.part; also call it after a failure. */
+void backup_output_drop(struct backup_output *t);
 
 #endif

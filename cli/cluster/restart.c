@@ -1,8 +1,8 @@
-/* restart.c -- `tidelock restart`: the server of this machine starts again once the others
- * can do without it.
+/* restart.c -- `tidelock restart`: restarts this machine's server once the cluster can
+ * tolerate its absence.
  *
- * Upgrades restart no server. Whoever says this on all machines at once restarts them one
- * after the other: a node that goes with our session says whose turn it is. */
+ * Upgrades do not restart servers. If this command runs on all machines at once, the
+ * servers restart one at a time, using an ephemeral node as a lock. */
 #include <netdb.h>
 #include <spawn.h>
 #include <stdio.h>

@@ -9,7 +9,7 @@
 
 enum { SECURITY_WARNING_TEXT_MAX = 200, CERT_WARNING_DAYS = 30 };
 
-/* False: there is nothing to say. `bad`: it must be seen to. */
+/* False: there is no warning. `bad`: the operator must act. */
 struct server_security {
     char what[SECURITY_WARNING_TEXT_MAX];
     const char *to_do;

@@ -1,4 +1,4 @@
-/* doctor.c -- `tidelock doctor`: what breaks next, and what to do about it. */
+/* doctor.c -- `tidelock doctor`: reports impending problems and their remedies. */
 #include <stdio.h>
 
 #include "cli/cluster/status_checks.h"

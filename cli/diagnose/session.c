@@ -1,4 +1,5 @@
-/* session.c -- `tidelock session list` and `session end`: other people's sessions. */
+/* session.c -- `tidelock session list` and `session end`: manages other clients'
+ * sessions. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

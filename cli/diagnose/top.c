@@ -1,7 +1,7 @@
-/* top.c -- `tidelock top`: which clients ask most of the servers now.
+/* top.c -- `tidelock top`: shows which clients currently cause the most load.
  *
- * Servers count from each connection's beginning; what one did in a second is the
- * difference of two looks. */
+ * Servers keep cumulative counters per connection, so a rate is the difference between
+ * two samples. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -13,12 +13,13 @@ struct top_group {
 };
 
 struct top_groups {
-    struct buf list;   /* of struct top_group, the most asked first */
-    struct buf before; /* recipes: what they had done at the last look, */
-    uint64_t at_ms;    /* which was then */
+    struct buf list;   /* of struct top_group, most requested first */
+    struct buf before; /* recipes: their counters at the previous sample */
+    uint64_t at_ms;    /* the time of that sample */
 };
 
-/* Takes a second for recipes. Returns 0, or the exit status, and it was told. */
+/* For recipes, this takes a second. Returns 0, or prints the error and returns the exit
+ * status. */
 int top_groups_paths(const struct options *o, struct top_groups *p);
 int top_groups_recipes(const struct options *o, struct top_groups *p);
 void top_groups_fini(struct top_groups *p);

@@ -1,7 +1,8 @@
-/* why.c -- `tidelock why PATH`: what a node is to its users, who holds it and who waits.
+/* why.c -- `tidelock why PATH`: explains what a node is used for, who holds it and who
+ * waits.
  *
- * Shipped recipes keep what they know in nodes below the path; the layouts stand at the top
- * of each of them (recipes/). */
+ * Built-in recipes keep their state in nodes below the path. Each file in recipes/
+ * documents its layout at the top. */
 #include <stdio.h>
 
 #include "cli/common/ask.h"

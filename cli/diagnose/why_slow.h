@@ -6,6 +6,6 @@
 #include "cli/common/options.h"
 
 int why_slow_print(
-    const struct options *o); /* returns the exit status, and has told of errors */
+    const struct options *o); /* prints any error and returns the exit status */
 
 #endif

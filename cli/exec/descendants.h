@@ -1,10 +1,10 @@
-/* descendants.h -- signals for every process below this one, whatever groups and sessions
- * they made.
+/* descendants.h -- signals every descendant of this process, in any process group or
+ * session.
  *
- * A process whose parent dies is adopted by the next subreaper above it (prctl(2)). So a
- * subreaper finds everything that was ever started below it in /proc, and the kernel says
- * exactly when nothing is left: waitpid() fails with ECHILD. The search may miss a process
- * that is forked meanwhile; whoever has to reach all repeats it until then. */
+ * An orphaned process is adopted by its nearest subreaper ancestor (prctl(2)). A
+ * subreaper therefore finds all its descendants in /proc, and waitpid() fails with
+ * ECHILD exactly when none is left. A scan may miss a process that is forked
+ * concurrently, so a caller that must reach all of them repeats the scan until ECHILD. */
 #ifndef CLI_EXEC_DESCENDANTS_H
 #define CLI_EXEC_DESCENDANTS_H
 
@@ -18,24 +18,24 @@ struct descendant {
 };
 
 struct descendants {
-    size_t count;              /* of those that live, and may be signalled or not */
+    size_t count;              /* live descendants, whether or not they can be signalled */
     struct descendant reached; /* one that may be signalled */
     struct descendant refused; /* one of another user, which did not get the signal */
 };
 
-/* When a process began, in the kernel's clock ticks; 0: there is no such process. */
+/* Returns a process's start time in kernel clock ticks, or 0 if it does not exist. */
 uint64_t process_started(pid_t pid);
-/* That of one which begins now. */
+/* Returns the start time that a process would get now. */
 uint64_t process_starts_now(void);
 
-/* Parents come before their children, so that a shell does not go on with its next command.
- * signo 0 only looks. Children of ours that began before `since`, and what is below them,
- * are passed over. */
+/* Signals parents before their children, so that a shell does not run its next command.
+ * With signo 0 it only scans. Children that started before `since` are skipped, together
+ * with their descendants. */
 struct descendants descendants_signal(int signo, uint64_t since);
 
-/* SIGKILL for our children alone, within microseconds: for those that fork and exit faster
- * than /proc can be searched. Returns how many there are, dead ones that are not reaped
- * included. */
+/* Sends SIGKILL to direct children only, within microseconds. This catches processes
+ * that fork and exit faster than /proc can be scanned. Returns the number of children,
+ * including zombies. */
 size_t children_kill(void);
 
 #endif

@@ -7,9 +7,9 @@
 
 #include "cli/common/options.h"
 
-/* Runs `sh -c CMD` of --exec with our environment. `input` is its standard input, -1: ours.
- * Returns 0, or the exit status that ends us, when a signal ended the command, or came for
- * us. */
+/* Runs `sh -c CMD` for --exec with our environment. `input` is its standard input, or -1
+ * to inherit ours. Returns 0, or the status to exit with if a signal terminated the
+ * command or arrived for this process. */
 int event_handler_run(const struct options *o, int input);
 
 #endif

@@ -15,9 +15,9 @@ enum {
 };
 
 struct guardian_shared {
-    /* Written by the holder, or by the standby in its place. */
+    /* Written by the holder, or by the standby after it takes over. */
     _Atomic uint64_t deadline_ms; /* UINT64_MAX: none */
-    _Atomic bool over;            /* the session ended then: stop the command now */
+    _Atomic bool over;            /* the session has ended: stop the command now */
     _Atomic bool revoked;         /* set before `over`: the grant's node was deleted */
     _Atomic uint64_t session;     /* 0: none; set after the secret */
     size_t secret_len;
@@ -25,25 +25,26 @@ struct guardian_shared {
     _Atomic bool run; /* set after the variables */
     size_t variables_len;
     char variables[GUARDIAN_VARIABLES_BYTES]; /* "NAME=VALUE\0" each */
-    _Atomic uint64_t signals;                 /* to be passed on, a bit each */
+    _Atomic uint64_t signals;                 /* to forward, one bit each */
 
-    /* Written by the supervisor, or by whoever stands in for it. */
+    /* Written by the supervisor, or by the process that takes over from it. */
     _Atomic pid_t supervisor, first; /* 0: not started */
     _Atomic int error;               /* an errno: a process could not be started */
     _Atomic bool killing;            /* rounds of SIGKILL have begun */
     _Atomic bool stopped;            /* the lease was about to end, or a guardian died */
-    _Atomic bool terminal;           /* the command got it */
+    _Atomic bool terminal;           /* the command was given the terminal */
     _Atomic int status;              /* of the first process; -1: it has not ended */
     _Atomic int ended_by;            /* the signal that ended it; 0: none */
     _Atomic bool ended;
 };
 
-/* SIGKILL for everything below us that began at `since` or later. False: nothing was left.
- */
+/* Sends SIGKILL to all descendants that started at `since` or later. Returns false if
+ * none was left. */
 bool guardian_kill_all(uint64_t since);
-/* Whoever reads or writes at the other end shall not wait for us. */
+/* Redirects `fd` to /dev/null, so that the process at its other end does not wait for
+ * us. */
 void guardian_null(int fd);
-/* The supervisor is not doing it, and there is hardly time left. */
+/* True if the supervisor is not stopping the command and the time is almost up. */
 bool guardian_is_late(const struct guardian_shared *page, uint32_t lease_ms,
                       uint64_t now_ms);
 

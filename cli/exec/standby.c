@@ -1,5 +1,5 @@
-/* Waits for a death: of the holder, whose session it then keeps, or of the supervisor,
- * whose command it then kills. */
+/* standby.c -- the standby process of guardian.h. If the holder dies, it keeps the
+ * session alive. If the supervisor dies, it kills the command. */
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>

@@ -1,5 +1,5 @@
-/* The parent of the command. As a subreaper it adopts whatever the command leaves behind.
- */
+/* supervisor.c -- the supervisor process of guardian.h, which is the command's parent.
+ * As a subreaper, it adopts the command's orphans. */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>

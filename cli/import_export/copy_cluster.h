@@ -1,4 +1,4 @@
-/* copy_cluster.h -- our cluster as a side of a copy. */
+/* copy_cluster.h -- a Tidelock cluster as the source or destination of a copy. */
 #ifndef CLI_IMPORT_EXPORT_COPY_CLUSTER_H
 #define CLI_IMPORT_EXPORT_COPY_CLUSTER_H
 
@@ -12,7 +12,7 @@ struct copy_cluster {
     bool is_marked;
 };
 
-/* False: s->side.status is how the command ends. */
+/* On failure, returns false and sets s->side.status to the exit status. */
 bool copy_cluster_open(struct copy_cluster *s, const struct options *o);
 void copy_cluster_close(struct copy_cluster *s);
 

@@ -1,4 +1,4 @@
-/* copy_ensemble.h -- a ZooKeeper ensemble as a side of a copy. */
+/* copy_ensemble.h -- a ZooKeeper ensemble as the source or destination of a copy. */
 #ifndef CLI_IMPORT_EXPORT_COPY_ENSEMBLE_H
 #define CLI_IMPORT_EXPORT_COPY_ENSEMBLE_H
 
@@ -11,8 +11,8 @@ struct copy_ensemble {
     struct zookeeper_client client;
 };
 
-/* `servers`: as zookeeper_client_open() wants them. False: s->side.status is how the command
- * ends. */
+/* `servers` is as for zookeeper_client_open(). On failure, returns false and sets
+ * s->side.status to the exit status. */
 bool copy_ensemble_open(struct copy_ensemble *s, const struct options *o,
                         const char *servers);
 void copy_ensemble_close(struct copy_ensemble *s);

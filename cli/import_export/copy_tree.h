@@ -1,10 +1,10 @@
-/* copy_tree.h -- copies a tree from one service to another while both are in use, and again
- * what has changed since.
+/* copy_tree.h -- copies a tree from one service to another while both are in use. A
+ * repeated copy transfers what has changed.
  *
- * It goes folder by folder. Of some children at a time it reads what both sides have, and
- * writes the difference together. So it can be ended and begun again at any time, and holds
- * no more than one folder's names. What goes with its owner (ephemeral nodes, those with a
- * time to live) is left out, and is spared where it is. */
+ * It works one directory at a time. It reads a group of children from both sides, and
+ * writes the differences together. A copy can therefore be interrupted and restarted at
+ * any time, and holds only one directory's names in memory. Ephemeral and TTL nodes are
+ * not copied, and are left untouched in the destination. */
 #ifndef CLI_IMPORT_EXPORT_COPY_TREE_H
 #define CLI_IMPORT_EXPORT_COPY_TREE_H
 
@@ -14,30 +14,29 @@ struct copy_node {
     char *path;
     struct buf data, acl; /* acl: as core/jute/stored_acl.h; empty: open to all */
     bool exists, null, container, has_children;
-    bool passes;      /* with its owner, or its time */
-    bool closed;      /* we may not read it, or not all of its list */
-    uint64_t counted; /* children that it ever had: the next number of a name */
+    bool passes;      /* it is an ephemeral or TTL node */
+    bool closed;      /* we may not read the node, or not all of its ACL */
+    uint64_t counted; /* children ever created: the next sequence number */
     uint64_t czxid;
     int32_t aversion;
 };
 
 struct copy_change {                   /* at least one of them */
-    const struct copy_node *from, *to; /* to->exists: else all of it is new */
+    const struct copy_node *from, *to; /* if !to->exists, the whole node is new */
     bool data, acl;
 };
 
-/* A service. Each function returns false when it failed, and has told then. */
+/* One service. On failure, each function prints the error and returns false. */
 struct copy_side {
     bool (*names)(struct copy_side *s, const char *folder,
-                  struct buf *names); /* zero-ended */
+                  struct buf *names); /* each name is NUL-terminated */
     bool (*read)(struct copy_side *s, struct copy_node *some, size_t count); /* by path */
     bool (*write)(struct copy_side *s, const struct copy_change *changes, size_t count);
-    /* Counts as many numbers of names as used. */
+    /* Advances the directory's sequence number by `count`. */
     bool (*count_on)(struct copy_side *s, const char *folder, size_t count);
-    bool (*drop)(struct copy_side *s, const char *path,
-                 uint64_t *deleted); /* all below, too */
+    bool (*drop)(struct copy_side *s, const char *path, uint64_t *deleted); /* recursive */
     size_t path_max;
-    int status; /* of the command, when it failed */
+    int status; /* the exit status after a failure */
 };
 
 /* Returns the exit status. */

@@ -1,12 +1,13 @@
-/* export.c -- `tidelock export json`: a subtree as one JSON value, a node a line.
+/* export_json.c -- `tidelock export json`: prints a subtree as one JSON value, with one
+ * node per line.
  *
  *     {"path":"/app","zxid":27,"nodes":[
  *     {"path":"/app","data":null},
  *     {"path":"/app/key","data_base64":"/wD+","ttl_ms":60000}
  *     ]}
  *
- * import.h has what each member means. Printed page by page, so a tree may be larger than
- * memory. */
+ * json_tree.h describes the members. The output is printed page by page, so the tree may
+ * be larger than memory. */
 #include <inttypes.h>
 
 #include "cli/common/ask.h"

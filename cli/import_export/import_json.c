@@ -1,9 +1,9 @@
-/* import_json.c -- `tidelock import json`: makes a subtree what a file says.
+/* import_json.c -- `tidelock import json`: makes a subtree match a file.
  *
- * The file's nodes and those of the cluster come in one order (nodes_walk.h), so both are
- * gone through once, side by side. What differs is written a transaction at a time, each
- * change under the version that was read: what somebody else writes meanwhile is never
- * written over. Deletions come last, children first. */
+ * The file's nodes and the cluster's nodes come in the same order (nodes_walk.h), so one
+ * merging pass compares them. Differences are written one transaction at a time. Each
+ * change is conditional on the version that was read, so concurrent writes are never
+ * overwritten. Deletions come last, children first. */
 #include <errno.h>
 #include <inttypes.h>
 #include <sys/resource.h>

@@ -1,14 +1,15 @@
-/* json_tree.h -- the nodes that a file of `tidelock export json` names, in the order of
- * walk.h.
+/* json_tree.h -- parses a file from `tidelock export json` into nodes, in the order of
+ * nodes_walk.h.
  *
  *     member                    meaning
- *     {"path": P, "nodes": []}  P: what was exported; another place may be given for it
- *     "path"                    of the node, absolute
- *     "data"                    a string, or null for none; left out: null
- *     "data_base64"             in its place when the data is no UTF-8
- *     "container", "ttl_ms"     as the options of create
+ *     {"path": P, "nodes": []}  P is the exported root; an import may choose another
+ *     "path"                    the node's absolute path
+ *     "data"                    a string, or null for no data; default: null
+ *     "data_base64"             replaces "data" if the data is not UTF-8
+ *     "container", "ttl_ms"     as in the options of create
  *
- * Written by people, too: any order and spacing will do, and parents may be left out. */
+ * Files may be written by hand: order and spacing do not matter, and parents may be
+ * omitted. */
 #ifndef CLI_IMPORT_EXPORT_JSON_TREE_H
 #define CLI_IMPORT_EXPORT_JSON_TREE_H
 
@@ -26,14 +27,14 @@ struct json_node {
 struct json_tree {
     struct json_node *at;
     size_t count;
-    struct bytes top;  /* where what was exported goes; len 0: the file does not say */
-    struct buf packed; /* the file; paths and data borrow from it, or from */
+    struct bytes top;  /* the destination root; empty if the file names none */
+    struct buf packed; /* the file; paths and data borrow from it or from `made` */
     msgpack_zone *made;
     msgpack_unpacked value;
 };
 
-/* `to` NULL: the nodes go where they were. NULL, or what is wrong (static room). Borrows
- * nothing; json_tree_fini() is due in any case. */
+/* If `to` is NULL, the nodes keep their paths. Returns NULL, or an error message in
+ * static storage. The arguments are not retained. Always call json_tree_fini(). */
 const char *json_tree_read(struct json_tree *t, struct bytes text, const char *to);
 const char *json_tree_read_stream(struct json_tree *t, struct os_input *stream,
                                   const char *to);

@@ -8,22 +8,22 @@
 struct zookeeper_client {
     int fd;
     struct buf out, in;
-    size_t read; /* of `in`: the answers before are over */
+    size_t read; /* the bytes of `in` that are consumed */
     char why[256];
 };
 
-/* `servers` as "host:port,...", tried in turn. False: `why` says what went wrong. Who we
- * are is NAME:PASSWORD in $TIDELOCK_ZOOKEEPER_AUTH, if that is set. */
+/* Tries the servers in "host:port,..." in order. On failure, returns false and sets
+ * `why`. Authenticates with NAME:PASSWORD from $TIDELOCK_ZOOKEEPER_AUTH, if that is set. */
 bool zookeeper_client_open(struct zookeeper_client *c, const char *servers);
 void zookeeper_client_close(struct zookeeper_client *c);
 
-/* Requests leave together, with the first zookeeper_client_receive(). `body`: what stands behind
- * the head. */
+/* Queues a request, which the next zookeeper_client_receive() sends. `body` is the
+ * request after its header. */
 void zookeeper_client_send(struct zookeeper_client *c, int32_t op, struct bytes body);
 void zookeeper_client_send_path(struct zookeeper_client *c, enum jute_op op,
                                 struct bytes path);
-/* The answer to the oldest request that has none yet; `body` is borrowed until the next
- * call. False: the connection is lost. */
+/* Receives the response to the oldest unanswered request. `body` is valid until the next
+ * call. Returns false if the connection is lost. */
 bool zookeeper_client_receive(struct zookeeper_client *c, int *error, struct reader *body);
 
 #endif

@@ -1,7 +1,8 @@
-/* txn.c -- `tidelock txn`: several operations as one transaction, all of them or none.
+/* txn.c -- `tidelock txn`: runs several operations as one atomic transaction.
  *
- * Each is written as the command of its name, and read by that command's own row of the
- * table, so it takes the same flags. Two more exist here alone: check and absent. */
+ * Each operation is written like the command of the same name and parsed with that
+ * command's table entry, so it takes the same flags. `check` and `absent` exist only
+ * here. */
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -20,17 +20,18 @@ struct bundle {
         struct buf source;
         bool placed;
     } read[BUNDLE_RECIPES_MAX];                 /* by name */
-    struct trial_recipe at[BUNDLE_RECIPES_MAX]; /* what others require comes before them */
+    struct trial_recipe at[BUNDLE_RECIPES_MAX]; /* dependencies come first */
     size_t count;
 };
 
 bool bundle_is(const char *path);
 
-/* Returns 0, or the exit status of what was told. bundle_close() is due in any case. */
+/* Returns 0, or prints the error and returns the exit status. Always call
+ * bundle_close(). */
 int bundle_open(const struct options *o, const char *path, struct bundle *f);
 void bundle_close(struct bundle *f);
 
-/* Runs the tests of all recipes, each with all of them, and appends to `report`. */
+/* Runs each recipe's tests with the whole bundle loaded, and appends to `report`. */
 int bundle_test(struct bundle *f, struct trial_report *report);
 
 #endif

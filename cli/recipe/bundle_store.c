@@ -1,6 +1,6 @@
-/* bundle_store.c -- `tidelock recipe put` and `rollback` of a folder: all its recipes in
- * one transaction. Each is written only as it was read, so that nobody's version is lost.
- */
+/* bundle_store.c -- `tidelock recipe put` and `rollback` for a directory, which change
+ * all its recipes in one transaction. Each write is conditional on what was read, so no
+ * concurrent change is lost. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -4,11 +4,11 @@
 
 #include "cli/recipe/bundle.h"
 
-/* Those that the tree has already as they are stay so. Returns the exit status. */
+/* Skips the recipes that are unchanged. Returns the exit status. */
 int bundle_put(const struct options *o, const struct bundle *f);
 
-/* Each recipe that changed when the newest of them did is again what it was before: a
- * second time undoes the first. Returns the exit status. */
+/* Restores the previous version of every recipe that changed together with the most
+ * recently changed recipe. A second rollback undoes the first. Returns the exit status. */
 int bundle_rollback(const struct options *o, const struct bundle *f);
 
 #endif

@@ -1,5 +1,5 @@
-/* recipe_log.c -- `tidelock recipe log`, `recipe waiting` and `call --log`: what runs of
- * recipes said, how they failed, and which calls wait. */
+/* recipe_log.c -- `tidelock recipe log`, `recipe waiting` and `call --log`: shows the
+ * log output and errors of recipe runs, and the waiting calls. */
 #include <stdio.h>
 #include <stdlib.h>
 

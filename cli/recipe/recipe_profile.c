@@ -1,5 +1,5 @@
-/* recipe_profile.c -- `tidelock recipe profile`: what each line of a function takes, with
- * its text. The function runs as `call --explain` has it: nothing is written. */
+/* recipe_profile.c -- `tidelock recipe profile`: prints each line of a function with its
+ * cost. As with `call --explain`, the run writes nothing. */
 #include <stdio.h>
 #include <stdlib.h>
 

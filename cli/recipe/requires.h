@@ -9,7 +9,7 @@
 enum { LIBRARIES_MAX = 32 };
 
 struct libraries {
-    const char *file; /* "-": standard input lies nowhere */
+    const char *file; /* "-": standard input, which has no directory */
     struct {
         char name[RECIPE_NAME_BYTES_MAX + 1];
         struct buf source;
@@ -17,7 +17,7 @@ struct libraries {
     size_t count;
 };
 
-/* Stays where it is until libraries_fini(). `file` is borrowed. */
+/* `l` must not move until libraries_fini(). `file` is borrowed. */
 struct host_beside libraries_begin(struct libraries *l, const char *file);
 void libraries_fini(struct libraries *l);
 

@@ -11,21 +11,21 @@
 
 enum command_line_kind {
     COMMAND_LINE_NONE,     /* no word belongs here */
-    COMMAND_LINE_OTHER,    /* data, numbers, addresses: nobody can guess them */
+    COMMAND_LINE_OTHER,    /* data, numbers, addresses: cannot be completed */
     COMMAND_LINE_COMMAND,  /* a command's name, or its second half */
     COMMAND_LINE_FLAG,     /* a flag without its value */
     COMMAND_LINE_PATH,     /* a node's path */
-    COMMAND_LINE_FILE,     /* a file or folder of this machine */
+    COMMAND_LINE_FILE,     /* a local file or directory */
     COMMAND_LINE_RECIPE,   /* a recipe's name */
     COMMAND_LINE_FUNCTION, /* RECIPE.FUNCTION */
     COMMAND_LINE_CHOICE, /* one of the words in lower case that `name` lists: "json|plain" */
-    COMMAND_LINE_PROGRAM, /* a program of this machine, behind -- */
+    COMMAND_LINE_PROGRAM, /* a local program, after -- */
 };
 
 struct command_line_word {
     enum command_line_kind kind;
     struct bytes name; /* what help calls it: "json|plain" */
-    size_t front;      /* bytes of the word before what is meant: of "--guard=/a" 8 */
+    size_t front;      /* length of the prefix before the value: 8 for "--guard=/a" */
 };
 
 struct command_line_state {
@@ -33,8 +33,8 @@ struct command_line_state {
     const struct command *command; /* NULL: not named yet */
     const char *group;             /* the first half of a command's name */
     size_t position;               /* words of the command so far */
-    bool flags_end;                /* -- was there */
-    int behind; /* words behind the -- of a command that takes any; -1: none */
+    bool flags_end;                /* "--" was seen */
+    int behind; /* words after the "--" of a command that accepts them; -1: none */
     int flag;   /* it waits for its value; -1: none */
     flag_bits given;
 };
@@ -45,11 +45,11 @@ struct command_line_word command_line_next(const struct command_line_state *l,
                                            const char *word);
 void command_line_take(struct command_line_state *l, const char *word);
 
-/* Those that may stand here, GLOBAL_FLAGS too. */
+/* Returns the flags that are allowed here, including GLOBAL_FLAGS. */
 flag_bits command_line_flags(const struct command_line_state *l);
 
-/* Takes the next word of "json|plain" off `names`; false: none is left. What stands for
- * something ("N" of "N|leader") is passed over. */
+/* Takes the next word from `names`, such as "json|plain". Returns false if none is left.
+ * Skips placeholders, such as "N" in "N|leader". */
 bool command_line_choice(struct bytes *names, struct bytes *choice);
 
 #endif

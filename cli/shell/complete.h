@@ -1,8 +1,7 @@
-/* complete.h -- what the last word of a command line can become.
+/* complete.h -- finds the completions for the last word of a command line.
  *
- * All of it comes from the table of commands and, for paths and recipes, from the live
- * cluster, which is asked for COMPLETE_MS at most. When none answers there is nothing to
- * choose from, and nothing is said. */
+ * They come from the command table and, for paths and recipes, from the cluster, with a
+ * timeout of COMPLETE_MS. If no server responds, there are no completions and no error. */
 #ifndef CLI_SHELL_COMPLETE_H
 #define CLI_SHELL_COMPLETE_H
 
@@ -11,24 +10,24 @@
 enum { COMPLETE_MS = 700, COMPLETE_COUNT_MAX = 1000 };
 
 enum complete_mode {
-    COMPLETE_WORDS,   /* the words that were found; a blank follows the one that is taken */
-    COMPLETE_GOES_ON, /* the same, but the word may go on: a path, "lock." */
-    COMPLETE_FILES,   /* the shell knows the files of this machine better */
-    COMPLETE_PROGRAMS, /* ... and the programs */
+    COMPLETE_WORDS,    /* the words found; a space follows the chosen word */
+    COMPLETE_GOES_ON,  /* the same, but the word may continue: a path, "lock." */
+    COMPLETE_FILES,    /* the shell completes local files */
+    COMPLETE_PROGRAMS, /* the shell completes local programs */
 };
 
 struct complete {
     const struct command_table *table;
-    const char *folder;      /* of relative paths; NULL: there are none */
-    const struct options *o; /* how the cluster is reached; NULL: as the line says */
-    /* Filled in: */
+    const char *folder;      /* the base of relative paths; NULL: they are not allowed */
+    const struct options *o; /* connection options; NULL: use those in the line */
+    /* Outputs: */
     enum complete_mode mode;
     struct buf words; /* each "WORD\tWHAT IT IS\n"; the second half may be empty */
     size_t count;
 };
 
-/* `words` stand behind "tidelock", the last one is to be completed; ended by NULL.
- * complete_fini() is due. */
+/* `words` is the NULL-terminated list of words after "tidelock". The last word is
+ * completed. The caller must call complete_fini(). */
 void complete_line(struct complete *c, char *const *words);
 void complete_fini(struct complete *c);
 
@@ -36,8 +35,8 @@ void complete_fini(struct complete *c);
 void complete_add(struct complete *c, struct bytes given, struct bytes word,
                   const char *what);
 
-/* Asks the cluster that `o` names: complete_live.c. `front` stands before each word, as
- * "--guard=" does. */
+/* In complete_live.c: these query the cluster that `o` names. `front` is a prefix for
+ * each word, such as "--guard=". */
 void complete_path(struct complete *c, const struct options *o, struct bytes front,
                    struct bytes given);
 void complete_recipe(struct complete *c, const struct options *o, struct bytes given);

@@ -1,5 +1,5 @@
-/* complete_live.c -- words that only the cluster knows: paths, recipes and their functions.
- */
+/* complete_live.c -- completions that come from the cluster: paths, recipes and
+ * functions. */
 #include <poll.h>
 
 #include "cli/common/ask.h"

@@ -1,8 +1,9 @@
-/* completion.c -- `tidelock completion`: the script for a shell, and the answers to it.
+/* completion.c -- `tidelock completion`: prints a shell's completion script, and answers
+ * that script's queries.
  *
- * The scripts know nothing of the commands. With the words of a line behind "--" this
- * prints how the last one is to be completed (words, goes-on, files, programs), then a line
- * for each word that it can become, with a tab and a text behind it. */
+ * The scripts contain no knowledge of the commands. Given the words of a line after
+ * "--", this command prints the completion mode (words, goes-on, files or programs). It
+ * then prints one line per candidate: the word, a tab and a description. */
 #include <fcntl.h>
 #include <unistd.h>
 

@@ -6,18 +6,18 @@
 
 struct shell_edit;
 
-/* What the line up to the cursor can become; complete_fini() is due. `start`: where its
- * last word begins. */
+/* Finds the completions for the line up to the cursor. `start` is where its last word
+ * begins. The caller must call complete_fini(). */
 typedef void (*shell_complete_fn)(void *ctx, const char *line, struct complete *c,
                                   size_t *start);
 
-/* `file` is the history's; NULL: it is kept nowhere. */
+/* `file` stores the history. If it is NULL, the history is not saved. */
 struct shell_edit *shell_edit_open(const char *file, shell_complete_fn fn, void *ctx);
 void shell_edit_close(struct shell_edit *e);
 
 enum shell_read {
     SHELL_LINE,
-    SHELL_CANCELLED, /* ^C: the line counts for nothing */
+    SHELL_CANCELLED, /* ^C: the line is discarded */
     SHELL_END,       /* ^D, or the terminal is gone */
 };
 

@@ -9,9 +9,9 @@
 
 struct lua_State;
 
-/* Runs the text and prints what it gives; errors are told, and *failed is set. Returns
- * false when the text is the beginning of something that goes on in the next line. The
- * state is made with the first call, and connects when `c` is used first. */
+/* Runs the text and prints its results. On an error, prints it and sets *failed. Returns
+ * false if the text is incomplete and continues on the next line. The first call creates
+ * the Lua state, which connects when `c` is first used. */
 bool shell_lua_run(struct lua_State **lua, const struct options *o, const char *text,
                    bool *failed);
 /* Closes the connection and its session. NULL is fine. */

@@ -1,7 +1,7 @@
-/* man.c -- `tidelock man`: manual pages, from the table of commands and from the help that
- * it holds, so that they say what the program does.
+/* man.c -- `tidelock man`: generates manual pages from the command table and its help
+ * texts, so that they always match the program.
  *
- * tidelock(1) lists the commands; each has a page of its own, tidelock-config-put(1). */
+ * tidelock(1) lists the commands. Each has its own page, such as tidelock-config-put(1). */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>

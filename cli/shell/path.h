@@ -8,8 +8,8 @@
 
 enum { SHELL_PATH_MAX = 2 * PATH_BYTES_MAX };
 
-/* The absolute path, ended by zero, without a slash at its end. `folder` NULL: only
- * absolute ones mean something. False: it does not fit, or is relative to nothing. */
+/* Produces the NUL-terminated absolute path, without a trailing slash. Returns false if
+ * it is too long, or if `word` is relative and `folder` is NULL. */
 bool shell_path(const char *folder, struct bytes word, char path[SHELL_PATH_MAX]);
 
 #endif

@@ -4,10 +4,9 @@
 
 #include "cli/common/options.h"
 
-/* Paths among the words are below `folder`; commands that look at a node look at that one
- * when none is named. What `o` was given for every command, such as --servers, they get
- * too. Returns the exit status, as a shell has it: 128 + N when signal N ended the command.
- */
+/* Paths in `words` are relative to `folder`, which is also the default for commands that
+ * inspect a node. The command inherits the global options in `o`, such as --servers.
+ * Returns the exit status as a shell does: 128 + N if signal N terminated the command. */
 int shell_run(const struct options *o, const char *folder, char **words, size_t count);
 
 #endif

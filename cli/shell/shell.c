@@ -1,9 +1,9 @@
-/* shell.c -- `tidelock shell`: all commands, without their first word, below the node where
- * one stands.
+/* shell.c -- `tidelock shell`: runs commands without the word "tidelock", relative to a
+ * current node.
  *
- * Each command is a process of its own, so that it can be interrupted, and does exactly
- * what it does elsewhere. What is here is what outlives them: where one stands, the
- * history, and Lua. */
+ * Each command runs in its own process, so it can be interrupted and behaves exactly as
+ * it does outside the shell. This file keeps what outlives a command: the current node,
+ * the history and the Lua state. */
 #include <locale.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
-/* deadlines.h -- things by the time at which they are due: a binary heap of links that they
- * bring themselves. It owns none of them. Pure. */
+/* deadlines.h -- an intrusive binary heap of deadlines. It does not own its entries.
+ * Pure. */
 #ifndef CORE_BASE_DEADLINES_H
 #define CORE_BASE_DEADLINES_H
 
@@ -8,7 +8,7 @@
 
 struct deadline {
     uint64_t ms;
-    uint64_t order; /* of those that are due at once the least is first */
+    uint64_t order; /* breaks ties: the lowest comes first */
     size_t place;   /* in the heap, from 1; 0 = not in it */
 };
 
@@ -19,7 +19,7 @@ struct deadlines {
 
 void deadlines_fini(struct deadlines *all); /* it is empty and usable again */
 
-/* Adds it, or puts it in its place after a change. */
+/* Adds the entry, or moves it if it is already in the heap. */
 void deadlines_set(struct deadlines *all, struct deadline *d, uint64_t ms);
 void deadlines_remove(struct deadlines *all, struct deadline *d); /* if it is there */
 struct deadline *deadlines_due(const struct deadlines *all,

@@ -10,14 +10,14 @@
 
 enum { ESCAPE_MAX = 256, ESCAPE_STEP_MAX = 8 };
 
-/* "a\n" is `a\n`, an escape character `\x1b`; "..." behind what is cut. */
+/* A newline becomes `\n`, and an escape character `\x1b`. Truncated text ends in "...". */
 struct escaped_text {
     char text[ESCAPE_MAX];
 };
 struct escaped_text escape_text(struct bytes text);
 
-/* The next byte or character of `text`, which is not empty, with a zero behind it; how many
- * bytes of `text` that was. */
+/* Writes the first byte or character of `text` to `out`, escaped and NUL-terminated.
+ * Returns the number of bytes consumed. `text` must not be empty. */
 size_t escape_step(struct bytes text, char out[ESCAPE_STEP_MAX]);
 
 #endif

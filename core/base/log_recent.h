@@ -1,5 +1,5 @@
-/* log_recent.h -- the newest lines of the log that tell of something wrong, for those who
- * look at a server without a way to its log. */
+/* log_recent.h -- keeps the newest log lines that report problems, for operators who
+ * cannot read the server's log. */
 #ifndef CORE_BASE_LOG_RECENT_H
 #define CORE_BASE_LOG_RECENT_H
 

@@ -1,9 +1,10 @@
-/* log_writer.h -- the thread behind log_start(), and the memory in front of it. For log.c
- * and check.c only.
+/* log_writer.h -- the thread that log_start() starts, and its buffer. Only for log.c and
+ * check.c.
  *
- * Lines leave in order and whole. Once one was lost, all that follow are, until half of the
- * memory is free: then the note that tells how many stands where they are missing. A write
- * that fails (a full disk, a pipe without a reader) is tried again each second. */
+ * Lines are written whole and in order. Once a line is dropped, all further lines are
+ * dropped until half of the buffer is free. A note with their number then takes their
+ * place. A write that fails (a full disk, a pipe without a reader) is retried every
+ * second. */
 #ifndef CORE_BASE_LOG_WRITER_H
 #define CORE_BASE_LOG_WRITER_H
 
@@ -14,10 +15,10 @@ enum {
     LOG_WAITING_BYTES = 256 << 10, /* some 1,500 lines */
 };
 
-/* Never blocks once log_start() was called; before, it writes. */
+/* Never blocks after log_start(). Before that, it writes directly. */
 void log_put(const char *line, size_t len);
 
-/* One line as log_line() makes it; the length. */
+/* Formats one line as log_line() does, and returns its length. */
 size_t log_format(char line[LOG_LINE_BYTES], const char *level, const char *component,
                   const char *text);
 

@@ -1,6 +1,6 @@
-/* os_file.h -- files as all edges want them: whole, and durable. Not for pure layers.
+/* os_file.h -- helpers for complete and durable file I/O. Not for pure layers.
  *
- * Calls that a signal interrupts are made again. After false or -1, errno says why. */
+ * Calls that a signal interrupts are retried. After false or -1, errno has the cause. */
 #ifndef CORE_BASE_OS_FILE_H
 #define CORE_BASE_OS_FILE_H
 
@@ -17,7 +17,7 @@ void os_remove_tree(const char *path); /* as far as it can; follows no link */
 
 /* ERR_DISK_FULL, ERR_NOT_PERMITTED or ERR_IO, for an errno. */
 int os_error_code(int error);
-/* The same of errno, and "PATH: cannot WHAT: the reason" in `why`. */
+/* Returns os_error_code(errno), and writes "PATH: cannot WHAT: the reason" to `why`. */
 int os_fail(char *why, size_t why_size, const char *path, const char *what);
 
 #endif

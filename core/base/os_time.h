@@ -12,11 +12,11 @@ uint64_t os_ns(clockid_t clock);
 uint64_t os_us(clockid_t clock);
 uint64_t os_ms(clockid_t clock);
 
-/* For timed waits. Those on a condition of os_cond_init() go by CLOCK_MONOTONIC. */
+/* For timed waits. Condition variables from os_cond_init() use CLOCK_MONOTONIC. */
 struct timespec os_after_ms(clockid_t clock, uint64_t ms);
 void os_cond_init(pthread_cond_t *cond);
 
-uint64_t os_random(void); /* nobody can guess it; early after a boot it waits */
+uint64_t os_random(void); /* unpredictable; may block shortly after boot */
 uint64_t os_seed(void);   /* never waits */
 
 #endif

@@ -5,8 +5,7 @@
 struct suggest {
     const char *given;
     const char *word; /* the nearest so far; NULL: none is near */
-    unsigned
-        slips; /* letters that are missing, too many, wrong, or swapped with the next */
+    unsigned slips;   /* the edit distance: missing, extra, wrong or transposed letters */
 };
 
 struct suggest suggest_of(const char *given);

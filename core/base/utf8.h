@@ -1,5 +1,5 @@
-/* utf8.h -- which bytes are text in UTF-8: well-formed sequences as the Unicode standard
- * has them (3.9, D92), so no surrogates and nothing that could be written shorter. */
+/* utf8.h -- validates UTF-8 as the Unicode standard defines it (3.9, D92), which
+ * excludes surrogates and overlong encodings. */
 #ifndef CORE_BASE_UTF8_H
 #define CORE_BASE_UTF8_H
 
@@ -7,10 +7,11 @@
 
 #include "core/base/bytes.h"
 
-/* How many bytes the first character of `text` has, which is not empty; 0: it is none. */
+/* Returns the length in bytes of the first character, or 0 if it is invalid. `text` must
+ * not be empty. */
 size_t utf8_step(struct bytes text);
 bool utf8_is_text(struct bytes text);
-/* As much of its start as has room, and no half character. */
+/* Returns the longest prefix of at most `len_max` bytes that does not split a character. */
 struct bytes utf8_head(struct bytes text, size_t len_max);
 void utf8_put(struct buf *out, uint32_t c); /* a code point */
 

@@ -1,8 +1,8 @@
-/* jute.h -- the bytes of ZooKeeper's protocol: numbers are big-endian, strings, buffers and
- * lists stand behind their length, and a length of -1 is null.
+/* jute.h -- the encoding of ZooKeeper's protocol. Numbers are big-endian. Strings,
+ * buffers and lists have a length prefix, and a length of -1 means null.
  *
- * Reading goes by `struct reader`: what is cut or cannot be sets `bad`, and the caller asks
- * once at the end. What was read is borrowed from its bytes. Pure. */
+ * Decoding uses `struct reader`: truncated or invalid input sets `bad`, which the caller
+ * checks once at the end. Decoded values borrow from the input. Pure. */
 #ifndef CORE_JUTE_JUTE_H
 #define CORE_JUTE_JUTE_H
 
@@ -24,7 +24,7 @@ struct jute_acl {
     struct bytes scheme, id;
 };
 
-/* Each item is looked at, so that taking them one by one cannot fail. No string is null. */
+/* Validates every item, so that iterating over them cannot fail. No string is null. */
 struct jute_list jute_strings(struct reader *r);
 struct jute_list jute_acls(struct reader *r);
 bool jute_string_next(struct jute_list *l, struct bytes *s); /* false: the end */

@@ -1,11 +1,18 @@
-/* ops.h -- what ZooKeeper's clients can ask: one table, by which requests are read.
+/* ops.h -- the table of ZooKeeper's request types, which drives their decoding.
  *
- * Fields, in the order of the wire:
- *     p  path: a string, not null      q  the same, but null is a wrong path, not wrong
- * bytes s  string or null                d  data: a buffer or null a  list of access rights
- * i  number: version, flags, mode or type l  long number: zxid or ttl      w  whether to
- * watch v  list of strings; there may be several Bytes behind the last field are nobody's.
- * Pure. */
+ * Each row lists its fields in wire order, with these letters:
+ *
+ *     p  path: a string that is not null
+ *     q  the same, but null is an invalid path instead of a malformed message
+ *     s  string or null
+ *     d  data: a buffer or null
+ *     a  ACL
+ *     i  number: version, flags, mode or type
+ *     l  long number: zxid or ttl
+ *     w  whether to set a watch
+ *     v  list of strings; there may be several
+ *
+ * Bytes after the last field are ignored. Pure. */
 #ifndef CORE_JUTE_OPS_H
 #define CORE_JUTE_OPS_H
 
@@ -52,7 +59,7 @@ enum jute_op {
 enum jute_error {
     JUTE_OK = 0,
     JUTE_SYSTEM_ERROR = -1,
-    JUTE_NOT_LOOKED_AT = -2, /* behind the operation of a multi that failed */
+    JUTE_NOT_LOOKED_AT = -2, /* for the operations of a multi after the one that failed */
     JUTE_BAD_BYTES = -5,
     JUTE_UNIMPLEMENTED = -6,
     JUTE_BAD_ARGUMENTS = -8,
@@ -92,11 +99,11 @@ struct jute_ask {
 };
 
 bool jute_knows(int32_t type);
-/* The body of a request of that type. False: it is cut, or something is null that must not
- * be. */
+/* Decodes the body of a request of this type. Returns false if it is truncated, or a
+ * required field is null. */
 bool jute_ask_read(struct reader *r, int32_t type, struct jute_ask *ask);
 
-/* In a multi each operation stands behind a head, and the last head is alone. */
+/* In a multi, a header precedes each operation. The final header has no operation. */
 struct jute_head {
     int32_t type;
     bool done;

@@ -10,16 +10,16 @@
 #include "core/base/bytes.h"
 
 #define STORED_ACL_ROOT "/zookeeper/.acl"
-/* Made anew whenever a list is replaced, and with the first one, so that who judged before
- * finds out. */
+/* Created with the first ACL and recreated whenever an ACL is replaced, so that a
+ * permission check made before the change is detected as stale. */
 #define STORED_ACL_MARKER "/zookeeper/.mark"
 
 struct jute_stored_acl {
-    bool later; /* its node was there already, with this czxid; else they came together */
+    bool later; /* its node already existed, with this czxid; false: created together */
     uint64_t czxid;
     int32_t aversion;
-    bool sequential;        /* path is without the number at its end */
-    struct bytes path, acl; /* acl: as jute has it; empty: open to all */
+    bool sequential;        /* `path` lacks the sequence number */
+    struct bytes path, acl; /* acl: in Jute encoding; empty: open to all */
 };
 
 void jute_stored_acl_encode(struct buf *out, const struct jute_stored_acl *k);

@@ -5,12 +5,12 @@
 
 #include "core/replica/replica.h"
 
-/* A leader changes the roster; others do nothing. Asked again, it does no harm. */
+/* The leader updates the membership record, and other servers do nothing. Idempotent. */
 void replica_address_changed(struct replica *r, struct replica_peer peer,
                              const char *address, const char *client);
 
-/* The cluster went on from a survivor without this server: it does nothing any more, and
- * what is asked is refused, as without a majority. */
+/* The cluster was recovered from a survivor without this server. The replica stops
+ * participating, and rejects requests as if it had no quorum. */
 void replica_superseded(struct replica *r);
 
 #endif

@@ -1,15 +1,15 @@
-/* levels.c -- who can read what: nothing reaches a server that does not speak its level.
+/* levels.c -- ensures that no server receives a format level that it does not support.
  *
- * A replica USES a level once something of it stands in its log or its state, chosen or
- * not, or is about to. From then on a server whose program does not speak that level is
- * deaf to this one: it is sent nothing, and nothing is taken from it, as if the link
- * between them were cut. So it meets no format that it does not know, whenever it is
- * started, and Paxos stands the loss. The driver is told first (io.level), so that no older
- * program opens the disk.
+ * A replica *uses* a level once its log or state contains, or is about to contain, data
+ * of that level, whether chosen or not. From then on it exchanges no messages with a
+ * server whose version lacks that level, as if their link were cut. That server thus
+ * never sees an unknown format, whenever it starts, and Paxos tolerates the lost
+ * messages. The driver is notified first (io.level), so that an older version cannot
+ * open the data directory.
  *
- * The level in force is the state's (core/machine/format_version.h), and rises only when all can
- * speak it. This is for the moments around that, and for who comes back with an older
- * program. */
+ * The level in effect is the state's (core/machine/format_version.h), and it rises only
+ * when all members support it. This file covers the time around that change, and servers
+ * that return with an older version. */
 #include "core/base/check.h"
 #include "core/paxos/nodes.h"
 #include "core/replica/internal.h"

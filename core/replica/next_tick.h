@@ -11,9 +11,10 @@
 
 enum {
     CALM_MS = 100
-}; /* between two ticks at most: less than STALL_MS, which is a fault */
+}; /* the maximum time between ticks; less than STALL_MS, which indicates a fault */
 
-/* How long after the last tick the next one is due: TICK_MS while anything is under way. */
+/* Returns the time from the last tick to the next: TICK_MS while any work is in
+ * progress. */
 uint64_t replica_tick_within_ms(const struct replica *r);
 
 #endif

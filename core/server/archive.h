@@ -1,12 +1,14 @@
-/* archive.h -- `archive = DIR`: what is chosen goes there as files, each minute or when
- * there is much, so that with a backup any later moment can be restored (restore.h).
+/* archive.h -- `archive = DIR`: copies chosen slots to files, every minute or when many
+ * have accumulated. With a backup, they allow a restore to any later point in time
+ * (restore.h).
  *
- * Files are named by their slots, and every server may have the same folder: the leader
- * writes a little sooner, and whoever finds that the slots are there already leaves them
- * out. What overlaps does no harm. A folder that cannot be written stops nobody: the log
- * keeps what is missing, for as long as it does; then there is a gap, and a line says so.
+ * Files are named by their slots, and all servers may share one directory. The leader
+ * writes slightly earlier, and a server skips the slots that are already there. Overlaps
+ * are harmless. An unwritable directory does not stop the server: the missing slots
+ * remain available for as long as the log retains them. After that the archive has a
+ * gap, which is logged.
  *
- * The loop reads the log, some slots at a time; a thread writes. */
+ * The event loop reads the log a few slots at a time, and a thread writes the files. */
 #ifndef CORE_SERVER_ARCHIVE_H
 #define CORE_SERVER_ARCHIVE_H
 
@@ -24,23 +26,24 @@ struct archive {
     uint64_t next;  /* the slot that is read next; 0: not known yet */
     uint64_t first; /* of those in `bytes`; 0: there are none */
     uint64_t begun_ms;
-    bool failed; /* the last try to write */
-    bool ended;  /* nothing more goes into `bytes`: it is to be written */
+    bool failed; /* the last write failed */
+    bool ended;  /* `bytes` is complete and must be written */
     struct records_out out;
     struct buf bytes;
 
-    uv_work_t work; /* the thread's, while `busy`: */
+    uv_work_t work; /* these fields belong to the thread while `busy` */
     bool busy;
     char folder[CONFIG_PATH_MAX], name[ARCHIVED_NAME_MAX];
     uint64_t founding, from;
-    uint64_t there; /* up to which slot the folder has all from `from` on; 0: it has none */
+    uint64_t there; /* the directory has all slots from `from` to this one; 0: none */
     int error;
 };
 
 void archive_start(struct archive *a, uv_loop_t *loop, const struct config *config,
                    struct driver *driver);
-void archive_close(struct archive *a); /* writes the rest; before the driver's, then the
-                                          loop must run out */
+/* Writes the remainder. Call it before closing the driver, and then run the loop to
+ * completion. */
+void archive_close(struct archive *a);
 void archive_fini(struct archive *a);
 
 #endif

@@ -1,12 +1,14 @@
-/* archived.h -- what an archive's folder has: core/backup/archived.h has the names. */
+/* archived.h -- searches an archive directory. core/backup/archived.h defines the file
+ * names. */
 #ifndef CORE_SERVER_ARCHIVED_H
 #define CORE_SERVER_ARCHIVED_H
 
 #include "core/backup/archived.h"
 
-/* The file that has `slot`, and of several the one that goes farthest: returns its last
- * slot, and its name. 0: none has it; then `next` is the first slot above it that one has,
- * 0: none. -1 cast to uint64_t: the folder cannot be read, and errno says why. */
+/* Finds the file that contains `slot` and, among several, reaches furthest. Returns its
+ * last slot and its name. Returns 0 if no file contains the slot; `next` is then the
+ * first archived slot above it, or 0. Returns (uint64_t) -1 with errno if the directory
+ * cannot be read. */
 uint64_t archived_find(const char *folder, uint64_t founding, uint64_t slot,
                        char name[ARCHIVED_NAME_MAX], uint64_t *next);
 /* The last slot of all; 0: there is none. */

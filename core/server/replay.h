@@ -1,9 +1,10 @@
-/* replay.h -- a state that was restored goes on to a later moment, by an archive
+/* replay.h -- advances a restored state to a later point in time, from an archive
  * (archive.h).
  *
- * Each slot is applied as every server did, by the run rule, and each batch names a digest
- * that the state here must have: what would differ is refused. Of the last batch only the
- * transactions count that are meant; what comes of it is another cluster anyway. */
+ * Each slot is applied by the run rule, as on every server. Each batch carries a digest
+ * that the state must match, and a mismatch fails the replay. Of the last batch, only
+ * the transactions up to the target are applied. That is safe because the result is a
+ * new cluster. */
 #ifndef CORE_SERVER_REPLAY_H
 #define CORE_SERVER_REPLAY_H
 
@@ -12,12 +13,12 @@
 #include "core/state/state.h"
 
 struct replay_ask {
-    const char *archive; /* the folder; NULL: none */
-    uint64_t to_zxid;    /* 0: as far as it goes */
+    const char *archive; /* the directory; NULL: none */
+    uint64_t to_zxid;    /* 0: to the end of the archive */
     int64_t to_time_ms;  /* likewise */
 };
 
-struct replayed { /* where the state stands */
+struct replayed { /* the position that the state has reached */
     uint64_t zxid, nodes;
     int64_t time_ms;
     uint32_t level;

@@ -1,9 +1,10 @@
-/* restore.h -- makes a cluster of one server from a backup (core/backup): its data
- * directory, at the addresses of its configuration, whoever the backup was taken from.
+/* restore.h -- creates the data directory of a single-server cluster from a backup
+ * (core/backup). It uses the configured addresses, whichever server the backup came
+ * from.
  *
- * It is another cluster than the one that was saved, as after a recovery (recover.h).
- * Nothing is written over: the directory must be empty, and what comes of a failure is
- * removed. What a crash leaves has no identity, and so is not started. */
+ * The result is a different cluster than the saved one, as after a recovery (recover.h).
+ * Nothing is overwritten: the directory must be empty, and a failed restore removes its
+ * files. A directory left by a crash has no identity file, so no server starts from it. */
 #ifndef CORE_SERVER_RESTORE_H
 #define CORE_SERVER_RESTORE_H
 
@@ -11,18 +12,19 @@
 #include "core/server/replay.h"
 
 struct restore_ask {
-    const struct config *config; /* who and where the server is from now on */
+    const struct config *config; /* the server's new identity and addresses */
     const char *from;            /* the file; "-": standard input */
-    struct replay_ask moment;    /* which one, if not the backup's */
-    /* Told now and then; may be NULL. */
+    struct replay_ask moment;    /* the target, if it is later than the backup */
+    /* Called periodically. May be NULL. */
     void (*progress)(void *ctx, uint64_t bytes);
     void *ctx;
 };
 
-/* `say` gets what was done, lines of text. 0, or a code and one line in `why`. */
+/* `say` receives a report as lines of text. Returns 0, or an error code and one line in
+ * `why`. */
 int restore_run(const struct restore_ask *ask, struct buf *say, char why[CONFIG_WHY_MAX]);
 
-/* `tidelockd restore ...`: returns the exit status; errors were told. */
+/* `tidelockd restore ...`. Prints any error, and returns the exit status. */
 int restore_command(int argc, char **argv);
 
 #endif

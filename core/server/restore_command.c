@@ -1,4 +1,5 @@
-/* restore_command.c -- `tidelockd restore`: its own flags, and all those of a server. */
+/* restore_command.c -- `tidelockd restore`, which takes its own flags and all server
+ * flags. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,18 +1,19 @@
-/* signals.h -- SIGTERM and SIGINT stop the server, also while its loop is stuck in a disk
- * that does not answer.
+/* signals.h -- stops the server on SIGTERM and SIGINT, even if its event loop is blocked
+ * on an unresponsive disk.
  *
- * A thread waits for them. The first one is told to the loop; a second one ends the process
- * at once. What the loop does then has a limit, signals_limit(): beyond it the process ends
- * without it. That loses nothing: a server may be killed at any time. */
+ * A thread waits for these signals. It passes the first to the loop, and a second
+ * terminates the process immediately. The loop's shutdown has a time limit
+ * (signals_limit()), after which the process exits anyway. That loses nothing, because a
+ * server may be killed at any time. */
 #ifndef CORE_SERVER_SIGNALS_H
 #define CORE_SERVER_SIGNALS_H
 
 #include "core/server/stopper.h"
 
-/* Before any other thread is started: none of them takes these signals then. `s` is told
- * from now on, and stays where it is. */
+/* Call before starting any other thread, so that no other thread receives these signals.
+ * `s` is notified from now on, and must not move. */
 void signals_begin(struct stopper *s);
-/* From now on. The limit before is forgotten. */
+/* Sets the time limit, measured from now. It replaces the previous limit. */
 void signals_limit(unsigned seconds);
 
 #endif

@@ -16,8 +16,9 @@
 #include "core/server/setup/datadir.h"
 #include "core/server/stopper.h"
 
-/* `why` says what is wrong with the state. 0: the server can be started again.
- * ERR_STOPPING: it was told to stop. Else another code, and `why` says what to do. */
+/* `why` describes what is wrong with the state. Returns 0 if the server can be started
+ * again, or ERR_STOPPING if a shutdown was requested. After any other error, `why` has
+ * the remedy. */
 int state_repair(struct datadir *d, const struct config *c, const struct address *advertise,
                  struct stopper *stopper, char why[CONFIG_WHY_MAX]);
 

@@ -1,6 +1,6 @@
-/* stopper.h -- tells a server, from whichever thread, to stop.
+/* stopper.h -- requests a server's shutdown from any thread.
  *
- * What is asked before the loop is there is kept until it is. */
+ * A request that arrives before the event loop exists is kept until it does. */
 #ifndef CORE_SERVER_STOPPER_H
 #define CORE_SERVER_STOPPER_H
 
@@ -14,17 +14,18 @@ struct stopper {
     void *ctx;
     pthread_mutex_t lock;
     bool listening; /* under `lock`, as is what follows */
-    int asked;      /* the number that came; 0 = none */
+    int asked;      /* the requested number; 0: none */
 };
 
 void stopper_init(struct stopper *s);
 
-/* `number` is not 0: a signal's. False: it was asked before, and nothing is changed. */
+/* `number` is a signal number, and not 0. Returns false, and changes nothing, if a
+ * shutdown was already requested. */
 bool stopper_ask(struct stopper *s, int number);
 
 bool stopper_was_asked(struct stopper *s);
 
-/* For the loop: stop() is called there from now on, also for what was asked before. */
+/* Call in the loop. From now on stop() is called there, also for an earlier request. */
 void stopper_listen(struct stopper *s, uv_loop_t *loop, void (*stop)(void *ctx, int number),
                     void *ctx);
 void stopper_close(struct stopper *s);

@@ -31,10 +31,10 @@ struct compactor {
     bool asked, stopping; /* under `lock` */
 };
 
-/* Looks at once. */
+/* Starts with an immediate check. */
 void compactor_begin(struct compactor *t, struct rocks *rocks);
 void compactor_check(struct compactor *t); /* something was written */
-/* Ends what is under way, which is safe at any time: then RocksDB may be closed. */
+/* Aborts any running compaction, which is always safe. RocksDB may then be closed. */
 void compactor_end(struct compactor *t);
 
 #endif

@@ -1,7 +1,8 @@
-/* disk_view.h -- what lies on disk as a view, for threads that read ahead of the loop.
+/* disk_view.h -- a view of the on-disk state, for threads that prefetch for the event
+ * loop.
  *
- * Internal to core/state. It lacks what is not written behind yet, so it is good for
- * bringing things into memory and for nothing else. A value lives until the next call. */
+ * Internal to core/state. It lacks the changes that are not flushed yet, so use it only
+ * to warm the cache. A value is valid until the next call. */
 #ifndef CORE_STATE_DISK_VIEW_H
 #define CORE_STATE_DISK_VIEW_H
 

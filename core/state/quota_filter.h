@@ -16,14 +16,14 @@
 
 #include "core/state/rocks.h"
 
-enum { QUOTA_FILTER_BITS = 8192 }; /* QUOTAS_MAX leaves seven of eight free */
+enum { QUOTA_FILTER_BITS = 8192 }; /* QUOTAS_MAX quotas leave 7/8 of the bits clear */
 
 struct quota_filter {
     bool loaded;
     uint8_t marks[QUOTA_FILTER_BITS / 8];
 };
 
-/* False: RocksDB holds no such cell. The first question reads those that there are. */
+/* False: RocksDB has no such entry. The first call loads the existing entries. */
 bool quota_filter_may_have(struct quota_filter *r, struct rocks *rocks, struct bytes key,
                            uint64_t seed, uint64_t hash);
 /* A change of this key is on its way to RocksDB. */

@@ -1,18 +1,18 @@
 /* reclaim.h -- frees the space of deleted and overwritten values while the disk is full.
  *
  * Internal to core/state. An old value stays in its file until a compaction merges that
- * file with the newer one, and a compaction writes its output before it deletes its input.
- * The reserve (reserve.h) therefore includes room for one compaction. A reclaim releases
- * that room, compacts every level into the last one, and allocates the room again. Files
- * that overlap no other file are moved, not rewritten.
+ * file with the newer one, and a compaction writes its output before it deletes its
+ * input. The reserve (reserve.h) therefore includes space for one compaction. A reclaim
+ * releases that space, compacts every level into the last one, and allocates the space
+ * again. Files that overlap no other file are moved, not rewritten.
  *
- *     IDLE -> REQUESTED          [reclaim_request]  the loop: the disk is full, and there
- * is garbage REQUESTED -> RUNNING       [reclaim_step]     the writer: it has released the
- * room RUNNING -> DONE or FAILED  [reclaim_run]      the tidy thread RUNNING -> REQUESTED
- * [reclaim_run]      the database is being closed or reopened FAILED -> REQUESTED
- * [reclaim_step]     the first failure: reopen and retry DONE or FAILED -> SETTLING
- * [reclaim_step]     RocksDB deletes the input files meanwhile SETTLING -> IDLE
- * [reclaim_finish]   the writer: it has refilled the reserve
+ * IDLE -> REQUESTED           reclaim_request  loop: the disk is full and has garbage
+ * REQUESTED -> RUNNING        reclaim_step     writer: it has released the space
+ * RUNNING -> DONE or FAILED   reclaim_run      compactor thread (compactor.h)
+ * RUNNING -> REQUESTED        reclaim_run      the database is being closed or reopened
+ * FAILED -> REQUESTED         reclaim_step     the first failure: reopen and retry
+ * DONE or FAILED -> SETTLING  reclaim_step     RocksDB deletes the input files meanwhile
+ * SETTLING -> IDLE            reclaim_finish   writer: it has refilled the reserve
  *
  * Only one thread may leave each phase. */
 #ifndef CORE_STATE_RECLAIM_H
@@ -72,7 +72,7 @@ uint64_t reclaim_room_bytes(const struct rocks *r);
 void reclaim_step(struct rocks *r, bool may_write);
 void reclaim_finish(struct reclaim *c);
 
-/* --- the tidy thread --- */
+/* --- the compactor thread --- */
 
 void reclaim_run(struct rocks *r);
 

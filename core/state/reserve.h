@@ -1,11 +1,10 @@
-/* reserve.h -- room on the disk that nobody else can take, for a server to go on with.
+/* reserve.h -- preallocated disk space that keeps a server working on a full disk.
  *
- * Internal to core/state. A file DIR/reserve.tmp has its room allocated and holds nothing.
- * When a write finds no other room it gives some of its own up. What a server does on a
- * full disk (deletes, sessions, catching up, a start) so has its room, though other
- * programs have written until nothing was left. A file system that cannot allocate room for
- * a file gives no reserve; then free space counts alone. The writing thread calls all of
- * this. */
+ * Internal to core/state. The file DIR/reserve.tmp has allocated space and no content.
+ * When a write finds no other space, the file shrinks. Deletes, sessions, catching up
+ * and startup therefore still work after other programs have filled the disk. On a file
+ * system that cannot preallocate, there is no reserve and only free space counts. Only
+ * the writer thread calls these functions. */
 #ifndef CORE_STATE_RESERVE_H
 #define CORE_STATE_RESERVE_H
 
@@ -18,9 +17,9 @@ struct reserve {
 };
 
 void reserve_init(struct reserve *r, int dir_fd); /* finds what an earlier run has left */
-/* Makes it `bytes` large, or smaller; false: there is no room for that. */
+/* Grows or shrinks the reserve to `bytes`. Returns false if there is not enough space. */
 bool reserve_keep(struct reserve *r, uint64_t bytes);
-/* Gives up so much, or all. */
+/* Releases `bytes` of the reserve, or all of it if it is smaller. */
 void reserve_yield(struct reserve *r, uint64_t bytes);
 
 #endif

@@ -1,4 +1,4 @@
-/* rocks_copy.c -- all cells as they were at one moment. */
+/* rocks_copy.c -- a snapshot of all entries at one point in time. */
 #include "core/state/rocks_inside.h"
 
 enum { COPY_READAHEAD_BYTES = 512 << 10 };

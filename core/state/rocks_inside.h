@@ -1,14 +1,14 @@
-/* rocks_inside.h -- what the files behind rocks.h share.
+/* rocks_inside.h -- declarations shared by the files that implement rocks.h.
  *
- *     rocks_open.c   options, opening, opening anew, closing
- *     rocks.c        reading
- *     rocks_write.c  writing behind, filling a new state
- *     rocks_free_space.c   room on the disk
- *     rocks_scrub.c  whether it is what was written
- *     rocks_copy.c   a copy for a peer
- *     rocks_tombstones.c        marks of deletions
- *     reclaim.c      compaction on a full disk
- *     rocks_error.c  what an error means */
+ *     rocks_open.c        options, opening, reopening, closing
+ *     rocks.c             reading
+ *     rocks_write.c       background flushes, filling a new state
+ *     rocks_free_space.c  free disk space
+ *     rocks_scrub.c       the checksum scrub
+ *     rocks_copy.c        snapshots for peers
+ *     rocks_tombstones.c  tombstones
+ *     reclaim.c           compaction on a full disk
+ *     rocks_error.c       error classification */
 #ifndef CORE_STATE_ROCKS_INSIDE_H
 #define CORE_STATE_ROCKS_INSIDE_H
 
@@ -16,34 +16,39 @@
 #include "core/state/rocks.h"
 #include "core/state/rocks_error.h"
 
-enum { SPACE_BYTES_MIN = 2 << 20 }; /* to open it, and beside each write */
+/* Free space needed to open, and on top of each write. */
+enum { SPACE_BYTES_MIN = 2 << 20 };
 
-/* Not CHECK: the disk is the world. Going on is no choice: a server that cannot read or
- * write its state must not answer, and the log gives all of it back at the next start. */
+/* Exits on an error. This is not a CHECK, because a disk failure is external. A server
+ * that cannot read or write its state must not respond, and the log restores everything
+ * at the next start. */
 void rocks_stop_if_failed(int dir_fd, const char *what, const char *error);
-/* Damage that an earlier start met so is noted in DIR/damaged, so that the next one does
- * not serve until it meets it again. NULL: there is none; else the error, for
- * rocksdb_free(). */
+/* Corruption that stopped an earlier run is recorded in DIR/damaged, so that the next
+ * run does not serve clients until it hits the corruption again. Returns NULL, or the
+ * error, which the caller frees with rocksdb_free(). */
 char *rocks_damage_told(int dir_fd);
 
-/* What a crash or a failure left of a write. 0, or a code: some of it is still there. */
+/* Deletes the partial files that a crash or a failed write left. Returns 0, or an error
+ * code if some remain. */
 int rocks_remove_parts(const struct rocks *r);
-/* Writes the cell that names the slot again, unchanged, as a file of its own. It tries
- * once; false: there was no space. */
+/* Rewrites the unchanged slot entry as a separate file. It tries once, and returns false
+ * if there is no space. */
 bool rocks_rewrite_slot_cell(struct rocks *r);
-/* Free on its disk, for this user, the reserve not counted. */
+/* Returns the disk space available to this user, excluding the reserve. */
 uint64_t rocks_space(const struct rocks *r);
-/* So much is free, or is made free out of the reserve; false: there is less. */
+/* Ensures that `bytes` are free, shrinking the reserve if needed. Returns false if it
+ * cannot. */
 bool rocks_make_room(struct rocks *r, uint64_t bytes);
 void rocks_set_full(struct rocks *r, bool full);
-/* The sum of what is written, of a new state that is filled, and of one that was opened. */
+/* Maintain the scrub's checksum for a write, while filling a new state, and after
+ * opening. */
 void rocks_audit_write(struct rocks *r);
 void rocks_audit_put(struct rocks *r, struct bytes key, struct bytes value);
 void rocks_audit_open(struct rocks *r);
-/* After it was opened anew: it stands where it stood. */
+/* After reopening: whether the state is at the same position as before. */
 bool rocks_audit_is_same(const struct rocks *r);
-/* Until what is gathered may be written; false: it is given up, because the server stops.
- */
+/* Waits until the pending changes can be written. Returns false if the server is
+ * stopping. */
 bool rocks_wait_for_room(struct rocks *r);
 
 #endif

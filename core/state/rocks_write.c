@@ -1,4 +1,4 @@
-/* rocks_write.c -- writing behind, and filling a new state. */
+/* rocks_write.c -- flushes changes in the background, and fills a new state. */
 #include "core/state/rocks_inside.h"
 
 #include <errno.h>

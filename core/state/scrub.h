@@ -35,9 +35,10 @@ struct scrub_sums {
 };
 
 struct scrub {
-    struct scrub_sums now, next; /* next: when what is being written is on disk */
-    bool known;                  /* the sum is: else it becomes the part at the last key */
-    bool wrong;        /* it was found to differ, by this start or an earlier one */
+    struct scrub_sums now, next; /* next: once the current write is on disk */
+    /* False: `sum` is unknown, and is set to `part` at the last key. */
+    bool known;
+    bool wrong;        /* this run or an earlier run found a mismatch */
     struct buf cursor; /* empty: at the beginning */
     uint64_t due_ms;   /* when the next chunk is read */
 };
@@ -47,21 +48,22 @@ void scrub_fini(struct scrub *a);
 /* --- for each write, in this order --- */
 
 void scrub_begin(struct scrub *a);
-/* `old` is what stands there: ptr NULL: nothing; as `value` when it is deleted. */
+/* `old` is the stored value. Its ptr is NULL if there is none, as is that of `value` for
+ * a delete. */
 void scrub_change(struct scrub *a, struct bytes key, struct bytes old, struct bytes value);
 void scrub_end(struct scrub *a); /* it is on disk */
 
 /* --- reading --- */
 
-/* The next cell, behind the cursor. */
+/* Adds the next entry after the cursor. */
 void scrub_read(struct scrub *a, struct bytes key, struct bytes value);
-/* All cells were read: false: the state differs, and will after the next start. It begins
- * anew. */
+/* Call after the last entry. Returns false if the state is corrupt, which is remembered
+ * across restarts. The scrub then starts over. */
 bool scrub_matches(struct scrub *a);
 
 /* --- between starts --- */
 
-/* `mark` is that of the state that was opened; `is_new`: it has no cells. */
+/* `mark` is that of the opened state. `is_new` is true if the state has no entries. */
 void scrub_load(struct scrub *a, int dir_fd, uint64_t mark, bool is_new);
 void scrub_store(const struct scrub *a, int dir_fd);
 

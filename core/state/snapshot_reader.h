@@ -16,7 +16,7 @@
 #include "core/state/rocks.h"
 
 struct snapshot_reader {
-    void (*on_read)(void *ctx); /* on its thread: a chunk is there */
+    void (*on_read)(void *ctx); /* called on the reader thread when a chunk is ready */
     void *ctx;
 
     struct rocks_copy copy; /* iterator NULL: none is open */
@@ -25,8 +25,8 @@ struct snapshot_reader {
     pthread_mutex_t lock;
     pthread_cond_t wake;
     bool reading, stopping; /* under `lock` */
-    /* The thread's while `reading`, then the loop's. */
-    bool there; /* `cells` are those behind `after` */
+    /* These belong to the thread while `reading`, and then to the loop. */
+    bool there; /* `cells` holds the entries that follow `after` */
     bool last;
     size_t bytes_aim;
     struct buf after, cells;
@@ -43,12 +43,12 @@ static inline bool snapshot_reader_is_open(const struct snapshot_reader *c)
 }
 
 bool snapshot_reader_get(struct snapshot_reader *c, struct bytes key, struct buf *value);
-/* True: snapshot_reader_read() of the same will not wait. Otherwise that is read now, or once what
- * is being read is there: ask again after on_read(). What was read for another place is
- * forgotten. */
+/* True if snapshot_reader_read() with the same arguments will not block. Otherwise the
+ * chunk is read now, or after the current read; retry after on_read(). A chunk that was
+ * read for another position is discarded. */
 bool snapshot_reader_ready(struct snapshot_reader *c, struct bytes after, size_t bytes_aim);
-/* Appends the cells behind `after`, up to `bytes_aim` and one at least. True: there are no
- * more. */
+/* Appends the entries that follow `after`: at least one, and up to `bytes_aim` bytes.
+ * Returns true if there are no more. */
 bool snapshot_reader_read(struct snapshot_reader *c, struct bytes after, size_t bytes_aim,
                           struct buf *cells);
 

@@ -15,7 +15,7 @@
 
 enum {
     IO_BUDGET_US = 3000,
-    IO_BUDGET_MORE_US = 30,  /* for each try before */
+    IO_BUDGET_MORE_US = 30,  /* for each earlier attempt */
     IO_BUDGET_FREE_US = 100, /* the reads of a small write, which are counted with it */
 };
 
@@ -26,7 +26,7 @@ struct io_budget {
     bool gave_way;
 };
 
-/* `tries`: how many gave way before this one. */
+/* `tries` is the number of earlier attempts that were aborted. */
 static inline struct io_budget io_budget_of(const struct kv_view *v, uint32_t tries)
 {
     return (struct io_budget){ .view = v,
@@ -41,8 +41,8 @@ static inline uint64_t io_budget_spent_us(const struct io_budget *p)
     return kv_waited_us(p->view) - p->began_us;
 }
 
-/* Of its turn. Reads that need no disk make no try give way, as the next one would be no
- * faster; but fewer tries fit into a turn. */
+/* The attempt's cost to its loop iteration. Cached reads never abort an attempt, because
+ * a retry would be no faster, but they reduce how many attempts fit into an iteration. */
 static inline uint64_t io_budget_cost_us(const struct io_budget *p)
 {
     const uint64_t took_us = kv_took_us(p->view) - p->took_before_us;

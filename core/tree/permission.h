@@ -7,7 +7,7 @@
 
 #include "core/base/bytes.h"
 
-/* F(name, bit, word): the words of rules, and of refusals. */
+/* F(name, bit, word). The word is used in rules and in denials. */
 #define PERMISSIONS(F)                                                                     \
     F(READ, 1, "read")                                                                     \
     F(CREATE, 2, "create") F(WRITE, 4, "write") F(DELETE, 8, "delete") F(ADMIN, 16, "admin")
@@ -18,24 +18,25 @@ enum permission {
 #undef F
 };
 enum { PERMISSIONS_COUNT = 5 };
-/* With one of them: by oneself, and not by a recipe that one may call. */
+/* Combined with a permission: the user must have it directly, not through a recipe. */
 enum { PERMISSION_ALONE = 1 << PERMISSIONS_COUNT };
 
-/* Whom a transaction acts for. What was denied is noted here, where a function that fails,
- * or goes on, cannot lose it: whoever commits asks for it last. */
+/* The principal that a transaction acts for. Denials are recorded here, so they are not
+ * lost whether a function fails or continues. The committer checks for them last. */
 struct permission_request {
     const char *name;
     bool (*may)(const struct permission_request *who, unsigned right, struct bytes path);
-    /* A rule hides the node from who may read its parent: lists leave its name out. */
+    /* True if a rule hides the node from readers of its parent, so that listings omit
+     * it. */
     bool (*hides)(const struct permission_request *who, struct bytes path);
-    /* The first time that it is denied something; `denied` says what. NULL: nobody asks. */
+    /* Called on the first denial, which is in `denied`. May be NULL. */
     void (*refused)(const struct permission_request *who);
-    bool only_notes; /* what is denied is noted, and done all the same */
-    unsigned denied; /* the first that was; 0: none */
+    bool only_notes; /* denials are recorded but not enforced */
+    unsigned denied; /* the first denied permission; 0: none */
     struct buf denied_at;
 };
 
-/* Whether it may go on; `who` NULL: it may do all. */
+/* Whether the operation may proceed. If `who` is NULL, everything is allowed. */
 bool permission_check(struct permission_request *who, unsigned right, struct bytes path);
 
 #endif

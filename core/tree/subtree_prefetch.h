@@ -33,9 +33,9 @@ struct subtree_prefetch {
         places;            /* the list, by buf_put_bytes(), and where each begins, as u32 */
     uint64_t nodes, bytes; /* of the list; or of the count, with the bytes of data */
     bool begun, done;
-    bool too_large; /* it ended early: more than one transaction takes */
-    bool used;      /* by the transaction at hand */
-    uint32_t idle;  /* turns since it is done */
+    bool too_large; /* it stopped early: too many for one transaction */
+    bool used;      /* by the current transaction */
+    uint32_t idle;  /* loop iterations since it finished */
     int part;       /* of the keys: see subtree_prefetch.c */
     struct buf prefix[2];
     struct buf at; /* the key that was read last in this part; empty: none yet */
@@ -44,33 +44,35 @@ struct subtree_prefetch {
 struct subtree_prefetches {
     struct kv_view *view; /* borrowed */
     struct list all;
-    uint32_t count, counts, open; /* of those, SURVEY_COUNTs; and those not done yet */
-    bool freed;                   /* there is room for another since the last step */
-    bool wanted; /* the transaction at hand asked for one, and must be dropped */
+    /* All; those of kind SUBTREE_PREFETCH_COUNT; those still running. */
+    uint32_t count, counts, open;
+    bool freed;  /* a slot became free since the last step */
+    bool wanted; /* the current transaction requested one, and must be aborted */
 };
 
 void subtree_prefetches_init(struct subtree_prefetches *s, struct kv_view *view);
 void subtree_prefetches_clear(struct subtree_prefetches *s);
 
-/* The one that is done, for the transaction at hand; NULL: there is none. Borrowed until
+/* Returns the finished prefetch for the current transaction, or NULL. It is valid until
  * subtree_prefetches_end(). */
 const struct subtree_prefetch *subtree_prefetches_find(struct subtree_prefetches *s,
                                                        struct bytes top,
                                                        enum subtree_prefetch_kind kind);
-/* Asks for one; `zxid` is the newest transaction in the view. Always ERR_PENDING. */
+/* Requests a prefetch. `zxid` is the newest transaction in the view. Always returns
+ * ERR_PENDING. */
 int subtree_prefetches_request(struct subtree_prefetches *s, struct bytes top,
                                enum subtree_prefetch_kind kind, uint64_t zxid);
-/* The transaction at hand has ended: what it used is given back, unless it must be built
- * anew. */
+/* Call when the current transaction ends. Releases the prefetches that it used, unless
+ * it must run again. */
 void subtree_prefetches_end(struct subtree_prefetches *s);
 
-/* Reads about so many nodes. True: one of them is done, or there is room for another. */
+/* Reads about `nodes` nodes. Returns true if a prefetch finished or a slot became free. */
 bool subtree_prefetches_step(struct subtree_prefetches *s, uint64_t nodes);
 /* These changes are about to go into the view. */
 void subtree_prefetches_follow(struct subtree_prefetches *s,
                                const struct kv_overlay *changes);
 
-/* The path at place `i` of the list. */
+/* Returns the path at index `i` of the list. */
 struct bytes subtree_prefetch_path(const struct subtree_prefetch *s, uint64_t i);
 
 #endif

@@ -1,19 +1,21 @@
 /* transient.h -- nodes that a recipe creates for its own use, and that are deleted when
  * unused.
  *
- * A TRANSIENT node is a directory, such as that of a lock, or a missing parent of one. It
- * is deleted 30 to 60 s after its last use. An ATTACHED node holds state that has no
+ * A TRANSIENT node is a directory, such as that of a lock, or a missing parent of one.
+ * It is deleted 30 to 60 s after its last use. An ATTACHED node holds state that has no
  * meaning without users, such as the change log of a registry. It has no timer, and is
  * deleted with its transient parent when the parent's last transient child is.
  *
- * A busy lock must not write an index cell for each release. A node therefore only records
- * its last use, and keeps its 't' cell. When that cell is due, the leader either deletes
- * the node or reschedules the check with a TOUCH. Below LEVEL_0_3 all these nodes are
- * created as persistent ones. Pure.
+ * A busy lock must not write an index entry for each release. A node therefore only
+ * records its last use, and keeps its 't' entry. When that entry is due, the leader
+ * either deletes the node or reschedules the check with a TOUCH. Below LEVEL_0_3 all
+ * these nodes are created as persistent ones. Pure.
  *
- * Invariants: D1 a transient node is deleted only without children, and not within
- * TRANSIENT_IDLE_MS of its last use. D2 a node becomes persistent when anything but a
- * recipe's transient write sets it, touches it or creates a child in it. */
+ * Invariants:
+ *   D1  A transient node is deleted only without children, and not within
+ *       TRANSIENT_IDLE_MS of its last use.
+ *   D2  A node becomes persistent when anything but a recipe's transient write sets it,
+ *       touches it or creates a child in it. */
 #ifndef CORE_TREE_TRANSIENT_H
 #define CORE_TREE_TRANSIENT_H
 
@@ -33,8 +35,8 @@ enum {
 /* True for TRANSIENT and ATTACHED. */
 bool node_is_transient(const struct node *n);
 
-/* Handles a node whose 't' cell is due: deletes it, or reschedules the check if it is a
- * transient node in use. May give way (io_budget.h). */
+/* Handles a node whose 't' entry is due: deletes it, or reschedules the check if it is a
+ * transient node in use. May abort the attempt (io_budget.h). */
 void tx_expire(struct tx *t, struct bytes path);
 
 /* Deletes a subtree without waiting for its timers. Returns ERR_NOT_EMPTY, and changes

@@ -1,5 +1,5 @@
-/* What recipes say of themselves: tx:log(), and errors with their stack and arguments. The
- * newest are kept; and who asks for it is told each step of a run. */
+/* host_log.c -- the recipe log: tx:log() output, and errors with their stack and
+ * arguments. The newest entries are kept. On request, each step of a run is reported. */
 #include <lauxlib.h>
 #include <msgpack.h>
 #include <stdio.h>

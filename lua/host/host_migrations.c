@@ -1,6 +1,6 @@
-/* While a recipe's tree is brought to a new version (core/machine/resolver/recipe_migrations.h), its calls
- * wait: none runs on a tree that is half of each. Only recipes that say how to come to a
- * version are asked about, so that others pay nothing. */
+/* host_migrations.c -- makes a recipe's calls wait while its data is migrated
+ * (core/machine/resolver/recipe_migrations.h), so that no call sees half-migrated data.
+ * Only recipes that declare a migration are checked, so other recipes pay nothing. */
 #include <string.h>
 
 #include "core/machine/resolver/recipe_migrations.h"

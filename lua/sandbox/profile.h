@@ -1,12 +1,12 @@
-/* profile.h -- where runs spend their fuel and their time, line by line.
+/* profile.h -- measures the fuel and time that runs spend on each line.
  *
- * A state whose sandbox has a profile calls it at each new line and each return. What was
- * spent since the last call belongs to the line where that was, with all that C functions
- * did for it. Each call takes longer than most lines do, so only the first SCRIPT_LINES_MAX
- * that run are told.
+ * If a sandbox has a profile, its Lua state calls the profiler at each new line and each
+ * return. The cost since the previous call is charged to the previous line, including
+ * the C functions that it called. The hook takes longer than most lines, so only the
+ * first SCRIPT_LINES_MAX executed lines are reported.
  *
- * Time is what passed, less what the shortest of all lines took: that is mostly the hook.
- */
+ * A line's time is the elapsed time minus that of the fastest line, which is mostly the
+ * hook's overhead. */
 #ifndef LUA_SANDBOX_PROFILE_H
 #define LUA_SANDBOX_PROFILE_H
 
@@ -15,7 +15,7 @@
 #include "core/machine/script.h"
 
 enum {
-    PROFILE_PLACES_MAX = 2000, /* different lines; what others spend is not told */
+    PROFILE_PLACES_MAX = 2000, /* distinct lines; further lines are not reported */
     PROFILE_TABLE = 2 * 2048,
 };
 
@@ -25,19 +25,19 @@ struct profile {
     struct buf *lines;             /* of struct script_line */
     uint16_t table[PROFILE_TABLE]; /* by hash: index + 1 */
     uint32_t ran;                  /* lines */
-    uint16_t here;                 /* index + 1 of the line at hand; 0: none */
+    uint16_t here;                 /* index + 1 of the current line; 0: none */
     const struct sandbox *at;
     uint64_t fuel, ns; /* as they were when that line was entered */
-    uint64_t ns_least; /* that any took */
+    uint64_t ns_least; /* the time of the fastest line */
 };
 
 /* `lines` outlives it, and may hold what earlier runs spent. */
 void profile_begin(struct profile *p, struct buf *lines);
 
-/* From here on the code of this sandbox runs, until another call, or NULL at the end. */
+/* Call when execution moves to this sandbox, and with NULL at the end. */
 void profile_move(struct profile *p, const struct sandbox *at);
 
-/* From the sandbox's hook. False: all is told that will be. */
+/* Called from the sandbox's hook. Returns false once nothing more will be recorded. */
 bool profile_hook(struct profile *p, lua_State *L, lua_Debug *activation);
 
 #endif

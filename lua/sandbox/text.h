@@ -1,4 +1,5 @@
-/* text.h -- strings of Lua as bytes, which live as long as the string does; and back. */
+/* text.h -- converts between Lua strings and bytes. The bytes live as long as the
+ * string. */
 #ifndef LUA_SANDBOX_TEXT_H
 #define LUA_SANDBOX_TEXT_H
 
@@ -11,7 +12,7 @@ static inline void text_push(lua_State *L, struct bytes text)
     lua_pushlstring(L, (const char *) text.ptr, text.len);
 }
 
-/* A number becomes a string; anything else raises. */
+/* Converts a number to a string. Any other value that is not a string raises an error. */
 static inline struct bytes text_at(lua_State *L, int index)
 {
     size_t len;
@@ -20,7 +21,7 @@ static inline struct bytes text_at(lua_State *L, int index)
     return bytes_of(text, len);
 }
 
-/* A number raises, too. */
+/* The same, but a number also raises an error. */
 static inline struct bytes text_strictly_at(lua_State *L, int index)
 {
     luaL_checktype(L, index, LUA_TSTRING);

@@ -1,4 +1,4 @@
-/* api_fields.h -- members of the objects that /api/... answers with. */
+/* api_fields.h -- encodes the fields of the JSON objects that /api/... returns. */
 #ifndef CORE_SERVER_ADMIN_API_FIELDS_H
 #define CORE_SERVER_ADMIN_API_FIELDS_H
 
@@ -7,7 +7,7 @@
 void json_item(struct buf *out);                  /* begins an object of a list */
 void json_key(struct buf *out, const char *name); /* with the comma before it */
 void json_number(struct buf *out, const char *name, int64_t value);
-/* As text: browsers know integers up to 2^53 only. */
+/* Encoded as a string, because browsers represent integers only up to 2^53. */
 void json_id(struct buf *out, const char *name, uint64_t value);
 void json_bool(struct buf *out, const char *name, bool value);
 /* Bytes that are not UTF-8 come as {base64}. */

@@ -1,10 +1,9 @@
-/* health.h -- what a server answers to those who ask whether it lives, is ready, or leads.
- * Pure.
+/* health.h -- the responses to the liveness, readiness and leader probes. Pure.
  *
- * ALIVE fails only for what a restart cures, and then there is no answer at all: a probe
- * that asked for a majority would have all servers killed when one is away. READY  a strong
- * read that is asked here is answered here. An election takes less than a moment, so a
- * server without a leader stays ready that long, and its clients need not move. */
+ * Liveness   Fails only for problems that a restart fixes, and then by not responding.
+ *            A probe that required a quorum could get all servers killed when one is down.
+ * Readiness  This server can answer a strong read. Elections are brief, so a server
+ *            without a leader stays ready for that long, and its clients need not move. */
 #ifndef CORE_SERVER_ADMIN_HEALTH_H
 #define CORE_SERVER_ADMIN_HEALTH_H
 
@@ -14,25 +13,25 @@ enum { HEALTH_LINE_MAX = 256, HEALTH_LATE_MS = 2000 };
 
 struct health {
     bool stopping;
-    bool joined;        /* false: it waits for the first contact with others */
-    char waits_for[64]; /* ... with these */
-    bool copies;        /* it takes up a peer's state */
-    bool leads;         /* and serves as leader */
+    bool joined;        /* false: it waits for first contact with the other members */
+    char waits_for[64]; /* the members that it waits for */
+    bool copies;        /* it is installing a peer's snapshot */
+    bool leads;         /* it is the serving leader */
     bool leader_known;
     uint64_t leaderless_ms;
-    uint64_t lag_ms;    /* at most so old is what is applied here; UINT64_MAX: not known */
+    uint64_t lag_ms;    /* the maximum age of the applied state; UINT64_MAX: unknown */
     uint64_t lag_slots; /* chosen, as far as this server knows, and not applied here */
-    bool differs;       /* its state at rest is not what was written there */
-    bool disk_full;     /* here, or at so many that writes are refused */
+    bool differs;       /* its on-disk state is corrupt */
+    bool disk_full;     /* here, or on so many servers that writes are rejected */
 };
 
 enum health_asks { HEALTH_STRONG, HEALTH_ANY, HEALTH_WRITES };
 
-/* 200 or 503, with one line about it. */
+/* Returns 200 or 503, with one line of explanation. */
 int health_ready(const struct health *h, enum health_asks asks, char line[HEALTH_LINE_MAX]);
 int health_leads(const struct health *h, char line[HEALTH_LINE_MAX]);
 
-/* Whether a strong read that is answered now would tell more than is known. */
+/* Whether completing a strong read now would give a more definite result. */
 bool health_is_vague(const struct health *h);
 
 /* Each check on a line of its own. */

@@ -16,10 +16,9 @@ struct http_conn {
     };
     struct out out;
     struct buf in;
-    uint64_t since_ms; /* of the step at hand: a request, an answer, or nothing */
-    uint64_t
-        waits_ms; /* a request whose answer is due then, at the latest; 0: there is none */
-    bool last;    /* the connection ends behind what is on its way */
+    uint64_t since_ms; /* when the current phase began: request, response or idle */
+    uint64_t waits_ms; /* the deadline of a deferred response; 0: none */
+    bool last;         /* close the connection after the pending output */
     bool closing;
     bool near; /* on this machine */
     uv_shutdown_t parting;
@@ -27,12 +26,13 @@ struct http_conn {
 
 void http_conn_accept(struct admin *a, uv_stream_t *listener);
 void http_conn_close(struct http_conn *v);
-/* Now and then: answers what waited, and ends what takes too long. */
+/* Call periodically. Sends deferred responses and enforces timeouts. */
 void http_conn_tick(struct http_conn *v, uint64_t now_ms);
 
-/* Whether it is answered now; else what it needs to know was asked for. */
+/* True if the request can be answered now. Otherwise starts fetching the data that it
+ * needs. */
 bool admin_answers(struct admin *a, const struct http_request *r);
-/* `near`: the visitor is on this machine. */
+/* `near` is true if the client is on this machine. */
 void admin_answer(struct admin *a, const struct http_request *r, bool near,
                   struct http_reply *reply);
 

@@ -5,20 +5,20 @@
 
 #include "core/kv/kv.h"
 
-enum { LOCK_HOLDERS_SCAN_MAX = 2000 }; /* nodes of one answer: about a millisecond */
+enum { LOCK_HOLDERS_SCAN_MAX = 2000 }; /* nodes per response: about a millisecond */
 
 struct hold {
     const char *kind;  /* "lock", "election", "semaphore", ... */
-    struct bytes path; /* of it, not of the holder's node */
+    struct bytes path; /* of the lock or election, not of the holder's node */
     uint64_t session, token;
     int64_t since_ms; /* UTC */
-    uint64_t waiting; /* places in its queue */
+    uint64_t waiting; /* the length of its queue */
 };
 
 typedef void (*lock_holder_fn)(void *ctx, const struct hold *h);
 
-/* Goes on behind the node that `after` names, and leaves the last one there; an empty one
- * begins. False: that was all. */
+/* Resumes after the node that `after` names, or starts if it is empty, and stores the
+ * last node there. Returns false when the scan is complete. */
 bool lock_holders_each(struct kv_view *v, struct buf *after, lock_holder_fn each,
                        void *ctx);
 

@@ -1,10 +1,10 @@
 /* metrics.h -- the table of all metrics. /metrics, `tidelockd --print-metrics` and
  * docs/reference/metrics.md are generated from it.
  *
- * A name ends in its unit (seconds, bytes, slots), or counts, or is 0 or 1. No label may
- * have more values than a scraper bears: methods, members, functions, quotas; never a
- * session, a client or a free path. A row without a value in metrics_values.c does not
- * compile. */
+ * A metric is a count, is 0 or 1, or has a name that ends in its unit (seconds, bytes,
+ * slots). Labels must have few enough values for a scraper: methods, members, functions
+ * or quotas, but never sessions, clients or arbitrary paths. A row without a value in
+ * metrics_values.c does not compile. */
 #ifndef CORE_SERVER_ADMIN_METRICS_H
 #define CORE_SERVER_ADMIN_METRICS_H
 
@@ -129,7 +129,7 @@ enum metric {
 struct metrics_out {
     struct buf *out;
     enum metric metric;
-    bool begun; /* its head is written */
+    bool begun; /* its header is written */
 };
 
 /* For metrics_values.c. Labels are pairs of name and value, ended by NULL. */
@@ -143,7 +143,7 @@ void metrics_put_times(struct metrics_out *o, const struct counter_times *times,
                        const char *labels);
 
 struct admin;
-/* Writes the values that row has now: none, one or many. */
+/* Writes the row's current values: none, one or many. */
 void metrics_value(struct metrics_out *o, const struct admin *a);
 
 /* All of them, in the text format that Prometheus reads. */

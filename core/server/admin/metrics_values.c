@@ -1,4 +1,4 @@
-/* metrics_values.c -- where each row of metrics.h has its value from. */
+/* metrics_values.c -- computes the value of each row of metrics.h. */
 #include <math.h>
 #include <stdio.h>
 

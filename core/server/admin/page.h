@@ -1,5 +1,5 @@
-/* page.h -- the admin page: page.html, compiled in. It loads nothing from elsewhere, and
- * runs no script but its own, whatever stands in the names that it shows. */
+/* page.h -- the admin page: page.html, compiled in. It loads no external resources, and
+ * runs only its own script, whatever the displayed names contain. */
 #ifndef CORE_SERVER_ADMIN_PAGE_H
 #define CORE_SERVER_ADMIN_PAGE_H
 

@@ -1,6 +1,7 @@
-/* system.h -- what the operating system knows of this process and of its disk, read on a
- * thread of libuv's pool: thousands of descriptors take a while to count, and a disk that
- * hangs is to be seen and not to be waited for. */
+/* system.h -- operating system statistics for this process and its disk.
+ *
+ * They are read on a libuv worker thread, because counting thousands of descriptors is
+ * slow, and a hanging disk must be reported instead of waited for. */
 #ifndef CORE_SERVER_ADMIN_SYSTEM_H
 #define CORE_SERVER_ADMIN_SYSTEM_H
 
@@ -20,11 +21,11 @@ struct system_look {
     uv_work_t work;
     const char *data, *state; /* directories; borrowed */
     struct system_facts facts;
-    bool busy, known; /* it is being read; it was once */
+    bool busy, known; /* a read is in progress; a read has completed */
     void (*done)(struct system_look *look);
 };
 
-/* Nothing, while one is under way. False: no thread can be had. */
+/* Does nothing while a read is in progress. Returns false if no thread is available. */
 bool system_look(uv_loop_t *loop, struct system_look *look);
 
 #endif

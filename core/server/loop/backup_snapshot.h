@@ -9,17 +9,19 @@
 
 #include "core/server/loop/driver.h"
 
-/* Has all that is applied by now written behind; returns the slot, 0: there is no state. */
+/* Starts flushing everything applied so far. Returns that slot, or 0 if there is no
+ * state. */
 uint64_t backup_snapshot_prepare(struct driver *d);
-/* 0; ERR_PENDING: that slot is not written behind yet; ERR_BUSY: a peer gets it, or it is
- * lent. */
+/* Returns 0, ERR_PENDING if that slot is not flushed yet, or ERR_BUSY if a peer or
+ * another backup is using the snapshot. */
 int backup_snapshot_open(struct driver *d, uint64_t slot);
 bool backup_snapshot_is_open(struct driver *d);
 void backup_snapshot_close(struct driver *d); /* also when it is not open */
-/* A cell's value, cleared first. */
+/* Reads an entry into `value`, which is cleared first. */
 bool backup_snapshot_get(struct driver *d, struct bytes key, struct buf *value);
-/* Appends the cells behind `after`, about so many bytes. False: a thread reads them; ask in
- * a later turn. *last: there are no more. */
+/* Appends about `bytes_aim` bytes of the entries that follow `after`. Returns false
+ * while a thread is reading them; retry in a later loop iteration. Sets *last at the
+ * end. */
 bool backup_snapshot_read(struct driver *d, struct bytes after, size_t bytes_aim,
                           struct buf *cells, bool *last);
 

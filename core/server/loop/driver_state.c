@@ -1,4 +1,4 @@
-/* driver_state.c -- what the driver has to do with the state on its disk. */
+/* driver_state.c -- the driver's management of the on-disk state. */
 #include "core/server/loop/driver_inside.h"
 
 uint64_t driver_audit_ms(const struct config *c)

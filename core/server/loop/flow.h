@@ -1,6 +1,7 @@
-/* flow.h -- in which flow requests wait for their turn: core/replica/fair.h.
+/* flow.h -- assigns requests to the flows of the fair queue (core/replica/fair.h).
  *
- * Users are few beside 24 bits: two that meet there share a turn, and that is all. */
+ * A user is identified by a 24-bit hash. Collisions are rare, and only make two users
+ * share their place in the rotation. */
 #ifndef CORE_SERVER_LOOP_FLOW_H
 #define CORE_SERVER_LOOP_FLOW_H
 
@@ -9,7 +10,7 @@
 /* `user`: a hash of the name, so that it is the same at each server. */
 static inline uint64_t flow_of_user(uint64_t user, uint64_t connection)
 {
-    const uint64_t upper = user >> FAIR_USER_SHIFT | 1; /* 0 is nobody */
+    const uint64_t upper = user >> FAIR_USER_SHIFT | 1; /* 0 means no user */
 
     return upper << FAIR_USER_SHIFT | (connection & ((UINT64_C(1) << FAIR_USER_SHIFT) - 1));
 }

@@ -12,9 +12,9 @@
 #include <stdint.h>
 
 struct sync_latency {
-    _Atomic uint64_t seq;      /* this write is watched, */
-    _Atomic uint64_t since_us; /* given to the log here; seq 0: none is */
-    _Atomic uint64_t took_us;  /* the last one, not looked at yet; 0: there is none */
+    _Atomic uint64_t seq;      /* the write being measured; 0: none */
+    _Atomic uint64_t since_us; /* when it was passed to the log */
+    _Atomic uint64_t took_us;  /* the latest sample, not yet consumed; 0: none */
     uint64_t smooth_us;
 };
 
@@ -24,7 +24,7 @@ bool sync_latency_watch(
     const struct sync_latency *s); /* a write that is not known to be on disk */
 /* All up to `seq` are on disk. */
 void sync_latency_durable(struct sync_latency *s, uint64_t seq, uint64_t now_us);
-/* Smoothed, or how long one has been hanging by now; 0: not known yet. */
+/* Returns the smoothed latency, or how long a write has been stuck. 0 means unknown. */
 uint32_t sync_latency_us(struct sync_latency *s, uint64_t now_us);
 
 #endif

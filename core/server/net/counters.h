@@ -10,7 +10,7 @@
 #include <stdint.h>
 
 enum { COUNTER_BUCKETS_COUNT = 16 };
-/* Their upper ends: 1, 2 and 5 of each power of ten, from 100 us to 10 s. */
+/* The buckets' upper bounds: 1, 2 and 5 times each power of ten, from 100 us to 10 s. */
 extern const uint32_t counter_bucket_us[COUNTER_BUCKETS_COUNT];
 
 struct counter_times {
@@ -30,15 +30,15 @@ struct counters {
     struct counter_times requests[COUNTER_CLASSES]; /* from their arrival to their answer */
     struct counter_times turns; /* of the event loop, from waking up to sleeping again */
     struct counter_times
-        log_syncs;   /* from a write of the log to the disk's word; one at a time */
-    uint64_t stalls; /* turns that took longer than a heartbeat may be late */
+        log_syncs;   /* from a log write until it is durable; one is measured at a time */
+    uint64_t stalls; /* iterations longer than a heartbeat may be delayed */
     uint64_t leader_changes;
-    uint64_t conns_refused; /* clients' connections: there were too many; */
-    uint64_t conns_ended;   /* they broke a rule, or read nothing */
+    uint64_t conns_refused; /* client connections rejected because of a limit */
+    uint64_t conns_ended;   /* closed for a violation, or for not reading */
     uint64_t received_bytes,
-        sent_bytes; /* of clients; sent: of connections that are over */
-    uint64_t
-        archive_since_ms; /* of the loop's clock: what waits for the archive; 0: none */
+        sent_bytes; /* of clients; sent_bytes covers closed connections */
+    /* When the oldest unarchived data began to wait, by the loop's clock; 0: none. */
+    uint64_t archive_since_ms;
 };
 
 extern _Thread_local struct counters counters;

@@ -1,9 +1,9 @@
-/* keyring.h -- the TLS of one server: its keys, as its files have them now.
+/* keyring.h -- a server's current TLS keys, which are reloaded when their files change.
  *
- * Files that change are read again a moment later, and all of them when the process gets a
- * SIGHUP. New ones count when key, certificate and chain fit and are in date; else the old
- * ones stay, and a line of the log names file and reason. Connections go on with the keys
- * that they began with. */
+ * A changed file is reloaded shortly afterwards, and SIGHUP reloads all files. New keys
+ * take effect if key, certificate and chain match and are within their validity period.
+ * Otherwise the old keys stay, and the server logs the file and the reason. Existing
+ * connections keep the keys that they started with. */
 #ifndef CORE_SERVER_NET_KEYRING_H
 #define CORE_SERVER_NET_KEYRING_H
 
@@ -13,25 +13,25 @@
 #include "core/server/net/tls_handshake_thread.h"
 
 struct keyring_config {
-    const char *files; /* `tls`: with commas between them */
+    const char *files; /* `tls`: comma-separated */
     const char *peers; /* `tls-peers`; or "" */
-    bool takes_plain;  /* too, from clients and from servers: while a cluster moves */
+    /* Also accept plaintext from clients and servers, during a move to TLS. */
+    bool takes_plain;
 };
 
 struct keyring {
     struct keyring_config config; /* borrowed */
     uv_loop_t *loop;
-    struct tls_keys *keys; /* the newest that fit */
-    /* Servers that come back on a busy machine must not wait behind all else, clients may.
-     */
+    struct tls_keys *keys; /* the newest valid keys */
+    /* On a busy machine, reconnecting servers must not wait behind all other work.
+     * Clients may. */
     struct handshake_thread *for_peers, *for_clients;
-    void (*shake)(
-        struct handshake_thread *h,
-        struct handshake *s); /* handshake_thread_take(), for who has no threads */
-    struct buf room;          /* for what is opened; until the loop's next callback */
-    uv_timer_t look;   /* asks for hang-ups, dates, and files that have come to rest */
-    unsigned hang_ups; /* of the process, that were heeded */
-    bool is_changed;   /* a file, since the last look */
+    /* handshake_thread_take(), or a substitute for callers without threads. */
+    void (*shake)(struct handshake_thread *h, struct handshake *s);
+    struct buf room;   /* for decrypted data; valid until the loop's next callback */
+    uv_timer_t look;   /* checks for SIGHUP, expiry, and files that have stopped changing */
+    unsigned hang_ups; /* the process's SIGHUPs that were handled */
+    bool is_changed;   /* a file changed since the last check */
     uint64_t warned_ms;
     uv_fs_poll_t **watched; /* one for each file */
     size_t watched_count;
@@ -41,16 +41,17 @@ struct keyring {
 struct keyring *keyring_open(uv_loop_t *loop, const struct keyring_config *config,
                              char why[TLS_WHY_MAX]);
 void keyring_close(struct keyring *k); /* NULL is fine, here and below */
-void keyring_free(struct keyring *k);  /* when the loop has run out */
+void keyring_free(struct keyring *k);  /* after the loop has finished */
 
-/* Until this server's certificate or its CA's ends; TLS_DAYS_NEVER. */
+/* Days until this server's certificate or its CA's certificate expires, or
+ * TLS_DAYS_NEVER. */
 static inline int32_t keyring_days(const struct keyring *k)
 {
     return k == NULL ? TLS_DAYS_NEVER : tls_keys_days(k->keys);
 }
 
-/* From any thread: each keyring of the process reads its files again soon. False: it has
- * none. */
+/* Makes every keyring in the process reload its files soon. Any thread may call it.
+ * Returns false if the process has no keyring. */
 bool keyring_hang_up(void);
 
 #endif

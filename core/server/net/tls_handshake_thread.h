@@ -12,26 +12,26 @@
 #include "core/base/list.h"
 #include "core/tls/tls.h"
 
-/* A step of a handshake: tls_open() with what has come. Nobody else touches it, nor its
- * seal, until it is done. */
+/* One step of a handshake: tls_open() on the received bytes. No other code may touch the
+ * step or its TLS connection until it is done. */
 struct handshake {
     struct list queued;
     struct tls_conn *tls_conn;
-    struct buf wire;         /* what has come */
-    struct buf said, answer; /* what tls_open() gave */
+    struct buf wire;         /* the received bytes */
+    struct buf said, answer; /* the output of tls_open() */
     bool works;
-    uint64_t from;                     /* whose turn it takes: any hash of an address */
-    void (*done)(struct handshake *s); /* in the loop; it is the caller's again */
+    uint64_t from;                     /* the round-robin key: any hash of an address */
+    void (*done)(struct handshake *s); /* called in the loop; the caller owns `s` again */
 };
 
 struct handshake_thread;
 
-/* `niceness`: of its thread, above the loop's. */
+/* `niceness` is the thread's nice value relative to the event loop's. */
 struct handshake_thread *handshake_thread_new(uv_loop_t *loop, int niceness);
 void handshake_thread_take(struct handshake_thread *h, struct handshake *s);
-/* Nothing is done() any more. */
+/* No done() callback runs after this. */
 void handshake_thread_stop(struct handshake_thread *h);
-/* When the loop has run out. Steps that were not done are `drop`ped. */
+/* Call after the loop has finished. Unfinished steps are passed to `drop`. */
 void handshake_thread_free(struct handshake_thread *h, void (*drop)(struct handshake *s));
 
 #endif

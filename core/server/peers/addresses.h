@@ -20,33 +20,36 @@
 #include "core/server/peers/peers.h"
 
 struct place {                            /* of one member */
-    struct address told[WIRE_PLACES_MAX]; /* by itself */
+    struct address told[WIRE_PLACES_MAX]; /* as reported by the member */
     struct address
-        dialled;      /* where it has reached this server; not given: it did not say */
-    uint64_t process; /* which of all that run with that data directory, or a copy of it */
-    uint32_t level_newest; /* that this process speaks; 0: not told */
-    int64_t clock;         /* its wall clock less CLOCK_BOOTTIME here; 0: not told */
-    uint64_t came_ms;      /* a founder: when it was met first by this process */
-    uint64_t greeted_ms;   /* when it has connected last, or was connected to */
-    uint64_t asked_ms;     /* when a change of the roster was last asked for */
+        dialled;      /* the address at which it reached this server, if it reported one */
+    uint64_t process; /* distinguishes processes that use this data directory or a copy */
+    uint32_t level_newest; /* that this process supports; 0: not reported */
+    int64_t clock;         /* its wall clock minus our CLOCK_BOOTTIME; 0: not reported */
+    uint64_t came_ms;      /* an initial member: when this process first saw it */
+    uint64_t greeted_ms;   /* when a connection in either direction was last made */
+    uint64_t asked_ms;     /* when a membership change was last requested */
 };
 
-/* The address to be dialled at the n-th try since it was last reached, from 0. `last`: all
- * that is known. False: nothing is. */
+/* Selects the address for attempt number `tries` (from 0) since the member was last
+ * reached. With `last`, all known addresses are candidates. Returns false if none is
+ * known. */
 bool peer_addresses_next(void *peers, uint32_t node, unsigned tries, bool last,
                          struct address *out);
-/* What that server told of itself. */
+/* Records what that server reported about itself. */
 void peer_addresses_received(struct peers *p, struct peer_id from,
                              const struct wire_place *place);
-/* A directory and its copy, both running, would vote twice under one name. Who is connected
- * goes first: when it ends so does its connection, and the other one asks again. */
+/* Detects a data directory and its copy running at once, which would vote twice under
+ * one identity. The connected process has priority. When it exits, its connection
+ * closes, and the other process retries. */
 bool peer_addresses_runs_twice(const struct peers *p, struct peer_id peer,
                                uint64_t process);
-/* Where this server itself is found. */
+/* Returns this server's own addresses. */
 void peer_addresses_own(struct peers *p, struct wire_place *own);
 
-/* A member, this server too, that is found elsewhere than the roster says. At most one in
- * some seconds for each. False: there is none. */
+/* Finds a member, possibly this server, whose address differs from the membership
+ * record. Each member is reported at most once every few seconds. Returns false if there
+ * is none. */
 struct peer_address_lookup {
     uint32_t id;
     uint64_t incarnation;
@@ -55,7 +58,7 @@ struct peer_address_lookup {
 };
 bool peer_addresses_moved(struct peers *p, struct peer_address_lookup *found);
 
-/* The clocks of the other members, as far as they have told; how many. */
+/* Collects the clocks that the other members have reported, and returns their number. */
 unsigned peer_addresses_clocks(const struct peers *p, int64_t clocks[NODES_MAX]);
 
 #endif

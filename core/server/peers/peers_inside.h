@@ -13,16 +13,17 @@ struct peers {
     struct peer_context context;
     struct address listen;
     uv_tcp_t listener;
-    uv_timer_t sweep; /* closes strangers that say nothing */
+    uv_timer_t sweep; /* closes unidentified connections that stay silent */
     bool started;
-    struct peer_lasting twin;    /* others say that this server runs elsewhere */
+    struct peer_lasting twin;    /* peers report that this server also runs elsewhere */
     struct peer_lasting refused; /* before it has joined */
-    bool superseded; /* a survivor of this cluster went on without this server */
+    bool superseded;             /* the cluster was recovered without this server */
     unsigned sweeps;
     bool listening;
-    nodes_set agreed;     /* others whose founding is ours; in use before joining only */
+    nodes_set agreed;     /* peers with our cluster ID; used only before joining */
     struct roster roster; /* the newest that we know */
-    struct link *links[NODES_MAX];               /* by id - 1; NULL: nobody to dial */
+    /* By id - 1; NULL: no peer to connect to. */
+    struct link *links[NODES_MAX];
     struct place places[NODES_MAX];              /* by id - 1 */
     char own[WIRE_PLACES_MAX][ADDRESS_TEXT_MAX]; /* of this server: peer_addresses_own() */
     struct list inlets;

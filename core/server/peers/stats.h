@@ -10,7 +10,7 @@ struct peer_stats {
 };
 
 struct peer_stats peers_stats(const struct peers *p, uint32_t node);
-/* The members that a founder has not met yet: "2, 3". */
+/* Formats the members that an initial member has not contacted yet, such as "2, 3". */
 void peers_missing(const struct peers *p, char *text, size_t size);
 
 #endif

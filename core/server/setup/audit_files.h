@@ -1,10 +1,11 @@
-/* audit_files.h -- lines that are written down for auditors: DATA/audit/N.log, the newest
- * AUDIT_FILES_MAX of AUDIT_FILE_BYTES, for the owner alone.
+/* audit_files.h -- the files of the audit log, DATA/audit/N.log. The newest
+ * AUDIT_FILES_MAX files of AUDIT_FILE_BYTES are kept, and only their owner can access
+ * them.
  *
- * A thread writes, and nobody waits for it: whoever has lines asks for room first, and
- * keeps what finds none, or makes it anew later. A full disk is tried again each second.
- * What was taken is written whole and in its order; a process that dies may lose the last
- * of it. */
+ * A thread writes them, and no caller waits for it. A caller first checks for buffer
+ * space, and keeps the lines that do not fit or regenerates them later. On a full disk,
+ * the write is retried every second. Accepted lines are written whole and in order, but
+ * a crash may lose the newest. */
 #ifndef CORE_SERVER_SETUP_AUDIT_FILES_H
 #define CORE_SERVER_SETUP_AUDIT_FILES_H
 
@@ -19,10 +20,10 @@ enum {
 
 struct audit_files;
 
-/* NULL when there can be no such files; why is in the log then. `zxid`: the newest that a
- * line names; 0: none does. */
+/* Logs the reason and returns NULL if the files cannot be used. `zxid` receives the
+ * newest transaction that has a line, or 0. */
 struct audit_files *audit_files_open(const char *data, uint64_t *zxid);
-/* Waits some moments for the last lines. NULL is fine. */
+/* Waits briefly for the last lines to be written. Accepts NULL. */
 void audit_files_close(struct audit_files *f);
 
 bool audit_files_have_room(struct audit_files *f);

@@ -13,15 +13,14 @@
 
 #include "core/server/setup/identity.h"
 
-/* Clients' addresses of that cluster, "host:port,...". Returns when that is not possible.
- */
+/* Restarts the process to join the cluster with these client addresses
+ * ("host:port,..."). Returns only on failure. */
 void bootstrap_join(const struct identity *i, const char *servers);
 
-/* The same program with the same arguments from its beginning. Returns when that is not
- * possible. */
+/* Restarts the same program with the same arguments. Returns only on failure. */
 void bootstrap_start(void);
 
-/* What an earlier start of this process found, for `c`; else it changes nothing. */
+/* Applies to `c` what this process found before it restarted, if anything. */
 void bootstrap_read(struct config *c);
 
 #endif

@@ -5,7 +5,7 @@
 
 #include "core/server/setup/config_keys.h"
 
-/* Notes a value that was taken; `file` NULL: from a flag. */
+/* Records a value that was set. `file` is NULL for a flag. */
 void config_dump(struct config *c, const struct config_key *k, const char *file,
                  const char *value);
 
@@ -14,7 +14,7 @@ struct config_setting {
     char value[CONFIG_PATH_MAX]; /* "": its default, as --help has it */
     const char *from;            /* "flag", "file", "default" */
 };
-/* The key at that place of the table; false: there is none. */
+/* Describes the key at this index of the table. Returns false if there is none. */
 bool config_setting(const struct config *c, unsigned index, struct config_setting *s);
 
 #endif

@@ -1,11 +1,11 @@
-/* config_line.h -- one line of a configuration file, as people write it.
+/* config_line.h -- parses one line of a configuration file.
  *
- *     Key = value          # a comment stands behind a blank
- *     key = "a # b"        quotes, double or single, keep what is between them
+ *     Key = value          # a comment must follow a space
+ *     key = "a # b"        double or single quotes preserve their content
  *
- * Letters of a key may be large, and _ may stand for -. Releases up to 0.1.0 took
- * everything behind the equals sign as the value: `literal` is what they read, so that a
- * directory of that name is not left behind unnoticed. Internal to core/server. */
+ * Keys may contain upper-case letters, and _ in place of -. Releases up to 0.1.0 took
+ * everything after the equals sign as the value. `literal` is that value, so that a
+ * directory with such a name is not silently abandoned. Internal to core/server. */
 #ifndef CORE_SERVER_SETUP_CONFIG_LINE_H
 #define CORE_SERVER_SETUP_CONFIG_LINE_H
 
@@ -19,8 +19,8 @@ struct config_line {
     char literal[CONFIG_LINE_MAX]; /* the value as 0.1.0 read it */
 };
 
-/* Takes `text` apart, in place. NULL, or what is wrong with the line: it begins with what
- * `key` names then. */
+/* Splits `text` in place. Returns NULL, or a description of the error. After an error,
+ * `key` is the start of the line. */
 const char *config_line_read(struct config_line *l, char *text);
 
 #endif

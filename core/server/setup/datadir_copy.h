@@ -9,16 +9,16 @@
 
 #include "core/server/setup/config.h"
 
-/* Whether a directory within this one is a data directory itself, as `cp -a` leaves it
- * where it copies into one that is there. ERR_CONFIG then, with one line in `why`. */
+/* Returns ERR_CONFIG, with one line in `why`, if a subdirectory is itself a data
+ * directory. `cp -a` produces that when its destination already exists. */
 int datadir_copy_expect_whole(const char *folder, char why[CONFIG_WHY_MAX]);
 
-/* Fills `data`, which may not be there yet, from the copy `from`. 0, or a code and one
- * line. */
+/* Fills `data`, which need not exist yet, from the copy `from`. Returns 0, or an error
+ * code and one line in `why`. */
 int datadir_copy(const char *from, const char *data, char why[CONFIG_WHY_MAX]);
 
-/* What root has written belongs to the directory's owner, as whom the server runs. Others
- * change nothing. */
+/* When run as root, gives the files to the directory's owner, as whom the server runs.
+ * Does nothing for other users. */
 int datadir_copy_owner(const char *data, char why[CONFIG_WHY_MAX]);
 
 #endif

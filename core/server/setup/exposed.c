@@ -1,4 +1,4 @@
-/* exposed.c -- whether a server is open to others than this machine: see config.h. */
+/* exposed.c -- determines whether other machines can reach a server. See config.h. */
 #include <strings.h>
 
 #include "core/server/setup/config.h"
