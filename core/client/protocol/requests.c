@@ -99,13 +99,21 @@ static void request_end(struct client_core *c, struct kept_request *r, int code,
     if (done != NULL) done(ctx, code, message, result);
 }
 
-static uint64_t ack_now(const struct client_core *c)
+/* A write that is about to end without having been sent, or with its session, stays in the list
+ * until its callback has run. Callbacks and other threads can add writes in the meantime. */
+static bool is_leftover(const struct kept_request *r)
 {
-    if (list_empty(&c->writes)) return c->seq_next - 1;
+    return r->verdict != 0 && (r->seq == 0 || r->verdict == ERR_SESSION_EXPIRED);
+}
 
-    const struct kept_request *first = LIST_FIRST(&c->writes, struct kept_request, link);
+static uint64_t ack_now(struct client_core *c)
+{
+    LIST_EACH(at, &c->writes) {
+        const struct kept_request *r = CONTAINER_OF(at, struct kept_request, link);
 
-    return (first->seq == 0 ? c->seq_next : first->seq) - 1;
+        if (!is_leftover(r)) return (r->seq == 0 ? c->seq_next : r->seq) - 1;
+    }
+    return c->seq_next - 1;
 }
 
 static void put_member(struct buf *b, const char *name, uint64_t v)
@@ -249,6 +257,18 @@ static struct kept_request *request_new(uint64_t now_ms, const struct client_req
     return r;
 }
 
+/* Writes get their seq in the order of the list, also when a callback adds one before a flush. */
+static bool would_overtake(struct client_core *c, const struct kept_request *r)
+{
+    if (!is_of_session(c, r)) return false;
+    for (struct list *at = r->link.prev; at != &c->writes; at = at->prev) {
+        const struct kept_request *before = CONTAINER_OF(at, struct kept_request, link);
+
+        if (!is_leftover(before)) return before->seq == 0;
+    }
+    return false;
+}
+
 uint64_t client_core_request(struct client_core *c, uint64_t now_ms,
                              const struct client_request *wanted)
 {
@@ -259,7 +279,13 @@ uint64_t client_core_request(struct client_core *c, uint64_t now_ms,
     c->kept_bytes += request_size(r);
     list_push(is_of_session(c, r) ? &c->writes : &c->others, &r->link);
     r->verdict = refusal_at_once(c, r);
-    if (may_send(c, now_ms, r)) request_send(c, now_ms, r);
+    if (may_send(c, now_ms, r)) {
+        if (would_overtake(c, r)) {
+            due_set(c, now_ms);
+        } else {
+            request_send(c, now_ms, r);
+        }
+    }
     due_set(c, request_due_ms(c, r));
     return r->handle;
 }

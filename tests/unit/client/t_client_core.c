@@ -288,6 +288,18 @@ static void a_cancelled_call_is_withdrawn_on_every_connection(void)
     close_core();
 }
 
+static void a_write_that_ends_unsent_does_not_disturb_the_next_ack(void)
+{
+    open_core(TIMEOUT_MS);
+    const struct client_request malformed = { .method = METHOD_SET, .write = true, .args_count = 1 };
+
+    client_core_request(core, now, &malformed);
+    ask(0, METHOD_SET, true, 0);
+    tick(0);
+    IS(count_of(METHOD_SET), 1);
+    close_core();
+}
+
 static void a_cancelled_read_is_forgotten(void)
 {
     open_core(0);
@@ -464,6 +476,7 @@ int main(void)
     TEST(a_silent_server_gets_a_ping_and_is_left);
     TEST(a_server_that_answers_pings_may_let_a_call_wait);
     TEST(a_cancelled_call_is_withdrawn_on_every_connection);
+    TEST(a_write_that_ends_unsent_does_not_disturb_the_next_ack);
     TEST(a_cancelled_read_is_forgotten);
     TEST(too_many_requests_are_refused);
     TEST(a_quiet_core_asks_for_no_time);
