@@ -26,6 +26,7 @@ from servers import SecuredServers, Servers  # noqa: E402
 from tidelock import Closed, Refused, begin  # noqa: E402
 
 Rule = Callable[[Context], None]
+START_S = 120  # a runtime can take long to start on a busy machine
 PROCESSES = 2  # per driver, because many rules mostly wait for timers
 
 
@@ -63,6 +64,7 @@ class Worker:
         driver = self.driver = self.driver or Driver(self.command)
         started, note, faults = time.monotonic(), "", []
         try:
+            driver.result(driver.begin("tasks"), START_S, "the driver's first command")
             with Context(driver, self.cluster) as context:
                 function(context)
                 context.disconnect()
@@ -128,7 +130,7 @@ def workers(number: int, driver: str, selected: List[Rule], cluster: Servers,
 
 def main() -> None:
     drivers = parse(sys.argv[1:])
-    begin(600)
+    begin(1200)
     cluster = SecuredServers(3) if "--secured" in sys.argv else Servers(3)
     cluster.add_echo_recipe()
     report = Report(sum(len(selected) for _, selected in drivers))

@@ -8,7 +8,7 @@ from tidelock import same, wait_for
 
 @rule
 def it_sends_hello_and_opens_a_session(s: Context) -> None:
-    """The first request of a connection is `hello` with protocol 2 or 1. Then send `session.open`."""
+    """The first request of a connection is `hello` with protocol 2 or 1. Then open a session."""
     s.connect()
     first = s.proxy.requests[0]
     same(first.method, "hello", "the first request")

@@ -1,8 +1,7 @@
-"""first_steps.py -- the programs in docs/getting-started/ work as printed.
+"""getting_started.py -- the programs in docs/getting-started/ work as printed.
 
-Method: each block is written into a file beside the client that its page names, compiled if its
-language asks for it, and run on one cluster; what it must leave behind is looked at. Languages
-whose tools are not here (sh .ci/packages ci) are named and left out.
+Method: each block is built against its library and run on one cluster, and the test checks the
+nodes that it has written. A language whose tools are missing (sh .ci/packages ci) is skipped.
 """
 import os
 import re
@@ -22,7 +21,7 @@ MSGPACK = "-lmsgpack-c" if subprocess.call(["pkg-config", "--exists", "msgpack-c
     else "-lmsgpackc"  # the library was renamed in version 6
 TOOLS = {"python": "python3", "js": "node", "go": "go", "java": "mvn"}
 
-begin(200)
+begin(600)  # the first run downloads and compiles the libraries' dependencies
 cluster = Cluster(1)
 folder = make_folder()
 variables = environment(TIDELOCK_SERVERS=cluster.servers,
@@ -40,7 +39,7 @@ def blocks(page: str, language: str) -> list[str]:
 
 def execute(*command: str, cwd: str = folder, **more: str) -> str:
     done = subprocess.run(command, env=dict(variables, **more), cwd=cwd, capture_output=True,
-                          text=True, timeout=100, stdin=subprocess.DEVNULL, check=False)
+                          text=True, timeout=300, stdin=subprocess.DEVNULL, check=False)
     same((done.returncode, done.stderr), (0, ""), " ".join(command)[:100])
     return done.stdout
 
@@ -101,7 +100,7 @@ def shell(page: str) -> str:
 def languages() -> list[str]:
     missing = [name for name, tool in TOOLS.items() if not shutil.which(tool)]
     if missing:
-        print("# left out, for its tools are not here: " + ", ".join(missing))
+        print("# SKIP because tools are missing: " + ", ".join(missing))
     return [name for name in ("python", "js", "go", "java", "lua", "c") if name not in missing]
 
 
