@@ -71,7 +71,6 @@ type Client struct {
 	closed    error     // set once the client accepts no more requests
 	session   *Session  // the newest session, which may be opening or may have ended
 	current   *Session  // the newest session that was opened
-	abandoned []*Session
 	reads     list.List // unsent requests that have no sequence number and outlive a connection
 	watches   map[*Watch]struct{}
 }

@@ -181,9 +181,6 @@ func (h *handshake) run(key string) error {
 	if err := h.hello(key); err != nil {
 		return err
 	}
-	if err := h.closeAbandonedSessions(); err != nil {
-		return err
-	}
 	c := h.client
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -225,27 +222,6 @@ func (h *handshake) hello(key string) error {
 	return nil
 }
 
-// closeAbandonedSessions frees the grants of the sessions that expired only by the local clock.
-func (h *handshake) closeAbandonedSessions() error {
-	c := h.client
-	c.mu.Lock()
-	abandoned := c.abandoned
-	c.mu.Unlock()
-	for _, s := range abandoned {
-		_, err := h.call("session.attach", s.id, *s.secret)
-		if err == nil {
-			_, err = h.call("session.close", s.id)
-		}
-		if failure := asError(err); err != nil && (failure.Name == "" || isTemporary(failure)) {
-			return err
-		}
-		c.mu.Lock()
-		c.abandoned = c.abandoned[1:]
-		c.mu.Unlock()
-	}
-	return nil
-}
-
 // callUnlocked releases the client's mutex during a call, and returns when the call was sent.
 func (h *handshake) callUnlocked(method string, params ...any) (Map, time.Time, error) {
 	h.client.mu.Unlock()
@@ -257,7 +233,7 @@ func (h *handshake) callUnlocked(method string, params ...any) (Map, time.Time, 
 
 func (h *handshake) open(s *Session) error {
 	c := h.client
-	if c.closed != nil || len(c.abandoned) > 0 {
+	if c.closed != nil {
 		return errSessionChanged
 	}
 	s.opening = true

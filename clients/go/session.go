@@ -145,12 +145,11 @@ func (s *Session) extend(sent time.Time) {
 }
 
 // checkDeadline is also called wherever the result matters, because the timer runs late in a
-// process that was paused.
+// process that was paused. It leaves the session to expire on the servers, because closing it would
+// skip the lock delay.
 func (s *Session) checkDeadline() {
 	if s.id != 0 && s.err == nil && time.Until(s.deadline) <= 0 {
-		c := s.client
-		c.abandoned = append(c.abandoned, s) // the servers may still have it
-		s.end(newError("session_expired", "the session was not renewed in time: %v", c.lastError))
+		s.end(newError("session_expired", "the session was not renewed in time: %v", s.client.lastError))
 	}
 }
 

@@ -375,7 +375,6 @@ static void connection_begin(tl_client *c, const tl_options *o, const struct ser
                                                .name = o->name,
                                                .session_timeout_ms = o->session_timeout_ms,
                                                .replaces = *former,
-                                               .closes_expired = true,
                                                .seed = os_seed() };
 
     connection_open(&c->connection, servers, &config);

@@ -37,7 +37,7 @@ SESSION_S = 4
 HANG_S = 45  # far longer than any fault
 WARM_UP_S = 8
 SLACK = {"tasks": 4, "descriptors": 4, "threads": 16}  # runtimes add threads under load
-EXPECTED = ("cancelled", "timeout", "session_expired")
+EXPECTED = ("cancelled", "timeout", "session_expired", "unreachable")
 EXCLUSIVE = {"lock": ("lock", {"delay_ms": 0}), "write": ("rwlock", {}),
              "semaphore": ("semaphore", {"limit": 1})}
 

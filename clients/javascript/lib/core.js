@@ -51,7 +51,6 @@ class Core {
   #sessionWaiters = new Set() // requests that wait for a session
   #opening = null
   #wantsSession = false
-  #abandoned = new Set() // sessions that have expired here, but perhaps not on the servers
   #starting = null
   #closing = null
   #isStopped = false
@@ -151,7 +150,7 @@ class Core {
 
   // Callbacks of the connector, the dispatcher and the session.
 
-  get needsConnection () { return !this.#isStopped && (this.#isInUse || this.#abandoned.size > 0) }
+  get needsConnection () { return !this.#isStopped && this.#isInUse }
 
   /** With a session, an attempt must leave time for other servers. */
   get handshakeLimit () { return this.session ? this.session.timeout / 6 + 200 : RESPONSE_LIMIT_MS }
@@ -163,9 +162,6 @@ class Core {
     this.holdings.connected(link)
     this.dispatcher.connected(link)
     this.session?.acknowledge()
-    for (const session of this.#abandoned) {
-      session.discard(link).then(isGone => isGone && this.#abandoned.delete(session))
-    }
     this.#ensureSession()
     if (!this.#wantsSession) this.#starting?.resolve()
     this.#emit('connected')
@@ -205,16 +201,14 @@ class Core {
     }))
   }
 
-  sessionEnded (session, reason, mayStillExist) {
+  sessionEnded (reason, mayStillExist) {
     this.session = null
     this.#expiryReason = reason
     this.#wantsSession = this.#reopens && !this.isClosed
     const error = () => this.isClosed ? closedError() : createError('session_expired', reason)
     this.#failWrites(error)
-    if (mayStillExist) {
-      this.#abandoned.add(session)
-      this.#connector.drop(new Error(this.trouble))
-    }
+    // Such a session is left to expire on the servers, because closing it would skip the lock delay.
+    if (mayStillExist) this.#connector.drop(new Error(this.trouble))
     if (!this.isClosed) this.#emit('expired', error())
     this.holdings.endAll(error())
     this.#ensureSession()
@@ -304,7 +298,7 @@ class Core {
     if (this.#isInUse) return this.#checkServer()
     this.#heartbeat.unref()
     // Applications replace an expired client without closing it, so it must not keep a connection.
-    if (this.#expiryReason && this.#abandoned.size === 0) this.#rest(new Error('the client is idle'))
+    if (this.#expiryReason) this.#rest(new Error('the client is idle'))
     else this.#checkServer()
   }
 
@@ -327,6 +321,7 @@ class Core {
 
   /** If no server confirms the close in time, the session expires by itself. */
   async #close ({ timeout = CLOSE_LIMIT_MS, signal = undefined }) {
+    this.session?.checkDeadline()
     this.isClosed = true
     this.#wantsSession = false
     this.holdings.releaseAll()
@@ -344,7 +339,7 @@ class Core {
   async #closeSessions () {
     const { link } = this
     this.#heartbeat?.ref()
-    if (link) await Promise.all([this.#opening, ...[...this.#abandoned].map(session => session.discard(link))])
+    if (link) await this.#opening
     if (!this.session) return
     const request = Object.assign(new Request(encodeBody('session.close', [this.session.id])), { insists: true, hasLimit: true })
     await new Promise((resolve, reject) => this.dispatcher.submit(Object.assign(request, { resolve, reject })))

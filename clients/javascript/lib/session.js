@@ -60,22 +60,11 @@ class Session {
     }
   }
 
-  /** Closes a session that has expired only by the local clock. Returns false if the link failed first. */
-  async discard (link) {
-    try {
-      await link.insist('session.attach', this.id, this.#secret)
-      await link.insist('session.close', this.id)
-      return true
-    } catch (error) {
-      return isRefusal(error)
-    }
-  }
-
   /** @param {boolean} [mayStillExist] whether the servers may still have the session */
   end (reason, mayStillExist = false) {
     if (this.isOver) return
     this.stop()
-    this.#owner.sessionEnded(this, reason, mayStillExist)
+    this.#owner.sessionEnded(reason, mayStillExist)
   }
 
   stop () {

@@ -80,7 +80,6 @@ struct client_core_config {
     struct client_session replaces; /* closed first; it may be over already */
     struct client_session resumes;  /* gone on with, to renew and to close it; no writes */
     uint64_t resumes_until_ms;      /* its deadline as far as is known */
-    bool closes_expired;            /* close a session that expired only by the local clock */
     client_members_fn members;      /* may be NULL */
     void *members_ctx;
     uint64_t seed;                  /* jitter of retries */

@@ -3,7 +3,7 @@
  *     core.c      the connection's life, time, and what may be asked of the core
  *     control.c   hello, the session's life, renewals, ping: the core's own requests
  *     takeover.c  the end of a forerunner's session, before ours is opened
- *     reopen.c    closing an expired session and opening the next, while reads continue
+ *     reopen.c    opening the next session after an expiry, while reads continue
  *     requests.c  the callers' requests: sending, retrying, ending
  *     acks.c      selective acknowledgement of results
  *     grant.c     detecting the loss of a grant
@@ -174,7 +174,7 @@ struct client_core {
     struct buf secret;
     uint64_t timeout_ms;  /* as granted */
     uint64_t renewed_ms;  /* when the last answered renewal was sent */
-    bool session_over, session_gone, closing, closes_expired;
+    bool session_over, session_gone, closing;
     uint64_t seq_next;
 
     uint64_t former; /* a forerunner's session that is to be closed; 0 = none */

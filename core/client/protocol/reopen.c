@@ -1,20 +1,13 @@
-/* reopen.c -- closes an expired session and opens its successor.
+/* reopen.c -- opens the successor of an expired session.
  *
- * Both steps need a quorum, so they run in the stage CLIENT_READY, where they do not delay reads
- * and watches. The old session is closed first: its locks are then free, and none of its writes
- * can be applied after a write of the new session. */
+ * Opening needs a quorum, so it runs in the stage CLIENT_READY, where it does not delay reads and
+ * watches. */
 #include "core/client/protocol/inside.h"
 
-/* The servers may keep the session for much longer, for example after they have restarted. */
+/* The session is left to expire on the servers, because closing it would skip the lock delay. */
 void session_check_deadline(struct client_core *c, uint64_t now_ms)
 {
-    if (now_ms < session_deadline_ms(c)) return;
-    if (c->closes_expired) {
-        c->former = c->session;
-        buf_clear(&c->former_secret);
-        buf_put_bytes_raw(&c->former_secret, buf_bytes(&c->secret));
-    }
-    session_end(c);
+    if (now_ms >= session_deadline_ms(c)) session_end(c);
 }
 
 bool client_core_reopen_session(struct client_core *c)

@@ -178,6 +178,7 @@ def a_leader_loop_survives_an_outage(s: Context) -> None:
     token = expect_elected(s, 0)
     with s.proxy.outage():
         same(s.next(s.at("term")), ["deposed", s.at("term"), "session_expired"], "the term's end")
+        s.end_session()  # instead of waiting for its expiry on the servers
         s.proxy.refused = 0
         wait_for(lambda: s.proxy.refused > 3, "the client keeps trying to reconnect")
     expect_elected(s, token)

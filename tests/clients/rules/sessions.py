@@ -93,7 +93,7 @@ def a_client_can_open_a_new_session(s: Context) -> None:
 @rule
 def an_outage_expires_the_session_but_not_the_watches(s: Context) -> None:
     """At the local deadline, signal the loss of all grants and fail the pending writes. When a
-    server is reachable again, close the old session to free its locks, and resume the watches."""
+    server is reachable again, resume the watches."""
     s.connect_with_short_session()
     s.driver.do("lock", s.at("lock"), None)
     s.watch("node")
@@ -104,8 +104,26 @@ def an_outage_expires_the_session_but_not_the_watches(s: Context) -> None:
         same(s.driver.error(pending).name, "session_expired", "the error of a pending write")
         s.write("node", b"2")
     s.expect_changes("node", [b"1", b"2"])
-    wait_for(lambda: not s.holder("lock"), "the client closes its expired session")
     same(s.exists(s.at("unsent")), False, "whether the write of the expired session was applied")
+
+
+@rule
+def a_locally_expired_session_keeps_its_lock_delay(s: Context) -> None:
+    """Leave a session that has expired on the local clock to expire on the servers. Closing it or
+    releasing its locks would skip the lock delay while the application may still be working."""
+    s.connect_with_short_session(reopen=True)
+    s.driver.do("lock", s.at("lock"), None)
+    old = s.holder("lock")
+    with s.proxy.outage():
+        s.expect_loss("lock", "session_expired")
+        before = len(s.proxy.requests)
+    s.expect_kinds("session", "expired", "opened")
+    s.driver.do("release", s.at("lock"))
+    s.driver.do("set", s.path, b"", None, None)
+    s.disconnect()
+    same(s.holder("lock"), old, "the holder, whose session the servers still have")
+    same([r.method for r in s.proxy.requests[before:] if r.args[:1] == [old["session"]]], [],
+         "the requests for the expired session")
 
 
 @rule

@@ -163,6 +163,7 @@ class Engine:
         if self.stopped:
             request.finish(None)
             return
+        self.check_session()
         if not self.closing:
             self.closing, self.wants_session = True, False
             self.grants.end_all(None)
@@ -263,11 +264,11 @@ class Engine:
         session.expiry = self.timers.at(session.until, self.check_session)
 
     def check_session(self) -> None:
+        """Leaves the session to expire on the servers: closing it would skip the lock delay."""
         session = self.session
         if session and not session.is_alive():
             why = "the process was paused or blocked" if self.link.ready else self.link.trouble
             self.end_session(f"it was not renewed in time ({why})")
-            self.link.abandon(session)
 
     def end_session(self, cause: str) -> None:
         session = self.session

@@ -31,7 +31,6 @@ class Link:
         self.ready: Optional[Connection] = None
         self.pause: Optional[Timer] = None
         self.opening = False  # `session.open` is in flight
-        self.abandoned: List[Session] = []  # expired by the local clock, and not yet closed
 
     @property
     def patience(self) -> float:
@@ -110,18 +109,12 @@ class Link:
         connection.upkeep("session.open", {"timeout_ms": self.engine.options.session_ms},
                           then=functools.partial(self._opened, connection, clock()))
 
-    def abandon(self, session: Session) -> None:
-        """Closes a session that the servers may still consider alive, to free its locks."""
-        self.abandoned.append(session)
-        if self.ready:
-            self._close_abandoned(self.ready, session)
-
     def _servers(self) -> List[str]:
         return self.configured + [a for a in self.discovered if a not in self.configured]
 
     def _redial(self) -> None:
         self.pause = None
-        if self.abandoned or self.engine.needs_connection():
+        if self.engine.needs_connection():
             self.dial()
 
     def _leave_silent_server(self) -> None:
@@ -166,8 +159,6 @@ class Link:
         if not connection.ready:
             connection.ready = self.was_ready = True
             self.ready = connection
-            for session in self.abandoned:
-                self._close_abandoned(connection, session)
             self.engine.connected(connection)
 
     def _schedule_heartbeat(self, connection: Connection) -> None:
@@ -201,16 +192,3 @@ class Link:
         self.opening = False
         self.engine.session_opened(request, sent)
         self._responded(connection)
-
-    def _close_abandoned(self, connection: Connection, session: Session) -> None:
-        def forget(_: Request) -> None:
-            if session in self.abandoned:
-                self.abandoned.remove(session)
-
-        def close(attach: Request) -> None:
-            if attach.error:
-                forget(attach)
-            else:
-                connection.upkeep("session.close", session.id, then=forget)
-
-        connection.upkeep("session.attach", session.id, session.secret, then=close)

@@ -20,7 +20,7 @@ final class Sessions {
 
     private final Engine engine;
     private final Settings settings;
-    /** Sessions that have ended for this client, but may still hold locks on the servers. */
+    /** Sessions that this client is closing. */
     private final Set<Session> abandoned = new HashSet<>();
     private CompletableFuture<Void> lastEvent = CompletableFuture.completedFuture(null);
     private TidelockException expiry;
@@ -187,33 +187,31 @@ final class Sessions {
 
     void checkDeadline() {
         if (current != null && current.nanosLeft() <= 0) {
-            expire("the session was not renewed in time (" + engine.trouble + ")", true);
+            expire("the session was not renewed in time (" + engine.trouble + ")");
         }
     }
 
     void endedByServer(long id) {
         if (current != null && current.id == id) {
-            expire("the server has ended the session", false);
+            expire("the server has ended the session");
         }
     }
 
-    private void expire(String reason, boolean mayExistOnServer) {
-        Session session = current;
+    /** Leaves the session to expire on the servers, because closing it would skip the lock delay. */
+    private void expire(String reason) {
         current = null;
         expiry = TidelockException.of("session_expired", reason);
         engine.holds.endAll(expiry);
         engine.requests.failWrites(expiry);
         publish(SessionEvent.EXPIRED);
-        if (mayExistOnServer) {
-            abandon(session);
-        }
         openIfWanted();
     }
 
     void close() {
+        wanted = false;
+        checkDeadline();
         Session session = current;
         current = null;
-        wanted = false;
         engine.holds.endAll(null);
         if (session != null) {
             abandon(session);
