@@ -95,11 +95,23 @@ static void mark_releasing(tl_client *c, const tl_guard *grant)
     buf_fini(&path);
 }
 
+static bool is_of_expired_session(tl_client *c, uint64_t token)
+{
+    client_lock(c);
+    const bool expired = c->zxid_expired != 0 && token <= c->zxid_expired;
+    client_unlock(c);
+    return expired;
+}
+
+/* A release in a later session would skip the lock delay that follows the expiry. */
 void call_give_back(struct client_call *call, tl_client *c, const char *function,
                     const tl_guard *grant)
 {
     call_recipe(call, c, METHOD_CALL, function, grant->path, 1);
     pack_uint(call_member(call, "token"), grant->token);
+    if (call->code == 0 && is_of_expired_session(c, grant->token)) {
+        call_fail(call, ERR_SESSION_EXPIRED, "the session of this grant has expired");
+    }
     if (call->code == 0) mark_releasing(c, grant);
 }
 

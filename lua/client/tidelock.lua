@@ -336,6 +336,9 @@ local releasing <const> = setmetatable({}, { __mode = "k" })
 -- A release that may still take effect is not repeated, because it would end another re-entrant hold.
 local function give_back(grant, name, flag, options)
   if grant[flag] or releasing[grant] then return true end
+  -- A release in a later session would skip the lock delay that follows the expiry.
+  local _, lost = loss_watch[grant]:next(0)
+  if lost.code == "session_expired" then return nil, lost end
   releasing[grant] = true
   local done <const>, err <const> = grant.client:call(name, grant_of(grant), options)
   releasing[grant] = nil
