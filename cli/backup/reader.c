@@ -29,7 +29,7 @@ int backup_file_open(struct backup_file *f, const struct options *o, const char 
 
     *f = (struct backup_file){ .o = o, .name = is_input ? "standard input" : name };
     f->fd = is_input ? STDIN_FILENO : open(name, O_RDONLY | O_CLOEXEC);
-    if (f->fd < 0) return backup_print_summary(o, name, "open it");
+    if (f->fd < 0) return backup_report_error(o, name, "open it");
     progress_begin(&f->progress, o->command, "read");
     const int code = backup_open(&f->in, read_file, f);
     if (code == 0) return 0;

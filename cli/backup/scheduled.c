@@ -65,12 +65,12 @@ static int remove_archived(const struct options *o, const char *folder, uint64_t
 {
     DIR *dir = opendir(folder);
     uint64_t first, last;
-    int status = dir == NULL ? backup_print_summary(o, folder, "read it") : 0;
+    int status = dir == NULL ? backup_report_error(o, folder, "read it") : 0;
 
     for (const struct dirent *e; status == 0 && (e = readdir(dir)) != NULL;) {
         if (!archived_read(e->d_name, founding, &first, &last) || last > slot) continue;
         if (unlinkat(dirfd(dir), e->d_name, 0) != 0 && errno != ENOENT)
-            status = backup_print_summary(o, folder, "remove an old file from it");
+            status = backup_report_error(o, folder, "remove an old file from it");
     }
     if (dir != NULL) closedir(dir);
     return status;
@@ -107,7 +107,7 @@ static int remove_old(const struct options *o, const struct retention_rules *rul
         snprintf(kept[i] ? oldest : path, PATH_ROOM, "%s/%s", folder, all[i].name);
         if (kept[i]) continue;
         if (unlink(path) != 0 && errno != ENOENT)
-            status = backup_print_summary(o, path, "remove it");
+            status = backup_report_error(o, path, "remove it");
     }
     free(all);
     free(times);
@@ -178,6 +178,6 @@ int backup_save_in_folder(const struct options *o)
                             keep);
     }
     if (mkdir(folder, 0700) != 0 && errno != EEXIST)
-        return backup_print_summary(o, folder, "create it");
+        return backup_report_error(o, folder, "create it");
     return save_in_turn(o, &rules);
 }

@@ -13,7 +13,7 @@
 
 enum { SYNC_BYTES = 1 << 20 };
 
-int backup_print_summary(const struct options *o, const char *name, const char *what)
+int backup_report_error(const struct options *o, const char *name, const char *what)
 {
     char detail[4600];
     const int code = os_fail(detail, sizeof detail, name, what);
@@ -33,7 +33,7 @@ static int open_part(struct backup_output *t)
     if (snprintf(t->part, sizeof t->part, "%s.part", t->name) >= (int) sizeof t->part) {
         t->part[0] = '\0';
         errno = ENAMETOOLONG;
-        return backup_print_summary(t->o, t->name, "create it");
+        return backup_report_error(t->o, t->name, "create it");
     }
     t->fd = open(t->part, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     if (t->fd >= 0 && flock(t->fd, LOCK_EX | LOCK_NB) != 0) {
@@ -42,7 +42,7 @@ static int open_part(struct backup_output *t)
         return report_error(t->o->command, ERR_IN_USE, t->part);
     }
     if (t->fd >= 0 && ftruncate(t->fd, 0) == 0) return 0;
-    return backup_print_summary(t->o, t->part, "create it");
+    return backup_report_error(t->o, t->part, "create it");
 }
 
 int backup_output_open(struct backup_output *t, const struct options *o, const char *name)
@@ -61,7 +61,7 @@ int backup_output_open(struct backup_output *t, const struct options *o, const c
     }
     if (is_ordinary(name)) return open_part(t);
     t->fd = open(name, O_WRONLY | O_CLOEXEC);
-    return t->fd < 0 ? backup_print_summary(o, name, "open it") : 0;
+    return t->fd < 0 ? backup_report_error(o, name, "open it") : 0;
 }
 
 /* What was written goes to the disk little by little: all at once, at the end, it would
@@ -80,7 +80,7 @@ int backup_output_write(struct backup_output *t, struct bytes bytes)
 {
     sync_some(t);
     t->bytes += bytes.len;
-    return os_write_all(t->fd, bytes) ? 0 : backup_print_summary(t->o, t->name, "write it");
+    return os_write_all(t->fd, bytes) ? 0 : backup_report_error(t->o, t->name, "write it");
 }
 
 bool backup_output_restart(struct backup_output *t)
@@ -94,12 +94,12 @@ bool backup_output_restart(struct backup_output *t)
 int backup_output_keep(struct backup_output *t)
 {
     if (t->part[0] == '\0') return 0;
-    if (fsync(t->fd) != 0) return backup_print_summary(t->o, t->part, "sync it");
+    if (fsync(t->fd) != 0) return backup_report_error(t->o, t->part, "sync it");
     if (rename(t->part, t->name) != 0)
-        return backup_print_summary(t->o, t->name, "rename the temporary file to it");
+        return backup_report_error(t->o, t->name, "rename the temporary file to it");
     const int status = os_sync_folder_of(t->part)
                            ? 0
-                           : backup_print_summary(t->o, t->name, "sync its directory");
+                           : backup_report_error(t->o, t->name, "sync its directory");
     t->part[0] = '\0';
     return status;
 }

@@ -9,7 +9,7 @@
 #include "cli/common/options.h"
 
 /* Prints "cannot WHAT" with the cause from errno, and returns the exit status. */
-int backup_print_summary(const struct options *o, const char *name, const char *what);
+int backup_report_error(const struct options *o, const char *name, const char *what);
 
 struct backup_output {
     const struct options *o;

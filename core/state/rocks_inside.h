@@ -42,11 +42,11 @@ bool rocks_make_room(struct rocks *r, uint64_t bytes);
 void rocks_set_full(struct rocks *r, bool full);
 /* Maintain the scrub's checksum for a write, while filling a new state, and after
  * opening. */
-void rocks_audit_write(struct rocks *r);
-void rocks_audit_put(struct rocks *r, struct bytes key, struct bytes value);
-void rocks_audit_open(struct rocks *r);
+void rocks_scrub_write(struct rocks *r);
+void rocks_scrub_put(struct rocks *r, struct bytes key, struct bytes value);
+void rocks_scrub_open(struct rocks *r);
 /* After reopening: whether the state is at the same position as before. */
-bool rocks_audit_is_same(const struct rocks *r);
+bool rocks_scrub_is_same(const struct rocks *r);
 /* Waits until the pending changes can be written. Returns false if the server is
  * stopping. */
 bool rocks_wait_for_room(struct rocks *r);

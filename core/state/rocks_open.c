@@ -281,7 +281,7 @@ int rocks_open(struct rocks *r, const char *dir, char *why, size_t why_size)
     if (error != NULL || !open_somehow(r, false, &error))
         return refuse_open(r, error, why, why_size);
     make_tools(r);
-    rocks_audit_open(r);
+    rocks_scrub_open(r);
     return 0;
 }
 
@@ -294,7 +294,7 @@ void rocks_mend(struct rocks *r)
     rocksdb_close(r->db);
     (void) open_somehow(r, true, &error);
     rocks_stop_if_failed(r->dir_fd, "the state could not be reopened", error);
-    if (!rocks_audit_is_same(r)) {
+    if (!rocks_scrub_is_same(r)) {
         rocks_stop_if_failed(r->dir_fd, "the state could not be reopened",
                              "Corruption: the state changed while it was closed");
     }

@@ -116,7 +116,7 @@ static void change_deleted(struct rocks *r, const struct kv_change *cells, size_
     rocksdb_readoptions_destroy(reading);
 }
 
-void rocks_audit_write(struct rocks *r)
+void rocks_scrub_write(struct rocks *r)
 {
     struct bytes first = { 0 };
 
@@ -138,7 +138,7 @@ void rocks_audit_write(struct rocks *r)
     scrub_store(&r->audit, r->dir_fd);
 }
 
-void rocks_audit_put(struct rocks *r, struct bytes key, struct bytes value)
+void rocks_scrub_put(struct rocks *r, struct bytes key, struct bytes value)
 {
     scrub_begin(&r->audit);
     scrub_change(&r->audit, key, (struct bytes){ 0 }, value);
@@ -165,7 +165,7 @@ static uint64_t mark_at_rest(const struct rocks *r, bool *is_new)
     return mark;
 }
 
-bool rocks_audit_is_same(const struct rocks *r)
+bool rocks_scrub_is_same(const struct rocks *r)
 {
     bool is_new;
     const uint64_t mark = mark_at_rest(r, &is_new);
@@ -173,7 +173,7 @@ bool rocks_audit_is_same(const struct rocks *r)
     return mark == r->audit.now.mark || mark == r->audit.next.mark;
 }
 
-void rocks_audit_open(struct rocks *r)
+void rocks_scrub_open(struct rocks *r)
 {
     bool is_new;
     const uint64_t mark = mark_at_rest(r, &is_new);

@@ -144,7 +144,7 @@ bool rocks_write(struct rocks *r)
 
     sorted_order(&r->gathered);
     while (!written && rocks_wait_for_room(r)) {
-        if (!added) rocks_audit_write(r);
+        if (!added) rocks_scrub_write(r);
         added = true;
         written = r->gathered.count == 0 || (begin_parts(r) && write_gathered(r));
     }
@@ -201,7 +201,7 @@ int rocks_put_cells(struct rocks *r, struct bytes cells, char *why, size_t why_s
         CHECK(!from.bad); /* it was looked at when it came */
         rocksdb_writebatch_put(batch, (const char *) key.ptr, key.len,
                                (const char *) value.ptr, value.len);
-        rocks_audit_put(r, key, value);
+        rocks_scrub_put(r, key, value);
     }
     rocksdb_write(r->db, r->writing, batch, &error);
     rocksdb_writebatch_destroy(batch);

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""together.py -- three servers under constant small writes and reads, while somebody else does what
-happens in a service's life, one thing after the other: large trees come and go, disks fill, readers
-of logs stop, servers move, one loses its volume, a backup is restored beside them.
+"""mixed_load.py -- three servers under constant small writes and reads, while somebody else does
+what happens in a service's life, one thing after the other: large trees come and go, disks fill,
+readers of logs stop, servers move, one loses its volume, a backup is restored beside them.
 
     export TIDELOCK_BUILD=...
     python3 tests/bench/mixed_load.py                     one minute

@@ -1,4 +1,4 @@
-"""at_work.py -- a job that notices when another one is at work at the same time.
+"""overlap_detector.py -- a job that notices when another one is at work at the same time.
 
     python3 overlap_detector.py FOLDER NAME KIND SECONDS
 

@@ -3,7 +3,7 @@
 #include "core/base/check.h"
 #include "tests/sim/world.h"
 
-/* As measured on real servers: ARCHITECTURE.md, "Budget". */
+/* Costs as measured on real servers. */
 enum { TXN_US = 1, OP_US = 3, FUEL_PER_US = 100 };
 enum { NOTICED_US = 500 }; /* less lies within the delay of any event */
 

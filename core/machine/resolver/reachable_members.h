@@ -6,6 +6,6 @@
 #include "core/machine/resolver/resolver.h"
 
 /* Includes the leader itself. The result is meaningful only on the leader. */
-nodes_set resolver_set_reachable(const struct resolver *r);
+nodes_set resolver_reachable(const struct resolver *r);
 
 #endif

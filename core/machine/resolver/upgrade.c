@@ -102,7 +102,7 @@ void resolver_peers(struct resolver *r, const struct resolver_peers *peers)
     r->peers = *peers;
 }
 
-nodes_set resolver_set_reachable(const struct resolver *r)
+nodes_set resolver_reachable(const struct resolver *r)
 {
     return r->peers.heard;
 }

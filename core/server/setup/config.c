@@ -65,7 +65,7 @@ static int key_set(struct config *c, struct source *s, const char *name, const c
     s->seen |= bit;
     if (strcmp(name, share_key(SHARE_CONNECTIONS)) == 0) c->user_connections_given = true;
     if (config_key_set(k, c, value)) {
-        config_dump(c, k, s->file, value);
+        config_dump_add(c, k, s->file, value);
         return 0;
     }
     config_key_mistake(k, value, mistake);

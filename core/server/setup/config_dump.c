@@ -6,8 +6,8 @@
 
 /* config.told: for each value that was given its key's number, 'f' or 'F' (of a flag), the
  * text and a zero. What finds no room is told as given, without its value. */
-void config_dump(struct config *c, const struct config_key *k, const char *file,
-                 const char *value)
+void config_dump_add(struct config *c, const struct config_key *k, const char *file,
+                     const char *value)
 {
     const uint64_t bit = UINT64_C(1) << config_key_index(k);
     const size_t len = strlen(value) + 1;

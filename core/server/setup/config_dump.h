@@ -6,8 +6,8 @@
 #include "core/server/setup/config_keys.h"
 
 /* Records a value that was set. `file` is NULL for a flag. */
-void config_dump(struct config *c, const struct config_key *k, const char *file,
-                 const char *value);
+void config_dump_add(struct config *c, const struct config_key *k, const char *file,
+                     const char *value);
 
 struct config_setting {
     const char *name;

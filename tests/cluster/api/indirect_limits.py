@@ -1,4 +1,4 @@
-"""side_doors.py -- a limit holds by each way that leads to it: quotas, budgets, what may wait.
+"""indirect_limits.py -- a limit holds by each way that leads to it: quotas, budgets, what may wait.
 
 Method: each way is tried until it is refused, on a subtree of its own. Then what is there is
 counted, and must be what the limit allows and what the server says.

@@ -1,4 +1,4 @@
-"""first_contact.py -- a client in any language gets its first answers without reading further
+"""protocol_basics.py -- a client in any language gets its first answers without reading further
 than `tidelockd --print-protocol`.
 
 Method: Debian's python3-msgpack with its default settings, and pynvim's MessagePack-RPC client

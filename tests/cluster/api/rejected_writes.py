@@ -1,5 +1,5 @@
-"""refused.py -- a refused request costs its sender that request alone: not the requests behind it,
-not its session.
+"""rejected_writes.py -- a refused request costs its sender that request alone: not the requests
+behind it, not its session.
 
 Method: the test speaks the protocol itself, so that it can send what no client library would.
 """

@@ -1,4 +1,4 @@
-"""unread.py -- answers that wait for room keep their order, and large ones are paid for.
+"""slow_reader.py -- answers that wait for room keep their order, and large ones are paid for.
 
 Method: one server. A client asks for much more than its connection may leave unread, and begins to
 read only when the server has stopped answering it. How many turns the loop took is what the admin

@@ -1,4 +1,5 @@
-"""commands.py -- a command ends before what it runs under, and a program gives back what it held.
+"""child_processes.py -- a command ends before what it runs under, and a program gives back what it
+held.
 
 Method: `tidelock lock`, `watch --exec`, `config watch --exec` and `call` are used and ended as by
 shells, cron, service managers and containers, against one server. A shell command that is "at

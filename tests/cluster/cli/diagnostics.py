@@ -1,4 +1,5 @@
-"""who.py -- the commands for those who are called at night name the clients that are to blame.
+"""diagnostics.py -- the commands for those who are called at night name the clients that are to
+blame.
 
 Method: three servers; programs that hold a lock, wait for it and ask without end, each on a server
 of its own; then one command for each question.

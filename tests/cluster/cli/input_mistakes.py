@@ -1,5 +1,5 @@
-"""words.py -- words and files as people write them give the same result as clean ones, or a
-message that names the cause.
+"""input_mistakes.py -- words and files as people write them give the same result as clean ones, or
+a message that names the cause.
 
 Method: `tidelock` against one server, as a shell would run it. Each case says what is typed, what
 is on standard input, and what must come of it.

@@ -1,4 +1,4 @@
-"""one_holder.py -- never two at work under one lock or office, however its holder ends.
+"""mutual_exclusion.py -- never two at work under one lock or office, however its holder ends.
 
 Method: holders follow each other. While one is at work the next one waits, and then the first
 one ends: by a TERM, because no server answers for longer than its session lives, or because

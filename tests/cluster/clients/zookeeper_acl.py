@@ -1,4 +1,4 @@
-"""zookeeper_rights.py -- the rules of a closed server hold for ZooKeeper's clients, too.
+"""zookeeper_acl.py -- the rules of a closed server hold for ZooKeeper's clients, too.
 
 Method: one server with `access = closed`, and clients without a name, who may do what rules give
 to the user `anybody`.

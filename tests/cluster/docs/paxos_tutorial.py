@@ -1,4 +1,4 @@
-"""how_it_works.py -- every command of docs/concepts/paxos-tutorial.md gives what the page shows.
+"""paxos_tutorial.py -- every command of docs/concepts/paxos-tutorial.md gives what the page shows.
 
 Method: one shell types them all; see tests/lib/console.py.
 """

@@ -1,4 +1,4 @@
-"""access_page.py -- the operations pages secure a cluster, and their procedures then work on it.
+"""security_page.py -- the operations pages secure a cluster, and their procedures then work on it.
 
 Method: three machines (tests/lib/machines.py), configured as in docs/operations/deploy.md.
 The commands are read out of the page and typed where its comments say; nothing is added but

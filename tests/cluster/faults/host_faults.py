@@ -1,4 +1,4 @@
-"""outside.py -- nothing outside a server stops it: whatever reads its log, closed descriptors,
+"""host_faults.py -- nothing outside a server stops it: whatever reads its log, closed descriptors,
 a disk that hangs.
 
 Method: single servers whose stderr is a pipe that the test reads or not, or whose disk is a library

@@ -1,5 +1,5 @@
-"""moves.py -- servers whose addresses changed are found by all others, by themselves, and the
-roster follows.
+"""address_change.py -- servers whose addresses changed are found by all others, by themselves, and
+the roster follows.
 
 Method: three servers started with the flags of founders. Each move stops a server and starts it
 with new ports; what the others were started with stays as it was, unless all have moved. After

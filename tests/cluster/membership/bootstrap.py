@@ -1,4 +1,4 @@
-"""found_or_join.py -- with `found-or-join` a server is started with one set of flags for ever: an
+"""bootstrap.py -- with `found-or-join` a server is started with one set of flags for ever: an
 empty directory founds the cluster, joins the one that is there, or waits for it.
 
 Method: three servers with the flags of founders. Directories are deleted while servers are down,

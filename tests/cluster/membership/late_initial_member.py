@@ -1,5 +1,5 @@
-"""late_founder.py -- the founder that joins last tells all others which levels it speaks. The
-others wait only a limited time for it, and then start the cluster at level 1.
+"""late_initial_member.py -- the founder that joins last tells all others which levels it speaks.
+The others wait only a limited time for it, and then start the cluster at level 1.
 
 Method: what server 3 dials is held up by relays, and let go one server after the other. So it joins
 while the hello that it wrote before is still on its way to the leader.

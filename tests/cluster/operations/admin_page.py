@@ -1,4 +1,4 @@
-"""page.py -- the admin page shows what is there, and names of users stay text on it.
+"""admin_page.py -- the admin page shows what is there, and names of users stay text on it.
 
 Method: Chromium without a window reads the page of a server whose nodes have markup in their names
 and values; what counts is the document that it makes of it. Its requests go to that server alone.

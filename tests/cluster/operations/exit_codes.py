@@ -1,5 +1,5 @@
-"""exits.py -- the exit status of `tidelockd` tells whether another start can help, and the unit
-obeys it: 75 "not now", 1 and 2 "somebody must act first".
+"""exit_codes.py -- the exit status of `tidelockd` tells whether another start can help, and the
+unit obeys it: 75 "not now", 1 and 2 "somebody must act first".
 
 Method: real servers with one thing wrong each, which the test then puts right without touching
 what was started: then the same command line must serve.

@@ -1,5 +1,5 @@
-"""pods.py -- examples/kubernetes/tidelock.yaml does what it says: pods lose addresses, nodes and
-volumes, and come back by themselves.
+"""kubernetes.py -- examples/kubernetes/tidelock.yaml does what it says: pods lose addresses, nodes
+and volumes, and come back by themselves.
 
 Method: no Kubernetes. Each pod is a network, a host name and a view of files of its own, within a
 network that is the test's. The servers in them get the manifest's flags, configuration, variables

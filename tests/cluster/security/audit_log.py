@@ -1,4 +1,4 @@
-"""trail.py -- every acknowledged write has its line in the audit of every server.
+"""audit_log.py -- every acknowledged write has its line in the audit of every server.
 
 Method: three servers that tell of all writes. A client writes while one of them is killed
 and comes back; then each file is searched for each write that was acknowledged, and for

@@ -1,4 +1,4 @@
-"""names.py -- users get keys, and a connection is whoever its key says.
+"""authentication.py -- users get keys, and a connection is whoever its key says.
 
 Method: three servers with TLS. Root begins at a server's admin.sock, as this test's user, who
 runs the servers, may; then clients come with keys, good ones and others. At the end all that

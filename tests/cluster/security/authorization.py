@@ -1,4 +1,4 @@
-"""rights.py -- what a user may do at a closed server, method by method, and what it is told.
+"""authorization.py -- what a user may do at a closed server, method by method, and what it is told.
 
 Method: one server with `access = closed`. Users come by its Unix socket with the keys that root
 has made. Which right a method needs is read from the protocol that the server prints, so one that

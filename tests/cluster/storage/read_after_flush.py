@@ -1,5 +1,5 @@
-"""later.py -- what was written reads the same later: when it was written behind, has left the
-memory, and after a start.
+"""read_after_flush.py -- what was written reads the same later: when it was written behind, has
+left the memory, and after a start.
 
 Method: nodes of every kind are made by every way that makes some, and changed. Then each server is
 asked for all of them again and again, for longer than the 10 seconds after which a server writes

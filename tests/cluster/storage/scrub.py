@@ -1,4 +1,4 @@
-"""audit.py -- a value that somebody changed in a server's state at rest is found, told and mended
+"""scrub.py -- a value that somebody changed in a server's state at rest is found, told and mended
 with the state of another server, and no strong read sees it for long.
 
 Method: three servers; the files of one that was stopped are changed by RocksDB itself, so that

@@ -1,5 +1,6 @@
-"""rot.py -- a server whose state has damaged, cut or missing files gets the state of another one by
-itself, and keeps its log, its votes and what it had. One that is alone says what to do.
+"""state_corruption.py -- a server whose state has damaged, cut or missing files gets the state of
+another one by itself, and keeps its log, its votes and what it had. One that is alone says what to
+do.
 
 Method: three servers whose logs do not reach back to the beginning; the files of one that was
 stopped are damaged by hand. Every wait is for a condition.

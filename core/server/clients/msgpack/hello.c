@@ -167,7 +167,7 @@ static void put_members(struct conn *c, struct buf *out)
     struct driver *driver = c->service->driver;
     const struct roster *roster = driver_roster(driver);
     const nodes_set heard =
-        driver_status(driver).serving ? resolver_set_reachable(driver_resolver(driver)) : 0;
+        driver_status(driver).serving ? resolver_reachable(driver_resolver(driver)) : 0;
 
     put_uint(out, "number", roster->number);
     pack_cstr(out, "members");

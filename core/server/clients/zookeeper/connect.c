@@ -61,7 +61,7 @@ bool zk_connect_request(struct conn *c, struct bytes message)
     if ((int64_t) seen > 0 && seen > driver_zxid(c->service->driver)) return false;
     const char *why;
     if (auth_hello(c, (struct bytes){ 0 }, &why) != 0) return false;
-    zk_found(c);
+    zk_create_acl_marker(c);
     struct job *j = dispatch_job(c);
     if (j == NULL) return false;
     j->method = ZK_CONNECT;

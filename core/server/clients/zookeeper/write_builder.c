@@ -203,7 +203,7 @@ static bool needs_more(struct conn *c, int32_t type, struct reader *r)
     return !on_node && !is_there(c, zk_path_parent(ask.path));
 }
 
-void zk_found(struct conn *c)
+void zk_create_acl_marker(struct conn *c)
 {
     const struct want mark = { .kind = WANT_CREATE,
                                .path = BYTES_LIT(ACL_MARKER_NODE),

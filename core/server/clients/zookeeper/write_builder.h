@@ -37,7 +37,7 @@ int zk_build_acl(struct conn *c, struct zk_write_ops *wants, const struct jute_a
                  struct bytes acl);
 
 /* Creates the marker of acl_store.h if it is missing, usually once per cluster. */
-void zk_found(struct conn *c);
+void zk_create_acl_marker(struct conn *c);
 /* True if the write must wait until earlier requests are answered, because they may
  * create the node whose ACL it needs. */
 bool zk_write_waits(struct conn *c, struct bytes message);
