@@ -14,12 +14,25 @@ import subprocess
 import sys
 import tempfile
 
+SCRIPTED = "it uses scripted servers, which have no TLS"
+RELAYED = "its relays read the unencrypted peer protocol"
+
 # These tests choose the security settings of their servers, and the switch leaves them alone.
 OWN_SETTINGS = {
     "security/*": "it tests the security settings",
     "upgrade/*": "it runs release 0.1.0, which has no TLS",
     "docs/*": "it runs the manual's commands as printed",
     "api/protocol_basics.py": "it uses third-party RPC clients that have no TLS",
+    "cli/lost_lock.py": "it secures its servers itself",
+    "faults/slow_links.py": "it configures TLS itself",
+    "operations/kubernetes.py": "it runs the manifest, which secures its servers",
+    "cli/recipe_bundles.py": SCRIPTED,
+    "cli/recipe_reports.py": SCRIPTED,
+    "cli/user_commands.py": SCRIPTED,
+    "storage/backup_commands.py": SCRIPTED,
+    "membership/late_initial_member.py": RELAYED,
+    "api/lease.py": RELAYED,
+    "faults/cut_off.py": RELAYED,
     "bench/*": "it starts other coordination services, which have no TLS here",
 }
 
@@ -51,9 +64,11 @@ class Mode:
         self.context.check_hostname = False
         self.context.load_cert_chain(self.pem)
 
-    @property
-    def flags(self):
-        return ("--tls", self.pem, "--access", "closed") if self.enabled else ()
+    def secure(self, flags):
+        """Adds to a server's flags, unless they were copied from a secured server."""
+        if not self.enabled or self.pem in flags:
+            return flags
+        return (*flags, "--tls", self.pem, "--access", "closed")
 
     def wrap(self, connection):
         return self.context.wrap_socket(connection) if self.enabled else connection
@@ -62,6 +77,16 @@ class Mode:
         """`tidelock dev` uses only the access file in the cluster's directory."""
         if self.enabled:
             shutil.copy(self.pem, os.path.join(directory, "dev.access"))
+
+    def as_other_user(self, uid):
+        """Environment variables for a program that runs as another user."""
+        if not self.enabled:
+            return {}
+        copy = "%s.%d" % (self.pem, uid)
+        if not os.path.exists(copy):
+            os.chmod(os.path.dirname(copy), 0o711)
+            os.chown(shutil.copy(self.pem, copy), uid, -1)
+        return {"TIDELOCK_ACCESS": copy}
 
     def off(self, rule):
         """A decorator for a rule that is about open servers, and starts its own."""

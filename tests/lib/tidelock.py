@@ -383,7 +383,7 @@ class Server:
                 resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
         self.log = log or os.path.join(make_folder(), "log")
         with open(self.log, "ab") as out:
-            self.process = subprocess.Popen([program, *flags, *SECURITY.flags],
+            self.process = subprocess.Popen([program, *SECURITY.secure(flags)],
                                             stdin=subprocess.DEVNULL, stdout=out, stderr=out,
                                             preexec_fn=limit)
         self.pid = self.process.pid
@@ -417,7 +417,7 @@ class Cluster:
     def __init__(self, nodes=3, *flags):
         self.dir = os.path.join(make_folder(), "dev")
         _clusters.append(self)
-        self.dev("start", "--nodes", str(nodes), "--", *flags, *SECURITY.flags)
+        self.dev("start", "--nodes", str(nodes), "--", *SECURITY.secure(flags))
         self.look()
 
     def look(self):

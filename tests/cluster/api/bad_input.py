@@ -19,11 +19,13 @@ import threading
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import (TIDELOCK, TIDELOCKD, Closed, Cluster, Connection, Refused, Server,
-                      Session, begin, copy_data, free_port, is_alive, make_folder, memory_kb, pack,
-                      refusal, rule, run, same, wait_for)
+from tidelock import (
+    SECURITY, TIDELOCK, TIDELOCKD, Closed, Cluster, Connection, Refused, Server, Session, begin,
+    copy_data, free_port, is_alive, make_folder, memory_kb, pack, refusal, rule, run, same,
+    wait_for)
 
 GROWTH_KB_MAX = 8192
+TLS_CONNECTION_KB = 50  # the buffers of OpenSSL
 WAIT_S_MAX = 3.0
 FAILED, USAGE, FOR_NOW = 1, 2, 75
 
@@ -462,6 +464,8 @@ def half_a_message_and_silence_holds_up_nobody():
     strangers = [Connection(address, hello=False) for _ in range(100)]
     for c in strangers:
         c.send_raw(half[:10])
+    if SECURITY.enabled:
+        before += TLS_CONNECTION_KB * len(silent + strangers)
     check_unharmed(before)
     for i, c in enumerate(silent + strangers):
         if i % 2 == 0:

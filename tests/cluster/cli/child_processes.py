@@ -19,8 +19,9 @@ from typing import Any
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../../lib"))
 from command import CONFLICT, OK, answers, cli, prints  # noqa: E402
-from tidelock import (TIDELOCK, Cluster, Skip, adopt, begin, is_alive, make_folder,  # noqa: E402
-                      rule, run, same, wait_for)
+from tidelock import (  # noqa: E402
+    SECURITY, TIDELOCK, Cluster, Skip, adopt, begin, is_alive, make_folder, rule, run, same,
+    wait_for)
 
 begin(180)
 cluster = Cluster(1)
@@ -256,6 +257,7 @@ def what_may_not_be_stopped_keeps_the_lock_and_is_named() -> None:
         shutil.copy(os.path.realpath("/usr/bin/python3"), python)
         os.chmod(python, 0o4755)
     user = ["setpriv", "--reuid", NOBODY, "--clear-groups"]
+    user += ["env", *("%s=%s" % item for item in SECURITY.as_other_user(int(NOBODY)).items())]
     become = "import os, time; os.setuid(0); print('up', flush=True); "
     if subprocess.run([*user, python, "-c", become], check=False, capture_output=True).returncode:
         raise Skip("needs root, and a file system with set-uid programs")

@@ -21,7 +21,7 @@ from typing import Dict, List
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../../lib"))
 from tidelock import (  # noqa: E402
-    TIDELOCK, Cluster, Skip, adopt, begin, make_folder, rule, run, same, wait_for)
+    SECURITY, TIDELOCK, Cluster, Skip, adopt, begin, make_folder, rule, run, same, wait_for)
 
 ROUNDS = int(os.environ.get("TIDELOCK_ROUNDS", "20"))
 SEED = int(os.environ.get("SEED", "1"))
@@ -71,7 +71,8 @@ class Holder:
             [*user, TIDELOCK, *GRANTS[grant], "--session-timeout", "1500", "--stop-timeout", "1000",
              "--", *work],
             stdin=subprocess.DEVNULL, stdout=self.log, stderr=self.log, cwd="/",
-            env=dict(os.environ, TIDELOCK_SERVERS=cluster.servers))
+            env=dict(os.environ, TIDELOCK_SERVERS=cluster.servers,
+                     **(SECURITY.as_other_user(NOBODY) if user else {})))
         adopt(self.main.pid)
 
     def is_up(self) -> bool:

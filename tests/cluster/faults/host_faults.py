@@ -13,8 +13,9 @@ import sys
 from typing import List
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import (TIDELOCKD, Closed, Connection, Refused, Server, adopt, begin,  # noqa: E402
-                      free_port, make_folder, rule, run, same, wait_for)
+from tidelock import (  # noqa: E402
+    SECURITY, TIDELOCKD, Closed, Connection, Refused, Server, adopt, begin, free_port, make_folder,
+    rule, run, same, wait_for)
 
 BAD_DISK = os.path.join(os.environ["TIDELOCK_BUILD"], "tests", "libbad_disk.so")
 PIPE_BYTES = 4096
@@ -52,6 +53,7 @@ def read_all(pipe: int) -> str:
 
 
 @rule
+@SECURITY.off
 def a_log_reader_that_stops_holds_up_nobody_and_is_told_what_it_missed() -> None:
     fifo = os.path.join(make_folder(), "log")
     os.mkfifo(fifo)
@@ -79,6 +81,7 @@ def a_log_reader_that_stops_holds_up_nobody_and_is_told_what_it_missed() -> None
 
 
 @rule
+@SECURITY.off
 def a_server_with_a_full_log_pipe_hears_sigterm() -> None:
     fifo = os.path.join(make_folder(), "log")
     os.mkfifo(fifo)
@@ -92,6 +95,7 @@ def a_server_with_a_full_log_pipe_hears_sigterm() -> None:
 
 
 @rule
+@SECURITY.off
 def closed_standard_descriptors_are_not_taken_for_files_of_the_server() -> None:
     data, address = make_folder() + "/data", "127.0.0.1:%d" % free_port()
     with subprocess.Popen(["sh", "-c", 'exec "$@" <&- >&- 2>&-', "sh", TIDELOCKD, "--dev",

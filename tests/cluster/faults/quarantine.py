@@ -9,8 +9,9 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import (TIDELOCK, Closed, Connection, Refused, Server, Session,  # noqa: E402
-                      begin, free_port, make_folder, refusal, rule, run, same, wait_for)
+from tidelock import (  # noqa: E402
+    SECURITY, TIDELOCK, Closed, Connection, Refused, Server, Session, begin, free_port,
+    make_folder, refusal, rule, run, same, wait_for)
 
 begin(180)
 resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
@@ -140,6 +141,7 @@ def a_trigger_that_crashes_when_a_node_expires_is_skipped() -> None:
 
 
 @rule
+@SECURITY.off
 def servers_that_use_tls_quarantine_a_request_too() -> None:
     folder = make_folder()
     subprocess.run([TIDELOCK, "cert", "new", "prod"], cwd=folder, check=True,
