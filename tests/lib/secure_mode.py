@@ -19,6 +19,7 @@ RELAYED = "its relays read the unencrypted peer protocol"
 
 # These tests choose the security settings of their servers, and the switch leaves them alone.
 OWN_SETTINGS = {
+    "../clients/*": "the conformance suite secures its servers itself",
     "security/*": "it tests the security settings",
     "upgrade/*": "it runs release 0.1.0, which has no TLS",
     "docs/*": "it runs the manual's commands as printed",
@@ -26,6 +27,7 @@ OWN_SETTINGS = {
     "cli/lost_lock.py": "it secures its servers itself",
     "faults/slow_links.py": "it configures TLS itself",
     "operations/kubernetes.py": "it runs the manifest, which secures its servers",
+    "clients/zookeeper*": "zookeeper_acl.py covers the ZooKeeper port of secured servers",
     "cli/recipe_bundles.py": SCRIPTED,
     "cli/recipe_reports.py": SCRIPTED,
     "cli/user_commands.py": SCRIPTED,
@@ -40,7 +42,8 @@ OWN_SETTINGS = {
 def is_enabled():
     if not os.environ.pop("TIDELOCK_TEST_SECURE", ""):
         return False
-    test = "/".join(os.path.abspath(sys.argv[0]).split("/")[-2:])
+    cluster_tests = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../cluster")
+    test = os.path.relpath(sys.argv[0], cluster_tests)
     for pattern, reason in OWN_SETTINGS.items():
         if fnmatch.fnmatch(test, pattern):
             print("# TIDELOCK_TEST_SECURE does not apply to this test: " + reason, flush=True)
