@@ -2,15 +2,20 @@
 clients work with servers of release 0.2.0.
 
 Method: the programs in tests/released use the C library, the Lua module and `tidelock`. The
-Python, JavaScript, Go and Java clients of that release run its own conformance test.
+Python, JavaScript, Go and Java clients of that release run its own conformance test, and so do
+that release's drivers with the new packages.
 """
+import functools
 import os
+import re
 import shutil
 import subprocess
 import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../../lib"))
+sys.path.insert(0, os.path.join(HERE, "../../clients"))
+from commands import Skipped, run_script  # noqa: E402
 from mixed import NEW, Mixed, released  # noqa: E402
 from tidelock import begin, make_folder, rule, run, same  # noqa: E402
 
@@ -91,7 +96,7 @@ def the_new_library_module_and_command_work_with_released_servers() -> None:
 @rule
 def the_released_one_file_clients_work_with_new_servers() -> None:
     build = build_with_server(NEW)
-    go_cache = os.path.abspath(os.path.join(NEW, "../clients/cache"))  # shared with clients.sh
+    go_cache = os.path.abspath(os.path.join(NEW, "../clients/cache"))
     os.makedirs(go_cache, exist_ok=True)
     os.mkdir(os.path.join(build, "clients"))
     os.symlink(go_cache, os.path.join(build, "clients/cache"))
@@ -99,13 +104,43 @@ def the_released_one_file_clients_work_with_new_servers() -> None:
     print("".join(line for line in output.splitlines(True) if "left out" in line), end="")
 
 
-@rule
-def the_new_python_client_works_with_released_servers() -> None:
-    # Outside its source tree, the released driver imports the new library.
-    driver = shutil.copy(os.path.join(OLD_SOURCE, "tests/clients/driver.py"), make_folder())
+@functools.cache
+def ported_drivers() -> list[str]:
+    """The released drivers, built against the new packages after a change of the import only."""
+    with open(os.path.join(NEW_SOURCE, "clients/go/go.mod"), encoding="utf-8") as file:
+        module = file.readline().split()[1]
+    commands = []
+    for language, name, old, new in (
+            ("python", "driver.py", r"sys\.path\.insert\(.*\n.*\n", ""),
+            ("javascript", "driver.js", r"\.\./\.\./examples/clients/javascript/", ""),
+            ("go", "go/driver.go", '"example/tidelock"', 'tidelock "%s"' % module),
+            ("java", "java/Driver.java", r"\A", "import tidelock.Tidelock;\n")):
+        with open(os.path.join(OLD_SOURCE, "tests/clients", name), encoding="utf-8") as file:
+            text, changes = re.subn(old, new, file.read())
+        same(changes, 1, "the number of changes in " + name)
+        source = os.path.join(make_folder(), os.path.basename(name))
+        with open(source, "w", encoding="utf-8") as file:
+            file.write(text)
+        try:
+            commands.append(run_script(language, "compat", source))
+        except Skipped as e:
+            print("# SKIP the %s package: %s" % (language, e))
+    return commands
+
+
+def check_ported_drivers(servers: str) -> None:
     check("python3", "-B", os.path.join(OLD_SOURCE, "tests/clients/conformance.py"),
-          check(os.path.join(NEW_SOURCE, "tests/clients/python/run"), "compat", driver).strip(),
-          TIDELOCK_BUILD=build_with_server(OLD))
+          *ported_drivers(), TIDELOCK_BUILD=build_with_server(servers))
+
+
+@rule
+def released_programs_work_with_the_new_packages() -> None:
+    check_ported_drivers(NEW)
+
+
+@rule
+def the_new_packages_work_with_released_servers() -> None:
+    check_ported_drivers(OLD)
 
 
 run()
