@@ -53,8 +53,11 @@ def waiting(code: str, ignored: int = 0) -> "subprocess.Popen[bytes]":
     same(process.stderr.read(6), b"ready ", "what it said")
 
     def sleeps() -> bool:
-        with open("/proc/%d/stat" % process.pid, encoding="ascii") as stat:
-            return stat.read().rsplit(")", 1)[1].split()[0] == "S"
+        """It may also sleep before the wait begins, but only a wait catches SIGTERM."""
+        with open("/proc/%d/status" % process.pid, encoding="ascii") as file:
+            status = dict(line.split()[:2] for line in file if line.startswith(("State", "SigCgt")))
+        catches = int(status["SigCgt:"], 16) >> (signal.SIGTERM - 1) & 1
+        return status["State:"] == "S" and catches == 1
     wait_for(sleeps, "it waits")
     wait_for(sleeps, "it goes on waiting")
     return process

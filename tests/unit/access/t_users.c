@@ -28,7 +28,8 @@ static void begin_at(uint32_t level)
     rig_init_at_level(&g, 7, &g.scripts, LEVEL_FIRST);
     a = rig_open(&g);
     b = rig_open(&g);
-    resolver_found(g.resolver, &roster, &(struct format_version){ level, 9, 0 }, g.now);
+    resolver_found(g.resolver, &roster,
+                   &(struct format_version){ .number = level, .founding = 9 }, g.now);
     rig_settle(&g);
     IS(g.machine.level.number, level);
 }
