@@ -174,6 +174,10 @@ struct permission_request *permissions_check(struct permissions *r, uint64_t cha
     a->recipe =
         recipe.len == 0 || a->of->rules == NULL ? 0 : rules_recipe(a->of->rules, recipe);
     a->ask.name = a->of->name;
+    const size_t recipe_len = recipe.len < sizeof a->ask.recipe ? recipe.len : 0;
+
+    if (recipe_len > 0) memcpy(a->ask.recipe, recipe.ptr, recipe_len);
+    a->ask.recipe[recipe_len] = '\0';
     a->ask.may = may;
     a->ask.hides = hides;
     a->ask.refused = refused;

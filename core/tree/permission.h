@@ -34,6 +34,7 @@ struct permission_request {
     bool only_notes; /* denials are recorded but not enforced */
     unsigned denied; /* the first denied permission; 0: none */
     struct buf denied_at;
+    char recipe[72]; /* the recipe that was called, for the error message; or "" */
 };
 
 /* Whether the operation may proceed. If `who` is NULL, everything is allowed. */

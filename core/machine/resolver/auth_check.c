@@ -26,6 +26,9 @@ void script_result_deny(struct script_result *out, const struct permission_reque
     out->code = ERR_NOT_PERMITTED;
     buf_put_bytes_raw(&out->message, bytes_str(text));
     buf_put_bytes_raw(&out->message, buf_bytes(&who->denied_at));
+    if (who->recipe[0] == '\0' || (who->denied & PERMISSION_ALONE) != 0) return;
+    snprintf(text, sizeof text, ", or the permission `%s` on the call's path", who->recipe);
+    buf_put_bytes_raw(&out->message, bytes_str(text));
 }
 
 int txn_allowed(struct resolver *r)

@@ -11,8 +11,8 @@ import sys
 from typing import Any, Callable, Dict
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import (TIDELOCK, Cluster, Connection, begin, make_folder, refusal,  # noqa: E402
-                      rule, run, same, wait_for)
+from tidelock import (  # noqa: E402
+    Refused, TIDELOCK, Cluster, Connection, begin, make_folder, refusal, rule, run, same, wait_for)
 import zk_client as zk  # noqa: E402
 
 ZK_DELETE, ZK_SET, ZK_NO_AUTH = 2, 5, -102
@@ -141,6 +141,15 @@ def the_delay_follows_every_removal_but_the_holders_own_close() -> None:
         remove(holder, path)
         same((state(path)["held"], state(path)["resting"]), (False, name != "close"), name)
         same(bob.call("lock.acquire", path=path, **{"try": True}) is None, name != "close", name)
+
+
+@rule
+def a_denied_call_names_the_permission_of_its_recipe() -> None:
+    try:
+        User("cy", "allow lock /mine").call("lock.acquire", path="/theirs")
+        raise AssertionError("the call was allowed")
+    except Refused as error:
+        assert error.message.endswith("or the permission `lock` on the call's path"), error
 
 
 run()
