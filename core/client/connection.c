@@ -169,7 +169,8 @@ static void core_input(struct connection *c, uint64_t now_ms, struct bytes said)
     c->shut_out += is_shut_out;
     if (is_shut_out) {
         c->shut_out_code = code;
-        snprintf(c->shut_out_why, sizeof c->shut_out_why, "%s", client_core_parted(c->core));
+        snprintf(c->shut_out_why, sizeof c->shut_out_why, "%s",
+                 client_core_parted(c->core));
     }
     connection_lost(c, now_ms,
                     is_shut_out ? client_core_parted(c->core) : error_text(code));

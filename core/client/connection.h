@@ -30,7 +30,7 @@ struct connection {
     uint64_t shake_until_ms; /* the handshake's limit */
     unsigned shut_out;       /* so many servers, in a row, did not let the user in: */
     int shut_out_code;       /* ERR_BAD_KEY, or ERR_BUSY at its limit of connections */
-    char shut_out_why[256]; /* that server's message, which outlasts the next attempt */
+    char shut_out_why[256];  /* that server's message, which outlasts the next attempt */
     bool alone;              /* asks none but the servers that it was given */
     uint64_t next_ms;        /* it wants its tick then; 0: at once */
     uint64_t awaited_serial; /* of dial.fd, when an epoll was told of it */

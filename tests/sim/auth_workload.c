@@ -58,7 +58,8 @@ void auth_workload_init(struct world *w)
     w->auth_workload = mem_zalloc(sizeof *w->auth_workload);
     w->auth_workload->permission_model = permission_model_new();
     w->auth_workload->shares.max[SHARE_SESSIONS] = SESSIONS_EACH;
-    w->auth_workload->shares.max[SHARE_WORK] = 1; /* so that even this light load is paused */
+    w->auth_workload->shares.max[SHARE_WORK] =
+        1; /* so that even this light load is paused */
 }
 
 void auth_workload_fini(struct world *w)
