@@ -11,6 +11,8 @@ import (
 
 const (
 	defaultSessionTimeout = 10 * time.Second
+	sessionTimeoutMin     = time.Second
+	sessionTimeoutMax     = 10 * time.Minute
 	defaultConnectTimeout = 10 * time.Second
 
 	// cleanupTimeout limits how long Close and the scoped methods wait for a server. The session's
@@ -35,7 +37,7 @@ type Options struct {
 	Cluster string
 
 	// Session is the session timeout: how long the client's grants outlive its last contact with the
-	// cluster. The default is 10 seconds.
+	// cluster. The range is 1 second to 10 minutes, and the default is 10 seconds.
 	Session time.Duration
 
 	// ReopenSession opens a new session whenever the current session expires. Grants and ephemeral
@@ -48,6 +50,9 @@ type Options struct {
 
 	// ClientName identifies the process to operators. The default is "program@host:pid".
 	ClientName string
+
+	// IgnoreEnvironment ignores $TIDELOCK_SERVERS, $TIDELOCK_ACCESS and $TIDELOCK_TLS.
+	IgnoreEnvironment bool
 }
 
 // Client is a connection to a cluster. It reconnects and renews its session in the background
@@ -109,6 +114,9 @@ func newClient(options Options) (*Client, error) {
 	}
 	if options.Session == 0 {
 		options.Session = defaultSessionTimeout
+	}
+	if !options.NoSession && (options.Session < sessionTimeoutMin || options.Session > sessionTimeoutMax) {
+		return nil, newError("bad_option", "Options.Session is %v: set it to between 1 second and 10 minutes", options.Session)
 	}
 	dialer, err := newDialer(&options)
 	if err != nil {

@@ -28,15 +28,15 @@ type dialer struct {
 // newDialer validates the options and fills in their defaults.
 func newDialer(o *Options) (*dialer, error) {
 	d := &dialer{cluster: o.Cluster, sessionTimeout: o.Session}
-	if path := firstNonEmpty(o.Access, os.Getenv("TIDELOCK_ACCESS")); path != "" {
+	if path := firstNonEmpty(o.Access, o.getenv("TIDELOCK_ACCESS")); path != "" {
 		d.accessPath = absolute(path)
 	}
-	for _, path := range strings.Split(os.Getenv("TIDELOCK_TLS"), ",") {
+	for _, path := range strings.Split(o.getenv("TIDELOCK_TLS"), ",") {
 		if path = strings.TrimSpace(path); path != "" {
 			d.tlsPaths = append(d.tlsPaths, absolute(path))
 		}
 	}
-	o.Access = firstNonEmpty(o.Access, os.Getenv("TIDELOCK_ACCESS"), os.Getenv("TIDELOCK_TLS"))
+	o.Access = firstNonEmpty(o.Access, o.getenv("TIDELOCK_ACCESS"), o.getenv("TIDELOCK_TLS"))
 	o.ClientName = clientName(o.ClientName)
 	if o.Access != "" {
 		var err error
@@ -47,7 +47,7 @@ func newDialer(o *Options) (*dialer, error) {
 			o.Servers, d.serversFromFile = d.access.servers, true
 		}
 	}
-	o.Servers = firstNonEmpty(o.Servers, os.Getenv("TIDELOCK_SERVERS"))
+	o.Servers = firstNonEmpty(o.Servers, o.getenv("TIDELOCK_SERVERS"))
 	if err := d.servers.configure(o.Servers); err != nil {
 		return nil, err
 	}
@@ -57,6 +57,13 @@ func newDialer(o *Options) (*dialer, error) {
 		}
 	}
 	return d, nil
+}
+
+func (o *Options) getenv(name string) string {
+	if o.IgnoreEnvironment {
+		return ""
+	}
+	return os.Getenv(name)
 }
 
 func firstNonEmpty(values ...string) string {

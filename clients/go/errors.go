@@ -90,6 +90,16 @@ func Name(err error) string { return asError(err).Name }
 // Code returns the code with which a recipe rejected a call, such as "conflict", or "".
 func Code(err error) string { return asError(err).code() }
 
+// explainDenial adds the permission that an action needs to a not_permitted error.
+func explainDenial(err error, action, permission, path string) error {
+	denial := asError(err)
+	if denial.Name != "not_permitted" {
+		return err
+	}
+	message := fmt.Sprintf("%s: %s needs the %q permission on %s", denial.Message, action, permission, path)
+	return &Error{Name: denial.Name, Message: message, Details: denial.Details}
+}
+
 // causedError is an *Error that also matches its cause.
 type causedError struct {
 	err   *Error

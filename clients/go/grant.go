@@ -32,8 +32,12 @@ type grantKey struct {
 }
 
 // Guard returns an option that makes a write fail with [ErrGuardFailed] unless the grant is still
-// held when the write is applied. A write can have several guards.
+// held when the write is applied. A write can have several guards. The guard of a nil grant, as
+// returned by a TryLock that did not succeed, always fails.
 func (g *Grant) Guard() Option {
+	if g == nil {
+		return With(failureKey, newError("guard_failed", "the grant is nil: check that the acquisition succeeded"))
+	}
 	return func(options Map) {
 		guards := asList(options["guard"])
 		options["guard"] = append(guards[:len(guards):len(guards)], []any{g.Path, g.Token})

@@ -6,14 +6,17 @@ import (
 )
 
 // Option modifies a write or a recipe call. An option that does not apply to the method makes the
-// method fail; it is never ignored.
+// method fail; it is never ignored. So does a nil Option, which could be a missing guard.
 type Option func(Map)
 
 // These keys never reach the server as protocol options.
 const (
 	argumentsKey = "(arguments)" // a Map that typed methods add to the recipe's arguments
 	waitKey      = "(wait)"      // a time.Duration
+	failureKey   = "(failure)"   // the error with which the method fails
 )
+
+const waitMax = 24 * time.Hour
 
 // With sets any option of the protocol, such as "version", "container" or "ttl_ms".
 func With(name string, value any) Option { return func(options Map) { options[name] = value } }
@@ -32,12 +35,14 @@ func Ephemeral() Option { return With("ephemeral", true) }
 func Sequential() Option { return With("sequential", true) }
 
 // TTL makes [Client.Create] create a node that is deleted after it has been unchanged and without
-// children for this long.
-func TTL(ttl time.Duration) Option { return With("ttl_ms", milliseconds(ttl)) }
+// children for this long. The minimum is one millisecond.
+func TTL(ttl time.Duration) Option {
+	return checkUnit("TTL", ttl, With("ttl_ms", milliseconds(ttl)))
+}
 
 // Wait limits how long a call waits for a lock, a term or a queue item. The call then fails with
 // [ErrTimeout]. Unlike an expired context, a limit of 0 still acquires a free lock. If no server
-// responds, the call fails 500 ms after the limit.
+// responds, the call fails 500 ms after the limit. The maximum is one day.
 func Wait(limit time.Duration) Option { return With(waitKey, limit) }
 
 // Reentrant lets a session acquire a [Mutex] or an [RWMutex] that it already holds. Each
@@ -47,7 +52,9 @@ func Reentrant() Option { return argument("reentrant", true) }
 
 // Delay sets how long a [Mutex] stays unavailable after this holder has lost it. The default is 5
 // seconds, and the maximum is one minute.
-func Delay(delay time.Duration) Option { return argument("delay", milliseconds(delay)) }
+func Delay(delay time.Duration) Option {
+	return checkUnit("Delay", delay, argument("delay", milliseconds(delay)))
+}
 
 // Priority sets the priority for [Queue.Add], from 0 (first) to 999. The default is 500.
 func Priority(priority int) Option { return argument("priority", priority) }
@@ -77,20 +84,36 @@ func argument(name string, value any) Option {
 	}
 }
 
+// checkUnit rejects a duration such as TTL(30), which compiles but means nanoseconds.
+func checkUnit(name string, d time.Duration, option Option) Option {
+	if d > 0 && d < time.Millisecond {
+		return With(failureKey, newError("bad_option",
+			"%s(%v) is shorter than a millisecond: multiply the number by a unit such as time.Second", name, d))
+	}
+	return option
+}
+
 func applyOptions(with []Option) Map {
 	if len(with) == 0 {
 		return nil
 	}
 	options := Map{}
 	for _, option := range with {
-		if option != nil {
-			option(options)
+		if option == nil {
+			option = With(failureKey, newError("bad_option", "an option is nil: omit it or pass a valid option"))
 		}
+		option(options)
 	}
 	return options
 }
 
 func checkOption(name string, value any) error {
+	if failure, failed := value.(*Error); failed && name == failureKey {
+		return failure
+	}
+	if limit, _ := value.(time.Duration); name == waitKey && limit > waitMax {
+		return newError("bad_option", "Wait is longer than one day: omit it to wait without a limit")
+	}
 	if name == argumentsKey {
 		for argument := range asMap(value) {
 			return newError("bad_option", "the option %q does not apply to this method", argument)

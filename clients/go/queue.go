@@ -99,6 +99,17 @@ func (c *Claim) Done(ctx context.Context) error {
 	return err
 }
 
+// Do runs task as [Grant.Do] describes. If task returns nil, Do removes the item as [Claim.Done]
+// does, unless task has given it back. If task fails or panics, Do gives the item back.
+func (c *Claim) Do(ctx context.Context, task func(context.Context, *Grant) error) error {
+	return c.Grant.Do(ctx, func(taskCtx context.Context, g *Grant) error {
+		if err := task(taskCtx, g); err != nil || !g.Held() {
+			return err
+		}
+		return c.Done(ctx)
+	})
+}
+
 // GiveBack releases the claim, so that the item is the next to be delivered. It does nothing after
 // [Claim.Done], so it can be deferred.
 func (c *Claim) GiveBack(ctx context.Context) error { return c.ReleaseContext(ctx) }

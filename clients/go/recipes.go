@@ -1,6 +1,9 @@
 package tidelock
 
-import "context"
+import (
+	"context"
+	"strings"
+)
 
 // Call runs a recipe function, such as "limiter.take", as one transaction and returns its result.
 // The function may wait until ctx is done or a [Wait] limit has passed.
@@ -57,7 +60,8 @@ func (q querier) send(ctx context.Context, method, function string, args Map) (M
 	}
 	r.patient = q.patient
 	result, err := q.client.do(ctx, r)
-	return asMap(result["value"]), err
+	recipe, _, _ := strings.Cut(function, ".")
+	return asMap(result["value"]), explainDenial(err, function, recipe, asString(args["path"]))
 }
 
 func (c *Client) query(ctx context.Context, function string, args Map) (Map, error) {

@@ -93,6 +93,22 @@ func TestDoneReportsALostClaim(t *testing.T) {
 	equal(t, must(c.Queue(path).Len(ctx)), 0)
 }
 
+func TestClaimDoRemovesTheItemOnlyAfterASuccess(t *testing.T) {
+	ctx, c, path := begin(t)
+	queue := c.Queue(path)
+	must(queue.Add(ctx, []byte("item")))
+	failure := fmt.Errorf("the task failed")
+	expect(t, must(queue.Claim(ctx)).Do(ctx, func(context.Context, *tidelock.Grant) error { return failure }), failure)
+	equal(t, must(queue.Len(ctx)), 1)
+	claim := must(queue.Claim(ctx))
+	expect(t, claim.Do(ctx, func(ctx context.Context, _ *tidelock.Grant) error { return claim.GiveBack(ctx) }), nil)
+	equal(t, must(queue.Len(ctx)), 1)
+	claim = must(queue.Claim(ctx))
+	expect(t, claim.Do(ctx, func(context.Context, *tidelock.Grant) error { return nil }), nil)
+	equal(t, must(queue.Len(ctx)), 0)
+	expect(t, errorOf(c.Get(ctx, claim.Path)), tidelock.ErrNoNode)
+}
+
 func TestACancelledUntypedTakeLosesNoItemEvenIfTheClientCloses(t *testing.T) {
 	ctx, other, path := begin(t)
 	c, hold := slowProxy(t)

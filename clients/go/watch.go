@@ -165,7 +165,7 @@ func (w *Watch) registered(err error) {
 		w.since = 0
 		w.register()
 	default:
-		w.end(err)
+		w.end(explainDenial(err, "watching", "read", w.path))
 	}
 }
 

@@ -111,13 +111,13 @@ func (s *Server) awaitAddress(logPath string) error {
 	}
 }
 
-// Connect returns a client that is closed when the test ends. It sets options.Servers. As in
-// production, an empty options.Access defaults to $TIDELOCK_ACCESS or $TIDELOCK_TLS, so unset them.
+// Connect returns a client that is closed when the test ends. It sets options.Servers, and
+// ignores $TIDELOCK_ACCESS and $TIDELOCK_TLS, which belong to another cluster.
 func (s *Server) Connect(t testing.TB, options tidelock.Options) *tidelock.Client {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	options.Servers = s.Address
+	options.Servers, options.IgnoreEnvironment = s.Address, true
 	client, err := tidelock.Connect(ctx, options)
 	if err != nil {
 		t.Fatalf("cannot connect to the test server: %v", err)

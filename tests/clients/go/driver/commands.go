@@ -40,17 +40,19 @@ func data(value any) []byte {
 	return []byte(text(value))
 }
 
-// wait and guard return nil, which is no option, for an omitted argument.
+// omitted is the option for an omitted argument.
+func omitted(tidelock.Map) {}
+
 func wait(ms any) tidelock.Option {
 	if ms == nil {
-		return nil
+		return omitted
 	}
 	return tidelock.Wait(duration(ms))
 }
 
 func guard(key any) tidelock.Option {
 	if key == nil {
-		return nil
+		return omitted
 	}
 	return grantAt(key).Guard()
 }
@@ -235,7 +237,7 @@ func recipeCommand(ctx context.Context, c *tidelock.Client, name, path string, a
 	case "call":
 		return c.Call(ctx, path, args[0], guard(args[1]))
 	case "queue_add":
-		var priority tidelock.Option
+		var priority tidelock.Option = omitted
 		if args[1] != nil {
 			priority = tidelock.Priority(int(args[1].(int64)))
 		}
