@@ -73,8 +73,8 @@ def write(file: Path, text: str) -> Path:
 
 def check_package() -> None:
     """Runs the page's sh blocks with its pom.xml and its first program, against a clone of HEAD."""
-    tap = Tap(4)
-    install, build = blocks("sh")
+    tap = Tap(5)
+    install, build, test = blocks("sh")
     installed = REPOSITORY / "tidelock"
     shutil.rmtree(installed, ignore_errors=True)
     with workspace() as directory:
@@ -95,6 +95,10 @@ def check_package() -> None:
         tap.check("its only other dependency is msgpack-core",
                   [jar.name.split("-")[0] for jar in libraries] == ["msgpack", "tidelock"],
                   libraries)
+
+        write(project / "src/test/java/ReportTest.java", blocks("java")[-1])
+        output = execute("sh", "-ec", test, cwd=project, TIDELOCKD=str(BIN / "tidelockd"))
+        tap.check("Maven runs the JUnit example", "Tests run: 1, Failures: 0" in output, output)
 
         execute(*JAVAC, "-p", joined(libraries), "-d", directory / "module",
                 write(directory / "module-info.java", "module app { requires tidelock; }"),

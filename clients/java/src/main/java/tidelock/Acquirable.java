@@ -51,7 +51,10 @@ public class Acquirable<G extends Tidelock.Grant> {
         return reply.hold() == null ? Optional.empty() : Optional.of(grant(reply));
     }
 
-    /** {@return the future grant} Cancelling this future withdraws the request, as in {@link AsyncTidelock}. */
+    /**
+     * {@return the future grant} Cancelling this future withdraws the request, as in {@link AsyncTidelock}. Cancelling
+     * a future that was derived from it, for example with {@code thenApply}, does not.
+     */
     public final CompletableFuture<G> acquireAsync() {
         return calls.start(() -> request(args, null), this::grant);
     }

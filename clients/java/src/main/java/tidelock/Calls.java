@@ -29,8 +29,13 @@ record Calls(Engine engine, long timeoutNanos, boolean limitsWaiting) {
 
     /** Returns the options for a wait, which is null for an unlimited wait. To a server, 0 would mean unlimited. */
     static Map<String, Object> waiting(Duration wait) {
-        return wait == null || nanos(wait) == FOREVER ? Map.of()
-                : Map.of("timeout_ms", Math.max(1, TimeUnit.NANOSECONDS.toMillis(nanos(wait))));
+        if (wait == null || nanos(wait) == FOREVER) {
+            return Map.of();
+        }
+        if (TimeUnit.NANOSECONDS.toMillis(nanos(wait)) > TimeUnit.DAYS.toMillis(1)) {
+            throw TidelockException.of("bad_option", "the wait is longer than one day: omit it for no limit");
+        }
+        return Map.of("timeout_ms", Math.max(1, TimeUnit.NANOSECONDS.toMillis(nanos(wait))));
     }
 
     static TidelockException interrupted() {
@@ -128,7 +133,7 @@ record Calls(Engine engine, long timeoutNanos, boolean limitsWaiting) {
             return runner.apply(Request.read("query", function, args)).value();
         } catch (TidelockException e) {
             if (!e.name.equals("read_only")) {
-                throw e;
+                throw e.explainDenial(function, function.substring(0, function.indexOf('.')), args.get("path"));
             }
             return runner.apply(Request.read("call", function, args)).value();
         }

@@ -60,6 +60,7 @@ public final class Election {
      * @param value what observers see, such as this process's address
      * @param task the leader's work, which is interrupted when the term ends
      * @return the loop, which runs until it is closed
+     * @throws TidelockException.InvalidRequest if the election's path is not valid
      */
     public LeaderLoop whileLeading(String value, LeaderLoop.Task task) {
         return LeaderLoop.start(calls.engine(), candidacy(value), task);

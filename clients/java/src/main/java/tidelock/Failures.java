@@ -9,8 +9,14 @@ final class Failures {
     private static final long HANDLER_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
     private final long handlerDueAt = System.nanoTime() + HANDLER_NANOS;
+    private final String subject;
     private Consumer<Throwable> handler;
     private Throwable unhandled;
+
+    /** The subject names the task in the log. */
+    Failures(String subject) {
+        this.subject = subject;
+    }
 
     void setHandler(Consumer<Throwable> newHandler) {
         Throwable earlier;
@@ -29,7 +35,7 @@ final class Failures {
         try {
             handlerFor(failure).accept(failure);
         } catch (RuntimeException e) {
-            Threads.logUnhandled(e);
+            Threads.logUnhandled(subject, e);
         }
     }
 
@@ -45,6 +51,6 @@ final class Failures {
             return handler;
         }
         unhandled = failure;
-        return Threads::logUnhandled;
+        return cause -> Threads.logUnhandled(subject, cause);
     }
 }

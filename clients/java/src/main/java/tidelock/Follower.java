@@ -2,6 +2,7 @@ package tidelock;
 
 import java.util.Map;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 
@@ -12,13 +13,17 @@ import java.util.function.Consumer;
  * client without delaying other listeners. An idle follower uses no thread.
  */
 public final class Follower implements Subscription {
+    private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(1);
+
     private final Engine engine;
-    private final Watcher watcher;
     private final Consumer<Follower> step;
-    private final Failures failures = new Failures();
+    private final Failures failures;
     /** Signals that have not been handled. Whoever raises this from 0 starts the one thread that handles them. */
     private final AtomicInteger signals = new AtomicInteger();
+    private volatile Watcher watcher;
     private volatile boolean closed;
+    /** Whether a missing permission was reported, and no step has succeeded since. */
+    private volatile boolean denied;
     private volatile Request pending;
 
     private Follower(Engine engine, String path, boolean recursive, boolean events, Consumer<Follower> step) {
@@ -26,6 +31,8 @@ public final class Follower implements Subscription {
         this.step = step;
         watcher = events ? Watcher.storing(engine, path, recursive, this::signal)
                 : Watcher.signalling(engine, path, recursive, this::signal);
+        NodePaths.check(path);
+        failures = new Failures("the follower of " + path);
     }
 
     static Follower ofEvents(Engine engine, String path, boolean recursive, Consumer<Tidelock.Event> listener) {
@@ -53,7 +60,8 @@ public final class Follower implements Subscription {
 
     /**
      * Sets the handler for failures, which are otherwise logged. The follower continues after an exception of the
-     * listener, and ends after an error of its own, such as {@code not_permitted}.
+     * listener. A follower of a recipe reports {@code not_permitted} once, and tries again every second until it has
+     * the permission. Any other error ends the follower.
      *
      * @param handler receives each failure
      * @return this follower
@@ -73,13 +81,40 @@ public final class Follower implements Subscription {
         try {
             for (int seen = signals.get(); seen != 0 && !closed; seen = signals.addAndGet(-seen)) {
                 step.accept(this);
+                denied = false;
             }
         } catch (RuntimeException | Error e) {
+            if (e instanceof TidelockException error && error.name.equals("not_permitted") && !watcher.storesEvents) {
+                retryLater(error);
+                return;
+            }
             boolean expected = e instanceof TidelockException && (closed || engine.closing);
             close();
             if (!expected) {
                 failures.report(e);
             }
+        }
+    }
+
+    /** No step runs until the restart, because the count of signals stays above 0. */
+    private void retryLater(TidelockException denial) {
+        if (!denied) {
+            denied = true;
+            failures.report(denial);
+        }
+        synchronized (engine) {
+            watcher.close();
+            if (!closed && !engine.closing) {
+                engine.later(RETRY_NANOS, this::restart);
+            }
+        }
+    }
+
+    private void restart() {
+        if (!closed && !engine.closing) {
+            watcher = Watcher.signalling(engine, watcher.path, watcher.recursive, this::signal);
+            signals.set(0);
+            start();
         }
     }
 

@@ -5,7 +5,6 @@ import java.nio.channels.ClosedByInterruptException;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 
 /**
@@ -13,7 +12,8 @@ import java.util.function.Consumer;
  * session has expired, it opens a new one, which then serves the whole client.
  *
  * <p>When the term ends, the loop interrupts the task and waits for it to return. If the task returns or throws
- * first, the loop resigns and rejoins the queue of candidates. The loop's thread is a daemon thread.
+ * first, the loop resigns and rejoins the queue of candidates. It pauses for half a second after a failure, and after
+ * a term that was shorter than that. The loop's thread is a daemon thread.
  */
 public final class LeaderLoop implements Subscription {
     private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
@@ -23,7 +23,7 @@ public final class LeaderLoop implements Subscription {
     private final Engine engine;
     private final Acquirable<Election.Term> candidacy;
     private final Task task;
-    private final Failures failures = new Failures();
+    private final Failures failures;
     private final CompletableFuture<Void> finished = new CompletableFuture<>();
     private Thread thread;
     private volatile boolean stopping;
@@ -45,9 +45,11 @@ public final class LeaderLoop implements Subscription {
         this.engine = engine;
         this.candidacy = candidacy;
         this.task = task;
+        failures = new Failures("the leader loop of " + candidacy.args.get("path"));
     }
 
     static LeaderLoop start(Engine engine, Acquirable<Election.Term> candidacy, Task task) {
+        NodePaths.check((String) candidacy.args.get("path"));
         engine.sessions.checkEnabled();
         engine.activate();
         var loop = new LeaderLoop(engine, candidacy, task);
@@ -80,7 +82,7 @@ public final class LeaderLoop implements Subscription {
         try {
             while (!stopping && !engine.closing) {
                 if (!campaignAndLead() && !stopping) {
-                    LockSupport.parkNanos(RETRY_NANOS);
+                    pause();
                 }
             }
         } catch (RuntimeException | Error e) {
@@ -93,7 +95,15 @@ public final class LeaderLoop implements Subscription {
         }
     }
 
-    /** Returns false after a failure. */
+    private static void pause() {
+        try {
+            TimeUnit.NANOSECONDS.sleep(RETRY_NANOS);
+        } catch (InterruptedException e) {
+            return; // the caller checks whether the loop is stopping
+        }
+    }
+
+    /** Returns whether the next campaign may start at once. */
     private boolean campaignAndLead() {
         Election.Term won;
         try {
@@ -104,6 +114,7 @@ public final class LeaderLoop implements Subscription {
             }
             throw e;
         }
+        long began = System.nanoTime();
         Exception failure;
         try {
             failure = lead(won);
@@ -113,7 +124,7 @@ public final class LeaderLoop implements Subscription {
         if (failure != null) {
             failures.report(failure);
         }
-        return failure == null;
+        return failure == null && System.nanoTime() - began >= RETRY_NANOS;
     }
 
     /** Runs the task. Returns its exception, unless the end of the term explains that exception. */

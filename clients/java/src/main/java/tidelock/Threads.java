@@ -72,8 +72,11 @@ final class Threads {
 
     /** Reports a failure for which the application has no handler. */
     static void logUnhandled(Throwable failure) {
-        System.getLogger("tidelock").log(System.Logger.Level.WARNING, "Unhandled failure in a background task",
-                failure);
+        logUnhandled("a background task", failure);
+    }
+
+    static void logUnhandled(String subject, Throwable failure) {
+        System.getLogger("tidelock").log(System.Logger.Level.WARNING, "Unhandled failure in " + subject, failure);
     }
 
     /** Waits for the future or the time limit. An interrupt does not end the wait, and its flag is preserved. */

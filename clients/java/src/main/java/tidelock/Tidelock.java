@@ -38,6 +38,7 @@ public final class Tidelock implements AutoCloseable {
     private final Calls calls;
     /** False for the static connect methods, whose callers rely on a close() that ignores the loss of a lock. */
     private final boolean closeReportsLoss;
+    private final boolean isView;
 
     /** The superclass of {@link TidelockException}. Catching either class catches every error of the client. */
     @SuppressWarnings("serial")
@@ -202,7 +203,12 @@ public final class Tidelock implements AutoCloseable {
     }
 
     Tidelock(Calls calls, boolean closeReportsLoss) {
+        this(calls, closeReportsLoss, false);
+    }
+
+    private Tidelock(Calls calls, boolean closeReportsLoss, boolean isView) {
         this.calls = calls;
+        this.isView = isView;
         this.closeReportsLoss = closeReportsLoss;
     }
 
@@ -241,12 +247,12 @@ public final class Tidelock implements AutoCloseable {
 
     /**
      * {@return a view of this client in which every call, including a call that waits, has the given timeout} The
-     * view shares the connection and the session, so closing it closes the client.
+     * view shares the connection and the session, and closing it has no effect.
      *
      * @param timeout the time after which a call fails with {@link TidelockException.Timeout}
      */
     public Tidelock withTimeout(Duration timeout) {
-        return new Tidelock(new Calls(calls.engine(), Calls.nanos(timeout), true), closeReportsLoss);
+        return new Tidelock(new Calls(calls.engine(), Calls.nanos(timeout), true), closeReportsLoss, true);
     }
 
     /** {@return a view of this client whose methods return futures, for pipelining} */
@@ -256,8 +262,10 @@ public final class Tidelock implements AutoCloseable {
 
     /** {@return the ID of the live session, or 0 if there is none} */
     public long sessionId() {
-        Session session = calls.engine().sessions.current;
-        return session == null || session.nanosLeft() <= 0 ? 0 : session.id;
+        synchronized (calls.engine()) { // whoever sees the end of a session also sees the loss of its grants
+            Session session = calls.engine().sessions.current;
+            return session == null || session.nanosLeft() <= 0 ? 0 : session.id;
+        }
     }
 
     /**
@@ -581,9 +589,13 @@ public final class Tidelock implements AutoCloseable {
     /**
      * Stops the leader loops, ends the watches and closes the session, which frees its grants at once. It works on an
      * interrupted thread. It waits at most three seconds for the leaders' tasks, and three more for a server.
+     * Closing a view from {@link #withTimeout} has no effect.
      */
     @Override
     public void close() {
+        if (isView) {
+            return;
+        }
         var stopped = calls.engine().loops.stream().map(LeaderLoop::stop).toArray(CompletableFuture<?>[]::new);
         Threads.awaitUninterruptibly(CompletableFuture.allOf(stopped), Engine.CLOSE_NANOS);
         Threads.awaitUninterruptibly(calls.engine().close(), Calls.FOREVER);

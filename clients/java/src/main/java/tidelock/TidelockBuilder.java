@@ -10,6 +10,8 @@ import java.util.concurrent.TimeoutException;
  * {@code TIDELOCK_SERVERS} and {@code TIDELOCK_TLS}. A builder is not safe for concurrent use.
  */
 public final class TidelockBuilder {
+    private static final long SESSION_MS_MIN = 1_000;
+    private static final long SESSION_MS_MAX = 600_000;
     private static final Duration TIMEOUT_BEYOND_SESSION = Duration.ofSeconds(20);
 
     private String servers;
@@ -149,12 +151,16 @@ public final class TidelockBuilder {
         if (Thread.currentThread().isInterrupted()) {
             throw Calls.interrupted();
         }
+        long sessionMs = TimeUnit.NANOSECONDS.toMillis(Calls.nanos(session));
+        if (mode != Settings.SessionMode.NEVER && (sessionMs < SESSION_MS_MIN || sessionMs > SESSION_MS_MAX)) {
+            throw TidelockException.of("bad_option",
+                    "the session timeout is " + sessionMs + " ms: set it to between 1 second and 10 minutes");
+        }
         long limit = Calls.nanos(connectTimeout);
         long timeoutNanos = timeout != null ? Calls.nanos(timeout)
                 : Calls.nanos(session) + TIMEOUT_BEYOND_SESSION.toNanos();
         var engine = new Engine(new Settings(servers, Settings.first(access), Settings.first(tls),
-                System.getenv("TIDELOCK_SERVERS"), cluster, name, TimeUnit.NANOSECONDS.toMillis(Calls.nanos(session)),
-                mode));
+                System.getenv("TIDELOCK_SERVERS"), cluster, name, sessionMs, mode));
         engine.activate();
         TidelockException failure;
         try {

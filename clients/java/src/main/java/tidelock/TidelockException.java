@@ -47,6 +47,12 @@ public class TidelockException extends Tidelock.Refusal {
         return of(name, getMessage(), details);
     }
 
+    /** Adds the permission that an action needs to a not_permitted error. Returns any other error unchanged. */
+    final TidelockException explainDenial(String action, String permission, Object path) {
+        return !name.equals("not_permitted") ? this : of(name,
+                getMessage() + ": " + action + " needs the \"" + permission + "\" permission on " + path, details);
+    }
+
     final boolean isRetryable() {
         return RETRY_HERE.contains(name) || RETRY_ELSEWHERE.contains(name);
     }

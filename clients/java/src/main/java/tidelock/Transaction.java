@@ -72,6 +72,9 @@ public final class Transaction {
      * @return this transaction
      */
     public Transaction guard(Tidelock.Grant grant) {
+        if (grant == null) {
+            throw Values.rejected("the grant is null: check that the acquisition succeeded");
+        }
         return add("guard", grant.path, grant.token);
     }
 

@@ -113,7 +113,7 @@ final class Watches {
         } else if (error.isTemporary()) {
             engine.retry(link, error, () -> register(watcher));
         } else {
-            remove(watcher, error);
+            remove(watcher, error.explainDenial("watching", "read", watcher.path));
         }
     }
 

@@ -2,6 +2,7 @@ package tidelock;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.Map;
@@ -60,6 +61,9 @@ public final class WriteOptions {
 
     /** Combines options. Guards add up, so that a write under two locks depends on both. */
     static Map<String, Object> merge(Map<String, Object>[] options) {
+        if (options == null || Arrays.asList(options).contains(null)) {
+            throw Values.rejected("an option is null: for a guard, check that the acquisition succeeded");
+        }
         if (options.length == 1) {
             return options[0];
         }

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static tidelock.Support.assertFails;
+import static tidelock.Support.next;
 
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -11,6 +12,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -55,6 +57,11 @@ class AccessFileTest {
         assertFalse(message.contains("SECRET-TEXT"), message);
     }
 
+    private static TestServer closedServer() {
+        return TestServer.start("--tls", directory + "/server.key," + directory + "/server.crt,"
+                + directory + "/ca.crt", "--tls-peers", "localhost", "--access", "closed");
+    }
+
     @BeforeAll
     static void issueCertificates() throws IOException, InterruptedException {
         issue("ca", "ec -pkeyopt ec_paramgen_curve:P-256", null);
@@ -68,15 +75,35 @@ class AccessFileTest {
         issue("ed", "ed25519", "URI:spiffe://prod/web");
         openssl("pkey -traditional -in ec.key -out ec.old");
         openssl("pkey -traditional -in rsa.key -out rsa.old");
-        try (var server = TestServer.start("--tls", directory + "/server.key," + directory + "/server.crt,"
-                + directory + "/ca.crt", "--tls-peers", "localhost", "--access", "closed");
-                var admin = server.admin().connect()) {
+        try (var server = closedServer(); var admin = server.admin().connect()) {
             admin.write("user.add", List.of("web"), Map.of("cert", "spiffe://prod/web", "admin", true));
             for (String key : List.of("ec.key", "ec.old", "rsa.key", "rsa.old", "ed.key")) {
                 String file = concatenate("ca.crt", "rsa.crt", key, "ed.crt", "ec.crt");
                 try (var client = server.builder().access(file).connect()) {
                     client.create("/" + key, "");
                 }
+            }
+        }
+    }
+
+    @Test
+    void aDeniedFollowerNamesThePermissionAndStartsWhenItIsGranted() throws IOException, InterruptedException {
+        issue("reader", "ed25519", "URI:spiffe://prod/reader");
+        try (var server = closedServer(); var admin = server.admin().connect()) {
+            admin.write("user.add", List.of("reader"), Map.of("cert", "spiffe://prod/reader"));
+            admin.config("/config").put("blue");
+            try (var client = server.builder().access(concatenate("ca.crt", "reader.crt", "reader.key")).connect()) {
+                String message = assertFails("not_permitted", client.config("/config")::get).getMessage();
+                assertTrue(message.endsWith("\"config\" permission on /config"), message);
+                admin.write("user.allow", List.of("reader", "config /config"));
+                var seen = new LinkedBlockingQueue<String>();
+                client.config("/config").follow(one -> seen.add(one.text())).onError(e -> seen.add(e.getMessage()));
+                message = next(seen);
+                assertTrue(message.endsWith("\"read\" permission on /config"), message);
+                admin.write("user.allow", List.of("reader", "read /config"));
+                assertEquals("blue", next(seen));
+                admin.config("/config").put("red");
+                assertEquals("red", next(seen));
             }
         }
     }

@@ -113,7 +113,7 @@ class RecipesTest {
     }
 
     @Test
-    void aFollowerSurvivesItsListenerAndReportsItsOwnEnd(Tidelock client) throws InterruptedException {
+    void aFollowerSurvivesItsListenerAndRejectsABadPath(Tidelock client) throws InterruptedException {
         var failures = new LinkedBlockingQueue<Throwable>();
         client.config("/config").put("a");
         client.config("/config").follow(version -> {
@@ -122,8 +122,52 @@ class RecipesTest {
         assertEquals("a", next(failures).getMessage());
         client.set("/config", "plain");
         assertEquals("plain", next(failures).getMessage());
-        client.config("no-slash").follow(version -> { }).onError(failures::add);
-        assertEquals("bad_path", ((TidelockException) next(failures)).name);
+        assertFails("bad_path", () -> client.config("no-slash").follow(version -> { }));
+    }
+
+    @Test
+    void aLeaderLoopRejectsABadPathInTheCaller(Tidelock client) {
+        for (String path : List.of("", "no-slash", "/a/", "/a//b", "/a/../b", "/.", "/a\n")) {
+            assertFails("bad_path", () -> client.whileLeading(path, "a", term -> { }));
+        }
+        client.whileLeading("/.a/.../\u00fc", "a", term -> { }).close();
+    }
+
+    @Test
+    void aLeaderLoopPausesAfterAShortTerm(Tidelock client) throws InterruptedException {
+        var starts = new LinkedBlockingQueue<Long>();
+        client.whileLeading("/short", "a", term -> starts.add(System.nanoTime()));
+        long first = next(starts);
+        assertTrue(next(starts) - first >= Duration.ofMillis(490).toNanos());
+    }
+
+    @Test
+    void closingAViewLeavesTheClientOpen(Tidelock client) {
+        var lock = client.lock("/view");
+        client.withTimeout(Support.PATIENCE).close();
+        assertTrue(lock.held());
+        lock.close();
+    }
+
+    @Test
+    void aMissingGuardFailsTheWrite(Tidelock client) {
+        var held = client.lock("/held");
+        var missing = client.tryLock("/held");
+        var guard = missing.map(Tidelock.Grant::guard).orElse(null);
+        assertFails("bad_params", () -> client.create("/unguarded", "", guard));
+        assertFails("bad_params", () -> client.config("/unguarded").put("", held.guard(), guard));
+        assertFails("bad_params", () -> client.transaction().guard(missing.orElse(null)));
+        assertTrue(client.find("/unguarded").isEmpty());
+    }
+
+    @Test
+    void aDurationOutOfRangeIsReportedByItsName(Tidelock client) {
+        for (var timeout : List.of(Duration.ofMillis(999), Duration.ofHours(1))) {
+            var error = assertFails("bad_option", () -> server.builder().session(timeout).connect());
+            assertTrue(error.getMessage().contains("session timeout"), error.getMessage());
+        }
+        var error = assertFails("bad_option", () -> client.lock("/long", Duration.ofHours(25)));
+        assertTrue(error.getMessage().contains("the wait"), error.getMessage());
     }
 
     @Test
