@@ -55,3 +55,10 @@ def test_a_certificate_is_valid_only_for_its_names(kind, name, valid, invalid):
     verify_server(certificate, valid, "")
     with pytest.raises(tidelock.Unavailable):
         verify_server(certificate, invalid, "")
+
+
+def test_a_denied_follower_names_the_path_and_the_permission(secured, pki):
+    servers = secured.address.replace("127.0.0.1", "localhost")
+    with tidelock.Client(servers, access=pki["directory"] / "ca.crt", session=None) as client:
+        with pytest.raises(tidelock.NotPermitted, match="/app requires the permission 'read'"):
+            client.config("/app").follow().next(20)

@@ -127,3 +127,23 @@ def test_a_client_can_be_reopened_in_another_loop(server):
             return client.session_id
 
     assert asyncio.run(use()) != asyncio.run(use())
+
+
+@in_loop
+async def test_the_leader_loop_rejects_a_blocking_task(client, server, path):
+    for wrong in (lambda term: None, None):
+        with pytest.raises(tidelock.BadArgument, match="async function"):
+            await client.while_leading(path, "a", wrong)
+        assert await client.leader(path) is None
+
+
+@in_loop
+async def test_done_fails_after_the_item_was_given_back(client, server, path):
+    await client.queue(path).add("item")
+    async with client.queue(path).claim() as claim:
+        await claim.give_back()
+    with pytest.raises(tidelock.LockLost):
+        await claim.done()
+    with pytest.raises(tidelock.LockLost):
+        async with client.queue(path).claim() as claim:
+            await client.delete(claim.path)

@@ -1,3 +1,5 @@
+import threading
+
 import pytest
 
 import tidelock
@@ -90,3 +92,72 @@ def test_a_forgotten_follower_leaves_no_watch(client, path, eventually):
     for _ in client.observe(path):
         break
     eventually(lambda: not client._driver.engine.watches.all)
+
+
+def test_done_fails_if_the_item_stays_in_the_queue(client, path, eventually):
+    jobs = client.queue(path)
+    jobs.add("item")
+    for end in (lambda claim: claim.give_back(), lambda claim: client.delete(claim.path)):
+        claim = jobs.claim(20)
+        end(claim)
+        eventually(lambda: not claim.held)
+        with pytest.raises(tidelock.LockLost):
+            claim.done()
+    with jobs.claim(20) as claim:
+        claim.give_back()
+    with jobs.claim(20) as claim:
+        claim.done()
+    assert jobs.size() == 0
+
+
+def test_the_loss_of_a_term_cancels_the_calls_of_its_block(client, other, path, eventually):
+    jobs = client.queue(path + "/jobs")
+
+    def depose(term):
+        eventually(lambda: (other.query("queue.state", {"path": jobs.path}) or {}).get("waiting"))
+        other.delete(term.path)
+
+    terms = client.terms(path + "/leader")
+    with next(terms) as term:
+        operator = threading.Thread(target=depose, args=(term,))
+        operator.start()
+        jobs.claim(20)
+        pytest.fail("the claim was not cancelled")
+    operator.join()
+    assert not term.held and jobs.size() == 0
+    terms.close()
+
+
+def test_a_lost_term_ends_its_wait_and_hides_no_outer_cancellation(client, other, path):
+    terms, waits = client.terms(path), []
+    term = next(terms)
+    other.delete(term.path)
+    with pytest.raises(tidelock.Cancelled), tidelock.CancelScope() as outer, term:
+        waits += [term.wait(20), term.wait(20)]
+        outer.cancel()
+        client.exists(path)
+    assert waits == [True, True]
+
+
+def test_the_blocking_leader_loop_rejects_an_async_task(client, path):
+    async def task(term):
+        pass
+
+    for wrong in (task, lambda term: task(term), None):
+        with pytest.raises(tidelock.BadArgument, match="AsyncClient"):
+            client.while_leading(path, "a", wrong)
+        assert client.leader(path) is None
+
+
+def test_invalid_arguments_are_reported_in_the_terms_of_the_api(server, client, path):
+    for cause, call in (("a guard must be", lambda: client.create(path, guard=False)),
+                        ("guards is empty", lambda: client.create(path, guard=[])),
+                        ("not dict", lambda: client.queue(path).add({"a": 1})),
+                        ("not NoneType", lambda: client.config(path).put(None)),
+                        ("0 to 60 seconds", lambda: client.lock(path, delay=5000)),
+                        ("1 to 600 seconds", lambda: server.client(session=10000)),
+                        ("1 to 600 seconds", lambda: server.client(session=0.1))):
+        with pytest.raises(tidelock.BadArgument, match=cause):
+            call()
+    assert not client.exists(path)
+    client.lock(path, wait=2 * 86400, delay=60).release()

@@ -100,6 +100,17 @@ class BaseGrant:
             self._driver.post(self._driver.engine.release, self._hold,
                               self._hold.release_call(function))
 
+    def _require_done(self) -> None:
+        """Raises an error if a claim has ended in a way that leaves its item in the queue."""
+        self._driver.require_owner()
+        if self._hold.ended_with != "queue.done":
+            cause = make_error("closed", "the claim ended before the item was done")
+            raise ops.lock_lost(self._hold, cause)
+
+    def _needs_done(self) -> bool:
+        """Whether a claim's block must still remove the item when it ends normally."""
+        return not self._driver.forked and self._hold.ended_with != "queue.give_back"
+
     def _ends_term(self, error: Optional[BaseException]) -> bool:
         """Whether an exception merely reports that this grant was lost."""
         return isinstance(error, Error) and self.error is not None \

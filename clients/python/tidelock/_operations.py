@@ -22,6 +22,9 @@ Operation = Generator[Request, Any, T]
 # A server enforces `wait`. The local timer fires this much later, in case no server responds.
 WAIT_GRACE_S = 0.5
 FOREVER_S = 1e9  # longer time limits do not fit into every timer
+SERVER_WAIT_S_MAX = 86400  # a longer wait is ended by the local timer
+# The servers enforce these limits too, but report them in milliseconds.
+SESSION_S_MIN, SESSION_S_MAX, DELAY_S_MAX = 1, 600, 60
 
 RELEASES = {
     "lock.acquire": "lock.release",
@@ -67,7 +70,10 @@ def deadline(timeout: Optional[float]) -> Optional[float]:
 
 def client_options(session: Optional[float], reopen_session: bool, timeout: float,
                    request_timeout: Optional[float]) -> Options:
-    session_s = min(seconds("session", session or 0, "config"), FOREVER_S)
+    session_s = seconds("session", session or 0, "config")
+    if session and not SESSION_S_MIN <= session_s <= SESSION_S_MAX:
+        raise make_error("bad_option", f"session must be {SESSION_S_MIN} to {SESSION_S_MAX} "
+                                       f"seconds, not {session!r}")
     if request_timeout is not None:
         request_timeout = seconds("request_timeout", request_timeout, "config")
     return Options(math.ceil(session_s * 1000), reopen_session and session_s > 0,
@@ -81,9 +87,16 @@ def _guards(guard: Any) -> List[List[Any]]:
     if not isinstance(guard, (list, tuple)):
         raise make_error("bad_params", "a guard must be a grant or a (path, token) pair, not "
                                        + type(guard).__name__)
+    if not guard:
+        raise make_error("bad_params", "the list of guards is empty: pass None for no guard")
     if len(guard) == 2 and isinstance(guard[0], str):
         return [list(guard)]
     return [pair for one in guard for pair in _guards(one)]
+
+
+def _check_data(data: object) -> None:
+    if not isinstance(data, (str, bytes, bytearray, memoryview)):
+        raise make_error("bad_params", f"data must be str or bytes, not {type(data).__name__}")
 
 
 def _given(**args: Any) -> Dict[str, Any]:
@@ -111,7 +124,7 @@ def read_request(method: str, args: Sequence[Any], options: Dict[str, Any],
 
 def write_request(method: str, args: Sequence[Any], options: Dict[str, Any], guard: Guard,
                   timeout: Optional[float]) -> Write:
-    if guard:
+    if guard is not None:
         options["guard"] = _guards(guard)
     request = Write(method, args, options)
     request.deadline = deadline(timeout)
@@ -126,7 +139,7 @@ def write_request(method: str, args: Sequence[Any], options: Dict[str, Any], gua
 def _waiting_call(function: str, args: Any, wait: Optional[float], guard: Guard = None,
                   timeout: Optional[float] = None) -> Write:
     limit = math.inf if wait is None else seconds("wait", wait)
-    options = {} if limit == math.inf else {"timeout_ms": max(1, int(limit * 1000))}
+    options = {} if limit > SERVER_WAIT_S_MAX else {"timeout_ms": max(1, int(limit * 1000))}
     request = write_request("call", (function, args), options, guard, timeout)
     request.deadline = min(request.deadline or math.inf, clock() + limit + WAIT_GRACE_S)
     return request
@@ -251,7 +264,9 @@ def _hold(request: Write) -> Operation[Optional[Hold]]:
 
 
 def lock_args(path: str, reentrant: bool, delay: Optional[float] = None) -> Dict[str, Any]:
-    delay_ms = None if delay is None else round(min(seconds("delay", delay), FOREVER_S) * 1000)
+    if delay is not None and seconds("delay", delay) > DELAY_S_MAX:
+        raise make_error("bad_params", f"delay must be 0 to {DELAY_S_MAX} seconds, not {delay!r}")
+    delay_ms = None if delay is None else round(seconds("delay", delay) * 1000)
     return _given(path=path, reentrant=reentrant or None, delay=delay_ms)
 
 
@@ -327,6 +342,7 @@ def config_get(path: str, version: Optional[int],
 
 def config_put(path: str, data: Data, version: Optional[int], keep: Optional[int], guard: Guard,
                timeout: Optional[float]) -> Operation[int]:
+    _check_data(data)
     args = _given(path=path, data=data, version=version, keep=keep)
     stored: int = (yield from _update("config.put", args, guard, timeout))["version"]
     return stored
@@ -341,6 +357,7 @@ def config_rollback(path: str, version: int, guard: Guard,
 
 def queue_add(path: str, data: Data, priority: Optional[int], max_size: Optional[int],
               guard: Guard, timeout: Optional[float]) -> Operation[str]:
+    _check_data(data)
     args = _given(path=path, value=data, priority=priority, max=max_size)
     item: str = (yield from _update("queue.add", args, guard, timeout))["item"]
     return item

@@ -1,6 +1,7 @@
 """The asyncio client."""
 from __future__ import annotations
 
+import inspect
 from typing import Any, AsyncIterator, Awaitable, Callable, Coroutine, List, Optional, TypeVar
 
 from . import _operations as ops
@@ -220,9 +221,15 @@ class AsyncClient(BaseClient):
     async def while_leading(self, path: str, value: Optional[str],
                             task: Callable[[AsyncTerm], Awaitable[object]]) -> None:
         """Awaits `task` for each of `terms`. The loss of a term cancels the task."""
+        wrong_task = "the task must be an async function: use Client for a blocking function"
+        if not callable(task):
+            raise make_error("bad_params", wrong_task)
         async for term in self.terms(path, value):
             async with term:
-                await task(term)
+                work = task(term)
+                if not inspect.isawaitable(work):
+                    raise make_error("bad_params", wrong_task)
+                await work
 
     async def leader(self, path: str, *, timeout: Optional[float] = None) -> Optional[Leader]:
         """Returns the current leader, or None if there is none."""

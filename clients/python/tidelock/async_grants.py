@@ -200,6 +200,7 @@ class AsyncClaim(AsyncGrant):
         lost = await self._end(timeout, "queue.done")
         if lost:
             raise lost
+        self._require_done()
 
     async def give_back(self, *, timeout: Optional[float] = None) -> None:
         """Returns the item to the front of the queue."""
@@ -209,6 +210,8 @@ class AsyncClaim(AsyncGrant):
         lost = await self._leave(error, "queue.done")
         if lost:
             raise lost
+        if not error and self._needs_done():
+            self._require_done()
 
 
 class AsyncMembership(AsyncGrant):

@@ -1,6 +1,7 @@
 """The blocking client."""
 from __future__ import annotations
 
+import inspect
 import math
 import os
 from typing import Any, Callable, Dict, Iterator, List, Optional, TypeVar
@@ -229,9 +230,15 @@ class Client(BaseClient):
     def while_leading(self, path: str, value: Optional[str],
                       task: Callable[[Term], object]) -> None:
         """Calls `task` for each of `terms`. The task must return once ``term.lost`` is set."""
+        wrong_task = "the task must be a plain function: use AsyncClient for an async function"
+        if not callable(task) or inspect.iscoroutinefunction(task):
+            raise make_error("bad_params", wrong_task)
         for term in self.terms(path, value):
             with term:
-                task(term)
+                result = task(term)
+                if inspect.iscoroutine(result):  # such as from a lambda
+                    result.close()
+                    raise make_error("bad_params", wrong_task)
 
     def leader(self, path: str, *, timeout: Optional[float] = None) -> Optional[Leader]:
         """Returns the current leader, or None if there is none."""

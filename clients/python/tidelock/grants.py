@@ -12,8 +12,8 @@ from ._base import BaseGrant
 from ._core.grants import Hold
 from ._core.request import Control
 from ._thread_driver import ThreadDriver
-from .cancel import wait_slices
-from .errors import Error
+from .cancel import CancelScope, active_scopes, wait_slices
+from .errors import Cancelled, Error
 
 if TYPE_CHECKING:
     from .client import Client
@@ -56,7 +56,12 @@ class Grant(BaseGrant):
     def wait(self, timeout: Optional[float] = None) -> bool:
         """Like ``lost.wait(timeout)``, but a `CancelScope` can interrupt it."""
         until = ops.deadline(timeout) or math.inf
-        return any(self.lost.wait(seconds) for seconds in wait_slices(until))
+        try:
+            return any(self.lost.wait(seconds) for seconds in wait_slices(until))
+        except Cancelled:
+            if self.error is None:
+                raise
+            return True  # the loss of a term also cancels the scope of its block
 
     def on_lost(self, callback: Callable[[Error], object]) -> None:
         """Calls `callback` with the reason if the grant is lost, or already was.
@@ -133,12 +138,27 @@ class Term(Grant):
 
 
 class LoopTerm(Term):
-    """A term from `Client.terms`. Its loss ends the ``with`` block without an exception."""
+    """A term from `Client.terms`. Its loss ends the ``with`` block without an exception.
+
+    The loss cancels the current and later blocking calls in the block, like a `CancelScope`.
+    """
+
+    def __init__(self, client: Client, hold: Hold) -> None:
+        super().__init__(client, hold)
+        scope = self._scope = CancelScope()
+        self._driver.post(hold.subscribe, lambda: scope.cancel() if hold.error else None)
+
+    def __enter__(self) -> LoopTerm:
+        self._scope.__enter__()
+        return self
 
     def __exit__(self, kind: object, error: Optional[BaseException],  # type: ignore[override]
                  trace: object) -> bool:
+        self._scope.__exit__()
         with contextlib.suppress(Error):
             self._end(None)
+        if isinstance(error, Cancelled):
+            return self._scope.cancelled and not any(s.cancelled for s in active_scopes.get())
         return self._ends_term(error)
 
 
@@ -158,6 +178,7 @@ class Claim(Grant):
         lost = self._end(timeout, "queue.done")
         if lost:
             raise lost
+        self._require_done()
 
     def give_back(self, *, timeout: Optional[float] = None) -> None:
         """Returns the item to the front of the queue."""
@@ -166,7 +187,7 @@ class Claim(Grant):
     def __exit__(self, kind: object, error: Optional[BaseException], trace: object) -> None:
         if error:
             super().__exit__(kind, error, trace)
-        else:
+        elif self._needs_done():
             self.done()
 
 

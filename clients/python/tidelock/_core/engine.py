@@ -139,6 +139,7 @@ class Engine:
         if hold.ended:
             write.finish(None)
         else:
+            hold.ended_with = write.function
             self.grants.end(hold, None)
             self.submit(write)
 

@@ -26,6 +26,7 @@ class Hold:
         self.token: int = value["token"]
         self.ended = False
         self.error: Optional[Error] = None  # stays None if this client ended the hold
+        self.ended_with = ""  # the function that this client called to end it
         self.converting = False  # an upgrade or downgrade is about to delete the node
         self.listeners: List[Callable[[], None]] = []
         self.watch = 0  # the number of its watch on a server without `grant.watch`

@@ -160,7 +160,7 @@ class Watches:
             self._register(watch)
         else:
             self._forget(watch)
-            self.end(watch, request.error)
+            self.end(watch, _explained(request.error, watch.path))
 
     def _unwatch(self, watch: Subscription) -> None:
         if watch.number and self.engine.link.ready:
@@ -172,6 +172,14 @@ class Watches:
             watch.since = max(watch.since, self.zxid)
         self.registered.pop(watch.number, None)
         watch.number, watch.confirmed = 0, False
+
+
+def _explained(error: Error, path: str) -> Error:
+    """A follower's caller may not know that it uses a watch, which needs its own permission."""
+    if error.name != "not_permitted":
+        return error
+    return make_error(error.name, f"{error.message}: watching or following {path} requires the "
+                                  "permission 'read' on that path", error.details)
 
 
 def _data(watch: Subscription, rest: List[Any]) -> Optional[bytes]:
