@@ -10,7 +10,7 @@ export interface ServerOptions {
 }
 
 export interface TestServer {
-  /** The server's address, for the option `servers` or for `TIDELOCK_SERVERS`. */
+  /** The server's address, for the option `servers`. Add `access: false` if the environment may enable TLS. */
   readonly servers: string
   /** The temporary data directory. */
   readonly directory: string

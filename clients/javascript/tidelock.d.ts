@@ -55,7 +55,7 @@ export interface Guard {
 }
 
 export interface WriteOptions extends Limits {
-  /** The write fails with `guard_failed` unless these grants are still held. */
+  /** The write fails with `guard_failed` unless these grants are still held. The `null` of a failed `try` guards nothing. */
   guard?: Guard | readonly Guard[]
 }
 

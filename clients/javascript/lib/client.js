@@ -20,11 +20,32 @@ function checkWork (work) {
   if (typeof work !== 'function') throw createError('bad_params', 'the work must be a function')
 }
 
+/** The spellings that are mistaken for each option of `connect`, in lower case and without separators. */
+const SPELLINGS = Object.entries({
+  access: /^access(file)?$/,
+  cluster: /^cluster$/,
+  reopenSession: /^reopen(sessions?)?$/,
+  servers: /^servers$/,
+  session: /^session(timeout)?(ms)?$/,
+  timeout: /^(connect(ion)?)?timeout(ms)?$/,
+  tls: /^tls$/
+})
+
+/** Other unknown names are ignored, because applications pass objects that also contain their own settings. */
+function checkConnectOptions (given) {
+  const options = typeof given === 'string' ? { servers: given } : checkOptions(given)
+  for (const name of Object.keys(options)) {
+    const [meant] = SPELLINGS.find(([, pattern]) => pattern.test(name.toLowerCase().replace(/[-_]/g, ''))) ?? []
+    if (meant && !(meant in options)) throw createError('bad_option', `connect has no option ${name}: use ${meant}`)
+  }
+  return options
+}
+
 class Client extends EventEmitter {
   #core
 
   static async connect (options) {
-    const client = new Client(typeof options === 'string' ? { servers: options } : checkOptions(options))
+    const client = new Client(checkConnectOptions(options))
     await client.#core.start(options?.signal)
     return client
   }

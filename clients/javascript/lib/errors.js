@@ -68,6 +68,12 @@ function createError (code, message, details, options) {
   return new ErrorClass(code, message, details, options)
 }
 
+/** Converts the error of a response. Some responses repeat the code as their message. */
+function serverError ({ name, message, details }) {
+  const description = name === 'timeout' ? 'the call did not complete within its time limit' : 'the server rejected the request'
+  return createError(name, message && message !== name ? message : description, details)
+}
+
 const RETRY_HERE = new Set(['busy', 'pending'])
 const RETRY_ELSEWHERE = new Set(['no_quorum', 'stopping', 'disk_full', 'closed', 'not_attached'])
 
@@ -99,5 +105,6 @@ module.exports = {
   isRefusal,
   isRetryable,
   isTemporary,
-  needsOtherServer
+  needsOtherServer,
+  serverError
 }

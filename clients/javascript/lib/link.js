@@ -7,7 +7,7 @@
 const { nextTick } = require('node:process')
 const { MessageReader } = require('./decode')
 const { encodeBody } = require('./encode')
-const { TidelockError, createError, isRetryable, needsOtherServer } = require('./errors')
+const { TidelockError, serverError, isRetryable, needsOtherServer } = require('./errors')
 const { retryDelay, sleep } = require('./time')
 
 const [RESPONSE, NOTIFICATION] = [1, 2]
@@ -131,7 +131,7 @@ class Link {
       const [, msgid, error, result] = message
       const callback = this.#callbacks.get(msgid)
       this.#callbacks.delete(msgid)
-      callback?.(error && createError(error.name, error.message, error.details), result, size)
+      callback?.(error && serverError(error), result, size)
     } else if (message[0] !== NOTIFICATION) {
       throw new Error('it is not MessagePack-RPC: check the port')
     } else if (message[1] === 'closing') {

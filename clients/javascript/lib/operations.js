@@ -1,6 +1,7 @@
 /** Turns the application's reads, writes and recipe calls into requests. */
 'use strict'
 
+const { isAnyArrayBuffer, isDataView, isUint8Array } = require('node:util').types
 const { encodeBody, encodeWrite } = require('./encode')
 const { createError, isRetryable } = require('./errors')
 const { Request, Write } = require('./request')
@@ -28,6 +29,11 @@ const NEVER_WAITS = /^(counter\.(add|get|set)|config\.(put|get)|queue\.(add|give
 
 function checkArguments (args) {
   if (!Array.isArray(args)) throw createError('bad_params', 'the arguments must be an array')
+}
+
+function checkData (data) {
+  if (typeof data === 'string' || isUint8Array(data) || isDataView(data) || isAnyArrayBuffer(data)) return
+  throw createError('bad_params', 'the data must be a string or a Buffer: convert other values with JSON.stringify')
 }
 
 function checkOptions (options) {
@@ -141,4 +147,4 @@ async function endGrant (core, name, grant) {
 /** Runs a recipe function read-only, and returns its value. */
 async function query (core, name, args, options) { return (await read(core, 'query', [name, args], options)).value }
 
-module.exports = { RELEASE_OF, call, checkOptions, endGrant, query, read, splitOptions, write }
+module.exports = { RELEASE_OF, call, checkData, checkOptions, endGrant, query, read, splitOptions, write }

@@ -20,9 +20,17 @@
 'use strict'
 
 const { encodeBody } = require('./encode')
+const { createError } = require('./errors')
 const { Request } = require('./request')
 
 const EVENT_KINDS = new Set(['created', 'changed', 'deleted'])
+
+/** A follower's caller may not know that it uses a watch, which needs its own permission. */
+function explain (error, path) {
+  if (error.code !== 'not_permitted') return error
+  const advice = `watching or following ${path} requires the permission 'read' on that path`
+  return createError(error.code, `${error.message}: ${advice}`, error.details)
+}
 
 class Subscriptions {
   #core
@@ -126,7 +134,7 @@ class Subscriptions {
   #failed (registration, error) {
     const { subscription } = registration
     this.#forget(registration, 0)
-    if (error.code !== 'lagged') return subscription.end(error)
+    if (error.code !== 'lagged') return subscription.end(explain(error, subscription.path))
     subscription.lagged?.()
     this.add(subscription)
   }

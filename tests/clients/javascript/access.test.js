@@ -75,6 +75,11 @@ test('a secured server is verified, and accepts a user certificate', async t => 
   await client.create('/after-restart', '', { guard: lock })
   await client.close()
 
+  const anonymous = await connectWith(pem('issuing.crt'), { servers, session: false })
+  const denial = await anonymous.config('/app').follow().next().catch(error => error)
+  await anonymous.close()
+  assert.match(denial.message, /^not_permitted: .* \/app requires the permission 'read'/)
+
   await assert.rejects(connectWith(user + pem('issuing.crt'), { servers: server.servers }), /not valid for 127\.0\.0\.1/)
   process.env.NODE_TLS_REJECT_UNAUTHORIZED = '0'
   await assert.rejects(connectWith(pem('other.crt'), { servers }), { code: 'unreachable' })

@@ -29,7 +29,9 @@ const complete = code => code.includes('connect(')
 
 for (const [number, { language, code, heading }] of blocks.entries()) {
   test(`${heading}: block ${number + 1} (${language}) runs`, async () => {
-    if (language === 'sh') return void await execute('sh', ['-ec', code], { cwd, env })
+    // The later blocks must still work after the project's next `npm install`.
+    const script = code.startsWith('npm install') ? `${code}npm install` : code
+    if (language === 'sh') return void await execute('sh', ['-ec', script], { cwd, env })
     fs.writeFileSync(`${cwd}/${number}.m${language}`, complete(code))
     if (language === 'ts') await compile(cwd, [`${number}.mts`])
     assert.equal((await execute('node', [`${number}.mjs`], { cwd, env })).stderr, '')

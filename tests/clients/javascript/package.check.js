@@ -50,6 +50,7 @@ async function install (...args) {
   const run = async file => (await execute('node', [file], options)).stdout.trim()
   write('package.json', '{}')
   await execute('npm', ['install', ...args], options)
+  await execute('npm', ['install'], options) // must keep the package and its dependency
   for (const [file, imports] of [['main.mjs', IMPORTS], ['main.cjs', REQUIRES]]) {
     write(file, imports + MAIN)
     assert.equal(await run(file), 'true function')

@@ -3,7 +3,7 @@
 const assert = require('node:assert/strict')
 const { after, before, test } = require('node:test')
 const { inspect } = require('node:util')
-const { Grant, LockLostError, RefusedError, TimeoutError } = require('tidelock')
+const { Grant, InvalidArgumentError, LockLostError, RefusedError, TimeoutError } = require('tidelock')
 const { startServer } = require('tidelock/testing')
 const { aborted, until } = require('./support')
 
@@ -154,4 +154,19 @@ test('a watch serves concurrent readers in order', async () => {
   watch.close()
   await assert.rejects(pending, { code: 'closed' })
   await assert.rejects(client.watch(new Date()).next(), { code: 'bad_path' })
+})
+
+test('data of the wrong type is an invalid argument', async () => {
+  await assert.rejects(client.queue('/typed').add({ a: 1 }), InvalidArgumentError)
+  await assert.rejects(client.config('/typed').put(7), InvalidArgumentError)
+})
+
+test('a wait that the server ends has a descriptive message', async () => {
+  await assert.rejects(client.queue('/empty').claim({ wait: 0 }), { code: 'timeout', message: /^timeout: the call / })
+})
+
+test('connect rejects a misspelled option, and ignores the settings of the application', async () => {
+  await assert.rejects(server.connect({ reopen_session: true }), { code: 'bad_option', message: /use reopenSession/ })
+  await assert.rejects(server.connect({ sessionTimeout: 5000 }), { code: 'bad_option', message: /use session$/ })
+  assert.equal((await server.connect({ logLevel: 'debug', sessionTimeout: 5000, session: 5000 })).timeout, 5000)
 })

@@ -1,7 +1,7 @@
 /** Versioned configuration values. Reading and following them needs no session. */
 'use strict'
 
-const { call, query, read, splitOptions } = require('../operations')
+const { call, checkData, query, read, splitOptions } = require('../operations')
 const { getCore } = require('../symbols')
 const { shareTimeout } = require('../time')
 const { follow } = require('../watch')
@@ -25,6 +25,7 @@ class Config {
   }
 
   async put (data, allOptions) {
+    checkData(data)
     const [args, options] = splitOptions({ path: this.path, data }, allOptions, ['version', 'keep'])
     return (await call(this.#core, 'config.put', args, options)).version
   }

@@ -3,7 +3,7 @@
 
 const { createError } = require('../errors')
 const { Grant, acquire, lostError } = require('../grant')
-const { call, query, splitOptions } = require('../operations')
+const { call, checkData, query, splitOptions } = require('../operations')
 const { getCore, surrender } = require('../symbols')
 const { shareTimeout, waitFor } = require('../time')
 
@@ -37,6 +37,7 @@ class Queue {
   }
 
   async add (data, allOptions) {
+    checkData(data)
     const [args, options] = splitOptions({ path: this.path, value: data }, allOptions, ['priority', 'max'])
     return (await call(this.#client[getCore](), 'queue.add', args, options)).item
   }
