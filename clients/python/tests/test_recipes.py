@@ -150,8 +150,7 @@ def test_the_blocking_leader_loop_rejects_an_async_task(client, path):
 
 
 def test_invalid_arguments_are_reported_in_the_terms_of_the_api(server, client, path):
-    for cause, call in (("a guard must be", lambda: client.create(path, guard=False)),
-                        ("guards is empty", lambda: client.create(path, guard=[])),
+    for cause, call in (("a guard must be", lambda: client.create(path, guard=True)),
                         ("not dict", lambda: client.queue(path).add({"a": 1})),
                         ("not NoneType", lambda: client.config(path).put(None)),
                         ("0 to 60 seconds", lambda: client.lock(path, delay=5000)),

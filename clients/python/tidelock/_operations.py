@@ -87,8 +87,6 @@ def _guards(guard: Any) -> List[List[Any]]:
     if not isinstance(guard, (list, tuple)):
         raise make_error("bad_params", "a guard must be a grant or a (path, token) pair, not "
                                        + type(guard).__name__)
-    if not guard:
-        raise make_error("bad_params", "the list of guards is empty: pass None for no guard")
     if len(guard) == 2 and isinstance(guard[0], str):
         return [list(guard)]
     return [pair for one in guard for pair in _guards(one)]
@@ -124,7 +122,7 @@ def read_request(method: str, args: Sequence[Any], options: Dict[str, Any],
 
 def write_request(method: str, args: Sequence[Any], options: Dict[str, Any], guard: Guard,
                   timeout: Optional[float]) -> Write:
-    if guard is not None:
+    if guard:  # in 0.2.0, every false value means that there is no guard
         options["guard"] = _guards(guard)
     request = Write(method, args, options)
     request.deadline = deadline(timeout)
