@@ -70,4 +70,5 @@ for file in $files; do
     *) set -- "$@" "$file" ;;
     esac
 done
-exec prove --jobs "${TIDELOCK_TEST_JOBS:-2}" --timer --exec tests/lib/exec.sh "$@"
+# Tests of real processes mostly wait, so three of them fit on two cores.
+exec prove --jobs "${TIDELOCK_TEST_JOBS:-3}" --timer --exec tests/lib/exec.sh "$@"
