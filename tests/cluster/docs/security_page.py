@@ -127,7 +127,7 @@ def a_key_is_rotated() -> None:
 def the_ca_is_replaced_in_three_steps() -> None:
     folder = make_folder()
     shutil.copytree(own, folder + "/old")
-    subprocess.run(["sh", "-e", "-c", block("security.md", "sh", "step1.pem")], cwd=folder,
+    subprocess.run(["sh", "-e", "-c", block("certificates.md", "sh", "step1.pem")], cwd=folder,
                    check=True, stdout=subprocess.DEVNULL,
                    env={"PATH": BIN + ":" + os.environ["PATH"]})
     shutil.copy(folder + "/new/ca.pem", servers[0].root + "/var/ca.pem")
