@@ -6,6 +6,7 @@
 #ifndef CORE_SERVER_NET_COUNTERS_H
 #define CORE_SERVER_NET_COUNTERS_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -39,6 +40,8 @@ struct counters {
         sent_bytes; /* of clients; sent_bytes covers closed connections */
     /* When the oldest unarchived data began to wait, by the loop's clock; 0: none. */
     uint64_t archive_since_ms;
+    int archive_error; /* errno of the last attempt to write to the archive; 0: none */
+    bool archive_gap;  /* the archive lacks slots after the last scheduled backup */
 };
 
 extern _Thread_local struct counters counters;
