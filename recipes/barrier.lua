@@ -25,7 +25,7 @@ local function read(tx, path)
   local text <const> = tx:get(path)
   if not text then return nil end
   local count <const>, round <const> = text:match("^(%d+) (%d+)$")
-  if not count then
+  if not count or not tx:exists(path .. "/full") then
     tx:fail(path .. " is not a barrier: it holds " .. text, { code = "wrong_kind" })
   end
   return math.tointeger(tonumber(count)), math.tointeger(tonumber(round))
@@ -79,6 +79,7 @@ end
 -- @return {path = string, member = string, round = integer}  to hand to leave as it is
 function barrier.enter(tx, args)
   tx:check(args, { path = "path", count = "natural" })
+  tx:check_kind(args.path, "barrier")
   if args.count < 1 or args.count > 1000 then
     tx:fail("count must be 1 to 1000", { code = "bad_argument", argument = "count" })
   end
@@ -114,6 +115,7 @@ end
 -- @return {round = integer}  the one that is over
 function barrier.leave(tx, args)
   tx:check(args, { path = "path", member = "string", round = "natural", ["..."] = "any" })
+  tx:check_kind(args.path, "barrier")
   local path <const> = args.path
   local members <const>, leaver <const> = path .. "/members", path .. "/leavers/" .. tx.id
   local _, round <const> = read(tx, path)
@@ -147,6 +149,7 @@ end
 --         full = boolean}, or nil
 function barrier.state(tx, args)
   tx:check(args, { path = "path" })
+  tx:check_kind(args.path, "barrier")
   local count <const>, round <const> = read(tx, args.path)
   if not count then return nil end
   return { count = count, round = round, members = tx:count(args.path .. "/members"),

@@ -101,7 +101,7 @@ test("a directory without data can become a barrier, a node with data cannot", f
   one:call("barrier.enter", { path = "/d/b", count = 1 })
   t:equal(one:call("barrier.enter", { path = "/d", count = 1 }).round, 1)
   t:call("limiter.take", { path = "/r", rate = 5 })
-  t:refused(one:start("barrier.enter", { path = "/r", count = 1 }), "/r is not a barrier")
+  t:refused(one:start("barrier.enter", { path = "/r", count = 1 }), "/r is a rate limiter")
   t:call("counter.add", { path = "/visits" })
   t:refused(one:start("barrier.enter", { path = "/visits", count = 1 }), "not a barrier")
 end)

@@ -38,6 +38,8 @@ local PARENTS <const> = { parents = true }
 local function check_put(tx, args)
   tx:check(args, { path = "path", data = "string", version = "natural?",
                    keep = "natural?" })
+  tx:check_kind(args.path, "config")
+  tx:reserve(args.path)
   if #args.data > DATA_BYTES_MAX then
     tx:fail("data is longer than " .. DATA_BYTES_MAX .. " bytes",
             { code = "bad_argument", argument = "data" })
@@ -187,6 +189,7 @@ end
 --         missing when nobody knows who stored it
 function config.get(tx, args)
   tx:check(args, { path = "path", version = "natural?" })
+  tx:check_kind(args.path, "config")
   local newest <const> = newest_of(tx, args.path)
   if newest == 0 and not args.version then return nil end
   return read(tx, args.path, args.version or newest, newest)
@@ -207,6 +210,7 @@ end
 --         there are more than 4000000 bytes of newer ones size is missing
 function config.versions(tx, args)
   tx:check(args, { path = "path" })
+  tx:check_kind(args.path, "config")
   local path <const>, found <const>, bytes = args.path, array {}, 0
   local newest <const> = newest_of(tx, path)
   local oldest <const> = oldest_of(tx, path, newest)
@@ -228,6 +232,7 @@ end
 -- @return {versions = array of {version, zxid, time, size, session}, more = boolean}
 function config.list(tx, args)
   tx:check(args, { path = "path", after = "natural?" })
+  tx:check_kind(args.path, "config")
   local path <const>, found <const>, bytes = args.path, array {}, 0
   local node = find_next(tx, path, args.after or 0, newest_of(tx, path))
   while node and #found < PAGE_MAX and bytes < PASS_BYTES do
@@ -245,6 +250,7 @@ end
 --         integer; or nil when nothing was ever stored
 function config.state(tx, args)
   tx:check(args, { path = "path" })
+  tx:check_kind(args.path, "config")
   local newest <const> = newest_of(tx, args.path)
   local found <const> = newest > 0 and describe(tx, args.path, newest) or nil
   if not found then return nil end
@@ -260,6 +266,8 @@ end
 -- @return {version = integer, zxid = integer}  the new one
 function config.rollback(tx, args)
   tx:check(args, { path = "path", version = "natural" })
+  tx:check_kind(args.path, "config")
+  tx:reserve(args.path)
   local newest <const> = newest_of(tx, args.path)
   local old <const> = read(tx, args.path, args.version, newest)
   return store(tx, args.path, newest + 1, old.data)
@@ -293,6 +301,7 @@ end
 --         and this is the newest
 function config.watch(tx, args)
   tx:check(args, { path = "path", after = "natural", zxid = "natural?" })
+  tx:check_kind(args.path, "config")
   local newest <const> = newest_of(tx, args.path)
   local after <const>, anew <const> = reached(tx, args, newest)
   if newest <= after then return tx:wait(args.path) end
@@ -314,6 +323,7 @@ end
 -- @return as watch, without data
 function config.await(tx, args)
   tx:check(args, { path = "path", after = "natural", zxid = "natural?" })
+  tx:check_kind(args.path, "config")
   local newest <const> = newest_of(tx, args.path)
   local after <const>, anew <const> = reached(tx, args, newest)
   if newest <= after then return tx:wait(args.path) end
@@ -336,6 +346,7 @@ end
 --         again after the last of these
 function config.history(tx, args)
   tx:check(args, { path = "path", after = "natural", zxid = "natural?" })
+  tx:check_kind(args.path, "config")
   local path <const>, newest <const> = args.path, newest_of(tx, args.path)
   local after <const>, anew <const> = reached(tx, args, newest)
   local found <const>, bytes = array {}, 0
@@ -554,6 +565,7 @@ end
 function config.diff(tx, args)
   tx:check(args, { path = "path", from = "natural?", to = "natural?",
                    context = "natural?" })
+  tx:check_kind(args.path, "config")
   if args.context and args.context > 100 then
     tx:fail("context must be 0 to 100", { code = "bad_argument", argument = "context" })
   end

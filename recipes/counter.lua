@@ -41,6 +41,8 @@ end
 -- @return {value = integer}  the sum
 function counter.add(tx, args)
   tx:check(args, { path = "path", by = "integer?", min = "integer?", max = "integer?" })
+  tx:check_kind(args.path, "counter")
+  tx:reserve(args.path)
   local value <const> = read(tx, args.path)
   local sum <const> = add(tx, value, args.by or 1)
 
@@ -61,6 +63,7 @@ end
 -- @return {value = integer}
 function counter.get(tx, args)
   tx:check(args, { path = "path" })
+  tx:check_kind(args.path, "counter")
   return { value = read(tx, args.path) }
 end
 
@@ -71,6 +74,7 @@ end
 -- @return {value = integer}, or nil when nobody ever added
 function counter.state(tx, args)
   tx:check(args, { path = "path" })
+  tx:check_kind(args.path, "counter")
   return tx:get(args.path) and { value = read(tx, args.path) } or nil
 end
 
@@ -83,6 +87,8 @@ end
 -- @return {value = integer, before = integer}
 function counter.set(tx, args)
   tx:check(args, { path = "path", value = "integer", if_is = "integer?" })
+  tx:check_kind(args.path, "counter")
+  tx:reserve(args.path)
   local before <const> = read(tx, args.path)
   if args.if_is and args.if_is ~= before then
     tx:fail("it is " .. before .. ", not " .. args.if_is,
@@ -100,6 +106,7 @@ end
 -- @return {value = integer}
 function counter.wait(tx, args)
   tx:check(args, { path = "path", at_least = "integer" })
+  tx:check_kind(args.path, "counter")
   local value <const> = read(tx, args.path)
   if value >= args.at_least then return { value = value } end
   return tx:wait(args.path)

@@ -103,6 +103,7 @@ end
 function election.campaign(tx, args)
   tx:check(args, { path = "path", value = "string?", try = "boolean?" })
   check_value(tx, args.value)
+  tx:check_kind(args.path, "election")
   tx:reserve(args.path, "leader")
   local mine <const>, before <const> = tx:place(args.path)
   local blocker <const> = find_blocker(tx, args.path, mine, before)
@@ -131,6 +132,7 @@ end
 -- @return {path = string, token = integer, value = string}
 function election.proclaim(tx, args)
   tx:check(args, { path = "path", token = "integer", value = "string", ["..."] = "any" })
+  tx:check_kind(args.path, "election", args.token)
   check_value(tx, args.value)
   local leader <const> = check_term(tx, args) .. "/leader"
   tx:set(leader, args.value)
@@ -150,6 +152,7 @@ end
 --         `after` was left out
 function election.observe(tx, args)
   tx:check(args, { path = "path", after = "integer?" })
+  tx:check_kind(args.path, "election")
   local current <const> = describe(tx, args.path)
   if not args.after then return current end
 
@@ -166,6 +169,7 @@ end
 -- @return {resigned = boolean}  false: this token did not lead (any more)
 function election.resign(tx, args)
   tx:check(args, { path = "path", token = "integer", ["..."] = "any" })
+  tx:check_kind(args.path, "election", args.token)
   local current <const> = describe(tx, directory(tx, args.path))
   local resigned <const> = current ~= nil and current.token == args.token
   if resigned then tx:delete(current.path) end
@@ -182,6 +186,7 @@ end
 -- @return {to = string}  the place
 function election.transfer(tx, args)
   tx:check(args, { path = "path", token = "integer", to = "string", ["..."] = "any" })
+  tx:check_kind(args.path, "election", args.token)
   local path <const> = check_term(tx, args)
   local place <const> = path .. "/queue/" .. args.to
   local stat <const> = args.to:find("^%d+%+*$") and tx:stat(place)
@@ -204,6 +209,7 @@ end
 --         six while nobody leads; or nil when nobody has stood recently
 function election.state(tx, args)
   tx:check(args, { path = "path" })
+  tx:check_kind(args.path, "election")
   if not tx:exists(args.path) then return nil end
   local found <const> = describe(tx, args.path) or {}
   found.led, found.waiting = found.token ~= nil, tx:waiting(args.path)
@@ -221,6 +227,7 @@ end
 --         since = milliseconds}
 function election.candidates(tx, args)
   tx:check(args, { path = "path", after = "string?", limit = "integer?" })
+  tx:check_kind(args.path, "election")
   local limit <const> = args.limit or PAGE_MAX
   if limit < 1 or limit > PAGE_MAX then
     tx:fail("limit must be 1 to " .. PAGE_MAX, { code = "bad_argument", argument = "limit" })

@@ -34,6 +34,8 @@ end
 -- @return {first = integer, last = integer}  from 1 on
 function id.next(tx, args)
   tx:check(args, { path = "path", count = "natural?" })
+  tx:check_kind(args.path, "id")
+  tx:reserve(args.path)
   local count <const>, before <const> = args.count or 1, highest(tx, args.path)
   if count < 1 or count > COUNT_MAX then
     tx:fail("count must be 1 to " .. COUNT_MAX, { code = "bad_argument", argument = "count" })
@@ -72,6 +74,8 @@ end
 --         guard, and into release
 function id.lease(tx, args)
   tx:check(args, { path = "path", size = "natural", try = "boolean?" })
+  tx:check_kind(args.path, "id")
+  tx:reserve(args.path)
   if args.size < 1 or args.size > SIZE_MAX then
     tx:fail("size must be 1 to " .. SIZE_MAX, { code = "bad_argument", argument = "size" })
   end
@@ -100,6 +104,7 @@ end
 -- @return {released = boolean}  false: it was not held under this token (any more)
 function id.release(tx, args)
   tx:check(args, { path = "path", token = "integer", ["..."] = "any" })
+  tx:check_kind(args.path, "id", args.token)
   local lease <const> = tx:granted(args.path, args.token, "leases")
   if lease then tx:delete(lease) end
   return { released = lease ~= nil }
@@ -112,6 +117,7 @@ end
 -- @return {last = integer, leased = integer, waiting = integer}, or nil
 function id.state(tx, args)
   tx:check(args, { path = "path" })
+  tx:check_kind(args.path, "id")
   if not tx:exists(args.path) then return nil end
   return { last = highest(tx, args.path), leased = tx:count(args.path .. "/leases"),
            waiting = tx:waiting(args.path) }

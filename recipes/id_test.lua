@@ -18,7 +18,7 @@ test("a sequence takes over no counter", function(t)
   t:call("counter.add", { path = "/visits", by = 2 })
   t:refused(t:start("id.next", { path = "/visits" }), "/visits is not an ID sequence")
   t:call("id.next", { path = "/n" })
-  t:refused(t:start("counter.add", { path = "/n" }), "/n is not a counter: it holds last 1")
+  t:refused(t:start("counter.add", { path = "/n" }), "/n is an ID allocator")
 end)
 
 local POOL <const> = { path = "/p", size = 2 }

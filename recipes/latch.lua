@@ -5,7 +5,8 @@
 --           <path>/open  exists once it is none
 -- Invariant A1  An open latch stays open, and nobody waits at it.
 --           A2  Nobody is answered before it is open.
--- Liveness  Waiters wait for <path>/open only, so each runs twice, however often it counts.
+-- Liveness  Waiters wait for <path>/open, or for the deletion of <path>. So each runs twice,
+--           however often it counts.
 
 local latch <const> = {}
 
@@ -43,6 +44,8 @@ end
 -- @return {left = integer, open = boolean}
 function latch.create(tx, args)
   tx:check(args, { path = "path", count = "natural" })
+  tx:check_kind(args.path, "latch")
+  tx:reserve(args.path)
   if args.count < 1 then
     tx:fail("count must be 1 or more", { code = "bad_argument", argument = "count" })
   end
@@ -64,10 +67,16 @@ end
 -- @return {left = integer, open = boolean}
 function latch.count_down(tx, args)
   tx:check(args, { path = "path", by = "natural?" })
+  tx:check_kind(args.path, "latch")
   local before <const>, count <const> = read(tx, args.path)
   local left <const> = math.max(0, before - (args.by or 1))
   if left ~= before then tx:set(args.path, left .. " of " .. count) end
-  if left ~= before and left == 0 then tx:create(args.path .. "/open") end
+  if left ~= before and left == 0 then
+    if tx:exists(args.path .. "/open") then -- it belongs to a nested path
+      tx:fail(args.path .. "/open is used for something else: delete it", { code = "wrong_kind" })
+    end
+    tx:create(args.path .. "/open")
+  end
   return { left = left, open = left == 0 }
 end
 
@@ -78,7 +87,10 @@ end
 -- @return {left = 0, open = true}
 function latch.wait(tx, args)
   tx:check(args, { path = "path" })
-  if read(tx, args.path) > 0 then return tx:wait(args.path .. "/open") end
+  tx:check_kind(args.path, "latch")
+  if read(tx, args.path) > 0 then
+    return tx:wait(args.path .. "/open", { deleted = args.path })
+  end
   return { left = 0, open = true }
 end
 
@@ -89,6 +101,7 @@ end
 -- @return {left = integer, open = boolean}
 function latch.get(tx, args)
   tx:check(args, { path = "path" })
+  tx:check_kind(args.path, "latch")
   local left <const> = read(tx, args.path)
   return { left = left, open = left == 0 }
 end
@@ -100,6 +113,7 @@ end
 -- @return {left = integer, count = integer, open = boolean}, or nil
 function latch.state(tx, args)
   tx:check(args, { path = "path" })
+  tx:check_kind(args.path, "latch")
   local left <const>, count <const> = find(tx, args.path)
   return left and { left = left, count = count, open = left == 0 } or nil
 end

@@ -26,6 +26,8 @@ local NUMBER_MAX <const> = 1000000000 -- so that no product below is too large
 local function check(tx, args)
   tx:check(args, { path = "path", rate = "natural", per = "natural?", burst = "natural?",
                    cost = "natural?", wait = "boolean?" })
+  tx:check_kind(args.path, "limiter")
+  tx:reserve(args.path)
   for _, name in ipairs { "rate", "per", "burst", "cost" } do
     if args[name] and (args[name] < 1 or args[name] > NUMBER_MAX) then
       tx:fail(name .. " must be 1 to " .. NUMBER_MAX,
@@ -141,6 +143,7 @@ end
 --         left: the tokens as of the last time that some were taken, idle_ms ago
 function limiter.state(tx, args)
   tx:check(args, { path = "path" })
+  tx:check_kind(args.path, "limiter")
   if not tx:get(args.path) then return nil end
   local parts <const>, since <const> = read(tx, args.path)
   return { left = parts // TOKEN, idle_ms = tx:clock() - since,

@@ -33,16 +33,6 @@ local lock <const> = {}
 local DELAY_MS <const>, DELAY_MS_MAX <const> = 5000, 60000
 local NO_DELAY <const> = { no_delay = true }
 
--- Two who lock a path in two ways would not exclude each other.
-local function check_kind(tx, path)
-  local data <const> = tx:get(path)
-  if not data then return end
-  local kind <const> =
-    data == "rwlock" and "read-write lock: use rwlock.write for exclusive access" or
-    data:find("^limit %d+$") and "semaphore: use semaphore.acquire"
-  if kind then tx:fail(path .. " is a " .. kind, { code = "wrong_kind" }) end
-end
-
 -- The session that holds the lock; nil: none does, also when the holder's node lingers.
 local function held_by(tx, holder)
   local stat <const> = tx:stat(holder)
@@ -96,8 +86,8 @@ function lock.acquire(tx, args)
     tx:fail("delay must be 0 to " .. DELAY_MS_MAX .. " milliseconds",
             { code = "bad_argument", argument = "delay" })
   end
+  tx:check_kind(args.path, "lock")
   tx:reserve(args.path, "holder")
-  check_kind(tx, args.path)
   local holder <const> = args.path .. "/holder"
 
   if args.reentrant and held_by(tx, holder) == tx.session then
@@ -107,7 +97,8 @@ function lock.acquire(tx, args)
 
   local mine <const>, ahead <const> = tx:place(args.path)
   local next_up <const> = not ahead and not tx:exists(holder)
-  local delay <const> = next_up and tx:delay(holder)
+  local delay, delay_record
+  if next_up then delay, delay_record = tx:delay(holder) end
   if next_up and not delay then
     if mine then tx:leave(args.path) end
     return grant(tx, args, holder)
@@ -115,8 +106,10 @@ function lock.acquire(tx, args)
 
   if args.try then return nil end
   if not mine then tx:enter(args.path, tx.id) end
-  if delay then return tx:wait(holder, { within = delay }) end
-  if args.reentrant then return tx:wait(ahead or holder) end -- mine may be who gets it next
+  if delay then return tx:wait(holder, delay_record, { within = delay }) end
+  if args.reentrant then -- an earlier call of this session may get it first
+    return tx:wait(ahead or holder, tx:owned(args.path .. "/queue") or holder)
+  end
   return tx:wait_gone(ahead, holder) -- run me again when nobody is before me
 end
 
@@ -133,10 +126,14 @@ end
 -- @return {released = boolean}  false: it was not held under this token (any more)
 function lock.release(tx, args)
   tx:check(args, { path = "path", token = "integer", ["..."] = "any" })
+  tx:check_kind(args.path, "lock", args.token)
   local grant <const> = find_grant(tx, args)
   if not grant then return { released = false } end
 
   local data <const> = tx:get(grant)
+  if not (data or ""):find("^%+?%d+$") then
+    tx:fail(grant .. " was not created by lock.acquire: delete it instead", { code = "wrong_kind" })
+  end
   -- With an explicit delay, another session takes the whole grant away, not one of its holds.
   if tonumber(data) > 1 and (data:sub(1, 1) ~= "+" or held_by(tx, grant) == tx.session) then
     add_holds(tx, grant, data, -1)
@@ -153,6 +150,7 @@ end
 -- @return {path = string, session = integer, token = integer, since = milliseconds}, or nil
 function lock.holder(tx, args)
   tx:check(args, { path = "path" })
+  tx:check_kind(args.path, "lock")
   local path <const> = args.path .. "/holder"
   local stat <const> = tx:stat(path)
   if not stat or stat.ephemeralOwner == 0 then return nil end
@@ -169,7 +167,6 @@ end
 --         nobody holds it; or nil when nobody has used it recently
 function lock.state(tx, args)
   local found <const> = lock.holder(tx, args) or {}
-  check_kind(tx, args.path)
   local holder <const> = args.path .. "/holder"
   local delayed <const> = tx:delay(holder) ~= nil
   if not delayed and not tx:exists(args.path) then return nil end

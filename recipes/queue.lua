@@ -3,7 +3,7 @@
 
 -- Tree      <path>/items/500-0000000042  an item: its priority, then its number
 --           <path>/queue/0000000042      ephemeral; a waiting call's place; the lowest is
---                                        next
+--                                        next. Its data, "queue", identifies the recipe
 --           <path>/calls/<call id>       ephemeral; the path of that call's place
 --           <path>/claimed/<item>        an item that somebody works on ...
 --           <path>/claims/<item>         ... and, ephemeral, who; its czxid is the token.
@@ -62,6 +62,8 @@ end
 local function check_add(tx, args)
   tx:check(args, { path = "path", value = "string", priority = "natural?",
                    max = "natural?" })
+  tx:check_kind(args.path, "queue")
+  tx:reserve(args.path)
   if #args.value > VALUE_BYTES_MAX then
     tx:fail("value is longer than " .. VALUE_BYTES_MAX .. " bytes",
             { code = "bad_argument", argument = "value" })
@@ -108,7 +110,7 @@ local function serve(tx, args, give)
   local again <const> = { within = look and LOOK_AGAIN_MS }
   if args.try and (not look or tx.session == 0) then return nil end
   if args.try then return tx:wait(path .. "/items", again) end
-  if not mine then tx:enter(path) end
+  if not mine then tx:enter(path, "queue") end
   if ahead then return tx:wait(ahead) end
   return tx:wait(path .. "/items", path .. "/claims", again)
 end
@@ -121,6 +123,10 @@ end
 
 local function take_out(tx, path, item)
   local value <const> = tx:get(item)
+  local stat <const> = not item:find("%d%d%d%-%d+$", -24) and tx:stat(item)
+  if stat and stat.ephemeralOwner + stat.numChildren ~= 0 then -- a nested path's node
+    tx:fail(item .. " is not an item of the queue: delete it", { code = "wrong_kind" })
+  end
   tx:delete(item)
   return { item = item_name(path, item), value = value }
 end
@@ -136,6 +142,8 @@ end
 -- @return {item = string, value = string}
 function queue.take(tx, args)
   tx:check(args, { path = "path", try = "boolean?" })
+  tx:check_kind(args.path, "queue")
+  tx:reserve(args.path)
   return serve(tx, args, take_out)
 end
 
@@ -159,6 +167,8 @@ end
 --         these two, into done and give_back
 function queue.claim(tx, args)
   tx:check(args, { path = "path", try = "boolean?" })
+  tx:check_kind(args.path, "queue")
+  tx:reserve(args.path)
   return serve(tx, args, claim_it)
 end
 
@@ -168,12 +178,13 @@ local function find_claim(tx, args)
   local name <const> = "/claims/" .. args.item
   local claim <const> = args.path:sub(-#name) == name and args.path or args.path .. name
   local stat <const> = tx:stat(claim)
-  return stat and stat.czxid == args.token and claim or nil
+  return stat and stat.czxid == args.token and stat.ephemeralOwner ~= 0 and claim or nil
 end
 
 -- Ends a claim. Returns the claimed item, and the queue; nil when the claim had ended.
 local function end_claim(tx, args)
   tx:check(args, { path = "path", item = "string?", token = "integer", ["..."] = "any" })
+  tx:check_kind(args.path, "queue", args.token)
   local claim <const> = find_claim(tx, args)
   if not claim then return nil end
   local path <const>, item <const> = claim:match("^(.+)/claims/([^/]+)$")
@@ -221,6 +232,7 @@ end
 --         items that are worked on, calls that wait, the value of the next item (nil: none)
 function queue.peek(tx, args)
   tx:check(args, { path = "path" })
+  tx:check_kind(args.path, "queue")
   local path <const>, item <const> = args.path, find_item(tx, args.path)
   return { size = tx:count(path .. "/items"), claimed = tx:count(path .. "/claimed"),
            waiting = tx:waiting(path), next = item and tx:get(item) }
@@ -234,6 +246,7 @@ end
 --         when nobody has used it; abandoned: those of the claimed ones that nobody works on
 function queue.state(tx, args)
   tx:check(args, { path = "path" })
+  tx:check_kind(args.path, "queue")
   local path <const> = args.path
   if not tx:exists(path) then return nil end
   local claimed <const> = tx:count(path .. "/claimed")

@@ -70,7 +70,8 @@ local function write(state, data)
 end
 
 local function read(text)
-  local blank <const> = text:find(" ")
+  local blank <const> = text and text:find(" ")
+  if not blank then return "up", text or "" end -- a member that was created by hand
   return text:sub(1, blank - 1), text:sub(blank + 1)
 end
 
@@ -203,6 +204,7 @@ end
 function registry.join(tx, args)
   tx:check(args, { path = "path", id = "string", data = "string?", state = "string?",
                    take_over = "boolean?" })
+  tx:check_kind(args.path, "registry")
   check_member(tx, args)
   if tx.session == 0 then tx:fail("a member needs a session", { code = "no_session" }) end
   tx:reserve(args.path)
@@ -235,6 +237,7 @@ end
 -- @return {version = integer}
 function registry.update(tx, args)
   tx:check(args, { path = "path", id = "string", data = "string?", state = "string?" })
+  tx:check_kind(args.path, "registry")
   check_member(tx, args)
   local text <const> = tx:get(member_of(args.path, args.id))
   if not text then tx:fail("there is no member " .. args.id, { code = "not_found" }) end
@@ -247,6 +250,7 @@ end
 -- and, if given, its id. nil: it is none (any more).
 local function find_granted(tx, args)
   tx:check(args, { path = "path", id = "string?", token = "integer", ["..."] = "any" })
+  tx:check_kind(args.path, "registry", args.token)
   if args.id then check_id(tx, args.id) end
   local name <const> = member_of("", args.id or "")
   if not args.id or args.path:sub(-#name) == name then
@@ -259,6 +263,7 @@ end
 
 local function find_named(tx, args)
   tx:check(args, { path = "path", id = "string" })
+  tx:check_kind(args.path, "registry")
   check_id(tx, args.id)
   if tx:exists(member_of(args.path, args.id)) then return args.path, args.id end
 end
@@ -289,6 +294,7 @@ end
 --         since = milliseconds}, or nil
 function registry.get(tx, args)
   tx:check(args, { path = "path", id = "string" })
+  tx:check_kind(args.path, "registry")
   check_member(tx, args)
   if not tx:exists(member_of(args.path, args.id)) then return nil end
   return describe(tx, args.path, args.id)
@@ -301,6 +307,7 @@ end
 -- @return {members = integer, version = integer}, or nil when nobody has joined recently
 function registry.state(tx, args)
   tx:check(args, { path = "path" })
+  tx:check_kind(args.path, "registry")
   if not tx:exists(args.path) then return nil end
   return { members = tx:count(args.path .. "/members"), version = version_of(tx, args.path) }
 end
@@ -321,6 +328,7 @@ end
 function registry.list(tx, args)
   tx:check(args, { path = "path", version = "natural?", state = "string?",
                    after = "string?", limit = "natural?" })
+  tx:check_kind(args.path, "registry")
   local limit <const>, path <const> = args.limit or PAGE_MAX, args.path
   if limit < 1 or limit > PAGE_MAX then
     tx:fail("limit must be 1 to " .. PAGE_MAX, { code = "bad_argument", argument = "limit" })
@@ -385,6 +393,7 @@ end
 --         One that left has no state and data
 function registry.changes(tx, args)
   tx:check(args, { path = "path", after = "natural" })
+  tx:check_kind(args.path, "registry")
   local directory <const>, found <const> = args.path .. "/.changes", array {}
   if is_open(tx, args.path) then settle(tx, args.path) end
   if is_lost(tx, directory, args.after) or is_foreign(tx, args.path, args.after) then

@@ -33,7 +33,8 @@ local function write(percent, data) return percent .. " " .. data end
 local function read(tx, path)
   local text <const> = tx:get(staged(path))
   if not text then return nil end
-  local blank <const> = text:find(" ", 1, true)
+  local blank <const> = select(2, text:find("^%d+ ")) or
+    tx:fail(staged(path) .. " is not a rollout: delete it", { code = "wrong_kind" })
   return tonumber(text:sub(1, blank - 1)), text:sub(blank + 1)
 end
 
@@ -61,6 +62,7 @@ end
 -- @return {percent = integer}
 function rollout.start(tx, args)
   tx:check(args, { path = "path", data = "string", percent = "natural" })
+  tx:check_kind(args.path, "config")
   check_percent(tx, args.percent)
   if #args.data > DATA_BYTES_MAX then
     tx:fail("data is longer than " .. DATA_BYTES_MAX .. " bytes",
@@ -87,22 +89,32 @@ end
 -- @return {percent = integer, before = integer}
 function rollout.widen(tx, args)
   tx:check(args, { path = "path", percent = "natural" })
+  tx:check_kind(args.path, "config")
   check_percent(tx, args.percent)
   local before <const>, data <const> = read_open(tx, args.path)
   tx:set(staged(args.path), write(args.percent, data))
   return { percent = args.percent, before = before }
 end
 
---- Everybody gets it: it is the newest version of the configuration.
+--- Everybody gets it: it is the newest version of the configuration. Refused with a conflict
+-- if another value was stored after the rollout began.
 -- @param tx
 -- @param args
--- @param args.path  the configuration's node
+-- @param args.path     the configuration's node
+-- @param args.version  the version to replace, which must be the newest. With it, the rollout
+--                      also replaces a version that was stored after it began
 -- @return {version = integer, zxid = integer}  as config.put answers
 function rollout.finish(tx, args)
-  tx:check(args, { path = "path" })
+  tx:check(args, { path = "path", version = "natural?" })
+  tx:check_kind(args.path, "config")
   local _, data <const> = read_open(tx, args.path)
+  if not args.version and tx:stat(args.path).mzxid > tx:stat(staged(args.path)).czxid then
+    local newest <const> = (tx:call("config.state", { path = args.path }) or {}).version or 0
+    tx:fail("version " .. newest .. " was stored after the rollout began: stop the rollout, " ..
+            "or pass version = " .. newest .. " to replace it", { code = "conflict", version = newest })
+  end
   tx:delete(staged(args.path))
-  return tx:call("config.put", { path = args.path, data = data })
+  return tx:call("config.put", { path = args.path, data = data, version = args.version })
 end
 
 --- Nobody gets it any more. Doing it twice is no error.
@@ -112,6 +124,7 @@ end
 -- @return {stopped = boolean}
 function rollout.stop(tx, args)
   tx:check(args, { path = "path" })
+  tx:check_kind(args.path, "config")
   local found <const> = tx:exists(staged(args.path))
   if found then tx:delete(staged(args.path)) end
   return { stopped = found }
@@ -125,6 +138,7 @@ end
 --         nothing is rolled out
 function rollout.state(tx, args)
   tx:check(args, { path = "path" })
+  tx:check_kind(args.path, "config")
   local percent <const>, data <const> = read(tx, args.path)
   if not percent then return nil end
   local stat <const> = tx:stat(staged(args.path))
@@ -162,6 +176,7 @@ end
 --         value is rolled out, and no version yet. Without a configuration there is no data
 function rollout.get(tx, args)
   tx:check(args, { path = "path", member = "string", after = "natural?" })
+  tx:check_kind(args.path, "config")
   local found <const> = value_for(tx, args.path, args.member)
   if args.after and (found.after == 0 or found.after == args.after) then
     return tx:wait(args.path, staged(args.path))

@@ -32,11 +32,8 @@ local EPHEMERAL <const> = { ephemeral = true, parents = true, transient = true }
 local function open(tx, path)
   local kind <const> = tx:get(path)
   if kind == "rwlock" then return end
-  local holder <const> = tx:stat(path .. "/holder")
-  if kind or holder and holder.ephemeralOwner + holder.ttl ~= 0 then
-    tx:fail(path .. " is not a read-write lock: " .. (kind and "it holds " .. kind
-                                                         or "it was acquired with lock.acquire"),
-            { code = "wrong_kind" })
+  if kind then
+    tx:fail(path .. " is not a read-write lock: it holds " .. kind, { code = "wrong_kind" })
   end
   tx:reserve(path, "writer", "upgrade", "readers/")
   if tx:exists(path) then
@@ -75,8 +72,9 @@ local function obstacle(tx, path, writes)
   return writes and tx:first(path .. "/readers") or nil
 end
 
-local function acquire(tx, args, what, node)
+local function acquire(tx, args, what)
   tx:check(args, { path = "path", try = "boolean?", reentrant = "boolean?" })
+  tx:check_kind(args.path, "rwlock")
   open(tx, args.path)
   local held <const> = args.reentrant and find_hold(tx, args.path)
   if held then return hold_again(tx, args.path, held, what == "write") end
@@ -86,10 +84,13 @@ local function acquire(tx, args, what, node)
 
   if not ahead then
     if mine then tx:leave(args.path) end
-    return grant(tx, node)
+    return grant(tx, args.path .. (what == "write" and "/writer" or "/readers/" .. tx.id))
   end
   if args.try then return nil end
   if not mine then tx:enter(args.path, what) end
+  if args.reentrant then -- an earlier call of this session may get it first
+    return tx:wait(ahead, tx:owned(args.path .. "/queue") or ahead)
+  end
   return tx:wait(ahead)
 end
 
@@ -102,7 +103,7 @@ end
 --                        more
 -- @return {path = string, token = integer}  what to put into a guard, and into release
 function rwlock.read(tx, args)
-  return acquire(tx, args, "read", args.path .. "/readers/" .. tx.id)
+  return acquire(tx, args, "read")
 end
 
 --- Take it to write, alone, waiting if need be.
@@ -114,7 +115,7 @@ end
 --                        that reads is refused, since it would wait for itself
 -- @return {path = string, token = integer}  what to put into a guard, and into release
 function rwlock.write(tx, args)
-  return acquire(tx, args, "write", args.path .. "/writer")
+  return acquire(tx, args, "write")
 end
 
 -- The node of a hold, given by its own path or by the lock's; nil: it is not held any more.
@@ -157,6 +158,7 @@ end
 -- @return {path = string, token = integer}  of the writer; the reader's are no more
 function rwlock.upgrade(tx, args)
   tx:check(args, { path = "path", token = "integer", try = "boolean?", ["..."] = "any" })
+  tx:check_kind(args.path, "rwlock", args.token)
   local mine <const> = check_hold(tx, args)
   local lock <const> = directory_of_reader(tx, mine)
   local mark <const> = lock .. "/upgrade"
@@ -174,7 +176,7 @@ function rwlock.upgrade(tx, args)
   end
   if args.try then return nil end
   if not tx:exists(mark) then tx:create(mark, tx.id, EPHEMERAL) end
-  return tx:wait(other)
+  return tx:wait(other, mine)
 end
 
 --- The writer becomes a reader; readers who are next come in, too.
@@ -185,6 +187,7 @@ end
 -- @return {path = string, token = integer}  of the reader; the writer's are no more
 function rwlock.downgrade(tx, args)
   tx:check(args, { path = "path", token = "integer", ["..."] = "any" })
+  tx:check_kind(args.path, "rwlock", args.token)
   local mine <const> = check_hold(tx, args)
   local lock <const> = mine:match("^(.+)/writer$")
   if not lock then tx:fail(mine .. " is not a write lock", { code = "not_held" }) end
@@ -200,6 +203,7 @@ end
 -- @return {released = boolean}  false: it was not held under this token (any more)
 function rwlock.release(tx, args)
   tx:check(args, { path = "path", token = "integer", ["..."] = "any" })
+  tx:check_kind(args.path, "rwlock", args.token)
   local mine <const> = find_grant(tx, args)
   if not mine then return { released = false } end
 
@@ -225,6 +229,7 @@ end
 -- @return {readers = integer, writer = session or nil, waiting = integer}
 function rwlock.state(tx, args)
   tx:check(args, { path = "path" })
+  tx:check_kind(args.path, "rwlock")
   local writer <const> = tx:stat(args.path .. "/writer")
   return { readers = tx:count(args.path .. "/readers"),
            writer = writer and writer.ephemeralOwner,

@@ -14,8 +14,8 @@
 --           M3  A place and its entry in calls come and go in one transaction.
 --           M4  What is used is known by the numbers of children, however many hold it.
 -- Liveness  The first waiter waits for holders to go, each other one for the place before
---           its own. One that is heavy is not passed by those behind it, so it is served; it
---           is refused when the limit becomes less than its weight.
+--           its own. One that is heavy is not passed by those behind it, so it is served. All
+--           wait for <path> too, and are refused when the limit becomes less than their weight.
 
 local semaphore <const> = {}
 
@@ -68,11 +68,6 @@ local function open(tx, args)
     tx:fail("limit is missing: the first call must set it",
             { code = "bad_argument", argument = "limit" })
   end
-  local holder <const> = not limit and tx:stat(args.path .. "/holder")
-  if holder and holder.ephemeralOwner + holder.ttl ~= 0 then
-    tx:fail(args.path .. " is not a semaphore: it was acquired with lock.acquire",
-            { code = "wrong_kind" })
-  end
   if not limit then
     tx:reserve(args.path, "holders/", "more/")
     set_limit(tx, args.path, args.limit)
@@ -92,6 +87,7 @@ end
 local function check_acquire(tx, args)
   tx:check(args, { path = "path", limit = "natural?", weight = "natural?",
                    try = "boolean?" })
+  tx:check_kind(args.path, "semaphore")
   check_positive(tx, args, "limit")
   check_positive(tx, args, "weight")
 end
@@ -117,7 +113,8 @@ function semaphore.acquire(tx, args)
   local path <const>, weight <const> = args.path, args.weight or 1
   local mine <const>, ahead <const> = tx:place(path)
   if not mine then open(tx, args) end -- later the limit may be another
-  local limit <const> = limit_of(tx, path)
+  local limit <const> = limit_of(tx, path) or
+                        tx:fail("there is no semaphore " .. path, { code = "not_found" })
   if weight > limit then
     tx:fail("too_heavy: weight " .. weight .. " is more than the limit " .. limit,
             { code = "too_heavy", limit = limit, details = { limit = limit } })
@@ -129,7 +126,7 @@ function semaphore.acquire(tx, args)
   end
   if args.try then return nil end
   if not mine then tx:enter(path) end
-  if ahead then return tx:wait(ahead) end
+  if ahead then return tx:wait(ahead, path) end
   return tx:wait(path, table.unpack(directories))
 end
 
@@ -146,6 +143,7 @@ end
 -- @return {released = boolean}  false: it was not held under this token (any more)
 function semaphore.release(tx, args)
   tx:check(args, { path = "path", token = "integer", ["..."] = "any" })
+  tx:check_kind(args.path, "semaphore", args.token)
   local holder <const> = tx:granted(args.path, args.token, "holders")
   local path <const>, id <const> = (holder or ""):match("^(.*)/holders/([^/]+)$")
   if not path then return { released = false } end
@@ -167,6 +165,7 @@ end
 -- @return {limit = integer, used = integer}
 function semaphore.resize(tx, args)
   tx:check(args, { path = "path", limit = "natural" })
+  tx:check_kind(args.path, "semaphore")
   check_positive(tx, args, "limit")
   if not limit_of(tx, args.path) then
     tx:fail("there is no semaphore " .. args.path, { code = "not_found" })
@@ -182,6 +181,7 @@ end
 -- @return {limit = integer, used = integer, holders = integer, waiting = integer}, or nil
 function semaphore.state(tx, args)
   tx:check(args, { path = "path" })
+  tx:check_kind(args.path, "semaphore")
   local limit <const> = limit_of(tx, args.path)
   if not limit then return nil end
   return { limit = limit, used = (used(tx, args.path)),

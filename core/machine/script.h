@@ -127,6 +127,20 @@ struct script_result {
     uint64_t fuel;      /* what the run cost; SCRIPT_FUEL_MAX is near 10 ms */
 };
 
+/* Appends a path whose deletion ends the wait, but no other change. A trailing slash marks it. */
+static inline void script_wait_put_deletion(struct buf *paths, struct bytes path)
+{
+    buf_put_uint(paths, path.len + 2);
+    buf_put_bytes_raw(paths, path);
+    buf_put_u8(paths, '/');
+}
+
+/* The path that an entry of `paths` names. It is shorter than the entry if only its deletion counts. */
+static inline struct bytes script_wait_path(struct bytes entry)
+{
+    return bytes_of(entry.ptr, entry.len - (entry.len > 1 && entry.ptr[entry.len - 1] == '/'));
+}
+
 static inline void script_result_clear(struct script_result *out)
 {
     buf_clear(&out->value);

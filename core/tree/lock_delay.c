@@ -7,15 +7,13 @@
 #include "core/tree/path.h"
 #include "core/tree/tx_inside.h"
 
-enum { RECORD_PATH_BYTES = sizeof TREE_LOCK_DELAYS + 1 + 32 };
-
 /* Two paths with the same hash would share a delay, which is safe. */
-static struct bytes record_path(char room[RECORD_PATH_BYTES], struct bytes path)
+struct bytes lock_delay_record_path(char room[LOCK_DELAY_PATH_BYTES], struct bytes path)
 {
     const uint64_t first = hash_bytes(path, 0);
 
-    snprintf(room, RECORD_PATH_BYTES, TREE_LOCK_DELAYS "/%016" PRIx64 "%016" PRIx64, first,
-             hash_bytes(path, first));
+    snprintf(room, LOCK_DELAY_PATH_BYTES, TREE_LOCK_DELAYS "/%016" PRIx64 "%016" PRIx64,
+             first, hash_bytes(path, first));
     return bytes_str(room);
 }
 
@@ -32,11 +30,11 @@ static bool ensure_directory(struct tx *t, struct bytes path, enum node_life lif
 void lock_delay_start(struct tx *t, struct bytes path, uint64_t delay_ms)
 {
     const struct bytes directory = BYTES_LIT(TREE_LOCK_DELAYS);
-    char room[RECORD_PATH_BYTES];
+    char room[LOCK_DELAY_PATH_BYTES];
     struct op op = { .kind = OP_CREATE, .life = NODE_TTL, .life_ms = delay_ms };
     struct node old;
 
-    op.path = record_path(room, path);
+    op.path = lock_delay_record_path(room, path);
     if (!ensure_directory(t, path_parent(directory), NODE_STAYS)) return;
     if (!ensure_directory(t, directory, NODE_CONTAINER)) return;
     if (node_find(&t->over.view, op.path, &old)) {
@@ -48,11 +46,11 @@ void lock_delay_start(struct tx *t, struct bytes path, uint64_t delay_ms)
 
 uint64_t lock_delay_left_ms(struct tx *t, struct bytes path)
 {
-    char room[RECORD_PATH_BYTES];
+    char room[LOCK_DELAY_PATH_BYTES];
     struct node n;
 
     /* The directory is cached, also when it is missing. The record of a new name is not. */
     if (!node_find(&t->over.view, BYTES_LIT(TREE_LOCK_DELAYS), &n)) return 0;
-    if (!node_find(&t->over.view, record_path(room, path), &n)) return 0;
+    if (!node_find(&t->over.view, lock_delay_record_path(room, path), &n)) return 0;
     return n.expires > t->clock_ms ? n.expires - t->clock_ms : 0;
 }

@@ -13,6 +13,11 @@
 
 #define TREE_LOCK_DELAYS "/tidelock/lock-delays"
 
+enum { LOCK_DELAY_PATH_BYTES = sizeof TREE_LOCK_DELAYS + 1 + 32 };
+
+/* The path of the record for the grant at `path`, written into `room`. */
+struct bytes lock_delay_record_path(char room[LOCK_DELAY_PATH_BYTES], struct bytes path);
+
 /* Starts the delay of the grant at `path`, or extends it to `delay_ms` from now. */
 void lock_delay_start(struct tx *t, struct bytes path, uint64_t delay_ms);
 

@@ -593,26 +593,30 @@ static int tx_object_fail(lua_State *L)
     fault_refuse(L, lua_gettop(L), lua_gettop(L) - 1);
 }
 
-/* The last argument may be a table: {within = ms}, which is taken off. A list of paths stays,
- * and is refused as no string. */
-static uint64_t take_within(lua_State *L)
+/* The last argument may be a table of the options `names`, which is taken off. A list of paths
+ * stays, and is refused as no string. Returns `within`, and adds `deleted` to the paths. */
+static uint64_t take_options(lua_State *L, struct tx_run *run, const char *const names[])
 {
-    static const char *const names[] = { "within", NULL };
     uint64_t ms;
 
     if (!lua_istable(L, -1) || lua_rawlen(L, -1) > 0) return 0;
     check_options(L, lua_gettop(L), names);
     ms = ms_at(L, lua_gettop(L), "within");
-    lua_pop(L, 1);
+    if (lua_getfield(L, -1, "deleted") != LUA_TNIL) {
+        script_wait_put_deletion(&run->out->paths, tx_path_at(L, lua_gettop(L)));
+    }
+    lua_pop(L, 2);
     return ms > 0 && ms < TX_WITHIN_MS_MIN ? TX_WITHIN_MS_MIN : ms;
 }
 
 /* Where the paths that are left on the stack are to be told. */
-static struct script_result *begin_wait(lua_State *L, const char *what)
+static struct script_result *begin_wait(lua_State *L, const char *what,
+                                        const char *const options[])
 {
     struct tx_run *run = tx_run_of(L);
 
-    run->out->within_ms = take_within(L);
+    buf_clear(&run->out->paths);
+    run->out->within_ms = take_options(L, run, options);
     if (run->tx->read_only) raise_read_only(L, what);
     if (lua_gettop(L) - 1 > TX_WAIT_PATHS_MAX) {
         fault_raise(
@@ -620,14 +624,14 @@ static struct script_result *begin_wait(lua_State *L, const char *what)
             "%s: more than %d paths: wait for one node that changes whenever they do", what,
             TX_WAIT_PATHS_MAX);
     }
-    buf_clear(&run->out->paths);
     run->waits = true;
     return run->out;
 }
 
 static int tx_object_wait(lua_State *L)
 {
-    struct script_result *out = begin_wait(L, "wait");
+    static const char *const options[] = { "within", "deleted", NULL };
+    struct script_result *out = begin_wait(L, "wait", options);
 
     for (int i = 2; i <= lua_gettop(L); i++) buf_put_bytes(&out->paths, tx_path_at(L, i));
     out->until_gone = false;
@@ -638,7 +642,8 @@ static int tx_object_wait(lua_State *L)
 /* A nil stands for what is gone already. */
 static int tx_object_wait_gone(lua_State *L)
 {
-    struct script_result *out = begin_wait(L, "wait_gone");
+    static const char *const options[] = { "within", NULL };
+    struct script_result *out = begin_wait(L, "wait_gone", options);
 
     for (int i = 2; i <= lua_gettop(L); i++) {
         if (!lua_isnil(L, i)) buf_put_bytes(&out->paths, tx_path_at(L, i));
@@ -732,6 +737,7 @@ static const luaL_Reg METHODS[] = {
     { "each", tx_object_each },           { "granted", tx_object_granted },
     { "page", tx_object_page },           { "reserve", tx_object_reserve },
     { "waiters", tx_object_waiters },     { "waiting", tx_object_waiting },
+    { "check_kind", tx_object_check_kind },
     { "delay", tx_object_delay },         { NULL, NULL },
 };
 

@@ -28,7 +28,10 @@
  *     tx:granted(path, token [, name])  path of the ephemeral node that `token` names: `path`
  *                          itself, or a child of it, or of path/name; or nil
  *     tx:delay(path)       milliseconds until `path` may be granted again, after a node with
- *                          `linger` was deleted there by another session; or nil
+ *                          `linger` was deleted there by another session, and the path of the node
+ *                          that records this delay; or nil
+ *     tx:check_kind(path, recipe [, token])  fails with wrong_kind if another built-in recipe uses
+ *                          `path`. With a token, an ephemeral node must be a grant of `recipe`
  *     tx:reserve(path, name, ...)  fails with wrong_kind if `path` runs through the state of a
  *                          built-in recipe, or if one of these children is used for something
  *                          else. "name" must be a grant or missing, "name/" empty or missing
@@ -65,7 +68,8 @@
  *     tx:call(name, args)  runs "recipe.function" as a part of this call; returns its value
  *     tx:wait(path, ... [, {within}])  `return tx:wait(...)`: commit, and run me again when
  *                          one of these changes; without a path, when anything that I read
- *                          does; within so many ms (10 or more) in any case
+ *                          does; within so many ms (10 or more) in any case. With
+ *                          {deleted = path}, also when that node is deleted
  *     tx:wait_gone(path, ...)  the same, when none of these is there any more: to stand in
  *                          a queue, without a run for each step on. A nil is passed over
  *

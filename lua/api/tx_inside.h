@@ -29,6 +29,7 @@ int tx_object_leave(lua_State *L);
 int tx_object_waiters(lua_State *L);
 int tx_object_waiting(lua_State *L);
 
+int tx_object_check_kind(lua_State *L); /* in kinds.c */
 int tx_object_reserve(lua_State *L); /* in nesting.c */
 int tx_object_delay(lua_State *L);   /* in tx_granted.c */
 int tx_object_granted(lua_State *L); /* in tx_granted.c */

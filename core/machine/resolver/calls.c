@@ -9,6 +9,7 @@
 #include "core/machine/resolver/rejected_request.h"
 #include "core/machine/resolver/shares.h"
 #include "core/session/session.h"
+#include "core/tree/lock_delay.h"
 #include "core/tree/path.h"
 
 static struct parked_call *call_new(const struct asker *a, struct bytes request)
@@ -260,9 +261,10 @@ static void ask_for_waits(struct resolver *r)
     struct reader paths = reader_of(buf_bytes(&r->out.paths));
 
     while (r->tx.who != NULL && reader_left(&paths) > 0) {
-        const struct bytes path = read_bytes(&paths, SIZE_MAX);
+        const struct bytes path = script_wait_path(read_bytes(&paths, SIZE_MAX));
 
-        if (!path_is_within(path, BYTES_LIT(SCRIPT_MIGRATIONS))) {
+        if (!path_is_within(path, BYTES_LIT(SCRIPT_MIGRATIONS)) &&
+            !path_is_within(path, BYTES_LIT(TREE_LOCK_DELAYS))) {
             (void) tx_ask(&r->tx, PERMISSION_READ, path);
         }
     }

@@ -133,7 +133,10 @@ static void take_result(struct resolver *r, struct explained *out, size_t own)
     if (s->outcome != SCRIPT_WAIT) return;
     out->waits = true;
     out->within_ms = s->within_ms;
-    buf_put_bytes_raw(&out->paths, buf_bytes(s->paths.len > 0 ? &s->paths : &r->tx.reads));
+    struct reader paths = reader_of(buf_bytes(s->paths.len > 0 ? &s->paths : &r->tx.reads));
+
+    while (reader_left(&paths) > 0)
+        buf_put_bytes(&out->paths, script_wait_path(read_bytes(&paths, SIZE_MAX)));
 }
 
 bool resolver_explain(struct resolver *r, const struct query *query, struct explained *out)

@@ -145,6 +145,16 @@ static void path_wake(struct resolver *r, struct bytes path)
     LIST_EACH(l, &at->waiters) woken_push(r, watch_of_path(l)->call);
 }
 
+static void deletion_wake(struct resolver *r, struct bytes path)
+{
+    uint8_t entry[PATH_BYTES_MAX + 1];
+
+    if (path.len > PATH_BYTES_MAX) return;
+    memcpy(entry, path.ptr, path.len);
+    entry[path.len] = '/'; /* see script_wait_put_deletion() */
+    path_wake(r, bytes_of(entry, path.len + 1));
+}
+
 static void op_wake(struct resolver *r, const struct op *op)
 {
     switch (op->kind) {
@@ -152,6 +162,7 @@ static void op_wake(struct resolver *r, const struct op *op)
     case OP_DELETE:
         path_wake(r, op->path);
         path_wake(r, path_parent(op->path));
+        if (op->kind == OP_DELETE) deletion_wake(r, op->path);
         break;
     case OP_SET:
         path_wake(r, op->path);
@@ -225,7 +236,7 @@ void watches_list(const struct parked_call *c, struct buf *paths)
 {
     LIST_EACH(at, &c->watches)
     {
-        buf_put_bytes(paths, CONTAINER_OF(at, struct call_watch, by_call)->at->path);
+        buf_put_bytes(paths, script_wait_path(CONTAINER_OF(at, struct call_watch, by_call)->at->path));
     }
 }
 

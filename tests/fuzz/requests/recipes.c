@@ -236,13 +236,14 @@ static void pack_builtin_call(struct buf *out, const struct function *f)
 static const char *signature_of(const char *name)
 {
     static const char *const signatures[][2] = {
-        { "now", "" },        { "clock", "" },      { "children", "pdn" },
-        { "each", "pd" },     { "page", "pdn" },    { "find", "pd" },
-        { "owned", "pp" },    { "granted", "pnd" }, { "enter", "pd" },
-        { "create", "pdc" },  { "set", "pdv" },     { "delete", "pv" },
-        { "check", "ak" },    { "validate", "pd" }, { "fail", "dda" },
-        { "log", "ada" },     { "wait", "ppw" },    { "call", "f" },
-        { "reserve", "pdd" }, { "waiters", "pdn" }, { "wait_gone", "ppw" },
+        { "now", "" },           { "clock", "" },      { "children", "pdn" },
+        { "each", "pd" },        { "page", "pdn" },    { "find", "pd" },
+        { "owned", "pp" },       { "granted", "pnd" }, { "enter", "pd" },
+        { "create", "pdc" },     { "set", "pdv" },     { "delete", "pv" },
+        { "check", "ak" },       { "validate", "pd" }, { "fail", "dda" },
+        { "log", "ada" },        { "wait", "ppw" },    { "call", "f" },
+        { "check_kind", "pdn" }, { "reserve", "pdd" }, { "waiters", "pdn" },
+        { "wait_gone", "ppw" },
     };
 
     for (size_t i = 0; i < COUNT_OF(signatures); i++) {

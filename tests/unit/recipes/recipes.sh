@@ -105,7 +105,7 @@ for call in source:gmatch("tx:fail(%b())") do
   local code <const> = (details and source:match("%f[%l]" .. details .. "%.code = %b\"\"") or call)
                        :match('code = "([%l_]+)"')
   if not code then print("no code: " .. call) end
-  if code and code ~= "bad_argument" and not rows:find("`" .. code .. "`", 1, true) then
+  if code and code ~= "bad_argument" and code ~= "wrong_kind" and not rows:find("`" .. code .. "`", 1, true) then
     print("the page does not list " .. code)
   end
 end

@@ -96,12 +96,13 @@ static void another_ephemeral_node_names_no_term(void)
 
     fresh();
     campaign(1);
-    bench_call(&bench, 1, "lock.acquire", "{ path = '/e' }");
-    OK(bench_node_read(&bench, "/e/holder", &n));
-    STR(ask(1, "election.resign", "{ path = '/e/holder', token = %d }", (int) token()),
-        "{\"resigned\"=>false}");
-    STR(ask(1, "election.resign", "{ path = '/e/holder', token = %d }", (int) n.czxid),
-        "{\"resigned\"=>false}");
+    bench_call(&bench, 1, "lock.acquire", "{ path = '/e/l' }");
+    OK(bench_node_read(&bench, "/e/l/holder", &n));
+    OK(strstr(ask(1, "election.resign", "{ path = '/e/l/holder', token = %d }", (int) token()),
+              "belongs to a lock") != NULL);
+    OK(strstr(ask(1, "election.resign", "{ path = '/e/l/holder', token = %d }", (int) n.czxid),
+              "belongs to a lock") != NULL);
+    OK(bench_node_read(&bench, "/e/l/holder", &n));
     IS(leader(), 1);
     bench_fini(&bench);
 }

@@ -1,0 +1,325 @@
+#include "lua/api/kinds.h"
+
+#include <lauxlib.h>
+
+#include "core/tree/path.h"
+#include "lua/api/tx_inside.h"
+#include "lua/sandbox/fault.h"
+#include "lua/sandbox/text.h"
+
+enum { AT_PATH = 2, AT_RECIPE, AT_TOKEN }; /* on the stack */
+/* Nested paths can add other names to a directory of numbered nodes. */
+enum { NUMBERED_LOOKS_MAX = 16 };
+
+/* A configuration comes first, because its value may look like the data of any other kind. */
+enum kind {
+    CONFIG,
+    LOCK,
+    ELECTION,
+    RWLOCK,
+    SEMAPHORE,
+    QUEUE,
+    BARRIER,
+    LATCH,
+    ID,
+    REGISTRY,
+    LIMITER,
+    COUNTER,
+    NO_KIND,
+};
+
+static const char *const RECIPES[] = {
+    [CONFIG] = "config",     [LOCK] = "lock",           [ELECTION] = "election",
+    [RWLOCK] = "rwlock",     [SEMAPHORE] = "semaphore", [QUEUE] = "queue",
+    [BARRIER] = "barrier",   [LATCH] = "latch",         [ID] = "id",
+    [REGISTRY] = "registry", [LIMITER] = "limiter",     [COUNTER] = "counter",
+    [NO_KIND] = NULL,
+};
+
+static const char *const NOUNS[] = {
+    [CONFIG] = "configuration", [LOCK] = "lock",
+    [ELECTION] = "election",    [RWLOCK] = "read-write lock",
+    [SEMAPHORE] = "semaphore",  [QUEUE] = "queue",
+    [BARRIER] = "barrier",      [LATCH] = "latch",
+    [ID] = "ID allocator",      [REGISTRY] = "registry",
+    [LIMITER] = "rate limiter", [COUNTER] = "counter",
+};
+
+static const struct reserved_name {
+    const char *name;
+    enum kind kind;
+    enum { STATE, GRANT, GRANT_DIRECTORY } role;
+} RESERVED_NAMES[] = {
+    { "holder", LOCK, GRANT },
+    { "leader", ELECTION, GRANT },
+    { "writer", RWLOCK, GRANT },
+    { "readers", RWLOCK, GRANT_DIRECTORY },
+    { "upgrade", RWLOCK, STATE },
+    { "holders", SEMAPHORE, GRANT_DIRECTORY },
+    { "more", SEMAPHORE, STATE },
+    { "items", QUEUE, STATE },
+    { "claimed", QUEUE, STATE },
+    { "claims", QUEUE, GRANT_DIRECTORY },
+    { "members", BARRIER, GRANT_DIRECTORY },
+    { "leavers", BARRIER, STATE },
+    { "full", BARRIER, STATE },
+    { "open", LATCH, STATE },
+    { "leases", ID, GRANT_DIRECTORY },
+    { "members", REGISTRY, GRANT_DIRECTORY },
+    { ".changes", REGISTRY, STATE },
+    { ".known", REGISTRY, STATE },
+};
+#define RESERVED_NAMES_END (RESERVED_NAMES + sizeof RESERVED_NAMES / sizeof *RESERVED_NAMES)
+
+/* A node that is being examined. */
+struct subject {
+    struct tx_run *run;
+    struct bytes path;
+    struct node node;
+};
+
+static bool subject_read(struct subject *s, struct tx_run *run, struct bytes path)
+{
+    s->run = run;
+    s->path = path;
+    return node_find(&run->tx->over.view, path, &s->node);
+}
+
+/* `pattern` is literal text in which '#' stands for a number. */
+static bool matches(struct bytes text, const char *pattern)
+{
+    size_t at = 0;
+
+    for (; *pattern != '\0'; pattern++) {
+        const size_t from = at;
+
+        if (*pattern != '#' && at < text.len && text.ptr[at] == (uint8_t) *pattern) at++;
+        while (*pattern == '#' && at < text.len && text.ptr[at] >= '0' &&
+               text.ptr[at] <= '9')
+            at++;
+        if (at == from) return false;
+    }
+    return at == text.len;
+}
+
+/* Leaves the child's path in run->other. */
+static bool read_child(const struct subject *s, const char *name, struct node *child)
+{
+    if (s->node.children == 0) return false;
+    path_join(&s->run->other, s->path, bytes_str(name));
+    return node_find(&s->run->tx->over.view, buf_bytes(&s->run->other), child);
+}
+
+static bool has_child(const struct subject *s, const char *name)
+{
+    struct node child;
+
+    return read_child(s, name, &child);
+}
+
+/* Reads the node again, because the reads since then may have invalidated its data. */
+static bool has_data(const struct subject *s, const char *pattern)
+{
+    struct node n;
+
+    return s->node.data.len > 0 && node_find(&s->run->tx->over.view, s->path, &n) &&
+           matches(n.data, pattern) && !has_child(s, ".versions");
+}
+
+/* Finds the first child of `directory` that has a numbered name, and is ephemeral or not as required. */
+static bool find_numbered(const struct subject *s, const char *directory,
+                          const char *pattern, bool ephemeral, struct node *found)
+{
+    enum { NAME_BYTES_MIN = 10 };
+    struct tx_run *run = s->run;
+    struct buf parent = { 0 };
+    bool is_found = false;
+
+    if (!read_child(s, directory, found) || found->children == 0) return false;
+    buf_put_bytes_raw(&parent, buf_bytes(&run->other));
+    buf_clear(&run->other);
+    for (int i = 0; i < NUMBERED_LOOKS_MAX && !is_found; i++) {
+        const struct bytes after =
+            i == 0 ? BYTES_LIT("") : path_name(buf_bytes(&run->other));
+
+        if (!node_child_next(&run->tx->over.view, buf_bytes(&parent), after, KV_FORWARD,
+                             &run->name))
+            break;
+        if (run->name.ptr[0] > '9') break;
+        path_join(&run->other, buf_bytes(&parent), buf_bytes(&run->name));
+        is_found = run->name.len >= NAME_BYTES_MIN &&
+                   matches(buf_bytes(&run->name), pattern) &&
+                   node_find(&run->tx->over.view, buf_bytes(&run->other), found) &&
+                   (found->owner != 0) == ephemeral;
+    }
+    buf_fini(&parent);
+    return is_found;
+}
+
+/* A call can wait for a lock that has no holder (during the lock delay), and for a queue that has
+ * no items. The data of its queue entry then identifies the recipe. */
+static bool first_waiter_has(const struct subject *s, const char *pattern)
+{
+    struct node entry;
+
+    return find_numbered(s, "queue", "#", true, &entry) && matches(entry.data, pattern);
+}
+
+static bool is_lock(const struct subject *s)
+{
+    struct node holder;
+
+    if (read_child(s, "holder", &holder) && (holder.owner != 0 || holder.life == NODE_TTL))
+        return true;
+    return first_waiter_has(s, "s#-#") && !has_child(s, "leader");
+}
+
+static bool is_queue(const struct subject *s)
+{
+    struct node item;
+
+    return find_numbered(s, "items", "#-#", false, &item) ||
+           find_numbered(s, "claimed", "#-#", false, &item) ||
+           (first_waiter_has(s, "queue") && !has_child(s, "leader"));
+}
+
+static bool is_of_kind(const struct subject *s, enum kind kind)
+{
+    struct node child;
+
+    switch (kind) {
+    case CONFIG:
+        return has_child(s, ".versions") || has_child(s, ".rollout");
+    case LOCK:
+        return is_lock(s);
+    case ELECTION:
+        return read_child(s, "leader", &child) && child.owner != 0;
+    case RWLOCK:
+        return has_data(s, "rwlock");
+    case SEMAPHORE:
+        return has_data(s, "limit #");
+    case QUEUE:
+        return is_queue(s);
+    case BARRIER:
+        return has_data(s, "# #") && has_child(s, "full");
+    case LATCH:
+        return has_data(s, "# of #");
+    case ID:
+        return has_data(s, "last #") || find_numbered(s, "leases", "#", true, &child);
+    case REGISTRY:
+        return has_child(s, ".known");
+    case LIMITER:
+        return has_data(s, "# at #");
+    case COUNTER:
+        return has_data(s, "#") || has_data(s, "-#");
+    case NO_KIND:
+        break;
+    }
+    return false;
+}
+
+static enum kind reserver_of(lua_State *L, struct tx_run *run, struct bytes path)
+{
+    const struct bytes name = path_name(path);
+    struct subject parent;
+
+    for (const struct reserved_name *r = RESERVED_NAMES; r < RESERVED_NAMES_END; r++) {
+        if (!bytes_equal(name, bytes_str(r->name))) continue;
+        tx_charge_read(L, run, TX_READ_FUEL);
+        if (subject_read(&parent, run, path_parent(path)) && is_of_kind(&parent, r->kind))
+            return r->kind;
+    }
+    return NO_KIND;
+}
+
+const char *kinds_reserver_of(lua_State *L, struct tx_run *run, struct bytes path)
+{
+    const enum kind kind = reserver_of(L, run, path);
+
+    return kind == NO_KIND ? NULL : NOUNS[kind];
+}
+
+_Noreturn void kinds_refuse(lua_State *L)
+{
+    lua_createtable(L, 0, 1);
+    lua_pushliteral(L, "wrong_kind");
+    lua_setfield(L, -2, "code");
+    fault_refuse(L, lua_gettop(L) - 1, lua_gettop(L));
+}
+
+static bool is_named_like_grant(struct bytes path, enum kind kind)
+{
+    for (const struct reserved_name *r = RESERVED_NAMES; r < RESERVED_NAMES_END; r++) {
+        const struct bytes at = r->role == GRANT_DIRECTORY ? path_parent(path) : path;
+
+        if (r->kind != kind || r->role == STATE || path_is_root(at)) continue;
+        if (bytes_equal(path_name(at), bytes_str(r->name))) return true;
+    }
+    return false;
+}
+
+/* The directory comes first, because a member of a registry may be named "leader". */
+static enum kind kind_of_ephemeral(lua_State *L, const struct subject *s)
+{
+    const struct bytes parent = path_parent(s->path);
+    const enum kind kind = path_is_root(parent) ? NO_KIND : reserver_of(L, s->run, parent);
+
+    return kind != NO_KIND ? kind : reserver_of(L, s->run, s->path);
+}
+
+/* A recipe may always use its own state, also where an earlier release let two share a path. */
+static enum kind other_kind(const struct subject *s, enum kind own)
+{
+    if ((s->node.children == 0 && s->node.data.len == 0) ||
+        (own != QUEUE && is_of_kind(s, own)))
+        return NO_KIND;
+    for (enum kind kind = CONFIG; kind < COUNTER; kind++) {
+        /* Recognizing a queue takes a seek, which its own calls need only after a conflict. */
+        if (kind != own && is_of_kind(s, kind))
+            return own == QUEUE && is_queue(s) ? NO_KIND : kind;
+    }
+    return NO_KIND;
+}
+
+/* Only a caller that may read the path learns what is there. */
+static _Noreturn void refuse_as(lua_State *L, const struct subject *s, const char *what,
+                                const char *next_step)
+{
+    tx_raise_if(L, tx_ask(s->run->tx, PERMISSION_READ, s->path), AT_PATH);
+    lua_pushfstring(L, "%s %s: %s", lua_tostring(L, AT_PATH), what, next_step);
+    kinds_refuse(L);
+}
+
+static _Noreturn void refuse_kind(lua_State *L, const struct subject *s, enum kind kind)
+{
+    const char *article = kind == ELECTION || kind == ID ? "an" : "a";
+    const char *what = lua_pushfstring(
+        L, "%s %s %s", s->node.owner != 0 ? "belongs to" : "is", article, NOUNS[kind]);
+
+    refuse_as(L, s, what,
+              lua_pushfstring(L, "use the %s recipe on it, or choose another path",
+                              RECIPES[kind]));
+}
+
+int tx_object_check_kind(lua_State *L)
+{
+    struct tx_run *run = tx_run_of(L);
+    const struct bytes path = tx_path_at(L, AT_PATH);
+    const enum kind own = (enum kind) luaL_checkoption(L, AT_RECIPE, NULL, RECIPES);
+    struct subject s;
+
+    tx_charge_read(L, run, TX_READ_FUEL);
+    if (path_is_root(path) || !subject_read(&s, run, path)) return 0;
+    if (s.node.children > 0) sandbox_charge(L, 4 * TX_READ_FUEL);
+    const enum kind found =
+        s.node.owner != 0 ? kind_of_ephemeral(L, &s) : other_kind(&s, own);
+
+    if (found != NO_KIND && found != own) refuse_kind(L, &s, found);
+    if (s.node.owner != 0 && !lua_isnoneornil(L, AT_TOKEN) &&
+        !is_named_like_grant(path, own)) {
+        refuse_as(L, &s,
+                  lua_pushfstring(L, "is not a grant of the %s recipe", RECIPES[own]),
+                  "pass the path that was returned with the token");
+    }
+    return 0;
+}
