@@ -118,8 +118,9 @@ tidelock_layer(state core/state tl_kv ${ROCKSDB_LIB})
 tidelock_layer(lua "lua/sandbox;lua/api;lua/host" tl_machine PkgConfig::LUA PkgConfig::TL_MSGPACK m)
 tidelock_layer(trial lua/trial tl_lua)
 tidelock_layer(jute core/jute tl_base)
+tidelock_layer(health core/health tl_base)
 tidelock_layer(server core/server tl_replica tl_watch tl_log tl_state tl_client tl_tls tl_lua PkgConfig::UV)
-target_link_libraries(tl_server PUBLIC tl_jute tl_backup)
+target_link_libraries(tl_server PUBLIC tl_jute tl_backup tl_health)
 add_custom_command(
   OUTPUT ${CMAKE_BINARY_DIR}/admin_page.c
   COMMAND sh ${CMAKE_SOURCE_DIR}/recipes/embed.sh ${CMAKE_BINARY_DIR}/admin_page.c
@@ -163,7 +164,7 @@ set_target_properties(tidelock-local PROPERTIES C_VISIBILITY_PRESET hidden
 file(GLOB cli_sources CONFIGURE_DEPENDS cli/*/*.c)
 list(FILTER cli_sources EXCLUDE REGEX "/tidelockd\\.c$")
 add_library(tl_cli STATIC ${cli_sources}) # all but main(), so that tests can link it
-target_link_libraries(tl_cli PUBLIC tl_client tl_tls tl_trial tl_jute tl_backup)
+target_link_libraries(tl_cli PUBLIC tl_client tl_tls tl_trial tl_jute tl_backup tl_health)
 add_executable(tidelock cli/main.c)
 target_link_libraries(tidelock tl_cli)
 

@@ -5,12 +5,13 @@
 #include "cli/cluster/status_checks.h"
 #include "cli/common/clock.h"
 #include "cli/commands.h"
-#include "cli/cluster/security_warnings.h"
+#include "cli/common/columns.h"
 #include "cli/common/json.h"
 #include "cli/common/remote.h"
 #include "cli/common/report.h"
 #include "cli/common/probe.h"
 #include "core/base/errors.h"
+#include "core/health/checks.h"
 
 /* What was asked: probes[i] is the answer of servers.at[i]. */
 static struct servers servers;
@@ -33,6 +34,7 @@ static void ask_each_other(uint64_t limit_ms)
 
 static const char *role_of(size_t i)
 {
+    if (probes[i].rejection != 0) return "unknown";
     if (accounts.foreign[i]) return "foreign";
     if (accounts.differs[i]) return "damaged";
     return accounts.cut_off[i] ? "cut off" : probe_role(&probes[i]);
@@ -83,6 +85,7 @@ static void put_json(struct buf *text)
                        (unsigned long long) p->applied, (unsigned long long) p->zxid);
             json_put_string(text, bytes_str(p->version));
             put_json_doors(text, p);
+            if (accounts.facts[i].has_users) buf_put_text(text, ",\"has_users\":true");
         } else {
             buf_put_bytes_raw(text,
                               BYTES_LIT(",\"applied\":null,\"zxid\":null,\"error\":"));
@@ -101,21 +104,40 @@ static void put_json(struct buf *text)
     buf_put_bytes_raw(text, BYTES_LIT("}\n"));
 }
 
+/* A socket path can be much longer than an address. */
+static int client_column_width(void)
+{
+    char name[SERVER_TEXT_MAX];
+    size_t width = 24;
+
+    for (size_t i = 0; i < servers.count; i++) {
+        const size_t len = strlen(server_text(&servers.at[i], name));
+
+        if (len > width) width = len;
+    }
+    return (int) width;
+}
+
 static void put_plain(struct buf *text)
 {
     const uint64_t newest = accounts.leader < 0 ? 0 : probes[accounts.leader].applied;
+    const int width = client_column_width();
 
-    buf_printf(text, "%-3s %-9s %-24s %12s %12s %8s\n", "id", "role", "client", "applied",
-               "zxid", "behind");
+    buf_printf(text, "%-3s %-9s %-*s %12s %12s %8s\n", "id", "role", width, "client",
+               "applied", "zxid", "behind");
     for (size_t i = 0; i < servers.count; i++) {
         const struct probe *p = &probes[i];
         char id[12] = "-", name[SERVER_TEXT_MAX];
 
         if (id_of(i) != 0) snprintf(id, sizeof id, "%u", id_of(i));
-        buf_printf(text, "%-3s %-9s %-24s ", id, role_of(i),
+        buf_printf(text, "%-3s %-9s %-*s ", id, role_of(i), width,
                    server_text(&servers.at[i], name));
         if (p->node == 0) {
-            buf_printf(text, "%s\n", p->why);
+            columns_put_visible(text, bytes_str(p->why));
+            buf_put_u8(text, '\n');
+        } else if (accounts.leader < 0) {
+            buf_printf(text, "%12llu %12llu %8s\n", (unsigned long long) p->applied,
+                       (unsigned long long) p->zxid, "-");
         } else {
             buf_printf(
                 text, "%12llu %12llu %8llu\n", (unsigned long long) p->applied,
@@ -123,6 +145,9 @@ static void put_plain(struct buf *text)
                 (unsigned long long) (newest > p->applied ? newest - p->applied : 0));
         }
     }
+    if (accounts.leader >= 0 && columns_of_terminal() == 0) return;
+    buf_put_text(text, "\napplied: log slots applied; zxid: latest transaction; "
+                       "behind: slots behind the leader\n");
 }
 
 /* False: the next failure is an outage. Says nothing else, for cron sends what is said. */
@@ -134,14 +159,16 @@ static bool bears_a_failure(const char *command)
     return false;
 }
 
-static void tell_of_doors(const char *command)
+static void warn_about_security(const char *command)
 {
-    struct server_security d;
+    const struct cluster_facts cluster = { .servers = accounts.facts,
+                                           .count = accounts.count };
+    struct findings f = { 0 };
 
-    for (size_t i = 0; i < servers.count; i++) {
-        if (security_warning_open(&probes[i], &d)) report_note(command, "%s; %s", d.what, d.to_do);
-        if (security_warning_expiry(&probes[i], &d)) report_note(command, "%s; %s", d.what, d.to_do);
-    }
+    check_security(&f, &cluster);
+    for (size_t i = 0; i < f.count; i++)
+        report_note(command, "WARNING: %s; %s", f.at[i].what, f.at[i].to_do);
+    findings_fini(&f);
 }
 
 int command_status(const struct options *o)
@@ -157,13 +184,7 @@ int command_status(const struct options *o)
     const uint64_t limit_ms = o->timeout_ms < 2000 ? o->timeout_ms : 2000;
 
     answered = probe_all(probes, &servers, limit_ms);
-    if (answered == 0) {
-        char name[SERVER_TEXT_MAX];
-
-        snprintf(why, sizeof why, "%.100s: %s", server_text(&servers.at[0], name),
-                 probes[0].why);
-        return report_error(o->command, ERR_UNREACHABLE, why);
-    }
+    if (answered == 0) return probe_report_failure(o->command, probes, &servers);
     ask_each_other(limit_ms);
     if (o->json) {
         put_json(&text);
@@ -173,10 +194,10 @@ int command_status(const struct options *o)
     status = report_write(o->command, buf_bytes(&text));
     buf_fini(&text);
     if (status != CLI_OK) return status;
+    warn_about_security(o->command);
     if (accounts.leader < 0)
         return report_error(o->command, ERR_NO_QUORUM, "the cluster has no leader");
     status_checks_print(&accounts, o->command);
-    tell_of_doors(o->command);
     const bool bears = !options_given(o, FLAG_CHECK) || bears_a_failure(o->command);
     const bool good = status_checks_are_complete(&accounts) && status_checks_are_consistent(&accounts);
     return good && bears ? CLI_OK : CLI_FAILED;

@@ -5,6 +5,7 @@
 
 #include "cli/common/remote.h"
 #include "cli/common/report.h"
+#include "cli/common/status_facts.h"
 
 enum { LATE_SLOTS = 10000 };
 
@@ -73,33 +74,35 @@ static void take_limits(struct server_status *a, const msgpack_object *limits)
     }
 }
 
+struct answer {
+    struct server_status *status;
+    struct server_facts *facts;
+};
+
 static void take_status(void *ctx, const msgpack_object *result)
 {
-    struct server_status *a = ctx;
+    const struct answer *to = ctx;
+    struct server_status *a = to->status;
 
+    status_facts_read(result, to->facts);
     a->node = (uint32_t) rpc_uint(rpc_member(result, "node"), 0);
     a->leader = (uint32_t) rpc_uint(rpc_member(result, "leader"), 0);
     a->cluster = rpc_uint(rpc_member(result, "cluster_id"), 0);
     a->recoveries = rpc_uint(rpc_member(result, "recoveries"), 0);
     a->joined = a->cluster != 0;
-    a->clock_off_s = rpc_int(rpc_member(result, "clock_off_ms"), 0) / 1000;
     a->time_ahead_s = rpc_uint(rpc_member(result, "time_ahead_ms"), 0) / 1000;
-    a->differs = rpc_is_true(rpc_member(result, "state_differs"));
-    a->disk_full = rpc_is_true(rpc_member(result, "disk_full"));
-    a->quarantines = rpc_uint(rpc_member(result, "quarantined"), 0) > 0;
-    a->disk_us = (uint32_t) rpc_uint(rpc_member(result, "disk_us"), 0);
     take_limits(a, rpc_member(result, "limits_reached"));
     take_members(a, rpc_member(result, "members"),
                  rpc_uint(rpc_member(result, "chosen"), 0));
 }
 
-static void ask_one(struct server_status *a, const struct server *server, uint64_t limit_ms)
+static void ask_one(struct answer to, const struct server *server, uint64_t limit_ms)
 {
     struct client_request request = { .method = METHOD_STATUS };
     struct remote remote;
 
     remote_open_one(&remote, server, (uint32_t) limit_ms);
-    (void) remote_ask(&remote, &request, limit_ms, take_status, a);
+    (void) remote_ask(&remote, &request, limit_ms, take_status, &to);
     remote_close(&remote);
 }
 
@@ -125,7 +128,7 @@ void status_checks_evaluate(struct status_checks *a, const struct probe *probes)
                                    *leader = a->leader < 0 ? NULL : &a->at[a->leader];
 
         a->foreign[i] = a->cut_off[i] = false;
-        a->differs[i] = one->differs;
+        a->differs[i] = a->facts[i].state_corrupt;
         if (leader == NULL || leader->node == 0 || one->node == 0 || one == leader)
             continue;
         a->foreign[i] = are_strangers(one, leader);
@@ -139,7 +142,9 @@ void status_checks_collect(struct status_checks *a, const struct probe *probes,
     a->count = servers->count;
     for (size_t i = 0; i < a->count; i++) {
         a->at[i] = (struct server_status){ 0 };
-        if (probes[i].node != 0) ask_one(&a->at[i], &servers->at[i], limit_ms);
+        a->facts[i] = (struct server_facts){ 0 };
+        if (probes[i].node == 0) continue;
+        ask_one((struct answer){ &a->at[i], &a->facts[i] }, &servers->at[i], limit_ms);
     }
     status_checks_evaluate(a, probes);
 }
@@ -199,7 +204,7 @@ static void tell_clocks(const struct status_checks *a, const char *command)
     uint64_t ahead_s = 0;
 
     for (size_t i = 0; i < a->count; i++) {
-        const int64_t off_s = a->at[i].clock_off_s;
+        const int64_t off_s = a->facts[i].clock_offset_s;
 
         if (a->at[i].time_ahead_s > ahead_s) ahead_s = a->at[i].time_ahead_s;
         if (off_s == 0) continue;

@@ -4,6 +4,7 @@
 #define CLI_CLUSTER_STATUS_CHECKS_H
 
 #include "cli/common/probe.h"
+#include "core/health/facts.h"
 
 enum { SERVER_STATUS_LIMITS_MAX = 16 };
 
@@ -17,12 +18,7 @@ struct server_status { /* of one server */
     uint32_t node;     /* 0: no answer */
     uint32_t leader;   /* that it follows; 0: none */
     bool joined;       /* its cluster is bootstrapped */
-    bool differs;      /* its on-disk state is corrupt */
-    bool disk_full;
-    bool quarantines; /* it rejects a request that crashed a server */
-    uint32_t disk_us; /* for a write */
     uint64_t cluster, recoveries;
-    int64_t clock_off_s;   /* its clock's offset from the others; 0: negligible */
     uint64_t time_ahead_s; /* how far its service time is ahead of the clocks */
     /* Sets of ids, 1 << (id - 1) each. */
     uint32_t members, silent; /* silent: members that do not respond to this leader */
@@ -33,6 +29,7 @@ struct server_status { /* of one server */
 
 struct status_checks {
     struct server_status at[SERVERS_MAX]; /* in the order of the probes */
+    struct server_facts facts[SERVERS_MAX];
     size_t count;
     int leader; /* the index of the current leader; -1: none */
     bool cut_off[SERVERS_MAX];

@@ -5,6 +5,7 @@
 
 #include "cli/common/clock.h"
 #include "cli/common/remote.h"
+#include "cli/common/report.h"
 #include "core/base/errors.h"
 #include "core/client/access_file.h"
 
@@ -81,6 +82,12 @@ static void take_failure(struct probe *p, const char *name, const char *message)
     snprintf(p->why, sizeof p->why, "%.159s", named ? message + len + 2 : message);
 }
 
+static bool is_rejection(int code)
+{
+    return code == ERR_NOT_PERMITTED || code == ERR_BAD_KEY || code == ERR_TLS_REQUIRED ||
+           code == ERR_BUSY || code == ERR_WRONG_CLUSTER;
+}
+
 int probe_ask(struct probe *p, const struct server *server, uint64_t limit_ms)
 {
     char name[SERVER_TEXT_MAX];
@@ -93,6 +100,7 @@ int probe_ask(struct probe *p, const struct server *server, uint64_t limit_ms)
     const int code = remote_ask(&remote, &request, limit_ms, take_status, p);
     remote_close(&remote);
     if (code == 0) return 0;
+    if (is_rejection(code)) p->rejection = code;
     take_failure(p, server_text(server, name),
                  remote.message[0] != '\0' ? remote.message : error_text(code));
     return ERR_UNREACHABLE;
@@ -146,6 +154,22 @@ size_t probe_all(struct probe *probes, struct servers *servers, uint64_t limit_m
         i++;
     }
     return answered;
+}
+
+int probe_report_failure(const char *command, const struct probe *probes,
+                         const struct servers *servers)
+{
+    char name[SERVER_TEXT_MAX], why[300];
+    size_t at = 0;
+
+    for (size_t i = 0; i < servers->count; i++) {
+        if (probes[at].rejection == 0 && probes[i].rejection != 0) at = i;
+    }
+    snprintf(why, sizeof why, "%.100s: %s", server_text(&servers->at[at], name),
+             probes[at].why);
+    return report_error(command,
+                        probes[at].rejection != 0 ? probes[at].rejection : ERR_UNREACHABLE,
+                        why);
 }
 
 /* An old leader that has not heard of the new one yet has the lower round. */

@@ -33,6 +33,9 @@ struct probe {
     struct probe_member members[NODES_MAX];
     size_t members_count;
     char why[160]; /* of no answer */
+    /* The error of a server that is running but rejects this client, such as
+     * ERR_NOT_PERMITTED, ERR_BAD_KEY or ERR_BUSY; 0: it answered, or was not reached. */
+    int rejection;
 };
 
 /* 0 or ERR_UNREACHABLE with `why`; waits for limit_ms at most. */
@@ -42,6 +45,11 @@ int probe_ask(struct probe *p, const struct server *server, uint64_t limit_ms);
  * are asked too. `probes` has SERVERS_MAX places, one for each of `servers` in the end.
  * Returns how many answered. */
 size_t probe_all(struct probe *probes, struct servers *servers, uint64_t limit_ms);
+
+/* For when no server answered: prints the error and returns the exit status. A rejection
+ * takes precedence over servers that were not reached. */
+int probe_report_failure(const char *command, const struct probe *probes,
+                         const struct servers *servers);
 
 /* The index of the leader among probes, or -1. */
 int probe_find_leader(const struct probe *probes, size_t count);

@@ -1,246 +1,313 @@
-/* doctor.c -- `tidelock doctor`: reports impending problems and their remedies. */
+/* doctor.c -- `tidelock doctor`: reports impending problems and their remedies.
+ *
+ * This file checks what only a client can see: which addresses respond, and whether the
+ * servers agree. core/health/checks.h checks what the servers report about themselves. */
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "cli/cluster/status_checks.h"
 #include "cli/commands.h"
-#include "cli/cluster/security_warnings.h"
-#include "cli/common/json.h"
+#include "cli/common/clock.h"
+#include "cli/common/columns.h"
 #include "cli/common/remote.h"
 #include "cli/common/report.h"
 #include "core/base/errors.h"
-
-enum { BAD = 2, SLOW_DISK_US = 20000, CLOCK_S = 5 };
+#include "core/client/access_file.h"
+#include "core/health/checks.h"
 
 static struct servers servers;
 static struct probe probes[SERVERS_MAX];
-static struct status_checks accounts;
-
-struct findings {
-    struct buf text;
-    bool json;
-    int worst; /* 0, CLI_FAILED, BAD: the exit status */
-};
-
-/* One line, and below it what to do. `to_do` NULL: all is well. */
-static void find(struct findings *f, int severity, const char *what, const char *to_do)
-{
-    static const char *const words[] = { "ok", "warn", "bad" };
-
-    if (severity > f->worst) f->worst = severity;
-    if (!f->json) {
-        buf_printf(&f->text, "%-5s %s\n", words[severity], what);
-        if (to_do != NULL) buf_printf(&f->text, "      %s\n", to_do);
-        return;
-    }
-    buf_printf(&f->text, "%s{\"level\":\"%s\",\"what\":", f->text.len > 1 ? "," : "",
-               words[severity]);
-    json_put_string(&f->text, bytes_str(what));
-    buf_printf(&f->text, ",\"to_do\":");
-    if (to_do != NULL) {
-        json_put_string(&f->text, bytes_str(to_do));
-    } else {
-        buf_printf(&f->text, "null");
-    }
-    buf_printf(&f->text, "}");
-}
+static struct status_checks statuses;
 
 /* --- the cluster --- */
 
-static void look_at_margin(struct findings *f)
+/* The leader that a responding server follows, or 0. */
+static uint32_t followed_leader(void)
 {
-    char what[128];
-
-    if (accounts.leader < 0) {
-        find(f, BAD, "the cluster has no leader: writes and linearizable reads are blocked",
-             "start the servers that are down, until a majority of the voters is running");
-        return;
+    for (size_t i = 0; i < servers.count; i++) {
+        if (probes[i].node != 0 && probes[i].leader != 0) return probes[i].leader;
     }
-    const int tolerates = status_checks_tolerates(&accounts);
-    const int voters = __builtin_popcount(accounts.at[accounts.leader].voters);
-    if (tolerates > 0) {
-        snprintf(what, sizeof what, "%d of %d voting servers can fail without an outage",
-                 tolerates, voters);
-        find(f, 0, what, NULL);
-    } else if (voters < 3) {
-        snprintf(what, sizeof what, "a cluster of %d cannot tolerate a server failure",
-                 voters);
-        find(f, 1, what,
-             "grow the cluster to three or five servers with tidelockd --join "
-             "(docs/operations/membership.md)");
+    return 0;
+}
+
+static bool has_quorum(void)
+{
+    return statuses.leader >= 0 && status_checks_tolerates(&statuses) >= 0;
+}
+
+static void check_quorum(struct findings *f)
+{
+    if (has_quorum()) {
+        check_fault_tolerance(f, __builtin_popcount(statuses.at[statuses.leader].voters),
+                              status_checks_tolerates(&statuses));
+    } else if (statuses.leader < 0 && followed_leader() != 0) {
+        findings_add(
+            f, FINDING_BAD, "quorum",
+            "if that server has just failed, run doctor again; otherwise check its "
+            "`advertise` address, the network and this client's credentials",
+            "the leader, server %u, could not be queried, so the quorum was not "
+            "checked",
+            (unsigned) followed_leader());
     } else {
-        find(f, BAD, "one more server failure will cause an outage",
-             "start the servers that are down; `tidelock status` lists them");
+        check_no_leader(f);
     }
 }
 
-static void look_at_versions(struct findings *f)
+static void check_versions(struct findings *f)
 {
     const struct probe *first = NULL;
-    char what[128];
 
     for (size_t i = 0; i < servers.count; i++) {
         const struct probe *p = &probes[i];
+
         if (p->node == 0) continue;
         if (first == NULL) first = p;
         if (strcmp(p->version, first->version) == 0 &&
             p->level_newest == first->level_newest)
             continue;
-        snprintf(what, sizeof what, "server %u runs version %s, and server %u runs %s",
-                 (unsigned) first->node, first->version, (unsigned) p->node, p->version);
-        find(f, 1, what, "finish the upgrade: docs/operations/upgrading.md");
+        findings_add(
+            f, FINDING_WARN, "version", "finish the upgrade: docs/operations/upgrading.md",
+            "server %u runs version %s, and server %u runs %s", (unsigned) first->node,
+            first->version, (unsigned) p->node, p->version);
         return;
     }
     if (first == NULL) return;
-    snprintf(what, sizeof what, "all reachable servers run version %s", first->version);
-    find(f, 0, what, NULL);
+    findings_add(f, FINDING_OK, "version", NULL, "all reachable servers run version %s",
+                 first->version);
 }
 
-/* --- each server --- */
+/* --- each address --- */
 
-/* Whether there was nothing to find. */
-static bool look_at_disk(struct findings *f, const struct server_status *a)
+static bool has_responded(uint32_t node)
 {
-    char what[160];
-
-    if (a->differs) {
-        snprintf(what, sizeof what, "the on-disk state of server %u is corrupt",
-                 (unsigned) a->node);
-        find(f, BAD, what,
-             "check that disk; the server repairs itself with a snapshot from "
-             "another server");
+    for (size_t i = 0; i < servers.count; i++) {
+        if (probes[i].node == node) return true;
     }
-    if (a->disk_full) {
-        snprintf(what, sizeof what, "the disk of server %u is full", (unsigned) a->node);
-        find(f, BAD, what,
-             "free disk space on that server, or delete nodes (deletes still work)");
-    }
-    if (a->disk_us > SLOW_DISK_US) {
-        snprintf(what, sizeof what, "the disk of server %u takes %u ms per write",
-                 (unsigned) a->node, (unsigned) (a->disk_us / 1000));
-        find(f, 1, what,
-             "every write waits for a majority of the disks; check whether "
-             "other processes use this disk");
-    }
-    return !a->differs && !a->disk_full && a->disk_us <= SLOW_DISK_US;
-}
-
-static bool look_at_quarantine(struct findings *f, const struct server_status *a)
-{
-    char what[160];
-
-    if (!a->quarantines) return true;
-    snprintf(what, sizeof what,
-             "server %u rejects a request that crashed a server in the last 10 minutes",
-             (unsigned) a->node);
-    find(f, 1, what,
-         "search the logs for 'quarantined', stop the sender and report the bug");
     return false;
 }
 
-static bool look_at_clock(struct findings *f, const struct server_status *a)
+/* A member may be listed under another name than the one that it advertises. An address
+ * that does not respond is therefore obsolete only if every member is accounted for:
+ * it responded, or its advertised address is a different one. */
+static bool is_obsolete(size_t i, const char *address)
 {
-    char what[128];
+    if (statuses.leader < 0 || statuses.foreign[i]) return false;
+    const struct probe *leader = &probes[statuses.leader];
 
-    if (a->clock_off_s < CLOCK_S && a->clock_off_s > -CLOCK_S) return true;
-    snprintf(what, sizeof what,
-             "the clock of server %u differs from the other servers' clocks by %lld s",
-             (unsigned) a->node, (long long) a->clock_off_s);
-    find(f, 1, what, "set the clock and enable NTP");
+    for (size_t m = 0; m < leader->members_count; m++) {
+        const struct probe_member *member = &leader->members[m];
+
+        if (member->node == probes[i].node) return false;
+        if (probes[i].node != 0) continue;
+        if (!has_responded(member->node) || strcmp(member->client, address) == 0)
+            return false;
+    }
+    return true;
+}
+
+static void report_obsolete(struct findings *f, const struct options *o,
+                            const char *address)
+{
+    const char *file = access_file_path(NULL), *env = getenv("TIDELOCK_SERVERS");
+    const bool has_env = env != NULL && env[0] != '\0' && !options_given(o, FLAG_ACCESS);
+    struct buf to_do = { 0 };
+
+    buf_put_text(&to_do, "delete the address from ");
+    if (options_given(o, FLAG_SERVERS)) buf_put_text(&to_do, "--servers");
+    else if (has_env || file == NULL) buf_put_text(&to_do, "TIDELOCK_SERVERS");
+    else buf_printf(&to_do, "the `servers` line of %s", file);
+    buf_put_text(&to_do, ", and from the access files and settings of other clients");
+    buf_put_u8(&to_do, '\0');
+    findings_add(f, FINDING_WARN, "address", (const char *) to_do.ptr,
+                 "%s is no longer the address of a member of this cluster", address);
+    buf_fini(&to_do);
+}
+
+/* True if the member with this address responds to the leader. */
+static bool follows_leader(const char *address)
+{
+    if (statuses.leader < 0) return false;
+    const struct probe *leader = &probes[statuses.leader];
+
+    for (size_t m = 0; m < leader->members_count; m++) {
+        const struct probe_member *member = &leader->members[m];
+
+        if (strcmp(member->client, address) != 0 || member->node < 1 ||
+            member->node > NODES_MAX)
+            continue;
+        return (statuses.at[statuses.leader].silent >> (member->node - 1) & 1) == 0;
+    }
     return false;
 }
 
-static bool look_at_limits(struct findings *f, const struct server_status *a)
+static void report_silent(struct findings *f, size_t i, const char *address)
+{
+    const char *to_do = "start the server, or restart it if it hangs";
+
+    if (follows_leader(address)) {
+        to_do = "the server responds to the leader: check its `client` and `advertise` "
+                "addresses, the firewall and this client's credentials";
+    } else if (has_quorum()) {
+        to_do = "start the server, or restart it if it hangs; if it is permanently lost, "
+                "remove it with `tidelock member remove`";
+    }
+    findings_add(f, FINDING_WARN, "connection", to_do, "%s does not respond: %s", address,
+                 probes[i].why);
+}
+
+static void check_address(struct findings *f, const struct options *o, size_t i)
+{
+    char address[SERVER_TEXT_MAX];
+
+    server_text(&servers.at[i], address);
+    if (is_obsolete(i, address)) {
+        report_obsolete(f, o, address);
+    } else if (probes[i].rejection != 0) {
+        findings_add(
+            f, FINDING_WARN, "connection",
+            "run doctor with an access file that this server accepts, or as root on "
+            "a server",
+            "%s is running, but rejects this client and was not checked: %s", address,
+            probes[i].why);
+    } else if (probes[i].node == 0) {
+        report_silent(f, i, address);
+    } else if (statuses.at[i].node == 0) {
+        findings_add(f, FINDING_WARN, "connection", "run doctor again",
+                     "server %u stopped responding during the check",
+                     (unsigned) probes[i].node);
+    } else if (statuses.foreign[i]) {
+        findings_add(f, FINDING_BAD, "connection",
+                     "stop the servers of the obsolete cluster and rejoin them with empty "
+                     "data directories",
+                     "server %u at %s belongs to another cluster",
+                     (unsigned) probes[i].node, address);
+    } else if (statuses.cut_off[i]) {
+        findings_add(f, FINDING_BAD, "connection",
+                     "check the network, and the server's `peer` and `members` settings",
+                     "server %u cannot exchange messages with the leader",
+                     (unsigned) probes[i].node);
+    }
+}
+
+static void check_limits(struct findings *f, const struct server_status *a)
 {
     static const char to_do[] =
         "find the client with `tidelock top` and `tidelock session list`, "
         "or raise the limit: docs/reference/limits.md";
-    char what[256];
-    bool good = true;
 
     for (size_t i = 0; i < a->limits_count; i++) {
         const struct server_status_limit *l = &a->limits[i];
 
-        snprintf(what, sizeof what, "server %u: the limit on %s was reached %llu s ago%s%s",
-                 (unsigned) a->node, l->name, (unsigned long long) (l->ago_ms / 1000),
-                 l->user[0] != '\0' ? " by user " : "", l->user);
-        find(f, l->paces ? 0 : 1, what, l->paces ? NULL : to_do);
-        good &= l->paces;
+        findings_add(f, l->paces ? FINDING_OK : FINDING_WARN, "limit",
+                     l->paces ? NULL : to_do,
+                     "server %u: the limit on %s was reached %llu s ago%s%s",
+                     (unsigned) a->node, l->name, (unsigned long long) (l->ago_ms / 1000),
+                     l->user[0] != '\0' ? " by user " : "", l->user);
     }
-    return good;
 }
 
-static bool look_at_connection(struct findings *f, size_t i)
+/* True if every member responded, and none reported a problem with its machine. */
+static bool are_servers_healthy(void)
 {
-    char name[SERVER_TEXT_MAX], what[SERVER_TEXT_MAX + 300];
+    struct findings problems = { 0 };
 
-    server_text(&servers.at[i], name);
-    if (probes[i].node == 0) {
-        snprintf(what, sizeof what, "%s does not respond: %s", name, probes[i].why);
-        find(f, 1, what, "start the server, or remove it with `tidelock member remove`");
-    } else if (accounts.foreign[i]) {
-        snprintf(what, sizeof what, "server %u at %s belongs to another cluster",
-                 (unsigned) probes[i].node, name);
-        find(f, BAD, what,
-             "stop the servers of the obsolete cluster and rejoin them with "
-             "empty data directories");
-    } else if (accounts.cut_off[i]) {
-        snprintf(what, sizeof what, "server %u cannot exchange messages with the leader",
-                 (unsigned) probes[i].node);
-        find(f, BAD, what,
-             "check the network, and the server's `peer` and `members` settings");
+    if (!has_quorum() || !status_checks_are_complete(&statuses)) return false;
+    const struct probe *leader = &probes[statuses.leader];
+    bool healthy = true;
+
+    for (size_t m = 0; m < leader->members_count; m++)
+        healthy &= has_responded(leader->members[m].node);
+    for (size_t i = 0; i < servers.count; i++) {
+        healthy &= statuses.at[i].node == probes[i].node;
+        check_server(&problems, &statuses.facts[i]);
+    }
+    healthy &= problems.count == 0;
+    findings_fini(&problems);
+    return healthy;
+}
+
+static void check_servers(struct findings *f, const struct options *o)
+{
+    const struct cluster_facts cluster = { statuses.facts, servers.count, clock_utc_ms() };
+
+    for (size_t i = 0; i < servers.count; i++) {
+        check_address(f, o, i);
+        check_limits(f, &statuses.at[i]);
+    }
+    if (are_servers_healthy()) {
+        findings_add(
+            f, FINDING_OK, "connection", NULL,
+            "all servers respond; their disks, clocks and connections are healthy");
+    }
+    check_cluster(f, &cluster);
+}
+
+/* --- output --- */
+
+static void put_plain(struct buf *text, const struct findings *f)
+{
+    for (size_t i = 0; i < f->count; i++) {
+        buf_printf(text, "%-5s ", finding_level_name(f->at[i].level));
+        columns_put_visible(text, bytes_str(f->at[i].what));
+        if (f->at[i].to_do != NULL) {
+            buf_put_text(text, "\n      ");
+            columns_put_visible(text, bytes_str(f->at[i].to_do));
+        }
+        buf_put_u8(text, '\n');
+    }
+}
+
+/* Frees the findings, and returns the exit status. */
+static int print(const struct options *o, struct findings *f)
+{
+    const enum finding_level worst = findings_worst(f);
+    struct buf text = { 0 };
+
+    if (o->json) {
+        findings_put_json(f, &text);
+        buf_put_u8(&text, '\n');
     } else {
-        return true;
+        put_plain(&text, f);
     }
-    return false;
+    const int status = report_write(o->command, buf_bytes(&text));
+
+    buf_fini(&text);
+    findings_fini(f);
+    return status == CLI_OK ? (int) worst : status;
 }
 
-static void look_at_servers(struct findings *f)
+static int report_no_response(const struct options *o)
 {
-    bool good = true;
+    struct findings f = { 0 };
 
     for (size_t i = 0; i < servers.count; i++) {
-        good &= look_at_connection(f, i);
-        if (probes[i].node == 0) continue;
-        good &= look_at_disk(f, &accounts.at[i]);
-        good &= look_at_quarantine(f, &accounts.at[i]);
-        good &= look_at_clock(f, &accounts.at[i]);
-        good &= look_at_limits(f, &accounts.at[i]);
+        if (probes[i].rejection != 0)
+            return probe_report_failure(o->command, probes, &servers);
     }
-    if (good)
-        find(f, 0, "all servers respond; their disks, clocks and connections are healthy",
-             NULL);
-}
-
-static void look_at_doors(struct findings *f)
-{
-    struct server_security d;
-
-    for (size_t i = 0; i < servers.count; i++) {
-        if (security_warning_open(&probes[i], &d))
-            find(f, d.bad ? BAD : 1, d.what, d.to_do);
-        if (security_warning_expiry(&probes[i], &d))
-            find(f, d.bad ? BAD : 1, d.what, d.to_do);
-    }
+    findings_add(
+        &f, FINDING_BAD, "quorum",
+        "check `systemctl status tidelockd` on each machine; if the servers are "
+        "running, check the addresses and the network",
+        "no server responds: the cluster is down, or unreachable from this machine");
+    for (size_t i = 0; i < servers.count; i++) check_address(&f, o, i);
+    (void) print(o, &f);
+    return probe_report_failure(o->command, probes, &servers);
 }
 
 int command_doctor(const struct options *o)
 {
     const uint64_t limit_ms = o->timeout_ms < 2000 ? o->timeout_ms : 2000;
-    struct findings f = { .json = o->json };
+    struct findings f = { 0 };
     char why[300];
 
     if (remote_servers(o->servers, &servers, why, sizeof why) != 0)
         return report_error(o->command, ERR_CONFIG, why);
-    if (probe_all(probes, &servers, limit_ms) == 0)
-        return report_error(o->command, ERR_UNREACHABLE, probes[0].why);
-    status_checks_collect(&accounts, probes, &servers, limit_ms);
-    if (f.json) buf_put_u8(&f.text, '[');
-    look_at_margin(&f);
-    look_at_servers(&f);
-    look_at_versions(&f);
-    look_at_doors(&f);
-    if (f.json) buf_put_bytes_raw(&f.text, BYTES_LIT("]\n"));
-    const int status = report_write(o->command, buf_bytes(&f.text));
-    buf_fini(&f.text);
-    return status == CLI_OK ? f.worst : status;
+    const size_t responded = probe_all(probes, &servers, limit_ms);
+
+    status_checks_collect(&statuses, probes, &servers, limit_ms);
+    if (responded == 0) return report_no_response(o);
+    check_quorum(&f);
+    check_servers(&f, o);
+    check_versions(&f);
+    return print(o, &f);
 }

@@ -10,10 +10,10 @@ allowed() {
     client="core/rpc core/tls core/client/protocol core/client"
     lua="lua/sandbox lua/api lua/host"
     loop="core/server/net core/server/setup core/server/loop"
-    service="$machine $lua $loop core/watch core/tls core/state core/server/clients"
-    command="$client cli cli/common"
+    service="$machine $lua $loop core/watch core/tls core/state core/health core/server/clients"
+    command="$client core/health cli cli/common"
     case "$1" in
-    core/base | core/paxos | core/kv | core/rpc | core/jute | core/tls) ;;
+    core/base | core/paxos | core/kv | core/rpc | core/jute | core/tls | core/health) ;;
     core/tree | core/state) echo "core/kv" ;;
     core/session | core/access) echo "core/kv core/tree" ;;
     core/machine) echo "$state core/paxos" ;; # only two headers of core/paxos, see below
@@ -35,11 +35,11 @@ allowed() {
     core/server/clients) echo "$service" ;;
     core/server/clients/msgpack) echo "$service core/rpc core/backup" ;;
     core/server/clients/zookeeper) echo "$service core/jute" ;;
-    core/server/admin) echo "$machine $lua $loop core/tls core/server/peers core/server/clients" ;;
+    core/server/admin) echo "$machine $lua $loop core/tls core/health core/server/peers core/server/clients" ;;
     core/server) echo "$service core/rpc core/jute core/backup core/replica core/log core/server/peers \
 core/server/admin core/server/clients/msgpack core/server/clients/zookeeper" ;;
     core/local) echo "core/client core/server/setup core/server" ;;
-    cli/common) echo "$client" ;;
+    cli/common) echo "$client core/health" ;;
     cli/exec) echo "$client cli/common" ;;
     cli/nodes | cli/coordination) echo "$command cli/exec" ;;
     cli/cluster | cli/bench) echo "$command" ;;
@@ -57,7 +57,7 @@ core/server/admin core/server/clients/msgpack core/server/clients/zookeeper" ;;
 }
 
 pure="core/base core/paxos core/kv core/tree core/session core/access core/machine core/backup core/watch core/replica \
-core/client/protocol core/jute"
+core/client/protocol core/jute core/health"
 . tests/lib/tap.sh
 
 # Prints each #include in a directory that the table does not allow.

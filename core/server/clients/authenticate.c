@@ -45,23 +45,30 @@ static bool look_for(void *ctx, struct bytes name)
     return l->key != 0;
 }
 
-static uint64_t by_certificate(const struct conn *c, struct kv_view *v)
+static uint64_t by_certificate(const struct tls_accept *tls, struct kv_view *v)
 {
     struct looked l = { .view = v };
 
-    if (tls_accept_is_server(&c->tls_accept)) return PRINCIPAL_ADMIN;
-    return tls_accept_names(&c->tls_accept, look_for, &l) ? l.key : PRINCIPAL_ANYBODY;
+    if (tls_accept_is_server(tls)) return PRINCIPAL_ADMIN;
+    return tls_accept_names(tls, look_for, &l) ? l.key : PRINCIPAL_ANYBODY;
 }
 
-static uint64_t by_socket(const struct conn *c)
+static uint64_t by_socket(const uv_stream_t *stream)
 {
     struct ucred peer;
     socklen_t len = sizeof peer;
     uv_os_fd_t fd;
 
-    if (uv_fileno((const uv_handle_t *) &c->stream, &fd) != 0) return PRINCIPAL_ANYBODY;
+    if (uv_fileno((const uv_handle_t *) stream, &fd) != 0) return PRINCIPAL_ANYBODY;
     if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) != 0) return PRINCIPAL_ANYBODY;
     return peer.uid == 0 || peer.uid == geteuid() ? PRINCIPAL_ADMIN : PRINCIPAL_ANYBODY;
+}
+
+uint64_t auth_identify(struct kv_view *v, const uv_stream_t *stream,
+                       const struct tls_accept *tls, struct bytes key)
+{
+    if (key.ptr != NULL) return by_key(v, key);
+    return stream->type != UV_TCP ? by_socket(stream) : by_certificate(tls, v);
 }
 
 /* Where nobody is asked for a name, none is missing. */
@@ -111,7 +118,6 @@ int auth_hello(struct conn *c, struct bytes key, const char **why)
 {
     struct kv_view *view = driver_view(c->service->driver);
     const bool is_socket = c->stream.type != UV_TCP;
-    uint64_t number = PRINCIPAL_ANYBODY;
 
     *why = NULL;
     if (conn_must_encrypt(c)) return ERR_TLS_REQUIRED;
@@ -120,12 +126,9 @@ int auth_hello(struct conn *c, struct bytes key, const char **why)
                "unencrypted, so delete it";
         return end(c, ERR_TLS_REQUIRED);
     }
-    if (key.ptr != NULL) {
-        number = by_key(view, key);
-        if (number == PRINCIPAL_ANYBODY) return doubt(c, why);
-    } else {
-        number = is_socket ? by_socket(c) : by_certificate(c, view);
-    }
+    uint64_t number = auth_identify(view, &c->stream, &c->tls_accept, key);
+
+    if (key.ptr != NULL && number == PRINCIPAL_ANYBODY) return doubt(c, why);
     if (number == PRINCIPAL_ANYBODY) number = nameless(c);
     if (!principal_find(view, number, &c->who))
         (void) principal_find(view, nameless(c), &c->who);

@@ -18,6 +18,8 @@
 #define CORE_SERVER_CLIENTS_AUTHENTICATE_H
 
 #include "core/base/bytes.h"
+#include "core/kv/kv.h"
+#include "core/server/net/tls_accept.h"
 
 struct conn;
 struct service;
@@ -26,6 +28,11 @@ enum { AUTH_RECHECK_MS = 1000 };
 #define AUTH_UNAUTHENTICATED                                                               \
     "this server requires authentication: give the client an access file, which an "       \
     "administrator creates with `tidelock user add`"
+
+/* Returns the principal of a connection's first credential, or PRINCIPAL_ANYBODY if that is
+ * missing or unknown. `key` is null if the client sent none. */
+uint64_t auth_identify(struct kv_view *v, const uv_stream_t *stream,
+                       const struct tls_accept *tls, struct bytes key);
 
 /* Authenticates a connection. `key` is null if the client sent none. Returns:
  *

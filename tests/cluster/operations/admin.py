@@ -102,7 +102,9 @@ def command(*words: str) -> Tuple[int, str]:
 @rule
 def the_leader_says_when_the_next_failure_is_an_outage() -> None:
     same(command("status", "--check")[0], 0, "tidelock status --check")
-    same(command("doctor")[0], 0, "tidelock doctor")
+    status, text = command("doctor")
+    assert status == 1 and "no scheduled backup" in text, text
+    assert "ok    1 of 3 voting servers can fail" in text, text
     gone = next(i for i in IDS if i != leader())
     same(servers.pop(gone).end(signal.SIGKILL), -signal.SIGKILL, "its end")
     wait_for(lambda: metric(leader(), "failures_tolerated") == 0, "none may fail")

@@ -10,6 +10,7 @@
 #include "core/server/clients/msgpack/limits_reached.h"
 #include "core/server/clients/msgpack/conn_state.h"
 #include "core/server/clients/msgpack/protocol.h"
+#include "core/server/clients/own_facts.h"
 #include "core/server/setup/version.h"
 #include "core/server/net/clock.h"
 #include "lua/host/host.h"
@@ -234,6 +235,19 @@ static void put_clocks(struct buf *out)
     put_uint(out, "time_ahead_ms", (uint64_t) faults.ahead_ms);
 }
 
+enum { HEALTH_FIELDS = 5 };
+
+static void put_health(const struct service *s, struct buf *out)
+{
+    const struct server_facts facts = own_facts(s);
+
+    put_bool(out, "has_users", facts.has_users);
+    put_uint(out, "backup_time_ms", facts.backup_time_ms);
+    put_str(out, "archive_error", facts.archive_error);
+    put_bool(out, "archive_gap", facts.archive_gap);
+    put_uint(out, "archive_delay_ms", facts.archive_delay_ms);
+}
+
 void greet_status(struct conn *c, uint32_t msgid, struct buf *out)
 {
     struct service *s = c->service;
@@ -247,7 +261,8 @@ void greet_status(struct conn *c, uint32_t msgid, struct buf *out)
 
     const int lineage = r.level.number > LEVEL_FIRST ? LINEAGE_FIELDS : 0;
 
-    pack_map(out, (uint32_t) (35 + lineage + ends));
+    pack_map(out, (uint32_t) (35 + HEALTH_FIELDS + lineage + ends));
+    put_health(s, out);
     put_uint(out, "quarantined", quarantine_count(driver_quarantine(s->driver)));
     put_bool(out, "disk_full", driver_disk_full(s->driver));
     put_str(out, "access", access_mode_name(s->config->access));

@@ -1,0 +1,243 @@
+#include "core/health/checks.h"
+
+#include <inttypes.h>
+
+enum { MINUTE_MS = 60 * 1000, HOUR_MS = 60 * MINUTE_MS };
+
+/* --- quorum --- */
+
+void check_fault_tolerance(struct findings *f, int voters, int tolerates)
+{
+    if (tolerates > 0) {
+        findings_add(f, FINDING_OK, "quorum", NULL,
+                     "%d of %d voting servers can fail without an outage", tolerates,
+                     voters);
+    } else if (voters < 3) {
+        findings_add(f, FINDING_WARN, "quorum",
+                     "grow the cluster to three or five servers with tidelockd --join "
+                     "(docs/operations/membership.md)",
+                     "a cluster of %d cannot tolerate a server failure", voters);
+    } else {
+        findings_add(f, FINDING_BAD, "quorum",
+                     "start or restart the servers that do not respond, and postpone "
+                     "maintenance on the others; `tidelock status` lists them",
+                     "one more server failure will cause an outage");
+    }
+}
+
+void check_no_leader(struct findings *f)
+{
+    findings_add(f, FINDING_BAD, "quorum",
+                 "start or reconnect servers until a majority of the voters is running; if "
+                 "they are permanently lost, see docs/operations/disaster-recovery.md",
+                 "the cluster has no leader: writes and linearizable reads are blocked");
+}
+
+/* --- security --- */
+
+static void report_unenforced(struct findings *f, const struct cluster_facts *c,
+                              enum enforcement mode)
+{
+    const bool open = mode == ENFORCEMENT_OPEN;
+    struct buf ids = { 0 };
+    unsigned count = 0;
+
+    for (size_t i = 0; i < c->count; i++) {
+        if (c->servers[i].node == 0 || c->servers[i].enforcement != mode) continue;
+        buf_printf(&ids, "%s%" PRIu32, count++ > 0 ? ", " : "", c->servers[i].node);
+    }
+    if (count == 0) return;
+    findings_add(f, open ? FINDING_BAD : FINDING_WARN, "access",
+                 open ? "set `access = closed` and `tls` on every server and restart them "
+                        "one at a time (docs/operations/security.md)"
+                      : "add the rules that `tidelock user refused` lists, then set "
+                        "`access = closed` on every server and restart them one at a time",
+                 "permissions are not enforced on server%s %.*s (access = %s): users and "
+                 "rules exist, but any client there can read and write all data",
+                 count > 1 ? "s" : "", (int) ids.len, (const char *) ids.ptr,
+                 open ? "open" : "permissive");
+    buf_fini(&ids);
+}
+
+/* Users are replicated, so one server that has them is enough. The others may lag, or run
+ * a release that does not report them. */
+void check_enforcement(struct findings *f, const struct cluster_facts *c)
+{
+    bool has_users = false;
+
+    for (size_t i = 0; i < c->count; i++) has_users |= c->servers[i].has_users;
+    if (!has_users) return;
+    report_unenforced(f, c, ENFORCEMENT_OPEN);
+    report_unenforced(f, c, ENFORCEMENT_PERMISSIVE);
+}
+
+static void check_exposure(struct findings *f, const struct server_facts *s)
+{
+    if (!s->exposed) return;
+    findings_add(
+        f, FINDING_WARN, "exposure",
+        "enable TLS and authentication (docs/operations/security.md), or listen on "
+        "a loopback address only",
+        "server %" PRIu32 " is open: any client that can connect can read and "
+        "write all data",
+        s->node);
+}
+
+static void check_certificate(struct findings *f, const struct server_facts *s)
+{
+    static const char to_do[] =
+        "replace the files in its `tls` setting; the server reloads them within seconds";
+
+    if (!s->tls_expires || s->tls_days > CHECK_CERT_WARN_DAYS) return;
+    if (s->tls_days == 0) {
+        findings_add(f, FINDING_BAD, "certificate", to_do,
+                     "the certificate of server %" PRIu32 " expires within a day, or has "
+                     "expired",
+                     s->node);
+        return;
+    }
+    findings_add(f, s->tls_days <= CHECK_CERT_BAD_DAYS ? FINDING_BAD : FINDING_WARN,
+                 "certificate", to_do,
+                 "the certificate of server %" PRIu32 " expires in %" PRIu32 " day%s",
+                 s->node, s->tls_days, s->tls_days > 1 ? "s" : "");
+}
+
+void check_security(struct findings *f, const struct cluster_facts *c)
+{
+    check_enforcement(f, c);
+    for (size_t i = 0; i < c->count; i++) {
+        check_exposure(f, &c->servers[i]);
+        check_certificate(f, &c->servers[i]);
+    }
+}
+
+/* --- one server --- */
+
+static void check_disk(struct findings *f, const struct server_facts *s)
+{
+    if (s->state_corrupt) {
+        findings_add(f, FINDING_BAD, "state",
+                     "check that disk; the server repairs itself with a snapshot from "
+                     "another server, and a single server needs a backup restored",
+                     "the on-disk state of server %" PRIu32 " is corrupt", s->node);
+    }
+    if (s->disk_full) {
+        findings_add(f, FINDING_BAD, "disk",
+                     "free disk space on that server, or delete nodes (deletes still work)",
+                     "the disk of server %" PRIu32 " is full", s->node);
+    }
+    if (s->disk_us > CHECK_SLOW_DISK_US) {
+        findings_add(f, FINDING_WARN, "disk_latency",
+                     "every write waits for a majority of the disks; check whether other "
+                     "processes use this disk",
+                     "the disk of server %" PRIu32 " takes %" PRIu32 " ms per write",
+                     s->node, s->disk_us / 1000);
+    }
+}
+
+void check_server(struct findings *f, const struct server_facts *s)
+{
+    check_disk(f, s);
+    if (s->quarantined > 0) {
+        findings_add(
+            f, FINDING_WARN, "quarantine",
+            "search the logs for 'quarantined', stop the sender and report the bug",
+            "server %" PRIu32 " rejects a request that crashed a server in the "
+            "last 10 minutes",
+            s->node);
+    }
+    if (s->clock_offset_s >= CHECK_CLOCK_OFFSET_S ||
+        s->clock_offset_s <= -CHECK_CLOCK_OFFSET_S) {
+        findings_add(f, FINDING_WARN, "clock", "set the clock and enable NTP",
+                     "the clock of server %" PRIu32 " differs from the other servers' "
+                     "clocks by %" PRId64 " s",
+                     s->node, s->clock_offset_s);
+    }
+}
+
+/* --- backups and timers --- */
+
+static void report_backup_age(struct findings *f, uint64_t age_ms)
+{
+    const bool old = age_ms > (uint64_t) CHECK_BACKUP_AGE_HOURS * HOUR_MS;
+    const bool hours = age_ms >= 2 * HOUR_MS;
+
+    findings_add(f, old ? FINDING_WARN : FINDING_OK, "backup",
+                 old ? "check `journalctl -u tidelock-backup` on each machine" : NULL,
+                 "the latest scheduled backup is %" PRIu64 " %s old",
+                 age_ms / (hours ? HOUR_MS : MINUTE_MS), hours ? "h" : "min");
+}
+
+static void check_backups(struct findings *f, const struct cluster_facts *c)
+{
+    uint64_t latest_ms = 0;
+    bool known = false;
+
+    for (size_t i = 0; i < c->count; i++) {
+        const struct server_facts *s = &c->servers[i];
+
+        known |= s->reports_backups;
+        if (s->backup_time_ms > latest_ms) latest_ms = s->backup_time_ms;
+    }
+    if (!known) return;
+    if (latest_ms == 0) {
+        findings_add(
+            f, FINDING_WARN, "backup",
+            "enable tidelock-backup.timer, or run `tidelock backup save --dir DIR` "
+            "regularly (docs/operations/backup-restore.md)",
+            "no scheduled backup has ever succeeded");
+    } else if (latest_ms > c->now_ms + HOUR_MS) {
+        findings_add(
+            f, FINDING_WARN, "backup",
+            "check the clock of the machine that takes backups, and take a new one",
+            "the latest scheduled backup is dated in the future, so its age is "
+            "unknown");
+    } else {
+        report_backup_age(f, c->now_ms > latest_ms ? c->now_ms - latest_ms : 0);
+    }
+}
+
+static void check_archive(struct findings *f, const struct server_facts *s)
+{
+    if (s->archive_error[0] != '\0') {
+        findings_add(
+            f, FINDING_WARN, "archive",
+            "check that the `archive` directory is mounted, has free space, is "
+            "writable for the server's account and is in the unit's ReadWritePaths",
+            "server %" PRIu32 " cannot write its archive: %s", s->node, s->archive_error);
+    } else if (s->archive_delay_ms / 1000 > CHECK_ARCHIVE_DELAY_S) {
+        findings_add(f, FINDING_WARN, "archive",
+                     "check that the file system of the `archive` directory responds",
+                     "the archive of server %" PRIu32 " is %" PRIu64 " min behind", s->node,
+                     s->archive_delay_ms / MINUTE_MS);
+    }
+    if (s->archive_gap) {
+        findings_add(f, FINDING_WARN, "archive",
+                     "take a new backup: systemctl start tidelock-backup",
+                     "the archive of server %" PRIu32 " has a gap that a point-in-time "
+                     "restore cannot cross",
+                     s->node);
+    }
+}
+
+static void check_timers(struct findings *f, const struct server_facts *s)
+{
+    if (s->timers_failing == 0) return;
+    findings_add(f, FINDING_WARN, "timers",
+                 "`tidelock recipe log RECIPE` shows the error "
+                 "(docs/recipes/triggers.md#failing-timers)",
+                 "%" PRIu32 " timer%s failing%s%s", s->timers_failing,
+                 s->timers_failing > 1 ? "s are" : " is",
+                 s->timer_names[0] != '\0' ? ": " : "", s->timer_names);
+}
+
+void check_cluster(struct findings *f, const struct cluster_facts *c)
+{
+    check_security(f, c);
+    for (size_t i = 0; i < c->count; i++) {
+        check_server(f, &c->servers[i]);
+        check_archive(f, &c->servers[i]);
+        check_timers(f, &c->servers[i]);
+    }
+    check_backups(f, c);
+}

@@ -1,0 +1,62 @@
+#include "core/health/facts.h"
+
+/* In the order of the encoding. New fields go after the texts. */
+#define NUMBERS(F)                                                                         \
+    F(node, uint32_t)                                                                      \
+    F(disk_full, bool)                                                                     \
+    F(state_corrupt, bool)                                                                 \
+    F(disk_us, uint32_t)                                                                   \
+    F(quarantined, uint32_t)                                                               \
+    F(clock_offset_s, int64_t)                                                             \
+    F(enforcement, enum enforcement)                                                       \
+    F(exposed, bool)                                                                       \
+    F(has_users, bool)                                                                     \
+    F(tls_expires, bool)                                                                   \
+    F(tls_days, uint32_t)                                                                  \
+    F(reports_backups, bool)                                                               \
+    F(backup_time_ms, uint64_t)                                                            \
+    F(archive_gap, bool)                                                                   \
+    F(archive_delay_ms, uint64_t)                                                          \
+    F(timers_failing, uint32_t)
+
+void server_facts_name_timer(struct server_facts *s, struct bytes function)
+{
+    size_t len = strlen(s->timer_names);
+
+    if (function.len == 0 || len + 2 + function.len >= sizeof s->timer_names) return;
+    if (len > 0) {
+        s->timer_names[len++] = ',';
+        s->timer_names[len++] = ' ';
+    }
+    memcpy(s->timer_names + len, function.ptr, function.len);
+    s->timer_names[len + function.len] = '\0';
+}
+
+void server_facts_put(struct buf *out, const struct server_facts *s)
+{
+#define PUT(name, type) buf_put_uint(out, (uint64_t) s->name);
+    NUMBERS(PUT)
+#undef PUT
+    buf_put_bytes(out, bytes_str(s->archive_error));
+    buf_put_bytes(out, bytes_str(s->timer_names));
+}
+
+static void read_text(struct reader *r, char out[FACTS_TEXT_MAX])
+{
+    const struct bytes text = read_bytes(r, FACTS_TEXT_MAX - 1);
+
+    if (text.len > 0) memcpy(out, text.ptr, text.len);
+}
+
+bool server_facts_read(struct bytes in, struct server_facts *s)
+{
+    struct reader r = reader_of(in);
+
+    *s = (struct server_facts){ 0 };
+#define READ(name, type) s->name = (type) read_uint(&r);
+    NUMBERS(READ)
+#undef READ
+    read_text(&r, s->archive_error);
+    read_text(&r, s->timer_names);
+    return !r.bad;
+}
