@@ -64,6 +64,7 @@ int command_user_add(const struct options *o);
 int command_user_remove(const struct options *o);
 int command_user_allow(const struct options *o);
 int command_user_deny(const struct options *o);
+int command_user_like(const struct options *o);
 int command_user_can(const struct options *o);
 int command_user_refused(const struct options *o);
 int command_user_list(const struct options *o);

@@ -190,6 +190,8 @@ static const struct command commands[] = {
     { TOPIC_SECURITY, "user deny", "NAME RIGHTS PATH",
       "deny a user permissions that other rules grant", RULE_HELP, FLAG_BIT(NODE_ONLY) |
       FLAG_BIT(REMOVE), 3, 3, false, command_user_deny },
+    { TOPIC_SECURITY, "user like", "NAME ROLE", "let a user inherit the rules of another user",
+      USER_LIKE_HELP, FLAG_BIT(REMOVE), 2, 2, false, command_user_like },
     { TOPIC_SECURITY, "user can", "NAME RIGHT PATH",
       "check a user's permission and print the rule that applies",
       "The exit status is 6 if the permission is denied.", 0,

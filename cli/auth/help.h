@@ -19,7 +19,12 @@
     "RIGHTS is a comma-separated list of permissions (read, create, write, delete, admin)\n" \
     "or of recipe names, such as lock. A recipe name stands for permission to call that\n"  \
     "recipe on PATH. In PATH, * matches any one path component. An operation is allowed\n"  \
-    "if at least one rule allows it and no rule denies it."
+    "if at least one rule allows it and no rule denies it. On the path /, `backup` allows\n" \
+    "taking backups, and `monitor` allows the read-only diagnostic commands."
+
+#define USER_LIKE_HELP                                                                      \
+    "NAME gets all allow and deny rules of the user ROLE, including those that ROLE\n"     \
+    "inherits. ROLE cannot be removed while another user inherits from it."
 /* clang-format on */
 
 #endif

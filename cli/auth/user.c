@@ -17,6 +17,18 @@
 /* After a first start the leader may have lost sight of a server for a moment. */
 enum { MEET_MS = 5000, LOOK_US = 50000 };
 
+/* For these two codes, the server's explanation is complete and the code's own text misleads. */
+static int fail(const struct options *o, int code, const char *message)
+{
+    const char *name = error_name(code);
+
+    if ((code != ERR_BAD_PARAMS && code != ERR_IN_USE) ||
+        strncmp(message, name, strlen(name)) != 0)
+        return ask_fail(o, code, message);
+    report_note(o->command, "%s", message);
+    return (int) report_exit_of(code);
+}
+
 /* --- add --- */
 
 struct added {
@@ -215,7 +227,7 @@ static int add(const struct options *o, struct user_access_file *f)
     if (code != 0) return ask_fail(o, code, remote.message);
     code = send_add(o, &remote, &added);
     if (code != 0) {
-        status = ask_fail(o, code, remote.message);
+        status = fail(o, code, remote.message);
     } else if (f == NULL) {
         status = tell_added(o, NULL, added.number);
     } else {
@@ -246,17 +258,13 @@ int command_user_add(const struct options *o)
 
 /* --- remove --- */
 
-static void on_removed(void *ctx, const msgpack_object *result)
-{
-    (void) ctx;
-    (void) result;
-}
-
 int command_user_remove(const struct options *o)
 {
-    struct buf text = { 0 };
+    struct remote remote;
     struct ask a;
+    int code = remote_open(&remote, o, SESSION_TIMEOUT_DEFAULT_MS);
 
+    if (code != 0) return ask_fail(o, code, remote.message);
     ask_init(&a, o, METHOD_USER_REMOVE, true);
     pack_cstr(&a.params, o->words[0]);
     a.args_count = 1;
@@ -264,8 +272,10 @@ int command_user_remove(const struct options *o)
         ask_option(&a, "key");
         pack_uint(&a.options, o->number[FLAG_KEY]);
     }
-    const int status = ask_run(&a, on_removed, NULL, &text);
+    code = ask_send(&a, &remote, NULL, NULL);
+    const int status = code == 0 ? CLI_OK : fail(o, code, remote.message);
 
     ask_fini(&a);
+    remote_close(&remote);
     return status;
 }

@@ -1,35 +1,15 @@
 /* user_can.c -- `tidelock user can`: shows whether a user may do something, and which
  * rule decides.
  *
- * It uses the current rules, and the same code that authorizes requests
- * (core/access/rules.h). */
-#include <stdio.h>
-
-#include "cli/common/ask.h"
+ * A server evaluates the rules, so users can check their own permissions. */
 #include "cli/commands.h"
+#include "cli/common/ask.h"
 #include "cli/common/json.h"
 #include "cli/common/report.h"
-#include "cli/auth/user_rules.h"
-#include "core/access/rules.h"
 #include "core/base/errors.h"
 
-struct can_look {
-    const struct options *o;
-    struct remote *remote;
-    struct user_text other; /* of whom the user is like */
-};
-
-static bool text_of(void *ctx, struct bytes user, struct bytes *text)
-{
-    struct can_look *l = ctx;
-
-    if (user_text_read(l->o, l->remote, user, &l->other) != 0) return false;
-    *text = buf_bytes(&l->other.text);
-    return true;
-}
-
 struct verdict {
-    bool can;
+    bool can, is_user;
     struct buf rule; /* that allowed or denied it; empty: none did */
     struct buf needs;
 };
@@ -75,52 +55,48 @@ static int tell(const struct options *o, const struct verdict *v)
     return v->can ? CLI_OK : CLI_NOT_PERMITTED;
 }
 
-/* `word`: a right; or a recipe, which does there what its functions do. */
-static void judge(const struct rules *rules, const char *word, struct bytes path,
-                  struct verdict *v)
+static void on_verdict(void *ctx, const msgpack_object *result)
 {
-    const enum permission asked = right_of(bytes_str(word));
-    const uint64_t recipe = asked != 0 ? 0 : rules_recipe(rules, bytes_str(word));
-    const enum permission right = asked != 0 ? asked : PERMISSION_WRITE;
-    const bool is_named = asked != 0 || recipe != 0;
+    struct verdict *v = ctx;
 
-    v->can = is_named && rules_may(rules, recipe, right, path);
-    if (is_named) buf_put_bytes_raw(&v->rule, rules_why(rules, recipe, right, path));
-    if (v->can || v->rule.len > 0) return;
-    buf_printf(&v->needs, "allow %s ", word);
-    rule_put_path(&v->needs, path);
+    v->can = rpc_is_true(rpc_member(result, "can"));
+    v->is_user =
+        rpc_member(result, "exists") == NULL || rpc_is_true(rpc_member(result, "exists"));
+    buf_put_bytes_raw(&v->rule, rpc_bytes(rpc_member(result, "rule")));
+    buf_put_bytes_raw(&v->needs, rpc_bytes(rpc_member(result, "needs")));
+}
+
+static int ask_verdict(const struct options *o, struct remote *remote, struct verdict *v)
+{
+    struct ask a;
+
+    ask_init(&a, o, METHOD_USER_CAN, false);
+    for (a.args_count = 0; a.args_count < 3; a.args_count++)
+        pack_cstr(&a.params, o->words[a.args_count]);
+    const int code = ask_send(&a, remote, on_verdict, v);
+
+    ask_fini(&a);
+    if (code == ERR_BAD_PARAMS) return report_usage(o->command, "%s", remote->message);
+    if (code != 0) return ask_fail(o, code, remote->message);
+    if (v->is_user) return tell(o, v);
+    report_note(o->command, "there is no user %s; create it with `tidelock user add %s`",
+                o->words[0], o->words[0]);
+    return CLI_NOT_FOUND;
 }
 
 int command_user_can(const struct options *o)
 {
-    const struct bytes name = bytes_str(o->words[0]);
-    struct user_text own = { .version = 0 };
     struct verdict v = { .can = false };
     struct remote remote;
 
-    if (o->words[2][0] != '/') {
+    if (o->words[2][0] != '/')
         return report_usage(o->command, "the path must begin with /, not '%s'",
                             o->words[2]);
-    }
-    int code = remote_open(&remote, o, 0);
+    const int code = remote_open(&remote, o, 0);
 
     if (code != 0) return report_error(o->command, code, remote.message);
-    struct can_look look = { .o = o, .remote = &remote };
-    const struct rules_source source = { .ctx = &look, .text_of = text_of };
-    int status;
+    const int status = ask_verdict(o, &remote, &v);
 
-    code = user_text_read(o, &remote, name, &own);
-    if (code != 0) {
-        status = user_fail(o, code, o->words[0], remote.message);
-    } else {
-        struct rules *rules = rules_new(buf_bytes(&own.text), name, &source);
-
-        if (rules != NULL) judge(rules, o->words[1], bytes_str(o->words[2]), &v);
-        rules_free(rules);
-        status = tell(o, &v);
-    }
-    buf_fini(&own.text);
-    buf_fini(&look.other.text);
     buf_fini(&v.rule);
     buf_fini(&v.needs);
     remote_close(&remote);

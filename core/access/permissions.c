@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "core/access/requirement.h"
 #include "core/tree/node.h"
 #include "core/tree/path.h"
 
@@ -152,8 +153,10 @@ static bool may(const struct permission_request *ask, unsigned right, struct byt
 static void refused(const struct permission_request *ask)
 {
     const struct permissions_checker *a = (const struct permissions_checker *) ask;
+    const struct requirement needed =
+        requirement_of(ask->denied, buf_bytes(&ask->denied_at));
 
-    denials_add(a->denials, a->of->by, right_name(ask->denied), buf_bytes(&ask->denied_at));
+    denials_add(a->denials, a->of->by, needed.word, needed.path);
 }
 
 static bool hides(const struct permission_request *ask, struct bytes path)
@@ -201,6 +204,25 @@ void permissions_note_denied_call(struct permissions *r, struct bytes recipe)
 
     snprintf(word, sizeof word, "%.*s", (int) recipe.len, (const char *) recipe.ptr);
     denials_add(r->denials, r->asker.of->by, word, BYTES_LIT("/"));
+}
+
+bool permissions_grant(struct permissions *r, uint64_t changed, uint64_t by,
+                       enum cluster_permission permission)
+{
+    if (r->mode == ACCESS_OPEN) return true;
+    const struct permissions_of *of = find(r, changed, by);
+
+    return of->admin || (of->rules != NULL && rules_grant(of->rules, permission));
+}
+
+bool permissions_require(struct permissions *r, uint64_t changed, uint64_t by,
+                         enum cluster_permission permission)
+{
+    const struct requirement needed = requirement_of_cluster(permission);
+
+    if (permissions_grant(r, changed, by, permission)) return true;
+    denials_add(r->denials, find(r, changed, by)->by, needed.word, needed.path);
+    return r->mode == ACCESS_WATCH;
 }
 
 bool permissions_known(struct permissions *r, uint64_t changed, uint64_t by)
@@ -251,13 +273,21 @@ void permissions_explain(struct permissions *r, struct bytes user, struct bytes 
     const unsigned recipes =
         PERMISSION_READ | PERMISSION_CREATE | PERMISSION_WRITE | PERMISSION_DELETE;
     const unsigned permissions = right_of(word) != 0 ? right_of(word) : recipes;
+    enum cluster_permission cluster;
+    struct node n;
     uint64_t since;
     struct rules *rules = read_rules(r, user, &since);
 
     buf_clear(&v->rule);
     buf_clear(&v->needs);
     v->can = bytes_equal(user, BYTES_LIT(PRINCIPAL_ADMIN_NAME));
-    if (rules != NULL && !v->can) {
+    v->exists = v->can || bytes_equal(user, BYTES_LIT(PRINCIPAL_ANYBODY_NAME)) ||
+                read_user(r, user, &n);
+    if (rules != NULL && !v->can && path_is_root(path) &&
+        cluster_permission_find(word, &cluster)) {
+        v->can = rules_grant(rules, cluster);
+        buf_put_bytes_raw(&v->rule, rules_why_granted(rules, cluster));
+    } else if (rules != NULL && !v->can) {
         const uint64_t recipe = permissions == recipes ? rules_recipe(rules, word) : 0;
         const enum permission lacks = missing(rules, recipe, permissions, path);
 

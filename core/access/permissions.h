@@ -48,6 +48,13 @@ struct permission_request *permissions_check(struct permissions *r, uint64_t cha
 bool permissions_may_call(const struct permissions *r);
 void permissions_note_denied_call(struct permissions *r, struct bytes recipe);
 
+/* Whether the rules grant a cluster permission. Always true on an open server. */
+bool permissions_grant(struct permissions *r, uint64_t changed, uint64_t by,
+                       enum cluster_permission permission);
+/* Whether a request that needs it may proceed. It records a denial if it is not granted. */
+bool permissions_require(struct permissions *r, uint64_t changed, uint64_t by,
+                         enum cluster_permission permission);
+
 /* True if the principal is authenticated, or if rules exist for unauthenticated clients. */
 bool permissions_known(struct permissions *r, uint64_t changed, uint64_t by);
 
@@ -62,6 +69,7 @@ uint64_t permissions_since(struct permissions *r, uint64_t changed, uint64_t by)
 /* The explanation of a decision about a named user, for display. */
 struct permissions_verdict {
     bool can;
+    bool exists;      /* the user has a node, or is `admin` or `anybody` */
     struct buf rule;  /* the rule that allowed or denied it; empty: none */
     struct buf needs; /* the rule that would allow it */
 };

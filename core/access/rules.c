@@ -188,13 +188,64 @@ static uint64_t asked(uint64_t recipe, enum permission right, struct bytes path)
                                                                : right | recipe;
 }
 
+/* The words that decide: those asked for, and `admin` unless one of them is allowed. */
+static uint64_t deciding(struct said s, uint64_t words)
+{
+    return (s.allowed & words) != 0 ? words : words | (s.allowed & PERMISSION_ADMIN);
+}
+
+static bool permits(struct said s, uint64_t words)
+{
+    words = deciding(s, words);
+    return (s.allowed & words) != 0 && (s.denied & words) == 0;
+}
+
+const char *cluster_permission_name(enum cluster_permission permission)
+{
+    static const char *const names[CLUSTER_PERMISSIONS] = { "admin", "backup", "monitor" };
+
+    return names[permission];
+}
+
+bool cluster_permission_find(struct bytes word, enum cluster_permission *permission)
+{
+    for (*permission = 0; *permission < CLUSTER_PERMISSIONS; (*permission)++) {
+        if (bytes_equal(word, bytes_str(cluster_permission_name(*permission)))) return true;
+    }
+    return false;
+}
+
+static uint64_t cluster_word(const struct rules *r, enum cluster_permission permission)
+{
+    if (permission == CLUSTER_ADMIN) return PERMISSION_ADMIN;
+    return rules_recipe(r, bytes_str(cluster_permission_name(permission)));
+}
+
+bool rules_grant(const struct rules *r, enum cluster_permission permission)
+{
+    return permits(say(r, BYTES_LIT("/")), cluster_word(r, permission));
+}
+
+/* The cluster permission that opens the backup nodes to this action, or CLUSTER_ADMIN. */
+static enum cluster_permission backup_nodes_permission(const struct rules *r, struct said s,
+                                                       enum permission right,
+                                                       struct bytes path)
+{
+    if (!path_is_within(path, BYTES_LIT(RULES_BACKUP_NODES)) ||
+        (s.denied & PERMISSION_ADMIN) != 0)
+        return CLUSTER_ADMIN;
+    if (rules_grant(r, CLUSTER_BACKUP)) return CLUSTER_BACKUP;
+    return right == PERMISSION_READ && rules_grant(r, CLUSTER_MONITOR) ? CLUSTER_MONITOR
+                                                                       : CLUSTER_ADMIN;
+}
+
 bool rules_may(const struct rules *r, uint64_t recipe, enum permission right,
                struct bytes path)
 {
     const struct said s = say(r, path);
-    const uint64_t words = asked(recipe, right, path);
 
-    return (s.allowed & (words | PERMISSION_ADMIN)) != 0 && (s.denied & words) == 0;
+    return permits(s, asked(recipe, right, path)) ||
+           backup_nodes_permission(r, s, right, path) != CLUSTER_ADMIN;
 }
 
 bool rules_hide(const struct rules *r, uint64_t recipe, struct bytes path)
@@ -254,14 +305,27 @@ static struct bytes first_line(const struct rules *r, bool denies, uint64_t word
     return (struct bytes){ 0 };
 }
 
+static struct bytes deciding_line(const struct rules *r, uint64_t words, struct bytes path)
+{
+    words = deciding(say(r, path), words);
+    const struct bytes denied = first_line(r, true, words, path);
+
+    return denied.ptr != NULL ? denied : first_line(r, false, words, path);
+}
+
+struct bytes rules_why_granted(const struct rules *r, enum cluster_permission permission)
+{
+    return deciding_line(r, cluster_word(r, permission), BYTES_LIT("/"));
+}
+
 struct bytes rules_why(const struct rules *r, uint64_t recipe, enum permission right,
                        struct bytes path)
 {
-    const uint64_t words = asked(recipe, right, path);
-    const struct bytes denied = first_line(r, true, words, path);
+    const enum cluster_permission through =
+        backup_nodes_permission(r, say(r, path), right, path);
 
-    return denied.ptr != NULL ? denied
-                              : first_line(r, false, words | PERMISSION_ADMIN, path);
+    if (through != CLUSTER_ADMIN) return rules_why_granted(r, through);
+    return deciding_line(r, asked(recipe, right, path), path);
 }
 
 /* --- reading the text --- */
@@ -298,10 +362,17 @@ static bool words_read(struct rules *r, const struct rule_reader *reader,
         const bool known =
             right != 0 || source->is_recipe == NULL || source->is_recipe(source->ctx, word);
 
-        if (!known) {
+        enum cluster_permission cluster;
+        const bool is_cluster = !known && cluster_permission_find(word, &cluster);
+
+        if (is_cluster && !path_is_root(l->path)) {
+            tell(reader, why, "applies to the whole cluster: use the path /", word);
+            return false;
+        }
+        if (!known && !is_cluster) {
             tell(reader, why,
                  "is not a permission or a recipe: use read, create, write, delete, admin, "
-                 "or a name from `tidelock recipe list`",
+                 "backup, monitor, or a name from `tidelock recipe list`",
                  word);
             return false;
         }
@@ -355,23 +426,18 @@ static bool line_add(struct rules *r, struct rule_reader *reader,
     return true;
 }
 
-/* One user's text, as if it were `user`'s; what it is like goes to `likes`, unless that is
- * NULL. */
-static bool text_read(struct rules *r, struct bytes text, struct bytes user,
-                      const struct rules_source *source, struct buf *paths,
-                      struct buf *likes, struct buf *why)
+/* Reads one user's text as the rules of `user`. */
+static bool text_read(struct rules *r, struct bytes text, struct bytes user, bool strict,
+                      const struct rules_source *source, struct buf *why)
 {
     struct rule_reader reader;
     bool good = true;
 
     rule_reader_init(&reader, text, user);
+    reader.strict = strict;
     while (good && rule_next(&reader)) {
-        if (reader.rule.kind != RULE_LIKE) {
-            good = line_add(r, &reader, source, paths, why);
-        } else if (likes != NULL) {
-            buf_put_uint(likes, reader.line);
-            buf_put_bytes(likes, reader.rule.like);
-        }
+        if (reader.rule.kind != RULE_LIKE)
+            good = line_add(r, &reader, source, &r->paths, why);
     }
     if (reader.mistake[0] != '\0') {
         buf_clear(why);
@@ -382,60 +448,126 @@ static bool text_read(struct rules *r, struct bytes text, struct bytes user,
     return good;
 }
 
-/* --- all of it --- */
+/* --- inheritance --- */
 
-/* The user's text and those that it is like, one behind the other: what is read borrows
- * from it. */
-static bool texts_gather(struct rules *r, struct bytes likes, struct bytes user,
-                         const struct rules_source *source, struct buf *why)
+/* The users whose rules apply, each once. The first is the user itself. */
+struct ancestry {
+    struct buf users; /* of struct ancestor */
+    bool strict;      /* a cycle or a missing user is an error */
+    struct buf *why;
+};
+
+struct ancestor {
+    char name[ACCESS_NAME_MAX + 1];
+    unsigned line; /* of the user's own `like` that leads here */
+};
+
+static size_t ancestors_count(const struct ancestry *a)
 {
-    struct reader reader = reader_of(likes);
-    char text[200];
+    return a->users.len / sizeof(struct ancestor);
+}
 
-    while (reader_left(&reader) > 0) {
-        const unsigned line = (unsigned) read_uint(&reader);
-        const struct bytes name = read_bytes(&reader, ACCESS_NAME_MAX);
-        const char *wrong = NULL;
-        struct bytes theirs = { 0 };
+static struct ancestor *ancestor_at(const struct ancestry *a, size_t index)
+{
+    return (struct ancestor *) (void *) a->users.ptr + index;
+}
 
-        if (bytes_equal(name, user))
-            wrong = "is the user being edited: a user cannot inherit its own rules";
-        else if (!source->text_of(source->ctx, name, &theirs))
-            wrong = "is not a user: add it first with `tidelock user add`";
-        else if (theirs.len > RULES_BYTES_MAX)
-            wrong = "has rules that exceed the size limit";
-        buf_put_bytes(&r->texts, theirs);
-        if (wrong == NULL || why == NULL) continue;
-        snprintf(text, sizeof text, "line %u: `%.*s` %s", line, (int) name.len,
-                 (const char *) name.ptr, wrong);
-        buf_clear(why);
-        buf_put_bytes_raw(why, bytes_str(text));
-        return false;
+static bool ancestry_fail(struct ancestry *a, unsigned line, struct bytes name,
+                          const char *text)
+{
+    tell(&(struct rule_reader){ .line = line }, a->why, text, name);
+    return false;
+}
+
+static bool ancestry_add(struct ancestry *a, struct bytes name, unsigned line)
+{
+    struct ancestor added = { .line = line };
+
+    for (size_t i = 0; i < ancestors_count(a); i++) {
+        if (!bytes_equal(name, bytes_str(ancestor_at(a, i)->name))) continue;
+        return i > 0 || !a->strict ||
+               ancestry_fail(a, line, name,
+                             "is the user being edited: a user cannot inherit its own "
+                             "rules, directly or through other users");
+    }
+    if (ancestors_count(a) > RULES_INHERITED_MAX) {
+        return ancestry_fail(
+            a, line, name, "exceeds the limit: a user can inherit from at most 1000 users");
+    }
+    snprintf(added.name, sizeof added.name, "%.*s", (int) name.len,
+             (const char *) name.ptr);
+    buf_put(&a->users, &added, sizeof added);
+    return true;
+}
+
+/* Adds the users that `text` inherits from. Syntax errors are left to text_read(). */
+static bool ancestry_follow(struct ancestry *a, struct bytes text, unsigned line)
+{
+    struct rule_reader reader;
+    bool good = true;
+    const struct ancestor user = *ancestor_at(a, 0); /* the list grows meanwhile */
+
+    rule_reader_init(&reader, text, bytes_str(user.name));
+    while (good && rule_next(&reader)) {
+        if (reader.rule.kind == RULE_LIKE)
+            good = ancestry_add(a, reader.rule.like, line != 0 ? line : reader.line);
+    }
+    rule_reader_fini(&reader);
+    return good;
+}
+
+/* Copies the text of every ancestor into r->texts, from which the rules borrow. */
+static bool texts_gather(struct rules *r, struct ancestry *a, struct bytes text,
+                         const struct rules_source *source)
+{
+    buf_put_bytes(&r->texts, text);
+    if (!ancestry_follow(a, text, 0)) return false;
+    for (size_t i = 1; i < ancestors_count(a); i++) {
+        const struct ancestor parent = *ancestor_at(a, i);
+        const struct bytes name = bytes_str(parent.name);
+
+        if (!source->text_of(source->ctx, name, &text)) {
+            if (a->strict) {
+                return ancestry_fail(
+                    a, parent.line, name,
+                    "is not a user: add it first with `tidelock user add`");
+            }
+            text = BYTES_LIT("");
+        }
+        buf_put_bytes(&r->texts, text);
+        if (!ancestry_follow(a, text, parent.line)) return false;
     }
     return true;
 }
 
-/* The first text is the user's own. Without `why`, whoever is not there any more lends
- * nothing. */
-static bool rules_read(struct rules *r, struct bytes text, struct bytes user,
+bool rules_inherit_from(struct bytes text, struct bytes parent)
+{
+    struct rule_reader reader;
+    bool found = false;
+
+    rule_reader_init(&reader, text, parent);
+    while (!found && rule_next(&reader))
+        found = reader.rule.kind == RULE_LIKE && bytes_equal(reader.rule.like, parent);
+    rule_reader_fini(&reader);
+    return found;
+}
+
+/* --- all of it --- */
+
+static bool rules_read(struct rules *r, struct bytes text, struct bytes user, bool strict,
                        const struct rules_source *source, struct buf *why)
 {
-    struct buf likes = { 0 }, scratch = { 0 };
-    struct rules first = { 0 };
-    bool good = text_read(&first, text, user, source, &scratch, &likes,
-                          why == NULL ? &scratch : why);
-
-    free(first.lines);
-    buf_clear(&scratch);
-    buf_put_bytes(&r->texts, text);
-    good = good && texts_gather(r, buf_bytes(&likes), user, source, why);
+    struct ancestry a = { .strict = strict, .why = why };
+    bool good = ancestry_add(&a, user, 0) && texts_gather(r, &a, text, source);
     struct reader texts = reader_of(buf_bytes(&r->texts));
-    while (good && reader_left(&texts) > 0) {
-        good = text_read(r, read_bytes(&texts, SIZE_MAX), user, source, &r->paths, NULL,
-                         why == NULL ? &scratch : why);
+
+    for (size_t i = 0; good && reader_left(&texts) > 0; i++) {
+        good =
+            text_read(r, read_bytes(&texts, SIZE_MAX), user, strict && i == 0, source, why);
+        if (!good && i > 0)
+            buf_printf(why, " (in the rules of %s)", ancestor_at(&a, i)->name);
     }
-    buf_fini(&likes);
-    buf_fini(&scratch);
+    buf_fini(&a.users);
     return good;
 }
 
@@ -473,8 +605,11 @@ struct rules *rules_new(struct bytes text, struct bytes user,
     /* What was a recipe when the rule was written may have gone. */
     const struct rules_source any = { .ctx = source->ctx, .text_of = source->text_of };
     struct rules *r = mem_zalloc(sizeof *r);
+    struct buf why = { 0 };
+    const bool good = rules_read(r, text, user, false, &any, &why);
 
-    if (!rules_read(r, text, user, &any, NULL)) {
+    buf_fini(&why);
+    if (!good) {
         rules_free(r);
         return NULL;
     }
@@ -489,7 +624,7 @@ bool rules_check(struct bytes text, struct bytes user, const struct rules_source
     bool good = text.len <= RULES_BYTES_MAX;
 
     buf_clear(why);
-    if (good) good = rules_read(&r, text, user, source, why);
+    if (good) good = rules_read(&r, text, user, true, source, why);
     else buf_put_bytes_raw(why, BYTES_LIT("the rules of one user must not exceed 64 KiB"));
     buf_fini(&r.texts);
     buf_fini(&r.paths);

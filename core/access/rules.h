@@ -4,7 +4,7 @@
  * allows it and no rule denies it. Neither order nor the longest match matters. If a
  * rule names a recipe, that recipe's functions may read, create, write and delete on
  * behalf of the user. `admin` also allows all of these, and is required for quotas and
- * for everything below /tidelock.
+ * for everything below /tidelock. Denying `admin` takes away all that `admin` allowed there.
  *
  * The rules form a tree of path components, so the cost of a check depends on the depth
  * of the path and not on the number of rules. Pure. */
@@ -14,6 +14,23 @@
 #include "core/access/rule.h"
 
 struct rules;
+
+/* Permissions for the cluster as a whole, which a rule grants on "/". `admin` includes the
+ * others. Those are stored like recipe names, so recipes with these names keep working. */
+enum cluster_permission {
+    CLUSTER_ADMIN,
+    CLUSTER_BACKUP,
+    CLUSTER_MONITOR,
+    CLUSTER_PERMISSIONS
+};
+const char *cluster_permission_name(enum cluster_permission permission);
+/* Returns false if no cluster permission has this name. */
+bool cluster_permission_find(struct bytes word, enum cluster_permission *permission);
+
+/* `backup` allows everything in this subtree, and `monitor` allows reading it. */
+#define RULES_BACKUP_NODES "/tidelock/backup"
+
+enum { RULES_INHERITED_MAX = 1000 }; /* users reached through `like`, at any depth */
 
 /* The lookups in the state that rules depend on. */
 struct rules_source {
@@ -29,6 +46,9 @@ struct rules_source {
  * the line, the word and the remedy. */
 bool rules_check(struct bytes text, struct bytes user, const struct rules_source *source,
                  struct buf *why);
+
+/* Whether `text` has the line `like PARENT`. */
+bool rules_inherit_from(struct bytes text, struct bytes parent);
 
 /* Compiles the rules, including those inherited with `like`. Returns NULL for invalid
  * text, which may have been stored before validation existed. Such a user has no
@@ -47,6 +67,9 @@ bool rules_allow_some(const struct rules *r, uint64_t recipe);
 /* `recipe` comes from rules_recipe(), or is 0 for the user's direct requests. */
 bool rules_may(const struct rules *r, uint64_t recipe, enum permission right,
                struct bytes path);
+bool rules_grant(const struct rules *r, enum cluster_permission permission);
+/* Like rules_why(), for a cluster permission. */
+struct bytes rules_why_granted(const struct rules *r, enum cluster_permission permission);
 /* True if a rule denies reading the path. */
 bool rules_hide(const struct rules *r, uint64_t recipe, struct bytes path);
 

@@ -53,6 +53,8 @@ enum { STAT_FIELDS_COUNT = 13 };
     F(NOTHING, "nothing")                                                                  \
     F(NAME, "an authenticated user, with any permissions")                                                 \
     F(NODES, "permissions on the nodes that it accesses")                                        \
+    F(MONITOR, "the permission `monitor` or `admin` on `/`")                               \
+    F(BACKUP, "the permission `backup` or `admin` on `/`")                                 \
     F(ADMIN, "the permission `admin` on `/`")                                                   \
     F(SERVER, "the certificate of a server of this cluster, or `admin` on `/`")
 enum method_needs {
@@ -200,25 +202,26 @@ enum method_needs {
       "nil", \
       "Sets the name of this client in lists and logs. The name has at most 63 printable " \
       "characters and is usually program@host:pid.") \
-    M(CLIENT_LIST, "client.list", ADMIN, , V(after, u), \
+    M(CLIENT_LIST, "client.list", MONITOR, , V(after, u), \
       "{node, clients: [{number, name, address, wire, connected_ms, requests, pending, work, sent_bytes, unread_bytes, watches}], next}", \
       "Lists this server's connections. `requests`, `work` and `sent_bytes` are totals since " \
       "the connection opened; `work` is roughly microseconds of server time. If the result has " \
       "`next`, pass it as `after` to get the next page.") \
-    M(SESSION_LIST, "session.list", ADMIN, , V(after, u) V(all, b), \
+    M(SESSION_LIST, "session.list", MONITOR, , V(after, u) V(all, b) V(optional, b), \
       "{node, sessions: [{id, name, address, user}], next}", \
       "The sessions that are attached at this server, and whose they are. next: as above. With " \
-      "all, every session of the cluster instead, attached or not, as {id, user}.") \
+      "all, every session of the cluster instead, attached or not, as {id, user}. With " \
+      "`optional`, a denial is not recorded for user.refused or the audit log.") \
     M(SESSION_END, "session.end", ADMIN, V(id, u), , \
       "{zxid}", \
       "Ends any session: its ephemeral nodes are deleted, and its locks are free after their " \
       "lock delay.") \
-    M(TOP, "top", ADMIN, , , \
+    M(TOP, "top", MONITOR, , , \
       "{node, within_ms, paths: [{path, requests}]}", \
       "Returns the paths that this server's clients requested most in the last full ten " \
       "seconds, grouped by their first three components. The counts are estimated from every " \
       "sixteenth request.") \
-    M(SLOW, "slow", ADMIN, , , \
+    M(SLOW, "slow", MONITOR, , , \
       "{node, requests: [{method, about, name, address, ago_ms, took_us, queued_us, disk_us, leader_changes, stalls, call, result}]}", \
       "Returns this server's slowest requests of the last ten minutes. `queued_us` is the time " \
       "before the request started, and `disk_us` is the log's sync time. `leader_changes` and " \
@@ -229,12 +232,12 @@ enum method_needs {
       "Returns statistics for each recipe function since this server started. `rests_until_ms` " \
       "is the UTC time until which the function is throttled for exceeding its budget. " \
       "`last_error` is set for triggers.") \
-    M(RECIPE_WAITING, "recipe.waiting", ADMIN, , , \
+    M(RECIPE_WAITING, "recipe.waiting", MONITOR, , , \
       "{calls: [{function, args, session, seq, since_ms, version, replaced, paths: [path]}]}", \
       "Lists the waiting calls. Only the leader has any. `since_ms` is the UTC time since which" \
       " the call has waited on this leader. `version` is the zxid of the recipe source that the" \
       " call runs, or 0 for a built-in recipe.") \
-    M(RECIPE_LOG, "recipe.log", ADMIN, , , \
+    M(RECIPE_LOG, "recipe.log", MONITOR, , , \
       "{runs: [{function, time_ms, zxid, session, seq, fuel, args, said: [text], error, message, stack}]}", \
       "Returns this server's most recent recipe runs that called tx:log() or failed. `args` is " \
       "nil if the arguments are long. A trigger has `path` instead.") \
@@ -297,16 +300,17 @@ enum method_needs {
       "Adds or removes a deny rule, with the same arguments as user.allow. A deny rule " \
       "overrides every allow rule.") \
     M(USER_CAN, "user.can", NAME, V(name, s) V(right, s) V(path, p), READS, \
-      "{can, rule, needs, zxid}", \
+      "{can, exists, rule, needs, zxid}", \
       "Returns whether a user has a permission on a path, or may call a recipe there. `rule` is" \
       " the rule that decides it, or nil. `needs` is the missing rule, or nil. Administrators " \
-      "may check any user, and other users only themselves.") \
-    M(USER_REFUSED, "user.refused", ADMIN, , V(user, s), \
+      "may check any user, and other users only themselves. `exists` is false for an unknown " \
+      "user.") \
+    M(USER_REFUSED, "user.refused", MONITOR, , V(user, s), \
       "{node, refused: [{time_ms, user, do, path, count, needs}]}", \
       "Lists the requests that this server has denied since it started, newest first, including" \
       " those that it would deny with access = closed. Each server has its own list. `needs` is" \
       " the rule that would allow the request.") \
-    M(BACKUP_READ, "backup.read", ADMIN, , V(slot, u) V(after, s), \
+    M(BACKUP_READ, "backup.read", BACKUP, , V(slot, u) V(after, s), \
       "{slot, nodes, head} or {cells, more}", \
       "Reads this server's state for `tidelock backup save`. The first request has no `slot`; " \
       "it pins a snapshot and returns the snapshot's slot. Each later request passes that slot," \

@@ -6,8 +6,10 @@
  * calls, and triggers. */
 #include <stdio.h>
 
+#include "core/access/requirement.h"
 #include "core/base/errors.h"
 #include "core/machine/resolver/inside.h"
+#include "core/tree/path.h"
 
 void txn_ask(struct resolver *r, const struct asker *a, struct bytes recipe)
 {
@@ -19,13 +21,11 @@ void script_result_deny(struct script_result *out, const struct permission_reque
 {
     char text[160];
 
-    snprintf(text, sizeof text, "requires the `%s` permission on ",
-             right_name(who->denied));
     script_result_clear(out);
     out->outcome = SCRIPT_ERROR;
     out->code = ERR_NOT_PERMITTED;
-    buf_put_bytes_raw(&out->message, bytes_str(text));
-    buf_put_bytes_raw(&out->message, buf_bytes(&who->denied_at));
+    requirement_put(&out->message, requirement_of(who->denied, buf_bytes(&who->denied_at)));
+    if (path_is_reserved(buf_bytes(&who->denied_at))) return;
     if (who->recipe[0] == '\0' || (who->denied & PERMISSION_ALONE) != 0) return;
     snprintf(text, sizeof text, ", or the permission `%s` on the call's path", who->recipe);
     buf_put_bytes_raw(&out->message, bytes_str(text));

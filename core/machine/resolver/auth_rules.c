@@ -50,6 +50,46 @@ static bool text_of(void *ctx, struct bytes user, struct bytes *text)
     return true;
 }
 
+bool rules_have_heir(struct resolver *r, struct bytes user, struct buf *why)
+{
+    struct buf name = { 0 }, next = { 0 };
+    struct bytes text;
+    bool found = false;
+
+    while (!found && node_child_next(&r->tx.over.view, BYTES_LIT(ACCESS_USERS),
+                                     buf_bytes(&name), KV_FORWARD, &next)) {
+        buf_clear(&name);
+        buf_put_bytes_raw(&name, buf_bytes(&next));
+        found = !bytes_equal(buf_bytes(&name), user) &&
+                text_of(r, buf_bytes(&name), &text) && rules_inherit_from(text, user);
+    }
+    if (found) {
+        buf_printf(why,
+                   "the user %.*s inherits these rules and would lose their denials: "
+                   "first run `tidelock user like %.*s %.*s --remove`",
+                   (int) name.len, (const char *) name.ptr, (int) name.len,
+                   (const char *) name.ptr, (int) user.len, (const char *) user.ptr);
+    }
+    buf_fini(&name);
+    buf_fini(&next);
+    return found;
+}
+
+static int delete_check(struct resolver *r, struct bytes user)
+{
+    struct bytes text;
+
+    script_result_clear(&r->out);
+    if (!access_name_fits(user) || !text_of(r, user, &text)) return 0;
+    return rules_have_heir(r, user, &r->out.message) ? ERR_IN_USE : 0;
+}
+
+/* Such a node would disappear without delete_check(). */
+static bool is_temporary(const struct want *w)
+{
+    return (w->flags & (TX_EPHEMERAL | TX_CONTAINER)) != 0 || w->ttl_ms != 0;
+}
+
 int rules_stored_check(struct resolver *r, const struct want *w)
 {
     const struct rules_source source = { .ctx = r,
@@ -62,7 +102,19 @@ int rules_stored_check(struct resolver *r, const struct want *w)
             r, ERR_RESERVED,
             "users and keys must be created individually, with `tidelock user add`");
     }
-    if (user.ptr == NULL || !stores_rules(w)) return 0;
+    if (user.ptr == NULL) return 0;
+    if (w->kind == WANT_DELETE || w->kind == WANT_DELETE_TREE) return delete_check(r, user);
+    if (!stores_rules(w)) return 0;
+    if (is_temporary(w)) {
+        return refuse(r, ERR_BAD_OPTION,
+                      "rules must be stored in a persistent node; for temporary "
+                      "access, use `tidelock user add --ttl`");
+    }
+    if (bytes_equal(user, BYTES_LIT(PRINCIPAL_ADMIN_NAME))) {
+        return refuse(r, ERR_BAD_PARAMS,
+                      "rules do not apply to `admin`, which is root on a server's "
+                      "machine: choose another user name");
+    }
     if (!access_name_fits(user) || (w->flags & TX_SEQUENTIAL) != 0) {
         return refuse(r, ERR_BAD_PATH,
                       "a user name must be 1 to 64 letters, digits, _ and -");

@@ -184,6 +184,7 @@ static const char *delete_user(struct resolver *r, const struct user_ask *u, int
 {
     struct buf path = { 0 };
     struct key_record key;
+    struct node n;
 
     if (u->number != 0) {
         *code = ERR_NO_NODE;
@@ -193,6 +194,14 @@ static const char *delete_user(struct resolver *r, const struct user_ask *u, int
         }
         *code = remove_key(r, &key, u->number);
         return "";
+    }
+    script_result_clear(&r->out);
+    if (tx_read(&r->tx, user_path(&path, u->name), &n) &&
+        rules_have_heir(r, u->name, &r->out.message)) {
+        buf_fini(&path);
+        buf_put_u8(&r->out.message, '\0');
+        *code = ERR_IN_USE;
+        return (const char *) r->out.message.ptr;
     }
     *code = remove_keys(r, u->name);
     if (*code == 0) *code = tx_delete(&r->tx, user_path(&path, u->name), -1);
@@ -218,8 +227,12 @@ static const char *change(struct resolver *r, const struct user_ask *u, uint64_t
     if (u->action == USER_REMOVE) return delete_user(r, u, code);
     if (!is_reserved_name(u->name)) return add_key(r, u, number, code);
     *code = ERR_BAD_PARAMS;
-    return "this name is reserved: `admin` is the local root user, and `anybody` is any "
-           "client without a key";
+    if (bytes_equal(u->name, BYTES_LIT(PRINCIPAL_ANYBODY_NAME))) {
+        return "the name `anybody` is reserved for clients without a key: give them "
+               "permissions with `tidelock user allow anybody PERMISSIONS PATH`";
+    }
+    return "the name `admin` is reserved for root on a server's machine: create an "
+           "administrator with `tidelock user add NAME --admin`";
 }
 
 void user_resolve(struct resolver *r, const struct asker *a, const struct request *q)

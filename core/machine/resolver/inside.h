@@ -304,6 +304,8 @@ int version_keep(struct resolver *r, const char *directory, struct bytes name,
 /* The rules of a user are stored only when they can be read, whoever writes them: 0, or a code
  * with r->out's message. */
 int rules_stored_check(struct resolver *r, const struct want *w);
+/* Whether another user has the rule `like USER`. If so, it appends an explanation to `why`. */
+bool rules_have_heir(struct resolver *r, struct bytes user, struct buf *why);
 /* Before the want is resolved: what it replaces. */
 int rules_keep(struct resolver *r, const struct want *w);
 

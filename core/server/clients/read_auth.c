@@ -1,5 +1,7 @@
 #include "core/server/clients/read_auth.h"
 
+#include "core/access/requirement.h"
+
 static struct queries *queries_of(const struct conn *c)
 {
     return driver_queries(c->service->driver);
@@ -8,6 +10,14 @@ static struct queries *queries_of(const struct conn *c)
 struct permission_request *conn_authorize(const struct conn *c)
 {
     return queries_ask(queries_of(c), c->who.key, (struct bytes){ 0 });
+}
+
+void read_denial_text(struct buf *out, struct bytes path)
+{
+    buf_clear(out);
+    buf_put_text(out, "not_permitted: ");
+    requirement_put(out, requirement_of(PERMISSION_READ, path));
+    buf_put_u8(out, '\0');
 }
 
 bool conn_is_known(const struct conn *c)
@@ -20,9 +30,20 @@ bool conn_is_known(const struct conn *c)
            permissions_known(&q->permissions, q->machine->tally.access_zxid, c->who.key);
 }
 
-bool conn_administers(const struct conn *c)
+bool conn_is_granted(const struct conn *c, enum cluster_permission permission)
 {
-    return permission_check(conn_authorize(c), PERMISSION_ADMIN, BYTES_LIT("/"));
+    struct queries *q = queries_of(c);
+
+    return permissions_grant(&q->permissions, q->machine->tally.access_zxid, c->who.key,
+                             permission);
+}
+
+bool conn_require(const struct conn *c, enum cluster_permission permission)
+{
+    struct queries *q = queries_of(c);
+
+    return permissions_require(&q->permissions, q->machine->tally.access_zxid, c->who.key,
+                               permission);
 }
 
 struct bytes conn_limited_user(const struct conn *c)

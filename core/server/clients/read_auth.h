@@ -14,6 +14,9 @@
  * until the next check for any connection. */
 struct permission_request *conn_authorize(const struct conn *c);
 
+/* Replaces `out` with the NUL-terminated error message for a denied read of `path`. */
+void read_denial_text(struct buf *out, struct bytes path);
+
 /* Filters a listing by its reader's permissions, and counts the skipped nodes. */
 struct hidden {
     struct permission_request *who; /* NULL: nothing is hidden */
@@ -26,7 +29,9 @@ bool hidden_is(struct hidden *h, struct bytes path, bool name_only);
 
 /* True if the connection is authenticated, or unauthenticated clients have permissions. */
 bool conn_is_known(const struct conn *c);
-bool conn_administers(const struct conn *c);
+/* As permissions_grant() and permissions_require(). */
+bool conn_is_granted(const struct conn *c, enum cluster_permission permission);
+bool conn_require(const struct conn *c, enum cluster_permission permission);
 /* As permissions_limited_user(). */
 struct bytes conn_limited_user(const struct conn *c);
 

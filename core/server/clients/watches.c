@@ -194,20 +194,33 @@ static struct bytes limit_text(const struct job *j, int code, char *room, size_t
     return bytes_str(room);
 }
 
+static struct bytes denial_text(const struct job *j, struct buf *text)
+{
+    struct watch_list list = watch_list_of(j);
+    struct watch_args args;
+
+    if (j->kind != JOB_WATCHES || !watch_list_next(&list, &args)) return BYTES_LIT("");
+    read_denial_text(text, args.path);
+    return bytes_str((const char *) text->ptr);
+}
+
 /* False: what it asked to read besides was refused. */
 static bool answer_end(struct job *j, int code)
 {
     struct driver *d = j->conn->service->driver;
     char text[256];
-    const struct result refusal = { .code = code,
+    struct buf denial = { 0 };
+    struct result refusal = { .code = code,
                                     .zxid = driver_zxid(d),
                                     .message = limit_text(j, code, text, sizeof text),
                                     .index = -1 };
     struct buf *out = reply_begin(j);
 
     j->code = code;
+    if (code == ERR_NOT_PERMITTED) refusal.message = denial_text(j, &denial);
     if (code != 0) {
         j->conn->wire->result(out, j, &refusal);
+        buf_fini(&denial);
         return true;
     }
     j->code = j->conn->wire->read(out, j);

@@ -158,7 +158,7 @@ def allow_and_deny_change_one_line_at_the_version_that_they_read():
     old = 'allow read "/a \\" #b"  # why\n'
     cluster = with_rules(ann=old)
     for words, text in ((("allow", "write", "/c"), old + "allow write /c\n"),
-                        (("deny", "read", "/c\\ d", "--only"), old + 'deny read "/c\\\\ d" only\n'),
+                        (("deny", "read", "/c\\ d", "--only"), old + 'deny read /"c\\\\ d" only\n'),
                         (("allow", "read", '/a " #b', "--remove"), "")):
         prints("", "user", words[0], "ann", *words[1:])
         (path, data), options = last_request(cluster, "set")
@@ -179,25 +179,27 @@ def allow_tries_ten_times_against_concurrent_changes_and_explains_errors():
     for error, status, text in (("no_node", NOT_FOUND, "there is no user ann"),
                                 ("bad_params", USAGE, "scripted"),
                                 ("not_permitted", NOT_PERMITTED, "scripted")):
-        cluster.errors["get"] = [error] * 2
+        cluster.errors["get"], cluster.errors["user.can"] = [error], [error]
         fails(status, text, *allow, "--remove")
-        fails(status, text, "user", "can", *allow[2:])
+        fails(status, "scripted", "user", "can", *allow[2:])
     fails(USAGE, "not a valid user name", "user", "allow", "a/b", "read", "/a")
     fails(USAGE, "must begin with /", "user", "can", "ann", "read", "a")
 
 
 @rule
 def can_names_the_deciding_rule_or_the_missing_one():
-    with_rules(ann="like bob\ndeny read /a/b\nallow lock /l\n", bob="allow read /a\n")
-    for right, path, status, text in (
-            ("read", "/a/c", OK, "yes, by: allow read /a"),
-            ("read", "/a/b", NOT_PERMITTED, "no, by: deny read /a/b"),
-            ("write", "/a", NOT_PERMITTED, "no, requires: allow write /a"),
-            ("lock", "/l/x", OK, "yes, by: allow lock /l"),
-            ("queue", "/l/x", NOT_PERMITTED, "no, requires: allow queue /l/x")):
-        same(cli("user", "can", "ann", right, path), (status, text + "\n", ""))
+    cluster = start()
+    for can, decides, needs, status, text in (
+            (False, "deny read /a/b", None, NOT_PERMITTED, "no, by: deny read /a/b"),
+            (False, None, "allow read /a", NOT_PERMITTED, "no, requires: allow read /a"),
+            (True, "allow read /a", None, OK, "yes, by: allow read /a")):
+        cluster.respond("user.can", {"can": can, "rule": decides, "needs": needs})
+        same(cli("user", "can", "ann", "read", "/a"), (status, text + "\n", ""))
+    same(cluster.received("user.can")[-1][1], ["ann", "read", "/a"])
     same(answers("user", "can", "ann", "read", "/a"),
          {"can": True, "rule": "allow read /a", "needs": None})
+    cluster.respond("user.can", {"can": False, "exists": False})
+    fails(NOT_FOUND, "there is no user ann", "user", "can", "ann", "read", "/a")
 
 
 run()

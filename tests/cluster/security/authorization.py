@@ -181,7 +181,7 @@ def rules_come_and_go_by_methods() -> None:
         root.call("user.deny", "new", "write /apps/web/colour only")
         root.call("user.allow", "new", "lock /locks/new")
         same(new.call("user.can", "new", "read", "/apps/web"),
-             {"can": True, "rule": "allow read,write /apps", "needs": None,
+             {"can": True, "exists": True, "rule": "allow read,write /apps", "needs": None,
               "zxid": new.call("get", "/apps")["zxid"]})
         got = root.call("user.can", "new", "write", "/apps/web/colour")
         same((got["can"], got["rule"]), (False, "deny write /apps/web/colour only"))

@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "core/base/rng.h"
+#include "core/tree/path.h"
 #include "tests/lib/tap.h"
 
 static bool is_recipe(void *ctx, struct bytes name)
@@ -16,12 +17,22 @@ static bool is_recipe(void *ctx, struct bytes name)
 
 static bool text_of(void *ctx, struct bytes user, struct bytes *text)
 {
+    static const char *const users[][2] = {
+        { "readers", "allow read /apps\nlike others\nallow read /of/${user}\n" },
+        { "others", "allow write /\ndeny read /apps/secret\nlike readers\n" },
+        { "heir", "like child" },
+        { "child", "like web" },
+        { "orphan", "like removed" },
+        { "broken", "allow" },
+        { "old", "deny read /a,/b" },
+    };
+
     (void) ctx;
-    *text = bytes_equal(user, BYTES_LIT("readers"))
-                ? BYTES_LIT("allow read /apps\nlike others\nallow read /of/${user}\n")
-                : BYTES_LIT("allow write /\n");
-    return bytes_equal(user, BYTES_LIT("readers")) ||
-           bytes_equal(user, BYTES_LIT("others"));
+    for (size_t i = 0; i < sizeof users / sizeof *users; i++) {
+        *text = bytes_str(users[i][1]);
+        if (bytes_equal(user, bytes_str(users[i][0]))) return true;
+    }
+    return false;
 }
 
 static const struct rules_source source = { .is_recipe = is_recipe, .text_of = text_of };
@@ -124,14 +135,116 @@ static void what_is_the_servers_takes_admin(void)
     rules_free(r);
 }
 
-static void one_level_of_others_counts(void)
+static void inherited_rules_apply_at_any_depth_with_their_denials(void)
 {
     struct rules *r = rules_of("like readers");
 
     OK(may(r, "", PERMISSION_READ, "/apps/x"));
     OK(may(r, "", PERMISSION_READ, "/of/web"));
-    OK(!may(r, "", PERMISSION_WRITE, "/apps/x"));
+    OK(may(r, "", PERMISSION_WRITE, "/apps/x"));
+    OK(!may(r, "", PERMISSION_READ, "/apps/secret"));
     rules_free(r);
+    OK(rules_inherit_from(BYTES_LIT("allow read /a\rlike x"), BYTES_LIT("x")));
+    OK(!rules_inherit_from(BYTES_LIT("like xy\n# like x"), BYTES_LIT("x")));
+}
+
+static void denying_admin_takes_away_what_admin_allowed(void)
+{
+    struct rules *r = rules_of("allow admin /\ndeny admin /a\nallow read /a/b");
+
+    OK(may(r, "", PERMISSION_WRITE, "/c") && may(r, "", PERMISSION_READ, "/a/b"));
+    OK(!may(r, "", PERMISSION_READ, "/a") && !may(r, "lock", PERMISSION_WRITE, "/a/b"));
+    rules_free(r);
+}
+
+static void backup_and_monitor_are_smaller_than_admin(void)
+{
+    struct rules *backup = rules_of("allow backup /"),
+                 *monitor = rules_of("allow monitor /");
+    struct rules *admin = rules_of("allow admin /\ndeny backup /"),
+                 *reader = rules_of("allow read /");
+
+    OK(rules_grant(backup, CLUSTER_BACKUP) && rules_grant(monitor, CLUSTER_MONITOR));
+    OK(!rules_grant(backup, CLUSTER_MONITOR) && !rules_grant(backup, CLUSTER_ADMIN));
+    OK(!rules_grant(monitor, CLUSTER_BACKUP) && !rules_grant(monitor, CLUSTER_ADMIN));
+    OK(rules_grant(admin, CLUSTER_MONITOR) && !rules_grant(admin, CLUSTER_BACKUP));
+    OK(!rules_grant(reader, CLUSTER_MONITOR) && !rules_grant(reader, CLUSTER_BACKUP));
+    OK(may(backup, "", PERMISSION_CREATE, "/tidelock/backup/last"));
+    OK(may(monitor, "", PERMISSION_READ, "/tidelock/backup/last"));
+    OK(!may(monitor, "", PERMISSION_WRITE, "/tidelock/backup/last"));
+    OK(!may(backup, "", PERMISSION_READ, "/a") && !may(monitor, "", PERMISSION_READ, "/a"));
+    OK(!may(backup, "", PERMISSION_READ, "/tidelock/access"));
+    OK(!may(backup, "", PERMISSION_WRITE, "/tidelock/backups"));
+    rules_free(backup);
+    rules_free(monitor);
+    rules_free(admin);
+    rules_free(reader);
+}
+
+static void a_denial_holds_however_the_file_was_saved(void)
+{
+    static const char *const texts[] = {
+        "\xef\xbb\xbf"
+        "allow read /\r\ndeny read /apps/web/a\r\n",
+        "allow read /\r# comment\rdeny read /apps/web/a\r",
+        "allow read /\n\xef\xbb\xbf"
+        "deny\tread\t/apps/web/a\t# caf\xe9",
+        "allow read /\ndeny read \"/apps/${user}\"",
+        "allow read /\ndeny read /*/\"web\"/a",
+        "allow read /\ndeny read \"/apps\"/*/a",
+    };
+
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+        struct rules *r = rules_of(texts[i]);
+
+        OK(may(r, "", PERMISSION_READ, "/apps") &&
+           !may(r, "", PERMISSION_READ, "/apps/web/a"));
+        rules_free(r);
+    }
+}
+
+static void stored_rules_that_new_text_may_not_have_keep_their_meaning(void)
+{
+    struct rules *r =
+        rules_new(BYTES_LIT("allow read /a,b\nlike removed"), BYTES_LIT("web"), &source);
+
+    OK(r != NULL && may(r, "", PERMISSION_READ, "/a,b"));
+    rules_free(r);
+    rules_free(rules_of("like old"));
+}
+
+static void any_path_can_be_written_in_a_rule(void)
+{
+    static const char *const pieces[] = {
+        "/", "a",  " ",  ",", ";", "*",        "${user}",
+        "$", "\"", "\\", "#", ".", "\xc2\xa0", "\xc3\xa4"
+    };
+    struct buf path = { 0 }, text = { 0 };
+    struct rule_reader reader;
+    struct rng rng;
+    int tried = 0, wrong = 0;
+
+    rng_init(&rng, tap_seed(3));
+    for (int i = 0; i < 20000; i++) {
+        buf_clear(&path);
+        buf_put_u8(&path, '/');
+        for (uint64_t k = rng_below(&rng, 6); k > 0; k--)
+            buf_put_text(&path, pieces[rng_below(&rng, sizeof pieces / sizeof *pieces)]);
+        if (path_check(buf_bytes(&path)) != 0) continue;
+        buf_clear(&text);
+        buf_put_text(&text, "deny read ");
+        rule_put_path(&text, buf_bytes(&path));
+        rule_reader_init(&reader, buf_bytes(&text), BYTES_LIT("web"));
+        reader.strict = true;
+        tried++;
+        wrong += !rule_next(&reader) ||
+                 !bytes_equal(buf_bytes(&reader.rule.path), buf_bytes(&path));
+        rule_reader_fini(&reader);
+    }
+    OK(tried > 10000);
+    IS(wrong, 0);
+    buf_fini(&path);
+    buf_fini(&text);
 }
 
 static void a_path_in_quotes_is_taken_as_it_is(void)
@@ -172,6 +285,32 @@ static void a_mistake_says_where_and_what(void)
         { "like a/b", "is not a valid user name" },
         { "like readers others", "like takes one name" },
         { "allow read /\xff", "UTF-8" },
+        { "\xff\xfe"
+          "a",
+          "UTF-16" },
+        { "\r\n\rallow", "line 3: " },
+        { "deny read /a,/b", "unexpected `,`" },
+        { "allow read /a;", "unexpected `;`" },
+        { "deny read /a.", "unexpected `.`" },
+        { "deny read /a#why", "unexpected `#`" },
+        { "deny read /a\\b", "unexpected `\\`" },
+        { "deny read /a[12]", "unexpected `[`" },
+        { "deny read \"/a,/b\"", "unexpected `,`" },
+        { "deny read \"/a /b\"", "unexpected ` `" },
+        { "deny read \"/a \"", "unexpected ` `" },
+        { "deny read \"/*/a b\"", "not a wildcard inside quotes" },
+        { "deny read /${USER}", "unknown variable" },
+        { "deny read \"/$user\"", "unknown variable" },
+        { "deny read /a\xc2\xa0", "U+00A0" },
+        { "deny read /a\xe2\x80\x8b/b", "U+200B" },
+        { "deny read \xe2\x80\x9c/a\xe2\x80\x9d", "U+201C" },
+        { "# why\xe2\x80\xa8"
+          "deny read /a",
+          "U+2028" },
+        { "allow backup /a", "use the path /" },
+        { "\nlike heir", "line 2: `web` is the user being edited" },
+        { "like orphan", "`removed` is not a user" },
+        { "like broken", "(in the rules of broken)" },
     };
     struct buf why = { 0 };
 
@@ -183,23 +322,6 @@ static void a_mistake_says_where_and_what(void)
         }
     }
     buf_fini(&why);
-}
-
-static void rules_are_edited_line_by_line(void)
-{
-    const struct bytes text =
-        BYTES_LIT("# hers\nallow read, write /a # why\nallow read \"/a b\"");
-    struct buf out = { 0 };
-
-    OK(rules_edit(text, BYTES_LIT("allow read write  /a"), false, &out));
-    IS(out.len, text.len + 1);
-    OK(rules_edit(text, BYTES_LIT("allow read,write /a"), true, &out));
-    OK(bytes_equal(buf_bytes(&out), BYTES_LIT("# hers\nallow read \"/a b\"\n")));
-    OK(!rules_edit(text, BYTES_LIT("allow read \"/a,b\""), true, &out));
-    OK(!rules_edit(text, BYTES_LIT("allow read"), true, &out));
-    OK(rules_edit(BYTES_LIT(""), BYTES_LIT("deny read /b"), false, &out));
-    OK(bytes_equal(buf_bytes(&out), BYTES_LIT("deny read /b\n")));
-    buf_fini(&out);
 }
 
 static void too_much_is_refused(void)
@@ -279,7 +401,7 @@ static void both_ways_to_read_rules_agree(void)
 static void any_bytes_are_rules_or_a_mistake(void)
 {
     static const char pieces[] =
-        "allow deny like read /a/* \"\\#\n${user},only\x01\xc3\xa4/tidelock";
+        "allow deny like read /a/* \"\\#\r\n${user},only\x01\xc3\xa4/tidelock";
     struct rng rng;
     struct buf text = { 0 }, why = { 0 };
     int good = 0, bad = 0;
@@ -356,10 +478,14 @@ int main(void)
     TEST(what_one_rule_denies_no_other_allows);
     TEST(a_recipe_may_where_a_rule_names_it);
     TEST(what_is_the_servers_takes_admin);
-    TEST(one_level_of_others_counts);
+    TEST(inherited_rules_apply_at_any_depth_with_their_denials);
+    TEST(denying_admin_takes_away_what_admin_allowed);
+    TEST(backup_and_monitor_are_smaller_than_admin);
+    TEST(a_denial_holds_however_the_file_was_saved);
+    TEST(stored_rules_that_new_text_may_not_have_keep_their_meaning);
+    TEST(any_path_can_be_written_in_a_rule);
     TEST(a_path_in_quotes_is_taken_as_it_is);
     TEST(a_mistake_says_where_and_what);
-    TEST(rules_are_edited_line_by_line);
     TEST(too_much_is_refused);
     TEST(both_ways_to_read_rules_agree);
     TEST(any_bytes_are_rules_or_a_mistake);

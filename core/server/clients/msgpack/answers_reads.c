@@ -156,7 +156,9 @@ static int answer_node_read(struct buf *out, const struct job *j, struct kv_view
     }
     if (code != 0) return fail(out, j, code);
     if (!permission_check(conn_authorize(j->conn), PERMISSION_READ, args.path)) {
-        return fail_at(out, j, ERR_NOT_PERMITTED, args.path, scratch);
+        read_denial_text(scratch, args.path);
+        rpc_error(out, j->id, ERR_NOT_PERMITTED, (const char *) scratch->ptr);
+        return ERR_NOT_PERMITTED;
     }
     if (!node_read(view, args.path, &n)) {
         return fail_at(out, j, ERR_NO_NODE, args.path, scratch);

@@ -248,30 +248,50 @@ static int too_large(struct rpc_values *v)
     return ERR_TOO_LARGE;
 }
 
-/* What a method takes that touches no node, or before it does. */
-static int check_needs(const struct conn *c, enum method method, struct rpc_values *v)
+/* An optional request is one that a command can do without. Its denial is no reason for an
+ * administrator to grant anything, so it is not recorded. */
+static bool is_optional(const struct rpc_message *m)
 {
-    const enum method_needs needs = rpc_method_needs(method);
-    bool has = true;
+    const msgpack_object_array *params = &m->params->via.array;
 
-    switch (needs) {
+    return params->size > 0 &&
+           rpc_is_true(rpc_member(&params->ptr[params->size - 1], "optional"));
+}
+
+/* Checks the permission that a method needs regardless of any node. */
+static bool has_needs(const struct conn *c, const struct rpc_message *m)
+{
+    switch (rpc_method_needs(m->method)) {
     case NEEDS_NONE_SAID:
     case NEEDS_ADMIN:
-        has = conn_administers(c);
-        break;
+        return conn_require(c, CLUSTER_ADMIN);
+    case NEEDS_BACKUP:
+        return conn_require(c, CLUSTER_BACKUP);
+    case NEEDS_MONITOR:
+        if (!is_optional(m)) return conn_require(c, CLUSTER_MONITOR);
+        return c->service->config->access != ACCESS_CLOSED ||
+               conn_is_granted(c, CLUSTER_MONITOR);
     case NEEDS_SERVER:
-        has = conn_is_server(c) || conn_administers(c);
-        break;
+        return conn_is_server(c) || conn_require(c, CLUSTER_ADMIN);
     case NEEDS_NAME:
-        has = conn_is_known(c);
-        break;
+        return conn_is_known(c);
     case NEEDS_NOTHING:
-    case NEEDS_NODES: /* each is asked for where it is touched */
+    case NEEDS_NODES: /* each node is checked where it is accessed */
         break;
     }
-    if (has) return 0;
-    snprintf(v->why, sizeof v->why, "%s needs %s", rpc_method_name(method),
-             rpc_needs_text(needs));
+    return true;
+}
+
+static int check_needs(const struct conn *c, const struct rpc_message *m,
+                       struct rpc_values *v)
+{
+    if (has_needs(c, m)) return 0;
+    if (auth_is_unauthenticated(c) || !conn_is_known(c)) {
+        snprintf(v->why, sizeof v->why, "%s", AUTH_UNAUTHENTICATED);
+    } else {
+        snprintf(v->why, sizeof v->why, "%s requires %s", rpc_method_name(m->method),
+                 rpc_needs_text(rpc_method_needs(m->method)));
+    }
     return ERR_NOT_PERMITTED;
 }
 
@@ -283,7 +303,7 @@ static void request_come(struct conn *c, struct rpc_message *m)
 
     if (own->proto != 1) rpc_settle_integers(m);
     int code = is_greeting ? rpc_check(m, values) : 0;
-    if (code == 0 && c->greeted) code = check_needs(c, m->method, values);
+    if (code == 0 && c->greeted) code = check_needs(c, m, values);
     if (own->oversized) code = too_large(values);
 
     if (code != 0 && !c->greeted) {

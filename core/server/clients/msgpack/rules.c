@@ -1,5 +1,7 @@
 #include "core/server/clients/msgpack/rules.h"
 
+#include <stdio.h>
+
 #include "core/server/clients/read_auth.h"
 #include "core/server/clients/msgpack/fields.h"
 #include "core/server/clients/msgpack/requests_inside.h"
@@ -9,53 +11,76 @@
 /* --- allow and deny --- */
 
 /* Both methods have the same values at the same places. */
-static int read_text(struct rpc_values *v, const struct job *j, struct bytes path,
-                     struct node *n)
+static int check_user(struct rpc_values *v, const struct job *j, struct bytes path)
 {
     if (!access_name_fits(v->USER_ALLOW.name.bytes)) {
         return requests_refuse(v, ERR_BAD_PARAMS,
                                "a user name must be 1 to 64 letters, digits, _ and -");
     }
-    if (memchr(v->USER_ALLOW.rule.bytes.ptr, '\n', v->USER_ALLOW.rule.bytes.len) != NULL) {
-        return requests_refuse(v, ERR_BAD_PARAMS, "a rule must be a single line");
+    /* The error does not reveal whether the user exists. */
+    if (permission_check(conn_authorize(j->conn), PERMISSION_ADMIN, path)) return 0;
+    snprintf(v->why, sizeof v->why, "requires the `admin` permission on %.*s",
+             (int) path.len, (const char *) path.ptr);
+    return ERR_NOT_PERMITTED;
+}
+
+static int edit_text(struct rpc_values *v, const struct job *j, struct bytes old,
+                     struct buf *text)
+{
+    struct buf line = { 0 };
+
+    buf_put_text(&line, j->method == METHOD_USER_ALLOW ? "allow " : "deny ");
+    buf_put_bytes_raw(&line, v->USER_ALLOW.rule.bytes);
+    const enum rules_edit_result result =
+        rules_edit(old, buf_bytes(&line), v->USER_ALLOW.remove.number != 0, text);
+
+    buf_fini(&line);
+    if (result == RULES_NOT_FOUND) {
+        return requests_refuse(v, ERR_NO_NODE,
+                               "this user has no such rule: see `tidelock user list`");
     }
-    /* Who may not read them is told the same, whether there is such a user or not. */
-    if (!permission_check(conn_authorize(j->conn), PERMISSION_ADMIN, path)) {
-        return requests_refuse(v, ERR_NOT_PERMITTED,
-                               "only administrators can change rules");
+    if (result != RULES_INVALID) return 0;
+    buf_put_u8(text, '\0');
+    return requests_refuse(v, ERR_BAD_PARAMS, (const char *) text->ptr);
+}
+
+/* `anybody` has no key, so its first rule creates it. */
+static int want_edit(struct rpc_values *v, const struct job *j, struct want *w,
+                     struct buf *text)
+{
+    struct node n;
+
+    if (node_read(driver_view(j->conn->service->driver), w->path, &n)) {
+        w->kind = WANT_SET;
+        w->version = n.version;
+        return edit_text(v, j, n.data, text);
     }
-    if (node_read(driver_view(j->conn->service->driver), path, n)) return 0;
-    return requests_refuse(v, ERR_NO_NODE,
-                           "there is no such user: create it with `tidelock user add`");
+    if (!bytes_equal(v->USER_ALLOW.name.bytes, BYTES_LIT(PRINCIPAL_ANYBODY_NAME))) {
+        return requests_refuse(v, ERR_NO_NODE,
+                               "there is no such user: create it with `tidelock user add`");
+    }
+    w->kind = WANT_CREATE;
+    w->flags = TX_PARENTS;
+    return edit_text(v, j, BYTES_LIT(""), text);
 }
 
 int rules_request(struct requests *q, struct rpc_values *v, struct job *j)
 {
-    struct buf path = { 0 }, line = { 0 }, text = { 0 };
+    struct buf path = { 0 }, text = { 0 };
     struct request r = { .kind = REQUEST_WRITE, .single = true };
-    struct node n;
 
     path_join(&path, BYTES_LIT(ACCESS_USERS), v->USER_ALLOW.name.bytes);
-    int code = read_text(v, j, buf_bytes(&path), &n);
-    buf_put_bytes_raw(&line, j->method == METHOD_USER_ALLOW ? BYTES_LIT("allow ")
-                                                            : BYTES_LIT("deny "));
-    buf_put_bytes_raw(&line, v->USER_ALLOW.rule.bytes);
-    if (code == 0 &&
-        !rules_edit(n.data, buf_bytes(&line), v->USER_ALLOW.remove.number != 0, &text)) {
-        code = requests_refuse(v, ERR_NO_NODE,
-                               "this user has no such rule: see `tidelock user list`");
-    }
+    struct want w = { .path = buf_bytes(&path) };
+    int code = check_user(v, j, w.path);
+
+    if (code == 0) code = want_edit(v, j, &w, &text);
     if (code == 0) code = write_begin(q, v, &v->USER_ALLOW.write, &r, j);
     if (code == 0) {
-        write_put_want(q, &r,
-                       &(struct want){ .kind = WANT_SET,
-                                       .path = buf_bytes(&path),
-                                       .data = buf_bytes(&text),
-                                       .version = n.version });
+        w.data = buf_bytes(&text);
+        write_put_want(q, &r, &w);
         code = write_end(q, v, &r, j);
     }
     buf_fini(&path);
-    buf_fini(&line);
     buf_fini(&text);
     return code;
 }
@@ -72,6 +97,9 @@ int rules_ask(struct rpc_values *v, struct job *j)
 
 static bool is_known(struct queries *q, struct bytes word)
 {
+    enum cluster_permission cluster;
+
+    if (cluster_permission_find(word, &cluster)) return true;
     if (right_of(word) != 0 || q->scripts == NULL || q->scripts->has == NULL) return true;
     tx_reset(&q->tx);
     return q->scripts->has(q->scripts, &q->tx, q->machine->level.number, word);
@@ -98,18 +126,21 @@ int rules_answer(struct buf *out, const struct job *j)
     const struct bytes path = read_bytes(&r, SIZE_MAX);
     struct permissions_verdict verdict = { 0 };
 
-    if (!bytes_equal(name, bytes_str(j->conn->who.name)) && !conn_administers(j->conn)) {
+    if (!bytes_equal(name, bytes_str(j->conn->who.name)) &&
+        !conn_require(j->conn, CLUSTER_ADMIN)) {
         return refuse(out, j, ERR_NOT_PERMITTED,
-                      "only administrators can check the permissions of other users");
+                      "checking another user requires the `admin` permission on /");
     }
     if (path_check(path) != 0) return refuse(out, j, ERR_BAD_PATH, path_mistake(path));
     if (!is_known(q, word)) {
         return refuse(out, j, ERR_BAD_PARAMS,
-                      "not a permission (read, create, write, delete, admin) or a recipe");
+                      "not a permission (read, create, write, delete, admin, backup, "
+                      "monitor) or a recipe");
     }
     permissions_explain(&q->permissions, name, word, path, &verdict);
     rpc_response_begin(out, j->id);
-    pack_map(out, 4);
+    pack_map(out, 5);
+    put_bool(out, "exists", verdict.exists);
     put_bool(out, "can", verdict.can);
     put_rule(out, "rule", &verdict.rule);
     put_rule(out, "needs", &verdict.needs);
