@@ -1,16 +1,11 @@
 #include "core/server/archive.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
+#include "core/backup/last_backup.h"
 #include "core/base/blob.h"
 #include "core/base/check.h"
-#include "core/base/errors.h"
 #include "core/base/log.h"
-#include "core/base/os_file.h"
 #include "core/server/loop/stats.h"
 #include "core/server/net/counters.h"
 
@@ -21,63 +16,162 @@ enum {
     LOOK_SLOTS = 512,
     FILE_BYTES = 16 << 20,
     LEADER_MS = 55000, /* so that at most a minute is lost */
-    OTHERS_MS = 70000, /* ... they find what the leader wrote */
+    OTHERS_MS = 70000, /* the other servers then find what the leader wrote */
+    CHECK_MS = 60000,  /* between tests of the directory while nothing is written */
+    RETRY_MS = 5000,
 };
+
+/* --- filling a file from the log --- */
+
+static void file_clear(struct archive_file *f)
+{
+    buf_fini(&f->bytes);
+    *f = (struct archive_file){ 0 };
+}
+
+static void file_begin(const struct archive *a, struct archive_file *f)
+{
+    struct slots_head head = { .founding = driver_founding(a->driver), .first = a->next };
+
+    snprintf(head.cluster, sizeof head.cluster, "%s", a->config->cluster);
+    slots_begin(&f->out, &f->bytes, &head);
+    f->first = a->next;
+}
+
+static void file_end(struct archive_file *f)
+{
+    if (f->first == 0 || f->ended) return;
+    records_end(&f->out, &f->bytes);
+    f->ended = true;
+}
+
+/* Another server may have archived these slots, so only a survey shows whether this
+ * leaves a gap. */
+static void skip_lost_slots(struct archive *a, struct archive_file *f, uint64_t applied)
+{
+    const uint64_t first = driver_stats(a->driver).log_slot_first;
+
+    file_end(f);
+    a->next = first > a->next && first <= applied ? first : applied + 1;
+}
+
+/* Returns false if there is nothing more to read now. */
+static bool take_slot(struct archive *a, struct archive_file *f, uint64_t applied)
+{
+    struct proposal p;
+
+    if (a->next > applied || f->ended) return false;
+    if (driver_read_log(a->driver, a->next, &p) != 0) {
+        skip_lost_slots(a, f, applied);
+        return true;
+    }
+    if (f->first == 0) file_begin(a, f);
+    slots_put(&f->out, &f->bytes, &p);
+    blob_unref(p.batch);
+    f->last = a->next++;
+    if (f->bytes.len >= FILE_BYTES) file_end(f);
+    return true;
+}
+
+static void take_some_slots(struct archive *a, uint64_t applied)
+{
+    const size_t before = a->file.bytes.len;
+    const bool was_empty = a->file.first == 0;
+
+    for (uint32_t i = 0; i < LOOK_SLOTS && a->file.bytes.len - before < LOOK_BYTES; i++) {
+        if (!take_slot(a, &a->file, applied)) break;
+    }
+    if (!was_empty || a->file.first == 0) return;
+    a->begun_ms = counters.archive_since_ms = uv_now(a->timer.loop);
+}
+
+static int file_write(const char *folder, uint64_t founding, const struct archive_file *f)
+{
+    char name[ARCHIVED_NAME_MAX];
+
+    archived_name(name, founding, f->first, f->last);
+    return archived_write(folder, name, buf_bytes(&f->bytes));
+}
+
+/* --- health --- */
+
+static void report_error(const struct archive *a, int error)
+{
+    if (error != 0 && error != counters.archive_error) {
+        log_line(LOG_WARN, "archive",
+                 "msg=\"the archive cannot be written\" in=%s why=\"%s\" to_do=\"make the "
+                 "directory writable for the server's account, and under systemd add it to "
+                 "ReadWritePaths\"",
+                 a->config->archive, strerror(error));
+    } else if (error == 0 && counters.archive_error != 0) {
+        log_line(LOG_INFO, "archive", "msg=\"the archive can be written again\" in=%s",
+                 a->config->archive);
+    }
+    counters.archive_error = error;
+}
+
+/* Slots that the last scheduled backup contains are not needed to restore the present. */
+static void report_gap(const struct archive *a)
+{
+    const bool has_any = a->found.first != 0;
+    const uint64_t saved = has_any ? last_backup_slot(driver_view(a->driver)) : 0;
+    uint64_t missing = a->found.gap_last;
+
+    if (missing == 0 && saved != 0) missing = a->found.first - 1;
+    if (missing > saved && !counters.archive_gap) {
+        log_line(LOG_WARN, "archive",
+                 "msg=\"the archive has a gap: take a new backup\" in=%s slot_last=%llu",
+                 a->config->archive, (unsigned long long) missing);
+    }
+    counters.archive_gap = missing > saved;
+}
 
 /* --- the thread --- */
 
-static int write_file(const struct archive *a)
-{
-    char path[CONFIG_PATH_MAX + ARCHIVED_NAME_MAX], part[sizeof path + 32];
-
-    snprintf(path, sizeof path, "%s/%s", a->folder, a->name);
-    snprintf(part, sizeof part, "%s.%ld.part", path, (long) getpid());
-    const int fd = open(part, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    const bool done = fd >= 0 && os_write_all(fd, buf_bytes(&a->bytes)) && fsync(fd) == 0 &&
-                      rename(part, path) == 0;
-    const int error = done ? 0 : errno;
-    if (fd >= 0) close(fd);
-    if (!done && fd >= 0) (void) unlink(part);
-    return error;
-}
-
+/* If another server has written the file's first slots, the loop reads the remaining ones
+ * again later, if the log still has them. The probe reveals an unwritable directory on a server that never has to
+ * write. */
 static void on_work(uv_work_t *work)
 {
     struct archive *a = work->data;
-    char name[ARCHIVED_NAME_MAX];
-    uint64_t next;
+    const char *folder = a->config->archive;
+    const struct archive_file *f = a->job.file;
+    int error = archived_probe(folder);
 
-    a->error = 0;
-    if (mkdir(a->folder, 0700) != 0 && errno != EEXIST) a->error = errno;
-    if (a->from == 0) {
-        a->there = archived_last(a->folder, a->founding);
-        return;
+    if (error == 0)
+        error = archived_survey(folder, a->job.founding, a->job.from, &a->job.survey);
+    const uint64_t missing = a->job.survey.missing;
+    if (error == 0 && f != NULL && missing <= f->last &&
+        (missing == f->first || missing < a->job.log_first)) {
+        error = file_write(folder, a->job.founding, f);
+        if (error == 0)
+            error = archived_survey(folder, a->job.founding, a->job.from, &a->job.survey);
     }
-    a->there = archived_find(a->folder, a->founding, a->from, name, &next);
-    if (a->there == UINT64_MAX) a->there = 0;
-    if (a->there == 0) a->error = write_file(a);
+    a->job.error = error;
 }
 
 /* --- the loop --- */
 
-static void forget(struct archive *a)
+static uint64_t log_first(const struct archive *a)
 {
-    buf_fini(&a->bytes);
-    a->first = 0;
-    a->ended = false;
-    counters.archive_since_ms = 0;
+    const uint64_t first = driver_stats(a->driver).log_slot_first;
+
+    return first != 0 ? first : driver_status(a->driver).applied + 1;
 }
 
-/* Continues where the directory ends. An empty directory gets the whole log: it may be
+/* A starting server continues at the first slot of its log that the directory lacks, which
+ * also fills gaps that other servers left. An empty directory gets the whole log: it may be
  * empty because of a crash or pruning, and a backup may need any of those slots. */
-static void on_looked(struct archive *a)
+static void take_survey(struct archive *a)
 {
-    const uint64_t applied = driver_status(a->driver).applied;
-    const uint64_t next =
-        a->there > 0 ? a->there + 1 : driver_stats(a->driver).log_slot_first;
-
-    a->next = next > 0 && next <= applied ? next : applied + 1;
-    counters.archive_since_ms = 0;
+    a->found = a->job.survey;
+    if (a->next == 0 && a->job.founding != 0) a->next = a->found.resume;
+    if (a->job.file != NULL) {
+        if (a->found.missing <= a->file.last || a->found.missing > a->next)
+            a->next = a->found.missing;
+        file_clear(&a->file);
+    }
+    if (a->file.first == 0) counters.archive_since_ms = 0;
 }
 
 static void on_worked(uv_work_t *work, int status)
@@ -85,95 +179,44 @@ static void on_worked(uv_work_t *work, int status)
     struct archive *a = work->data;
 
     a->busy = false;
-    a->failed = a->error != 0;
     if (status != 0 || a->driver == NULL) return;
-    if (a->error != 0) {
-        log_line(LOG_WARN, "archive",
-                 "msg=\"the archive cannot be written\" in=%s why=\"%s\"", a->folder,
-                 strerror(a->error));
-        a->begun_ms = uv_now(a->timer.loop); /* the same again, after the usual time */
-        if (counters.archive_since_ms == 0) counters.archive_since_ms = a->begun_ms;
-    } else if (a->from == 0) {
-        on_looked(a);
-    } else {
-        if (a->there > 0) a->next = a->there + 1;
-        forget(a);
-    }
+    a->checked_ms = uv_now(a->timer.loop);
+    report_error(a, a->job.error);
+    if (a->job.error == 0) take_survey(a);
+    else if (counters.archive_since_ms == 0) counters.archive_since_ms = a->checked_ms;
+}
+
+static bool has_state(const struct archive *a)
+{
+    return driver_status(a->driver).applied > 0 && driver_founding(a->driver) != 0;
 }
 
 static void start_work(struct archive *a)
 {
-    a->founding = driver_founding(a->driver);
-    a->from = a->first;
+    a->job.founding = has_state(a) ? driver_founding(a->driver) : 0;
+    a->job.file = a->file.ended ? &a->file : NULL;
+    a->job.from = a->file.ended ? a->file.first : log_first(a);
+    a->job.log_first = log_first(a);
     a->busy = true;
     CHECK(uv_queue_work(a->timer.loop, &a->work, on_work, on_worked) == 0);
 }
 
-static void begin_file(struct archive *a, uint64_t slot)
+static bool is_work_due(const struct archive *a)
 {
-    struct slots_head head = { .founding = driver_founding(a->driver), .first = slot };
+    const uint64_t idle_ms = uv_now(a->timer.loop) - a->checked_ms;
 
-    snprintf(head.cluster, sizeof head.cluster, "%s", a->config->cluster);
-    slots_begin(&a->out, &a->bytes, &head);
-    a->first = slot;
-    a->begun_ms = uv_now(a->timer.loop);
-    counters.archive_since_ms = a->begun_ms;
-}
-
-/* What is there goes out, and the next file begins behind it. */
-static void end_file(struct archive *a, uint64_t last)
-{
-    if (a->first == 0) return;
-    records_end(&a->out, &a->bytes);
-    archived_name(a->name, driver_founding(a->driver), a->first, last);
-    a->ended = true;
-}
-
-static void leave_gap(struct archive *a, uint64_t applied)
-{
-    log_line(
-        LOG_WARN, "archive",
-        "msg=\"the archive has a gap: take a new backup\" slot_first=%llu slot_last=%llu",
-        (unsigned long long) a->next, (unsigned long long) applied);
-    end_file(a, a->next - 1);
-    a->next = applied + 1;
-}
-
-/* False: there is nothing more to read now. */
-static bool take_slot(struct archive *a, uint64_t applied)
-{
-    struct proposal p;
-
-    if (a->next > applied || a->ended) return false;
-    if (driver_read_log(a->driver, a->next, &p) != 0) {
-        leave_gap(a, applied);
-        return false;
-    }
-    if (a->first == 0) begin_file(a, a->next);
-    slots_put(&a->out, &a->bytes, &p);
-    blob_unref(p.batch);
-    a->next++;
-    if (a->bytes.len >= FILE_BYTES) end_file(a, a->next - 1);
-    return true;
-}
-
-static void take_slots(struct archive *a, uint64_t applied)
-{
-    const size_t before = a->bytes.len;
-
-    for (uint32_t i = 0; i < LOOK_SLOTS && a->bytes.len - before < LOOK_BYTES; i++) {
-        if (!take_slot(a, applied)) return;
-    }
+    if (a->checked_ms == 0) return true;
+    if (counters.archive_error != 0) return idle_ms >= RETRY_MS;
+    return a->file.ended || (a->next == 0 && has_state(a)) || idle_ms >= CHECK_MS;
 }
 
 static void look(struct archive *a, const struct replica_status *s)
 {
     const uint64_t wait_ms = s->leader == a->config->id ? LEADER_MS : OTHERS_MS;
 
-    take_slots(a, s->applied);
-    const bool is_due = uv_now(a->timer.loop) - a->begun_ms >= wait_ms;
-    if (a->first != 0 && !a->ended && is_due) end_file(a, a->next - 1);
-    if (a->ended && (is_due || !a->failed)) start_work(a);
+    if (a->next != 0) take_some_slots(a, s->applied);
+    if (uv_now(a->timer.loop) - a->begun_ms >= wait_ms) file_end(&a->file);
+    if (is_work_due(a)) start_work(a);
 }
 
 static void on_look(uv_timer_t *timer)
@@ -181,12 +224,9 @@ static void on_look(uv_timer_t *timer)
     struct archive *a = timer->data;
     const struct replica_status s = driver_status(a->driver);
 
-    if (!a->busy && s.applied > 0 && driver_founding(a->driver) != 0) {
-        const bool rests = a->failed && uv_now(a->timer.loop) - a->begun_ms < LEADER_MS;
-        if (a->next != 0) look(a, &s);
-        else if (!rests) start_work(a);
-    }
-    const bool more = !a->busy && !a->ended && a->next != 0 && a->next <= s.applied;
+    if (!a->busy) look(a, &s);
+    const bool more = !a->busy && !a->file.ended && a->next != 0 && a->next <= s.applied;
+    if (!more) report_gap(a);
     uv_timer_start(timer, on_look, more ? AGAIN_MS : LOOK_MS, 0);
 }
 
@@ -197,50 +237,56 @@ void archive_start(struct archive *a, uv_loop_t *loop, const struct config *conf
     if (config->archive[0] == '\0') return;
     a->config = config;
     a->driver = driver;
-    snprintf(a->folder, sizeof a->folder, "%s", config->archive);
     a->work.data = a;
     CHECK(uv_timer_init(loop, &a->timer) == 0);
     a->timer.data = a;
-    uv_timer_start(&a->timer, on_look, LOOK_MS, 0);
+    uv_timer_start(&a->timer, on_look, 0, 0);
 }
 
-/* The process ends: what is left goes out at once, one file at most. */
-static void write_rest(struct archive *a)
+/* --- shutdown --- */
+
+/* There is no later chance to add slots, so the file is written unless the directory has
+ * every one of them. */
+static int write_unless_archived(struct archive *a, struct archive_file *f)
 {
-    if (a->busy || a->next == 0 || driver_founding(a->driver) == 0) return;
-    while (take_slot(a, driver_status(a->driver).applied)) continue;
-    if (a->first != 0 && !a->ended) end_file(a, a->next - 1);
-    if (!a->ended) return;
-    a->founding = driver_founding(a->driver);
-    a->from = a->first;
-    on_work(&a->work);
-    /* Another server's file may end earlier, and there is no later chance to add the rest.
-     */
-    if (a->there != 0 && a->there < a->next - 1) a->error = write_file(a);
+    const uint64_t founding = driver_founding(a->driver);
+
+    file_end(f);
+    if (f->first == 0) return 0;
+    (void) archived_survey(a->config->archive, founding, f->first, &a->found);
+    return a->found.missing > f->last ? 0 : file_write(a->config->archive, founding, f);
 }
 
-/* For a server that stops before it has found the end of the archive. The thread may be
- * searching for it in `a` right now, so this uses a separate structure. */
-static void find_end_and_write_rest(const struct archive *a)
+/* The thread may still be writing `a->file`, so later slots go into separate files. */
+static int write_rest(struct archive *a)
 {
-    struct archive rest = { .config = a->config, .driver = a->driver };
+    const uint64_t applied = driver_status(a->driver).applied;
+    const uint64_t from = a->next != 0 ? a->next : log_first(a);
+    struct archive_file rest = { 0 };
+    int error = write_unless_archived(a, &a->file);
 
-    rest.timer.loop = a->timer.loop;
-    rest.work.data = &rest;
-    snprintf(rest.folder, sizeof rest.folder, "%s", a->folder);
-    rest.there = archived_last(rest.folder, driver_founding(a->driver));
-    on_looked(&rest);
-    write_rest(&rest);
-    archive_fini(&rest);
+    (void) archived_survey(a->config->archive, driver_founding(a->driver), from, &a->found);
+    a->next = a->next != 0 ? a->found.missing : a->found.resume;
+    while (error == 0 && a->next <= applied) {
+        while (take_slot(a, &rest, applied)) continue;
+        error = write_unless_archived(a, &rest);
+        file_clear(&rest);
+    }
+    return error;
 }
 
 void archive_close(struct archive *a)
 {
     if (a->driver == NULL) return;
-    if (a->next == 0) {
-        find_end_and_write_rest(a);
-    } else {
-        write_rest(a);
+    const int error = has_state(a) ? write_rest(a) : 0;
+
+    if (error != 0) {
+        log_line(
+            LOG_ERROR, "archive",
+            "msg=\"the archive cannot be written\" in=%s why=\"%s\" to_do=\"the newest "
+            "writes are only in the data directory: repair the archive directory and "
+            "start this server again\"",
+            a->config->archive, strerror(error));
     }
     a->driver = NULL;
     uv_close((uv_handle_t *) &a->timer, NULL);
@@ -249,5 +295,5 @@ void archive_close(struct archive *a)
 void archive_fini(struct archive *a)
 {
     CHECK(!a->busy);
-    buf_fini(&a->bytes);
+    file_clear(&a->file);
 }

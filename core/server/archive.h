@@ -6,7 +6,8 @@
  * writes slightly earlier, and a server skips the slots that are already there. Overlaps
  * are harmless. An unwritable directory does not stop the server: the missing slots
  * remain available for as long as the log retains them. After that the archive has a
- * gap, which is logged.
+ * gap. The server tests the directory at startup and then every minute, logs both
+ * conditions, and publishes them in counters.h.
  *
  * The event loop reads the log a few slots at a time, and a thread writes the files. */
 #ifndef CORE_SERVER_ARCHIVE_H
@@ -19,29 +20,37 @@
 #include "core/server/setup/config.h"
 #include "core/server/loop/driver.h"
 
+struct archive_file {
+    uint64_t first, last; /* its slots; 0: it is empty */
+    bool ended;           /* `bytes` is complete and must be written */
+    struct records_out out;
+    struct buf bytes;
+};
+
 struct archive {
     const struct config *config; /* borrowed */
     struct driver *driver;       /* borrowed; NULL: there is no archive */
     uv_timer_t timer;
-    uint64_t next;  /* the slot that is read next; 0: not known yet */
-    uint64_t first; /* of those in `bytes`; 0: there are none */
-    uint64_t begun_ms;
-    bool failed; /* the last write failed */
-    bool ended;  /* `bytes` is complete and must be written */
-    struct records_out out;
-    struct buf bytes;
+    uint64_t next; /* the slot that is read next; 0: not known yet */
+    struct archive_file file;
+    uint64_t begun_ms;            /* when `file` got its first slot */
+    uint64_t checked_ms;          /* when the thread last finished; 0: never */
+    struct archived_survey found; /* by the thread's last successful run */
 
-    uv_work_t work; /* these fields belong to the thread while `busy` */
+    uv_work_t work;
     bool busy;
-    char folder[CONFIG_PATH_MAX], name[ARCHIVED_NAME_MAX];
-    uint64_t founding, from;
-    uint64_t there; /* the directory has all slots from `from` to this one; 0: none */
-    int error;
+    struct {                             /* belongs to the thread while `busy` */
+        uint64_t founding, from;         /* what to survey */
+        uint64_t log_first;              /* earlier slots cannot be read again */
+        const struct archive_file *file; /* to write; it stays unchanged. NULL: none */
+        struct archived_survey survey;
+        int error;
+    } job;
 };
 
 void archive_start(struct archive *a, uv_loop_t *loop, const struct config *config,
                    struct driver *driver);
-/* Writes the remainder. Call it before closing the driver, and then run the loop to
+/* Writes all applied slots that the directory lacks. Call it before closing the driver, and then run the loop to
  * completion. */
 void archive_close(struct archive *a);
 void archive_fini(struct archive *a);

@@ -1,7 +1,21 @@
 #include "core/server/archived.h"
 
 #include <dirent.h>
-#include <stddef.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "core/base/os_file.h"
+
+#define PART_SUFFIX ".part"
+
+struct range {
+    uint64_t first, last;
+};
 
 uint64_t archived_find(const char *folder, uint64_t founding, uint64_t slot,
                        char name[ARCHIVED_NAME_MAX], uint64_t *next)
@@ -22,15 +36,94 @@ uint64_t archived_find(const char *folder, uint64_t founding, uint64_t slot,
     return best;
 }
 
-uint64_t archived_last(const char *folder, uint64_t founding)
+static int by_first_slot(const void *a, const void *b)
+{
+    const struct range *x = a, *y = b;
+
+    return (x->first > y->first) - (x->first < y->first);
+}
+
+static int list_ranges(const char *folder, uint64_t founding, struct buf *ranges)
 {
     DIR *dir = opendir(folder);
-    uint64_t first, last, best = 0;
+    struct range r;
 
-    if (dir == NULL) return 0;
+    if (dir == NULL) return errno;
     for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
-        if (archived_read(e->d_name, founding, &first, &last) && last > best) best = last;
+        if (archived_read(e->d_name, founding, &r.first, &r.last))
+            buf_put(ranges, &r, sizeof r);
     }
     closedir(dir);
-    return best;
+    if (ranges->len > 0)
+        qsort(ranges->ptr, ranges->len / sizeof r, sizeof r, by_first_slot);
+    return 0;
+}
+
+static uint64_t slot_after(const struct range *r, uint64_t slot)
+{
+    return r->first <= slot && slot <= r->last ? r->last + 1 : slot;
+}
+
+int archived_survey(const char *folder, uint64_t founding, uint64_t from,
+                    struct archived_survey *s)
+{
+    struct buf ranges = { 0 };
+    const int error = list_ranges(folder, founding, &ranges);
+    const struct range *all = (const void *) ranges.ptr;
+    const size_t count = ranges.len / sizeof *all;
+
+    *s = (struct archived_survey){ .first = count > 0 ? all[0].first : 0, .missing = from };
+    s->resume = s->first > from ? s->first : from;
+    for (size_t i = 0; i < count; i++) {
+        if (i > 0 && all[i].first > s->last + 1) s->gap_last = all[i].first - 1;
+        if (all[i].last > s->last) s->last = all[i].last;
+        s->missing = slot_after(&all[i], s->missing);
+        s->resume = slot_after(&all[i], s->resume);
+    }
+    buf_fini(&ranges);
+    return error;
+}
+
+/* The name is random because servers on several machines may write the same file. */
+static int open_part(const char *folder, const char *name, char part[PATH_MAX])
+{
+    if (mkdir(folder, 0700) != 0 && errno != EEXIST) return -1;
+    snprintf(part, PATH_MAX, "%s/%s.XXXXXX" PART_SUFFIX, folder, name);
+    return mkostemps(part, sizeof PART_SUFFIX - 1, O_CLOEXEC);
+}
+
+static int write_and_close(int fd, struct bytes content)
+{
+    const int error = os_write_all(fd, content) && fsync(fd) == 0 ? 0 : errno;
+
+    close(fd);
+    return error;
+}
+
+int archived_write(const char *folder, const char *name, struct bytes content)
+{
+    char path[PATH_MAX], part[PATH_MAX];
+    const int fd = open_part(folder, name, part);
+
+    if (fd < 0) return errno;
+    snprintf(path, sizeof path, "%s/%s", folder, name);
+    int error = write_and_close(fd, content);
+    if (error == 0 && (rename(part, path) != 0 || !os_sync_folder(folder))) error = errno;
+    if (error != 0) (void) unlink(part);
+    return error;
+}
+
+/* A file without a name does not disturb programs that copy the directory, but network
+ * file systems have no such files. */
+int archived_probe(const char *folder)
+{
+    char part[PATH_MAX];
+    int fd = open(folder, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+
+    if (fd >= 0) return write_and_close(fd, BYTES_LIT("probe"));
+    fd = open_part(folder, "probe", part);
+    if (fd < 0) return errno;
+    const int error = write_and_close(fd, BYTES_LIT("probe"));
+    (void) unlink(part);
+    return error;
 }

@@ -6,13 +6,16 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 #include <unistd.h>
 
+#include "core/access/principal.h"
 #include "core/backup/slots.h"
 #include "core/base/blob.h"
 #include "core/base/errors.h"
 #include "core/base/os_file.h"
 #include "core/server/archived.h"
+#include "core/tree/node.h"
 
 enum { LOOK_US = 1000 };
 
@@ -57,12 +60,15 @@ static void shorten(struct proposal *p, struct batch b, uint32_t count)
     buf_fini(&bytes);
 }
 
-/* Cuts what comes behind the moment that was asked for. False: nothing of it is left. */
+/* Removes the transactions after the target, and returns false if none is left. A batch
+ * that the run rule discards was never applied, so its times and zxids mean nothing. */
 static bool cut(struct replaying *r, struct proposal *p)
 {
     const uint64_t to_zxid = r->ask->to_zxid;
+    struct run run = r->machine.run;
     struct batch b;
 
+    if (!run_step(&run, p)) return true;
     if (p->batch == NULL || batch_decode(blob_bytes(p->batch), &b) != 0) return true;
     if (r->ask->to_time_ms != 0 && b.time_ms > r->ask->to_time_ms) {
         r->ended = true;
@@ -144,12 +150,19 @@ static int apply_file(struct replaying *r, const char *name)
     return code;
 }
 
+/* A gap after the last wanted transaction does not matter. Several batches can have the
+ * same time, so only a later batch shows that a time is complete. */
+static bool has_reached_target(const struct replaying *r)
+{
+    return r->ended || (r->ask->to_zxid != 0 && r->machine.zxid == r->ask->to_zxid);
+}
+
 static int apply_files(struct replaying *r)
 {
     char name[ARCHIVED_NAME_MAX];
     uint64_t next;
 
-    while (!r->ended) {
+    while (!has_reached_target(r)) {
         const uint64_t slot = machine_slot(&r->machine) + 1;
         const uint64_t last =
             archived_find(r->ask->archive, r->head->founding, slot, name, &next);
@@ -195,15 +208,67 @@ static int expect_reachable(struct replaying *r)
     return 0;
 }
 
+/* An empty directory is usually a wrong path or a file system that is not mounted. */
+static int expect_archive(struct replaying *r)
+{
+    struct archived_survey s;
+    const int error = archived_survey(r->ask->archive, r->head->founding, 1, &s);
+
+    if (has_reached_target(r) || s.last != 0) return 0;
+    if (error != 0) {
+        return refuse(r, ERR_IO, "cannot read the archive %.600s: %s", r->ask->archive,
+                      strerror(error));
+    }
+    return refuse(r, ERR_BAD_OPTION,
+                  "the archive %.500s has no file of this backup's cluster (%016" PRIx64
+                  "-*.archive): check the path and that it is mounted, or omit --archive, "
+                  "--to-time and --to-zxid to restore only the backup",
+                  r->ask->archive, r->head->founding);
+}
+
+void replay_format_time(int64_t time_ms, char text[REPLAY_TIME_MAX])
+{
+    const time_t seconds = (time_t) (time_ms / 1000);
+    struct tm utc;
+
+    text[0] = '\0';
+    if (gmtime_r(&seconds, &utc) != NULL)
+        strftime(text, REPLAY_TIME_MAX, "%Y-%m-%dT%H:%M:%SZ", &utc);
+}
+
+/* An archive that ends early cannot be distinguished from that of an idle cluster, so the
+ * operator has to decide. */
 static int expect_reached(struct replaying *r)
 {
-    const uint64_t zxid = r->machine.zxid;
+    const struct replay_ask *ask = r->ask;
+    const char *flag = ask->to_zxid != 0 ? "--to-zxid" : "--to-time";
+    char end[REPLAY_TIME_MAX];
 
-    if (r->ask->to_zxid == 0 || zxid == r->ask->to_zxid) return 0;
-    return refuse(r, ERR_BAD_OPTION,
-                  "the archive ends at zxid %" PRIu64 ", before the requested zxid %" PRIu64
-                  "",
-                  zxid, r->ask->to_zxid);
+    if (ask->to_zxid == 0 && ask->to_time_ms == 0) return 0;
+    if (ask->to_zxid != 0 ? r->machine.zxid == ask->to_zxid : r->ended) return 0;
+    replay_format_time(r->machine.time_ms, end);
+    if (ask->archive == NULL) {
+        return refuse(r, ERR_BAD_OPTION,
+                      "the backup ends at zxid %" PRIu64
+                      " (%s), and %s needs an archive to "
+                      "go further: pass --archive DIR, or omit %s",
+                      r->machine.zxid, end, flag, flag);
+    }
+    return refuse(
+        r, ERR_BAD_OPTION,
+        "the archive ends at zxid %" PRIu64 " (%s), before the target of %s: add "
+        "any newer archive files from the other servers, or restore up to that end "
+        "with --archive %.500s and without %s",
+        r->machine.zxid, end, flag, ask->archive, flag);
+}
+
+static uint64_t count_keys(struct replaying *r)
+{
+    struct node keys;
+
+    return node_read(&r->machine.applied->view, BYTES_LIT(ACCESS_KEYS), &keys)
+               ? keys.children
+               : 0;
 }
 
 static void flush(struct replaying *r)
@@ -228,11 +293,13 @@ int replay_run(struct state *state, const struct backup_head *head,
     if (code == 0) {
         code = machine_init(&r->machine, state_applied(state));
         if (code != 0) refuse(r, code, "the state in the backup cannot be read");
+        if (code == 0 && ask->archive != NULL) code = expect_archive(r);
         if (code == 0 && ask->archive != NULL) code = apply_files(r);
         if (code == 0) code = expect_reached(r);
         if (code == 0 && machine_slot(&r->machine) > head->slot) flush(r);
-        *done = (struct replayed){ r->machine.zxid, r->machine.tally.nodes,
-                                   r->machine.time_ms, r->machine.level.number };
+        *done =
+            (struct replayed){ r->machine.zxid, r->machine.tally.nodes, r->machine.time_ms,
+                               r->machine.level.number, count_keys(r) };
         machine_fini(&r->machine);
     }
     free(r);

@@ -22,11 +22,17 @@ struct replayed { /* the position that the state has reached */
     uint64_t zxid, nodes;
     int64_t time_ms;
     uint32_t level;
+    uint64_t keys; /* access keys that are valid in this state */
 };
 
-/* `state` is the one that `head` describes. 0, or a code and one line in `why`. */
+/* `state` is the one that `head` describes. Returns 0, or a code and one line in `why`. It
+ * fails if the target cannot be reached. */
 int replay_run(struct state *state, const struct backup_head *head,
                const struct replay_ask *ask, struct replayed *done,
                char why[CONFIG_WHY_MAX]);
+
+enum { REPLAY_TIME_MAX = 32 };
+/* Formats a time as --to-time accepts it. */
+void replay_format_time(int64_t time_ms, char text[REPLAY_TIME_MAX]);
 
 #endif

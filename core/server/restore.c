@@ -3,11 +3,10 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "core/backup/backup.h"
@@ -17,7 +16,7 @@
 #include "core/server/recover.h"
 #include "core/state/state.h"
 
-enum { CACHE_BYTES = 4 << 20, AHEAD_MAX = 8, LOOK_US = 500, FILES_OPEN_MAX = 16 };
+enum { CACHE_BYTES = 4 << 20, AHEAD_MAX = 8, LOOK_US = 500 };
 
 struct restoring {
     const struct restore_ask *ask;
@@ -75,7 +74,13 @@ static int expect_cluster(struct restoring *r)
 
 /* --- the directory --- */
 
-/* A disk of its own has lost+found. */
+/* The root of a file system contains lost+found, which a restore must leave alone. */
+static bool is_in_empty_directory(const char *name)
+{
+    return strcmp(name, ".") == 0 || strcmp(name, "..") == 0 ||
+           strcmp(name, "lost+found") == 0;
+}
+
 static int expect_empty(struct restoring *r, const char *data)
 {
     DIR *dir = opendir(data);
@@ -83,8 +88,7 @@ static int expect_empty(struct restoring *r, const char *data)
 
     if (dir == NULL) return os_fail(r->why, CONFIG_WHY_MAX, data, "read it");
     for (const struct dirent *e; code == 0 && (e = readdir(dir)) != NULL;) {
-        if (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0) continue;
-        if (strcmp(e->d_name, "lost+found") == 0) continue;
+        if (is_in_empty_directory(e->d_name)) continue;
         snprintf(r->why, CONFIG_WHY_MAX,
                  "%.300s is not empty (it contains %.100s), and a restore never overwrites "
                  "data: move it away, or use another directory",
@@ -105,17 +109,19 @@ static int take_directory(struct restoring *r)
     return code == 0 ? datadir_clear(&r->dir, data, r->why) : code;
 }
 
-static int remove_one(const char *path, const struct stat *s, int type, struct FTW *ftw)
-{
-    (void) s;
-    (void) type;
-    return ftw->level == 0 ? 0 : remove(path);
-}
-
-/* What is there is ours: it was empty. */
+/* expect_empty() has made sure that this restore created everything else. */
 static void empty_directory(const struct restoring *r)
 {
-    (void) nftw(r->dir.path, remove_one, FILES_OPEN_MAX, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
+    DIR *dir = opendir(r->dir.path);
+    char path[PATH_MAX];
+
+    if (dir == NULL) return;
+    for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
+        if (is_in_empty_directory(e->d_name)) continue;
+        snprintf(path, sizeof path, "%s/%s", r->dir.path, e->d_name);
+        os_remove_tree(path);
+    }
+    closedir(dir);
 }
 
 /* --- the state --- */
@@ -200,16 +206,35 @@ static int write_identity(struct restoring *r)
 
 /* --- the whole --- */
 
+static void put_warnings(const struct restoring *r, const char *stamp, struct buf *say)
+{
+    const char *archive = r->ask->config->archive;
+    char text[CONFIG_PATH_MAX + 200];
+
+    if (r->ask->moment.archive == NULL && archive[0] != '\0') {
+        snprintf(text, sizeof text,
+                 "the configured archive was not applied; to include the writes after the "
+                 "backup, restore again with --archive %s\n",
+                 archive);
+        buf_put_bytes_raw(say, bytes_str(text));
+    }
+    if (r->at.keys == 0) return;
+    snprintf(
+        text, sizeof text,
+        "warning: users, rules and keys (%llu) are as they were at %s, so any key or "
+        "permission that was revoked since then works again: check `tidelock user list`, "
+        "and revoke them again\n",
+        (unsigned long long) r->at.keys, stamp);
+    buf_put_bytes_raw(say, bytes_str(text));
+}
+
 static void tell(const struct restoring *r, struct buf *say)
 {
     const struct backup_head *h = &r->in.head;
     const struct config *c = r->ask->config;
-    const time_t at = (time_t) (r->at.time_ms / 1000);
-    char stamp[32] = "", peer[ADDRESS_TEXT_MAX], text[800];
-    struct tm utc;
+    char stamp[REPLAY_TIME_MAX], peer[ADDRESS_TEXT_MAX], text[800];
 
-    gmtime_r(&at, &utc);
-    strftime(stamp, sizeof stamp, "%Y-%m-%dT%H:%M:%SZ", &utc);
+    replay_format_time(r->at.time_ms, stamp);
     address_format(config_peer_told(c), peer);
     snprintf(text, sizeof text,
              "restored the cluster %s as of %s: %llu nodes, zxid %llu\n"
@@ -219,6 +244,7 @@ static void tell(const struct restoring *r, struct buf *say)
              (unsigned long long) r->at.zxid, (unsigned) c->id,
              peer[0] != '\0' ? " at " : "", peer);
     buf_put_bytes_raw(say, bytes_str(text));
+    put_warnings(r, stamp, say);
 }
 
 static int fill(struct restoring *r)

@@ -28,7 +28,8 @@ static int usage(void)
         "it.\n"
         "With --archive, the archive is replayed after the backup, up to the given zxid "
         "or\n"
-        "UTC time, or to its end.\n");
+        "UTC time, or to its end. The restore fails if the archive ends before the "
+        "target.\n");
     return EXIT_USAGE;
 }
 
@@ -75,6 +76,20 @@ static bool is_ours(const char *name)
 {
     return strcmp(name, "--from") == 0 || strcmp(name, "--archive") == 0 ||
            strcmp(name, "--to-zxid") == 0 || strcmp(name, "--to-time") == 0;
+}
+
+/* As a flag of the server, --archive=DIR would be accepted but not applied. */
+static void split_flags(int argc, char **argv, char **words, int *count)
+{
+    for (int i = 0; i < argc; i++) {
+        char *equals = strchr(argv[i], '=');
+
+        words[(*count)++] = argv[i];
+        if (equals == NULL) continue;
+        *equals = '\0';
+        if (is_ours(argv[i])) words[(*count)++] = equals + 1;
+        else *equals = '=';
+    }
 }
 
 /* The server's flags are left in `rest`. False: one of ours lacks its value, or has a wrong
@@ -144,7 +159,8 @@ static bool read_config(struct config *c, int count, char **arguments, char *why
         code = config_read(c, count, arguments, why);
     }
     if (code == 0 && c->join[0] != '\0') {
-        snprintf(why, CONFIG_WHY_MAX, "a restore creates a new cluster: remove join");
+        snprintf(why, CONFIG_WHY_MAX,
+                 "a restore creates a new cluster: replace join by id = 1 on this server");
         return false;
     }
     if (code == 0 && c->data[0] == '\0') {
@@ -158,12 +174,15 @@ static bool read_config(struct config *c, int count, char **arguments, char *why
 
 int restore_command(int argc, char **argv)
 {
-    char **rest = mem_alloc((size_t) (argc + 3) * sizeof *rest), why[CONFIG_WHY_MAX] = "";
+    char **rest = mem_alloc((size_t) (2 * argc + 3) * sizeof *rest),
+         why[CONFIG_WHY_MAX] = "";
     struct config *config = mem_zalloc(sizeof *config);
     struct restore_ask ask = { .config = config };
-    int count = 0, status;
+    char **words = mem_alloc((size_t) (2 * argc) * sizeof *words);
+    int words_count = 0, count = 0, status;
 
-    if (!take_flags(argc, argv, &ask, rest, &count)) {
+    split_flags(argc, argv, words, &words_count);
+    if (!take_flags(words_count, words, &ask, rest, &count)) {
         status = usage();
     } else if (!read_config(config, count, rest, why)) {
         fprintf(stderr, "tidelockd: restore: %s\n", why);
@@ -173,5 +192,6 @@ int restore_command(int argc, char **argv)
     }
     free(config);
     free(rest);
+    free(words);
     return status;
 }

@@ -148,6 +148,85 @@ def a_restore_to_a_time_omits_later_writes():
 
 
 @rule
+def a_restore_that_cannot_reach_its_target_fails():
+    site = Site()
+    site.create("a")
+    site.save()
+    site.create("b")
+    site.stop()
+    later = ("--to-time", "2090-01-01T00:00:00Z")
+    assert "the archive ends at zxid" in site.restore(*later)
+    site.source = ("--archive=" + site.archive,)
+    same(site.restore(), "ab", "the nodes up to the end of the archive")
+    site.source = ()
+    assert "needs an archive" in site.restore(*later)
+    for directory, text in ((site.backups, "has no file of"), (site.folder + "/no", "cannot read")):
+        site.source = ("--archive", directory)
+        assert text in site.restore(*later) and text in site.restore()
+
+
+@rule
+def a_restore_warns_that_revoked_keys_work_again():
+    site = Site()
+    site.create("a")
+    for expected in (False, True):
+        site.save()
+        backup = max(glob.glob(site.backups + "/*"))
+        output = subprocess.run([TIDELOCKD, "restore", "--from", backup,
+                                 "--data", f"{site.folder}/{expected}"],
+                                capture_output=True, text=True, check=True).stdout
+        same("revoked since then works again" in output, expected, output)
+        with Connection(site.address) as c:
+            c.call("user.add", "leaver")
+    site.stop()
+
+
+@rule
+def a_stopping_server_archives_more_than_one_file():
+    site = Site()
+    site.start("data")
+    site.create("a")
+    site.save()
+    with Connection(site.address) as c:
+        for _ in range(20):
+            c.call("set", "/n", bytes(1000000))
+    site.create("b")
+    site.stop()
+    with open(site.archive, "w", encoding="ascii"):  # nothing can be written until the stop
+        site.create("c")
+    wait_for(lambda: "the archive cannot be written" in site.server.text(), "the warning")
+    os.unlink(site.archive)
+    site.stop()
+    same(site.restore(), "abc", "the restored nodes")
+
+
+@rule
+def an_unwritable_archive_is_logged_at_startup_and_at_shutdown():
+    site = Site()
+    site.archive = "/proc"
+    site.create()
+    server = site.server
+    wait_for(lambda: "the archive cannot be written" in server.text(), "the warning")
+    site.stop()
+    assert "only in the data directory" in server.text(), server.text()
+
+
+@rule
+def a_starting_server_fills_a_gap_from_its_log():
+    site = Site()
+    site.create("a")
+    site.save()
+    for name in "bcd":
+        site.create(name)
+        site.stop()
+    os.unlink(site.files()[1])
+    site.create()
+    wait_for(lambda: "the archive has a gap" in site.server.text(), "the warning")
+    site.stop()
+    same(site.restore(), "abcd", "the restored nodes")
+
+
+@rule
 def a_server_that_stops_later_adds_its_writes_to_a_shared_archive():
     site = Site()
     cluster = Cluster(3, "--archive", site.archive)
