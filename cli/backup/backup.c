@@ -49,7 +49,7 @@ static void put_json(struct buf *text, const struct backup_head *h)
 
 static void put_plain(struct buf *text, const struct backup_head *h)
 {
-    buf_printf(text, "cluster   %s\n", h->cluster);
+    buf_printf(text, "cluster   %s, ID %016" PRIx64 "\n", h->cluster, h->founding);
     buf_printf(text, "time      %s, of the newest change\n",
                report_time((uint64_t) h->time_ms).text);
     buf_printf(text, "zxid      %" PRIu64 "\nslot      %" PRIu64 "\n", h->zxid, h->slot);
@@ -60,8 +60,9 @@ static void put_plain(struct buf *text, const struct backup_head *h)
                h->node, h->build, h->level.number);
     for (uint32_t i = 0; i < h->roster.count; i++) {
         const struct member *m = &h->roster.at[i];
-        buf_printf(text, "server %-2" PRIu32 " %s %s\n", m->id, member_kind_name(m->kind),
-                   m->client[0] != '\0' ? m->client : m->peer);
+        buf_printf(text, "server %-2" PRIu32 " %-7s peer %s, client %s\n", m->id,
+                   member_kind_name(m->kind), m->peer[0] != '\0' ? m->peer : "none",
+                   m->client[0] != '\0' ? m->client : "unknown");
     }
 }
 

@@ -2,20 +2,13 @@
 
 #include <ctype.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <time.h>
-
-#include "core/backup/backup.h"
 
 static const char ending[] = ".backup", form[] = "%Y%m%dT%H%M%SZ";
 
-void backup_cluster_of(struct bytes bytes, char cluster[BACKUP_FILE_NAME_MAX])
+void backup_cluster_of(const struct backup_head *head, char cluster[BACKUP_FILE_NAME_MAX])
 {
-    struct backup_head *head = mem_zalloc(sizeof *head);
-
-    (void) backup_head_decode(bytes, head);
     snprintf(cluster, BACKUP_FILE_NAME_MAX, "%s", head->cluster);
-    free(head);
     for (char *at = cluster; *at != '\0'; at++) {
         if (!isalnum((unsigned char) *at) && *at != '-' && *at != '.') *at = '_';
     }

@@ -11,7 +11,8 @@
     "which may be stale. To restore a backup, use `tidelockd restore`.\n"                   \
     "\n"                                                                                    \
     "With --dir, you can schedule this command on all machines at the same time; only one\n" \
-    "of them saves the backup."
+    "of them saves the backup. The others wait for it, and take over if it fails. --keep\n" \
+    "deletes only backups with this cluster's ID. Requires the permission `backup` on /."
 
 #define BACKUP_VERIFY_HELP                                                                  \
     "Reads the whole backup and checks its recorded node, byte and quota counts against\n"  \

@@ -139,18 +139,13 @@ static int ask(struct saving *s, struct client_request *request, remote_result_f
     return code == 0 ? s->code : code;
 }
 
-/* Confirmed by a majority, it sees to it that the server has all that was acknowledged. */
+/* After a linearizable read, the server has every acknowledged write. This read needs no
+ * permission on any node. */
 static int ask_strong(struct saving *s)
 {
-    struct client_request request = { .method = METHOD_STAT, .args_count = 1 };
-    struct buf params = { 0 };
+    struct client_request request = { .method = METHOD_MEMBER_LIST };
 
-    if (options_given(s->o, FLAG_ANY)) return 0;
-    pack_cstr(&params, "/");
-    request.params = buf_bytes(&params);
-    const int code = ask(s, &request, NULL);
-    buf_fini(&params);
-    return code;
+    return options_given(s->o, FLAG_ANY) ? 0 : ask(s, &request, NULL);
 }
 
 static int ask_cells(struct saving *s)

@@ -15,7 +15,10 @@
 enum {
     CLOSE_MS_MAX = 1000,
     GRACE_MS = 1000,
+    HELD_MS = 250, /* between turns of the held remote */
 };
+
+static struct remote *held; /* see remote_hold() */
 
 int remote_servers(const char *text, struct servers *servers, char *why, size_t why_size)
 {
@@ -78,6 +81,11 @@ int remote_resume(struct remote *r, const struct options *o, uint32_t session_ti
     return open_with(r, o, &config);
 }
 
+void remote_hold(struct remote *r)
+{
+    held = r;
+}
+
 /* Nobody waits for the expiry of a session whose program was told to end. */
 static void end_if_interrupted(struct remote *r)
 {
@@ -85,6 +93,7 @@ static void end_if_interrupted(struct remote *r)
 
     if (interrupt_came() == 0 || ending) return;
     ending = true;
+    if (held != NULL && held != r) remote_close(held);
     remote_close(r);
     interrupt_end();
 }
@@ -94,8 +103,11 @@ void remote_poll(struct remote *r, struct pollfd *fds, unsigned count, uint64_t 
 {
     struct connection *c = &r->connection;
     const uint64_t now = clock_now_ms(), next = until_ms < c->next_ms ? until_ms : c->next_ms;
-    const uint64_t wait = next > now ? next - now : 0;
+    const bool renews_held = held != NULL && held != r;
+    uint64_t wait = next > now ? next - now : 0;
+    struct pollfd other;
 
+    if (renews_held && wait > HELD_MS) wait = HELD_MS;
     fds[0] = (struct pollfd){ .fd = c->dial.fd, .events = connection_events(c) };
     for (unsigned i = 0; i < count; i++) fds[i].revents = 0;
     if (interrupt_poll(fds, count, wait > INT_MAX ? INT_MAX : (int) wait) > 0 &&
@@ -104,6 +116,7 @@ void remote_poll(struct remote *r, struct pollfd *fds, unsigned count, uint64_t 
     }
     connection_tick(c, clock_now_ms());
     connection_flush(c);
+    if (renews_held) remote_poll(held, &other, 1, 0);
     end_if_interrupted(r);
 }
 
@@ -284,5 +297,6 @@ void remote_close(struct remote *r)
         }
     }
     connection_close(&r->connection);
-    interrupt_release();
+    if (held == r) held = NULL;
+    if (held == NULL) interrupt_release();
 }

@@ -28,6 +28,10 @@ void remote_open_one(struct remote *r, const struct server *server, uint32_t tim
 /* Closes the session, if there is one, waiting for that for a second at most. */
 void remote_close(struct remote *r);
 
+/* Until remote_close(r), every wait of another remote also renews the session of `r`, and an
+ * interruption closes it. For one remote at a time. */
+void remote_hold(struct remote *r);
+
 /* Goes on with the session of a process that is dead, to renew and to close it. */
 int remote_resume(struct remote *r, const struct options *o, uint32_t session_timeout_ms,
                   const struct client_session *session, uint64_t deadline_ms);

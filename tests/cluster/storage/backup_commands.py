@@ -7,7 +7,7 @@ import fcntl
 import json
 import os
 import re
-import socket
+import signal
 import subprocess
 import sys
 import time
@@ -16,7 +16,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from command import NOT_FOUND, OK, UNREACHABLE, USAGE, answers, cli, fails, prints  # noqa: E402
 from scripted_cluster import ScriptedCluster  # noqa: E402
 from tidelock import (TIDELOCK, TIDELOCKD, Connection, Server, Session, begin,  # noqa: E402
-                      free_port, make_folder, refusal, rule, run, same)
+                      free_port, make_folder, refusal, rule, run, same, wait_for)
 
 begin(60)
 os.chdir(make_folder())
@@ -53,10 +53,12 @@ def save_show_and_verify_describe_the_backup_alike():
                 "members": [{"id": 2, "kind": "voter", "peer": peer, "client": address}]}
     same({key: head[key] for key in expected}, expected)
     when = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(head["time_ms"] // 1000))
-    prints(("cluster   prod\ntime      {when}, of the newest change\nzxid      {zxid}\n"
+    prints(("cluster   prod, ID {founding}\n"
+            "time      {when}, of the newest change\nzxid      {zxid}\n"
             "slot      {slot}\ndigest    {digest}\ntree      9 nodes, {bytes} bytes, 1 quotas\n"
-            "written   by server 2, version {version}, level {level}\nserver 2  voter {address}\n")
-           .format(when=when, address=address, **head), "backup", "show", "same")
+            "written   by server 2, version {version}, level {level}\n"
+            "server 2  voter   peer {peer}, client {address}\n")
+           .format(when=when, peer=peer, address=address, **head), "backup", "show", "same")
 
 
 @rule
@@ -119,15 +121,71 @@ def save_needs_exactly_one_destination_that_it_can_write():
 
 
 @rule
-def a_scheduled_backup_is_recorded_and_skipped_while_another_one_runs():
+def a_scheduled_backup_is_recorded():
     for _ in range(2):
         path = cli("backup", "save", "--dir", "scheduled")[1].strip()
         note = json.loads(native.call("get", "/tidelock/backup/last")["data"])
         same(("scheduled/" + note["file"], note["bytes"]), (path, len(read(path))))
-    other = Session([address])
-    other.write("create", "/tidelock/backup/taker", socket.gethostname().encode(), ephemeral=True)
-    status, out, err = cli("backup", "save", "--dir", "skipped")
-    same((status, out, "skipped" in err, os.listdir("skipped")), (OK, "", True, []), err)
+
+
+def start_saving(directory):
+    return subprocess.Popen([TIDELOCK, "backup", "save", "--dir", directory], text=True,
+                            stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+
+
+@rule
+def a_scheduled_backup_is_skipped_only_if_the_other_machine_completes_its_own():
+    for directory, completes in (("skipped", True), ("taken-over", False)):
+        other = Session([address], 60000)
+        other.write("create", "/tidelock/backup/taker", b"other", ephemeral=True)
+        process = start_saving(directory)
+        assert "waiting" in process.stderr.readline()
+        if completes:
+            other.write("set", "/tidelock/backup/last", b"{}")
+        other.write("delete", "/tidelock/backup/taker")
+        other.drop()
+        err = process.communicate(timeout=30)[1]
+        same((process.returncode, "skipped" in err, len(os.listdir(directory))),
+             (OK, completes, 0 if completes else 1), err)
+
+
+@rule
+def an_interrupted_backup_releases_its_lock():
+    os.mkdir("interrupted")
+    while True:  # a backup can finish before the signal arrives
+        process = start_saving("interrupted")
+        while process.poll() is None and not os.path.exists("interrupted/saving.part"):
+            time.sleep(0.001)
+        process.terminate()
+        process.communicate(timeout=30)
+        if process.returncode == -signal.SIGTERM:
+            break
+    # The session would expire by itself only after 10 seconds.
+    wait_for(lambda: refusal(native, "stat", "/tidelock/backup/taker") == "no_node",
+             "the lock is released", 6)
+
+
+@rule
+def retention_deletes_only_backups_of_the_same_cluster():
+    twin = "127.0.0.1:%d" % free_port()
+    server = Server("--id", "1", "--data", "twin", "--client", twin, "--cluster", "prod",
+                    "--admin", "off")
+    server.wait_serving(twin)
+    foreign = read(cli("backup", "save", "--dir", "twins", "--servers", twin)[1].strip())
+    server.end()
+    now = time.time()
+    files = {time.strftime("prod-%Y%m%dT%H%M%SZ.backup", time.gmtime(now + i)): foreign
+             for i in range(-2, 30)}  # they occupy the name that the next backup would get
+    files["prod-20200101T000000Z.backup"] = b"damaged"
+    own = {"prod-20200102T000000Z.backup": read("before"),
+           "prod-20990101T000000Z.backup": read("before"), "prod-20990101T000001Z.backup": b""}
+    os.mkdir("shared")
+    for name, content in {**files, **own}.items():
+        with open("shared/" + name, "wb") as file:
+            file.write(content)
+    new = cli("backup", "save", "--dir", "shared", "--keep", "1h")[1].strip()
+    same(set(os.listdir("shared")), {*files, os.path.basename(new), *sorted(own)[1:]})
+    same([name for name in files if read("shared/" + name) != files[name]], [], "changed files")
 
 
 @rule
@@ -152,6 +210,7 @@ def replaying_cluster(alter=bytes):
             chunks[options["after"]] = dict(chunk, cells=alter(chunk["cells"]))
         return chunks[options["after"]]
     cluster.respond("backup.read", respond)
+    cluster.respond("member.list", lambda *_: {"number": 1, "members": []})
     prints("", "backup", "save", "expected", "--servers", cluster.addresses)
     return cluster
 
@@ -166,11 +225,11 @@ def sources(cluster):
 @rule
 def save_prefers_the_most_current_follower_and_confirms_its_state():
     cluster = replaying_cluster()
-    same([method for _, method, _ in cluster.requests[:2]], ["stat", "backup.read"])
+    same([method for _, method, _ in cluster.requests[:2]], ["member.list", "backup.read"])
     same(sources(cluster), [2])
     cluster[1].status["applied"], cluster[3].status["applied"] = 60, 51
     prints("", "backup", "save", "file", "--any", "--servers", cluster.addresses)
-    same((cluster.received("stat"), sources(cluster)), ([], [3]))
+    same((cluster.received("member.list"), sources(cluster)), ([], [3]))
     for server in cluster.servers.values():
         server.stop()
     fails(UNREACHABLE, "unreachable", "backup", "save", "file", "--servers", cluster.addresses)
@@ -232,7 +291,9 @@ def restore_rejects_invalid_flags_and_existing_data():
             (("--from", "before", "--data", "scheduled"), 1, "is not empty")):
         done = restore(*words)
         same((done.returncode, text in done.stderr.decode()), (status, True), (words, done.stderr))
-    os.mkdir("restored/lost+found")
+    os.makedirs("restored/lost+found/#12")
+    same(restore(*base, "--to-zxid", "1").returncode, 1, "the exit status")
+    same((os.listdir("restored"), os.listdir("restored/lost+found")), (["lost+found"], ["#12"]))
     head = answers("backup", "show", "before")
     done = restore("--from", "-", *base[2:], "--cluster", "prod", "--to-zxid", str(head["zxid"]))
     when = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(head["time_ms"] // 1000))
