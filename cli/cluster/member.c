@@ -239,9 +239,22 @@ int command_member_demote(const struct options *o)
     return change_known(o, METHOD_MEMBER_DEMOTE);
 }
 
+/* The cluster cannot distinguish a removed server with an empty directory from a new one. */
+static int remove_member(const struct options *o)
+{
+    const int status = change_known(o, METHOD_MEMBER_REMOVE);
+
+    if (status != CLI_OK || o->json) return status;
+    report_note(o->command,
+                "run `systemctl disable tidelockd` on the machine of server %s: if it starts "
+                "with an empty data directory, it can join the cluster again",
+                o->words[0]);
+    return status;
+}
+
 int command_member_remove(const struct options *o)
 {
-    return change_known(o, METHOD_MEMBER_REMOVE);
+    return remove_member(o);
 }
 
 /* --- replacing --- */
@@ -365,5 +378,5 @@ int command_member_replace(const struct options *o)
         return report_usage(o->command, "OLD and NEW must be different servers");
     }
     const int status = await_vote(&r);
-    return status != CLI_OK ? status : change_known(o, METHOD_MEMBER_REMOVE);
+    return status != CLI_OK ? status : remove_member(o);
 }

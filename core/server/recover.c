@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "core/base/check.h"
@@ -293,17 +294,21 @@ static int load(struct recovery *r)
 
 static void tell(const struct recovery *r, struct buf *say)
 {
-    char text[400];
+    const time_t newest = (time_t) (r->machine.time_ms / 1000);
+    char text[600], stamp[32] = "";
+    struct tm utc;
 
     if (r->ask->restores) return; /* restore.c has more to say */
-    snprintf(
-        text, sizeof text,
-        "server %u is now the only member of a new cluster, starting from slot %llu\n"
-        "%llu of its last slots were not known to be committed, and are now committed\n"
-        "configuration %u, next zxid above %llu\n",
-        (unsigned) r->config.id, (unsigned long long) machine_slot(&r->machine),
-        (unsigned long long) r->adopted, (unsigned) r->roster.number,
-        (unsigned long long) r->machine.zxid);
+    strftime(stamp, sizeof stamp, "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&newest, &utc));
+    snprintf(text, sizeof text,
+             "server %u is now the only member of a new cluster; its newest change is from %s\n"
+             "warning: writes that this server had not received are lost, even if they were "
+             "acknowledged; this includes the removal of users and keys\n"
+             "%s"
+             "start this server, then start the other servers with empty data directories\n",
+             (unsigned) r->config.id, stamp,
+             r->adopted > 0 ? "its newest writes may not have been acknowledged, and were kept\n"
+                            : "");
     buf_put_bytes_raw(say, bytes_str(text));
 }
 

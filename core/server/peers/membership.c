@@ -39,8 +39,8 @@ bool membership_is_mine(const struct identity *i, const struct roster *applied)
 static const char *reason_of(int code)
 {
     if (code == ERR_NO_MEMBER) {
-        return "this server was removed from the cluster: keep it stopped, "
-               "or " PEER_COMES_BACK;
+        return "this server was removed from the cluster: run `systemctl disable "
+               "tidelockd` before you delete its data directory, or " PEER_COMES_BACK;
     }
     if (code == ERR_WRONG_CLUSTER) {
         return "another cluster has a member at this address with a different data "
@@ -71,12 +71,12 @@ void membership_superseded(const struct identity *i, uint32_t node)
 
 void membership_end(struct identity *i, uint32_t node, int code)
 {
-    char who[32] = "its own state";
+    char who[32] = "";
 
     if (i->removed) return;
     if (i->joined) note(i);
-    if (node != 0) snprintf(who, sizeof who, "server %u", (unsigned)node);
+    if (node != 0) snprintf(who, sizeof who, " says=\"server %u\"", (unsigned)node);
     log_line(LOG_ERROR, "server",
-             "msg=\"this server stops\" id=%u data=%s says=\"%s\" why=\"%s\"",
+             "msg=\"this server stops\" id=%u data=%s%s why=\"%s\"",
              (unsigned)i->config->id, i->folder, who, reason_of(code));
 }
