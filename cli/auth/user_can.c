@@ -68,11 +68,17 @@ static void on_verdict(void *ctx, const msgpack_object *result)
 
 static int ask_verdict(const struct options *o, struct remote *remote, struct verdict *v)
 {
+    struct buf right = { 0 };
     struct ask a;
 
+    buf_put_text(&right, o->words[1]);
+    if (o->words_count > 3) buf_printf(&right, " %s", o->words[2]);
     ask_init(&a, o, METHOD_USER_CAN, false);
-    for (a.args_count = 0; a.args_count < 3; a.args_count++)
-        pack_cstr(&a.params, o->words[a.args_count]);
+    pack_cstr(&a.params, o->words[0]);
+    pack_str(&a.params, buf_bytes(&right));
+    pack_cstr(&a.params, o->words[o->words_count - 1]);
+    a.args_count = 3;
+    buf_fini(&right);
     const int code = ask_send(&a, remote, on_verdict, v);
 
     ask_fini(&a);
@@ -88,10 +94,10 @@ int command_user_can(const struct options *o)
 {
     struct verdict v = { .can = false };
     struct remote remote;
+    const char *path = o->words[o->words_count - 1];
 
-    if (o->words[2][0] != '/')
-        return report_usage(o->command, "the path must begin with /, not '%s'",
-                            o->words[2]);
+    if (path[0] != '/')
+        return report_usage(o->command, "the path must begin with /, not '%s'", path);
     const int code = remote_open(&remote, o, 0);
 
     if (code != 0) return report_error(o->command, code, remote.message);

@@ -160,17 +160,29 @@ static int change(const struct options *o, struct rule_change *c)
     return status;
 }
 
+static void put_words(struct buf *rule, const char *list)
+{
+    struct bytes words = bytes_str(list), word;
+
+    while (rule_word(&words, &word))
+        buf_printf(rule, " %.*s", (int) word.len, (const char *) word.ptr);
+}
+
 static int change_rule(const struct options *o, const char *kind)
 {
     struct rule_change c = { .result = RULES_UNCHANGED };
-    struct bytes words = bytes_str(o->words[1]), word;
 
+    if (o->words_count > 3 && strcmp(o->words[1], "own") != 0) {
+        return report_usage(o->command,
+                            "too many arguments: separate permissions with commas, "
+                            "and give one path");
+    }
     buf_put_text(&c.rule, kind);
-    while (rule_word(&words, &word))
-        buf_printf(&c.rule, " %.*s", (int) word.len, (const char *) word.ptr);
+    put_words(&c.rule, o->words[1]);
+    if (o->words_count > 3) put_words(&c.rule, o->words[2]);
     if (o->words_count > 2) {
         buf_put_u8(&c.rule, ' ');
-        rule_put_pattern(&c.rule, bytes_str(o->words[2]));
+        rule_put_pattern(&c.rule, bytes_str(o->words[o->words_count - 1]));
     }
     if (options_given(o, FLAG_NODE_ONLY)) buf_put_text(&c.rule, " only");
     const int status = change(o, &c);

@@ -3,7 +3,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "core/access/owner.h"
+#include "core/access/recipe_words.h"
 #include "core/access/requirement.h"
+#include "core/base/check.h"
 #include "core/tree/node.h"
 #include "core/tree/path.h"
 
@@ -21,18 +24,40 @@ struct permissions_of {
     struct rules *rules; /* NULL: it may nothing */
 };
 
+struct named_rules {
+    struct user_usage user; /* must be first; only the name is used */
+    bool is_read;
+    struct rules *rules;
+};
+
 void permissions_init(struct permissions *r, struct kv_view *state, enum access_mode mode)
 {
     *r = (struct permissions){ .state = state, .mode = mode };
+    user_ledger_init(&r->by_name.users, sizeof(struct named_rules));
 }
 
-void permissions_forget(struct permissions *r)
+static void forget_names(struct permissions *r)
+{
+    LIST_EACH(at, &r->by_name.users.all)
+    {
+        rules_free(CONTAINER_OF(at, struct named_rules, user.member)->rules);
+    }
+    user_ledger_clear(&r->by_name.users);
+}
+
+static void forget_principals(struct permissions *r)
 {
     for (uint32_t i = 0; i < r->size; i++) rules_free(r->known[i].rules);
     free(r->known);
     r->known = NULL;
     r->count = r->size = 0;
     r->asker.of = NULL;
+}
+
+void permissions_forget(struct permissions *r)
+{
+    forget_principals(r);
+    forget_names(r);
 }
 
 void permissions_fini(struct permissions *r)
@@ -105,7 +130,7 @@ static void make_room(struct permissions *r)
 
     if (2 * r->count < r->size) return;
     if (r->count >= STRING_CACHE_MAX) {
-        permissions_forget(r);
+        forget_principals(r);
         make_room(r);
         return;
     }
@@ -123,7 +148,7 @@ static const struct permissions_of *find(struct permissions *r, uint64_t changed
     struct access_principal who;
 
     if (by == 0) by = PRINCIPAL_ANYBODY; /* it came from where nobody asks for names */
-    if (r->changed != changed) permissions_forget(r); /* R1 */
+    if (r->changed != changed) forget_principals(r); /* R1 */
     r->changed = changed;
     if (r->size > 0 && place_of(r, by)->there) return place_of(r, by);
     make_room(r);
@@ -137,6 +162,24 @@ static const struct permissions_of *find(struct permissions *r, uint64_t changed
     of->administers =
         of->rules != NULL && rules_may(of->rules, 0, PERMISSION_ADMIN, BYTES_LIT("/"));
     return of;
+}
+
+const struct rules *permissions_of_user(struct permissions *r, uint64_t changed,
+                                        struct bytes user)
+{
+    struct node n;
+    uint64_t since;
+
+    if (!access_name_fits(user)) return NULL;
+    if (r->by_name.changed != changed) forget_names(r);
+    r->by_name.changed = changed;
+    struct named_rules *named =
+        (struct named_rules *) user_ledger_entry(&r->by_name.users, user);
+
+    if (!named->is_read && read_user(r, user, &n))
+        named->rules = read_rules(r, user, &since);
+    named->is_read = true;
+    return named->rules;
 }
 
 /* --- asking --- */
@@ -190,12 +233,24 @@ struct permission_request *permissions_check(struct permissions *r, uint64_t cha
     return &a->ask;
 }
 
-bool permissions_may_call(const struct permissions *r)
+/* Reads the owner only if it matters. */
+static bool may_call(struct permissions *r, const struct rules *rules, struct bytes recipe,
+                     struct bytes function)
 {
-    const struct permissions_checker *a = &r->asker;
+    struct recipe_owner owner;
 
-    if (r->mode != ACCESS_CLOSED) return true;
-    return a->of->rules != NULL && rules_allow_some(a->of->rules, a->recipe);
+    return rules_may_call(rules, recipe, function, true) ||
+           (rules_may_call(rules, recipe, function, false) &&
+            !owner_read(r->state, recipe, &owner));
+}
+
+bool permissions_begin_call(struct permissions *r, struct bytes recipe,
+                            struct bytes function)
+{
+    struct permissions_checker *a = &r->asker;
+
+    if (a->of->rules != NULL) a->recipe = rules_function(a->of->rules, recipe, function);
+    return r->mode != ACCESS_CLOSED || may_call(r, a->of->rules, recipe, function);
 }
 
 void permissions_note_denied_call(struct permissions *r, struct bytes recipe)
@@ -267,12 +322,39 @@ static enum permission missing(const struct rules *rules, uint64_t recipe,
     return 0;
 }
 
+static void explain_rights(const struct rules *rules, uint64_t recipe, unsigned rights,
+                           struct bytes path, struct permissions_verdict *v)
+{
+    const enum permission lacks = missing(rules, recipe, rights, path);
+
+    v->can = lacks == 0;
+    buf_put_bytes_raw(&v->rule,
+                      rules_why(rules, recipe, v->can ? rights & -rights : lacks, path));
+}
+
+static void explain_on_path(struct permissions *r, const struct rules *rules,
+                            struct bytes word, struct bytes path,
+                            struct permissions_verdict *v)
+{
+    struct bytes owned = own_names(word), recipe, function;
+
+    if (right_of(word) != 0) {
+        explain_rights(rules, 0, right_of(word), path, v);
+    } else if (rule_word(&owned, &recipe)) {
+        if (rules_deploy(rules, recipe)) explain_rights(rules, 0, PERMISSION_DATA, path, v);
+    } else {
+        recipe_word_split(word, &recipe, &function);
+        explain_rights(rules, rules_function(rules, recipe, function), PERMISSION_DATA,
+                       path, v);
+        if (!v->can || may_call(r, rules, recipe, function)) return;
+        v->can = false;
+        buf_clear(&v->rule);
+    }
+}
+
 void permissions_explain(struct permissions *r, struct bytes user, struct bytes word,
                          struct bytes path, struct permissions_verdict *v)
 {
-    const unsigned recipes =
-        PERMISSION_READ | PERMISSION_CREATE | PERMISSION_WRITE | PERMISSION_DELETE;
-    const unsigned permissions = right_of(word) != 0 ? right_of(word) : recipes;
     enum cluster_permission cluster;
     struct node n;
     uint64_t since;
@@ -288,13 +370,7 @@ void permissions_explain(struct permissions *r, struct bytes user, struct bytes 
         v->can = rules_grant(rules, cluster);
         buf_put_bytes_raw(&v->rule, rules_why_granted(rules, cluster));
     } else if (rules != NULL && !v->can) {
-        const uint64_t recipe = permissions == recipes ? rules_recipe(rules, word) : 0;
-        const enum permission lacks = missing(rules, recipe, permissions, path);
-
-        v->can = lacks == 0;
-        buf_put_bytes_raw(
-            &v->rule,
-            rules_why(rules, recipe, v->can ? permissions & -permissions : lacks, path));
+        explain_on_path(r, rules, word, path, v);
     }
     if (!v->can && v->rule.len == 0) put_needed(&v->needs, word, path);
     rules_free(rules);

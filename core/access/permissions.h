@@ -12,6 +12,7 @@
 #include "core/access/denials.h"
 #include "core/access/rules.h"
 #include "core/access/principal.h"
+#include "core/access/user_shares.h"
 
 struct permissions_of; /* the cached rules of one principal */
 
@@ -29,6 +30,10 @@ struct permissions {
         uint64_t recipe;
         struct denials *denials;
     } asker;
+    struct permissions_by_name {
+        uint64_t changed;
+        struct user_ledger users; /* an entry keeps its address while others are added */
+    } by_name;
     struct buf scratch;
 };
 
@@ -42,11 +47,17 @@ void permissions_forget(struct permissions *r);
 struct permission_request *permissions_check(struct permissions *r, uint64_t changed,
                                              uint64_t by, struct bytes recipe);
 
-/* These two refer to the latest permissions_check(), which must not have returned NULL.
- * The first returns false if the server is closed and no rule of the caller could allow
- * the recipe's functions anything. */
-bool permissions_may_call(const struct permissions *r);
+/* Continues the latest permissions_check(), which must not have returned NULL, for a call of
+ * this function: rules that name the function apply from now on. Returns false if the
+ * function must not run (rules_may_call()). The second function records such a denial. */
+bool permissions_begin_call(struct permissions *r, struct bytes recipe,
+                            struct bytes function);
 void permissions_note_denied_call(struct permissions *r, struct bytes recipe);
+
+/* The rules of a named user; NULL if there is no such user. They are valid until this
+ * function is called with another `changed`, and do not affect permissions_check(). */
+const struct rules *permissions_of_user(struct permissions *r, uint64_t changed,
+                                        struct bytes user);
 
 /* Whether the rules grant a cluster permission. Always true on an open server. */
 bool permissions_grant(struct permissions *r, uint64_t changed, uint64_t by,
@@ -73,7 +84,8 @@ struct permissions_verdict {
     struct buf rule;  /* the rule that allowed or denied it; empty: none */
     struct buf needs; /* the rule that would allow it */
 };
-/* `word` is a permission or a recipe. A recipe needs read, create, write and delete. */
+/* `word` is a permission, a recipe, a function or "own RECIPE". The last three need read,
+ * create, write and delete. */
 void permissions_explain(struct permissions *r, struct bytes user, struct bytes word,
                          struct bytes path, struct permissions_verdict *v);
 

@@ -1,4 +1,5 @@
 /* rule_edit.c -- adds a rule to a user's text, or removes it. See rule.h. */
+#include "core/access/recipe_words.h"
 #include "core/access/rule_inside.h"
 
 /* With this user name, a path that has the variable differs from one that names a user. */
@@ -24,15 +25,22 @@ static bool has_words(struct bytes words, struct bytes wanted)
     return true;
 }
 
-/* The permissions of a rule, or the user that it inherits from. */
+static bool is_own(const struct rule *rule)
+{
+    return own_names(rule->words).ptr != NULL;
+}
+
+/* The permissions of a rule, the recipes that it owns, or the user that it inherits from. */
 static struct bytes words_of(const struct rule *rule)
 {
+    if (is_own(rule)) return own_names(rule->words);
     return rule->kind == RULE_LIKE ? rule->like : rule->words;
 }
 
 static bool same_target(const struct rule *a, const struct rule *b)
 {
-    return a->kind == b->kind && a->only == b->only && a->path.len == b->path.len &&
+    return a->kind == b->kind && a->only == b->only && is_own(a) == is_own(b) &&
+           a->path.len == b->path.len &&
            (a->path.len == 0 || memcmp(a->path.ptr, b->path.ptr, a->path.len) == 0);
 }
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "core/access/key.h"
+#include "core/access/recipe_words.h"
 #include "core/base/check.h"
 #include "core/base/hash.h"
 #include "core/tree/path.h"
@@ -24,6 +25,7 @@ struct line {
     bool denies, only;
     uint64_t words;
     struct bytes text, path;
+    struct bytes owns; /* the names in an `own` rule; else null */
 };
 
 struct rules {
@@ -35,6 +37,8 @@ struct rules {
     uint32_t lines_count;
     struct bytes recipes[RECIPES_MAX];
     uint32_t recipes_count;
+    char user[ACCESS_NAME_MAX + 1];
+    bool deploys;            /* some rule could allow storing a recipe */
     struct buf texts, paths; /* all that lines and recipes borrow from */
 };
 
@@ -120,6 +124,13 @@ static inline bool next_part(struct bytes *path, struct bytes *part)
     return true;
 }
 
+static bool admits_sources(const struct line *l)
+{
+    return (l->words & PERMISSION_ADMIN) != 0 &&
+           (path_is_within(l->path, BYTES_LIT(RECIPE_SOURCES)) ||
+            path_is_within(BYTES_LIT(RECIPE_SOURCES), l->path));
+}
+
 static void place_rule(struct rules *r, const struct line *l)
 {
     struct bytes path = l->path, part;
@@ -131,6 +142,7 @@ static void place_rule(struct rules *r, const struct line *l)
                       : l->only ? &p->allowed_here
                                 : &p->allowed;
     *words |= l->words;
+    r->deploys |= !l->denies && (l->owns.ptr != NULL || admits_sources(l));
 }
 
 /* --- asking --- */
@@ -239,17 +251,58 @@ static enum cluster_permission backup_nodes_permission(const struct rules *r, st
                                                                        : CLUSTER_ADMIN;
 }
 
+struct bytes rules_why_owned(const struct rules *r, struct bytes recipe)
+{
+    for (uint32_t i = 0; r->deploys && i < r->lines_count; i++) {
+        if (own_names_match(r->lines[i].owns, bytes_str(r->user), recipe))
+            return r->lines[i].text;
+    }
+    return (struct bytes){ 0 };
+}
+
+bool rules_deploy(const struct rules *r, struct bytes recipe)
+{
+    struct buf path = { 0 };
+
+    if (!r->deploys) return false;
+    path_join(&path, BYTES_LIT(RECIPE_SOURCES), recipe);
+    const struct said s = say(r, buf_bytes(&path));
+
+    buf_fini(&path);
+    if ((s.denied & PERMISSION_ADMIN) != 0) return false;
+    return (s.allowed & PERMISSION_ADMIN) != 0 || rules_why_owned(r, recipe).ptr != NULL;
+}
+
+bool rules_deploy_some(const struct rules *r)
+{
+    return r->deploys;
+}
+
+/* Whoever deploys a recipe may use its nodes, and list the recipes. */
+static bool deployer_may(const struct rules *r, struct said s, enum permission right,
+                         struct bytes path)
+{
+    if (!r->deploys || (s.denied & PERMISSION_ADMIN) != 0) return false;
+    if (bytes_equal(path, BYTES_LIT(RECIPE_SOURCES))) return right == PERMISSION_READ;
+    const struct bytes recipe = recipe_of_node(path, right);
+
+    return recipe.ptr != NULL && rules_deploy(r, recipe);
+}
+
 bool rules_may(const struct rules *r, uint64_t recipe, enum permission right,
                struct bytes path)
 {
     const struct said s = say(r, path);
 
     return permits(s, asked(recipe, right, path)) ||
-           backup_nodes_permission(r, s, right, path) != CLUSTER_ADMIN;
+           backup_nodes_permission(r, s, right, path) != CLUSTER_ADMIN ||
+           deployer_may(r, s, right, path);
 }
 
 bool rules_hide(const struct rules *r, uint64_t recipe, struct bytes path)
 {
+    if (bytes_begin_with(path, BYTES_LIT(RECIPE_SOURCES "/")))
+        return !rules_may(r, recipe, PERMISSION_READ, path);
     return (say(r, path).denied & asked(recipe, PERMISSION_READ, path)) != 0;
 }
 
@@ -261,22 +314,76 @@ bool rules_are_empty(const struct rules *r)
     return empty;
 }
 
-bool rules_allow_some(const struct rules *r, uint64_t recipe)
-{
-    const uint64_t words = recipe | ((1u << PERMISSIONS_COUNT) - 1);
-
-    for (uint32_t i = 0; i < r->lines_count; i++) {
-        if (!r->lines[i].denies && (r->lines[i].words & words) != 0) return true;
-    }
-    return false;
-}
-
 uint64_t rules_recipe(const struct rules *r, struct bytes name)
 {
     for (uint32_t i = 0; i < r->recipes_count; i++) {
         if (bytes_equal(r->recipes[i], name)) return UINT64_C(1) << (PERMISSIONS_COUNT + i);
     }
     return 0;
+}
+
+/* --- calls --- */
+
+uint64_t rules_function(const struct rules *r, struct bytes recipe, struct bytes function)
+{
+    uint64_t words = 0;
+
+    for (uint32_t i = 0; i < r->recipes_count; i++) {
+        if (recipe_word_names(r->recipes[i], recipe, function))
+            words |= UINT64_C(1) << (PERMISSIONS_COUNT + i);
+    }
+    return words;
+}
+
+/* The words that name single functions of the recipe. */
+static uint64_t functions_of(const struct rules *r, struct bytes recipe)
+{
+    struct bytes its_recipe, function;
+    uint64_t words = 0;
+
+    for (uint32_t i = 0; i < r->recipes_count; i++) {
+        recipe_word_split(r->recipes[i], &its_recipe, &function);
+        if (function.ptr != NULL && bytes_equal(its_recipe, recipe))
+            words |= UINT64_C(1) << (PERMISSIONS_COUNT + i);
+    }
+    return words;
+}
+
+/* Whether one of the words is denied on every node that the line applies to. */
+static bool is_overruled(const struct rules *r, const struct line *l, uint64_t words)
+{
+    struct buf below = { 0 };
+
+    if ((say(r, l->path).denied & words) == 0) return false;
+    if (l->only) return true;
+    path_join(&below, l->path, bytes_of(&(uint8_t){ RULE_ANY }, 1));
+    const bool denied = (say(r, buf_bytes(&below)).denied & words) != 0;
+
+    buf_fini(&below);
+    return denied;
+}
+
+/* Whether a rule allows one of `wanted` on a node where none of `undenied` is denied. */
+static bool allow_somewhere(const struct rules *r, uint64_t wanted, uint64_t undenied)
+{
+    for (uint32_t i = 0; wanted != 0 && i < r->lines_count; i++) {
+        const struct line *l = &r->lines[i];
+
+        if (!l->denies && (l->words & wanted) != 0 && !is_overruled(r, l, undenied))
+            return true;
+    }
+    return false;
+}
+
+bool rules_may_call(const struct rules *r, struct bytes recipe, struct bytes function,
+                    bool has_owner)
+{
+    if (r == NULL) return false;
+    const uint64_t words = rules_function(r, recipe, function);
+
+    if (allow_somewhere(r, words, words) || rules_deploy(r, recipe)) return true;
+    if (has_owner || allow_somewhere(r, functions_of(r, recipe), 0)) return false;
+    return allow_somewhere(r, PERMISSION_DATA | PERMISSION_ADMIN, words);
 }
 
 /* --- why --- */
@@ -325,7 +432,10 @@ struct bytes rules_why(const struct rules *r, uint64_t recipe, enum permission r
         backup_nodes_permission(r, say(r, path), right, path);
 
     if (through != CLUSTER_ADMIN) return rules_why_granted(r, through);
-    return deciding_line(r, asked(recipe, right, path), path);
+    const struct bytes line = deciding_line(r, asked(recipe, right, path), path);
+    const struct bytes of_node = recipe_of_node(path, right);
+
+    return line.ptr == NULL && of_node.ptr != NULL ? rules_why_owned(r, of_node) : line;
 }
 
 /* --- reading the text --- */
@@ -352,11 +462,55 @@ static void tell(const struct rule_reader *reader, struct buf *why, const char *
     buf_put_bytes_raw(why, bytes_str(line));
 }
 
+static const char LEVEL_TOO_LOW[] =
+    "requires format level 3: run `tidelock upgrade finish`";
+
+static bool own_read(const struct rule_reader *reader, const struct rules_source *source,
+                     struct line *l, struct buf *why)
+{
+    struct bytes names = l->owns, name = BYTES_LIT("own");
+    const char *wrong = source->before_level_3 ? LEVEL_TOO_LOW : NULL;
+
+    if (l->denies) {
+        wrong = "cannot be denied: remove the rule that allows it, or deny `admin` on "
+                "/tidelock/recipes/NAME";
+    }
+    while (wrong == NULL && rule_word(&names, &name)) {
+        if (own_name_is_valid(name)) continue;
+        wrong = "is not a recipe name or a prefix such as pay_*: write `allow own NAME... "
+                "PATH`, and other permissions in another rule";
+    }
+    if (wrong != NULL) tell(reader, why, wrong, name);
+    l->words = PERMISSION_DATA;
+    return wrong == NULL;
+}
+
+static bool names_function(struct bytes word)
+{
+    struct bytes recipe, function;
+
+    recipe_word_split(word, &recipe, &function);
+    return function.ptr != NULL;
+}
+
+/* Explains a word that names no permission, recipe or function. */
+static const char *unknown_word(struct bytes word)
+{
+    if (names_function(word))
+        return "is not a function that clients can call: check its name";
+    if (bytes_equal(word, BYTES_LIT("own")))
+        return "comes first and takes recipe names, as in `allow own pay_* /apps/pay`";
+    return "is not a permission or a recipe: use read, create, write, delete, admin, own, "
+           "backup, monitor, or a name from `tidelock recipe list`";
+}
+
 static bool words_read(struct rules *r, const struct rule_reader *reader,
                        const struct rules_source *source, struct line *l, struct buf *why)
 {
     struct bytes words = reader->rule.words, word;
 
+    l->owns = own_names(words);
+    if (l->owns.ptr != NULL) return own_read(reader, source, l, why);
     while (rule_word(&words, &word)) {
         const enum permission right = right_of(word);
         const bool known =
@@ -370,16 +524,19 @@ static bool words_read(struct rules *r, const struct rule_reader *reader,
             return false;
         }
         if (!known && !is_cluster) {
-            tell(reader, why,
-                 "is not a permission or a recipe: use read, create, write, delete, admin, "
-                 "backup, monitor, or a name from `tidelock recipe list`",
-                 word);
+            tell(reader, why, unknown_word(word), word);
+            return false;
+        }
+        if (source->before_level_3 && names_function(word)) {
+            tell(reader, why, LEVEL_TOO_LOW, word);
             return false;
         }
         const uint64_t bit = right != 0 ? (uint64_t) right : recipe_word(r, word);
         if (bit == 0) {
             tell(reader, why,
-                 "exceeds the limit: a user's rules can name at most 59 recipes", word);
+                 "exceeds the limit: a user's rules can name at most 59 recipes and "
+                 "functions",
+                 word);
             return false;
         }
         l->words |= bit;
@@ -561,9 +718,13 @@ static bool rules_read(struct rules *r, struct bytes text, struct bytes user, bo
     bool good = ancestry_add(&a, user, 0) && texts_gather(r, &a, text, source);
     struct reader texts = reader_of(buf_bytes(&r->texts));
 
+    /* Owners remove recipes and functions, which must not prevent changes to other rules. */
+    const struct rules_source any_name = { 0 };
+
+    snprintf(r->user, sizeof r->user, "%.*s", (int) user.len, (const char *) user.ptr);
     for (size_t i = 0; good && reader_left(&texts) > 0; i++) {
-        good =
-            text_read(r, read_bytes(&texts, SIZE_MAX), user, strict && i == 0, source, why);
+        good = text_read(r, read_bytes(&texts, SIZE_MAX), user, strict && i == 0,
+                         i == 0 ? source : &any_name, why);
         if (!good && i > 0)
             buf_printf(why, " (in the rules of %s)", ancestor_at(&a, i)->name);
     }

@@ -5,6 +5,8 @@
  * rule names a recipe, that recipe's functions may read, create, write and delete on
  * behalf of the user. `admin` also allows all of these, and is required for quotas and
  * for everything below /tidelock. Denying `admin` takes away all that `admin` allowed there.
+ * `own` allows reading, creating, writing and deleting on its path, and gives access to the
+ * nodes that store the named recipes (recipe_words.h).
  *
  * The rules form a tree of path components, so the cost of a check depends on the depth
  * of the path and not on the number of rules. Pure. */
@@ -35,8 +37,11 @@ enum { RULES_INHERITED_MAX = 1000 }; /* users reached through `like`, at any dep
 /* The lookups in the state that rules depend on. */
 struct rules_source {
     void *ctx;
-    /* Whether a recipe with this name exists. If NULL, every name is accepted. */
+    /* Whether this recipe or function (recipe_words.h) exists. If NULL, every name is
+     * accepted. */
     bool (*is_recipe)(void *ctx, struct bytes name);
+    /* The cluster may have servers that would ignore `own` rules and names of functions. */
+    bool before_level_3;
     /* The text of another user's rules, borrowed until the next call; false: no such user.
      */
     bool (*text_of)(void *ctx, struct bytes user, struct bytes *text);
@@ -61,10 +66,23 @@ bool rules_are_empty(const struct rules *r); /* they allow nothing, anywhere */
 /* Returns the value that represents a recipe in these rules, or 0 if no rule names it. */
 uint64_t rules_recipe(const struct rules *r, struct bytes name);
 
-/* Some rule allows a permission, or this recipe (from rules_recipe()), at some path. */
-bool rules_allow_some(const struct rules *r, uint64_t recipe);
+/* The same for all words that name this function, including its recipe's name. */
+uint64_t rules_function(const struct rules *r, struct bytes recipe, struct bytes function);
 
-/* `recipe` comes from rules_recipe(), or is 0 for the user's direct requests. */
+/* Whether the function may run at all for this user; `r` may be NULL. A user who deploys the
+ * recipe, or has a rule that names the function or the recipe, may call it. Permissions on
+ * nodes are enough only if the recipe has no owner and no rule allows single functions of
+ * it. */
+bool rules_may_call(const struct rules *r, struct bytes recipe, struct bytes function,
+                    bool has_owner);
+
+/* Whether the user may store this recipe, through an `own` rule or `admin` on its node. */
+bool rules_deploy(const struct rules *r, struct bytes recipe);
+bool rules_deploy_some(const struct rules *r);
+/* The `own` rule that names this recipe, or null bytes. */
+struct bytes rules_why_owned(const struct rules *r, struct bytes recipe);
+
+/* `recipe` comes from rules_recipe() or rules_function(), or is 0 for the user's direct requests. */
 bool rules_may(const struct rules *r, uint64_t recipe, enum permission right,
                struct bytes path);
 bool rules_grant(const struct rules *r, enum cluster_permission permission);

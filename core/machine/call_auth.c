@@ -2,18 +2,19 @@
 
 #include "core/base/errors.h"
 
-static void deny(struct script_result *out, const char *user, struct bytes recipe)
+static void deny(struct script_result *out, const char *user,
+                 const struct script_call *call)
 {
-    const int len = (int) recipe.len;
-    const char *name = (const char *) recipe.ptr;
+    const int len = (int) call->recipe.len;
+    const char *name = (const char *) call->recipe.ptr;
 
     out->outcome = SCRIPT_ERROR;
     out->code = ERR_NOT_PERMITTED;
-    buf_printf(
-        &out->message,
-        "user %s has no permission for the recipe `%.*s`; an administrator grants it "
-        "with `tidelock user allow %s %.*s PATH`",
-        user, len, name, user, len, name);
+    buf_printf(&out->message,
+               "user %s has no permission for this function of the recipe `%.*s`; an "
+               "administrator grants it with `tidelock user allow %s %.*s PATH`, or with "
+               "%.*s.FUNCTION for one function",
+               user, len, name, user, len, name, len, name);
 }
 
 /* An unknown name fails without running Lua, and must not reach the audit log. */
@@ -26,11 +27,12 @@ static bool recipe_exists(struct scripts *scripts, const struct script_call *cal
 void call_auth_run(struct scripts *scripts, struct permissions *permissions,
                    const struct script_call *call, struct tx *tx, struct script_result *out)
 {
-    if (tx->who == NULL || permissions_may_call(permissions) ||
+    if (tx->who == NULL ||
+        permissions_begin_call(permissions, call->recipe, call->function) ||
         !recipe_exists(scripts, call, tx)) {
         scripts->run(scripts, call, tx, out);
         return;
     }
     permissions_note_denied_call(permissions, call->recipe);
-    deny(out, tx->who->name, call->recipe);
+    deny(out, tx->who->name, call);
 }

@@ -5,8 +5,8 @@
 #include "core/access/permissions.h"
 #include "core/machine/script.h"
 
-/* Runs the function, unless the caller has no rule that could allow it anything. Such a
- * caller gets ERR_NOT_PERMITTED before any Lua code sees its arguments. `tx->who` is
+/* Runs the function, unless the caller may not call it (rules_may_call()). Such a
+ * caller gets ERR_NOT_PERMITTED before any Lua code runs. `tx->who` is
  * NULL or comes from the latest permissions_check() on `permissions`. */
 void call_auth_run(struct scripts *scripts, struct permissions *permissions,
                    const struct script_call *call, struct tx *tx,

@@ -2,7 +2,9 @@
 
 bool permission_check(struct permission_request *who, unsigned right, struct bytes path)
 {
-    if (who == NULL || who->may(who, right, path)) return true;
+    if (who == NULL) return true;
+    if (who->around != NULL && !permission_check(who->around, right, path)) return false;
+    if (who->may(who, right, path)) return true;
     if (who->denied == 0) {
         who->denied = right;
         buf_clear(&who->denied_at);

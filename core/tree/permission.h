@@ -17,7 +17,11 @@ enum permission {
     PERMISSIONS(F)
 #undef F
 };
-enum { PERMISSIONS_COUNT = 5 };
+enum {
+    PERMISSIONS_COUNT = 5,
+    PERMISSION_DATA =
+        PERMISSION_READ | PERMISSION_CREATE | PERMISSION_WRITE | PERMISSION_DELETE
+};
 /* Combined with a permission: the user must have it directly, not through a recipe. */
 enum { PERMISSION_ALONE = 1 << PERMISSIONS_COUNT };
 
@@ -35,6 +39,9 @@ struct permission_request {
     unsigned denied; /* the first denied permission; 0: none */
     struct buf denied_at;
     char recipe[72]; /* the recipe that was called, for the error message; or "" */
+    /* A principal that must be allowed too, or NULL. While a recipe acts as its owner, this is
+     * the recipe's caller. */
+    struct permission_request *around;
 };
 
 /* Whether the operation may proceed. If `who` is NULL, everything is allowed. */

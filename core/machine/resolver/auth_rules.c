@@ -1,6 +1,7 @@
 /* auth_rules.c -- handles writes to a user's permission rules. The rules are validated
  * first, so that a typing error cannot lock users out, and the previous rules are kept. */
 #include "core/access/permissions.h"
+#include "core/access/recipe_words.h"
 #include "core/base/errors.h"
 #include "core/machine/resolver/inside.h"
 #include "core/tree/path.h"
@@ -30,24 +31,56 @@ static int refuse(struct resolver *r, int code, const char *why)
 
 /* --- the check --- */
 
+struct rules_write {
+    struct resolver *r;
+    struct bytes path;
+};
+
+/* Owners remove recipes and functions, which must not prevent changes to other rules. */
+static bool was_named(const struct rules_write *write, struct bytes name)
+{
+    enum cluster_permission cluster;
+    struct rule_reader reader;
+    struct bytes word;
+    struct node n;
+    bool found = false;
+
+    if (cluster_permission_find(name, &cluster)) return false;
+    if (!node_read(&write->r->tx.over.view, write->path, &n)) return false;
+    rule_reader_init(&reader, n.data, user_of(write->path));
+    while (!found && rule_next(&reader)) {
+        if (own_names(reader.rule.words).ptr != NULL) continue;
+        while (!found && rule_word(&reader.rule.words, &word))
+            found = bytes_equal(word, name);
+    }
+    rule_reader_fini(&reader);
+    return found;
+}
+
 static bool is_recipe(void *ctx, struct bytes name)
 {
-    struct resolver *r = ctx;
+    const struct rules_write *write = ctx;
+    struct resolver *r = write->r;
 
     return r->scripts == NULL || r->scripts->has == NULL ||
-           r->scripts->has(r->scripts, &r->tx, r->level.number, name);
+           r->scripts->has(r->scripts, &r->tx, r->level.number, name) ||
+           was_named(write, name);
 }
 
 /* As the transaction at hand leaves them so far. */
-static bool text_of(void *ctx, struct bytes user, struct bytes *text)
+static bool text_of(struct resolver *r, struct bytes user, struct bytes *text)
 {
-    struct resolver *r = ctx;
     struct node n;
 
     path_join(&r->kept, BYTES_LIT(ACCESS_USERS), user);
     if (!node_read(&r->tx.over.view, buf_bytes(&r->kept), &n)) return false;
     *text = n.data;
     return true;
+}
+
+static bool inherited_text(void *ctx, struct bytes user, struct bytes *text)
+{
+    return text_of(((struct rules_write *) ctx)->r, user, text);
 }
 
 bool rules_have_heir(struct resolver *r, struct bytes user, struct buf *why)
@@ -92,9 +125,11 @@ static bool is_temporary(const struct want *w)
 
 int rules_stored_check(struct resolver *r, const struct want *w)
 {
-    const struct rules_source source = { .ctx = r,
+    struct rules_write write = { r, w->path };
+    const struct rules_source source = { .ctx = &write,
+                                         .before_level_3 = r->level_open < LEVEL_0_3,
                                          .is_recipe = is_recipe,
-                                         .text_of = text_of };
+                                         .text_of = inherited_text };
     const struct bytes user = user_of(w->path);
 
     if (w->kind == WANT_COPY && path_is_within(w->to, BYTES_LIT(ACCESS_TOP))) {

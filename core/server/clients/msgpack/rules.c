@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "core/access/recipe_words.h"
 #include "core/server/clients/read_auth.h"
 #include "core/server/clients/msgpack/fields.h"
 #include "core/server/clients/msgpack/requests_inside.h"
@@ -98,11 +99,13 @@ int rules_ask(struct rpc_values *v, struct job *j)
 static bool is_known(struct queries *q, struct bytes word)
 {
     enum cluster_permission cluster;
+    struct bytes recipe, function;
 
-    if (cluster_permission_find(word, &cluster)) return true;
+    if (cluster_permission_find(word, &cluster) || own_names(word).ptr != NULL) return true;
     if (right_of(word) != 0 || q->scripts == NULL || q->scripts->has == NULL) return true;
     tx_reset(&q->tx);
-    return q->scripts->has(q->scripts, &q->tx, q->machine->level.number, word);
+    recipe_word_split(word, &recipe, &function);
+    return q->scripts->has(q->scripts, &q->tx, q->machine->level.number, recipe);
 }
 
 static int refuse(struct buf *out, const struct job *j, int code, const char *why)

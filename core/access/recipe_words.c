@@ -1,0 +1,149 @@
+#include "core/access/recipe_words.h"
+
+#include "core/access/rule.h"
+
+enum { NAME_BYTES_MAX = 64 };
+
+static bool take_prefix(struct bytes *text, struct bytes prefix)
+{
+    if (!bytes_begin_with(*text, prefix)) return false;
+    if (prefix.len > 0) *text = bytes_of(text->ptr + prefix.len, text->len - prefix.len);
+    return true;
+}
+
+/* The length of the longest prefix that contains neither of two characters. */
+static size_t span_until(struct bytes text, uint8_t one, uint8_t other)
+{
+    size_t len = 0;
+
+    while (len < text.len && text.ptr[len] != one && text.ptr[len] != other) len++;
+    return len;
+}
+
+/* --- functions --- */
+
+void recipe_word_split(struct bytes word, struct bytes *recipe, struct bytes *function)
+{
+    const size_t len = span_until(word, '.', ':');
+
+    *recipe = bytes_of(word.ptr, len);
+    *function = len == word.len ? (struct bytes){ 0 }
+                                : bytes_of(word.ptr + len + 1, word.len - len - 1);
+}
+
+static bool is_lock_variant(struct bytes recipe, struct bytes function)
+{
+    static const struct {
+        const char *recipe, *function;
+    } variants[] = { { "semaphore", "acquire" },
+                     { "semaphore", "release" },
+                     { "rwlock", "read" },
+                     { "rwlock", "write" },
+                     { "rwlock", "release" } };
+
+    for (size_t i = 0; i < sizeof variants / sizeof *variants; i++) {
+        if (bytes_equal(recipe, bytes_str(variants[i].recipe)) &&
+            bytes_equal(function, bytes_str(variants[i].function))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool recipe_word_names(struct bytes word, struct bytes recipe, struct bytes function)
+{
+    struct bytes its_recipe, its_function;
+
+    if (bytes_equal(word, recipe)) return true;
+    if (bytes_equal(word, BYTES_LIT("lock"))) return is_lock_variant(recipe, function);
+    recipe_word_split(word, &its_recipe, &its_function);
+    return its_function.len > 0 && bytes_equal(its_recipe, recipe) &&
+           bytes_equal(its_function, function);
+}
+
+/* --- own --- */
+
+struct bytes own_names(struct bytes words)
+{
+    struct bytes word, rest;
+
+    if (!rule_word(&words, &word) || !bytes_equal(word, BYTES_LIT("own")))
+        return (struct bytes){ 0 };
+    rest = words;
+    return rule_word(&rest, &word) ? words : (struct bytes){ 0 };
+}
+
+static bool take_star(struct bytes *name)
+{
+    const bool star = name->len > 0 && name->ptr[name->len - 1] == '*';
+
+    name->len -= star;
+    return star;
+}
+
+bool own_name_is_valid(struct bytes name)
+{
+    if (right_of(name) != 0) return false;
+    const bool has_user = take_prefix(&name, BYTES_LIT("${user}"));
+
+    (void) take_star(&name);
+    for (size_t i = 0; i < name.len; i++) {
+        const uint8_t c = name.ptr[i];
+        const bool begins = c == '_' || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z');
+        const bool continues = c == '-' || (c >= '0' && c <= '9');
+
+        if (!begins && !(continues && (i > 0 || has_user))) return false;
+    }
+    return name.len <= NAME_BYTES_MAX;
+}
+
+static bool name_matches(struct bytes name, struct bytes user, struct bytes recipe)
+{
+    if (take_prefix(&name, BYTES_LIT("${user}")) && !take_prefix(&recipe, user))
+        return false;
+    const bool any_suffix = take_star(&name);
+
+    return take_prefix(&recipe, name) && (any_suffix || recipe.len == 0);
+}
+
+bool own_names_match(struct bytes names, struct bytes user, struct bytes recipe)
+{
+    struct bytes name;
+
+    while (rule_word(&names, &name)) {
+        if (name_matches(name, user, recipe)) return true;
+    }
+    return false;
+}
+
+/* --- the nodes of a recipe --- */
+
+/* The children of a migration's node stay hidden: they contain the previous values of
+ * nodes that other owners' triggers have changed. */
+static const struct {
+    const char *directory;
+    unsigned rights;
+    bool descendants; /* also NAME/... */
+    bool suffixes;    /* also NAME.SUFFIX */
+} NODES[] = {
+    { RECIPE_SOURCES "/", PERMISSION_DATA, false, false },
+    { "/tidelock/history/", PERMISSION_READ, true, false },
+    { "/tidelock/times/", PERMISSION_READ, true, false },
+    { "/tidelock/owners/", PERMISSION_READ, false, false },
+    { "/tidelock/versions/", PERMISSION_READ, false, false },
+    { "/tidelock/migrations/", PERMISSION_READ, false, true },
+};
+
+struct bytes recipe_of_node(struct bytes path, enum permission right)
+{
+    for (size_t i = 0; i < sizeof NODES / sizeof *NODES; i++) {
+        if (!take_prefix(&path, bytes_str(NODES[i].directory))) continue;
+        const size_t name = span_until(path, '/', '.'), node = span_until(path, '/', '/');
+
+        if ((NODES[i].rights & right) == 0 || name == 0) break;
+        if (node < path.len && !NODES[i].descendants) break;
+        if (name < node && !NODES[i].suffixes) break;
+        return bytes_of(path.ptr, name);
+    }
+    return (struct bytes){ 0 };
+}
