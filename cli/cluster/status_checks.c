@@ -74,14 +74,14 @@ static void take_limits(struct server_status *a, const msgpack_object *limits)
     }
 }
 
-struct answer {
+struct check_answer {
     struct server_status *status;
     struct server_facts *facts;
 };
 
 static void take_status(void *ctx, const msgpack_object *result)
 {
-    const struct answer *to = ctx;
+    const struct check_answer *to = ctx;
     struct server_status *a = to->status;
 
     status_facts_read(result, to->facts);
@@ -96,7 +96,7 @@ static void take_status(void *ctx, const msgpack_object *result)
                  rpc_uint(rpc_member(result, "chosen"), 0));
 }
 
-static void ask_one(struct answer to, const struct server *server, uint64_t limit_ms)
+static void ask_one(struct check_answer to, const struct server *server, uint64_t limit_ms)
 {
     struct client_request request = { .method = METHOD_STATUS };
     struct remote remote;
@@ -144,7 +144,8 @@ void status_checks_collect(struct status_checks *a, const struct probe *probes,
         a->at[i] = (struct server_status){ 0 };
         a->facts[i] = (struct server_facts){ 0 };
         if (probes[i].node == 0) continue;
-        ask_one((struct answer){ &a->at[i], &a->facts[i] }, &servers->at[i], limit_ms);
+        ask_one((struct check_answer){ &a->at[i], &a->facts[i] }, &servers->at[i],
+                limit_ms);
     }
     status_checks_evaluate(a, probes);
 }

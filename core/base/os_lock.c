@@ -9,7 +9,7 @@
 #include "core/base/check.h"
 #include "core/base/list.h"
 
-struct held {
+struct held_file_lock {
     struct list link;
     int fd;
 };
@@ -32,7 +32,7 @@ static void in_child(void)
 {
     LIST_EACH_SAFE(at, after, &all)
     {
-        struct held *h = CONTAINER_OF(at, struct held, link);
+        struct held_file_lock *h = CONTAINER_OF(at, struct held_file_lock, link);
 
         close(h->fd);
         free(h);
@@ -55,7 +55,7 @@ bool os_lock_try(int fd)
     const bool locked = flock(fd, LOCK_EX | LOCK_NB) == 0;
 
     if (locked) {
-        struct held *h = mem_alloc(sizeof *h);
+        struct held_file_lock *h = mem_alloc(sizeof *h);
 
         h->fd = fd;
         list_init(&h->link);
@@ -71,7 +71,7 @@ void os_lock_close(int fd)
     pthread_mutex_lock(&mutex);
     LIST_EACH_SAFE(at, after, &all)
     {
-        struct held *h = CONTAINER_OF(at, struct held, link);
+        struct held_file_lock *h = CONTAINER_OF(at, struct held_file_lock, link);
 
         if (h->fd != fd) continue;
         (void) flock(fd, LOCK_UN);

@@ -90,7 +90,7 @@ uint64_t tl_registry_leave_async(tl_client *c, const tl_lock *membership, tl_don
 
 /* --- listing --- */
 
-struct listing {
+struct member_listing {
     struct buf
         texts; /* the ID, data and state of each member, each followed by a zero byte */
     struct buf numbers; /* the lengths of its ID and data, and its session */
@@ -104,7 +104,7 @@ static void keep_text(struct buf *texts, const msgpack_object *text)
     buf_put_u8(texts, 0);
 }
 
-static void keep_members(struct listing *l, const msgpack_object *page)
+static void keep_members(struct member_listing *l, const msgpack_object *page)
 {
     const msgpack_object *members = rpc_member(page, "members");
 
@@ -129,7 +129,7 @@ static void build_page(struct client_call *call, tl_client *c, const char *path,
     if (after.len > 0) pack_bin(call_member(call, "after"), after);
 }
 
-static int read_page(struct listing *l, tl_client *c, const char *path)
+static int read_page(struct member_listing *l, tl_client *c, const char *path)
 {
     struct client_call call;
     msgpack_unpacked page;
@@ -152,7 +152,7 @@ static int read_page(struct listing *l, tl_client *c, const char *path)
 }
 
 /* One allocation holds the array and then its strings. */
-static tl_member *members_of(const struct listing *l)
+static tl_member *members_of(const struct member_listing *l)
 {
     tl_member *members = mem_alloc(l->count * sizeof *members + l->texts.len);
     const char *text = memcpy(members + l->count, l->texts.ptr, l->texts.len);
@@ -173,7 +173,7 @@ static tl_member *members_of(const struct listing *l)
 
 int tl_registry_members(tl_client *c, const char *path, tl_member **members, size_t *count)
 {
-    struct listing l = { 0 };
+    struct member_listing l = { 0 };
     int code;
 
     do {

@@ -12,7 +12,7 @@ enum { AT_PATH = 2, AT_RECIPE, AT_TOKEN }; /* on the stack */
 enum { NUMBERED_LOOKS_MAX = 16 };
 
 /* A configuration comes first, because its value may look like the data of any other kind. */
-enum kind {
+enum recipe_kind {
     CONFIG,
     LOCK,
     ELECTION,
@@ -47,7 +47,7 @@ static const char *const NOUNS[] = {
 
 static const struct reserved_name {
     const char *name;
-    enum kind kind;
+    enum recipe_kind kind;
     enum { STATE, GRANT, GRANT_DIRECTORY } role;
 } RESERVED_NAMES[] = {
     { "holder", LOCK, GRANT },
@@ -183,7 +183,7 @@ static bool is_queue(const struct subject *s)
            (first_waiter_has(s, "queue") && !has_child(s, "leader"));
 }
 
-static bool is_of_kind(const struct subject *s, enum kind kind)
+static bool is_of_kind(const struct subject *s, enum recipe_kind kind)
 {
     struct node child;
 
@@ -218,7 +218,7 @@ static bool is_of_kind(const struct subject *s, enum kind kind)
     return false;
 }
 
-static enum kind reserver_of(lua_State *L, struct tx_run *run, struct bytes path)
+static enum recipe_kind reserver_of(lua_State *L, struct tx_run *run, struct bytes path)
 {
     const struct bytes name = path_name(path);
     struct subject parent;
@@ -234,7 +234,7 @@ static enum kind reserver_of(lua_State *L, struct tx_run *run, struct bytes path
 
 const char *kinds_reserver_of(lua_State *L, struct tx_run *run, struct bytes path)
 {
-    const enum kind kind = reserver_of(L, run, path);
+    const enum recipe_kind kind = reserver_of(L, run, path);
 
     return kind == NO_KIND ? NULL : NOUNS[kind];
 }
@@ -247,7 +247,7 @@ _Noreturn void kinds_refuse(lua_State *L)
     fault_refuse(L, lua_gettop(L) - 1, lua_gettop(L));
 }
 
-static bool is_named_like_grant(struct bytes path, enum kind kind)
+static bool is_named_like_grant(struct bytes path, enum recipe_kind kind)
 {
     for (const struct reserved_name *r = RESERVED_NAMES; r < RESERVED_NAMES_END; r++) {
         const struct bytes at = r->role == GRANT_DIRECTORY ? path_parent(path) : path;
@@ -259,21 +259,22 @@ static bool is_named_like_grant(struct bytes path, enum kind kind)
 }
 
 /* The directory comes first, because a member of a registry may be named "leader". */
-static enum kind kind_of_ephemeral(lua_State *L, const struct subject *s)
+static enum recipe_kind kind_of_ephemeral(lua_State *L, const struct subject *s)
 {
     const struct bytes parent = path_parent(s->path);
-    const enum kind kind = path_is_root(parent) ? NO_KIND : reserver_of(L, s->run, parent);
+    const enum recipe_kind kind =
+        path_is_root(parent) ? NO_KIND : reserver_of(L, s->run, parent);
 
     return kind != NO_KIND ? kind : reserver_of(L, s->run, s->path);
 }
 
 /* A recipe may always use its own state, also where an earlier release let two share a path. */
-static enum kind other_kind(const struct subject *s, enum kind own)
+static enum recipe_kind other_kind(const struct subject *s, enum recipe_kind own)
 {
     if ((s->node.children == 0 && s->node.data.len == 0) ||
         (own != QUEUE && is_of_kind(s, own)))
         return NO_KIND;
-    for (enum kind kind = CONFIG; kind < COUNTER; kind++) {
+    for (enum recipe_kind kind = CONFIG; kind < COUNTER; kind++) {
         /* Recognizing a queue takes a seek, which its own calls need only after a conflict. */
         if (kind != own && is_of_kind(s, kind))
             return own == QUEUE && is_queue(s) ? NO_KIND : kind;
@@ -290,7 +291,8 @@ static _Noreturn void refuse_as(lua_State *L, const struct subject *s, const cha
     kinds_refuse(L);
 }
 
-static _Noreturn void refuse_kind(lua_State *L, const struct subject *s, enum kind kind)
+static _Noreturn void refuse_kind(lua_State *L, const struct subject *s,
+                                  enum recipe_kind kind)
 {
     const char *article = kind == ELECTION || kind == ID ? "an" : "a";
     const char *what = lua_pushfstring(
@@ -305,13 +307,14 @@ int tx_object_check_kind(lua_State *L)
 {
     struct tx_run *run = tx_run_of(L);
     const struct bytes path = tx_path_at(L, AT_PATH);
-    const enum kind own = (enum kind) luaL_checkoption(L, AT_RECIPE, NULL, RECIPES);
+    const enum recipe_kind own =
+        (enum recipe_kind) luaL_checkoption(L, AT_RECIPE, NULL, RECIPES);
     struct subject s;
 
     tx_charge_read(L, run, TX_READ_FUEL);
     if (path_is_root(path) || !subject_read(&s, run, path)) return 0;
     if (s.node.children > 0) sandbox_charge(L, 4 * TX_READ_FUEL);
-    const enum kind found =
+    const enum recipe_kind found =
         s.node.owner != 0 ? kind_of_ephemeral(L, &s) : other_kind(&s, own);
 
     if (found != NO_KIND && found != own) refuse_kind(L, &s, found);

@@ -68,6 +68,8 @@ def another_user_can_change_neither_a_grant_nor_a_waiter() -> None:
     User("ann").start("lock.acquire", path="/a/l")
     wait_for(lambda: state("/a/l")["waiting"] == 1, "the second call waits")
     guest = zookeeper()
+    root.call("create", "/tidelock/recipes/overwrite",
+              b"return { node = function(tx, args) tx:set(args.path, '9') end }", parents=True)
     for node in grant["path"], "/a/l/queue/0000000000":
         for request in (("delete", node), ("set", node, b"9"), ("touch", node),
                         ("multi", [["delete", node]]), ("multi", [["set", node, b"9"]]),
@@ -78,7 +80,7 @@ def another_user_can_change_neither_a_grant_nor_a_waiter() -> None:
              "ZooKeeper's setData")
     for other in (("delete_tree", "/a"), ("delete_tree", "/a/l/calls"),
                   ("call", "lock.release", grant),
-                  ("call", "counter.set", {"path": grant["path"], "value": 9})):
+                  ("call", "overwrite.node", grant)):
         same(refusal(bob.connection, *other), "not_permitted", repr(other))
     same(refusal(bob.connection, "delete_tree", "/a", partly=True), "not_permitted", "in steps")
     same((state("/a/l")["token"], state("/a/l")["waiting"]), (grant["token"], 1))
