@@ -458,9 +458,10 @@ static int wait_ready(tl_client *c)
     if (ready == 0) ready = client_core_trouble(c->core);
     const int file_code = c->file_code;
     const bool over_share = client_core_ready(c->core) == ERR_BUSY;
+    /* The thread may already have begun another attempt, which overwrites dial.why. */
+    const char *cause = shut_out != 0 ? c->connection.shut_out_why : c->connection.dial.why;
 
-    snprintf(why, sizeof why, "%s",
-             over_share ? client_core_parted(c->core) : c->connection.dial.why);
+    snprintf(why, sizeof why, "%s", over_share ? client_core_parted(c->core) : cause);
     client_unlock(c);
     if (file_code != 0) return client_fail(file_code, c->session_file.why);
     if (ready == 1) return 0;

@@ -227,7 +227,8 @@ int tl_process(tl_client *c);
 /* Closes the session (its ephemeral nodes go at once) if the service can be reached within
  * the time limit, and frees the client and its objects: what is still asked ends with
  * TL_CLOSED. Nobody may use any of them any more. It waits for a server's answer; if you
- * must not wait, tl_end_session() first, and close when OVER was told. NULL is fine. */
+ * must not wait, tl_end_session() first, and close when OVER was told. NULL is fine.
+ * A session that has expired by the local clock is not closed, so that lock delays apply. */
 void tl_close(tl_client *c);
 /* Frees the client but leaves the session to expire: as if the process had died. */
 void tl_abandon(tl_client *c);

@@ -450,6 +450,8 @@ void client_core_close_session(struct client_core *c, uint64_t now_ms)
 {
     if (c->closing || c->session_over || c->timeout_wanted_ms == 0) return;
     c->closing = true;
+    /* Closing an expired session would skip the lock delay. The next tick ends it. */
+    if (now_ms >= session_deadline_ms(c)) return;
     if (c->ended != 0 ||
         (c->session == 0 && c->stage != CLIENT_SESSION && !c->control_asked[CONTROL_OPEN])) {
         session_end(c); /* none was opened, or none can be closed */

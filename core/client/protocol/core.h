@@ -259,7 +259,8 @@ bool client_core_jeopardy(const struct client_core *c, uint64_t now_ms);
 /* When that will be, unless it is renewed before; UINT64_MAX = there is none. */
 uint64_t client_core_jeopardy_ms(const struct client_core *c);
 size_t client_core_in_flight(const struct client_core *c);
-/* Sends session.close; client_core_session_over() turns true when it is answered. */
+/* Sends session.close; client_core_session_over() turns true when it is answered. A session
+ * whose deadline has passed is left to expire on the servers, and is over at the next tick. */
 void client_core_close_session(struct client_core *c, uint64_t now_ms);
 /* Replaces an expired session: later writes wait until a server has opened the new one. The
  * caller must have freed the old session's grant watches. Returns false if the session has not

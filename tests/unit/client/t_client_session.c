@@ -181,6 +181,23 @@ static void closing_ends_the_session_when_it_is_answered(void)
     close_core();
 }
 
+static void a_session_past_its_deadline_is_left_to_expire(void)
+{
+    open_core(TIMEOUT_MS);
+    now = client_core_deadline_ms(core); /* the process was paused, so no tick has run */
+    client_core_close_session(core, now);
+    tick(0);
+    IS(count_of(METHOD_SESSION_CLOSE), 0);
+    OK(client_core_session_over(core));
+    OK(!client_core_session_gone(core));
+    close_core();
+    open_core(TIMEOUT_MS);
+    now = client_core_deadline_ms(core) - 1;
+    client_core_close_session(core, now);
+    IS(count_of(METHOD_SESSION_CLOSE), 1);
+    close_core();
+}
+
 static void a_session_of_the_wrong_shape_is_refused(void)
 {
     const struct client_core_config config = { .session_timeout_ms = TIMEOUT_MS };
@@ -429,6 +446,7 @@ int main(void)
     TEST(another_cluster_ends_everything);
     TEST(another_protocol_ends_everything);
     TEST(closing_ends_the_session_when_it_is_answered);
+    TEST(a_session_past_its_deadline_is_left_to_expire);
     TEST(a_session_of_the_wrong_shape_is_refused);
     TEST(once_its_cluster_was_met_a_stranger_is_only_left);
     TEST(members_are_told_from_hello_and_from_notifications);
