@@ -65,6 +65,7 @@ type Client struct {
 	stop      context.CancelFunc
 	stopped   chan struct{}
 	closeOnce sync.Once
+	spareGets sync.Pool // of *getRequest
 
 	// mu protects the fields below and all mutable state of the client's links, sessions, requests,
 	// grants and watches. It is never held during I/O or while application code runs.

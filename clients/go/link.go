@@ -74,11 +74,8 @@ type message struct {
 func (l *link) receive() (message, error) {
 	start := l.received - l.input.Buffered()
 	value, err := l.decoder.value(decodeDepthMax)
-	if err != nil && l.farewell != nil {
-		err = l.farewell
-	}
 	if err != nil {
-		return message{}, err
+		return message{}, l.explain(err)
 	}
 	fields := asList(value)
 	m := message{size: l.received - l.input.Buffered() - start}
@@ -102,16 +99,41 @@ func (l *link) receive() (message, error) {
 // read dispatches messages until the link fails.
 func (c *Client) read(l *link) {
 	for alive := true; alive; {
+		if l.input.Buffered() == 0 {
+			alive = c.awaitInput(l)
+			continue
+		}
 		m, err := l.receive()
 		c.mu.Lock()
 		if err != nil {
 			c.dropLink(l, err)
 		} else if l.err == nil {
 			c.dispatch(l, &m)
+			c.finishGets(l)
 		}
 		alive = l.err == nil
 		c.mu.Unlock()
 	}
+}
+
+// awaitInput fills the empty input buffer, and reports whether the link is still usable.
+func (c *Client) awaitInput(l *link) bool {
+	_, err := l.input.Peek(1)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if err != nil {
+		c.dropLink(l, l.explain(err))
+	}
+	c.finishGets(l)
+	return l.err == nil
+}
+
+// explain prefers the server's reason for closing the connection to the error of a read.
+func (l *link) explain(err error) error {
+	if l.farewell != nil {
+		return l.farewell
+	}
+	return err
 }
 
 func (c *Client) dispatch(l *link, m *message) {

@@ -10,16 +10,6 @@ type Node struct {
 	Stat    Map   // all metadata, under the protocol's names
 }
 
-// Get returns a node. It fails with [ErrNoNode] if the node does not exist.
-func (c *Client) Get(ctx context.Context, path string) (Node, error) {
-	result, err := c.Read(ctx, "get", path)
-	if err != nil {
-		return Node{}, err
-	}
-	stat := asMap(result["stat"])
-	return Node{asBytes(result["data"]), asInt(stat["version"]), asInt(stat["czxid"]), stat}, nil
-}
-
 // Children returns the names of a node's children in byte order. A long list is read in pages, so
 // it is not an atomic snapshot.
 func (c *Client) Children(ctx context.Context, path string) (names []string, err error) {

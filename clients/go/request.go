@@ -58,6 +58,7 @@ type request struct {
 	delivered bool
 	result    Map
 	err       error
+	fields    *nodeFields // of a getRequest, whose done receives one value instead of being closed
 }
 
 func newRequest(method string, args []any, options Map) (*request, error) {
@@ -204,6 +205,10 @@ func (c *Client) submit(r *request) error {
 }
 
 func (c *Client) await(ctx context.Context, r *request) (Map, error) {
+	if ctx.Done() == nil && !r.hasWait {
+		<-r.done // much cheaper than a select
+		return r.result, r.err
+	}
 	overdue, stop := r.overdue()
 	defer stop()
 	var cause error
@@ -238,8 +243,13 @@ func (r *request) overdue() (fired <-chan time.Time, stop func()) {
 func errOverdue() error { return newError("timeout", "no server responded within the wait limit") }
 
 func (r *request) deliver(result Map, err error) {
-	if !r.delivered {
-		r.delivered, r.result, r.err = true, result, err
+	if r.delivered {
+		return
+	}
+	r.delivered, r.result, r.err = true, result, err
+	if r.fields != nil {
+		r.done <- struct{}{}
+	} else {
 		close(r.done)
 	}
 }

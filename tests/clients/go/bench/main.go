@@ -22,7 +22,7 @@ import (
 const keys = 1024 // as in "tidelock bench"
 
 var (
-	depth   = flag.Int("depth", 128, "requests in flight")
+	depth   = flag.Int("depth", 64, "requests in flight")
 	seconds = flag.Int("seconds", 1, "duration of each measurement")
 	rounds  = flag.Int("rounds", 3, "pairs of measurements")
 )
@@ -64,6 +64,10 @@ func run() error {
 		_, err := client.Get(ctx, paths[i%keys])
 		return err
 	}
+	getData := func(i int64) error {
+		_, _, err := client.GetData(ctx, paths[i%keys])
+		return err
+	}
 	lock := func(int64) error {
 		lock, err := client.Lock(ctx, "/go/lock")
 		if err != nil {
@@ -71,16 +75,31 @@ func run() error {
 		}
 		return lock.Release()
 	}
-	if err := compare(server.Address, "set", *depth, set); err != nil {
-		return err
+	for _, w := range []workload{
+		{"Set", "set", *depth, set},
+		{"Get", "get", *depth, get},
+		{"GetData", "get", *depth, getData},
+		{"Lock", "lock", 1, lock},
+	} {
+		if err := compare(server.Address, w); err != nil {
+			return err
+		}
 	}
-	if err := compare(server.Address, "get", *depth, get); err != nil {
-		return err
-	}
-	return compare(server.Address, "lock", 1, lock)
+	return nil
 }
 
-func compare(address, name string, depth int, operation func(int64) error) error {
+type workload struct {
+	title     string
+	name      string // in "tidelock bench"
+	depth     int
+	operation func(int64) error
+}
+
+func compare(address string, w workload) error {
+	name, depth, operation := w.name, w.depth, w.operation
+	if _, err := measureGo(depth, operation); err != nil { // grows the stacks and the buffers
+		return err
+	}
 	var inC, inGo, ratios []float64
 	for round := 0; round < *rounds; round++ {
 		c, err := measureC(address, name, depth)
@@ -93,8 +112,8 @@ func compare(address, name string, depth int, operation func(int64) error) error
 		}
 		inC, inGo, ratios = append(inC, c), append(inGo, own), append(ratios, 100*own/c)
 	}
-	fmt.Printf("%-4s depth %3d: Go %6.0f/s, C %6.0f/s, %3.0f %% (medians; each pair: %.0f)\n",
-		name, depth, median(inGo), median(inC), median(ratios), ratios)
+	fmt.Printf("%-7s depth %3d: Go %6.0f/s, C %6.0f/s, %3.0f %% (medians; each pair: %.0f)\n",
+		w.title, depth, median(inGo), median(inC), median(ratios), ratios)
 	return nil
 }
 
