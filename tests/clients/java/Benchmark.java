@@ -6,6 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import tidelock.Tidelock;
 
@@ -13,6 +14,8 @@ import tidelock.Tidelock;
 public final class Benchmark {
     private static final int DEPTH = 64;
     private static final int KEYS = 1024;
+    private static final String[] PATHS =
+            IntStream.range(0, KEYS).mapToObj(key -> "/bench/k-" + key).toArray(String[]::new);
 
     private Benchmark() { }
 
@@ -79,7 +82,7 @@ public final class Benchmark {
         var count = new AtomicLong();
         var chains = Stream.generate(CompletableFuture<Void>::new).limit(DEPTH).toList();
         for (var chain : chains) {
-            chain(() -> operation.apply("/bench/k-" + count.getAndIncrement() % KEYS),
+            chain(() -> operation.apply(PATHS[(int) (count.getAndIncrement() % KEYS)]),
                     start + (long) (seconds * 1e9), chain);
         }
         chains.forEach(CompletableFuture::join);

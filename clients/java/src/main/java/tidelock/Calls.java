@@ -47,15 +47,6 @@ record Calls(Engine engine, long timeoutNanos, boolean limitsWaiting) {
         return request.waitMs == 0 ? limit : Math.min(limit, nanos(Duration.ofMillis(request.waitMs)) + GRACE_NANOS);
     }
 
-    private void timeOut(Request request) {
-        synchronized (engine) {
-            String cause = engine.link == null || request.firstRejectedAt != null ? " (" + engine.trouble + ")" : "";
-            String name = request.function.isEmpty() ? request.method : request.function;
-            engine.requests.withdraw(request,
-                    TidelockException.of("timeout", name + " did not complete in time" + cause));
-        }
-    }
-
     /** Blocks until the request completes. If the result and an interrupt coincide, the result is returned. */
     Request.Reply run(Request request) {
         if (Thread.currentThread().isInterrupted()) {
@@ -65,7 +56,7 @@ record Calls(Engine engine, long timeoutNanos, boolean limitsWaiting) {
         try {
             return request.outcome.get(limitOf(request), TimeUnit.NANOSECONDS);
         } catch (TimeoutException e) {
-            timeOut(request);
+            engine.requests.timeOut(request);
         } catch (InterruptedException e) {
             engine.requests.withdraw(request, interrupted());
             Thread.currentThread().interrupt();
@@ -89,14 +80,12 @@ record Calls(Engine engine, long timeoutNanos, boolean limitsWaiting) {
         Request request;
         try {
             request = encode.get();
-            engine.requests.submit(request);
+            engine.requests.submit(request, limitOf(request));
         } catch (TidelockException e) {
             return CompletableFuture.failedFuture(e);
         }
         var future = new CompletableFuture<T>();
-        var timer = engine.threads.schedule(limitOf(request), () -> timeOut(request));
         request.outcome.whenComplete((reply, error) -> engine.threads.complete(() -> {
-            timer.cancel(false);
             try {
                 if (error != null) {
                     future.completeExceptionally(error);

@@ -18,6 +18,7 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 import org.msgpack.core.MessageInsufficientBufferException;
 import org.msgpack.core.MessagePack;
 
@@ -27,18 +28,22 @@ import org.msgpack.core.MessagePack;
  */
 final class Connection {
     private static final int BUFFER_BYTES = 64 << 10;
+    /** The application starts on these responses while the reader decodes more. */
+    private static final int BATCH_MAX = 32;
 
     final Address address;
     List<?> features = List.of();
     /** The reason in the server's closing notification. */
     String farewell;
-    /** The size of the message that was received last. */
+    /** The size of the message that is being handled. */
     int receivedBytes;
     volatile long receivedAt = System.nanoTime();
 
     private final Closeable transport;
     private final Map<Integer, Handler> handlers = new HashMap<>();
     private final ArrayDeque<Frame> outgoing = new ArrayDeque<>(); // guarded by its own monitor
+    private final List<Received> incoming = new ArrayList<>(); // used only by the reading thread
+    private Consumer<List<Received>> receiver;
     private int lastId;
     private volatile String closeReason;
     private Decoder in;
@@ -48,6 +53,8 @@ final class Connection {
     interface Handler {
         void handle(Map<String, Object> result, TidelockException error);
     }
+
+    record Received(List<?> message, int bytes) { }
 
     private record Frame(int id, Message message, Message.Stamp stamp) { }
 
@@ -91,7 +98,9 @@ final class Connection {
             } else {
                 outgoing.addLast(frame);
             }
-            outgoing.notifyAll();
+            if (outgoing.size() == 1) { // the writing thread waits only while the queue is empty
+                outgoing.notifyAll();
+            }
         }
     }
 
@@ -127,13 +136,32 @@ final class Connection {
         return batch;
     }
 
-    /** Blocks until a message arrives. */
-    List<?> receive() throws IOException {
+    /**
+     * The body of the reading thread. It passes messages on in batches, because taking the engine's lock and waking
+     * another thread cost more than a message. A batch never waits for further input.
+     */
+    void readUntilClosed(Consumer<List<Received>> batchReceiver) throws IOException {
+        receiver = batchReceiver;
+        while (!isClosed()) {
+            incoming.add(receive());
+            if (incoming.size() >= BATCH_MAX) {
+                passOnBatch();
+            }
+        }
+    }
+
+    private void passOnBatch() {
+        if (!incoming.isEmpty()) {
+            receiver.accept(incoming);
+            incoming.clear();
+        }
+    }
+
+    private Received receive() throws IOException {
         long before = in.bytesRead();
         try {
             if (in.read() instanceof List<?> message && message.size() >= 3) {
-                receivedBytes = (int) (in.bytesRead() - before);
-                return message;
+                return new Received(message, (int) (in.bytesRead() - before));
             }
         } catch (MessageInsufficientBufferException e) {
             throw new IOException("the server closed the connection", e);
@@ -193,6 +221,7 @@ final class Connection {
 
         @Override
         public int read(byte[] bytes, int offset, int length) throws IOException {
+            passOnBatch();
             int count = source.read(bytes, offset, length);
             receivedAt = System.nanoTime();
             return count;

@@ -179,9 +179,7 @@ final class Engine {
                 connection.send("hello", (hello, error) -> greeted(connection, hello, error), 2,
                         endpoints.helloOptions(target));
             }
-            while (!connection.isClosed()) {
-                receive(connection, connection.receive());
-            }
+            connection.readUntilClosed(batch -> receive(connection, batch));
         } catch (IOException | RuntimeException e) {
             failed(connection, e);
         }
@@ -223,10 +221,17 @@ final class Engine {
         sessions.connected(connection);
     }
 
-    private synchronized void receive(Connection connection, List<?> message) {
-        if (connection.isClosed()) {
-            return; // the message was still in the buffer
+    private synchronized void receive(Connection connection, List<Connection.Received> batch) {
+        for (var received : batch) {
+            if (connection.isClosed()) {
+                return;
+            }
+            connection.receivedBytes = received.bytes();
+            handle(connection, received.message());
         }
+    }
+
+    private void handle(Connection connection, List<?> message) {
         if (message.get(0).equals(1L)) {
             connection.dispatch(message);
             return;
@@ -253,6 +258,7 @@ final class Engine {
             return;
         }
         long next = sessions.tick();
+        requests.tick();
         if (link != null && isIdle()) {
             drop(link, "the client is idle");
         }

@@ -4,6 +4,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ThreadLocalRandom;
 
 /** An application's request, from its encoding to its final response. The engine's lock guards its mutable fields. */
 final class Request {
@@ -19,11 +20,16 @@ final class Request {
     final long waitMs;
     /** Completes under the engine's lock, so application code must not depend on it directly. */
     final CompletableFuture<Reply> outcome = new CompletableFuture<>();
+    private final int hash = ThreadLocalRandom.current().nextInt();
 
     /** Whether the result is a grant that the client tracks. */
     boolean acquires;
     /** Whether the client opens a new session for this request if the previous one has expired. */
     boolean opensSession;
+
+    /** When the request times out, on the clock of System.nanoTime(). Valid while needsTimer is set. */
+    long deadline;
+    boolean needsTimer;
 
     Session session;
     long seq;
@@ -46,6 +52,17 @@ final class Request {
         }
     }
 
+    @Override
+    public boolean equals(Object other) {
+        return this == other;
+    }
+
+    /** An object's first identity hash code needs a slow call into the virtual machine. */
+    @Override
+    public int hashCode() {
+        return hash;
+    }
+
     private Request(String method, Message message, List<?> writeArgs, Map<String, Object> options) {
         this.method = method;
         this.message = message;
@@ -53,7 +70,7 @@ final class Request {
         boolean isCall = isWrite && method.equals("call") && writeArgs.size() == 2;
         function = isCall ? String.valueOf(writeArgs.get(0)) : "";
         Map<?, ?> args = isCall && writeArgs.get(1) instanceof Map<?, ?> given ? given : Map.of();
-        path = member(args, "path") instanceof CharSequence text ? text.toString() : null;
+        path = isCall && member(args, "path") instanceof CharSequence text ? text.toString() : null;
         mayWait = isCall && Recipes.mayWait(function) && !Boolean.TRUE.equals(member(args, "try"));
         waitMs = options.get("timeout_ms") instanceof Number limit ? Math.max(0, limit.longValue()) : 0;
     }

@@ -1,12 +1,14 @@
 package tidelock;
 
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 
 /**
  * Sends the application's requests until they have a final response.
@@ -23,6 +25,7 @@ final class Requests {
     private static final long CANCEL_REPEAT_NANOS = TimeUnit.SECONDS.toNanos(1);
     /** A grant that took longer than this may have been deleted while its response was in transit. */
     private static final long FRESH_GRANT_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+    private static final long TIMER_DELAY_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final Engine engine;
     private final Backlog writes = new Backlog();
@@ -30,6 +33,7 @@ final class Requests {
     private final Set<Request> sent = new LinkedHashSet<>();
     /** Writes that wait for their retry. New writes wait behind them. */
     private final TreeSet<Request> rejected = new TreeSet<>(Comparator.comparingLong(write -> write.seq));
+    private long timersStartedAt = System.nanoTime();
 
     Requests(Engine engine) {
         this.engine = engine;
@@ -47,6 +51,43 @@ final class Requests {
             }
             backlogOf(request).add(request);
             drain();
+        }
+    }
+
+    /** Submits a request for which no thread waits, so that a timer has to enforce its time limit. */
+    void submit(Request request, long limitNanos) {
+        request.deadline = System.nanoTime() + limitNanos;
+        synchronized (engine) {
+            submit(request);
+            if (limitNanos < 2 * TIMER_DELAY_NANOS || request.acquires) { // a grant leaves sent before its check
+                startTimer(request);
+            } else {
+                request.needsTimer = true;
+            }
+        }
+    }
+
+    /** Starts the timers that submit has postponed. Most requests complete before they need one. */
+    void tick() {
+        if (System.nanoTime() - timersStartedAt < TIMER_DELAY_NANOS) {
+            return;
+        }
+        timersStartedAt = System.nanoTime();
+        Stream.of(sent, writes.unsent(), reads.unsent()).flatMap(Collection::stream)
+                .filter(request -> request.needsTimer).forEach(this::startTimer);
+    }
+
+    private void startTimer(Request request) {
+        request.needsTimer = false;
+        var timer = engine.threads.schedule(request.deadline - System.nanoTime(), () -> timeOut(request));
+        request.outcome.whenComplete((reply, error) -> timer.cancel(false));
+    }
+
+    void timeOut(Request request) {
+        synchronized (engine) {
+            String cause = engine.link == null || request.firstRejectedAt != null ? " (" + engine.trouble + ")" : "";
+            String name = request.function.isEmpty() ? request.method : request.function;
+            withdraw(request, TidelockException.of("timeout", name + " did not complete in time" + cause));
         }
     }
 
@@ -152,6 +193,10 @@ final class Requests {
     }
 
     private void succeed(Request request, Map<String, Object> result) {
+        if (!request.isWrite) {
+            request.outcome.complete(new Request.Reply(result, null));
+            return;
+        }
         boolean fresh = request.copies == 1 && System.nanoTime() - request.firstSentAt < FRESH_GRANT_NANOS;
         Hold hold = request.acquires && result.get("value") != null ? engine.holds.add(request, result, fresh) : null;
         var reply = new Request.Reply(result, hold);

@@ -10,7 +10,9 @@ import static tidelock.Support.assertFails;
 import static tidelock.Support.next;
 
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -33,6 +35,23 @@ class OutageTest {
             assertEquals(SessionEvent.RECONNECTED, next(events));
             client.create("/later", "", lock.guard());
             assertTrue(client.find("/unsent").isEmpty());
+        }
+    }
+
+    @Test
+    void aFutureTimesOutWhetherItsTimerStartsAtOnceOrLater(TestServer server) {
+        try (var client = server.builder().session(PATIENCE).connect()) {
+            server.stop();
+            for (var limit : List.of(Duration.ofMillis(20), Duration.ofMillis(2100))) {
+                long start = System.nanoTime();
+                var async = client.withTimeout(limit).async();
+                for (var future : List.of(async.get("/"), async.create("/unsent", ""))) {
+                    future.handle((value, error) -> null).orTimeout(PATIENCE.toSeconds(), TimeUnit.SECONDS).join();
+                    assertFails("timeout", () -> Calls.resultOf(future));
+                    assertTrue(System.nanoTime() - start >= limit.toNanos());
+                }
+            }
+            server.restart();
         }
     }
 
