@@ -2,6 +2,7 @@
 'use strict'
 
 const { DecodeError, Decoder } = require('@msgpack/msgpack')
+const { GetResponseMatcher } = require('./get-response')
 
 const MESSAGE_BYTES_MAX = 64 << 20 // far above what a server sends
 const [UINT64, INT64, STR8, STR32] = [0xcf, 0xd3, 0xd9, 0xdb]
@@ -90,6 +91,7 @@ class MessageReader {
   #chunks = []
   #buffered = 0
   #needed = 1
+  #gets = new GetResponseMatcher()
 
   /** Calls `receive(message, size)` for each message that the chunk completes. */
   push (chunk, receive) {
@@ -98,11 +100,17 @@ class MessageReader {
     if (this.#buffered < this.#needed) return
     const data = this.#chunks.length === 1 ? chunk : Buffer.concat(this.#chunks)
     let at = 0
-    let extent
-    for (; (extent = scan(data, at)).end <= data.length; at = extent.end) receive(decode(data, at, extent), extent.end - at)
+    let end
+    for (; ; at = end) {
+      const response = this.#gets.match(data, at)
+      const extent = response ? null : scan(data, at)
+      end = response ? this.#gets.end : extent.end
+      if (end > data.length) break
+      receive(response ?? decode(data, at, extent), end - at)
+    }
     this.#chunks = at < data.length ? [data.subarray(at)] : []
     this.#buffered = data.length - at
-    this.#needed = extent.end - at
+    this.#needed = end - at
     if (this.#needed > MESSAGE_BYTES_MAX) throw new Error('a message exceeds 64 MiB')
   }
 }

@@ -81,7 +81,7 @@ class Dispatcher {
   }
 
   #finish (request) {
-    this.#delayed.delete(request)
+    if (this.#delayed.size > 0) this.#delayed.delete(request)
     return this.#unfinished.delete(request)
   }
 

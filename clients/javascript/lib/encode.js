@@ -110,9 +110,28 @@ function normalize (value, levels, budget = REQUEST_BYTES_MAX) {
 /** Encodes a value that needs no checks. The result is valid until the next use of the encoder. */
 const encodeTrusted = value => encoder.encodeSharedRef(value)
 
+const GET_START = Buffer.from([...encodeTrusted(['get', []]).subarray(1, -1), 0x91, 0xd9]) // one str8 argument
+
+/** Encodes the most frequent request without intermediate copies. Returns null unless the path is short ASCII. */
+function encodeGet (path) {
+  if (typeof path !== 'string' || path.length > 0xff) return null
+  const body = Buffer.allocUnsafe(GET_START.length + 1 + path.length)
+  let at = 0
+  for (; at < GET_START.length; at++) body[at] = GET_START[at]
+  body[at++] = path.length
+  for (let i = 0; i < path.length; i++) {
+    const code = path.charCodeAt(i)
+    if (code >= 0x80) return null
+    body[at++] = code
+  }
+  return body
+}
+
 /** Returns the bytes of `method, params`, which end a request message. */
 function encodeBody (method, params) {
   if (typeof method !== 'string') throw createError('bad_params', 'the method must be a string')
+  const get = method === 'get' && params.length === 1 && encodeGet(params[0])
+  if (get) return get
   const bytes = encodeTrusted(normalize([method, params], DEPTH_MAX))
   if (bytes.length > REQUEST_BYTES_MAX) throw tooLarge()
   return Buffer.from(bytes.subarray(1))

@@ -43,8 +43,9 @@ async function main () {
       c.push(await measureC(server.servers, op))
       javascript.push(await measureJavaScript(operation, SECONDS))
     }
-    const [ours, theirs] = [javascript, c].map(rates => Math.round(median(rates)))
-    console.log(`${op}, depth ${DEPTH}: C ${theirs}/s, JavaScript ${ours}/s (${Math.round(100 * ours / theirs)} %)`)
+    const percents = javascript.map((rate, i) => Math.round(100 * rate / c[i]))
+    const [ours, theirs, percent] = [javascript, c, percents].map(values => Math.round(median(values)))
+    console.log(`${op}, depth ${DEPTH}: JavaScript ${ours}/s, C ${theirs}/s, ${percent} % (medians; each pair: ${percents})`)
   }
   await server.stop()
 }

@@ -1,0 +1,48 @@
+/** `get` has its own encoder and decoder, which must agree with the general ones. */
+'use strict'
+
+const assert = require('node:assert/strict')
+const { once } = require('node:events')
+const net = require('node:net')
+const { test } = require('node:test')
+const { pack, unpack } = require('tidelock')
+const { encodeBody } = require('../../../clients/javascript/lib/encode')
+const { GetResponseMatcher } = require('../../../clients/javascript/lib/get-response')
+const { setUp } = require('./support')
+
+/** Returns the bytes of a server's response to `get`. */
+async function rawGet (server, path) {
+  const [host, port] = server.servers.split(':')
+  const socket = net.connect(Number(port), host)
+  let response
+  for (const request of [[0, 1, 'hello', [2]], [0, 70000, 'get', [path]]]) {
+    socket.write(pack(request))
+    response = (await once(socket, 'data'))[0]
+  }
+  socket.destroy()
+  return response
+}
+
+test('a path is encoded unchanged', () => {
+  for (const path of ['', '/a', '/\x7f', '/\x80', '/grüß', '/'.repeat(255), '/'.repeat(256), 7]) {
+    assert.deepEqual(unpack(Buffer.concat([Buffer.of(0x92), encodeBody('get', [path])]))[0], ['get', [path]])
+  }
+  assert.throws(() => encodeBody('get', ['/\ud800']), { code: 'bad_params' })
+})
+
+test('a response is decoded as by the general decoder, or not at all', async t => {
+  const { server, client } = await setUp(t)
+  const matcher = new GetResponseMatcher()
+  for (const size of [0, 300]) {
+    const response = await rawGet(server, await client.create(`/${size}`, Buffer.alloc(size, 7), { ephemeral: true }))
+    assert.deepEqual([matcher.match(response, 0), matcher.end], unpack(response), 'update get-response.js')
+    for (let at = 0; at < response.length; at++) {
+      assert.equal(matcher.match(response.subarray(0, at), 0), null)
+      for (const byte of [0, 0x1f, 0x20, 0x7f, 0x80, 0xc0, 0xc4, 0xc5, 0xcc, 0xcd, 0xce, 0xcf, 0xd3, 0xff]) {
+        const changed = Buffer.from(response).fill(byte, at, at + 1)
+        const message = matcher.match(changed, 0)
+        if (message) assert.deepEqual([message, matcher.end], unpack(changed))
+      }
+    }
+  }
+})
