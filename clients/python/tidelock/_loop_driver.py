@@ -16,6 +16,8 @@ from ._tls import as_rejection, verify_server
 from .errors import Error, make_error
 
 T = TypeVar("T")
+READ_BYTES = 1 << 16
+BATCH_MAX = 32  # the server starts on these requests while the application prepares more
 
 
 class LoopDriver(Inheritable):
@@ -33,9 +35,8 @@ class LoopDriver(Inheritable):
     def post(self, command: Callable[..., object], *args: Any) -> None:
         """Runs a command. The output of one iteration of the event loop is sent together."""
         command(*args)
-        if not self.scheduled and not self.loop.is_closed():
-            self.scheduled = True
-            self.loop.call_soon(self._turn)
+        if not self.scheduled:
+            self._schedule_turn()
 
     def require_loop(self) -> None:
         if asyncio.get_running_loop() is not self.loop:  # asyncio forgets its loop in a child
@@ -51,14 +52,33 @@ class LoopDriver(Inheritable):
                 if started:
                     started(request)
                 try:
-                    await self.start(request, self.engine.submit, request)
-                except asyncio.CancelledError:
-                    self.post(self.engine.withdraw, request)
-                    raise
-                request = operation.throw(request.error) if request.error \
-                    else operation.send(request.result)
+                    result = await self.perform(request)
+                except Error as error:
+                    request = operation.throw(error)
+                else:
+                    request = operation.send(result)
         except StopIteration as done:
             return done.value  # type: ignore[no-any-return]
+
+    async def perform(self, request: Request) -> Any:
+        """Returns the result of one request. Every call passes here, so `start` is inlined."""
+        if asyncio.get_running_loop() is not self.loop:
+            self.require_loop()
+        finished = self.loop.create_future()
+        request.callback = lambda _: None if finished.done() else finished.set_result(None)
+        self.engine.submit(request)
+        if not self.scheduled:
+            self._schedule_turn()
+        elif self.connection and len(self.connection.output) >= BATCH_MAX:
+            self._write()
+        try:
+            await finished
+        except asyncio.CancelledError:
+            self.post(self.engine.withdraw, request)
+            raise
+        if request.error:
+            raise request.error
+        return request.result
 
     def start(self, request: Request, command: Callable[..., object],
               *args: Any) -> asyncio.Future[None]:
@@ -75,6 +95,17 @@ class LoopDriver(Inheritable):
             await asyncio.wait([self.dialling])
         await asyncio.sleep(0)  # the transport closes its socket in the next iteration
 
+    def _schedule_turn(self) -> None:
+        if not self.loop.is_closed():
+            self.scheduled = True
+            self.loop.call_soon(self._turn)
+
+    def _write(self) -> None:
+        connection = self.connection
+        if self.transport and connection and connection is self.engine.link.connection \
+                and connection.output and not self.transport.is_closing() and not self.forked:
+            self.transport.write(connection.take_output())
+
     def _turn(self) -> None:
         self.scheduled = False
         if self.forked:
@@ -82,9 +113,7 @@ class LoopDriver(Inheritable):
         self.engine.poll()
         if self.connection is not self.engine.link.connection:
             self._replace_connection()
-        elif self.transport and self.connection and self.connection.output:
-            if not self.transport.is_closing():
-                self.transport.write(self.connection.take_output())
+        self._write()
         due = self.engine.timers.due
         if due < self.timer_due or self.engine.stopped:
             if self.timer:
@@ -127,12 +156,18 @@ class LoopDriver(Inheritable):
             self.post(self.engine.link.established, connection, target.key, target.servers)
 
 
-class _Receiver(asyncio.Protocol):
+class _Receiver(asyncio.BufferedProtocol):
+    """For a plain Protocol, asyncio would allocate 256 KiB for each read."""
+
     def __init__(self, driver: LoopDriver, connection: Connection) -> None:
         self.driver, self.connection = driver, connection
+        self.buffer = memoryview(bytearray(READ_BYTES))
 
-    def data_received(self, data: bytes) -> None:
-        self.driver.post(self.driver.engine.receive, self.connection, data)
+    def get_buffer(self, sizehint: int) -> memoryview:
+        return self.buffer
+
+    def buffer_updated(self, nbytes: int) -> None:
+        self.driver.post(self.driver.engine.receive, self.connection, bytes(self.buffer[:nbytes]))
 
     def connection_lost(self, exc: Optional[Exception]) -> None:
         cause = as_rejection(exc) if exc else EOFError("the server closed the connection")

@@ -143,10 +143,6 @@ def _waiting_call(function: str, args: Any, wait: Optional[float], guard: Guard 
     return request
 
 
-def single(request: Request) -> Operation[Any]:
-    return (yield request)
-
-
 def connect(timeout: float) -> Operation[None]:
     request = Control("connect")
     request.deadline = deadline(timeout)
@@ -156,9 +152,14 @@ def connect(timeout: float) -> Operation[None]:
 # --- nodes ---
 
 
-def get(path: str, options: Dict[str, Any], timeout: Optional[float]) -> Operation[Node]:
-    got = yield read_request("get", (path,), options, deadline(timeout))
-    return Node(got["data"], got["stat"]["version"], got["stat"]["czxid"], got["stat"])
+def get_request(path: str, options: Dict[str, Any], timeout: Optional[float]) -> Request:
+    """`get` is not an operation, because a generator would cost a tenth of its throughput."""
+    return read_request("get", (path,), options, None if timeout is None else deadline(timeout))
+
+
+def as_node(got: Dict[str, Any]) -> Node:
+    stat = got["stat"]
+    return tuple.__new__(Node, (got["data"], stat["version"], stat["czxid"], stat))
 
 
 def exists(path: str, timeout: Optional[float]) -> Operation[bool]:

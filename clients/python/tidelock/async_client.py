@@ -91,7 +91,7 @@ class AsyncClient(BaseClient):
 
     async def get(self, path: str, *, timeout: Optional[float] = None, **options: Any) -> Node:
         """Returns a node, or raises `NoNode`. The read is linearizable by default."""
-        return await self._run(ops.get(path, options, timeout))
+        return ops.as_node(await self._current().perform(ops.get_request(path, options, timeout)))
 
     async def exists(self, path: str, *, timeout: Optional[float] = None) -> bool:
         """Returns whether the node exists."""
@@ -281,13 +281,14 @@ class AsyncClient(BaseClient):
     async def read(self, method: str, *args: Any,
                    timeout: Optional[float] = None, **options: Any) -> Any:
         """Sends a method that changes nothing, such as ``stat`` or ``tree``."""
-        return await self._run(
-            ops.single(ops.read_request(method, args, options, ops.deadline(timeout))))
+        return await self._current().perform(
+            ops.read_request(method, args, options, ops.deadline(timeout)))
 
     async def write(self, method: str, *args: Any, guard: Guard = None,
                     timeout: Optional[float] = None, **options: Any) -> Any:
         """Sends a method that takes a session, such as ``multi`` or ``delete_tree``."""
-        return await self._run(ops.single(ops.write_request(method, args, options, guard, timeout)))
+        return await self._current().perform(
+            ops.write_request(method, args, options, guard, timeout))
 
     def _run(self, operation: Operation[T]) -> Coroutine[Any, Any, T]:
         return self._current().run(operation)

@@ -104,7 +104,7 @@ class Client(BaseClient):
 
     def get(self, path: str, *, timeout: Optional[float] = None, **options: Any) -> Node:
         """Returns a node, or raises `NoNode`. The read is linearizable by default."""
-        return self._run(ops.get(path, options, timeout))
+        return ops.as_node(self._perform(ops.get_request(path, options, timeout)))
 
     def exists(self, path: str, *, timeout: Optional[float] = None) -> bool:
         """Returns whether the node exists."""
@@ -295,12 +295,12 @@ class Client(BaseClient):
 
     def read(self, method: str, *args: Any, timeout: Optional[float] = None, **options: Any) -> Any:
         """Sends a method that changes nothing, such as ``stat`` or ``tree``."""
-        return self._run(ops.single(ops.read_request(method, args, options, ops.deadline(timeout))))
+        return self._perform(ops.read_request(method, args, options, ops.deadline(timeout)))
 
     def write(self, method: str, *args: Any, guard: Guard = None, timeout: Optional[float] = None,
               **options: Any) -> Any:
         """Sends a method that takes a session, such as ``multi`` or ``delete_tree``."""
-        return self._run(ops.single(ops.write_request(method, args, options, guard, timeout)))
+        return self._perform(ops.write_request(method, args, options, guard, timeout))
 
     def start_read(self, method: str, *args: Any, timeout: Optional[float] = None,
                    **options: Any) -> Pending:
@@ -315,6 +315,10 @@ class Client(BaseClient):
 
     def _run(self, operation: Operation[T]) -> T:
         return self._current().run(operation)
+
+    def _perform(self, request: Request) -> Any:
+        driver = self._current()
+        return driver.perform(request, driver.engine.submit, request)
 
     def _own_engine(self) -> Optional[Engine]:
         return None if self._driver.forked else self._driver.engine

@@ -1,7 +1,7 @@
 """MessagePack, and the checks that keep a value from changing in transit."""
 from __future__ import annotations
 
-from typing import Any, Iterable, List, Tuple
+from typing import Any, Iterable, List, Sequence, Tuple
 
 import msgpack
 
@@ -46,13 +46,14 @@ def unpack(data: bytes, at: int = 0) -> Tuple[Any, int]:
         raise IndexError("the value is incomplete") from None
 
 
-def encode(method: str, params: List[Any]) -> bytes:
+def encode(method: str, params: Sequence[Any]) -> bytes:
     """Returns the last two elements of a request message, or fails if it cannot be sent."""
     try:
-        _check(params, DEPTH_MAX - 2)
+        if len(params) != 1 or type(params[0]) is not str:
+            _check(params, DEPTH_MAX - 2)
         if not isinstance(method, str):
             raise TypeError("the method must be a str")
-        body = pack([method, params])[1:]
+        body = pack((method, params))[1:]
     except (TypeError, ValueError, OverflowError, BufferError) as cause:
         raise make_error("bad_params", f"the request cannot be encoded: {cause}") from None
     if len(body) > MESSAGE_BYTES_MAX:

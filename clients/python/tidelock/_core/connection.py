@@ -5,7 +5,7 @@ import struct
 from typing import Any, Callable, Dict, FrozenSet, List, Optional
 
 from .codec import new_unpacker
-from .request import Request
+from .request import Request, Upkeep
 from .timers import Timer
 
 _HEADER = struct.Struct(">3sI")
@@ -37,8 +37,8 @@ class Connection:
     def upkeep(self, method: str, *args: Any,
                then: Optional[Callable[[Request], None]] = None) -> None:
         """Sends one of the client's own requests. It is dropped if the connection is lost."""
-        request = Request(method, args)
-        request.upkeep, request.callback = True, then
+        request = Upkeep(method, args)
+        request.callback = then
         self.send(request, request.body)
 
     def take_output(self) -> bytes:

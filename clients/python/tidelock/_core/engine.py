@@ -61,15 +61,21 @@ class Engine:
         self.check_session()
         if connection.limit and connection.ready and len(data) >= BULK_BYTES:
             self.link.expect_response(connection)
-        unpacker = connection.unpacker
+        unpacker, pending = connection.unpacker, connection.pending
         try:
             unpacker.feed(data)
             for message in unpacker:
                 start, connection.consumed = connection.consumed, unpacker.tell()
-                if message[0] == 1:
-                    self._response(connection, message, connection.consumed - start)
-                else:
+                if message[0] != 1:
                     self._notification(connection, message[1], message[2])
+                elif message[2] or type(pending[message[1]]) is not Request:
+                    self._response(connection, message, connection.consumed - start)
+                else:  # the most frequent case: a successful read
+                    read = pending.pop(message[1])
+                    connection.reads -= 1
+                    if read.timer:
+                        self.timers.cancel(read.timer)
+                    read.finish(message[3])
                 if connection is not self.link.connection:
                     break
         except (ValueError, TypeError, LookupError, AttributeError) as cause:
@@ -98,6 +104,12 @@ class Engine:
             request.deadline = clock() + limit
         if request.deadline != math.inf:
             request.timer = self.timers.at(request.deadline, lambda: self._time_out(request))
+        connection = self.link.ready
+        if type(request) is Request and connection and not self.reads and self.session \
+                and connection.reads < READS_MAX:  # nothing else can have become sendable
+            connection.reads += 1
+            connection.send(request, request.body)
+            return
         if isinstance(request, Write):
             if request.replaces:
                 request.replaces.converting = True

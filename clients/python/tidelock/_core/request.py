@@ -43,7 +43,7 @@ class Request:
     finished = False
     result: Any = None
     error: Optional[Error] = None
-    upkeep = False  # sent by the engine itself, and valid on one connection only
+    upkeep = False
     insistent = False  # a write is sent even if its caller has left; a read outlasts the session
     uncancellable = False  # the caller waits for it even in a cancelled scope
     reports_expiry = False  # see Engine.expiry_reported
@@ -51,7 +51,7 @@ class Request:
     def __init__(self, method: str, args: Sequence[Any],
                  options: Optional[Dict[str, Any]] = None) -> None:
         self.method = method
-        self.body = encode(method, [*args, options] if options else [*args])
+        self.body = encode(method, [*args, options] if options else args)
 
     def finish(self, result: Any, error: Optional[Error] = None) -> None:
         if self.finished:
@@ -59,6 +59,12 @@ class Request:
         self.result, self.error, self.finished = result, error, True
         if self.callback:
             self.callback(self)
+
+
+class Upkeep(Request):
+    """A request of the engine itself, which is valid on one connection only."""
+
+    upkeep = True
 
 
 class Control(Request):
