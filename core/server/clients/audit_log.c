@@ -7,12 +7,13 @@
 #include "core/access/principal.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/base/utf8.h"
 #include "core/server/clients/conn.h"
 #include "core/server/net/clock.h"
 #include "core/tree/op.h"
 #include "core/tree/path.h"
 
-enum { SLOTS_A_TURN = 16, MARK_MS = 60000, SWEEP_MS = 1000 };
+enum { SLOTS_A_TURN = 16, MARK_MS = 60000, SWEEP_MS = 1000, TARGET_BYTES_MAX = 256 };
 
 /* --- a line --- */
 
@@ -31,17 +32,6 @@ static void put_text(struct buf *out, struct bytes text)
         buf_put_u8(out, c < ' ' ? '.' : c);
     }
     if (!plain) buf_put_u8(out, '"');
-}
-
-static void put_time(struct buf *out, int64_t time_ms)
-{
-    const time_t seconds = (time_t) (time_ms / 1000);
-    struct tm utc;
-    char text[32];
-
-    gmtime_r(&seconds, &utc);
-    strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", &utc);
-    buf_printf(out, "time=%s.%03dZ", text, (int) (time_ms % 1000));
 }
 
 /* By the newest state: of a key that is gone only the number is left. */
@@ -122,7 +112,7 @@ static void put_front(struct service *s, const struct txn *t, uint64_t zxid,
 {
     struct buf *out = &s->audit_log.lines;
 
-    put_time(out, time_ms);
+    audit_put_time(out, time_ms);
     buf_printf(out, " zxid=%" PRIu64, zxid);
     put_who(out, s, t->by);
     if (t->origin != 0) buf_printf(out, " server=%" PRIu32, t->origin);
@@ -187,7 +177,7 @@ static void tell_due(struct service *s)
 
 static void tell_missing(struct audit_log *a, uint64_t to)
 {
-    put_time(&a->lines, clock_ms(CLOCK_REALTIME));
+    audit_put_time(&a->lines, clock_ms(CLOCK_REALTIME));
     buf_printf(&a->lines, " missing from=%" PRIu64 " to=%" PRIu64 " zxid=%" PRIu64 "\n",
                a->zxid + 1, to, to);
     a->zxid = a->told = to;
@@ -244,7 +234,7 @@ static void tell_denials(struct service *s)
         struct buf *out = &s->audit_log.lines;
 
         if (row->told == row->count) continue;
-        put_time(out, row->time_ms);
+        audit_put_time(out, row->time_ms);
         put_who(out, s, row->by);
         buf_printf(out, " server=%" PRIu32 " do=%s path=", s->config->id, row->right);
         put_text(out, buf_bytes(&row->path));
@@ -262,10 +252,28 @@ void audit_log_login(const struct conn *c, const char *result)
 
     if (s->audit_log.files == NULL || c->who.key == PRINCIPAL_UNCHECKED) return;
     address_of_caller(&c->stream, address);
-    put_time(out, clock_ms(CLOCK_REALTIME));
+    audit_put_time(out, clock_ms(CLOCK_REALTIME));
     put_who(out, s, c->who.key);
     buf_printf(out, " server=%" PRIu32 " do=login from=%s result=%s\n", s->config->id,
                address, result);
+}
+
+void audit_log_request(const struct conn *c, const char *method, struct bytes target)
+{
+    struct service *s = c->service;
+    struct buf *out = &s->audit_log.lines;
+    char address[ADDRESS_TEXT_MAX];
+
+    if (s->audit_log.files == NULL) return;
+    address_of_caller(&c->stream, address);
+    audit_put_time(out, clock_ms(CLOCK_REALTIME));
+    put_who(out, s, c->who.key);
+    buf_printf(out, " server=%" PRIu32 " do=%s", s->config->id, method);
+    if (target.len > 0) {
+        buf_put_text(out, " target=");
+        put_text(out, utf8_head(target, TARGET_BYTES_MAX));
+    }
+    buf_printf(out, " from=%s result=permitted\n", address);
 }
 
 /* --- turns --- */
@@ -275,10 +283,11 @@ static void mark(struct service *s, uint64_t now)
 {
     struct audit_log *a = &s->audit_log;
 
-    if (a->told >= a->zxid) return;
+    if (a->told >= a->zxid && a->unmarked_bytes < AUDIT_MARK_BYTES) return;
+    a->unmarked_bytes = 0;
     a->marked_ms = now;
     a->told = a->zxid;
-    put_time(&a->lines, clock_ms(CLOCK_REALTIME));
+    audit_put_time(&a->lines, clock_ms(CLOCK_REALTIME));
     buf_printf(&a->lines, " zxid=%" PRIu64 " do=mark\n", a->zxid);
 }
 
@@ -288,7 +297,7 @@ static void hand_over(struct audit_log *a)
     if (a->lines.len == 0) return;
     if (audit_files_have_room(a->files)) {
         if (a->lost) {
-            put_time(&a->lines, clock_ms(CLOCK_REALTIME));
+            audit_put_time(&a->lines, clock_ms(CLOCK_REALTIME));
             buf_printf(&a->lines, " missing what=\"logins and refusals before this\"\n");
             a->lost = false;
         }
@@ -316,6 +325,8 @@ void audit_log_turn(struct service *s)
         tell_denials(s);
         if (now - a->marked_ms >= MARK_MS) mark(s, now);
     }
+    a->unmarked_bytes += a->lines.len;
+    if (a->unmarked_bytes >= AUDIT_MARK_BYTES) mark(s, now);
     hand_over(a);
 }
 
@@ -331,8 +342,9 @@ void audit_log_open(struct service *s, const char *data)
     a->writes = s->config->audit_writes;
     if (!a->writes && s->config->access == ACCESS_OPEN) return;
     a->files = audit_files_open(data, &a->zxid);
-    /* It may have told of more than this server knows as chosen so soon. */
-    if (a->zxid == 0) a->zxid = driver_zxid(s->driver);
+    /* The files are new or were removed. Otherwise they may be ahead of the applied state. */
+    if (a->files != NULL && a->zxid == 0 && driver_zxid(s->driver) > 0)
+        tell_missing(a, driver_zxid(s->driver));
     a->safe = a->told = a->zxid;
     a->behind = a->zxid < driver_zxid(s->driver);
 }
@@ -342,6 +354,8 @@ void audit_log_close(struct service *s)
     struct audit_log *a = &s->audit_log;
 
     if (a->files != NULL && s->driver != NULL) {
+        tell_due(s);
+        tell_denials(s);
         mark(s, 0);
         hand_over(a);
     }

@@ -3,8 +3,8 @@
  *     time=... zxid=812 user=web key=42 server=2 do=set path=/apps/web/colour result=ok
  *
  * Lines are derived from the Paxos log, which records the principal of each transaction
- * (`tidelockd log dump`), so every server has all of them. Logins and denied reads
- * appear only on the server that handled them. By default the log contains logins,
+ * (`tidelockd log dump`), so every server has all of them. Logins, denied reads and
+ * administrative requests appear only on the server that handled them. By default the log contains logins,
  * denials and actions that need the `admin` permission. With `audit = writes` it
  * contains every transaction. It never contains node data.
  *
@@ -28,5 +28,8 @@ bool audit_log_again(const struct service *s); /* it needs another loop iteratio
 
 /* Records an authentication attempt. `result` is "ok" or the name of the error. */
 void audit_log_login(const struct conn *c, const char *result);
+/* Records that a request was let in that needs `admin`, `backup` or `monitor`. Its outcome is
+ * not known yet. `target` is its first argument, or empty. */
+void audit_log_request(const struct conn *c, const char *method, struct bytes target);
 
 #endif

@@ -76,8 +76,9 @@ struct audit_log {
     uint64_t safe;             /* `zxid` when lines were last passed to the writer */
     uint64_t told;             /* the newest transaction that has a line */
     uint64_t marked_ms, swept_ms;
-    bool lost;      /* login or denial lines were lost; they cannot be regenerated */
-    struct buf due; /* this iteration's transactions: zxid and txn each */
+    size_t unmarked_bytes; /* written since the last `mark` line */
+    bool lost;             /* login or denial lines were lost; they cannot be regenerated */
+    struct buf due;        /* this iteration's transactions: zxid and txn each */
     struct buf lines;
 };
 
@@ -107,6 +108,7 @@ struct slow_request {
     uint32_t disk_us; /* the log's sync latency when it ended */
     char address[64];
     char name[64];
+    char user[ACCESS_NAME_MAX + 1];
     uint32_t about_len;
     uint8_t about[JOB_ABOUT_BYTES];
 };

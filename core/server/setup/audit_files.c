@@ -14,15 +14,17 @@
 
 #include "core/base/check.h"
 #include "core/base/log.h"
+#include "core/base/os_file.h"
 #include "core/base/os_time.h"
 
-enum { FOLDER_MAX = 1024, TAIL_BYTES = 64 << 10, RETRY_S = 1, CLOSE_MS = 500 };
+enum { FOLDER_MAX = 1024, TAIL_BYTES = 2 * AUDIT_MARK_BYTES, RETRY_S = 1, CLOSE_MS = 500 };
 
 struct audit_files {
     char folder[FOLDER_MAX];
     uint64_t number; /* of the file that is written; all here is the thread's, */
     int fd;
     uint64_t size;
+    bool has_gap; /* the next file must say that lines are missing */
     pthread_t thread;
     pthread_mutex_t lock; /* ... and what follows is under the lock */
     pthread_cond_t filled, written;
@@ -36,6 +38,17 @@ static void path_of(const struct audit_files *f, uint64_t number,
     snprintf(path, FOLDER_MAX + 32, "%s/%" PRIu64 ".log", f->folder, number);
 }
 
+void audit_put_time(struct buf *out, int64_t time_ms)
+{
+    const time_t seconds = (time_t) (time_ms / 1000);
+    struct tm utc;
+    char text[32];
+
+    gmtime_r(&seconds, &utc);
+    strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", &utc);
+    buf_printf(out, "time=%s.%03dZ", text, (int) (time_ms % 1000));
+}
+
 /* --- the thread --- */
 
 static bool file_open(struct audit_files *f)
@@ -44,6 +57,7 @@ static bool file_open(struct audit_files *f)
     struct stat file;
 
     path_of(f, f->number, path);
+    (void) mkdir(f->folder, 0700); /* it may have been removed; open() reports a failure */
     f->fd = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     if (f->fd < 0) return false;
     f->size = fstat(f->fd, &file) == 0 ? (uint64_t) file.st_size : 0;
@@ -62,13 +76,52 @@ static void file_next(struct audit_files *f)
     (void) unlink(path);
 }
 
+/* Closes the file if another program has moved or removed it. Returns true if its lines may be
+ * lost, because it was removed or truncated. */
+static bool file_check(struct audit_files *f)
+{
+    char path[FOLDER_MAX + 32];
+    struct stat own, named;
+
+    path_of(f, f->number, path);
+    if (fstat(f->fd, &own) != 0) return false;
+    const bool is_lost = own.st_nlink == 0 || (uint64_t) own.st_size < f->size;
+
+    f->size = (uint64_t) own.st_size;
+    if (stat(path, &named) != 0 || named.st_ino != own.st_ino ||
+        named.st_dev != own.st_dev) {
+        (void) close(f->fd);
+        f->fd = -1;
+    }
+    return is_lost;
+}
+
+static void mark_gap(struct audit_files *f)
+{
+    struct buf line = { 0 };
+
+    audit_put_time(&line, (int64_t) os_ms(CLOCK_REALTIME));
+    buf_put_text(&line, " missing what=\"earlier lines: another program removed or "
+                        "truncated this file\"\n");
+    f->has_gap = !os_write_all(f->fd, buf_bytes(&line));
+    if (!f->has_gap) f->size += line.len;
+    buf_fini(&line);
+}
+
 /* How much was written; less than all: it is to be tried again. */
 static size_t write_some(struct audit_files *f, struct bytes lines)
 {
     size_t done = 0;
 
+    if (f->fd >= 0 && file_check(f)) {
+        log_line(
+            LOG_WARN, "audit",
+            "msg=\"the audit file was removed or truncated; continuing in a new one\"");
+        f->has_gap = true;
+    }
     if (f->fd >= 0 && f->size >= AUDIT_FILE_BYTES) file_next(f);
     if (f->fd < 0 && !file_open(f)) return 0;
+    if (f->has_gap) mark_gap(f);
     while (done < lines.len) {
         const ssize_t wrote = write(f->fd, lines.ptr + done, lines.len - done);
 
@@ -99,6 +152,12 @@ static void *run(void *arg)
         lines = taken;
         const size_t done = write_some(f, buf_bytes(&lines));
 
+        if (done < lines.len && !f->fails) { /* only this thread changes `fails` */
+            log_line(LOG_ERROR, "audit",
+                     "msg=\"cannot write the audit log; retrying every second\" "
+                     "folder=\"%s\" why=\"%s\"",
+                     f->folder, strerror(errno));
+        }
         buf_drop(&lines, done);
         pthread_mutex_lock(&f->lock);
         f->is_writing = false;
@@ -138,12 +197,12 @@ static uint64_t newest_of(const char *folder)
 }
 
 /* The newest zxid of whole lines; a last one that is cut gets its end. */
-static uint64_t last_zxid(struct audit_files *f)
+static uint64_t last_zxid(const struct audit_files *f, uint64_t number)
 {
     char path[FOLDER_MAX + 32], tail[TAIL_BYTES + 1];
     uint64_t zxid = 0;
 
-    path_of(f, f->number, path);
+    path_of(f, number, path);
     const int fd = open(path, O_RDWR | O_APPEND | O_CLOEXEC);
 
     if (fd < 0) return 0;
@@ -187,7 +246,8 @@ struct audit_files *audit_files_open(const char *data, uint64_t *zxid)
     }
     f->fd = -1;
     f->number = newest_of(f->folder);
-    *zxid = last_zxid(f);
+    *zxid = last_zxid(f, f->number);
+    if (*zxid == 0) *zxid = last_zxid(f, f->number - 1);
     CHECK(pthread_mutex_init(&f->lock, NULL) == 0);
     CHECK(pthread_cond_init(&f->filled, NULL) == 0);
     CHECK(pthread_cond_init(&f->written, NULL) == 0);

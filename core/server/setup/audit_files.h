@@ -5,7 +5,10 @@
  * A thread writes them, and no caller waits for it. A caller first checks for buffer
  * space, and keeps the lines that do not fit or regenerates them later. On a full disk,
  * the write is retried every second. Accepted lines are written whole and in order, but
- * a crash may lose the newest. */
+ * a crash may lose the newest.
+ *
+ * Other programs may rotate the files. If the current file was moved or removed, the next
+ * write creates it again. If it was removed or truncated, a `missing` line marks the gap. */
 #ifndef CORE_SERVER_SETUP_AUDIT_FILES_H
 #define CORE_SERVER_SETUP_AUDIT_FILES_H
 
@@ -16,6 +19,8 @@ enum {
     AUDIT_FILES_MAX = 16,
     AUDIT_FILE_BYTES = LIMIT(64 << 20, 4096),
     AUDIT_WAITING_BYTES = LIMIT(4 << 20, 8192),
+    /* The caller writes a line with `zxid=` at least this often, for audit_files_open(). */
+    AUDIT_MARK_BYTES = 32 << 10,
 };
 
 struct audit_files;
@@ -25,6 +30,9 @@ struct audit_files;
 struct audit_files *audit_files_open(const char *data, uint64_t *zxid);
 /* Waits briefly for the last lines to be written. Accepts NULL. */
 void audit_files_close(struct audit_files *f);
+
+/* Appends the start of a line, "time=2026-12-24T17:08:06.434Z". */
+void audit_put_time(struct buf *out, int64_t time_ms);
 
 bool audit_files_have_room(struct audit_files *f);
 void audit_files_put(struct audit_files *f, struct bytes lines);

@@ -7,9 +7,10 @@ what must not be there.
 import glob
 import os
 import re
+import shutil
 import stat
 import sys
-from typing import Dict, List, Set
+from typing import Dict, List, Set, Tuple
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (Closed, Cluster, Connection, Refused, begin, rule, run,  # noqa: E402
@@ -90,6 +91,57 @@ def a_server_that_was_killed_tells_of_what_it_missed() -> None:
         created = [(t["zxid"], t["path"]) for t in lines(node) if t.get("do") == "create"]
         twice = [c for c in set(created) if created.count(c) > 1]
         same(twice, [], "what server %d tells twice" % node)
+
+
+def current_file(node: int) -> str:
+    return os.path.join(data(node), "audit", "1.log")
+
+
+def text_after_write(node: int, name: str) -> str:
+    wait_for(lambda: write(cluster.nodes[node], [name]) or name in paths(node), "a write")
+    wait_for(lambda: name in paths(node), "the write is recorded")
+    with open(current_file(node), encoding="utf-8") as file:
+        return file.read()
+
+
+@rule
+def a_renamed_file_is_replaced_without_a_gap() -> None:
+    os.rename(current_file(1), current_file(1) + ".1")
+    assert " missing " not in text_after_write(1, "/after-rename")
+
+
+@rule
+def a_removed_or_truncated_file_is_replaced_and_the_gap_is_marked() -> None:
+    shutil.rmtree(os.path.dirname(current_file(1)))
+    os.truncate(current_file(2), 0)
+    for node in (1, 2):
+        assert " missing what=" in text_after_write(node, "/after-removal-%d" % node)
+
+
+@rule
+def a_server_that_finds_no_file_at_startup_marks_the_gap_or_fills_it() -> None:
+    cluster.kill(3)
+    os.unlink(current_file(3))
+    cluster.restart(3)
+    text = text_after_write(3, "/after-restart")
+    assert " missing from=1 " in text or " path=/a " in text, text[:500]
+
+
+@rule
+def administrative_requests_are_recorded_with_their_user_and_target() -> None:
+    with Connection("unix:" + data(1) + "/admin.sock") as root:
+        session = root.call("session.open")["id"]
+        root.call("session.end", session)
+        root.call("user.list")
+        root.call("backup.read", slot=root.call("backup.read")["slot"])
+        root.call("top")
+
+    def permitted() -> List[Tuple[str, ...]]:
+        return [(t["user"], t["do"], t.get("target", "")) for t in lines(1)
+                if t.get("result") == "permitted"]
+    wait_for(lambda: ("admin", "top", "") in permitted(), "the last request is recorded")
+    same(permitted(), [("admin", "session.end", str(session)), ("admin", "user.list", ""),
+                       ("admin", "backup.read", ""), ("admin", "top", "")])
 
 
 @rule

@@ -16,6 +16,7 @@
 #include "core/server/clients/msgpack/oversized.h"
 #include "core/server/clients/msgpack/users.h"
 #include "core/server/clients/msgpack/traffic.h"
+#include "core/server/clients/audit_log.h"
 #include "core/server/clients/authenticate.h"
 #include "core/server/clients/early_error.h"
 
@@ -295,6 +296,30 @@ static int check_needs(const struct conn *c, const struct rpc_message *m,
     return ERR_NOT_PERMITTED;
 }
 
+static bool is_audited(const struct rpc_message *m, const struct rpc_values *v)
+{
+    const enum method_needs needs = rpc_method_needs(m->method);
+
+    /* A backup has one line, for its first request. */
+    if (m->method == METHOD_BACKUP_READ) return v->BACKUP_READ.slot.number == 0;
+    return needs == NEEDS_ADMIN || needs == NEEDS_MONITOR || needs == NEEDS_SERVER;
+}
+
+static void audit(const struct conn *c, const struct rpc_message *m)
+{
+    const msgpack_object_array *params = &m->params->via.array;
+    const msgpack_object *first = params->size > 0 ? &params->ptr[0] : NULL;
+    struct bytes target = rpc_bytes(first);
+    char number[24];
+
+    if (m->method == METHOD_TRANSFER) first = rpc_member(first, "node");
+    if (rpc_uint(first, 0) != 0) {
+        snprintf(number, sizeof number, "%llu", (unsigned long long) rpc_uint(first, 0));
+        target = bytes_str(number);
+    }
+    audit_log_request(c, rpc_method_name(m->method), target);
+}
+
 static void request_come(struct conn *c, struct rpc_message *m)
 {
     const struct msgpack_conn *own = msgpack_conn_of(c);
@@ -305,6 +330,7 @@ static void request_come(struct conn *c, struct rpc_message *m)
     int code = is_greeting ? rpc_check(m, values) : 0;
     if (code == 0 && c->greeted) code = check_needs(c, m, values);
     if (own->oversized) code = too_large(values);
+    if (code == 0 && c->greeted && is_audited(m, values)) audit(c, m);
 
     if (code != 0 && !c->greeted) {
         rpc_error(conn_out(c), m->msgid, code, values->why);
