@@ -50,6 +50,12 @@ static int judge(struct resolver *r, uint32_t to, char *why)
             (unsigned) from, (unsigned) LEVEL_OLDEST, (unsigned) r->peers.newest);
         return ERR_BAD_PARAMS;
     }
+    if (to < from && r->permissions.mode == ACCESS_CLOSED) {
+        snprintf(why, REASON_BYTES_MAX,
+                 "format level 1 has no users, so a rollback would lock out every client: "
+                 "first restart the servers with `access = open`");
+        return ERR_BAD_PARAMS;
+    }
     if (to < from) return 0;
     CHECK(roster_read(&r->pending.view, &roster) == 0);
     name_missing(r, &roster, why);

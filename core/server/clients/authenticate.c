@@ -1,5 +1,6 @@
 #include "core/server/clients/authenticate.h"
 
+#include <stdio.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -53,6 +54,19 @@ static uint64_t by_certificate(const struct tls_accept *tls, struct kv_view *v)
     return tls_accept_names(tls, look_for, &l) ? l.key : PRINCIPAL_ANYBODY;
 }
 
+/* In a user namespace, every peer without a mapping has this UID. */
+static uid_t overflow_uid(void)
+{
+    static unsigned uid;
+
+    if (uid != 0) return uid;
+    FILE *file = fopen("/proc/sys/kernel/overflowuid", "re");
+
+    if (file == NULL || fscanf(file, "%u", &uid) != 1) uid = 65534;
+    if (file != NULL) fclose(file);
+    return uid;
+}
+
 static uint64_t by_socket(const uv_stream_t *stream)
 {
     struct ucred peer;
@@ -61,6 +75,7 @@ static uint64_t by_socket(const uv_stream_t *stream)
 
     if (uv_fileno((const uv_handle_t *) stream, &fd) != 0) return PRINCIPAL_ANYBODY;
     if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) != 0) return PRINCIPAL_ANYBODY;
+    if (peer.uid == overflow_uid()) return PRINCIPAL_ANYBODY;
     return peer.uid == 0 || peer.uid == geteuid() ? PRINCIPAL_ADMIN : PRINCIPAL_ANYBODY;
 }
 

@@ -6,7 +6,7 @@
  *     2  A certificate. This cluster's server certificate has all permissions. Any other
  *        certificate identifies the user who has its URI or DNS name.
  *     3  The peer of a Unix socket. Root and the server's own user can read the data
- *        directory anyway, so they are `admin`.
+ *        directory anyway, so they are `admin`. The overflow UID is never trusted.
  *     4  No credential. If the server authenticates clients, the user is `anybody`.
  *
  * An unknown key is checked again a second later, and only then rejected. This gives a
@@ -26,13 +26,9 @@ struct service;
 
 enum { AUTH_RECHECK_MS = 1000 };
 #define AUTH_UNAUTHENTICATED                                                               \
-    "this server requires authentication: give the client an access file, which an "       \
-    "administrator creates with `tidelock user add`"
-
-/* Returns the principal of a connection's first credential, or PRINCIPAL_ANYBODY if that is
- * missing or unknown. `key` is null if the client sent none. */
-uint64_t auth_identify(struct kv_view *v, const uv_stream_t *stream,
-                       const struct tls_accept *tls, struct bytes key);
+    "authentication required: pass an access file (--access FILE or TIDELOCK_ACCESS) "     \
+    "from "                                                                                \
+    "`tidelock user add`"
 
 /* Authenticates a connection. `key` is null if the client sent none. Returns:
  *
