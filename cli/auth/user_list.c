@@ -91,6 +91,11 @@ static void put_user(struct buf *text, const msgpack_object *user)
     put_member(text, user, "name");
     buf_put_u8(text, '\n');
     put_each(text, rpc_member(user, "rules"), put_rule);
+    if (rpc_bytes(rpc_member(user, "problem")).len > 0) {
+        buf_printf(text, "    WARNING: these rules do not work as written: ");
+        put_member(text, user, "problem");
+        buf_put_u8(text, '\n');
+    }
     put_each(text, rpc_member(user, "keys"), put_key);
 }
 

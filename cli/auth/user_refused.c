@@ -16,7 +16,7 @@ enum { DENIALS_MAX = 10000 };
 struct refused_row {
     struct buf
         what; /* user, do, path and needs, each behind its length: the same request */
-    uint64_t time_ms, count;
+    uint64_t key, time_ms, count;
 };
 
 struct refused_list {
@@ -29,14 +29,17 @@ static const char *const parts[] = { "user", "do", "path", "needs" };
 
 enum { PARTS = sizeof parts / sizeof parts[0] };
 
-static struct refused_row *find(struct refused_list *all, const struct buf *what)
+static struct refused_row *find(struct refused_list *all, const struct buf *what,
+                                uint64_t key)
 {
     for (size_t i = 0; i < all->count; i++) {
-        if (bytes_equal(buf_bytes(&all->at[i].what), buf_bytes(what))) return &all->at[i];
+        if (all->at[i].key == key &&
+            bytes_equal(buf_bytes(&all->at[i].what), buf_bytes(what)))
+            return &all->at[i];
     }
     if (all->count == DENIALS_MAX) return NULL;
     all->at = mem_grow(all->at, (all->count + 1) * sizeof *all->at);
-    all->at[all->count] = (struct refused_row){ .time_ms = 0 };
+    all->at[all->count] = (struct refused_row){ .key = key };
     buf_put_bytes_raw(&all->at[all->count].what, buf_bytes(what));
     return &all->at[all->count++];
 }
@@ -53,7 +56,7 @@ static void take(struct refused_list *all, const msgpack_object *from)
     }
     for (int i = 0; i < PARTS; i++)
         buf_put_bytes(&what, rpc_bytes(rpc_member(from, parts[i])));
-    struct refused_row *r = find(all, &what);
+    struct refused_row *r = find(all, &what, rpc_uint(rpc_member(from, "key"), 0));
 
     if (r != NULL && time_ms > r->time_ms) r->time_ms = time_ms;
     if (r != NULL && count > r->count) r->count = count;
@@ -81,6 +84,7 @@ static void put_json(struct buf *text, const struct refused_row *r,
     buf_printf(text, "%s{\"time_ms\":%llu,\"count\":%llu",
                text->ptr[text->len - 1] == '[' ? "" : ",", (unsigned long long) r->time_ms,
                (unsigned long long) r->count);
+    if (r->key != 0) buf_printf(text, ",\"key\":%llu", (unsigned long long) r->key);
     for (int i = 0; i < PARTS; i++) {
         buf_printf(text, ",\"%s\":", parts[i]);
         json_put_string(text, part[i]);
@@ -91,10 +95,12 @@ static void put_json(struct buf *text, const struct refused_row *r,
 static void put_plain(struct buf *text, const struct refused_row *r,
                       const struct bytes *part)
 {
-    buf_printf(text, "%s %6llu  %.*s: %.*s %.*s", report_time(r->time_ms).text,
-               (unsigned long long) r->count, (int) part[0].len, (const char *) part[0].ptr,
-               (int) part[1].len, (const char *) part[1].ptr, (int) part[2].len,
-               (const char *) part[2].ptr);
+    buf_printf(text, "%s %6llu  ", report_time(r->time_ms).text,
+               (unsigned long long) r->count);
+    if (part[0].len == 0) buf_printf(text, "removed key %llu", (unsigned long long) r->key);
+    buf_put_bytes_raw(text, part[0]);
+    buf_printf(text, ": %.*s %.*s", (int) part[1].len, (const char *) part[1].ptr,
+               (int) part[2].len, (const char *) part[2].ptr);
     if (part[3].len > 0) {
         buf_printf(text, "  requires: %.*s", (int) part[3].len, (const char *) part[3].ptr);
     }

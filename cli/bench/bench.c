@@ -140,13 +140,7 @@ static int find_servers(const struct options *o, struct bench_config *config)
         return report_error(o->command, ERR_CONFIG, why);
     }
     leader = probe_await_leader(probes, &servers, o->timeout_ms, &answered);
-    if (answered == 0) {
-        char name[SERVER_TEXT_MAX];
-
-        snprintf(why, sizeof why, "%.100s: %s", server_text(&servers.at[0], name),
-                 probes[0].why);
-        return report_error(o->command, ERR_UNREACHABLE, why);
-    }
+    if (answered == 0) return probe_report_failure(o->command, probes, &servers);
     if (leader < 0)
         return report_error(o->command, ERR_NO_QUORUM, "the cluster has no leader");
     config->servers = &servers;

@@ -67,13 +67,8 @@ static bool is_here(const struct server *s)
 
 static int ask_all(struct restart *r)
 {
-    if (probe_all(probes, &servers, PROBE_MS) == 0) {
-        char name[SERVER_TEXT_MAX], why[600];
-
-        snprintf(why, sizeof why, "%s: %s", server_text(&servers.at[0], name),
-                 probes[0].why);
-        return report_error(r->o->command, ERR_UNREACHABLE, why);
-    }
+    if (probe_all(probes, &servers, PROBE_MS) == 0)
+        return probe_report_failure(r->o->command, probes, &servers);
     status_checks_collect(&accounts, probes, &servers, PROBE_MS);
     return 0;
 }

@@ -12,6 +12,7 @@
 #include "core/base/errors.h"
 
 struct transferring {
+    bool none_answered;
     const struct options *o;
     uint64_t until_ms;
     uint32_t wanted; /* 0 = any other than `asked` */
@@ -66,9 +67,10 @@ static int find_leader(struct transferring *t, size_t *at)
         *at = (size_t)leader;
         return 0;
     }
-    snprintf(t->message, sizeof t->message, "%s",
-             answered == 0 ? probes[0].why : "the cluster has no leader");
-    return answered == 0 ? ERR_UNREACHABLE : ERR_NO_QUORUM;
+    snprintf(t->message, sizeof t->message, "the cluster has no leader");
+    if (answered > 0) return ERR_NO_QUORUM;
+    t->none_answered = true;
+    return ERR_UNREACHABLE;
 }
 
 /* 0: see t->leader. */
@@ -114,6 +116,7 @@ int command_transfer(const struct options *o)
                           .wanted = (uint32_t)options_number(o, FLAG_NEXT_LEADER, 0) };
     int code = remote_servers(o->servers, &servers, t.message, sizeof t.message);
     if (code == 0) code = transfer_run(&t);
+    if (t.none_answered) return probe_report_failure(o->command, probes, &servers);
     return code == 0 ? print_leader(o, t.leader)
                      : report_error(o->command, code, t.message);
 }

@@ -159,7 +159,7 @@ int command_upgrade_status(const struct options *o)
 
     if (status != CLI_OK) return status;
     if (probe_all(probes, &servers, o->timeout_ms < 2000 ? o->timeout_ms : 2000) == 0) {
-        return report_error(o->command, ERR_UNREACHABLE, probes[0].why);
+        return probe_report_failure(o->command, probes, &servers);
     }
     return print(o);
 }
@@ -193,8 +193,8 @@ static int find_leader(const struct options *o, uint64_t until_ms, int *at)
     *at = probe_await_leader(probes, &servers, now_ms < until_ms ? until_ms - now_ms : 1,
                              &answered);
     if (*at >= 0) return CLI_OK;
-    return report_error(o->command, answered == 0 ? ERR_UNREACHABLE : ERR_NO_QUORUM,
-                        answered == 0 ? probes[0].why : "the cluster has no leader");
+    if (answered == 0) return probe_report_failure(o->command, probes, &servers);
+    return report_error(o->command, ERR_NO_QUORUM, "the cluster has no leader");
 }
 
 static bool all_support(uint32_t level)

@@ -1,5 +1,7 @@
 #include "cli/common/broadcast.h"
 
+#include <stdio.h>
+
 #include "cli/common/probe.h"
 #include "cli/common/report.h"
 #include "core/base/errors.h"
@@ -34,43 +36,69 @@ static void take_page(void *ctx, const msgpack_object *result)
     p->fn(p->ctx, result);
 }
 
-/* False: it does not answer, or not this. */
-static bool hear_one(const struct server *server, enum method method, remote_result_fn fn,
-                     void *ctx)
+struct broadcast {
+    enum method method;
+    remote_result_fn fn;
+    void *ctx;
+    bool optional; /* a denial is expected, and servers need not record it */
+    int code;      /* the most informative failure so far */
+    char message[512];
+};
+
+static int ask_page(struct remote *remote, const struct broadcast *b,
+                    struct answer_page *page)
 {
-    struct answer_page page = { .fn = fn, .ctx = ctx };
+    struct client_request request = { .method = b->method };
     struct buf options = { 0 };
+
+    if (page->next != 0) {
+        pack_cstr(&options, "after");
+        pack_uint(&options, page->next);
+        request.options_count++;
+    }
+    if (b->optional) {
+        pack_cstr(&options, "optional");
+        pack_bool(&options, true);
+        request.options_count++;
+    }
+    request.options = buf_bytes(&options);
+    page->next = 0;
+    const int code = remote_ask(remote, &request, ASK_MS, take_page, page);
+
+    buf_fini(&options);
+    return code;
+}
+
+/* Returns false, and notes the reason in `b`, if the server gave no complete result. */
+static bool ask_server(const struct server *server, struct broadcast *b)
+{
+    struct answer_page page = { .fn = b->fn, .ctx = b->ctx };
     struct remote remote;
-    int code;
 
     remote_open_one(&remote, server, ASK_MS);
-    do {
-        struct client_request request = { .method = method };
-        buf_clear(&options);
-        if (page.next != 0) {
-            pack_cstr(&options, "after");
-            pack_uint(&options, page.next);
-            request.options = buf_bytes(&options);
-            request.options_count = 1;
-            page.next = 0;
-        }
-        code = remote_ask(&remote, &request, ASK_MS, take_page, &page);
-    } while (code == 0 && page.next != 0);
-    buf_fini(&options);
+    int code = ask_page(&remote, b, &page);
+
+    if (b->optional && (code == ERR_BAD_OPTION || code == ERR_BAD_PARAMS)) {
+        b->optional = false; /* servers before 0.3.0 do not have this option */
+        code = ask_page(&remote, b, &page);
+    }
+    while (code == 0 && page.next != 0) code = ask_page(&remote, b, &page);
+    if (code != 0 && (b->code == 0 || b->code == ERR_UNREACHABLE)) {
+        b->code = code;
+        snprintf(b->message, sizeof b->message, "%.500s", remote.message);
+    }
     remote_close(&remote);
     return code == 0;
 }
 
-static int hear(struct cluster *c, const struct options *o, enum method method,
-                remote_result_fn fn, void *ctx)
+static int ask_all(struct cluster *c, const struct options *o, struct broadcast *b)
 {
     int answered = 0;
 
     (void) probe_all(c->probes, &c->servers,
                      o->timeout_ms < ASK_MS ? o->timeout_ms : ASK_MS);
     for (size_t i = 0; i < c->servers.count; i++) {
-        if (c->probes[i].node != 0)
-            answered += hear_one(&c->servers.at[i], method, fn, ctx);
+        if (c->probes[i].node != 0) answered += ask_server(&c->servers.at[i], b);
     }
     return answered;
 }
@@ -79,22 +107,29 @@ int broadcast_request(const struct options *o, enum method method, remote_result
                       void *ctx)
 {
     static struct cluster c;
+    struct broadcast b = { .method = method, .fn = fn, .ctx = ctx };
     const int status = read_servers(o, &c);
 
     if (status != 0) return status;
-    return hear(&c, o, method, fn, ctx) > 0
-               ? 0
-               : report_error(o->command, ERR_UNREACHABLE, o->servers);
+    const int answered = ask_all(&c, o, &b);
+
+    /* If only some servers deny the request, the result would silently be incomplete. */
+    if (answered > 0 && b.code != ERR_NOT_PERMITTED) return 0;
+    return b.code != 0 ? report_error(o->command, b.code, b.message)
+                       : probe_report_failure(o->command, c.probes, &c.servers);
 }
 
 int broadcast_receive(const struct options *o, enum method method, remote_result_fn fn,
                       void *ctx)
 {
     static struct cluster c;
+    struct broadcast b = {
+        .method = method, .fn = fn, .ctx = ctx, .optional = method == METHOD_SESSION_LIST
+    };
     char why[300];
 
     if (remote_servers(o->servers, &c.servers, why, sizeof why) != 0) return -1;
-    return hear(&c, o, method, fn, ctx);
+    return ask_all(&c, o, &b);
 }
 
 int broadcast_open_leader(const struct options *o, struct remote *remote)
@@ -105,10 +140,8 @@ int broadcast_open_leader(const struct options *o, struct remote *remote)
 
     if (status != 0) return status;
     leader = probe_await_leader(c.probes, &c.servers, o->timeout_ms, &answered);
-    if (leader < 0) {
-        return report_error(o->command, answered == 0 ? ERR_UNREACHABLE : ERR_NO_QUORUM,
-                            o->servers);
-    }
+    if (answered == 0) return probe_report_failure(o->command, c.probes, &c.servers);
+    if (leader < 0) return report_error(o->command, ERR_NO_QUORUM, o->servers);
     remote_open_one(remote, &c.servers.at[leader], ASK_MS);
     return 0;
 }

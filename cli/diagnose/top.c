@@ -17,9 +17,9 @@
 enum { LOOK_US = 1000000, ROWS = 20 };
 
 struct busy_client {
-    uint64_t node, number;
+    uint64_t node, number, key;
     uint64_t requests, work, sent, unread, watches;
-    char name[64], address[64];
+    char name[64], address[64], user[72];
 };
 
 typedef int (*row_order)(const void *a, const void *b);
@@ -61,6 +61,8 @@ static void on_clients(void *ctx, const msgpack_object *result)
                                  .sent = rpc_uint(rpc_member(from, "sent_bytes"), 0),
                                  .unread = rpc_uint(rpc_member(from, "unread_bytes"), 0),
                                  .watches = rpc_uint(rpc_member(from, "watches"), 0) };
+        c.key = rpc_uint(rpc_member(from, "key"), 0);
+        copy(c.user, sizeof c.user, rpc_member(from, "user"));
         copy(c.name, sizeof c.name, rpc_member(from, "name"));
         copy(c.address, sizeof c.address, rpc_member(from, "address"));
         buf_put(&l->clients, &c, sizeof c);
@@ -108,15 +110,18 @@ static void subtract(struct look *now, const struct look *before)
 
 static void put_plain(struct buf *out, const struct look *l)
 {
-    buf_printf(out, "%-32s %-22s %6s %9s %6s %10s %8s %10s\n", "client", "address",
-               "server", "req/s", "work", "sent kB/s", "watches", "unread kB");
+    buf_printf(out, "%-32s %-22s %6s %9s %6s %10s %8s %10s  %s\n", "client", "address",
+               "server", "req/s", "work", "sent kB/s", "watches", "unread kB", "user");
     for (size_t i = 0; i < count_of(l) && i < ROWS; i++) {
         const struct busy_client *c = at(l, i);
         buf_printf(out,
                    "%-32s %-22s %6" PRIu64 " %9" PRIu64 " %5.1f%% %10" PRIu64 " %8" PRIu64
-                   " %10" PRIu64 "\n",
+                   " %10" PRIu64 "  %s",
                    c->name[0] != '\0' ? c->name : "-", c->address, c->node, c->requests,
-                   (double) c->work / 1e4, c->sent / 1000, c->watches, c->unread / 1000);
+                   (double) c->work / 1e4, c->sent / 1000, c->watches, c->unread / 1000,
+                   c->user[0] != '\0' ? c->user : "-");
+        if (c->key != 0) buf_printf(out, ", key %" PRIu64, c->key);
+        buf_put_u8(out, '\n');
     }
     if (count_of(l) > ROWS) buf_printf(out, "... and %zu more\n", count_of(l) - ROWS);
 }
@@ -130,6 +135,8 @@ static void put_json(struct buf *out, const struct look *l)
         json_put_string(out, bytes_str(c->name));
         buf_printf(out, ",\"address\":");
         json_put_string(out, bytes_str(c->address));
+        buf_printf(out, ",\"key\":%" PRIu64 ",\"user\":", c->key);
+        json_put_string(out, bytes_str(c->user));
         buf_printf(out,
                    ",\"server\":%" PRIu64 ",\"number\":%" PRIu64 ",\"requests_s\":%" PRIu64
                    ",\"work_us_s\":%" PRIu64 ",\"sent_bytes_s\":%" PRIu64

@@ -90,6 +90,7 @@ static bool ask_about(struct why *w, enum method method, const char *path,
     ask_init(&a, w->o, method, false);
     pack_cstr(&a.params, path);
     a.args_count = 1;
+    ask_level(&a);
     if (method == METHOD_CHILDREN) {
         ask_option(&a, "limit");
         pack_uint(&a.options, HOLDERS_TOLD_MAX);
@@ -221,6 +222,13 @@ static int tell(struct why *w, const char *path)
     return w->code;
 }
 
+static int fail(const struct why *w, int code)
+{
+    if (code != ERR_NO_QUORUM) return ask_fail(w->o, code, w->remote.message);
+    return report_error(w->o->command, code,
+                        "pass --any to see one server's last known state");
+}
+
 int command_why(const struct options *o)
 {
     if (strcmp(o->words[0], "slow") == 0) return why_slow_print(o);
@@ -230,8 +238,8 @@ int command_why(const struct options *o)
     if (remote_open(&w.remote, o, 0) != 0) return ask_fail(o, ERR_CONFIG, w.remote.message);
     session_owners_fetch(&w.who, o);
     const int code = tell(&w, o->words[0]);
-    const int status = code != 0 ? ask_fail(o, code, w.remote.message)
-                                 : report_write(o->command, buf_bytes(&w.text));
+    const int status =
+        code != 0 ? fail(&w, code) : report_write(o->command, buf_bytes(&w.text));
     remote_close(&w.remote);
     session_owners_fini(&w.who);
     buf_fini(&w.text);

@@ -13,7 +13,7 @@ enum { TOLD_MAX = 20 };
 struct slow {
     uint64_t node, took_us, queued_us, disk_us, ago_ms, leaders, stalls;
     bool is_call;
-    char method[32], about[160], client[160], result[32];
+    char method[32], about[160], client[160], user[72], result[32];
 };
 
 static void copy(char *to, size_t size, const msgpack_object *from, const char *name)
@@ -49,6 +49,7 @@ static void on_slow(void *ctx, const msgpack_object *result)
         copy(s.method, sizeof s.method, from, "method");
         copy(s.about, sizeof s.about, from, "about");
         copy(s.result, sizeof s.result, from, "result");
+        copy(s.user, sizeof s.user, from, "user");
         copy(s.client, sizeof s.client, from, "name");
         if (s.client[0] == '\0') copy(s.client, sizeof s.client, from, "address");
         buf_put(all, &s, sizeof s);
@@ -109,6 +110,7 @@ static void put_plain(struct buf *out, const struct slow *all, size_t count)
         buf_printf(out, "%7.3f s  %-12s %s  %s, server %" PRIu64 ", %" PRIu64 " s ago",
                    (double) s->took_us / 1e6, s->method, s->about, s->client, s->node,
                    s->ago_ms / 1000);
+        if (s->user[0] != '\0') buf_printf(out, ", user %s", s->user);
         if (strcmp(s->result, "ok") != 0) buf_printf(out, ", %s", s->result);
         put_why(out, s);
     }
@@ -130,6 +132,7 @@ static void put_json(struct buf *out, const struct slow *all, size_t count)
         put_text(out, "method", s->method);
         put_text(out, "about", s->about);
         put_text(out, "client", s->client);
+        put_text(out, "user", s->user);
         put_text(out, "result", s->result);
         buf_printf(out,
                    "\"server\":%" PRIu64 ",\"took_us\":%" PRIu64 ",\"queued_us\":%" PRIu64

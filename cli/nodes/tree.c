@@ -88,10 +88,9 @@ static void put_json(struct printing *p, struct bytes name, uint64_t level,
     if (level < p->levels) buf_put_bytes_raw(&p->text, BYTES_LIT(",\"children\":["));
 }
 
-static void put_node(struct printing *p, const msgpack_object *node)
+static void put_path(struct printing *p, struct bytes path, bool parent,
+                     const msgpack_object *data)
 {
-    const struct bytes path = rpc_bytes(rpc_member(node, "path"));
-    const msgpack_object *data = rpc_member(node, "data");
     const uint64_t level = slashes(path) - p->top;
     const bool has_sibling = p->open > level;
 
@@ -100,14 +99,34 @@ static void put_node(struct printing *p, const msgpack_object *node)
         if (has_sibling) buf_put_u8(&p->text, ',');
         put_json(p, name_of(path, level), level, data);
     } else {
-        const msgpack_object *stat = rpc_member(node, "stat");
-        const bool parent = rpc_uint(rpc_member(stat, "numChildren"), 0) > 0;
-
         put_plain(p, name_of(path, level), level, parent, data);
     }
     p->open = level + 1;
     buf_clear(&p->last);
     buf_put_bytes_raw(&p->last, path);
+}
+
+/* The server omits a node that the user may not read, but not its readable descendants. Such
+ * a node is printed by its name alone, so that they appear under their real parent. */
+static void put_missing_parents(struct printing *p, struct bytes path)
+{
+    size_t same = 0;
+
+    if (p->last.len == 0) return;
+    while (same < path.len && same < p->last.len && path.ptr[same] == p->last.ptr[same]) same++;
+    if (same == p->last.len && same < path.len && path.ptr[same] == '/') same++;
+    for (size_t i = same; i < path.len; i++) {
+        if (path.ptr[i] == '/') put_path(p, bytes_of(path.ptr, i), true, NULL);
+    }
+}
+
+static void put_node(struct printing *p, const msgpack_object *node)
+{
+    const struct bytes path = rpc_bytes(rpc_member(node, "path"));
+    const msgpack_object *stat = rpc_member(node, "stat");
+
+    put_missing_parents(p, path);
+    put_path(p, path, rpc_uint(rpc_member(stat, "numChildren"), 0) > 0, rpc_member(node, "data"));
 }
 
 /* --- pages --- */

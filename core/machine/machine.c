@@ -159,9 +159,15 @@ bool machine_place_peek(struct bytes key, struct bytes value, uint64_t *slot)
 static void record_user(struct kv_overlay *o, const struct txn *t, uint64_t zxid)
 {
     struct access_principal who;
+    struct format_version level;
 
     if (t->by == 0 || t->ops.len == 0 || t->ops.ptr[0] != OP_SESSION_OPEN) return;
-    if (principal_find(&o->view, t->by, &who)) session_own(o, zxid, zxid, bytes_str(who.name));
+    if (!principal_find(&o->view, t->by, &who)) return;
+    const bool records_key = t->by >= PRINCIPAL_KEYS_FIRST &&
+                             format_version_read(&o->view, &level) == 0 &&
+                             level.number >= LEVEL_0_3;
+
+    session_own(o, zxid, zxid, bytes_str(who.name), records_key ? t->by : 0);
 }
 
 void machine_record(struct kv_overlay *o, const struct txn *t, uint64_t zxid)

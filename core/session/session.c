@@ -57,19 +57,36 @@ bool session_read(struct kv_view *v, uint64_t id, struct session *s)
     return session_cell_read(v, id, s) && s->timeout_ms > 0;
 }
 
-void session_own(struct kv_overlay *o, uint64_t zxid, uint64_t id, struct bytes user)
+void session_own(struct kv_overlay *o, uint64_t zxid, uint64_t id, struct bytes user, uint64_t key)
 {
     uint8_t room[KV_ID_KEY_BYTES];
+    struct buf cell = { 0 };
 
-    kv_put(o, kv_id_key(room, 'w', id), user, zxid);
+    buf_put_bytes_raw(&cell, user);
+    if (key != 0) {
+        buf_put_u8(&cell, 0);
+        buf_put_u64(&cell, key);
+    }
+    kv_put(o, kv_id_key(room, 'w', id), buf_bytes(&cell), zxid);
+    buf_fini(&cell);
 }
 
 struct bytes session_user(struct kv_view *v, uint64_t id)
 {
     uint8_t room[KV_ID_KEY_BYTES];
-    struct bytes user;
+    struct bytes cell;
 
-    return kv_get(v, kv_id_key(room, 'w', id), &user) ? user : BYTES_LIT("");
+    return kv_get(v, kv_id_key(room, 'w', id), &cell) ? bytes_cut(&cell, 0) : BYTES_LIT("");
+}
+
+uint64_t session_key(struct kv_view *v, uint64_t id)
+{
+    uint8_t room[KV_ID_KEY_BYTES];
+    struct bytes cell;
+
+    if (!kv_get(v, kv_id_key(room, 'w', id), &cell)) return 0;
+    (void) bytes_cut(&cell, 0);
+    return cell.len == sizeof(uint64_t) ? get_u64(cell.ptr) : 0;
 }
 
 bool session_is_ending(struct kv_view *v, uint64_t id)

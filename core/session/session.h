@@ -14,7 +14,8 @@
  * Cell 'r' id seq:  the result's bytes (core/machine/result.h); of a call that still waits
  *                   0x00 and, as u64, the zxid of its first commit: no result begins so
  *
- * Cell 'w' id:  the name of the user who opened it; from level 2 on, and if it has one
+ * Cell 'w' id:  the name of the user who opened it; from level 2 on, and if it has one. From
+ *               level 3 on, a user with a key is followed by 0x00 and the key number as u64
  * Cell 'x' id:  the exceptions of a selective acknowledgement, as ascending u64. A call that
  *               waits keeps `ack` from advancing, so the client acknowledges everything up to
  *               `ack_high` except these. Entries at or below `ack` mean nothing
@@ -47,8 +48,11 @@ struct session {
 bool session_read(struct kv_view *v, uint64_t id, struct session *s);
 
 /* Whose it is from now on; whose it is, "" of one that was opened without a name. Borrowed. */
-void session_own(struct kv_overlay *o, uint64_t zxid, uint64_t id, struct bytes user);
+void session_own(struct kv_overlay *o, uint64_t zxid, uint64_t id, struct bytes user,
+                 uint64_t key);
 struct bytes session_user(struct kv_view *v, uint64_t id);
+/* The number of the key that opened the session, or 0 if none was recorded. */
+uint64_t session_key(struct kv_view *v, uint64_t id);
 
 /* SESSION_OPEN, SESSION_END and SESSION_CLOSE: their effect on the cells. End drops the 'r'
  * cells; close the 's' cell too: the ephemerals were deleted by ops before it. */

@@ -20,7 +20,7 @@ int tx_ask_owner(struct tx *t, struct bytes path, const struct node *n)
 
     if (t->who == NULL || n->owner == 0 || n->owner == t->session) return 0;
     if (!kv_get(&t->over.view, kv_id_key(room, 'w', n->owner), &user)) return 0;
-    if (bytes_equal(user, bytes_str(t->who->name))) return 0;
+    if (bytes_equal(bytes_cut(&user, 0), bytes_str(t->who->name))) return 0;
     return permission_check(t->who, PERMISSION_ADMIN | PERMISSION_ALONE, path)
                ? 0
                : ERR_NOT_PERMITTED;

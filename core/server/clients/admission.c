@@ -7,6 +7,7 @@
 #include "core/base/errors.h"
 #include "core/base/hash.h"
 #include "core/base/log.h"
+#include "core/rpc/close_reasons.h"
 #include "core/server/clients/read_auth.h"
 #include "core/server/clients/user_load.h"
 #include "core/server/net/address.h"
@@ -234,7 +235,7 @@ static const char *reject_for_slot(const struct conn *c)
                  s->conns_count);
     }
     snprintf(a->why, sizeof a->why,
-             "%s %u connections, which is the limit %s: close some, use another server, or "
+             "%s %u " CLOSE_REASON_FULL " %s: close some, use another server, or "
              "raise the server's file descriptor limit (ulimit -n)",
              by_address ? "your address has" : "this server has",
              by_address ? address_max(s) : s->conns_max,

@@ -49,6 +49,7 @@ void slow_log_note(struct slow_log *s, const struct job *j)
     address_of_caller(&c->stream, address);
     snprintf(r->address, sizeof r->address, "%.*s", (int) sizeof r->address - 1, address);
     memcpy(r->name, c->name, sizeof r->name);
+    if (c->who.key != PRINCIPAL_UNCHECKED) memcpy(r->user, c->who.name, sizeof r->user);
     memcpy(r->about, j->about, j->about_len);
 }
 

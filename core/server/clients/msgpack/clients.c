@@ -44,13 +44,21 @@ static void put_who(struct conn *c, struct buf *out)
     put_str(out, "address", address);
 }
 
+/* 0: the connection did not authenticate with a key or a user's certificate. */
+static uint64_t key_of(const struct conn *c)
+{
+    return c->who.key >= PRINCIPAL_KEYS_FIRST ? c->who.key : 0;
+}
+
 static void put_client(struct conn *c, struct buf *out)
 {
     const uint64_t now_ms = uv_now(c->service->loop);
 
-    pack_map(out, 11);
+    pack_map(out, 13);
     put_uint(out, "number", c->number);
     put_who(c, out);
+    put_str(out, "user", c->who.key == PRINCIPAL_UNCHECKED ? "" : c->who.name);
+    put_uint(out, "key", key_of(c));
     put_str(out, "wire", c->wire->name);
     put_uint(out, "connected_ms", now_ms - c->opened_ms);
     put_uint(out, "requests", c->asked_count);
@@ -124,7 +132,8 @@ static void put_all_sessions(struct service *s, uint32_t msgid, uint64_t after,
 
     for (; seen < PAGE_SESSIONS && session_next(view, &after); seen++) {
         if (!session_read(view, after, &session)) continue;
-        pack_map(&list.items, 2);
+        pack_map(&list.items, 3);
+        put_uint(&list.items, "key", session_key(view, after));
         put_session(s, after, &list.items);
         list.count++;
     }
@@ -144,7 +153,8 @@ static void put_attached_sessions(struct service *s, uint32_t msgid, uint64_t af
         last = at->number;
         LIST_EACH(link, &at->sessions)
         {
-            pack_map(&list.items, 4);
+            pack_map(&list.items, 5);
+            put_uint(&list.items, "key", key_of(at));
             put_session(s, CONTAINER_OF(link, struct attachment, by_conn)->session,
                         &list.items);
             put_who(at, &list.items);

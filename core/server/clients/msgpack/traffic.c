@@ -34,11 +34,12 @@ static void put_slow(void *ctx, const struct slow_request *r, bool is_call)
     struct buf *out = &to->list.items;
 
     to->list.count++;
-    pack_map(out, 12);
+    pack_map(out, 13);
     put_str(out, "method", r->method);
     pack_cstr(out, "about");
     pack_message(out, bytes_of(r->about, r->about_len));
     put_str(out, "name", r->name);
+    put_str(out, "user", r->user);
     put_str(out, "address", r->address);
     put_uint(out, "ago_ms", to->now_ms - r->ended_ms);
     put_uint(out, "took_us", r->took_us);

@@ -4,6 +4,7 @@
 #include <sys/random.h>
 
 #include "core/access/principal.h"
+#include "core/access/rules.h"
 #include "core/base/check.h"
 #include "core/tls/digest.h"
 #include "core/server/clients/conn.h"
@@ -153,9 +154,7 @@ static uint32_t lines_put(struct buf *out, struct bytes text)
 {
     uint32_t count = 0;
 
-    while (text.len > 0) {
-        const struct bytes line = bytes_cut(&text, '\n');
-
+    for (struct bytes line; rule_line(&text, &line);) {
         if (line.len > 0) pack_str(out, line);
         count += line.len > 0;
     }
@@ -209,7 +208,8 @@ struct listing {
     struct bytes only; /* the one user that was asked for; null: all */
     struct listed_key *at;
     size_t count, size;
-    struct buf rows, keys, lines;
+    struct kv_view *view;
+    struct buf rows, keys, lines, path, problem;
     uint32_t rows_count;
     size_t next; /* of `at`, which are sorted then: users come in that order, too */
 };
@@ -243,6 +243,25 @@ static int compare_users(const void *a, const void *b)
     return x->at < y->at ? -1 : 1;
 }
 
+static bool text_of(void *ctx, struct bytes user, struct bytes *text)
+{
+    struct listing *l = ctx;
+    struct node n;
+
+    path_join(&l->path, BYTES_LIT(ACCESS_USERS), user);
+    if (!node_read(l->view, buf_bytes(&l->path), &n)) return false;
+    *text = n.data;
+    return true;
+}
+
+/* Rules can be invalid if an earlier release stored them, or if an inherited user changed. */
+static bool check_rules(struct listing *l, struct bytes user, struct bytes text)
+{
+    const struct rules_source source = { .ctx = l, .text_of = text_of };
+
+    return rules_check(text, user, &source, &l->problem);
+}
+
 static void list_user(void *ctx, struct bytes name, const struct node *n)
 {
     struct listing *l = ctx;
@@ -254,7 +273,13 @@ static void list_user(void *ctx, struct bytes name, const struct node *n)
 
     while (l->next < l->count && bytes_cmp(l->at[l->next].user, name) < 0) l->next++;
     for (end = l->next; end < l->count && bytes_equal(l->at[end].user, name);) end++;
-    pack_map(&l->rows, 3);
+    const bool is_valid = check_rules(l, name, n->data);
+
+    pack_map(&l->rows, 3u + !is_valid);
+    if (!is_valid) {
+        pack_cstr(&l->rows, "problem");
+        pack_message(&l->rows, buf_bytes(&l->problem));
+    }
     pack_cstr(&l->rows, "name");
     pack_str(&l->rows, name);
     pack_cstr(&l->rows, "rules");
@@ -273,7 +298,7 @@ static void list_user(void *ctx, struct bytes name, const struct node *n)
 void users_list(struct buf *out, const struct job *j)
 {
     struct driver *d = j->conn->service->driver;
-    struct listing l = { 0 };
+    struct listing l = { .view = driver_view(d) };
 
     if (j->body.len > 0) l.only = buf_bytes(&j->body);
     children_walk(driver_view(d), BYTES_LIT(ACCESS_KEYS), list_key, &l);
@@ -289,21 +314,23 @@ void users_list(struct buf *out, const struct job *j)
     buf_fini(&l.rows);
     buf_fini(&l.keys);
     buf_fini(&l.lines);
+    buf_fini(&l.path);
+    buf_fini(&l.problem);
 }
 
 /* --- refusals --- */
 
-/* "allow write /apps/web": the rule that it would take. */
-static void put_needed(struct buf *out, const struct denial_row *row)
+/* "allow write /apps/web": the rule that it would take. No rule helps a removed key. */
+static void put_needed(struct buf *out, const struct denial_row *row, bool helps)
 {
     struct buf rule = { 0 };
 
     buf_put_bytes_raw(&rule, BYTES_LIT("allow "));
     buf_put_bytes_raw(&rule, bytes_str(row->right));
     buf_put_u8(&rule, ' ');
-    buf_put_bytes_raw(&rule, buf_bytes(&row->path));
+    rule_put_path(&rule, buf_bytes(&row->path));
     pack_cstr(out, "needs");
-    pack_str(out, buf_bytes(&rule));
+    pack_str(out, helps ? buf_bytes(&rule) : BYTES_LIT(""));
     buf_fini(&rule);
 }
 
@@ -318,17 +345,18 @@ void users_refused(struct conn *c, uint32_t msgid, const struct rpc_values *v,
 
     while ((row = denials_next(&s->denials, row)) != NULL) {
         struct access_principal who;
+        const bool exists = principal_find(driver_view(s->driver), row->by, &who);
 
-        (void) principal_find(driver_view(s->driver), row->by, &who);
         if (only->given && !bytes_equal(only->bytes, bytes_str(who.name))) continue;
-        pack_map(&rows, 6);
+        pack_map(&rows, 7);
+        put_uint(&rows, "key", row->by >= PRINCIPAL_KEYS_FIRST ? row->by : 0);
         put_uint(&rows, "time_ms", (uint64_t) row->time_ms);
         put_str(&rows, "user", who.name);
         put_str(&rows, "do", row->right);
         pack_cstr(&rows, "path");
         pack_str(&rows, buf_bytes(&row->path));
         put_uint(&rows, "count", row->count);
-        put_needed(&rows, row);
+        put_needed(&rows, row, exists);
         count++;
     }
     rpc_response_begin(out, msgid);
