@@ -27,8 +27,8 @@ void recipe_word_split(struct bytes word, struct bytes *recipe, struct bytes *fu
     const size_t len = span_until(word, '.', ':');
 
     *recipe = bytes_of(word.ptr, len);
-    *function = len == word.len ? (struct bytes){ 0 }
-                                : bytes_of(word.ptr + len + 1, word.len - len - 1);
+    *function = (struct bytes){ 0 };
+    if (len < word.len) *function = bytes_of(word.ptr + len + 1, word.len - len - 1);
 }
 
 static bool is_lock_variant(struct bytes recipe, struct bytes function)

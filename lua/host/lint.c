@@ -143,7 +143,8 @@ struct lint {
     struct buf *out;
     unsigned count;
     lua_State *L;       /* at 1 the environment, at 2 the names that are local, at 3 tx */
-    struct token before, now, after;
+    struct token earlier, before, now, after;
+    bool tx_is_variable; /* `local` or `for` declares the name, so it may be any table */
     struct lexer lexer;
     bool declares; /* between local, for or function's ( and what ends the list of names */
     int braces;
@@ -191,6 +192,7 @@ static void add_local(struct lint *l, struct bytes name)
 
 static void advance(struct lint *l)
 {
+    l->earlier = l->before;
     l->before = l->now;
     l->now = l->after;
     l->after = next_token(&l->lexer);
@@ -223,6 +225,7 @@ static void note_locals(struct lint *l)
                         is(&l->before, "for") || is(&l->before, "function") ||
                         is(&l->before, "(");
 
+            l->tx_is_variable |= l->declares && more && !parameters && is(&l->now, "tx");
             if (l->declares && more && !attribute) add_local(l, l->now.text);
             else if (l->declares && !attribute) l->declares = parameters;
         }
@@ -230,6 +233,28 @@ static void note_locals(struct lint *l)
 }
 
 /* --- findings --- */
+
+static bool is_field_of_tx(const struct token *t)
+{
+    return is(t, "id") || is(t, "session") || is(t, "zxid") || is(t, "user");
+}
+
+/* "tx.name". A method may be passed on, or be called with `tx` as its first argument. */
+static void check_field_of_tx(struct lint *l)
+{
+    struct lexer ahead = l->lexer;
+    const struct token next = next_token(&ahead), first = next_token(&ahead);
+    const bool called = is(&next, "(") ? !is(&first, "tx") : next.kind == TOKEN_TEXT;
+
+    if (l->tx_is_variable || is(&l->earlier, ".") || is_field_of_tx(&l->after)) return;
+    if (!has(l->L, 3, l->after.text)) {
+        tell(l, l->after.line, "is not a field of tx: the fields are id, session, user and zxid",
+             l->after.text);
+    } else if (called) {
+        tell(l, l->after.line, "is a method of tx: call it with a colon, not a dot",
+             l->after.text);
+    }
+}
 
 /* "tx:name", "string.name": of what we know all members. */
 static void check_member(struct lint *l)
@@ -241,6 +266,7 @@ static void check_member(struct lint *l)
         if (!has(l->L, 3, name)) tell(l, l->after.line, "is not a method of tx", name);
         return;
     }
+    if (is(&l->before, "tx") && is(&l->now, ".")) check_field_of_tx(l);
     if (!is(&l->now, ".") || l->before.kind != TOKEN_NAME || has(l->L, 2, owner)) return;
     lua_pushlstring(l->L, (const char *) owner.ptr, owner.len);
     if (lua_gettable(l->L, 1) == LUA_TTABLE && !has(l->L, lua_gettop(l->L), name)) {

@@ -268,6 +268,7 @@ int sandbox_call(struct sandbox *s, lua_CFunction function, void *ctx)
     int status, given = lua_gettop(s->lua);
 
     CHECK(given <= 1);
+    buf_clear(&s->stack); /* Lua calls no handler when an allocation fails */
     lua_pushcfunction(s->lua, note_stack); /* no push here allocates, so none can raise */
     lua_pushcfunction(s->lua, function);
     lua_pushlightuserdata(s->lua, ctx);

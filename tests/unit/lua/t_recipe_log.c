@@ -1,4 +1,4 @@
-/* t_recipe_log.c -- the arguments of a failed call cannot make recipe.log unreadable. */
+/* t_recipe_log.c -- what recipe.log contains about a failed call. */
 #include "core/rpc/rpc.h"
 #include "lua/sandbox/value.h"
 #include "tests/lib/recipe_one.h"
@@ -49,8 +49,30 @@ static void arguments_are_logged_only_if_the_response_can_hold_them(void)
     bench_fini(&bench);
 }
 
+static void a_run_over_budget_does_not_inherit_the_stack_of_an_earlier_failure(void)
+{
+    static const char *const greedy[] = { "m.fuel", "m.memory" };
+    struct bytes note = { 0 };
+
+    fresh();
+    bench_recipe_put(&bench, "m",
+                     BYTES_LIT("return { a = function() error() end,\n"
+                               "fuel = function() while true do end end,\n"
+                               "memory = function() return ('x'):rep(1 << 28) end }"));
+    for (size_t i = 0; i < 2; i++) {
+        (void) ask(1, "m.a", "{}");
+        OK(host_note_at(bench.host, 2 * i, &note));
+        OK(memmem(note.ptr, note.len, "m:1", 3) != NULL);
+        (void) ask(1, greedy[i], "{}");
+        OK(host_note_at(bench.host, 2 * i + 1, &note));
+        OK(memmem(note.ptr, note.len, "m:1", 3) == NULL);
+    }
+    bench_fini(&bench);
+}
+
 int main(void)
 {
     TEST(arguments_are_logged_only_if_the_response_can_hold_them);
+    TEST(a_run_over_budget_does_not_inherit_the_stack_of_an_earlier_failure);
     return tap_done();
 }

@@ -136,6 +136,20 @@ y:4: nope is not a method of tx
 y:5: dump is not available in the sandbox's version of that library
 y:8: zz is not defined in the sandbox
 "
+cat > "$dir/y.lua" <<'END'
+return { f = function(tx, args)
+  tx.get("/a")
+  tx.get "/a"
+  tx.get(tx, args.tx.other)
+  pcall(tx.get, tx, tx.id .. tx.session .. tx.zxid .. tx.user)
+  return tx.usr
+end }
+END
+check_says "a method of tx with a dot and an unknown field are told" 1 \
+    "y:2: get is a method of tx: call it with a colon, not a dot
+y:3: get is a method of tx: call it with a colon, not a dot
+y:6: usr is not a field of tx: the fields are id, session, user and zxid
+"
 printf '\377\376r\0' > "$dir/y.lua"
 check_says "a file of another encoding is told as that" 1 "y:1: the file is UTF-16: save it as UTF-8
 "
