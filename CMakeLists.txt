@@ -184,7 +184,7 @@ add_executable(tidelock-sim ${sim_sources} tests/lib/memory_store.c tests/lib/co
 # of the simulator in the place of libuv's: so of the archive only what is called.
 target_link_libraries(tidelock-sim $<TARGET_FILE:tl_server> tl_tls tl_replica tl_watch tl_log tl_lua
                                    tl_rpc tl_client)
-target_link_libraries(tidelock-sim tl_backup)
+target_link_libraries(tidelock-sim tl_backup tl_health)
 add_dependencies(tidelock-sim tl_server)
 
 # Random recipes against the sandbox: tests/fuzz/scripts.c.

@@ -22,8 +22,13 @@ enum { SCRIPT_HISTORY_MAX = 20 };
 /* <here>/<name> lists what the recipe of that name is bound to: script_bindings, encoded. */
 #define SCRIPT_EVENTS "/tidelock/events"
 
-/* <here>/<name>/<function> says when that function ran last, of those that run by the time: trigger_schedule.c
- * has the pattern under which these stand among the bindings. */
+enum {
+    SCRIPT_NAME_BYTES_MAX = 64, /* of a recipe and of a function */
+    SCRIPT_BINDINGS_MAX = 16,   /* of one recipe */
+};
+
+/* The progress of scheduled functions, and the pattern of a schedule among the bindings:
+ * resolver/trigger_schedule.c. */
 #define SCRIPT_TIMES "/tidelock/times"
 #define SCRIPT_TIME_PATTERN "/../%" SCNd64 "/%" SCNd64 /* every so many ms, so many behind */
 enum { SCRIPT_EVERY_MS_MIN = 1000 };
@@ -65,7 +70,9 @@ enum script_cause {
     SCRIPT_EXPIRED, /* ... or expired */
     SCRIPT_TTL,     /* its time was over */
     SCRIPT_EMPTIED, /* a container lost its last child */
-    SCRIPT_DUE,     /* none did: it is time. Only due_ms and missed are set */
+    SCRIPT_DUE,     /* none did: it is time. due_ms and missed are set, and `data` is the
+                     * previous step's cursor, as MessagePack */
+    SCRIPT_LATER,   /* none did: a one-shot timer is due at due_ms. `data` are its arguments */
     SCRIPT_MIGRATES, /* none did: the tree goes to version due_ms. `data` is what the function
                       * answered last, as MessagePack */
 };
@@ -124,6 +131,7 @@ struct script_result {
     struct buf paths;   /* each as buf_put_bytes(); empty = what tx read (tx->reads) */
     bool until_gone;    /* WAIT: run again only when none of `paths` is there */
     uint64_t within_ms; /* WAIT: run again then at the latest; 0 = only for a change */
+    bool continues;     /* DONE, of SCRIPT_DUE: `value` is the cursor for another step */
     uint64_t fuel;      /* what the run cost; SCRIPT_FUEL_MAX is near 10 ms */
 };
 
@@ -146,7 +154,7 @@ static inline void script_result_clear(struct script_result *out)
     buf_clear(&out->value);
     buf_clear(&out->message);
     buf_clear(&out->paths);
-    out->until_gone = false;
+    out->until_gone = out->continues = false;
     out->code = 0;
     out->fuel = out->within_ms = 0;
 }

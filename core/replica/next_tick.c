@@ -2,6 +2,8 @@
 
 #include "core/replica/internal.h"
 
+enum { BACKLOG_MS = 1 }; /* less than one tick's share of work takes */
+
 static_assert(CALM_MS < STALL_MS, "a calm server is not taken for one that stood still");
 
 /* Somebody waits for an answer, to be woken, or for an end that takes several ticks. */
@@ -16,6 +18,7 @@ uint64_t replica_tick_within_ms(const struct replica *r)
 {
     const uint64_t due_ms = paxos_due_ms(r->paxos);
 
+    if (resolver_stats(r->resolver).timers_backlog) return BACKLOG_MS;
     if (is_waited_for(r) || due_ms <= r->ticked_ms + TICK_MS) return TICK_MS;
     return due_ms - r->ticked_ms < CALM_MS ? due_ms - r->ticked_ms : CALM_MS;
 }

@@ -14,7 +14,7 @@ enum {
 }; /* the maximum time between ticks; less than STALL_MS, which indicates a fault */
 
 /* Returns the time from the last tick to the next: TICK_MS while any work is in
- * progress. */
+ * progress, and less while timers are overdue, so that they run back to back. */
 uint64_t replica_tick_within_ms(const struct replica *r);
 
 #endif

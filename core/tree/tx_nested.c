@@ -37,8 +37,10 @@ void tx_begin_inside(struct tx *t, struct tx *around)
 
 int tx_join(struct tx *around, struct tx *t)
 {
-    CHECK(t->unasked.len == 0);
     if (around->ops.len + t->ops.len > TX_BYTES_MAX) return ERR_TOO_LARGE;
+    for (struct reader unasked = reader_of(buf_bytes(&t->unasked)); reader_left(&unasked) > 0;) {
+        buf_put_uint(&around->unasked, around->ops.len + read_uint(&unasked));
+    }
     buf_put_bytes_raw(&around->ops, buf_bytes(&t->ops));
     buf_put_bytes_raw(&around->reads, buf_bytes(&t->reads));
     buf_put_bytes_raw(&around->emptied, buf_bytes(&t->emptied));

@@ -735,6 +735,7 @@ static const luaL_Reg METHODS[] = {
     { "wait_gone", tx_object_wait_gone }, { "count", tx_object_count },
     { "validate", tx_object_validate },   { "log", tx_object_log },
     { "each", tx_object_each },           { "granted", tx_object_granted },
+    { "later", tx_object_later },         { "fuel", tx_object_fuel },
     { "page", tx_object_page },           { "reserve", tx_object_reserve },
     { "waiters", tx_object_waiters },     { "waiting", tx_object_waiting },
     { "check_kind", tx_object_check_kind },

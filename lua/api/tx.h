@@ -66,6 +66,9 @@
  *                          a-z, 0-9 and _; the caller finds it in the details
  *     tx:log(value, ...)   a line for people, kept for the newest runs; a table as JSON
  *     tx:call(name, args)  runs "recipe.function" as a part of this call; returns its value
+ *     tx:later(ms, name [, args])  this recipe's function `name` runs once, after so many ms,
+ *                          in a transaction of its own: core/machine/later.h
+ *     tx:fuel()            what is left of this run's budget
  *     tx:wait(path, ... [, {within}])  `return tx:wait(...)`: commit, and run me again when
  *                          one of these changes; without a path, when anything that I read
  *                          does; within so many ms (10 or more) in any case. With
@@ -109,12 +112,14 @@ struct tx_run {
     const struct script_call *call;
     struct script_result *out; /* says what to wait for */
     bool waits;                /* tx:wait() was called: its value must be returned */
+    bool uses_steps;           /* it read event.at or called tx:fuel() */
     bool far_known;
     uint64_t far; /* reads that memory did not answer, when that was last paid for */
     struct buf name, other, note, queue;
     /* The other recipe's function by its name at 2, with the argument at 3: pushes its
      * value, or raises. */
     void (*call_other)(lua_State *L, struct tx_run *run);
+    bool (*has_function)(lua_State *L, struct bytes name); /* of the running recipe */
     /* tx:log() with its arguments from 2 on; and, while call->steps is set, each function of
      * `tx` that costs something. */
     void (*say)(lua_State *L, struct tx_run *run);

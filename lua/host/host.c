@@ -138,6 +138,8 @@ struct lua_host *host_new(struct sandbox_budget budget)
     h->scripts.undone = host_undone;
     h->scripts.has = host_has;
     h->budget = budget;
+    h->states_bytes_max = HOST_CACHE_BYTES_DEFAULT;
+    list_init(&h->states_by_use);
     for (int i = 0; i < HOST_DEPTH_MAX; i++) {
         struct host_frame *f = &h->frames[i];
 
@@ -145,6 +147,7 @@ struct lua_host *host_new(struct sandbox_budget budget)
         f->run.call = &f->call;
         f->run.out = &f->out;
         f->run.call_other = run_other;
+        f->run.has_function = run_has_function;
         f->run.say = host_say;
         f->run.step = host_step;
     }
@@ -167,8 +170,7 @@ static void frame_fini(struct host_frame *f)
 
 void host_free(struct lua_host *h)
 {
-    for (int i = 0; i < HOST_STATES_MAX; i++)
-        recipe_state_close(&h->states[i]);
+    recipe_states_free(h);
     for (int i = 0; i < HOST_DEPTH_MAX; i++)
         frame_fini(&h->frames[i]);
     for (int i = 0; i < HOST_NOTES_MAX; i++) buf_fini(&h->notes[i]);
@@ -178,6 +180,11 @@ void host_free(struct lua_host *h)
     buf_fini(&h->stack);
     records_free(h);
     free(h);
+}
+
+void host_limit_cache(struct lua_host *h, size_t bytes_max)
+{
+    h->states_bytes_max = bytes_max;
 }
 
 void host_look_beside(struct lua_host *h, struct host_beside beside)

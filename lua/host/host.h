@@ -53,12 +53,14 @@
 #include "lua/sandbox/sandbox.h"
 
 enum {
-    HOST_STATES_MAX = 32,    /* recipes kept loaded; the one longest unused makes room */
-    HOST_NAME_BYTES_MAX = 64, /* of a recipe and of a function */
+    /* Recipes stay loaded up to so many bytes; the least recently used one makes room. */
+    HOST_CACHE_BYTES_DEFAULT = 256 << 20,
+    HOST_STATES_MIN = 32,    /* stay loaded whatever their size */
+    HOST_NAME_BYTES_MAX = SCRIPT_NAME_BYTES_MAX,
     HOST_DEPTH_MAX = 8,      /* recipes that call each other */
     HOST_RUN_FUEL = 200,     /* what any run costs a turn beside its own fuel: near 2 us */
     HOST_PAGES_FUEL = 10000, /* the same, when the recipe's data is put back by the page */
-    HOST_BINDINGS_MAX = 16,  /* of one recipe */
+    HOST_BINDINGS_MAX = SCRIPT_BINDINGS_MAX,
     HOST_RECORDS_MAX = 1024, /* functions with statistics; what comes later has none */
     HOST_ERROR_BYTES_MAX = 160, /* of a last error */
 
@@ -108,6 +110,7 @@ void host_look_beside(struct lua_host *h, struct host_beside beside);
 /* SCRIPT_MEMORY_MAX and SCRIPT_FUEL_MAX are the normal budget of a run. */
 struct lua_host *host_new(struct sandbox_budget budget);
 void host_free(struct lua_host *h);
+void host_limit_cache(struct lua_host *h, size_t bytes_max);
 
 /* Of the function at `index`, from 0 on; false when there are no more. */
 bool host_stats(const struct lua_host *h, size_t index, struct host_stats *out);

@@ -12,6 +12,7 @@
 #ifndef LUA_HOST_HOST_INSIDE_H
 #define LUA_HOST_HOST_INSIDE_H
 
+#include "core/base/table.h"
 #include "lua/host/host.h"
 #include "lua/sandbox/profile.h"
 #include "lua/api/tx.h"
@@ -27,10 +28,12 @@ enum {
     HOST_SAY_FUEL = 30,
     HOST_STEPS_BYTES_MAX = 128 << 10,
 };
-static_assert(HOST_DEPTH_MAX < HOST_STATES_MAX, "the states of one call all have a place");
 
 struct recipe_state {
     struct sandbox sandbox; /* sandbox.lua == NULL: this place is free */
+    struct table_link link; /* these three: of a state in the cache */
+    struct list by_use;
+    size_t bytes;
     char name[HOST_NAME_BYTES_MAX + 1];
     struct buf source; /* H3 */
     struct buf libraries; /* what it required: name, source, each as buf_put_bytes() */
@@ -71,7 +74,9 @@ void host_note_undone(struct lua_host *h, const struct script_call *call, const 
 struct lua_host {
     struct scripts scripts;
     struct sandbox_budget budget;
-    struct recipe_state states[HOST_STATES_MAX];
+    struct table states;       /* by the recipe's name */
+    struct list states_by_use; /* the least recently used first */
+    size_t states_bytes, states_bytes_max;
     uint64_t uses;
     struct host_frame frames[HOST_DEPTH_MAX];
     int depth;                   /* frames in use */
@@ -127,6 +132,7 @@ struct recipe_state *recipe_state_for(struct lua_host *h, struct bytes name,
 bool recipe_state_open(struct lua_host *h, struct recipe_state *s, struct bytes name,
                        struct bytes source, struct script_result *out);
 void recipe_state_close(struct recipe_state *s);
+void recipe_states_free(struct lua_host *h);
 void recipe_state_settle(struct recipe_state *s); /* after a run: H2 */
 bool recipe_state_is_ready(struct lua_host *h, struct bytes name, struct bytes source);
 /* Pushes the recipe's table of functions. */
@@ -144,6 +150,8 @@ enum sandbox_over run_frame(struct host_frame *f, struct script_result *out,
                             const struct sandbox *around);
 /* The tx object's `call_other`. */
 void run_other(lua_State *L, struct tx_run *run);
+/* The tx object's `has_function`. */
+bool run_has_function(lua_State *L, struct bytes name);
 void end_with(struct script_result *out, int code, struct bytes message);
 void end_with_name(struct script_result *out, int code, struct bytes name);
 /* After a call that failed; its error value is on the stack. */

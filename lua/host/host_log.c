@@ -116,7 +116,8 @@ static void pack_lines(msgpack_packer *pk, const struct buf *said)
 static void pack_args(msgpack_packer *pk, const struct script_call *call, struct buf *out)
 {
     pack_text(pk, bytes_str(call->event != NULL ? "path" : "args"));
-    if (call->event != NULL && call->event->cause == SCRIPT_DUE)
+    if (call->event != NULL &&
+        (call->event->cause == SCRIPT_DUE || call->event->cause == SCRIPT_LATER))
         pack_text(pk, BYTES_LIT("its time"));
     else if (call->event != NULL && call->event->cause == SCRIPT_MIGRATES)
         pack_text(pk, BYTES_LIT("its new version"));

@@ -92,6 +92,15 @@ static bool take_function(lua_State *L, struct bytes name)
     return lua_type(L, -1) == LUA_TFUNCTION;
 }
 
+bool run_has_function(lua_State *L, struct bytes name)
+{
+    recipe_state_push_module(L);
+    const bool found = take_function(L, name);
+
+    lua_pop(L, 1);
+    return found && host_name_is_legal(name);
+}
+
 static void take_result(lua_State *L, const struct host_call *c)
 {
     if (tx_object_is_wait(L, -1)) {
@@ -107,6 +116,8 @@ static void take_result(lua_State *L, const struct host_call *c)
     }
     buf_clear(&c->out->paths);
     value_encode(L, -1, &c->out->value);
+    /* A timer that knows nothing of steps may return any value, such as that of tx:call(). */
+    c->out->continues = c->run->uses_steps && lua_toboolean(L, -1) && !value_is_null(L, -1);
     c->out->outcome = SCRIPT_DONE;
 }
 
@@ -117,8 +128,36 @@ static void set_bytes(lua_State *L, const char *name, struct bytes s)
     lua_setfield(L, -2, name);
 }
 
-/* {kind, path, data, before, cause}, or {kind, due, missed}, or {kind, version, at} */
-static void push_event(lua_State *L, const struct script_event *e)
+/* The __index of a first step's event, whose `at` is nil. */
+static int note_event_read(lua_State *L)
+{
+    struct tx_run *run = lua_touserdata(L, lua_upvalueindex(1));
+
+    if (lua_type(L, 2) == LUA_TSTRING && strcmp(lua_tostring(L, 2), "at") == 0) {
+        run->uses_steps = true;
+    }
+    return 0;
+}
+
+/* Gives the event on top its `at`. */
+static void set_cursor(lua_State *L, struct tx_run *run, struct bytes cursor)
+{
+    if (cursor.len > 0) {
+        run->uses_steps = true;
+        value_push(L, cursor);
+        lua_setfield(L, -2, "at");
+        return;
+    }
+    lua_createtable(L, 0, 1);
+    lua_pushlightuserdata(L, run);
+    lua_pushcclosure(L, note_event_read, 1);
+    lua_setfield(L, -2, "__index");
+    lua_setmetatable(L, -2);
+}
+
+/* {kind, path, data, before, cause}, or {kind, due, missed, at}, or {kind, due}, or
+ * {kind, version, at} */
+static void push_event(lua_State *L, struct tx_run *run, const struct script_event *e)
 {
     static const char *const causes[] = { [SCRIPT_CLOSED] = "closed",
                                           [SCRIPT_EXPIRED] = "expired",
@@ -141,6 +180,13 @@ static void push_event(lua_State *L, const struct script_event *e)
         lua_setfield(L, -2, "due");
         lua_pushinteger(L, e->missed);
         lua_setfield(L, -2, "missed");
+        set_cursor(L, run, e->data);
+        return;
+    }
+    if (e->cause == SCRIPT_LATER) {
+        set_bytes(L, "kind", BYTES_LIT("later"));
+        lua_pushinteger(L, e->due_ms);
+        lua_setfield(L, -2, "due");
         return;
     }
     if (e->cause != SCRIPT_WRITTEN) set_bytes(L, "cause", bytes_str(causes[e->cause]));
@@ -189,6 +235,21 @@ static void raise_no_function(lua_State *L, struct bytes name)
     fault_raise(L, ERR_NO_FUNCTION, "%s%s", text, lua_tostring(L, -1));
 }
 
+/* The two arguments after `tx`. */
+static void push_arguments(lua_State *L, const struct host_call *c)
+{
+    const struct script_event *event = c->call->event;
+
+    if (event != NULL && event->cause == SCRIPT_LATER) {
+        value_push(L, event->data);
+        push_event(L, c->run, event);
+        return;
+    }
+    if (event != NULL) push_event(L, c->run, event);
+    else value_push(L, c->call->args);
+    text_push(L, c->call->function);
+}
+
 static int run_protected(lua_State *L)
 {
     const struct host_call *c = lua_touserdata(L, 1);
@@ -202,9 +263,7 @@ static int run_protected(lua_State *L)
         return 0;
     }
     tx_object_push(L, c->run);
-    if (call->event != NULL) push_event(L, call->event);
-    else value_push(L, call->args);
-    text_push(L, call->function);
+    push_arguments(L, c);
     lua_call(L, 3, 1);
     take_result(L, c);
     return 0;
@@ -263,7 +322,7 @@ enum sandbox_over run_frame(struct host_frame *f, struct script_result *out,
     } else {
         sandbox_share(b, around);
     }
-    f->run.waits = f->run.far_known = false;
+    f->run.waits = f->run.far_known = f->run.uses_steps = false;
     f->state->running = true;
     fuel_first = b->fuel;
     status = sandbox_call(b, run_protected, &c);

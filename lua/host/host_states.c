@@ -1,9 +1,17 @@
 #include <lauxlib.h>
+#include <stdlib.h>
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/base/hash.h"
 #include "lua/sandbox/fault.h"
 #include "lua/host/host_inside.h"
+
+enum {
+    VERSIONS_MAX = 8, /* of one recipe, so that replaced sources do not fill the cache */
+    LOAD_WORK = 4,    /* a new state, in the units of tx->work: near 20 us each */
+    SOURCE_BYTES_OF_WORK = 512,
+};
 
 static const char MODULE; /* its address is the registry's name for what the recipe returned */
 
@@ -38,13 +46,18 @@ static bool recipe_state_holds(const struct recipe_state *s, struct bytes name,
            bytes_equal(buf_bytes(&s->source), source); /* H3 */
 }
 
+static struct table_link *states_named(const struct lua_host *h, struct bytes name)
+{
+    return h->states.count == 0 ? NULL : table_chain(&h->states, hash_bytes(name, 0));
+}
+
 /* The state in which it is loaded and runs no function, or NULL. Two versions of a recipe may
  * be in use at a time. */
 static struct recipe_state *recipe_state_find(struct lua_host *h, struct bytes name,
                                               struct bytes source)
 {
-    for (int i = 0; i < HOST_STATES_MAX; i++) {
-        struct recipe_state *s = &h->states[i];
+    for (struct table_link *at = states_named(h, name); at != NULL; at = at->next) {
+        struct recipe_state *s = CONTAINER_OF(at, struct recipe_state, link);
 
         if (!s->running && recipe_state_holds(s, name, source) && libraries_hold(h, s)) {
             return s;
@@ -58,18 +71,59 @@ bool recipe_state_is_ready(struct lua_host *h, struct bytes name, struct bytes s
     return recipe_state_find(h, name, source) != NULL;
 }
 
-/* A free one, else the one longest unused. */
-static struct recipe_state *recipe_state_vacate(struct lua_host *h)
+static void cache_remove(struct lua_host *h, struct recipe_state *s)
+{
+    table_remove(&h->states, &s->link);
+    list_remove(&s->by_use);
+    h->states_bytes -= s->bytes;
+    recipe_state_close(s);
+    free(s);
+}
+
+/* Makes room for another version of the recipe. */
+static void cache_trim_versions(struct lua_host *h, struct bytes name)
 {
     struct recipe_state *oldest = NULL;
+    int count = 0;
 
-    for (int i = 0; i < HOST_STATES_MAX; i++) {
-        struct recipe_state *s = &h->states[i];
+    for (struct table_link *at = states_named(h, name); at != NULL; at = at->next) {
+        struct recipe_state *s = CONTAINER_OF(at, struct recipe_state, link);
 
-        if (!s->running && (oldest == NULL || s->used < oldest->used)) oldest = s;
+        if (s->running || !bytes_equal(bytes_str(s->name), name)) continue;
+        if (oldest == NULL || s->used < oldest->used) oldest = s;
+        count++;
     }
-    CHECK(oldest != NULL);
-    return oldest;
+    if (count >= VERSIONS_MAX || (oldest != NULL && oldest->sandbox.lua == NULL)) {
+        cache_remove(h, oldest);
+    }
+}
+
+static void cache_add(struct lua_host *h, struct recipe_state *s)
+{
+    const struct bytes name = bytes_str(s->name);
+
+    cache_trim_versions(h, name);
+    s->bytes = sizeof *s + s->source.cap + s->libraries.cap;
+    if (s->sandbox.is_kept) s->bytes += heap_kept_bytes(&s->sandbox.heap);
+    h->states_bytes += s->bytes;
+    LIST_EACH_SAFE(at, after, &h->states_by_use)
+    {
+        struct recipe_state *old = CONTAINER_OF(at, struct recipe_state, by_use);
+
+        if (h->states_bytes <= h->states_bytes_max || h->states.count < HOST_STATES_MIN) break;
+        if (!old->running) cache_remove(h, old);
+    }
+    table_add(&h->states, &s->link, hash_bytes(name, 0));
+    list_init(&s->by_use);
+}
+
+void recipe_states_free(struct lua_host *h)
+{
+    LIST_EACH_SAFE(at, after, &h->states_by_use)
+    {
+        cache_remove(h, CONTAINER_OF(at, struct recipe_state, by_use));
+    }
+    table_fini(&h->states);
 }
 
 /* In percent of what is kept, some 30 KB: nearly all runs end before anything is collected, and
@@ -127,15 +181,30 @@ bool recipe_state_open(struct lua_host *h, struct recipe_state *s, struct bytes 
     return false;
 }
 
+/* Compiling costs no fuel, but many loads in one turn would delay the leader's heartbeats. */
+static void charge_turn(const struct lua_host *h, const struct recipe_state *s)
+{
+    if (h->from.tx == NULL || h->from.tx->work == NULL) return;
+    *h->from.tx->work += LOAD_WORK + (s->source.len + s->libraries.len) / SOURCE_BYTES_OF_WORK;
+}
+
 struct recipe_state *recipe_state_for(struct lua_host *h, struct bytes name,
                                       struct bytes source, struct script_result *out)
 {
     struct recipe_state *s = recipe_state_find(h, name, source);
 
     if (s == NULL) {
-        s = recipe_state_vacate(h);
-        if (!recipe_state_open(h, s, name, source, out)) return NULL;
+        s = mem_zalloc(sizeof *s);
+        if (!recipe_state_open(h, s, name, source, out)) {
+            recipe_state_close(s);
+            free(s);
+            return NULL;
+        }
+        charge_turn(h, s);
+        cache_add(h, s);
     }
+    list_remove(&s->by_use);
+    list_push(&h->states_by_use, &s->by_use);
     s->used = ++h->uses;
     return s;
 }

@@ -12,6 +12,9 @@
 enum {
     CHUNK_BYTES = 64 << 10,
     COPIED_MAX = 256 << 10, /* more is put back by the page */
+    /* Most recipes need less. A mapping for each of thousands would cost address space, page
+     * faults at every load, and a huge page each where the system uses those. */
+    BEFORE_SHELF_BYTES = 160 << 10,
 };
 
 struct heap_chunk {
@@ -38,6 +41,10 @@ static void *shelf_cut(struct heap *h, size_t size)
     const size_t room = (size + HEAP_STEP - 1) / HEAP_STEP * HEAP_STEP;
 
     if (h->is_kept || HEAP_SMALL_MAX == 0) return NULL;
+    if (s->base == NULL && s->before + room <= BEFORE_SHELF_BYTES) {
+        s->before += room;
+        return NULL;
+    }
     if (s->base == NULL) {
         void *base = mmap(NULL, HEAP_SHELF_BYTES, PROT_READ | PROT_WRITE,
                           MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
@@ -186,7 +193,7 @@ void heap_keep(struct heap *h)
 {
     h->is_kept = true;
     LIST_EACH(at, &h->chunks) chunk_of(at)->is_kept = true;
-    const bool frozen = h->shelf.used > COPIED_MAX && shelf_freeze(&h->shelf);
+    const bool frozen = h->shelf.before + h->shelf.used > COPIED_MAX && shelf_freeze(&h->shelf);
 
     LIST_EACH_SAFE(at, after, &h->chunks)
     {
@@ -215,4 +222,17 @@ void heap_restore(struct heap *h)
         CHECK(madvise(h->shelf.base, h->shelf.used, MADV_DONTNEED) == 0);
     }
     h->cut = h->kept;
+}
+
+size_t heap_kept_bytes(const struct heap *h)
+{
+    size_t bytes = h->shelf.used;
+
+    LIST_EACH(at, &h->copied)
+    {
+        const struct heap_chunk *c = chunk_of(at);
+
+        bytes += c->copy_len + (c->in_shelf ? 0 : c->len);
+    }
+    return bytes;
 }

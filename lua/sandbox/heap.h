@@ -41,11 +41,12 @@ struct heap_cut {
     void *idle[HEAP_SIZES]; /* given back, by size */
 };
 
-/* What is asked for before heap_keep() lies in one piece, as far as it goes. */
+/* What a large state asks for before heap_keep() lies in one piece, as far as it goes. */
 enum { HEAP_SHELF_BYTES = 32 << 20 };
 struct heap_shelf {
     uint8_t *base; /* NULL: not asked for yet */
     size_t used;
+    size_t before; /* bytes that were asked for before it began */
     bool is_frozen; /* it is put back by the page */
 };
 
@@ -67,5 +68,6 @@ void heap_free(struct heap *h, void *block, size_t size);
 
 void heap_keep(struct heap *h); /* once; before any heap_restore() */
 void heap_restore(struct heap *h);
+size_t heap_kept_bytes(const struct heap *h); /* the memory that it holds between runs */
 
 #endif

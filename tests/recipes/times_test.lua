@@ -115,3 +115,85 @@ test("a new source keeps the time of the last run only if it has a schedule", fu
   t:set(path, 'return { on = { { path = "/other/*", react = "f" } }, f = function() end }')
   t:equal(t:exists("/tidelock/times/more"), false)
 end)
+
+local HOUR <const> = 3600000
+
+-- Puts the recipe `more` with these entries of `on`, and `body` as its function `f(tx, e)`.
+local function put(t, on, body)
+  local path <const> = "/tidelock/recipes/more"
+  local source <const> = ("return { on = { %s }, f = function(tx, e) %s end }"):format(on, body)
+  if t:exists(path) then t:set(path, source) else t:create(path, source) end
+end
+
+local function note(value)
+  return ('tx:create("/more/", tostring(%s), { sequential = true, parents = true }) '):format(value)
+end
+
+local function notes(t)
+  local all <const> = {}
+  for i, name in ipairs(t:children("/more")) do all[i] = t:get("/more/" .. name) end
+  return all
+end
+
+local function leap(t, ms)
+  t:leap(ms)
+  t:advance(100)
+end
+
+local function daily(hour)
+  return ('{ every = %d, at = %d, run = "f" },'):format(24 * HOUR, hour * HOUR)
+end
+
+local NOTE_HOUR <const> = note('e.due // 3600000 % 24 .. " " .. e.missed')
+local MINUTELY <const> = '{ every = 60000, run = "f" }'
+
+test("each schedule of a function catches up once, in the order of their times", function(t)
+  put(t, daily(15) .. daily(3) .. daily(3), NOTE_HOUR)
+  leap(t, 42 * HOUR) -- 16:13, two days later
+  t:new_leader()
+  t:advance(1000)
+  t:equal(notes(t), { "3 1", "15 1" })
+end)
+
+test("a changed schedule does not catch up on a time before the put", function(t)
+  put(t, daily(3), NOTE_HOUR)
+  leap(t, 18 * HOUR) -- 16:13
+  put(t, daily(15), NOTE_HOUR)
+  leap(t, 12 * HOUR) -- 04:13
+  put(t, daily(3), NOTE_HOUR)
+  t:advance(1000)
+  t:equal(notes(t), { "3 0" })
+end)
+
+test("a first time that is decades away is not run early", function(t)
+  put(t, '{ every = math.maxinteger, at = math.maxinteger - 1, run = "f" }', note("e.due"))
+  leap(t, 24 * HOUR)
+  t:equal(notes(t), {})
+end)
+
+test("a returned cursor continues the run at once, with the same due time", function(t)
+  put(t, MINUTELY, note('e.due % 60000 .. " " .. (e.at and e.at.n or 0)') ..
+    "local n = e.at and e.at.n or 0 if n < 2 then return { n = n + 1 } end")
+  leap(t, 60000)
+  t:equal(notes(t), { "0 0", "0 1", "0 2" })
+  t:equal(t:children("/tidelock/times/more/f"), {})
+end)
+
+test("a function that asks for its fuel continues by returning true", function(t)
+  put(t, MINUTELY, note("tx:fuel() > 990000") .. 'return tx:count("/more") < 3')
+  leap(t, 60000)
+  t:equal(notes(t), { "true", "true", "true" })
+end)
+
+test("the result of a function that uses neither event.at nor tx:fuel() is ignored", function(t)
+  put(t, MINUTELY, 'return tx:call("counter.add", { path = "/runs" })')
+  leap(t, 60000)
+  t:equal(t:get("/runs"), "1")
+end)
+
+test("a failed step ends the run, and the next run starts without a cursor", function(t)
+  put(t, MINUTELY, note("e.at") .. 'assert(e.at ~= 2) return (e.at or 0) + 1')
+  leap(t, 60000)
+  leap(t, 60000)
+  t:equal(notes(t), { "nil", "1", "nil", "1" })
+end)

@@ -2,10 +2,13 @@
  *
  * What a recipe's check found in its field `on` stands in SCRIPT_EVENTS/<name>, put with
  * the source, so that a leader runs nothing to know it. The leader keeps the bindings by
- * the first part of their pattern; without any a write costs one comparison. */
+ * the first part of their pattern; without any a write costs one comparison. After each
+ * transaction it reloads only the recipes whose nodes were written. */
 #include <stdlib.h>
 
+#include "core/base/errors.h"
 #include "core/base/hash.h"
+#include "core/machine/later.h"
 #include "core/machine/resolver/inside.h"
 #include "core/tree/path.h"
 
@@ -90,19 +93,26 @@ const struct binding *binding_next(struct resolver *r, const struct binding *b,
 
 /* --- the table --- */
 
-void bindings_clear(struct resolver *r)
+/* Null bytes: the triggers of all recipes. */
+static void triggers_remove(struct resolver *r, struct bytes recipe)
 {
     for (size_t i = 0; r->bindings_count > 0 && i <= EVENT_BUCKETS; i++) {
-        while (r->bindings[i] != NULL) {
-            struct binding *b = r->bindings[i];
-
-            r->bindings[i] = b->next;
+        for (struct binding **at = &r->bindings[i], *b; (b = *at) != NULL;) {
+            if (recipe.ptr != NULL && !bytes_equal(b->recipe, recipe)) {
+                at = &b->next;
+                continue;
+            }
+            *at = b->next;
             free(b);
             r->bindings_count--;
         }
     }
+}
+
+void bindings_clear(struct resolver *r)
+{
+    triggers_remove(r, (struct bytes){ 0 });
     timers_clear(r);
-    r->events_changed = false;
 }
 
 static struct bytes copy(uint8_t **room, struct bytes from)
@@ -122,82 +132,129 @@ static void binding_add(struct resolver *r, struct bytes recipe,
         mem_alloc(sizeof *b + recipe.len + from->pattern.len + from->function.len);
     uint8_t *room = (uint8_t *)(b + 1);
 
-    b->next = NULL;
     b->b.validates = from->validates;
     b->recipe = copy(&room, recipe);
     b->b.pattern = copy(&room, from->pattern);
     b->b.function = copy(&room, from->function);
-    while (*at != NULL)
+    while (*at != NULL && bytes_cmp((*at)->recipe, recipe) <= 0)
         at = &(*at)->next;
+    b->next = *at;
     *at = b;
     r->bindings_count++;
 }
 
-/* Whole subtrees may go: then the index has one that is no recipe any more. */
-static bool recipe_is_there(struct resolver *r, struct bytes recipe)
+/* Schedules and migrations are stored among the bindings too, under patterns that are no paths. */
+static bool is_trigger(const struct script_binding *b)
+{
+    return !bytes_begin_with(b->pattern, BYTES_LIT("/../"));
+}
+
+static int64_t triggers_count(struct bytes bindings)
+{
+    struct reader reader = reader_of(bindings);
+    struct script_binding b;
+    int64_t count = 0;
+
+    while (script_binding_next(&reader, &b)) count += is_trigger(&b);
+    return count;
+}
+
+/* What stands there was made by recipe_bind(); a client may have written over it. A recursive
+ * delete removes a source and leaves its bindings. */
+static void recipe_load(struct resolver *r, struct bytes recipe)
 {
     struct buf path = { 0 };
-    struct node n;
-    bool there;
-
-    path_join(&path, BYTES_LIT(SCRIPT_DIRECTORY), recipe);
-    there = node_read(&r->pending.view, buf_bytes(&path), &n) && n.data.ptr != NULL;
-    buf_fini(&path);
-    return there;
-}
-
-/* What stands there was made by recipe_bind(); a client may have written over it. */
-static void recipe_load(struct resolver *r, struct bytes recipe, struct bytes data)
-{
-    struct reader reader = reader_of(data);
     struct script_binding b;
+    struct node n;
 
-    while (r->bindings_count < EVENT_BINDINGS_MAX && script_binding_next(&reader, &b)) {
-        if (!timer_add(r, recipe, &b)) binding_add(r, recipe, &b);
+    path_join(&path, BYTES_LIT(SCRIPT_EVENTS), recipe);
+    if (!node_read(&r->pending.view, buf_bytes(&path), &n)) n.data = (struct bytes){ 0 };
+    buf_fini(&path);
+    if (r->started) schedules_load(r, recipe, n.data);
+    if (triggers_count(n.data) == 0 || later_recipe_czxid(&r->pending.view, recipe) == 0) return;
+    for (struct reader reader = reader_of(n.data); script_binding_next(&reader, &b);) {
+        if (is_trigger(&b)) binding_add(r, recipe, &b);
     }
 }
 
+/* All are loaded, also beyond EVENT_BINDINGS_MAX: version 0.2.0 accepted any number. */
 void bindings_load(struct resolver *r)
 {
-    const struct bytes directory = BYTES_LIT(SCRIPT_EVENTS);
-    struct buf name = { 0 }, next = { 0 }, path = { 0 };
-    struct node n;
+    struct buf prefix = { 0 }, key = { 0 };
 
     bindings_clear(r);
-    while (
-        node_child_next(&r->pending.view, directory, buf_bytes(&name), KV_FORWARD, &next)) {
-        const struct buf used = name;
-
-        name = next;
-        next = used;
-        path_join(&path, directory, buf_bytes(&name));
-        if (!node_read(&r->pending.view, buf_bytes(&path), &n)) continue;
-        if (n.data.ptr == NULL || !recipe_is_there(r, buf_bytes(&name))) continue;
-        recipe_load(r, buf_bytes(&name), n.data);
+    node_children_prefix(&prefix, BYTES_LIT(SCRIPT_EVENTS));
+    while (kv_next(&r->pending.view, buf_bytes(&prefix), &key)) {
+        recipe_load(r, node_key_name(buf_bytes(&key)));
     }
-    buf_fini(&name);
-    buf_fini(&next);
-    buf_fini(&path);
+    if (r->started) timer_queues_load(r);
+    buf_fini(&prefix);
+    buf_fini(&key);
+}
+
+static void follow_write(struct resolver *r, struct bytes path)
+{
+    const struct bytes parent = path_parent(path), name = path_name(path);
+
+    if (bytes_equal(parent, BYTES_LIT(SCRIPT_EVENTS)) ||
+        bytes_equal(parent, BYTES_LIT(SCRIPT_DIRECTORY))) {
+        triggers_remove(r, name);
+        recipe_load(r, name);
+        timer_queues_recipe_changed(r, name);
+    } else if (bytes_begin_with(parent, BYTES_LIT(LATER_DIRECTORY "/"))) {
+        timer_queue_changed(r, path_name(parent));
+    }
+}
+
+void bindings_follow(struct resolver *r, struct bytes ops)
+{
+    const struct bytes reserved = BYTES_LIT("/tidelock/");
+    struct reader reader = reader_of(ops);
+    struct op op;
+
+    /* The search is cheaper than decoding, and almost every transaction ends here. */
+    if (ops.len == 0 || memmem(ops.ptr, ops.len, reserved.ptr, reserved.len) == NULL) return;
+    while (reader_left(&reader) > 0 && op_decode(&reader, &op) == 0) {
+        const bool writes = op.kind == OP_CREATE || op.kind == OP_SET || op.kind == OP_DELETE;
+
+        if (writes && bytes_begin_with(op.path, reserved)) follow_write(r, op.path);
+    }
 }
 
 /* --- the index in the tree --- */
 
 int recipe_bind(struct resolver *r, struct bytes name, struct bytes bindings)
 {
-    struct buf *path = &r->kept;
+    struct buf path = { 0 }, old = { 0 };
     struct node n;
-    int code = 0;
 
-    code = timers_forget(r, name, bindings);
-    if (code != 0) return code;
-    buf_clear(path);
-    buf_put_bytes_raw(path, BYTES_LIT(SCRIPT_EVENTS "/"));
-    buf_put_bytes_raw(path, name);
-    if (tx_read(&r->tx, buf_bytes(path), &n)) {
-        r->events_changed = true;
-        code = tx_delete(&r->tx, buf_bytes(path), -1);
+    path_join(&path, BYTES_LIT(SCRIPT_EVENTS), name);
+    const bool exists = tx_read(&r->tx, buf_bytes(&path), &n);
+
+    if (exists) buf_put_bytes_raw(&old, n.data);
+    r->triggers_added += triggers_count(bindings) - triggers_count(buf_bytes(&old));
+    int code = schedules_forget(r, name, buf_bytes(&old), bindings);
+
+    if (code == 0 && exists) code = tx_delete(&r->tx, buf_bytes(&path), -1);
+    if (code == 0 && bindings.len > 0) {
+        code = tx_create(&r->tx, buf_bytes(&path), bindings, TX_PARENTS, &r->created);
     }
-    if (code != 0 || bindings.len == 0) return code;
-    r->events_changed = true;
-    return tx_create(&r->tx, buf_bytes(path), bindings, TX_PARENTS, &r->created);
+    buf_fini(&path);
+    buf_fini(&old);
+    return code;
+}
+
+int bindings_admit(struct resolver *r)
+{
+    const int64_t count = (int64_t) r->bindings_count + r->triggers_added;
+
+    if (r->triggers_added <= 0 || count <= EVENT_BINDINGS_MAX) return 0;
+    script_result_clear(&r->out);
+    r->out.outcome = SCRIPT_ERROR;
+    r->out.code = ERR_OVER_QUOTA;
+    buf_printf(&r->out.message,
+               "a cluster is limited to %d validating and reacting triggers, and this put would "
+               "make it %" PRId64 ": combine patterns with * or remove unused recipes",
+               EVENT_BINDINGS_MAX, count);
+    return r->out.code;
 }

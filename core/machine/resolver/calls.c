@@ -319,7 +319,6 @@ static int run_once(struct resolver *r, struct parked_call *c, const struct requ
     struct result result = { .index = -1 };
 
     *good = false;
-    if (r->events_changed) bindings_load(r);
     txn_begin_try(r, c->asker.session, CALL_OPS_MAX);
     r->tx.track_reads = true;
     txn_ask(r, &c->asker, q->recipe);

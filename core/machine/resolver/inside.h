@@ -8,7 +8,7 @@
  *     trigger_on_expiry.c      ... at the end of a session or a TTL, which nobody can refuse
  *     trigger_old_value.c      ... and what a path held before a write
  *     bindings.c    ... and what they are bound to
- *     trigger_schedule.c       functions that run when it is time
+ *     timers.c      functions that run at a certain time: see timers.h
  *     recipe_migrations.c  functions that bring a recipe's tree to a new version
  *     recipes.c     the source of a recipe: checked, and kept when it is replaced
  *     leases.c      sessions: opened, closed, expired
@@ -35,6 +35,7 @@
 #include "core/base/table.h"
 #include "core/machine/request.h"
 #include "core/machine/resolver/resolver.h"
+#include "core/machine/resolver/timers.h"
 #include "core/machine/result.h"
 #include "core/session/expiry.h"
 
@@ -59,7 +60,7 @@ enum {
     HELD_MS_MAX = 3000,
     CALL_PATHS_MAX = 1024,    /* paths that one call may wait for */
     CALL_ASKERS_MAX = 16,     /* connections on which one call is waited for */
-    EVENT_BINDINGS_MAX = 1024, /* of all recipes */
+    EVENT_BINDINGS_MAX = 1024, /* triggers of all recipes: a write may be compared with each */
     EVENT_BUCKETS = 64,
     EVENT_RUNS_MAX = 4096, /* of one transaction, when its fuel has not ended it before */
 };
@@ -191,8 +192,9 @@ struct resolver {
     size_t own_ops; /* bytes of tx.ops that the call's own run wrote; events follow */
     struct binding *bindings[EVENT_BUCKETS + 1]; /* the last: any first part */
     size_t bindings_count;
-    struct timer *timers; /* of trigger_schedule.c */
-    bool events_changed; /* the bindings in the tree: load them before the next write */
+    int64_t triggers_added; /* by the transaction at hand; negative if it removes more */
+    struct timers timers;
+    bool events_changed;
 
     struct table lanes, watch_paths;
     struct table calls; /* that wait, by session and seq */
@@ -355,17 +357,13 @@ int events_run(struct resolver *r, const struct asker *a);
  * spent after so many nodes: do the same anew with fewer, or leave the others unheard. */
 size_t events_follow(struct resolver *r, enum script_cause cause, struct bytes user);
 
-/* trigger_schedule.c */
-/* False: that binding is none of a time. */
-bool timer_add(struct resolver *r, struct bytes recipe, const struct script_binding *from);
-void timers_clear(struct resolver *r);
-/* When the recipe's new bindings have no time: nor has it run at any. */
-int timers_forget(struct resolver *r, struct bytes name, struct bytes bindings);
-void timers_run_due(struct resolver *r);
-
 /* bindings.c */
 void bindings_load(struct resolver *r);
 void bindings_clear(struct resolver *r);
+/* Updates the triggers and timers after these ops were committed. */
+void bindings_follow(struct resolver *r, struct bytes ops);
+/* 0, or ERR_OVER_QUOTA in r->out if the transaction at hand adds too many triggers. */
+int bindings_admit(struct resolver *r);
 /* The one after `b` whose pattern fits the path, NULL at the end; `b` NULL: the first. */
 const struct binding *binding_next(struct resolver *r, const struct binding *b,
                                    struct bytes path);

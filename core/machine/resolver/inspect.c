@@ -80,6 +80,7 @@ static size_t begin(struct resolver *r)
     t->clock_ms = service_clock_ms(&m->clock, m->clock_ms);
     t->tally = r->started ? r->tally : m->tally;
     t->limits = r->limits;
+    t->level = r->started ? r->level.number : m->level.number;
     t->ops_max = CALL_OPS_MAX;
     CHECK(session_open(t, SESSION_TIMEOUT_DEFAULT_MS, BYTES_LIT("0123456789abcdef")) == 0);
     t->session = t->zxid;
@@ -145,7 +146,7 @@ bool resolver_explain(struct resolver *r, const struct query *query, struct expl
     struct io_budget io_budget = io_budget_of(&r->pending.view, query->tries);
     size_t own;
 
-    if (!r->started || r->events_changed) bindings_load(r);
+    if (!r->started) bindings_load(r);
     own = begin(r);
     r->tx.io_budget = &io_budget;
     r->steps = &out->steps;

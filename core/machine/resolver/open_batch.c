@@ -32,6 +32,7 @@ void txn_begin(struct resolver *r, uint64_t session, uint32_t ops_max)
     r->tx.ops_max = ops_max;
     r->tx.reserved_allowed = false;
     r->tx.track_reads = false;
+    r->triggers_added = 0;
 }
 
 void try_begin(struct resolver *r, uint32_t tries)
@@ -114,6 +115,7 @@ void txn_commit(struct resolver *r, const struct asker *a, unsigned flags,
     kv_overlay_move(&r->tx.over, &r->pending, r->zxid);
     r->tally = r->tx.tally;
     machine_record(&r->pending, &t, r->zxid);
+    bindings_follow(r, t.ops);
     watches_wake(r, t.ops);
     if (t.session != 0 && t.seq != 0) held_ripen(r, t.session, t.seq);
 }

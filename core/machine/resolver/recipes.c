@@ -124,12 +124,6 @@ int version_keep(struct resolver *r, const char *directory, struct bytes name, c
     return code == 0 ? versions_prune(r, directory, name) : code;
 }
 
-/* Whole subtrees come and go without any history. */
-static bool moves_subtree(const struct want *w)
-{
-    return w->kind == WANT_DELETE_TREE || w->kind == WANT_COPY;
-}
-
 /* recipe_check() came before and left what the source is bound to in r->out. */
 static int keep(struct resolver *r, const struct want *w)
 {
@@ -139,7 +133,6 @@ static int keep(struct resolver *r, const struct want *w)
     int code;
 
     if (w->path.len == 0) return 0;
-    if (moves_subtree(w)) r->events_changed = true;
     name = recipe_of(w->path);
     if (name.ptr == NULL || (!stores_source(w) && !changes_source_of(w))) return 0;
     const bool replaces = changes_source(r, w, &replaced);

@@ -6,6 +6,7 @@
 #include "core/base/errors.h"
 #include "core/machine/resolver/inside.h"
 #include "core/machine/resolver/pacing.h"
+#include "core/machine/resolver/recipe_migrations.h"
 #include "core/machine/resolver/rejected_request.h"
 #include "core/session/session.h"
 
@@ -35,6 +36,7 @@ struct resolver *resolver_new(const struct resolver_config *config, struct machi
     list_init(&r->paused);
     list_init(&r->ripe);
     list_init(&r->helds);
+    timers_init(&r->timers);
     return r;
 }
 
@@ -369,8 +371,9 @@ void resolver_refuse(struct resolver *r, const struct resolver_request *request,
 void resolver_tick(struct resolver *r, struct resolver_time time)
 {
     static void (*const kinds[])(struct resolver *) = { leases_expire_due, nodes_expire_due,
-                                                        timers_run_due,    calls_time_out,
-                                                        helds_time_out,    run_put_off };
+                                                        migrations_run,    timers_run_due,
+                                                        calls_time_out,    helds_time_out,
+                                                        run_put_off };
     enum { KINDS = sizeof kinds / sizeof *kinds };
 
     if (!r->started) return;
@@ -443,7 +446,7 @@ void resolver_applied(struct resolver *r, uint64_t zxid)
 static bool is_behind(const struct resolver *r)
 {
     return r->started && (r->due_put_off || !list_empty(&r->endings) || !r->renewals.loaded ||
-                          r->renewals.to_mark.len > 0);
+                          r->renewals.to_mark.len > 0 || timers_are_due_soon(r));
 }
 
 struct resolver_stats resolver_stats(const struct resolver *r)
@@ -454,5 +457,6 @@ struct resolver_stats resolver_stats(const struct resolver *r)
                                     .script_runs = r->runs,
                                     .expiries = r->expiries,
                                     .behind = is_behind(r),
+                                    .timers_backlog = r->timers.backlog,
                                     .leased = expiry_count(r->expiry) };
 }

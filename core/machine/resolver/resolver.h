@@ -135,6 +135,7 @@ void resolver_applied(struct resolver *r, uint64_t zxid);
 struct resolver_stats {
     uint64_t waiting, held, pending_cells, script_runs, expiries;
     bool behind;     /* something is due, and goes on with the next tick */
+    bool timers_backlog; /* timers that were due did not fit into the latest tick */
     uint64_t leased; /* sessions that have a deadline here */
 };
 struct resolver_stats resolver_stats(const struct resolver *r);

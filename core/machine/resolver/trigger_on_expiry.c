@@ -221,7 +221,6 @@ size_t events_follow(struct resolver *r, enum script_cause cause, struct bytes u
     size_t from = 0;
     bool all = true;
 
-    if (r->events_changed) bindings_load(r);
     before_begin(&f.before, &r->tx);
     while (all && r->bindings_count > 0 && from < r->tx.ops.len) {
         buf_clear(&ended);

@@ -211,9 +211,9 @@ void write_resolve(struct resolver *r, const struct asker *a, const struct reque
     txn_begin_try(r, a->session, WRITE_OPS_MAX);
     r->tx.reserved_allowed = true; /* this is how recipes are put; scripts may not */
     txn_ask(r, a, (struct bytes){ 0 });
-    if (r->events_changed) bindings_load(r);
     if (!wants_resolve(r, a, q, &result.parts_count)) return;
     int code = txn_allowed(r);
+    if (code == 0) code = bindings_admit(r);
     if (code == 0) code = events_run(r, a);
     if (is_put_off(r)) return;
     if (code != 0) {

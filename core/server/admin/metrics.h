@@ -94,6 +94,10 @@
     M(COUNTER, recipe_run_seconds, "function", "Time spent running this recipe function.") \
     M(GAUGE, recipe_throttled, "function",                                                 \
       "1 if this function is throttled because it exceeded its budget too often.")         \
+    M(GAUGE, timers_failing, "",                                                           \
+      "Number of timers whose latest run failed. Always 0 on followers.")                  \
+    M(GAUGE, timer_failures, "function",                                                   \
+      "Leader only. Consecutive failures of this timer, for up to 64 failing timers.")     \
     M(GAUGE, waiting_calls, "", "Leader only. Number of waiting recipe calls.")            \
     M(GAUGE, clock_offset_seconds, "",                                                     \
       "Offset of this machine's clock from the other servers' clocks. Positive means "     \

@@ -5,6 +5,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/level.h"
+#include "core/machine/resolver/timer_failures.h"
 #include "core/server/admin/admin.h"
 #include "core/server/admin/metrics.h"
 #include "core/server/setup/version.h"
@@ -126,6 +127,16 @@ static void put_resting(struct metrics_out *o, const struct admin *a)
         if (f.rests_until_ms != 0)
             metrics_put_by(o, "function", f.name, f.rests_until_ms > now_ms);
     }
+}
+
+static void put_timer_failures(struct metrics_out *o, const struct admin *a)
+{
+    struct timer_failure all[64];
+    const size_t count =
+        resolver_failing_timers(driver_resolver(a->driver), all, sizeof all / sizeof *all);
+
+    for (size_t i = 0; i < count; i++)
+        metrics_put_by(o, "function", bytes_str(all[i].function), (double) all[i].failures);
 }
 
 /* --- what clients ask --- */
@@ -357,6 +368,10 @@ void metrics_value(struct metrics_out *o, const struct admin *a)
     case METRIC_recipe_throttled:
     case METRIC_recipe_resting:
         return put_resting(o, a);
+    case METRIC_timers_failing:
+        return put(o, resolver_timers_failing(driver_resolver(a->driver)));
+    case METRIC_timer_failures:
+        return put_timer_failures(o, a);
     case METRIC_waiting_calls:
         if (r.serving) put(o, r.waiting_calls);
         return;

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "core/machine/resolver/timer_failures.h"
 #include "core/server/net/clock.h"
 #include "core/server/net/counters.h"
 #include "core/tree/node.h"
@@ -60,6 +61,18 @@ static void add_archive(const struct service *s, struct server_facts *f)
         f->archive_delay_ms = uv_now(s->loop) - counters.archive_since_ms;
 }
 
+static void add_timers(const struct service *s, struct server_facts *f)
+{
+    const struct resolver *resolver = driver_resolver(s->driver);
+    struct timer_failure failing[4];
+    const size_t count =
+        resolver_failing_timers(resolver, failing, sizeof failing / sizeof *failing);
+
+    f->timers_failing = (uint32_t) resolver_timers_failing(resolver);
+    for (size_t i = 0; i < count; i++)
+        server_facts_name_timer(f, bytes_str(failing[i].function));
+}
+
 struct server_facts own_facts(const struct service *s)
 {
     const int32_t days = keyring_days(s->keyring);
@@ -80,5 +93,6 @@ struct server_facts own_facts(const struct service *s)
     };
 
     add_archive(s, &f);
+    add_timers(s, &f);
     return f;
 }

@@ -388,6 +388,7 @@ static void on_tick(uv_timer_t *timer)
     if (takes_part(d)) {
         replica_tick(d->replica, time);
         tell_leaderless(d, time);
+        say_timer_failures(driver_resolver(d));
     }
     flush_when_due(d, time.now_ms);
     trim_log(d);

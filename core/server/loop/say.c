@@ -1,6 +1,8 @@
 #include "core/server/loop/say.h"
 
+#include "core/base/errors.h"
 #include "core/base/log.h"
+#include "core/machine/resolver/timer_failures.h"
 
 void say_role(const struct replica_status *s)
 {
@@ -21,6 +23,19 @@ void say_leaderless(void)
     log_line(LOG_WARN, "paxos",
              "msg=\"no server leads\" why=\"no majority of voters can be reached: writes "
              "and strong reads fail\"");
+}
+
+void say_timer_failures(struct resolver *resolver)
+{
+    enum { LINES_MAX = 4 }; /* for each tick, so that many timers do not flood the log */
+    struct timer_failure f;
+
+    for (int i = 0; i < LINES_MAX && resolver_take_timer_failure(resolver, &f); i++) {
+        log_line(LOG_WARN, "recipes",
+                 "msg=\"a timer failed; `tidelock recipe log` shows the details\" function=%s "
+                 "error=%s failures=%llu",
+                 f.function, error_name(f.code), (unsigned long long) f.failures);
+    }
 }
 
 void say_members(const struct roster *roster)

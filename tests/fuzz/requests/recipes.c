@@ -232,7 +232,8 @@ static void pack_builtin_call(struct buf *out, const struct function *f)
 /* --- arguments of `tx` functions --- */
 
 /* p path, d data, n number, a any value, c options of create, v {version}, w {within},
- * k kinds for tx:check(), f a function's name and arguments. */
+ * k kinds for tx:check(), f a function's name and arguments, l a function of `probe` and a
+ * program. */
 static const char *signature_of(const char *name)
 {
     static const char *const signatures[][2] = {
@@ -243,7 +244,7 @@ static const char *signature_of(const char *name)
         { "check", "ak" },       { "validate", "pd" }, { "fail", "dda" },
         { "log", "ada" },        { "wait", "ppw" },    { "call", "f" },
         { "check_kind", "pdn" }, { "reserve", "pdd" }, { "waiters", "pdn" },
-        { "wait_gone", "ppw" },
+        { "later", "nl" },       { "fuel", "" },       { "wait_gone", "ppw" },
     };
 
     for (size_t i = 0; i < COUNT_OF(signatures); i++) {
@@ -287,6 +288,7 @@ static void pack_tx_argument(struct buf *out, char type)
     if (type == 'w') pack_cstr(out, "within"), pack_uint(out, value_number());
     if (type == 'k') pack_str(out, value_data()), pack_cstr(out, CHOOSE_IN(kinds));
     if (type == 'f') recipes_pack_call(out, recipes_choose());
+    if (type == 'l') pack_cstr(out, "run"), recipes_pack_program(out);
 }
 
 static void pack_instruction(struct buf *out, uint32_t function)
@@ -300,12 +302,15 @@ static void pack_instruction(struct buf *out, uint32_t function)
         count = (uint32_t) value_near_limit(TX_WAIT_PATHS_MAX);
         signature = NULL; /* paths only */
     }
-    pack_array(out, 1 + count + (signature != NULL && signature[0] == 'f'));
+    const bool ends_in_pair =
+        signature != NULL && count > 0 && strchr("fl", signature[count - 1]) != NULL;
+
+    pack_array(out, 1 + count + ends_in_pair);
     pack_cstr(out, name);
     for (uint32_t i = 0; i < count; i++) {
         const char type = signature == NULL ? 'p' : signature[i];
 
-        pack_tx_argument(out, type != 'f' && one_in(32) ? 'a' : type);
+        pack_tx_argument(out, type != 'f' && type != 'l' && one_in(32) ? 'a' : type);
     }
 }
 

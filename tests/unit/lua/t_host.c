@@ -147,8 +147,9 @@ static void more_recipes_than_states_work_all_the_same(void)
     char name[40], source[80], want[16];
 
     fresh();
+    host_limit_cache(b.host, 1);
     for (int round = 0; round < 2; round++) {
-        for (int i = 0; i < HOST_STATES_MAX + 8; i++) {
+        for (int i = 0; i < HOST_STATES_MIN + 8; i++) {
             snprintf(name, sizeof(name), "many%d", i);
             snprintf(source, sizeof(source), "return { f = function() return %d end }", i);
             if (round == 0) bench_recipe_put(&b, name, bytes_str(source));

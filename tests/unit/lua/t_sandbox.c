@@ -132,7 +132,7 @@ static void tx_survives_any_arguments(void)
     static const char *const names[] = { "now", "exists", "get", "stat", "children", "first",
         "last", "next", "previous", "find", "owned", "create", "set", "delete", "touch",
         "place", "enter", "leave", "delete_tree", "validate", "check", "fail", "call",
-        "count", "log", "each", "wait", "wait_gone" };
+        "count", "log", "each", "wait", "wait_gone", "later", "fuel" };
     char body[500];
 
     fresh();

@@ -5,6 +5,7 @@
 
 #include "core/base/check.h"
 #include "core/machine/resolver/reachable_members.h"
+#include "core/machine/resolver/timer_failures.h"
 #include "core/server/clients/authenticate.h"
 #include "core/server/clients/msgpack/fields.h"
 #include "core/server/clients/msgpack/limits_reached.h"
@@ -235,7 +236,22 @@ static void put_clocks(struct buf *out)
     put_uint(out, "time_ahead_ms", (uint64_t) faults.ahead_ms);
 }
 
-enum { HEALTH_FIELDS = 5 };
+static void put_failing_timers(const struct service *s, struct buf *out)
+{
+    struct timer_failure all[16];
+    const size_t count =
+        resolver_failing_timers(driver_resolver(s->driver), all, sizeof all / sizeof *all);
+
+    pack_cstr(out, "failing_timers");
+    pack_array(out, (uint32_t) count);
+    for (size_t i = 0; i < count; i++) {
+        pack_map(out, 2);
+        put_str(out, "function", all[i].function);
+        put_uint(out, "failures", all[i].failures);
+    }
+}
+
+enum { HEALTH_FIELDS = 7 };
 
 static void put_health(const struct service *s, struct buf *out)
 {
@@ -246,6 +262,8 @@ static void put_health(const struct service *s, struct buf *out)
     put_str(out, "archive_error", facts.archive_error);
     put_bool(out, "archive_gap", facts.archive_gap);
     put_uint(out, "archive_delay_ms", facts.archive_delay_ms);
+    put_uint(out, "timers_failing", facts.timers_failing);
+    put_failing_timers(s, out);
 }
 
 void greet_status(struct conn *c, uint32_t msgid, struct buf *out)

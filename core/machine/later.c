@@ -1,0 +1,163 @@
+#include "core/machine/later.h"
+
+#include <inttypes.h>
+
+#include "core/base/errors.h"
+#include "core/base/level.h"
+#include "core/machine/script.h"
+#include "core/tree/path.h"
+
+enum { FORMAT = 1, TIME_DIGITS = 16 };
+
+void later_directory(struct buf *out, struct bytes recipe, bool retries)
+{
+    path_join(out, BYTES_LIT(LATER_DIRECTORY), recipe);
+    if (retries) buf_put_text(out, LATER_RETRIES);
+}
+
+void later_prefix(struct buf *out, struct bytes recipe, bool retries, int64_t time_ms)
+{
+    later_directory(out, recipe, retries);
+    buf_printf(out, "/%0*" PRId64 "-", TIME_DIGITS, time_ms);
+}
+
+void later_encode(struct buf *out, const struct later *l)
+{
+    buf_clear(out);
+    buf_put_u8(out, FORMAT);
+    buf_put_bytes(out, l->function);
+    buf_put_bytes(out, l->args);
+    buf_put_uint(out, (uint64_t) l->due_ms);
+    buf_put_uint(out, l->recipe_czxid);
+    buf_put_uint(out, l->failures);
+    buf_put_u8(out, (uint8_t) -l->code);
+}
+
+static bool time_parse(struct bytes name, int64_t *time_ms)
+{
+    *time_ms = 0;
+    if (name.len <= TIME_DIGITS) return false;
+    for (size_t i = 0; i < TIME_DIGITS; i++) {
+        if (name.ptr[i] < '0' || name.ptr[i] > '9') return false;
+        *time_ms = *time_ms * 10 + (name.ptr[i] - '0');
+    }
+    return true;
+}
+
+bool later_decode(struct bytes name, const struct node *n, struct later *l,
+                  int64_t *time_ms)
+{
+    struct reader reader = reader_of(n->data);
+    const uint8_t format = read_u8(&reader);
+
+    l->function = read_bytes(&reader, SCRIPT_NAME_BYTES_MAX);
+    l->args = read_bytes(&reader, LATER_ARGS_BYTES_MAX);
+    l->due_ms = (int64_t) read_uint(&reader);
+    l->recipe_czxid = read_uint(&reader);
+    l->failures = read_uint(&reader);
+    l->code = -read_u8(&reader);
+    return time_parse(name, time_ms) && format == FORMAT && reader_done(&reader) &&
+           l->function.len > 0 && n->children == 0;
+}
+
+uint64_t later_recipe_czxid(struct kv_view *v, struct bytes recipe)
+{
+    struct buf path = { 0 };
+    struct node n;
+
+    path_join(&path, BYTES_LIT(SCRIPT_DIRECTORY), recipe);
+    const bool exists = node_read(v, buf_bytes(&path), &n) && n.data.ptr != NULL;
+
+    buf_fini(&path);
+    return exists ? n.czxid : 0;
+}
+
+static uint64_t timers_count(struct kv_view *v, struct bytes recipe)
+{
+    struct buf path = { 0 };
+    uint64_t count = 0;
+    struct node n;
+
+    for (int retries = 0; retries <= 1; retries++) {
+        later_directory(&path, recipe, retries);
+        if (node_read(v, buf_bytes(&path), &n)) count += n.children;
+    }
+    buf_fini(&path);
+    return count;
+}
+
+static int admit(struct tx *t, struct bytes recipe, struct bytes args)
+{
+    buf_clear(&t->why);
+    if (t->read_only) return ERR_READ_ONLY;
+    if (t->level < LEVEL_0_3) {
+        buf_put_text(
+            &t->why,
+            "one-shot timers require format level 3: run `tidelock upgrade finish`");
+        return ERR_NOT_ALL_READY;
+    }
+    if (args.len > LATER_ARGS_BYTES_MAX) {
+        buf_printf(&t->why,
+                   "a timer's arguments are limited to %d bytes: store the data in a node "
+                   "and pass its path",
+                   LATER_ARGS_BYTES_MAX);
+        return ERR_TOO_LARGE;
+    }
+    if (timers_count(&t->over.view, recipe) >= LATER_TIMERS_MAX) {
+        buf_printf(&t->why,
+                   "this recipe has reached the limit of %d pending timers: retry when "
+                   "some have run",
+                   LATER_TIMERS_MAX);
+        return ERR_OVER_QUOTA;
+    }
+    return 0;
+}
+
+static int create(struct tx *t, struct bytes prefix, struct bytes data)
+{
+    struct buf created = { 0 };
+    int code = tx_create(t, prefix, data, TX_SEQUENTIAL, &created);
+
+    if (code == ERR_NO_NODE) {
+        code = tx_create(t, path_parent(prefix), (struct bytes){ 0 },
+                         TX_PARENTS | TX_CONTAINER, &created);
+        if (code == 0) code = tx_create(t, prefix, data, TX_SEQUENTIAL, &created);
+    }
+    buf_fini(&created);
+    return code;
+}
+
+/* A waiting call must not be woken by other timers, so nothing here counts as a read. */
+static int create_reserved(struct tx *t, struct bytes prefix, struct bytes data)
+{
+    const bool reserved_allowed = t->reserved_allowed, track_reads = t->track_reads;
+    const struct tx_unasked unasked = tx_unasked_begin(t);
+
+    t->reserved_allowed = true;
+    t->track_reads = false;
+    const int code = create(t, prefix, data);
+
+    t->reserved_allowed = reserved_allowed;
+    t->track_reads = track_reads;
+    tx_unasked_end(t, unasked);
+    return code;
+}
+
+int later_add(struct tx *t, struct bytes recipe, struct bytes function, struct bytes args,
+              uint64_t delay_ms)
+{
+    const struct later l = { .function = function,
+                             .args = args,
+                             .due_ms = t->time_ms + (int64_t) delay_ms,
+                             .recipe_czxid = later_recipe_czxid(&t->over.view, recipe) };
+    struct buf prefix = { 0 }, data = { 0 };
+    int code = admit(t, recipe, args);
+
+    if (code != 0) return code;
+    later_prefix(&prefix, recipe, false, l.due_ms);
+    later_encode(&data, &l);
+    code = create_reserved(t, buf_bytes(&prefix), buf_bytes(&data));
+    buf_fini(&prefix);
+    buf_fini(&data);
+    return code;
+}

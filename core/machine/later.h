@@ -1,0 +1,48 @@
+/* later.h -- how one-shot timers (`tx:later`) are stored. resolver/timer_queue.c runs them.
+ *
+ *     /tidelock/later/<recipe>/<time>-<number>        a timer that has not run yet
+ *     /tidelock/later/<recipe>.retry/<time>-<number>  a timer whose latest run failed
+ *
+ * <time> is when it runs next, in milliseconds of UTC with 16 digits, so a directory's first
+ * child is its next timer and the leader keeps no timer in memory. Used from level 3 on. Pure. */
+#ifndef CORE_MACHINE_LATER_H
+#define CORE_MACHINE_LATER_H
+
+#include "core/tree/tx.h"
+
+#define LATER_DIRECTORY "/tidelock/later"
+#define LATER_RETRIES   ".retry" /* no recipe's name has a dot */
+
+enum {
+    /* These two bound the storage that one recipe can hold outside of its own paths. */
+    LATER_TIMERS_MAX = LIMIT(100000, 64),
+    LATER_ARGS_BYTES_MAX = 4096,
+};
+#define LATER_DELAY_MS_MAX TTL_MS_MAX
+
+struct later {
+    struct bytes function, args; /* borrowed; args is one MessagePack value */
+    int64_t due_ms;              /* a retry does not change it */
+    uint64_t recipe_czxid;       /* of the recipe's node; 0: a built-in recipe */
+    uint64_t failures;
+    int code; /* of the latest failure */
+};
+
+/* Adds a timer to the transaction, which needs no permission for it. Returns 0, ERR_READ_ONLY,
+ * ERR_NOT_ALL_READY, ERR_TOO_LARGE, ERR_OVER_QUOTA or ERR_DISK_FULL; t->why has the details. */
+int later_add(struct tx *t, struct bytes recipe, struct bytes function, struct bytes args,
+              uint64_t delay_ms);
+
+/* These replace the content of `out`. The prefix is a timer's path without its <number>. */
+void later_directory(struct buf *out, struct bytes recipe, bool retries);
+void later_prefix(struct buf *out, struct bytes recipe, bool retries, int64_t time_ms);
+void later_encode(struct buf *out, const struct later *l);
+
+/* False if the node is not a timer. `time_ms` receives the time in its name. */
+bool later_decode(struct bytes name, const struct node *n, struct later *l,
+                  int64_t *time_ms);
+
+/* Identifies the recipe across puts, but not across a removal. 0 if it is not in the tree. */
+uint64_t later_recipe_czxid(struct kv_view *v, struct bytes recipe);
+
+#endif
