@@ -1,6 +1,7 @@
 /* main.c -- `tidelock`: the table of commands. Flags stand in options.h. */
 #include <signal.h>
 
+#include "cli/auth/cert.h"
 #include "cli/auth/help.h"
 #include "cli/backup/help.h"
 #include "cli/bench/help.h"
@@ -177,6 +178,17 @@ static const struct command commands[] = {
     { TOPIC_SECURITY, "cert new", "CLUSTER",
       "create a CA and a TLS certificate for the servers", CERT_NEW_HELP, 0,
       1, 1, false, command_cert_new },
+    { TOPIC_SECURITY, "cert issue", "HOST ...", "create a TLS certificate for one server",
+      CERT_ISSUE_HELP, 0, 1, OPTIONS_WORDS_MAX, false, command_cert_issue },
+    { TOPIC_SECURITY, "cert trust", "CA FILE ...",
+      "add a CA to PEM files or access files, or replace their CAs", CERT_TRUST_HELP,
+      FLAG_BIT(CA_ONLY), 2, OPTIONS_WORDS_MAX, false, command_cert_trust },
+    { TOPIC_SECURITY, "cert show", "[FILE ...]",
+      "list the certificates in files or on the servers", CERT_SHOW_HELP, 0,
+      0, OPTIONS_WORDS_MAX, false, command_cert_show },
+    { TOPIC_SECURITY, "access refresh", "FILE ...",
+      "update the server addresses and CAs in access files", ACCESS_REFRESH_HELP, 0,
+      1, OPTIONS_WORDS_MAX, false, command_access_refresh },
     { TOPIC_SECURITY, "user add", "NAME",
       "create a user or an additional key, and write NAME.access", USER_ADD_HELP,
       FLAG_BIT(ADMIN) | FLAG_BIT(NOTE) | FLAG_BIT(CERT) | FLAG_BIT(KEY_TTL) |

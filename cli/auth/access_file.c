@@ -67,7 +67,7 @@ static void put_comment(struct buf *text, struct bytes note)
     buf_put_u8(text, '\n');
 }
 
-static void put_servers(struct buf *text, const struct servers *s)
+void user_access_put_servers(struct buf *text, const struct servers *s)
 {
     char one[SERVER_TEXT_MAX];
 
@@ -88,7 +88,7 @@ static void put_access(struct buf *text, const struct user_access *a)
         buf_printf(text, "cluster = %.*s\n", (int) a->cluster.len,
                    (const char *) a->cluster.ptr);
     }
-    put_servers(text, a->servers);
+    user_access_put_servers(text, a->servers);
     buf_printf(text, "key = %.*s\n", (int) a->key.len, (const char *) a->key.ptr);
     buf_put_bytes_raw(text, a->ca);
 }

@@ -30,6 +30,8 @@ int user_access_file_make(const struct options *o, const char *name,
 /* Writes the file, or deletes it if that fails. Returns the exit status. */
 int user_access_file_fill(const struct options *o, struct user_access_file *f,
                           const struct user_access *a);
+/* Appends the line `servers = ...`, unless the list is empty. */
+void user_access_put_servers(struct buf *text, const struct servers *s);
 void user_access_file_drop(struct user_access_file *f); /* if no key was created */
 
 #endif

@@ -1,5 +1,5 @@
-/* cert.c -- `tidelock cert new`: creates a CA, and one certificate file for all servers
- * of a cluster. It needs no running server. */
+/* cert.c -- `tidelock cert new` and `cert issue`: create a CA, and certificate files for the
+ * servers of a cluster. They need no running server. */
 #include "cli/auth/cert.h"
 
 #include <errno.h>
@@ -12,8 +12,8 @@
 #include "cli/commands.h"
 #include "cli/common/report.h"
 #include "core/base/os_file.h"
-#include "core/tls/keys.h"
 #include "core/tls/cert_generate.h"
+#include "core/tls/names.h"
 
 enum { SECRET = 0600, PUBLIC = 0644, FILES = 3 };
 
@@ -39,11 +39,11 @@ static int write_new(const char *path, const struct output *f)
 
 /* The key of another CA that was written over could never be had back. */
 static int write_files(const struct options *o, const char *folder,
-                       const struct output files[FILES])
+                       const struct output *files, int count)
 {
     char path[FILES][PATH_MAX];
 
-    for (int i = 0; i < FILES; i++) {
+    for (int i = 0; i < count; i++) {
         snprintf(path[i], sizeof path[i], "%s%s%s", folder, folder[0] == '\0' ? "" : "/",
                  files[i].name);
         const int error = write_new(path[i], &files[i]);
@@ -93,7 +93,7 @@ int cert_make(const struct options *o, const char *folder, const char *cluster)
     if (tls_make_server(&order, buf_bytes(key), buf_bytes(ca), server)) {
         buf_put_bytes_raw(key, buf_bytes(ca));
         buf_put_bytes_raw(server, buf_bytes(ca));
-        status = write_files(o, folder, files);
+        status = write_files(o, folder, files, FILES);
     }
     for (int i = 0; i < FILES; i++) tls_wipe(&files[i].content);
     return status;
@@ -112,4 +112,55 @@ int command_cert_new(const struct options *o)
 
     return status != CLI_OK ? status
                             : report_write(o->command, bytes_str(o->json ? json : told));
+}
+
+/* Joins the words with commas. A valid host needs no quoting in a file name or in JSON. */
+static int take_hosts(const struct options *o, struct buf *hosts)
+{
+    enum { HOST_BYTES_MAX = 250 }; /* with ".pem", it must fit in a file name */
+
+    for (size_t i = 0; i < o->words_count; i++) {
+        const struct bytes host = bytes_str(o->words[i]);
+        const enum tls_name_kind kind = tls_name_kind_of(host);
+
+        if ((kind != TLS_NAME_DNS && kind != TLS_NAME_IP) || host.len > HOST_BYTES_MAX) {
+            return report_usage(
+                o->command,
+                "'%s' is not a DNS name or an IP address; pass each host as "
+                "one argument, without a port",
+                o->words[i]);
+        }
+        buf_put_bytes_raw(hosts, host);
+        buf_put_u8(hosts, i + 1 < o->words_count ? ',' : '\0');
+    }
+    return CLI_OK;
+}
+
+static int issue(const struct options *o, const char *hosts, struct output *file)
+{
+    char why[TLS_WHY_MAX];
+
+    if (tls_issue_server(CERT_CA_KEY, hosts, &file->content, why)) {
+        return write_files(o, "", file, 1);
+    }
+    report_note(o->command,
+                "%s; run this command where `tidelock cert new` wrote its files", why);
+    return CLI_FAILED;
+}
+
+int command_cert_issue(const struct options *o)
+{
+    char name[NAME_MAX + 1];
+    struct output file = { .name = name, .mode = SECRET };
+    struct buf hosts = { 0 }, text = { 0 };
+    int status = take_hosts(o, &hosts);
+
+    snprintf(name, sizeof name, "%.250s.pem", o->words[0]);
+    if (status == CLI_OK) status = issue(o, (const char *) hosts.ptr, &file);
+    buf_printf(&text, o->json ? "{\"server\":\"%s\"}\n" : "%s\n", name);
+    if (status == CLI_OK) status = report_write(o->command, buf_bytes(&text));
+    tls_wipe(&file.content);
+    buf_fini(&hosts);
+    buf_fini(&text);
+    return status;
 }

@@ -8,6 +8,31 @@
 #define CERT_CA     "ca.pem"     /* for clients; not secret */
 #define CERT_CA_KEY "ca.key"     /* signs this cluster's server certificates */
 
+/* clang-format off */
+#define CERT_ISSUE_HELP                                                                     \
+    "Signs with ca.key in the current directory, and writes HOST.pem for the first HOST.\n" \
+    "Use that file on one server in place of server.pem. The certificate also lists each\n" \
+    "HOST, a DNS name or an IP address, for clients that verify host names."
+
+#define CERT_TRUST_HELP                                                                     \
+    "Adds the CA certificates in CA to each FILE, which is a server's PEM file, a CA file\n" \
+    "or an access file. Keys and other certificates are never copied. Each FILE is replaced\n" \
+    "atomically and keeps its owner, its mode and its other content. --only fails if the\n" \
+    "file's own certificate is from a CA that would be removed."
+
+#define CERT_SHOW_HELP                                                                      \
+    "Prints each certificate's role, the start of its SHA-256 fingerprint and of its\n"     \
+    "issuer's, its expiry date, key type, subject and names. Without FILE, prints the\n"    \
+    "certificate and the trusted CAs that each server has loaded; the exit status is then\n" \
+    "1 if a server is missing from the list."
+
+#define ACCESS_REFRESH_HELP                                                                 \
+    "Connects with each access file, and replaces its server list with the addresses of\n"  \
+    "the current members, and its CAs with those that the server trusts. The key does not\n" \
+    "change, and no permission is needed. If none of the file's servers is left, name one\n" \
+    "with --servers."
+/* clang-format on */
+
 /* Creates all three files in `folder`, or none if any exists already. Prints any error,
  * and returns the exit status. */
 int cert_make(const struct options *o, const char *folder, const char *cluster);

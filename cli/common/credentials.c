@@ -7,6 +7,8 @@
 
 #include "cli/common/report.h"
 #include "core/base/os_input.h"
+#include "core/base/setting.h"
+#include "core/base/text.h"
 #include "core/client/access_file.h"
 
 #define CONFIG       "/etc/tidelock/tidelockd.conf"
@@ -46,32 +48,23 @@ static void take_file(struct options *o, const char *path, bool wants_servers)
     access_file_wipe(&f);
 }
 
-/* A key's value in the server's configuration, as it stands there; false: there is none. */
+/* Reads a key of the server's configuration, as the server does. False: it is not set. */
 static bool find_value(const char *key, char *value, size_t size)
 {
     enum { CONFIG_BYTES_MAX = 1 << 20 }; /* as in the server */
     FILE *f = os_input_fopen(CONFIG);
     struct os_input in = { .file = f, .bytes_max = CONFIG_BYTES_MAX };
-    const size_t len = strlen(key);
-    struct buf text = { 0 };
+    struct buf line = { 0 };
+    struct setting s;
     bool found = false;
 
     if (f == NULL) return false;
-    while (os_input_line(&in, &text, CONFIG_BYTES_MAX)) {
-        const char *line = (const char *) text.ptr;
-        const char *at = line + strspn(line, " \t");
-
-        if (strncmp(at, key, len) != 0) continue;
-        at += len + strspn(at + len, " \t");
-        if (*at != '=') continue;
-        at += 1 + strspn(at + 1, " \t\"");
-        size_t end = strcspn(at, "#\"\r\n");
-
-        while (end > 0 && strchr(" \t", at[end - 1]) != NULL) end--;
-        snprintf(value, size, "%.*s", (int) end, at);
-        found = end > 0;
+    while (!found && os_input_line(&in, &line, CONFIG_BYTES_MAX)) {
+        found = setting_read(text_without_bom(buf_bytes(&line)), &s) == NULL &&
+                s.value.len > 0 && strcmp(s.key, key) == 0;
     }
-    buf_fini(&text);
+    if (found) snprintf(value, size, "%.*s", (int) s.value.len, (const char *) s.value.ptr);
+    buf_fini(&line);
     fclose(f);
     return found;
 }

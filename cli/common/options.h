@@ -152,6 +152,7 @@
       "where to write the access file (default NAME.access)")                               \
     X(NODE_ONLY, "only", NULL, SWITCH, 0, 0,                                                \
       "apply the rule to the node only, not to its descendants")                            \
+    X(CA_ONLY, "only", NULL, SWITCH, 0, 0, "also remove all other CAs")                     \
     X(REMOVE, "remove", NULL, SWITCH, 0, 0, "remove the rule")                              \
     X(KEY, "key", "N", NUMBER, 2, INT64_MAX,                                                \
       "remove only this key, numbered as in `tidelock user list`")                          \

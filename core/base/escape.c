@@ -2,54 +2,122 @@
 
 #include <stdio.h>
 
+#include "core/base/utf8.h"
+
 #define CUT "..."
 
-static const struct {
-    const char *utf8, *shown;
-} invisible[] = {
-    { "\xc2\xa0", "\\u00a0" },     { "\xe2\x80\x8b", "\\u200b" },
-    { "\xe2\x80\x8e", "\\u200e" }, { "\xe2\x80\x8f", "\\u200f" },
-    { "\xe2\x80\xa8", "\\u2028" }, { "\xe2\x80\xaf", "\\u202f" },
-    { "\xef\xbb\xbf", "\\ufeff" },
-};
-
-size_t escape_step(struct bytes text, char out[ESCAPE_STEP_MAX])
+/* `character` is one valid UTF-8 sequence. */
+static uint32_t code_point(struct bytes character)
 {
-    static const char letters[] = "\nn\rr\tt";
-    const uint8_t byte = text.ptr[0];
-    const char *letter = byte == '\0' ? NULL : strchr(letters, byte);
+    uint32_t c = character.ptr[0];
 
-    for (size_t i = 0; i < sizeof invisible / sizeof invisible[0]; i++) {
-        const size_t len = strlen(invisible[i].utf8);
+    if (character.len > 1) c &= 0x7fu >> character.len;
+    for (size_t i = 1; i < character.len; i++) c = c << 6 | (character.ptr[i] & 0x3fu);
+    return c;
+}
 
-        if (text.len < len || memcmp(text.ptr, invisible[i].utf8, len) != 0) continue;
-        strcpy(out, invisible[i].shown);
-        return len;
-    }
-    if (byte >= 0x20 && byte != 0x7f) {
-        snprintf(out, ESCAPE_STEP_MAX, "%c", byte);
-    } else if (letter != NULL) {
-        snprintf(out, ESCAPE_STEP_MAX, "\\%c", letter[1]);
+/* Terminals obey the C0 and C1 controls. The others separate lines, or change the direction
+ * of the text that follows. */
+static bool is_control(uint32_t c)
+{
+    return c < 0x20 || (c >= 0x7f && c <= 0x9f) || c == 0x61c || c == 0x200e ||
+           c == 0x200f || (c >= 0x2028 && c <= 0x202e) || (c >= 0x2066 && c <= 0x2069);
+}
+
+static bool is_invisible(uint32_t c)
+{
+    return c == 0xa0 || c == 0x200b || c == 0x202f || c == 0x2060 || c == 0xfeff;
+}
+
+static void write_byte(uint8_t byte, char out[ESCAPE_STEP_MAX])
+{
+    if (byte == '\n' || byte == '\r' || byte == '\t') {
+        snprintf(out, ESCAPE_STEP_MAX, "\\%c",
+                 byte == '\n'   ? 'n'
+                 : byte == '\r' ? 'r'
+                                : 't');
     } else {
         snprintf(out, ESCAPE_STEP_MAX, "\\x%02x", byte);
     }
-    return 1;
+}
+
+size_t escape_step(struct bytes text, char out[ESCAPE_STEP_MAX])
+{
+    const size_t len = utf8_step(text);
+    const uint32_t c = len == 0 ? 0 : code_point(bytes_of(text.ptr, len));
+
+    if (!is_control(c) && !is_invisible(c)) {
+        memcpy(out, text.ptr, len);
+        out[len] = '\0';
+    } else if (len > 1) {
+        snprintf(out, ESCAPE_STEP_MAX, "\\u%04x", (unsigned) (uint16_t) c);
+    } else {
+        write_byte(text.ptr[0], out);
+    }
+    return len == 0 ? 1 : len;
+}
+
+size_t escape_copy(struct bytes text, char *out, size_t size)
+{
+    char step[ESCAPE_STEP_MAX];
+    size_t len = 0, at = 0;
+
+    while (at < text.len) {
+        const size_t taken = escape_step(bytes_of(text.ptr + at, text.len - at), step);
+
+        if (len + strlen(step) >= size) break;
+        memcpy(out + len, step, strlen(step));
+        len += strlen(step);
+        at += taken;
+    }
+    out[len] = '\0';
+    return at;
 }
 
 struct escaped_text escape_text(struct bytes text)
 {
     struct escaped_text v = { { 0 } };
-    size_t len = 0, at = 0;
 
-    while (at < text.len && len + ESCAPE_STEP_MAX + sizeof CUT <= sizeof v.text) {
-        at += escape_step(bytes_of(text.ptr + at, text.len - at), v.text + len);
-        len += strlen(v.text + len);
+    if (escape_copy(text, v.text, sizeof v.text - strlen(CUT)) < text.len) {
+        memcpy(v.text + strlen(v.text), CUT, sizeof CUT);
     }
-    if (at == text.len) return v;
-    while (len > 0 && (text.ptr[at] & 0xc0) == 0x80) { /* within a character */
-        at--;
-        len--;
-    }
-    strcpy(v.text + len, CUT);
     return v;
+}
+
+static size_t put_step(struct buf *out, struct bytes text)
+{
+    char step[ESCAPE_STEP_MAX];
+    const size_t len = escape_step(text, step);
+
+    buf_put_text(out, step);
+    return len;
+}
+
+void escape_put(struct buf *out, struct bytes text)
+{
+    for (size_t at = 0; at < text.len;) {
+        at += put_step(out, bytes_of(text.ptr + at, text.len - at));
+    }
+}
+
+/* A CR without an LF would let the text overwrite its own line. */
+static bool is_layout(struct bytes text)
+{
+    return text.ptr[0] == '\n' || text.ptr[0] == '\t' ||
+           bytes_begin_with(text, BYTES_LIT("\r\n"));
+}
+
+void escape_put_lines(struct buf *out, struct bytes text)
+{
+    for (size_t at = 0, len; at < text.len; at += len) {
+        const struct bytes rest = bytes_of(text.ptr + at, text.len - at);
+
+        len = utf8_step(rest);
+        if (len > 0 &&
+            (is_layout(rest) || !is_control(code_point(bytes_of(rest.ptr, len))))) {
+            buf_put(out, rest.ptr, len);
+        } else {
+            len = put_step(out, rest);
+        }
+    }
 }

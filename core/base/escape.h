@@ -1,8 +1,8 @@
-/* escape.h -- formats a user's text for a message: on one line, with control and
- * invisible characters escaped.
+/* escape.h -- formats a user's text so that it cannot control a terminal or forge a line.
  *
- * This reveals mistakes such as a trailing newline, or a no-break space copied from a
- * web page. */
+ * Control characters, characters that change the direction of text, and bytes that are not
+ * UTF-8 are escaped: a newline becomes `\n`, ESC `\x1b` and U+202E `\u202e`. So are invisible
+ * characters, which reveals mistakes such as a no-break space copied from a web page. */
 #ifndef CORE_BASE_ESCAPE_H
 #define CORE_BASE_ESCAPE_H
 
@@ -10,11 +10,19 @@
 
 enum { ESCAPE_MAX = 256, ESCAPE_STEP_MAX = 8 };
 
-/* A newline becomes `\n`, and an escape character `\x1b`. Truncated text ends in "...". */
+/* For a message. Truncated text ends in "...". */
 struct escaped_text {
     char text[ESCAPE_MAX];
 };
 struct escaped_text escape_text(struct bytes text);
+
+/* Appends all of the text, on one line. */
+void escape_put(struct buf *out, struct bytes text);
+/* The same for a document: keeps its line endings, tabs and invisible characters. */
+void escape_put_lines(struct buf *out, struct bytes text);
+
+/* Writes as many characters as fit, and a NUL. Returns the number of bytes consumed. */
+size_t escape_copy(struct bytes text, char *out, size_t size);
 
 /* Writes the first byte or character of `text` to `out`, escaped and NUL-terminated.
  * Returns the number of bytes consumed. `text` must not be empty. */

@@ -44,8 +44,12 @@ static bool read_line(struct os_input *in, struct buf *line, size_t line_max)
         if (!count(in, 1)) return false;
         if (c == '\0') return stop(in, OS_INPUT_NOT_TEXT);
         if (line->len == line_max) return stop(in, OS_INPUT_LINE_TOO_LONG);
-        buf_put_u8(line, (uint8_t) c);
-        if (c == '\n') return true;
+        const bool completes_crlf = in->after_cr && c == '\n';
+
+        in->after_cr = c == '\r';
+        if (completes_crlf) continue;
+        buf_put_u8(line, c == '\r' ? '\n' : (uint8_t) c);
+        if (c == '\n' || c == '\r') return true;
     }
     if (ferror(in->file)) return stop(in, OS_INPUT_FAILED);
     return line->len > 0 || stop(in, OS_INPUT_END);

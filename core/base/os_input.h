@@ -25,6 +25,7 @@ struct os_input {
     uint64_t bytes;     /* read so far */
     enum os_input_status status;
     int error;
+    bool after_cr;
 };
 
 /* Opens a file for reading without waiting for the writer of a FIFO: a FIFO that has none
@@ -36,7 +37,8 @@ FILE *os_input_fopen(const char *path);
  */
 
 /* Replaces `line` with the next line, including its newline if it has one, which makes at
- * most `line_max` bytes. A NUL that `line->len` does not count follows it. After a failure,
+ * most `line_max` bytes. CRLF and CR become LF, as text_line() (text.h) treats all three
+ * alike. A NUL that `line->len` does not count follows it. After a failure,
  * `line` holds the part that was read. */
 bool os_input_line(struct os_input *in, struct buf *line, size_t line_max);
 /* Appends the bytes that are available now, and waits only if there are none. */

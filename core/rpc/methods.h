@@ -310,6 +310,11 @@ enum method_needs {
       "Lists the requests that this server has denied since it started, newest first, including" \
       " those that it would deny with access = closed. Each server has its own list. `needs` is" \
       " the rule that would allow the request.") \
+    M(CERTIFICATES, "certificates", NAME, , , \
+      "{node, members, certificate, ca}", \
+      "Returns this server's certificate and the CA certificates that it trusts, in PEM. Both " \
+      "are nil if the server does not use TLS. `members` is the number of members of the " \
+      "cluster.") \
     M(BACKUP_READ, "backup.read", BACKUP, , V(slot, u) V(after, s), \
       "{slot, nodes, head} or {cells, more}", \
       "Reads this server's state for `tidelock backup save`. The first request has no `slot`; " \

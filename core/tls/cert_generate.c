@@ -1,14 +1,15 @@
 #include "core/tls/cert_generate.h"
 
-#include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/rand.h>
 #include <openssl/x509v3.h>
 
 #include "core/base/check.h"
-#include "core/tls/keys.h"
+#include "core/tls/bundle.h"
+#include "core/tls/names.h"
 
 enum { SERIAL_BYTES = 16 };
+#define CA_NAME "Tidelock CA"
 
 static const char for_ever[] = "99991231235959Z"; /* as RFC 5280 has it: there is no end */
 
@@ -70,12 +71,25 @@ static void extend(X509 *x, X509 *issuer, int nid, const char *value)
 static void name_push(GENERAL_NAMES *names, int type, struct bytes text)
 {
     GENERAL_NAME *name = GENERAL_NAME_new();
-    ASN1_IA5STRING *value = ASN1_IA5STRING_new();
+    ASN1_STRING *value = type == GEN_IPADD ? ASN1_OCTET_STRING_new() : ASN1_IA5STRING_new();
 
     CHECK(name != NULL && value != NULL);
     CHECK(ASN1_STRING_set(value, text.ptr, (int) text.len) == 1);
     GENERAL_NAME_set0_value(name, type, value);
     CHECK(sk_GENERAL_NAME_push(names, name) > 0);
+}
+
+static void hosts_push(GENERAL_NAMES *names, const char *hosts)
+{
+    struct bytes host;
+    uint8_t address[16];
+
+    while (tls_names_next(&hosts, &host)) {
+        const size_t len = tls_name_address(host, address);
+
+        if (len > 0) name_push(names, GEN_IPADD, bytes_of(address, len));
+        else name_push(names, GEN_DNS, host);
+    }
 }
 
 static void put_names(X509 *x, const struct tls_cert_request *order)
@@ -89,7 +103,7 @@ static void put_names(X509 *x, const struct tls_cert_request *order)
         buf_put_bytes_raw(&role, bytes_str(order->cluster));
         name_push(names, GEN_URI, buf_bytes(&role));
     }
-    if (order->host != NULL) name_push(names, GEN_DNS, bytes_str(order->host));
+    if (order->host != NULL) hosts_push(names, order->host);
     if (sk_GENERAL_NAME_num(names) > 0) {
         CHECK(X509_add1_ext_i2d(x, NID_subject_alt_name, names, 0, X509V3_ADD_DEFAULT) ==
               1);
@@ -125,22 +139,6 @@ static void put_key(const EVP_PKEY *key, struct buf *out)
     take(bio, out);
 }
 
-static void put_certificate(X509 *x, struct buf *out)
-{
-    BIO *bio = BIO_new(BIO_s_mem());
-
-    CHECK(bio != NULL && PEM_write_bio_X509(bio, x) == 1);
-    take(bio, out);
-}
-
-static BIO *reading(struct bytes pem)
-{
-    BIO *bio = BIO_new_mem_buf(pem.ptr, (int) pem.len);
-
-    CHECK(bio != NULL);
-    return bio;
-}
-
 /* --- what is ordered --- */
 
 void tls_make_ca(const char *cluster, struct buf *key_out, struct buf *certificate)
@@ -148,7 +146,7 @@ void tls_make_ca(const char *cluster, struct buf *key_out, struct buf *certifica
     EVP_PKEY *key = EVP_EC_gen("P-256");
 
     CHECK(key != NULL);
-    X509 *x = begin(key, cluster, "Tidelock CA");
+    X509 *x = begin(key, cluster, CA_NAME);
     put_dates(x, 0, 0);
     extend(x, x, NID_basic_constraints, "critical,CA:TRUE");
     extend(x, x, NID_key_usage, "critical,keyCertSign,cRLSign");
@@ -156,7 +154,7 @@ void tls_make_ca(const char *cluster, struct buf *key_out, struct buf *certifica
     extend(x, x, NID_authority_key_identifier, "keyid");
     sign(x, x, key);
     put_key(key, key_out);
-    put_certificate(x, certificate);
+    certificate_put_pem(x, certificate);
     X509_free(x);
     EVP_PKEY_free(key);
 }
@@ -177,26 +175,63 @@ static void make_server(const struct tls_cert_request *order, X509 *ca, EVP_PKEY
     put_names(x, order);
     sign(x, ca, ca_key);
     put_key(key, out);
-    put_certificate(x, out);
+    certificate_put_pem(x, out);
     X509_free(x);
     EVP_PKEY_free(key);
+}
+
+static X509 *read_ca(struct tls_bundle *b, struct bytes key, struct bytes certificate)
+{
+    if (!bundle_read_text(b, "", key) || !bundle_read_text(b, "", certificate)) return NULL;
+    return bundle_own(b);
 }
 
 bool tls_make_server(const struct tls_cert_request *order, struct bytes ca_key,
                      struct bytes ca_certificate, struct buf *out)
 {
-    BIO *key_pem = reading(ca_key), *certificate_pem = reading(ca_certificate);
-    EVP_PKEY *key = PEM_read_bio_PrivateKey(key_pem, NULL, NULL, "");
-    X509 *ca = PEM_read_bio_X509(certificate_pem, NULL, NULL, NULL);
-    const bool sound = key != NULL && ca != NULL && X509_check_private_key(ca, key) == 1;
+    char why[TLS_WHY_MAX];
+    struct tls_bundle b;
 
-    if (sound) make_server(order, ca, key, out);
-    ERR_clear_error();
-    X509_free(ca);
-    EVP_PKEY_free(key);
-    BIO_free(certificate_pem);
-    BIO_free(key_pem);
-    return sound;
+    bundle_init(&b, why);
+    X509 *ca = read_ca(&b, ca_key, ca_certificate);
+
+    if (ca != NULL) make_server(order, ca, b.key, out);
+    bundle_fini(&b);
+    return ca != NULL;
+}
+
+/* tls_make_ca() stores the cluster's name as the organization. Other CAs are rejected,
+ * because their keys and extensions may not suit make_server(). */
+static bool take_cluster(const X509 *ca, char cluster[TLS_CLUSTER_MAX + 1])
+{
+    X509_NAME *name = X509_get_subject_name(ca);
+    char common[sizeof CA_NAME + 1];
+
+    return X509_NAME_get_text_by_NID(name, NID_commonName, common, sizeof common) > 0 &&
+           strcmp(common, CA_NAME) == 0 && EVP_PKEY_is_a(X509_get0_pubkey(ca), "EC") &&
+           X509_NAME_get_text_by_NID(name, NID_organizationName, cluster,
+                                     TLS_CLUSTER_MAX + 1) > 0;
+}
+
+bool tls_issue_server(const char *ca_file, const char *hosts, struct buf *out,
+                      char why[TLS_WHY_MAX])
+{
+    char cluster[TLS_CLUSTER_MAX + 1];
+    struct tls_bundle b;
+
+    bundle_init(&b, why);
+    bool valid = bundle_read_file(&b, ca_file);
+    X509 *ca = valid ? bundle_own(&b) : NULL;
+
+    if (ca != NULL && take_cluster(ca, cluster)) {
+        make_server(&(struct tls_cert_request){ .cluster = cluster, .host = hosts }, ca,
+                    b.key, out);
+        certificate_put_pem(ca, out);
+    } else if (valid) {
+        valid = bundle_fail(&b, ca_file, "is not a CA key that `tidelock cert new` wrote");
+    }
+    bundle_fini(&b);
+    return valid;
 }
 
 void tls_wipe(struct buf *b)

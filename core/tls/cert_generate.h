@@ -7,11 +7,11 @@
 
 #include <stdint.h>
 
-#include "core/base/bytes.h"
+#include "core/tls/keys.h"
 
 struct tls_cert_request {
     const char *cluster;     /* for the role; NULL: no role, as from other issuers */
-    const char *host;        /* a DNS name; NULL: none */
+    const char *host;        /* DNS names and IP addresses, comma-separated; or NULL */
     int64_t from_s, until_s; /* UTC; 0: no limit */
 };
 
@@ -22,6 +22,10 @@ void tls_make_ca(const char *cluster, struct buf *key, struct buf *certificate);
  * key or certificate is invalid. */
 bool tls_make_server(const struct tls_cert_request *order, struct bytes ca_key,
                      struct bytes ca_certificate, struct buf *out);
+/* Generates a complete file for one server: its key, a certificate for `hosts`, and the CA.
+ * `ca_file` holds the key and the certificate from tls_make_ca(). */
+bool tls_issue_server(const char *ca_file, const char *hosts, struct buf *out,
+                      char why[TLS_WHY_MAX]);
 void tls_wipe(struct buf *b); /* overwrites and frees */
 
 #endif

@@ -5,6 +5,7 @@
 #include <openssl/ssl.h>
 #include <stdatomic.h>
 
+#include "core/tls/names.h"
 #include "core/tls/tls.h"
 
 enum { TEXT_MAX = 300 }; /* a part of what tls_error() says */
@@ -16,6 +17,7 @@ struct tls_keys {
     char *peers;                       /* NULL: none */
     int64_t ends_s;                    /* INT64_MAX: never */
     uint64_t print;                    /* of what was read */
+    bool has_crl;
 };
 
 struct tls_conn {
@@ -24,8 +26,10 @@ struct tls_conn {
     enum tls_kind kind;
     char *host;
     char cluster[TLS_CLUSTER_MAX + 1], by[TEXT_MAX / 4]; /* tls_expect(); "": any */
-    struct bytes in; /* what is at hand, within tls_open() */
-    struct buf *out; /* within a call */
+    struct bytes in;      /* what is at hand, within tls_open() */
+    struct buf *out;      /* within a call */
+    uint8_t header_bytes; /* received of the current record; 0: between records */
+    uint16_t body_left;
     bool has_begun, was_heard, is_ready, rests, is_server, failed, closed;
     char why[TLS_WHY_MAX];
 };
@@ -38,6 +42,13 @@ bool tls_library_ready(void);
 #define TLS_LIBRARY_GONE "OpenSSL is not available because the process is exiting"
 
 /* --- verify.c: who the other side is, and what is wrong with certificates --- */
+
+/* Calls `fn` with each subject alternative name as text, until it returns true. */
+typedef bool (*certificate_name_fn)(void *ctx, enum tls_name_kind kind, struct bytes name);
+bool certificate_any_name(const X509 *x, certificate_name_fn fn, void *ctx);
+bool certificate_has_names(const X509 *x);
+bool certificate_has_host(X509 *x, const char *host);
+bool certificate_is_peer(const struct tls_keys *k, X509 *x);
 
 /* For SSL_CTX_set_cert_verify_callback(): chain, dates and role. */
 int judge_certificate(X509_STORE_CTX *store, void *unused);

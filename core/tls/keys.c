@@ -1,142 +1,32 @@
 #include "core/tls/keys.h"
 
-#include <errno.h>
 #include <openssl/err.h>
-#include <openssl/pem.h>
 #include <openssl/x509v3.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "core/base/check.h"
 #include "core/base/hash.h"
-#include "core/base/os_file.h"
-#include "core/base/os_input.h"
-#include "core/base/pem.h"
+#include "core/tls/bundle.h"
 #include "core/tls/inside.h"
 
-enum { DAY_S = 86400, PATH_MAX_SHOWN = 200, CHAIN_BYTES_MAX = 32 << 10 };
-enum { PEM_BYTES_MAX = 16 << 20 }; /* a system's bundle of authorities has about 200 kB */
-static const int64_t never_s = INT64_C(200) * 365 * DAY_S; /* from now */
+enum { DAY_S = 86400, CHAIN_BYTES_MAX = 32 << 10 };
 
-/* What the files held. */
 struct load {
     const struct tls_source *from;
-    char *why;
-    STACK_OF(X509) * certificates;
-    EVP_PKEY *key;
-    X509 *own; /* one of `certificates` */
+    struct tls_bundle bundle;
+    X509 *own;              /* borrowed from `bundle`; NULL: a client has none */
+    STACK_OF(X509) * chain; /* `own` and its issuers, also borrowed */
     X509_STORE *trusted;
 };
 
-static bool refuse(const struct load *l, const char *file, const char *text)
+static bool refuse(const struct load *l, const char *text)
 {
-    snprintf(l->why, TLS_WHY_MAX, "%.*s%s%s", PATH_MAX_SHOWN, file,
-             file[0] == '\0' ? "" : ": ", text);
-    return false;
+    return bundle_fail(&l->bundle, l->from->files, text);
 }
 
-/* --- PEM --- */
-
-static bool is_named(const char *name, const char *end)
-{
-    const size_t len = strlen(name), tail = strlen(end);
-
-    return len >= tail && strcmp(name + len - tail, end) == 0;
-}
-
-static bool take_key(struct load *l, const char *file, const uint8_t *der, long len)
-{
-    if (l->key != NULL) {
-        return refuse(l, file, "more than one private key found: keep only one");
-    }
-    l->key = d2i_AutoPrivateKey(NULL, &der, len);
-    return l->key != NULL || refuse(l, file, "the private key is damaged");
-}
-
-static bool take_certificate(struct load *l, const char *file, const uint8_t *der, long len)
-{
-    X509 *x = d2i_X509(NULL, &der, len);
-
-    if (x == NULL) return refuse(l, file, "a certificate is damaged");
-    CHECK(sk_X509_push(l->certificates, x) > 0);
-    return true;
-}
-
-/* Others, such as parameters of a curve, are passed over. */
-static bool take_block(struct load *l, const char *file, const char *name,
-                       const char *header, const uint8_t *der, long len)
-{
-    if (is_named(name, "CERTIFICATE")) return take_certificate(l, file, der, len);
-    if (!is_named(name, "PRIVATE KEY")) return true;
-    if (is_named(name, "ENCRYPTED PRIVATE KEY") || strstr(header, "ENCRYPTED") != NULL) {
-        return refuse(l, file,
-                      "the private key is protected by a passphrase: remove the passphrase "
-                      "with `openssl pkey`");
-    }
-    return take_key(l, file, der, len);
-}
-
-static bool read_pem(struct load *l, const char *file, FILE *f)
-{
-    char *name, *header;
-    uint8_t *der;
-    long len;
-    bool sound = true, any = false;
-
-    while (sound && PEM_read(f, &name, &header, &der, &len) == 1) {
-        sound = take_block(l, file, name, header, der, len);
-        any = true;
-        OPENSSL_free(name);
-        OPENSSL_free(header);
-        OPENSSL_clear_free(der, (size_t) len);
-    }
-    const unsigned long error = ERR_peek_last_error();
-    const bool damaged = sound && ERR_GET_REASON(error) != PEM_R_NO_START_LINE;
-
-    ERR_clear_error();
-    if (!sound) return false;
-    if (damaged) return refuse(l, file, "is damaged or incomplete");
-    return any || refuse(l, file, "contains no PEM key or certificate");
-}
-
-static bool read_text(struct load *l, const char *name, struct bytes text)
-{
-    if (pem_wrong_format(text) != NULL) return refuse(l, name, pem_wrong_format(text));
-    FILE *f = text.len == 0 ? NULL : fmemopen((void *) (uintptr_t) text.ptr, text.len, "r");
-
-    if (f == NULL) return refuse(l, name, "is empty");
-    const bool sound = read_pem(l, name, f);
-
-    fclose(f);
-    return sound;
-}
-
-/* A server reloads these files while it runs, so a FIFO without a writer must not block it.
- */
-static bool read_file(struct load *l, const char *file)
-{
-    const int fd = os_input_open(file);
-    struct buf text = { 0 };
-    bool sound;
-
-    if (fd < 0) return refuse(l, file, strerror(errno));
-    if (!os_read_all(fd, &text, PEM_BYTES_MAX)) {
-        sound = refuse(l, file, strerror(errno));
-    } else if (text.len > PEM_BYTES_MAX) {
-        sound = refuse(
-            l, file, "is larger than 16 MiB: specify a PEM file of keys and certificates");
-    } else if (text.len == 0) {
-        sound = refuse(l, file, "contains no PEM key or certificate");
-    } else {
-        sound = read_text(l, file, buf_bytes(&text));
-    }
-    close(fd);
-    explicit_bzero(text.ptr, text.len);
-    buf_fini(&text);
-    return sound;
-}
+/* --- reading --- */
 
 bool tls_file_next(const char **files, char path[TLS_PATH_MAX])
 {
@@ -156,58 +46,123 @@ static bool read_files(struct load *l)
     char path[TLS_PATH_MAX];
     bool any = false;
 
-    if (l->from->text.ptr != NULL) return read_text(l, files, l->from->text);
+    if (l->from->text.ptr != NULL)
+        return bundle_read_text(&l->bundle, files, l->from->text);
     while (tls_file_next(&files, path)) {
-        if (!read_file(l, path)) return false;
+        if (!bundle_read_file(&l->bundle, path)) return false;
         any = true;
     }
-    return any || refuse(l, "", "no file specified");
+    return any || bundle_fail(&l->bundle, "", "no file specified");
 }
 
-/* --- what fits --- */
-
-static int64_t left_s(const X509 *x)
-{
-    int days = 0, seconds = 0;
-
-    if (ASN1_TIME_diff(&days, &seconds, NULL, X509_get0_notAfter(x)) != 1) return 0;
-    return (int64_t) days * DAY_S + seconds;
-}
-
-/* Of several that the key fits, as after a renewal, the one that lasts longest. */
 static bool find_own(struct load *l)
 {
-    if (l->key == NULL) {
-        return l->from->is_client || refuse(l, l->from->files, "no private key found");
-    }
-    for (int i = 0; i < sk_X509_num(l->certificates); i++) {
-        X509 *x = sk_X509_value(l->certificates, i);
+    if (l->bundle.key == NULL)
+        return l->from->is_client || refuse(l, "no private key found");
+    l->own = bundle_own(&l->bundle);
+    if (l->own == NULL)
+        return refuse(l, "the private key matches none of the certificates");
+    l->chain = bundle_chain(&l->bundle, l->own);
+    return true;
+}
 
-        if (X509_check_private_key(x, l->key) != 1) continue;
-        if (l->own == NULL || left_s(x) > left_s(l->own)) l->own = x;
-    }
-    ERR_clear_error();
-    return l->own != NULL ||
-           refuse(l, l->from->files, "the private key matches none of the certificates");
+/* A CA is trusted even if its own issuer is missing. */
+static X509_STORE *store_new(void)
+{
+    X509_STORE *store = X509_STORE_new();
+
+    CHECK(store != NULL && X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN) == 1);
+    return store;
 }
 
 static bool trust_others(struct load *l)
 {
     int count = 0;
 
-    l->trusted = X509_STORE_new();
-    CHECK(l->trusted != NULL);
-    /* A CA whose own issuer is not there is trusted as well. */
-    CHECK(X509_STORE_set_flags(l->trusted, X509_V_FLAG_PARTIAL_CHAIN) == 1);
-    for (int i = 0; i < sk_X509_num(l->certificates); i++) {
-        X509 *x = sk_X509_value(l->certificates, i);
-        const bool is_root = X509_check_issued(x, x) == X509_V_OK;
+    l->trusted = store_new();
+    for (int i = 0; i < sk_X509_num(l->bundle.certificates); i++) {
+        X509 *x = sk_X509_value(l->bundle.certificates, i);
 
-        if (l->own != NULL && !is_root && (x == l->own || X509_check_ca(x) == 0)) continue;
+        if (l->own != NULL && !certificate_is_root(x) &&
+            (x == l->own || !certificate_is_ca(x))) {
+            continue;
+        }
         CHECK(X509_STORE_add_cert(l->trusted, x) == 1);
         count++;
     }
-    return count > 0 || refuse(l, l->from->files, "the CA certificate is missing");
+    return count > 0 || refuse(l, "the CA certificate is missing");
+}
+
+/* --- what can never work --- */
+
+static bool verify_own(const struct load *l, X509_STORE *trusted)
+{
+    X509_STORE_CTX *verify = X509_STORE_CTX_new();
+    char text[TEXT_MAX];
+
+    CHECK(verify != NULL && X509_STORE_CTX_init(verify, trusted, l->own, NULL) == 1);
+    const bool valid = X509_verify_cert(verify) == 1;
+
+    if (!valid) {
+        judge_explain(
+            X509_STORE_CTX_get_error(verify), X509_STORE_CTX_get_current_cert(verify),
+            X509_STORE_CTX_get_error_depth(verify) == 0 ? "its certificate"
+                                                        : "the CA of its certificate",
+            text);
+    }
+    X509_STORE_CTX_free(verify);
+    return valid || refuse(l, text);
+}
+
+/* A user's certificate may come from a CA that only the servers have. */
+static bool check_client(const struct load *l)
+{
+    if (sk_X509_num(l->chain) > 1) return verify_own(l, l->trusted);
+    X509_STORE *itself = store_new();
+
+    CHECK(X509_STORE_add_cert(itself, l->own) == 1);
+    const bool valid = verify_own(l, itself);
+
+    X509_STORE_free(itself);
+    return valid;
+}
+
+static bool check_server(const struct load *l, const struct tls_keys *k)
+{
+    if (!verify_own(l, l->trusted)) return false;
+    if (X509_check_purpose(l->own, X509_PURPOSE_SSL_SERVER, 0) != 1) {
+        return refuse(l,
+                      "its certificate has the wrong key usage for a server: it needs the "
+                      "extended key usage serverAuth");
+    }
+    if (!l->from->has_peers) return true;
+    if (X509_check_purpose(l->own, X509_PURPOSE_SSL_CLIENT, 0) != 1) {
+        return refuse(l, "its certificate cannot connect to other servers: it needs the "
+                         "extended key usage clientAuth as well as serverAuth");
+    }
+    if (!certificate_has_names(l->own)) {
+        return refuse(l,
+                      "its certificate has no subject alternative name, and other servers "
+                      "ignore the common name: issue it with a DNS name or an IP address");
+    }
+    return k->cluster[0] != '\0' || k->peers != NULL ||
+           refuse(l, "its certificate is not from `tidelock cert`, so this server cannot "
+                     "recognize the other servers: list their names in tls-peers");
+}
+
+static bool check_chain_size(const struct load *l)
+{
+    enum { OVERHEAD_BYTES = 5 }; /* of each certificate in the handshake, and of the list */
+    int bytes = OVERHEAD_BYTES;
+
+    for (int i = 0; i < sk_X509_num(l->chain); i++) {
+        X509 *x = sk_X509_value(l->chain, i);
+
+        if (i == 0 || !certificate_is_root(x)) bytes += i2d_X509(x, NULL) + OVERHEAD_BYTES;
+    }
+    return bytes <= CHAIN_BYTES_MAX ||
+           refuse(l, "its certificate chain is larger than the 32 KiB that the other side "
+                     "accepts: remove the topmost intermediates");
 }
 
 /* --- the context of all connections --- */
@@ -231,51 +186,43 @@ static SSL_CTX *context_new(struct load *l)
     return c;
 }
 
-/* Checks this side's own certificate as others will, and sends along what stands between it
- * and its root. */
-static bool use_own(struct load *l, struct tls_keys *k)
+/* OpenSSL keeps one chain per key type, and adds to that of the current certificate, so the
+ * certificate must be set before its intermediates. */
+static bool use_chain(const struct load *l, struct tls_keys *k)
 {
-    X509_STORE_CTX *verify = X509_STORE_CTX_new();
+    bool usable = SSL_CTX_use_certificate(k->context, l->own) == 1 &&
+                  SSL_CTX_use_PrivateKey(k->context, l->bundle.key) == 1;
     char text[TEXT_MAX];
 
-    CHECK(verify != NULL && X509_STORE_CTX_init(verify, l->trusted, l->own, NULL) == 1);
-    if (X509_verify_cert(verify) != 1) {
-        judge_explain(X509_STORE_CTX_get_error(verify),
-                      X509_STORE_CTX_get_current_cert(verify), "its certificate", text);
-        X509_STORE_CTX_free(verify);
-        return refuse(l, l->from->files, text);
-    }
-    const STACK_OF(X509) *chain = X509_STORE_CTX_get0_chain(verify);
-    /* OpenSSL keeps one chain per key type, and adds to that of the current certificate. */
-    const bool usable = SSL_CTX_use_certificate(k->context, l->own) == 1 &&
-                        SSL_CTX_use_PrivateKey(k->context, l->key) == 1;
+    for (int i = 0; usable && i < sk_X509_num(l->chain); i++) {
+        X509 *x = sk_X509_value(l->chain, i);
 
-    for (int i = 0; usable && i < sk_X509_num(chain); i++) {
-        X509 *x = sk_X509_value(chain, i);
-        const int64_t ends_s = left_s(x) > never_s ? INT64_MAX : time(NULL) + left_s(x);
-        const bool is_root = X509_check_issued(x, x) == X509_V_OK;
+        if (certificate_expiry_s(x) < k->ends_s) k->ends_s = certificate_expiry_s(x);
+        if (i > 0 && !certificate_is_root(x))
+            usable = SSL_CTX_add1_chain_cert(k->context, x) == 1;
+    }
+    if (usable) return true;
+    const char *reason = ERR_reason_error_string(ERR_peek_error());
 
-        if (ends_s < k->ends_s) k->ends_s = ends_s;
-        if (i > 0 && !is_root) CHECK(SSL_CTX_add1_chain_cert(k->context, x) == 1);
-    }
-    X509_STORE_CTX_free(verify);
-    if (usable) {
-        judge_cluster(l->own, k->cluster);
-        return true;
-    }
     snprintf(text, sizeof text, "its certificate cannot be used: %s",
-             ERR_reason_error_string(ERR_peek_error()));
-    ERR_clear_error();
-    return refuse(l, l->from->files, text);
+             reason != NULL ? reason : "OpenSSL rejects it");
+    return refuse(l, text);
+}
+
+static bool use_own(const struct load *l, struct tls_keys *k)
+{
+    judge_cluster(l->own, k->cluster);
+    return (l->from->is_client ? check_client(l) : check_server(l, k)) &&
+           check_chain_size(l) && use_chain(l, k);
 }
 
 static uint64_t print_of(const struct load *l)
 {
     uint64_t print = 0;
 
-    for (int i = 0; i < sk_X509_num(l->certificates); i++) {
+    for (int i = 0; i < sk_X509_num(l->bundle.certificates); i++) {
         uint8_t *der = NULL;
-        const int len = i2d_X509(sk_X509_value(l->certificates, i), &der);
+        const int len = i2d_X509(sk_X509_value(l->bundle.certificates, i), &der);
 
         CHECK(len > 0);
         print = hash_bytes(bytes_of(der, (size_t) len), print);
@@ -293,6 +240,7 @@ static struct tls_keys *keys_of(struct load *l)
     k->context = context_new(l);
     k->ends_s = INT64_MAX;
     k->print = print_of(l);
+    k->has_crl = l->bundle.has_crl;
     if (peers != NULL && *peers != '\0')
         k->peers = strcpy(mem_alloc(strlen(peers) + 1), peers);
     if (l->own == NULL || use_own(l, k)) return k;
@@ -306,15 +254,15 @@ struct tls_keys *tls_keys_read(const struct tls_source *from, char why[TLS_WHY_M
         snprintf(why, TLS_WHY_MAX, "%s", TLS_LIBRARY_GONE);
         return NULL;
     }
-    struct load l = { .from = from, .why = why, .certificates = sk_X509_new_null() };
+    struct load l = { .from = from };
     struct tls_keys *k = NULL;
 
-    CHECK(l.certificates != NULL);
     ERR_clear_error();
+    bundle_init(&l.bundle, why);
     if (read_files(&l) && find_own(&l) && trust_others(&l)) k = keys_of(&l);
     X509_STORE_free(l.trusted);
-    EVP_PKEY_free(l.key);
-    sk_X509_pop_free(l.certificates, X509_free);
+    sk_X509_free(l.chain);
+    bundle_fini(&l.bundle);
     return k;
 }
 
@@ -354,19 +302,35 @@ void tls_keys_put_ca(const struct tls_keys *k, struct buf *pem)
 {
     const STACK_OF(X509_OBJECT) *all =
         X509_STORE_get0_objects(SSL_CTX_get_cert_store(k->context));
-    BIO *out = BIO_new(BIO_s_mem());
-    char *text;
 
-    CHECK(out != NULL);
     for (int i = 0; i < sk_X509_OBJECT_num(all); i++) {
         X509 *x = X509_OBJECT_get0_X509(sk_X509_OBJECT_value(all, i));
 
-        if (x != NULL) CHECK(PEM_write_bio_X509(out, x) == 1);
+        if (x != NULL) certificate_put_pem(x, pem);
     }
-    const long len = BIO_get_mem_data(out, &text);
+}
 
-    buf_put(pem, text, (size_t) len);
-    BIO_free(out);
+void tls_keys_put_certificate(const struct tls_keys *k, struct buf *pem)
+{
+    const X509 *own = SSL_CTX_get0_certificate(k->context);
+
+    if (own != NULL) certificate_put_pem(own, pem);
+}
+
+bool tls_keys_serve_host(const struct tls_keys *k, const char *host)
+{
+    return k->cluster[0] != '\0' ||
+           certificate_has_host(SSL_CTX_get0_certificate(k->context), host);
+}
+
+bool tls_keys_match_peers(const struct tls_keys *k)
+{
+    return certificate_is_peer(k, SSL_CTX_get0_certificate(k->context));
+}
+
+bool tls_keys_have_crl(const struct tls_keys *k)
+{
+    return k->has_crl;
 }
 
 bool tls_keys_equal(const struct tls_keys *a, const struct tls_keys *b)

@@ -33,6 +33,7 @@ struct tls_source {
     const char *peers;
     bool is_client;    /* needs no key and no certificate */
     struct bytes text; /* if not null, PEM already in memory; `files` is then its name */
+    bool has_peers;    /* the certificate must also work between servers */
 };
 
 /* Takes the next file from such a list, without surrounding spaces. False at the end. */
@@ -40,7 +41,8 @@ bool tls_file_next(const char **files, char path[TLS_PATH_MAX]);
 
 /* Returns NULL on failure, with one line in `why` that names the file. It fails if a
  * file is unreadable or not PEM, if the key is missing, or if the certificate does not
- * match the key, has expired or is not signed by one of the CAs. */
+ * match the key, has expired or is not signed by one of the CAs. For a server, it also
+ * fails if clients or peers could never accept the certificate. */
 struct tls_keys *tls_keys_read(const struct tls_source *from, char why[TLS_WHY_MAX]);
 
 /* Reference counting, from any thread. Dropping the last reference frees the keys. */
@@ -49,12 +51,19 @@ void tls_keys_drop(struct tls_keys *k); /* NULL is fine */
 
 /* The cluster that this side's certificate is for; "": it names none. */
 const char *tls_keys_cluster(const struct tls_keys *k);
-/* Days until this side's certificate or its CA's certificate expires, or TLS_DAYS_NEVER. */
+/* Days until the first certificate in this side's chain expires, or TLS_DAYS_NEVER. */
 int32_t tls_keys_days(const struct tls_keys *k);
-/* The same moment as a Unix timestamp, or INT64_MAX if neither expires. */
+/* The same moment as a Unix timestamp, or INT64_MAX if none expires. */
 int64_t tls_keys_expiry_s(const struct tls_keys *k);
 /* Appends the trusted CAs as PEM, which is what this side's clients need. */
 void tls_keys_put_ca(const struct tls_keys *k, struct buf *pem);
+void tls_keys_put_certificate(const struct tls_keys *k, struct buf *pem); /* this side's */
+/* Of a server's keys: whether a client that connects to `host` accepts the certificate, and
+ * whether a server with the same `peers` accepts it. */
+bool tls_keys_serve_host(const struct tls_keys *k, const char *host);
+bool tls_keys_match_peers(const struct tls_keys *k);
+/* Whether the files contain a certificate revocation list, which is never checked. */
+bool tls_keys_have_crl(const struct tls_keys *k);
 /* Whether both were read from the same certificates and key. */
 bool tls_keys_equal(const struct tls_keys *a, const struct tls_keys *b);
 

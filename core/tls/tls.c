@@ -190,6 +190,26 @@ bool tls_begin(struct tls_conn *s, struct buf *out)
     return leave(s, shake(s));
 }
 
+/* Tracks the boundaries of the received records, each of which has a header of five bytes that
+ * ends with the length of its body. */
+static void count_records(struct tls_conn *s, struct bytes in)
+{
+    enum { HEADER_BYTES = 5 };
+
+    for (size_t at = 0; at < in.len;) {
+        if (s->header_bytes < HEADER_BYTES) {
+            s->body_left = (uint16_t) (s->body_left << 8 | in.ptr[at++]);
+            s->header_bytes++;
+        } else {
+            const size_t step = in.len - at < s->body_left ? in.len - at : s->body_left;
+
+            s->body_left = (uint16_t) (s->body_left - step);
+            at += step;
+        }
+        if (s->header_bytes == HEADER_BYTES && s->body_left == 0) s->header_bytes = 0;
+    }
+}
+
 static bool begins_tls(struct bytes in)
 {
     enum { ALERT = 0x15 };
@@ -203,6 +223,7 @@ bool tls_open(struct tls_conn *s, struct bytes in, struct buf *plain, struct buf
     if (in.len == 0) return true;
     if (!s->has_begun) s->was_heard = begins_tls(in);
     s->has_begun = true;
+    count_records(s, in);
     enter(s, in, answer);
     if (!s->is_ready && !shake(s)) return leave(s, false);
     return leave(s, !s->is_ready || open_records(s, plain));
@@ -233,9 +254,13 @@ void tls_close(struct tls_conn *s, struct buf *out)
     (void) leave(s, SSL_shutdown(s->ssl) >= 0);
 }
 
+/* Before 3.0.14, SSL_free_buffers() also frees a record that has arrived only in part, which
+ * is then used after it was freed (CVE-2024-4741). */
 void tls_release_buffers(struct tls_conn *s)
 {
-    if (s->is_ready && !s->rests) s->rests = SSL_free_buffers(s->ssl) == 1;
+    if (s->is_ready && !s->rests && s->header_bytes == 0) {
+        s->rests = SSL_free_buffers(s->ssl) == 1;
+    }
 }
 
 bool tls_is_ready(const struct tls_conn *s)

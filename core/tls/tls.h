@@ -59,10 +59,11 @@ bool tls_has_received(
 /* The other side has shown that it is a server of this cluster. */
 bool tls_is_server(const struct tls_conn *s);
 
-/* Calls `fn` with each URI and DNS name of the other side's certificate, until it returns
+/* Calls `fn` with each URI, DNS name and IP address of the other side's certificate, until it returns
  * true. False: it never did, or there is none. */
 typedef bool (*tls_name_fn)(void *ctx, struct bytes name);
 bool tls_any_name(const struct tls_conn *s, tls_name_fn fn, void *ctx);
+bool tls_has_certificate(const struct tls_conn *s); /* the other side presented one */
 
 /* After a failure: whose certificate, what is wrong, what to do; one line. Borrowed. */
 const char *tls_error(const struct tls_conn *s);

@@ -1,88 +1,85 @@
 /* verify.c -- verifies the other side's certificate: its chain, validity period and
  * role. */
+#include <arpa/inet.h>
 #include <openssl/x509v3.h>
 #include <stdio.h>
-#include <strings.h>
 
 #include "core/base/escape.h"
 #include "core/tls/inside.h"
 
 /* --- names of a certificate --- */
 
-typedef bool (*name_fn)(const void *ctx, int type, struct bytes name);
+static bool call_with_name(const GENERAL_NAME *name, certificate_name_fn fn, void *ctx)
+{
+    if (name->type != GEN_URI && name->type != GEN_DNS && name->type != GEN_IPADD) {
+        return false;
+    }
+    const ASN1_STRING *value = name->type == GEN_IPADD ? name->d.iPAddress : name->d.ia5;
+    const struct bytes raw =
+        bytes_of(ASN1_STRING_get0_data(value), (size_t) ASN1_STRING_length(value));
+    char address[INET6_ADDRSTRLEN];
 
-/* True as soon as `each` says so. */
-static bool any_name(const X509 *x, name_fn each, const void *ctx)
+    if (name->type == GEN_URI) return fn(ctx, TLS_NAME_URI, raw);
+    if (name->type == GEN_DNS) return fn(ctx, TLS_NAME_DNS, raw);
+    return (raw.len == 4 || raw.len == 16) &&
+           inet_ntop(raw.len == 4 ? AF_INET : AF_INET6, raw.ptr, address, sizeof address) !=
+               NULL &&
+           fn(ctx, TLS_NAME_IP, bytes_str(address));
+}
+
+bool certificate_any_name(const X509 *x, certificate_name_fn fn, void *ctx)
 {
     GENERAL_NAMES *names = X509_get_ext_d2i(x, NID_subject_alt_name, NULL, NULL);
     bool found = false;
 
     for (int i = 0; !found && i < sk_GENERAL_NAME_num(names); i++) {
-        const GENERAL_NAME *name = sk_GENERAL_NAME_value(names, i);
-
-        if (name->type != GEN_URI && name->type != GEN_DNS) continue;
-        const ASN1_STRING *text = name->d.ia5;
-        found =
-            each(ctx, name->type,
-                 bytes_of(ASN1_STRING_get0_data(text), (size_t) ASN1_STRING_length(text)));
+        found = call_with_name(sk_GENERAL_NAME_value(names, i), fn, ctx);
     }
     GENERAL_NAMES_free(names);
     return found;
 }
 
-struct cluster_name {
-    char *out;
-};
-
-static bool take_cluster(const void *ctx, int type, struct bytes name)
+static bool is_any(void *ctx, enum tls_name_kind kind, struct bytes name)
 {
-    const struct cluster_name *to = ctx;
+    (void) ctx;
+    (void) kind;
+    (void) name;
+    return true;
+}
+
+bool certificate_has_names(const X509 *x)
+{
+    return certificate_any_name(x, is_any, NULL);
+}
+
+bool certificate_has_host(X509 *x, const char *host)
+{
+    return X509_check_host(x, host, 0, 0, NULL) == 1 || X509_check_ip_asc(x, host, 0) == 1;
+}
+
+static bool take_cluster(void *ctx, enum tls_name_kind kind, struct bytes name)
+{
+    char *cluster = ctx;
     const size_t role = strlen(TLS_ROLE);
 
-    if (type != GEN_URI || name.len <= role || name.len > role + TLS_CLUSTER_MAX)
+    if (kind != TLS_NAME_URI || name.len <= role || name.len > role + TLS_CLUSTER_MAX)
         return false;
     if (memcmp(name.ptr, TLS_ROLE, role) != 0) return false;
     if (memchr(name.ptr, '\0', name.len) != NULL) return false;
-    memcpy(to->out, name.ptr + role, name.len - role);
-    to->out[name.len - role] = '\0';
+    memcpy(cluster, name.ptr + role, name.len - role);
+    cluster[name.len - role] = '\0';
     return true;
 }
 
 void judge_cluster(X509 *certificate, char cluster[TLS_CLUSTER_MAX + 1])
 {
-    const struct cluster_name to = { cluster };
-
     cluster[0] = '\0';
-    (void) any_name(certificate, take_cluster, &to);
+    (void) certificate_any_name(certificate, take_cluster, cluster);
 }
 
-/* "*.a.b" stands for one more part in front of ".a.b", and for a certificate that says the
- * same. */
-static bool fits(struct bytes pattern, int type, struct bytes name)
+static bool is_listed(void *list, enum tls_name_kind kind, struct bytes name)
 {
-    if (type == GEN_URI) return bytes_equal(pattern, name);
-    if (pattern.len > 2 && memcmp(pattern.ptr, "*.", 2) == 0) {
-        const uint8_t *dot = memchr(name.ptr, '.', name.len);
-
-        if (dot == NULL || dot == name.ptr) return false;
-        pattern = bytes_of(pattern.ptr + 1, pattern.len - 1);
-        name = bytes_of(dot, name.len - (size_t) (dot - name.ptr));
-    }
-    return pattern.len == name.len && pattern.len > 0 &&
-           strncasecmp((const char *) pattern.ptr, (const char *) name.ptr, name.len) == 0;
-}
-
-static bool fits_any(const void *patterns, int type, struct bytes name)
-{
-    const char *at = patterns;
-
-    while (*(at += strspn(at, ", \t")) != '\0') {
-        const size_t len = strcspn(at, ", \t");
-
-        if (fits(bytes_of(at, len), type, name)) return true;
-        at += len;
-    }
-    return false;
+    return tls_names_match(list, kind, name);
 }
 
 /* --- the role --- */
@@ -93,13 +90,13 @@ static void refuse(struct tls_conn *s, const char *text)
              text);
 }
 
-static bool is_server(const struct tls_keys *k, X509 *x)
+bool certificate_is_peer(const struct tls_keys *k, X509 *x)
 {
     char cluster[TLS_CLUSTER_MAX + 1];
 
     judge_cluster(x, cluster);
     if (cluster[0] != '\0' && strcmp(cluster, k->cluster) == 0) return true;
-    return k->peers != NULL && any_name(x, fits_any, k->peers);
+    return k->peers != NULL && certificate_any_name(x, is_listed, k->peers);
 }
 
 static bool judge_peer(struct tls_conn *s, X509 *x)
@@ -145,10 +142,7 @@ static bool judge_server(struct tls_conn *s, X509 *x)
     if (is_of_another(s, x)) return false;
     judge_cluster(x, cluster);
     s->is_server = cluster[0] != '\0';
-    if (!s->is_server && s->host != NULL) {
-        s->is_server = X509_check_host(x, s->host, 0, 0, NULL) == 1 ||
-                       X509_check_ip_asc(x, s->host, 0) == 1;
-    }
+    if (!s->is_server && s->host != NULL) s->is_server = certificate_has_host(x, s->host);
     if (s->is_server) return true;
     snprintf(text, sizeof text,
              "is not valid for %.200s: connect with a name that the certificate lists",
@@ -164,10 +158,10 @@ static bool judge_role(struct tls_conn *s, X509 *x)
         return judge_server(s, x);
     case TLS_PEER_DIALS:
     case TLS_PEER_ACCEPTS:
-        s->is_server = is_server(s->keys, x);
+        s->is_server = certificate_is_peer(s->keys, x);
         return judge_peer(s, x);
     case TLS_SERVICE:
-        s->is_server = is_server(s->keys, x);
+        s->is_server = certificate_is_peer(s->keys, x);
         return true;
     }
     return false;
@@ -226,9 +220,14 @@ static void explain_chain(struct tls_conn *s, X509_STORE_CTX *store)
     X509 *other = X509_STORE_CTX_get0_cert(store);
 
     if (other != NULL && is_of_another(s, other)) return;
-    snprintf(whose, sizeof whose, "the certificate of %s", words_of_other(s->kind));
-    judge_explain(X509_STORE_CTX_get_error(store), X509_STORE_CTX_get_current_cert(store),
-                  whose, text);
+    const int error = X509_STORE_CTX_get_error(store);
+    const bool is_ca_date =
+        X509_STORE_CTX_get_error_depth(store) > 0 &&
+        (error == X509_V_ERR_CERT_HAS_EXPIRED || error == X509_V_ERR_CERT_NOT_YET_VALID);
+
+    snprintf(whose, sizeof whose, "%sthe certificate of %s", is_ca_date ? "a CA of " : "",
+             words_of_other(s->kind));
+    judge_explain(error, X509_STORE_CTX_get_current_cert(store), whose, text);
     snprintf(s->why, TLS_WHY_MAX, "%s", text);
 }
 
@@ -254,18 +253,23 @@ struct names_told {
     void *ctx;
 };
 
-static bool tell_name(const void *ctx, int type, struct bytes name)
+static bool tell_name(void *ctx, enum tls_name_kind kind, struct bytes name)
 {
     const struct names_told *to = ctx;
 
-    (void) type;
+    (void) kind;
     return to->fn(to->ctx, name);
 }
 
 bool tls_any_name(const struct tls_conn *s, tls_name_fn fn, void *ctx)
 {
-    const struct names_told to = { fn, ctx };
+    struct names_told to = { fn, ctx };
     const X509 *other = s->is_ready ? SSL_get0_peer_certificate(s->ssl) : NULL;
 
-    return other != NULL && any_name(other, tell_name, &to);
+    return other != NULL && certificate_any_name(other, tell_name, &to);
+}
+
+bool tls_has_certificate(const struct tls_conn *s)
+{
+    return s->is_ready && SSL_get0_peer_certificate(s->ssl) != NULL;
 }

@@ -20,7 +20,7 @@ ANN = 7401  # a user of these machines
 SYSTEMCTL = """#!/bin/sh
 # Stands in for systemd: `systemctl restart tidelockd`
 set -eu
-[ "$*" = "restart tidelockd" ] || { echo "systemctl: not here: $*" >&2; exit 1; }
+[ "$1 ${2%.service}" = "restart tidelockd" ] || { echo "systemctl: not here: $*" >&2; exit 1; }
 pid=/run/tidelockd.pid
 if [ -f "$pid" ]; then
     old=$(cat "$pid")

@@ -5,12 +5,15 @@
 #include "core/base/suggest.h"
 #include "core/base/escape.h"
 #include "core/base/pem.h"
+#include "core/base/setting.h"
+#include "core/base/text.h"
 
 struct access_parser {
     struct access *a;
     char *why;
     unsigned line;
-    bool has_own; /* a private key: its certificate says who this is */
+    bool in_bundle; /* the PEM blocks, or the headings before them, have begun */
+    bool has_own;   /* a private key: its certificate says who this is */
 };
 
 static bool refuse(const struct access_parser *p, const char *text)
@@ -21,18 +24,6 @@ static bool refuse(const struct access_parser *p, const char *text)
         snprintf(p->why, ACCESS_WHY_MAX, "line %u: %s", p->line, text);
     }
     return false;
-}
-
-static bool is_blank(uint8_t c)
-{
-    return c == ' ' || c == '\t' || c == '\r';
-}
-
-static struct bytes trim(struct bytes t)
-{
-    while (t.len > 0 && is_blank(t.ptr[0])) t = bytes_of(t.ptr + 1, t.len - 1);
-    while (t.len > 0 && is_blank(t.ptr[t.len - 1])) t.len--;
-    return t;
 }
 
 /* --- the values --- */
@@ -52,6 +43,7 @@ static bool take_cluster(struct access_parser *p, struct bytes value)
             p, "the cluster name must have 1 to 64 printable characters and no spaces");
     }
     memcpy(p->a->cluster, value.ptr, value.len);
+    p->a->cluster[value.len] = '\0';
     return true;
 }
 
@@ -82,6 +74,7 @@ static bool take_key(struct access_parser *p, struct bytes value)
                          "line, as written by `tidelock user add`");
     }
     memcpy(p->a->key, value.ptr, value.len);
+    p->a->key[value.len] = '\0';
     return true;
 }
 
@@ -96,9 +89,9 @@ enum { NAMES = sizeof names / sizeof names[0] };
 
 /* --- the lines --- */
 
-static bool pass_over(const struct access_parser *p, struct bytes name)
+static bool pass_over(const struct access_parser *p, const char *name)
 {
-    const struct escaped_text shown = escape_text(name);
+    const struct escaped_text shown = escape_text(bytes_str(name));
     struct suggest n = suggest_of(shown.text);
     char text[160];
 
@@ -109,57 +102,54 @@ static bool pass_over(const struct access_parser *p, struct bytes name)
     return refuse(p, text);
 }
 
-/* Without what the line says: it may be half a key. */
-static bool take_line(struct access_parser *p, struct bytes line)
+/* `openssl pkcs12` and `openssl x509 -text` print these before the first block. */
+static bool is_bundle_heading(struct bytes line)
 {
-    const uint8_t *equals = line.len == 0 ? NULL : memchr(line.ptr, '=', line.len);
-
-    if (line.len == 0 || line.ptr[0] == '#') return true;
-    if (equals == NULL && p->a->pem.len > 0) return true; /* a CA bundle's own headings */
-    if (equals == NULL) {
-        return refuse(
-            p, "expected `name = value`, a comment that begins with #, or a PEM block");
-    }
-    const struct bytes name = trim(bytes_of(line.ptr, (size_t) (equals - line.ptr)));
-    const size_t rest = line.len - (size_t) (equals + 1 - line.ptr);
-
-    for (size_t i = 0; i < NAMES; i++) {
-        if (bytes_equal(name, bytes_str(names[i].text))) {
-            return names[i].take(p, trim(bytes_of(equals + 1, rest)));
-        }
-    }
-    return pass_over(p, name);
+    return bytes_begin_with(line, BYTES_LIT("Bag Attributes")) ||
+           bytes_equal(line, BYTES_LIT("Certificate:"));
 }
 
-/* Concatenated files may each begin with a byte order mark. */
-static struct bytes without_bom(struct bytes text)
+/* No message quotes the line, because it may be part of a key. */
+static bool take_line(struct access_parser *p, struct bytes line)
 {
-    const bool has_bom = bytes_begin_with(text, bytes_str("\xef\xbb\xbf"));
+    struct setting s;
+    const char *mistake = setting_read(line, &s);
+    char text[160];
 
-    return has_bom ? bytes_of(text.ptr + 3, text.len - 3) : text;
+    if (is_bundle_heading(line)) p->in_bundle = true;
+    if (s.value.ptr == NULL) {
+        return mistake == NULL || p->in_bundle ||
+               refuse(p, "expected `name = value`, a comment that begins with #, or a PEM "
+                         "block");
+    }
+    for (size_t i = 0; i < NAMES; i++) {
+        if (strcmp(s.key, names[i].text) != 0) continue;
+        if (mistake == NULL) return names[i].take(p, s.value);
+        snprintf(text, sizeof text, "%s %s", names[i].text, mistake);
+        return refuse(p, text);
+    }
+    return pass_over(p, s.key);
 }
 
 static bool take_lines(struct access_parser *p, struct bytes text)
 {
-    bool in_pem = false;
+    struct pem_reader r = { .rest = text };
+    struct pem_part part;
 
-    while (text.len > 0) {
-        const struct bytes at = without_bom(text),
-                           line = trim(without_bom(bytes_cut(&text, '\n')));
-
-        p->line++;
-        if (bytes_begin_with(line, bytes_str("-----BEGIN "))) {
-            if (p->a->pem.len == 0) p->a->pem = at;
-            if (memmem(line.ptr, line.len, "PRIVATE KEY", 11) != NULL) p->has_own = true;
-            in_pem = true;
-        } else if (bytes_begin_with(line, bytes_str("-----END "))) {
-            in_pem = false;
-        } else if (!in_pem && !take_line(p, line)) {
-            return false;
+    while (pem_next(&r, &part)) {
+        p->line = r.line;
+        if (part.label.ptr == NULL) {
+            if (!take_line(p, part.text)) return false;
+            continue;
         }
+        if (p->a->pem.len == 0) {
+            p->a->pem = bytes_of(part.source.ptr, part.source.len + r.rest.len);
+        }
+        if (pem_is(&part, "PRIVATE KEY")) p->has_own = true;
+        p->in_bundle = true;
     }
-    return !in_pem ||
-           refuse(p, "the file ends in the middle of a certificate: copy the whole file");
+    p->line = r.line;
+    return r.mistake == NULL || refuse(p, r.mistake);
 }
 
 bool access_parse(struct bytes text, struct access *a, char why[ACCESS_WHY_MAX])
@@ -168,7 +158,7 @@ bool access_parse(struct bytes text, struct access *a, char why[ACCESS_WHY_MAX])
 
     *a = (struct access){ 0 };
     if (pem_wrong_format(text) != NULL) return refuse(&p, pem_wrong_format(text));
-    text = without_bom(text);
+    text = text_without_bom(text);
     if (text.len == 0) {
         return refuse(&p,
                       "the file is empty: create an access file with `tidelock user add`");

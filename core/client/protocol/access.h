@@ -7,6 +7,7 @@
  *     key = web.42.SECRET
  *     -----BEGIN CERTIFICATE-----        of the CA; text around it is passed over
  *
+ * Settings have the syntax of core/base/setting.h, and the last one of a name applies.
  * `tidelock user add` writes it. A user who has a certificate instead of a key has that and
  * its private key there. Names that a newer release writes are passed over, unless they
  * look like a slip of one of ours. Pure: who reads the file is core/client/access_file.h.

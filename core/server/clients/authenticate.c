@@ -195,6 +195,18 @@ bool auth_is_unauthenticated(const struct conn *c)
                       BYTES_LIT(ACCESS_USERS "/" PRINCIPAL_ANYBODY_NAME), &n);
 }
 
+const char *auth_why_unauthenticated(const struct conn *c)
+{
+    if (tls_accept_has_certificate(&c->tls_accept)) {
+        return "the certificate matches no user: `tidelock user add --cert` needs one of "
+               "its "
+               "subject alternative names, not the common name";
+    }
+    return "authentication required: pass an access file (--access FILE or "
+           "TIDELOCK_ACCESS) "
+           "from `tidelock user add`";
+}
+
 static void end_deleted(struct service *s)
 {
     struct access_principal who;

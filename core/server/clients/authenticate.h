@@ -4,7 +4,7 @@
  *
  *     1  A key in its `hello`.
  *     2  A certificate. This cluster's server certificate has all permissions. Any other
- *        certificate identifies the user who has its URI or DNS name.
+ *        certificate identifies the user who has its URI, DNS name or IP address.
  *     3  The peer of a Unix socket. Root and the server's own user can read the data
  *        directory anyway, so they are `admin`. The overflow UID is never trusted.
  *     4  No credential. If the server authenticates clients, the user is `anybody`.
@@ -25,10 +25,6 @@ struct conn;
 struct service;
 
 enum { AUTH_RECHECK_MS = 1000 };
-#define AUTH_UNAUTHENTICATED                                                               \
-    "authentication required: pass an access file (--access FILE or TIDELOCK_ACCESS) "     \
-    "from "                                                                                \
-    "`tidelock user add`"
 
 /* Authenticates a connection. `key` is null if the client sent none. Returns:
  *
@@ -52,6 +48,7 @@ bool auth_owns(const struct conn *c, uint64_t session);
 /* True if authentication is required, the connection has no user, and `anybody` has no
  * permissions. Such a connection may send little more than hello and ping. */
 bool auth_is_unauthenticated(const struct conn *c);
+const char *auth_why_unauthenticated(const struct conn *c); /* a constant message */
 
 /* Call once per loop iteration. Closes the connections whose key was deleted. */
 void auth_turn(struct service *s);

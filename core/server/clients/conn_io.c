@@ -337,7 +337,7 @@ void conn_sweep(struct conn *c, uint64_t now_ms)
         conn_send_close_reason(c, c->wire->greet_first);
     } else if (!c->admission.admitted &&
                now_ms - tls_accept_since_ms(&c->tls_accept, c->opened_ms) > CONN_HELLO_MS) {
-        conn_send_close_reason(c, AUTH_UNAUTHENTICATED);
+        conn_send_close_reason(c, auth_why_unauthenticated(c));
     } else if (c->reading && c->in.len > 0 && now_ms - c->heard_ms > CONN_SILENT_MS) {
         conn_reject(c, "the client stopped sending in the middle of a message");
     } else if (c->reading && c->in.len > 0 && now_ms - c->message_ms > CONN_MESSAGE_MS) {

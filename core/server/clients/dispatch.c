@@ -272,7 +272,7 @@ void dispatch_request(struct job *j, int code, const char *why)
     load_update(c);
     if (code == 0 && auth_is_unauthenticated(c)) {
         code = ERR_NOT_PERMITTED;
-        why = AUTH_UNAUTHENTICATED;
+        why = auth_why_unauthenticated(c);
     }
     if (code != 0) {
         job_refuse(j, code, why);

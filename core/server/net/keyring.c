@@ -25,9 +25,15 @@ bool keyring_hang_up(void)
 
 static struct tls_keys *read_keys(const struct keyring *k, char why[TLS_WHY_MAX])
 {
-    const struct tls_source from = { .files = k->config.files, .peers = k->config.peers };
+    const struct tls_source from = { .files = k->config.files,
+                                     .peers = k->config.peers,
+                                     .has_peers = k->config.has_peers };
+    struct tls_keys *keys = tls_keys_read(&from, why);
 
-    return tls_keys_read(&from, why);
+    if (keys != NULL && tls_keys_have_crl(keys)) {
+        log_line(LOG_WARN, "tls", "msg=\"" KEYRING_CRL_IGNORED "\"");
+    }
+    return keys;
 }
 
 /* --- when files change --- */

@@ -12,11 +12,16 @@
 #include "core/tls/tls.h"
 #include "core/server/net/tls_handshake_thread.h"
 
+#define KEYRING_CRL_IGNORED                                                                \
+    "the files in tls contain a revocation list, which is not checked: to revoke a "       \
+    "certificate, remove its user or replace its CA"
+
 struct keyring_config {
     const char *files; /* `tls`: comma-separated */
     const char *peers; /* `tls-peers`; or "" */
     /* Also accept plaintext from clients and servers, during a move to TLS. */
     bool takes_plain;
+    bool has_peers; /* the cluster has other servers */
 };
 
 struct keyring {
@@ -43,7 +48,7 @@ struct keyring *keyring_open(uv_loop_t *loop, const struct keyring_config *confi
 void keyring_close(struct keyring *k); /* NULL is fine, here and below */
 void keyring_free(struct keyring *k);  /* after the loop has finished */
 
-/* Days until this server's certificate or its CA's certificate expires, or
+/* Days until the first certificate in this server's chain expires, or
  * TLS_DAYS_NEVER. */
 static inline int32_t keyring_days(const struct keyring *k)
 {

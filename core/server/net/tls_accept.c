@@ -190,6 +190,11 @@ bool tls_accept_is_server(const struct tls_accept *g)
     return g->state == TLS_ACCEPT_OPEN && tls_is_server(g->tls_conn);
 }
 
+bool tls_accept_has_certificate(const struct tls_accept *g)
+{
+    return g->state == TLS_ACCEPT_OPEN && tls_has_certificate(g->tls_conn);
+}
+
 bool tls_accept_names(const struct tls_accept *g,
                       bool (*each)(void *ctx, struct bytes name), void *ctx)
 {

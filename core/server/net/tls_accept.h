@@ -53,6 +53,7 @@ void tls_accept_release_buffers(struct tls_accept *g);
 bool tls_accept_is_plain(const struct tls_accept *g);
 /* The other side has shown that it is a server of this cluster. */
 bool tls_accept_is_server(const struct tls_accept *g);
+bool tls_accept_has_certificate(const struct tls_accept *g);
 /* The names of its certificate: tls_any_name(). */
 bool tls_accept_names(const struct tls_accept *g,
                       bool (*each)(void *ctx, struct bytes name), void *ctx);

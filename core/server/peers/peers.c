@@ -585,7 +585,8 @@ static int listen_for_peers(struct peers *p, char *why, size_t why_size)
 static int open_keyring(struct peers *p, char *why, size_t why_size)
 {
     const struct config *c = p->config.config;
-    const struct keyring_config config = { c->tls, c->tls_peers, c->is_watching };
+    const struct keyring_config config = { c->tls, c->tls_peers, c->is_watching,
+                                           config_has_peers(c) };
     char text[TLS_WHY_MAX];
 
     if (c->tls[0] == '\0') return 0;

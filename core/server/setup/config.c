@@ -11,10 +11,12 @@
 #include "core/base/hash.h"
 #include "core/base/suggest.h"
 #include "core/base/escape.h"
+#include "core/base/setting.h"
+#include "core/base/text.h"
 #include "core/server/setup/bootstrap.h"
 #include "core/server/setup/config_keys.h"
-#include "core/server/setup/config_line.h"
 #include "core/server/setup/config_dump.h"
+#include "core/tls/names.h"
 
 static const struct address alone = { "alone", 1 };
 
@@ -74,41 +76,37 @@ static int key_set(struct config *c, struct source *s, const char *name, const c
 
 /* --- the file --- */
 
-enum { CONFIG_BYTES_MAX = 1 << 20 };
+enum { CONFIG_BYTES_MAX = 1 << 20, CONFIG_LINE_MAX = 8192 };
+
+static void literal_copy(char *to, size_t size, struct bytes literal)
+{
+    if (literal.len < size) snprintf(to, size, "%.*s", (int) literal.len, (const char *) literal.ptr);
+}
 
 /* What 0.1.0 read, where it could work with that. */
-static void literal_keep(struct config *c, const struct config_line *l)
+static void literal_keep(struct config *c, const struct setting *l)
 {
-    if (strcmp(l->literal, l->value) == 0) return;
-    if (strcmp(l->key, "data") == 0 && strlen(l->literal) < sizeof c->data_literal) {
-        strcpy(c->data_literal, l->literal);
+    if (bytes_equal(l->literal, l->value)) return;
+    if (strcmp(l->key, "data") == 0) {
+        literal_copy(c->data_literal, sizeof c->data_literal, l->literal);
     }
-    if (strcmp(l->key, "cluster") == 0 && strlen(l->literal) < sizeof c->cluster_literal) {
-        strcpy(c->cluster_literal, l->literal);
+    if (strcmp(l->key, "cluster") == 0) {
+        literal_copy(c->cluster_literal, sizeof c->cluster_literal, l->literal);
     }
 }
 
-static int line_read(struct config *c, struct source *s, char *text)
+static int line_read(struct config *c, struct source *s, struct bytes text)
 {
-    struct config_line l;
-    const char *mistake = config_line_read(&l, text);
+    struct setting l;
+    const char *mistake = setting_read(text, &l);
+    char value[CONFIG_LINE_MAX];
 
     if (mistake != NULL) return refuse(s, l.key, mistake);
-    if (l.key == NULL) return 0;
-    int code = key_set(c, s, l.key, l.value);
+    if (l.value.ptr == NULL) return 0;
+    snprintf(value, sizeof value, "%.*s", (int) l.value.len, (const char *) l.value.ptr);
+    int code = key_set(c, s, l.key, value);
     if (code == 0) literal_keep(c, &l);
     return code;
-}
-
-/* Editors of some systems put a mark in front of text that is UTF-8. */
-static char *mark_skip(char *line)
-{
-    return strncmp(line, "\xef\xbb\xbf", 3) == 0 ? line + 3 : line;
-}
-
-static bool is_wide(const char *line)
-{
-    return strncmp(line, "\xff\xfe", 2) == 0 || strncmp(line, "\xfe\xff", 2) == 0;
 }
 
 /* Whether reading a file that failed so may succeed later, without anybody's help. */
@@ -127,7 +125,7 @@ static int file_fail(const char *path, int error, char *why)
 }
 
 /* `line` is the part of a line that was read before the input stopped. */
-static int input_check(struct source *s, const struct os_input *in, const char *line)
+static int input_check(struct source *s, const struct os_input *in, struct bytes line)
 {
     switch (in->status) {
     case OS_INPUT_FAILED:
@@ -142,7 +140,7 @@ static int input_check(struct source *s, const struct os_input *in, const char *
     case OS_INPUT_END:
         break;
     }
-    if (s->line == 1 && is_wide(line))
+    if (s->line == 1 && text_is_utf16(line))
         return refuse(s, "the file", "is UTF-16: save it as UTF-8");
     if (in->status != OS_INPUT_NOT_TEXT) return 0;
     return refuse(s, "this line", "contains a NUL byte: save the file as UTF-8 text");
@@ -158,12 +156,10 @@ static int file_read(struct config *c, const char *path, char *why)
     if (in.file == NULL) return file_fail(path, errno, why);
     while (code == 0 && in.status == OS_INPUT_OK) {
         const bool read = os_input_line(&in, &line, CONFIG_LINE_MAX - 2);
-        char *text = (char *) line.ptr;
 
         s.line++;
-        code = input_check(&s, &in, text);
-        if (code == 0 && read)
-            code = line_read(c, &s, s.line == 1 ? mark_skip(text) : text);
+        code = input_check(&s, &in, buf_bytes(&line));
+        if (code == 0 && read) code = line_read(c, &s, text_without_bom(buf_bytes(&line)));
     }
     buf_fini(&line);
     fclose(in.file);
@@ -430,6 +426,7 @@ static int complete(struct config *c, char *why)
                                           "meant for the migration to TLS"
                                         : "tls-peers requires tls");
     }
+    if (!tls_names_check(c->tls_peers, why, CONFIG_WHY_MAX)) return ERR_CONFIG;
     const bool has_port = address_given(&c->client) || c->client_path[0] == '\0';
 
     if (c->access == ACCESS_CLOSED && c->tls[0] == '\0' && has_port) {
@@ -469,6 +466,11 @@ bool config_was_alone(const struct config *c)
 bool config_is_alone(const struct config *c)
 {
     return config_was_alone(c) && config_peer_listen(c) == &c->members[c->id - 1];
+}
+
+bool config_has_peers(const struct config *c)
+{
+    return c->members_count > 1 || c->join[0] != '\0';
 }
 
 const struct address *config_peer_told(const struct config *c)

@@ -10,7 +10,7 @@
  *     client  = 127.0.0.1:7400
  *     members = 1=127.0.0.1:7401, 2=127.0.0.1:7411, 3=127.0.0.1:7421
  *
- * config_line.h has the rules for comments and quotes. Where an address has no port,
+ * base/setting.h has the rules for comments and quotes. Where an address has no port,
  * clients' is 7400 and servers' 7401; `client` must name one. */
 #ifndef CORE_SERVER_SETUP_CONFIG_H
 #define CORE_SERVER_SETUP_CONFIG_H
@@ -102,6 +102,9 @@ const struct address *config_peer_told(const struct config *c);
 bool config_was_alone(const struct config *c);
 /* ... and none by this start: it stays alone. */
 bool config_is_alone(const struct config *c);
+
+/* It is configured with other members, or to join a cluster. */
+bool config_has_peers(const struct config *c);
 
 /* All who reach its port may do everything, and others than this machine do. */
 bool config_is_exposed(const struct config *c);

@@ -9,31 +9,18 @@
 
 #include "core/base/suggest.h"
 #include "core/base/escape.h"
+#include "core/base/text.h"
 
 enum { CONFIG_WORD_MAX = ADDRESS_TEXT_MAX + 8 }; /* "16=host:port" */
 
 /* --- values --- */
 
-/* The blank without a break comes along with what is copied from a page. */
-static const char UNBREAKABLE[] = "\xc2\xa0";
-
-static size_t blank_at_end(const char *text, size_t len)
-{
-    if (len >= 2 && memcmp(text + len - 2, UNBREAKABLE, 2) == 0) return 2;
-    return len > 0 && strchr(" \t\r\n", text[len - 1]) != NULL ? 1 : 0;
-}
-
 char *config_trim(char *text)
 {
-    size_t blank;
+    const struct bytes trimmed = text_trim(bytes_str(text));
 
-    while (*text == ' ' || *text == '\t' || strncmp(text, UNBREAKABLE, 2) == 0) {
-        text += *text == UNBREAKABLE[0] ? 2 : 1;
-    }
-    size_t len = strlen(text);
-
-    while ((blank = blank_at_end(text, len)) > 0) len -= blank;
-    text[len] = '\0';
+    text += trimmed.ptr - (const uint8_t *) text;
+    text[trimmed.len] = '\0';
     return text;
 }
 
@@ -543,7 +530,7 @@ static const struct config_key keys[] = {
       .explain = explain_path },
     { "tls-peers", CONFIG_PARSED,
       "Names that identify this cluster's servers in certificates from your own CA, "
-      "such as *.tidelock.svc. Requires tls.",
+      "such as *.tidelock.svc: DNS names, IP addresses or URIs. Requires tls.",
       .set = set_tls_peers, .expected = "names separated by commas" },
     { "access", CONFIG_PARSED,
       "Access control. open: no checks. permissive (or watch): allow all requests, with "

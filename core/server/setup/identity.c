@@ -349,7 +349,7 @@ static int lines_compare(struct identity *i, const struct lines *l, struct confi
         if (code != 0) return damaged(i->folder, why);
     }
     snprintf(id, sizeof id, "%u", (unsigned)c->id);
-    /* It was founded under the name as the file had it, quotes and all (config_line.h). */
+    /* It was founded under the name as the file had it, quotes and all (setting.h). */
     if (strcmp(l->cluster, c->cluster_literal) == 0) strcpy(c->cluster, l->cluster);
     if (strcmp(l->cluster, c->cluster) != 0) {
         return other(why, i->folder, "cluster", l->cluster, c->cluster);

@@ -9,7 +9,7 @@ import re
 import shutil
 import subprocess
 import sys
-from typing import Dict, List
+from typing import Dict, List, Tuple
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../../lib"))
@@ -123,47 +123,59 @@ def a_key_is_rotated() -> None:
     servers[0].do("tidelock get /apps/web/colour --access web.access", machines.ANN, ann)
 
 
+def rotation() -> List[Tuple[str, str]]:
+    """The commands of "Replace the CA", as pairs of the place and the lines typed there."""
+    with open(os.path.join(HERE, "../../../docs/operations/certificates.md"),
+              encoding="utf-8") as file:
+        section = file.read().split("## Replace the CA")[1].split("\n## ")[0]
+    return re.findall(r"(?m)^# (on .*)\n((?:[^`\n].*\n)+)", section)
+
+
+def rotate_on_own_machine(lines: str) -> None:
+    copies = re.findall(r"(?m)^scp (\S+) \S+:(\S+)", lines)
+    subprocess.run(["sh", "-e", "-c", re.sub(r"(?m)^scp .*", "", lines)], cwd=own, check=True,
+                   stdout=subprocess.DEVNULL, env={"PATH": BIN + ":" + os.environ["PATH"]})
+    for server in servers:
+        for name, where in copies:
+            shutil.copy(os.path.join(own, "new", name), server.root + where)
+    servers[0].do("install -m 644 /etc/tidelock/new-ca.pem .", folder=ann)
+
+
+def all_servers_have_loaded_their_files() -> bool:
+    def fingerprints(text: str) -> List[str]:
+        return sorted(re.findall(r'"fingerprint":"(\w+)"', text))
+    files = "".join(s.do("tidelock cert show -o json /etc/tidelock/server.pem") for s in servers)
+    return fingerprints(servers[0].run("tidelock cert show -o json").stdout) == fingerprints(files)
+
+
 @rule
-def the_ca_is_replaced_in_three_steps() -> None:
-    folder = make_folder()
-    shutil.copytree(own, folder + "/old")
-    subprocess.run(["sh", "-e", "-c", block("certificates.md", "sh", "step1.pem")], cwd=folder,
-                   check=True, stdout=subprocess.DEVNULL,
-                   env={"PATH": BIN + ":" + os.environ["PATH"]})
-    shutil.copy(folder + "/new/ca.pem", servers[0].root + "/var/ca.pem")
-    servers[0].do("cat /var/lib/ca.pem >>web.access", folder=ann)
-    for step in (1, 2, 3):
-        for server in servers:
-            shutil.copyfile("%s/step%d.pem" % (folder, step),
-                            server.root + "/etc/tidelock/server.pem")
-            server.do("systemctl restart tidelockd")
-            wait_for(lambda: server.run("tidelock status --check").returncode == 0, "it is back")
+def the_ca_is_replaced_while_a_client_keeps_working() -> None:
+    servers[0].do("cp /etc/tidelock/server.pem /var/lib/leaked.pem")
+    for place, lines in rotation():
+        if place == OWN:
+            rotate_on_own_machine(lines)
+        elif place == EACH:
+            for server in servers:
+                server.do("set -e\n" + lines)
+            wait_for(all_servers_have_loaded_their_files, "the servers reload")
+        elif place == ANY:
+            same(servers[1].do("set -e\n" + lines).count("root CA"), 3, "one CA on each server")
+        else:
+            servers[0].do(lines, machines.ANN, ann)
         servers[0].do("tidelock get /apps/web/colour --access web.access", machines.ANN, ann)
 
 
 @rule
-def the_backup_timer_works_with_the_documented_environment() -> None:
-    first = block("backup-restore.md", "console", "backup.env").splitlines()[0]
-    servers[1].do(first + "; echo TIDELOCK_TLS=/etc/tidelock/server.pem >>/etc/tidelock/backup.env")
-    servers[1].do("install -d -o tidelock /var/lib/tidelock-backup")
-    servers[1].do("set -a; . /etc/tidelock/backup.env; cd /var/lib/tidelock-backup; "
-                  "tidelock backup save --dir . --keep 24h,14d,8w && tidelock backup verify *",
-                  user=7400)
-
-
-@rule
-def a_server_is_added_and_replaces_another() -> None:
-    new = machines.Machine(4, 3)
-    machines.write(new.root + "/etc/tidelock/tidelockd.conf",
-                   block("membership.md", "ini", "join"))
-    shutil.copy(servers[0].root + "/etc/tidelock/server.pem", new.root + "/etc/tidelock/")
-    servers.append(new)
-    for line in page[EACH]:
-        new.do(line)
-    wait_for(lambda: servers[0].do("tidelock member list").count("voter") == 4, "server 4 votes")
-    servers[0].do(block("membership.md", "console", "member replace"))
-    servers[0].do(block("membership.md", "console", "member remove"))
-    same(re.findall(r"(?m)^(\d) +voter", servers[0].do("tidelock member list")), ["1", "3"], "ids")
+def afterwards_neither_servers_nor_clients_trust_the_old_certificate() -> None:
+    servers[0].do("cat leaked.pem /etc/tidelock/new-ca.pem >both.pem", folder="/var/lib")
+    done = servers[0].run("TIDELOCK_TLS=/var/lib/both.pem tidelock get / --servers 10.0.0.2:7400")
+    assert "does not trust the issuing CA" in done.stderr, done
+    servers[0].do("tidelockd --dev --cluster prod --client 127.0.0.1:7500 --admin off --data old "
+                  "--tls leaked.pem >/dev/null 2>&1 & echo $! >old.pid", folder="/var/lib")
+    wait_for(lambda: "issued by an untrusted CA" in servers[0].run(
+        "tidelock get / --access web.access --servers 127.0.0.1:7500", machines.ANN, ann).stderr,
+        "the client rejects a server with the old certificate")
+    servers[0].do("kill $(cat /var/lib/old.pid)")
 
 
 def show() -> None:

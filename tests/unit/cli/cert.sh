@@ -38,4 +38,11 @@ mkdir half && : >half/server.pem
 try where_one_is_there_none_is_made sh -c "cd half && ! '$tidelock' cert new prod"
 try and_nothing_is_left_behind is_there_alone
 try a_name_with_a_blank_is_refused status 2 "$tidelock" cert new "my cluster"
+try a_server_gets_a_certificate_of_its_own "$tidelock" cert issue db1.example 10.0.0.1
+try that_file_is_for_one_user modes db1.example.pem 600
+try it_is_valid_for_its_host_name openssl verify -x509_strict -CAfile ca.pem -verify_hostname db1.example db1.example.pem
+try it_is_valid_for_its_address openssl verify -CAfile ca.pem -verify_ip 10.0.0.1 db1.example.pem
+try it_has_the_role_of_a_server sh -c "'$tidelock' cert show db1.example.pem | grep -q ' tidelock:server:prod '"
+try a_host_with_a_port_is_refused status 2 "$tidelock" cert issue db2:7400
+try issuing_needs_the_key_of_the_ca status 1 sh -c "cd half && '$tidelock' cert issue db2"
 finish

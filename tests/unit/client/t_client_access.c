@@ -58,6 +58,19 @@ static void what_editors_and_later_releases_add_does_no_harm(void)
     STR(a.key, "");
 }
 
+static void settings_have_the_syntax_of_the_configuration_file(void)
+{
+    char why[ACCESS_WHY_MAX];
+    struct access a;
+
+    OK(parse(KEY "  Key = \"web.7.x\" # new\rCLUSTER = 'prod'\rBag Attributes\n" PEM, &a,
+             why));
+    STR(a.key, "web.7.x");
+    STR(a.cluster, "prod");
+    OK(!parse("key = \"web.42." SECRET "\n", &a, why));
+    STR(why, "line 1: key has an opening quote but no closing quote");
+}
+
 static void each_mistake_names_its_line_and_what_to_do(void)
 {
     static const char *const rows[][2] = {
@@ -200,6 +213,7 @@ int main(void)
     unsetenv("TIDELOCK_ACCESS");
     TEST(all_that_a_program_needs_stands_in_one_file);
     TEST(what_editors_and_later_releases_add_does_no_harm);
+    TEST(settings_have_the_syntax_of_the_configuration_file);
     TEST(each_mistake_names_its_line_and_what_to_do);
     TEST(no_message_tells_a_secret_whatever_the_file_is);
     TEST(a_file_that_everybody_can_read_is_told_of);

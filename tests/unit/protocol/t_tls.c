@@ -4,6 +4,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "core/tls/inside.h"
 #include "tests/lib/tls_rig.h"
 #include "tests/lib/tap.h"
 
@@ -85,6 +86,8 @@ static void a_connection_that_rests_goes_on_where_it_was(void)
                  bytes_of(wire.ptr, 7)); /* a rest within a record loses none of it */
     tls_release_buffers(p.accepts.tls_conn);
     tls_release_buffers(p.dials.tls_conn);
+    OK(p.dials.tls_conn->rests && !p.accepts.tls_conn->rests);
+    OK(p.accepts.tls_conn->header_bytes > 0); /* OpenSSL was not asked to free them */
     tls_rig_give(&p.accepts, bytes_of(wire.ptr + 7, wire.len - 7));
     buf_clear(&p.dials.wire);
     OK(tls_rig_received(&p.accepts, "in two parts"));

@@ -256,7 +256,8 @@ static void begin(void)
     list_init(&dirties);
     CHECK(uv_loop_init(&loop) == 0 && uv_async_init(&loop, &over, on_over) == 0);
     strcpy(files, tls_rig_path("prod.pem"));
-    keyring = keyring_open(&loop, &(struct keyring_config){ files, "", false }, why);
+    keyring =
+        keyring_open(&loop, &(struct keyring_config){ .files = files, .peers = "" }, why);
     CHECK(keyring != NULL);
     CHECK(uv_tcp_init(&loop, &listener) == 0 && uv_ip4_addr("127.0.0.1", 0, &at) == 0);
     CHECK(uv_tcp_bind(&listener, (const struct sockaddr *) &at, 0) == 0);

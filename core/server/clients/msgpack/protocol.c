@@ -7,6 +7,7 @@
 #include "core/server/clients/read_auth.h"
 #include "core/server/clients/dispatch.h"
 #include "core/server/clients/msgpack/answers.h"
+#include "core/server/clients/msgpack/certificates.h"
 #include "core/server/clients/msgpack/clients.h"
 #include "core/server/clients/msgpack/grants.h"
 #include "core/server/clients/msgpack/hello.h"
@@ -186,6 +187,8 @@ static bool answered_at_once(struct conn *c, const struct rpc_message *m)
         inspect_log(c->service, m->msgid, out);
     } else if (m->method == METHOD_USER_REFUSED) {
         users_refused(c, m->msgid, &all->values, out);
+    } else if (m->method == METHOD_CERTIFICATES) {
+        certificates_answer(c->service, m->msgid, out);
     } else if (m->method == METHOD_BACKUP_READ) {
         backups_ask(c, m->msgid, &all->values);
     } else {
@@ -288,7 +291,7 @@ static int check_needs(const struct conn *c, const struct rpc_message *m,
 {
     if (has_needs(c, m)) return 0;
     if (auth_is_unauthenticated(c) || !conn_is_known(c)) {
-        snprintf(v->why, sizeof v->why, "%s", AUTH_UNAUTHENTICATED);
+        snprintf(v->why, sizeof v->why, "%s", auth_why_unauthenticated(c));
     } else {
         snprintf(v->why, sizeof v->why, "%s requires %s", rpc_method_name(m->method),
                  rpc_needs_text(rpc_method_needs(m->method)));
