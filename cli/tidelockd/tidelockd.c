@@ -9,6 +9,7 @@
 #include "core/machine/batch.h"
 #include "core/rpc/rpc.h"
 #include "core/server/admin/metrics.h"
+#include "core/server/check_config.h"
 #include "core/server/setup/version.h"
 #include "core/server/recover.h"
 #include "core/server/restore.h"
@@ -30,6 +31,8 @@ static int help(void)
         "Usage: tidelockd --dev                 run a single server without configuration\n"
         "       tidelockd --id N --data DIR --members 1=host:port,... [flags]\n"
         "       tidelockd --config FILE [flags]\n"
+        "       tidelockd --check-config [--config FILE] [flags]\n"
+        "                                       validate a configuration without starting\n"
         "       tidelockd --join HOST:PORT,... --data DIR --peer HOST:PORT [flags]\n"
         "                                       join an existing cluster\n"
         "       tidelockd recover --data DIR|--config FILE [--from COPY] "
@@ -226,5 +229,6 @@ int main(int argc, char **argv)
         puts("tidelockd " TIDELOCK_VERSION);
         return EXIT_SUCCESS;
     }
+    if (check_config_is_requested(argc, argv)) return check_config_command(argc, argv);
     return serve(argc, argv);
 }
