@@ -24,6 +24,16 @@ bool nodes_walk_is_below(struct bytes path, struct bytes top)
     return path.len == top.len || path.ptr[top.len] == '/';
 }
 
+/* cversion is 2 * sequence - children, in 32 bits. */
+static uint64_t sequence_of(const msgpack_object *node, const msgpack_object *stat)
+{
+    const msgpack_object *cversion = rpc_member(stat, "cversion");
+    const uint32_t twice = (uint32_t) (cversion == NULL ? 0 : cversion->via.u64) +
+                           (uint32_t) rpc_uint(rpc_member(stat, "numChildren"), 0);
+
+    return rpc_uint(rpc_member(node, "sequence"), twice / 2);
+}
+
 static void take_node(struct nodes_walk *w, const msgpack_object *one)
 {
     const msgpack_object *stat = rpc_member(one, "stat"), *data = rpc_member(one, "data");
@@ -35,6 +45,7 @@ static void take_node(struct nodes_walk *w, const msgpack_object *one)
         .owner = rpc_uint(rpc_member(stat, "ephemeralOwner"), 0),
         .ttl_ms = rpc_uint(rpc_member(stat, "ttl"), 0),
         .children = rpc_uint(rpc_member(stat, "numChildren"), 0),
+        .sequence = sequence_of(one, stat),
         .container = rpc_uint(rpc_member(stat, "container"), 0) != 0,
     };
 

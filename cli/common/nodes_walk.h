@@ -11,6 +11,7 @@
 struct walked_node {         /* borrowed for the call */
     struct bytes path, data; /* data.ptr is NULL if the node has no data */
     uint64_t version, mzxid, owner, ttl_ms, children;
+    uint64_t sequence; /* the number of its next sequential child */
     bool container;
 };
 

@@ -4,6 +4,8 @@
  *     {"path":"/app","zxid":27,"nodes":[
  *     {"path":"/app","data":null},
  *     {"path":"/app/key","data_base64":"/wD+","ttl_ms":60000}
+ *     ],"sequences":[
+ *     {"path":"/app","next":7}
  *     ]}
  *
  * json_tree.h describes the members. The output is printed page by page, so the tree may
@@ -16,18 +18,47 @@
 #include "cli/common/report.h"
 #include "cli/common/nodes_walk.h"
 #include "core/base/utf8.h"
+#include "core/tree/path.h"
 
 struct exporting {
     struct buf text;
     struct nodes_walk walk;
     uint64_t count, ephemeral, newest;
+    struct buf sequences; /* the members of that array */
+    /* By depth, the counters of the current node's ancestors; 0 once one is listed. */
+    uint64_t unlisted[PATH_BYTES_MAX / 2 + 1];
 };
+
+static void list_sequence(struct exporting *e, struct bytes path, uint64_t *next)
+{
+    if (*next == 0) return;
+    buf_printf(&e->sequences, "%s{\"path\":", e->sequences.len == 0 ? "" : ",\n");
+    json_put_string(&e->sequences, path);
+    buf_printf(&e->sequences, ",\"next\":%" PRIu64 "}", *next);
+    *next = 0;
+}
+
+/* A counter is listed only if creating the exported children does not reproduce it, that
+ * is, if a child was deleted or is ephemeral. */
+static void note_sequence(struct exporting *e, const struct walked_node *node)
+{
+    size_t depth = 0;
+
+    for (size_t i = 0; i < node->path.len && node->path.len > 1; i++)
+        depth += node->path.ptr[i] == '/';
+    if (depth >= sizeof e->unlisted / sizeof *e->unlisted) return;
+    e->unlisted[depth] = node->sequence;
+    if (node->sequence > node->children) list_sequence(e, node->path, &e->unlisted[depth]);
+    if (node->owner != 0 && depth > 0)
+        list_sequence(e, path_parent(node->path), &e->unlisted[depth - 1]);
+}
 
 static void put_node(void *ctx, const struct walked_node *node)
 {
     struct exporting *e = ctx;
 
     if (node->mzxid > e->newest) e->newest = node->mzxid;
+    note_sequence(e, node);
     if (node->owner != 0) {
         e->ephemeral++;
         return;
@@ -62,6 +93,10 @@ static int put_page(struct exporting *e, struct remote *remote, bool first)
         status = report_write(e->walk.o->command, buf_bytes(&head));
         buf_fini(&head);
     }
+    if (!e->walk.more && e->sequences.len > 0) {
+        buf_put_bytes_raw(&e->text, BYTES_LIT("\n],\"sequences\":[\n"));
+        buf_put_bytes_raw(&e->text, buf_bytes(&e->sequences));
+    }
     if (!e->walk.more) buf_put_bytes_raw(&e->text, BYTES_LIT("\n]}\n"));
     if (status == 0) status = report_write(e->walk.o->command, buf_bytes(&e->text));
     buf_clear(&e->text);
@@ -94,5 +129,6 @@ int command_export_json(const struct options *o)
     remote_close(&remote);
     nodes_walk_fini(&e.walk);
     buf_fini(&e.text);
+    buf_fini(&e.sequences);
     return status;
 }

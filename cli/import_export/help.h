@@ -13,7 +13,8 @@
     "Prints {\"path\", \"zxid\", \"nodes\": [{\"path\", \"data\" (or \"data_base64\")}]}\n" \
     "with one node per line, for `tidelock import json`. Ephemeral nodes are skipped, and\n" \
     "an export of / skips /tidelock. Nodes are read in consistent pages of 1,000; the\n"    \
-    "command warns if the tree changed between pages."
+    "command warns if the tree changed between pages. \"sequences\" lists the sequence\n" \
+    "counters that the exported children alone do not reproduce."
 
 #define IMPORT_JSON_HELP                                                                    \
     "By default, creates missing nodes and replaces data that differs, but deletes\n"       \

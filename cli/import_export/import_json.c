@@ -12,7 +12,7 @@
 
 #include "cli/common/ask.h"
 #include "cli/commands.h"
-#include "cli/import_export/json_tree.h"
+#include "cli/import_export/import_sequences.h"
 #include "cli/common/report.h"
 #include "cli/common/nodes_walk.h"
 #include "core/base/os_input.h"
@@ -234,6 +234,11 @@ static int import_all(struct importing *im, struct remote *remote)
     } while (code == 0 && walk.more);
     for (; code == 0 && im->next < im->tree.count; im->next++)
         create(im, &im->tree.at[im->next]);
+    /* Before the deletions, which can take a container with them. */
+    if (code == 0 && im->tree.sequences_count > 0 && !options_given(im->o, FLAG_DRY_RUN)) {
+        code = flush(im, remote, true);
+        if (code == 0) code = import_sequences(im->o, remote, &im->tree);
+    }
     if (code == 0) delete_extras(im);
     if (code == 0) code = flush(im, remote, true);
     nodes_walk_fini(&walk);

@@ -8,6 +8,7 @@
 #include "cli/common/nodes_walk.h"
 #include "core/base/check.h"
 #include "core/rpc/rpc.h"
+#include "core/tree/path.h"
 
 static const char *wrong(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
@@ -158,6 +159,117 @@ static const char *read_nodes(struct json_tree *t, const msgpack_object *nodes,
     return sort(t);
 }
 
+/* --- sequence counters --- */
+
+/* Files of release 0.2.0 have no counters, so names must do. Ten digits that do not begin
+ * with 0 are more likely a date than a sequence number. */
+#define INFERRED_MAX UINT64_C(999999999)
+
+/* Returns the index of the first node that is not before `path`. */
+static size_t find_node(const struct json_tree *t, struct bytes path)
+{
+    size_t low = 0, high = t->count;
+
+    while (low < high) {
+        const size_t middle = low + (high - low) / 2;
+
+        if (nodes_walk_cmp(t->at[middle].path, path) < 0) low = middle + 1;
+        else high = middle;
+    }
+    return low;
+}
+
+static int compare_sequences(const void *a, const void *b)
+{
+    const struct json_sequence *x = a, *y = b;
+    const int order = nodes_walk_cmp(x->path, y->path);
+
+    return order != 0 ? order : (x->next < y->next) - (x->next > y->next);
+}
+
+/* A counter of a node that was removed from the file by hand is ignored. */
+static const char *read_sequence(struct json_tree *t, const msgpack_object *value,
+                                 struct bytes from, struct bytes to, struct buf *all)
+{
+    struct json_node n = { .path = rpc_bytes(rpc_member(value, "path")) };
+    const uint64_t next = rpc_uint(rpc_member(value, "next"), 0);
+
+    if (n.path.len == 0 || n.path.ptr[0] != '/' || next == 0)
+        return "each member of \"sequences\" must have a path and a positive number "
+               "\"next\"";
+    if (move(t, &n, from, to) != NULL) return NULL;
+    const size_t at = find_node(t, n.path);
+    if (at < t->count && nodes_walk_is_below(t->at[at].path, n.path))
+        buf_put(all, &(struct json_sequence){ n.path, next, 0, 0 }, sizeof *t->sequences);
+    return NULL;
+}
+
+static void infer_sequences(const struct json_tree *t, struct buf *all)
+{
+    uint64_t number;
+
+    for (size_t i = 0; i < t->count; i++) {
+        const struct json_sequence s = { .path = t->at[i].path };
+
+        if (bytes_equal(s.path, t->top) || !path_sequence_number(s.path, &number)) continue;
+        if (number > INFERRED_MAX) continue;
+        buf_put(all, &(struct json_sequence){ path_parent(s.path), number + 1, 0, 0 },
+                sizeof s);
+    }
+}
+
+static void count_children(const struct json_tree *t, struct json_sequence *s)
+{
+    for (size_t i = find_node(t, s->path);
+         i < t->count && nodes_walk_is_below(t->at[i].path, s->path); i++) {
+        const struct bytes path = t->at[i].path;
+        uint64_t number;
+
+        if (path.len == s->path.len || path_parent(path).len != s->path.len) continue;
+        s->children++;
+        if (path_sequence_number(path, &number) && number < s->next && number >= s->needed)
+            s->needed = number + 1;
+    }
+}
+
+/* Keeps the highest counter of each path, unless its children alone reach it. */
+static void reduce_sequences(struct json_tree *t, size_t count)
+{
+    struct bytes previous = { 0 };
+
+    if (count > 0) qsort(t->sequences, count, sizeof *t->sequences, compare_sequences);
+    for (size_t i = 0; i < count; i++) {
+        struct json_sequence s = t->sequences[i];
+
+        if (i > 0 && bytes_equal(s.path, previous)) continue;
+        previous = s.path;
+        count_children(t, &s);
+        if (s.next > s.children) t->sequences[t->sequences_count++] = s;
+    }
+}
+
+static const char *read_sequences(struct json_tree *t, struct bytes from, const char *to)
+{
+    const msgpack_object *list = rpc_member(&t->value.data, "sequences");
+    const char *why = NULL;
+    struct buf all = { 0 };
+
+    if (list != NULL && list->type != MSGPACK_OBJECT_ARRAY)
+        return "\"sequences\" must be an array";
+    for (uint32_t i = 0; list != NULL && i < list->via.array.size && why == NULL; i++) {
+        why = read_sequence(t, &list->via.array.ptr[i], from,
+                            to == NULL ? from : bytes_str(to), &all);
+    }
+    infer_sequences(t, &all);
+    t->sequences = mem_alloc(all.len + 1);
+    if (all.len > 0) memcpy(t->sequences, all.ptr, all.len);
+    reduce_sequences(t, all.len / sizeof *t->sequences);
+    buf_fini(&all);
+    return why;
+}
+
+/* --- the file --- */
+
 static void tree_init(struct json_tree *t)
 {
     *t = (struct json_tree){ 0 };
@@ -181,7 +293,10 @@ static const char *read_packed(struct json_tree *t, const char *to)
                "\"x\"}]}";
     }
     if (from.len > 0) t->top = to == NULL ? from : bytes_str(to);
-    return read_nodes(t, nodes, from.len == 0 ? BYTES_LIT("/") : from, to);
+    const struct bytes top = from.len == 0 ? BYTES_LIT("/") : from;
+    const char *why = read_nodes(t, nodes, top, to);
+
+    return why != NULL ? why : read_sequences(t, top, to);
 }
 
 const char *json_tree_read(struct json_tree *t, struct bytes text, const char *to)
@@ -204,6 +319,7 @@ const char *json_tree_read_stream(struct json_tree *t, struct os_input *stream,
 void json_tree_fini(struct json_tree *t)
 {
     free(t->at);
+    free(t->sequences);
     msgpack_unpacked_destroy(&t->value);
     buf_fini(&t->packed);
     msgpack_zone_free(t->made);

@@ -7,6 +7,8 @@
  *     "data"                    a string, or null for no data; default: null
  *     "data_base64"             replaces "data" if the data is not UTF-8
  *     "container", "ttl_ms"     as in the options of create
+ *     "sequences"               at the top level: [{"path": P, "next": N}], where N is the
+ *                               number of the next sequential child of P
  *
  * Files may be written by hand: order and spacing do not matter, and parents may be
  * omitted. */
@@ -24,9 +26,19 @@ struct json_node {
     bool container;
 };
 
+struct json_sequence {
+    struct bytes path;
+    uint64_t next;
+    uint64_t children; /* of `path` in the file */
+    uint64_t needed;   /* the lowest counter that is above their sequence numbers */
+};
+
 struct json_tree {
     struct json_node *at;
     size_t count;
+    struct json_sequence
+        *sequences; /* the counters that the nodes alone do not reproduce */
+    size_t sequences_count;
     struct bytes top;  /* the destination root; empty if the file names none */
     struct buf packed; /* the file; paths and data borrow from it or from `made` */
     msgpack_zone *made;

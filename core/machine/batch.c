@@ -244,6 +244,7 @@ static void text_op(struct text *t, const struct op *op)
     case OP_DELETE:
     case OP_TOUCH:
         text_path(t, op->path);
+        if (op->sequence != 0) text_number(t, " sequence=", op->sequence);
         break;
     case OP_QUOTA:
         text_path(t, op->path);

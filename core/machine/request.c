@@ -57,6 +57,7 @@ void want_encode(struct buf *out, const struct want *w)
         break;
     case WANT_GUARD:
     case WANT_ALIVE:
+    case WANT_SEQUENCE:
         buf_put_uint(out, w->token);
         break;
     case WANT_CREATE:
@@ -103,7 +104,7 @@ int want_next(struct reader *r, struct want *w)
     uint8_t kind = read_u8(r);
 
     *w = (struct want){ .kind = (enum want_kind)kind, .version = -1 };
-    if (r->bad || kind < WANT_CHECK || kind > WANT_QUOTA) return ERR_BAD_MESSAGE;
+    if (r->bad || kind < WANT_CHECK || kind > WANT_SEQUENCE) return ERR_BAD_MESSAGE;
     if (kind != WANT_ALIVE) w->path = read_path(r);
     switch (w->kind) {
     case WANT_CHECK:
@@ -117,6 +118,7 @@ int want_next(struct reader *r, struct want *w)
         break;
     case WANT_GUARD:
     case WANT_ALIVE:
+    case WANT_SEQUENCE:
         w->token = read_uint(r);
         break;
     case WANT_CREATE:

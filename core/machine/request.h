@@ -61,6 +61,7 @@ enum want_kind {
     WANT_DELETE_TREE,
     WANT_COPY,
     WANT_QUOTA,
+    WANT_SEQUENCE,    /* raises a sequence counter; from level 3 on */
 };
 /* A condition that stands before a write and is none of its ops. */
 bool want_is_guard(enum want_kind kind);
@@ -69,7 +70,8 @@ struct want {
     enum want_kind kind;
     struct bytes path, data;
     int64_t version; /* -1 = any */
-    uint64_t token;  /* GUARD: the czxid that the node must have; ALIVE: the session */
+    uint64_t token;  /* GUARD: the czxid that the node must have; ALIVE: the session;
+                        SEQUENCE: the counter */
     unsigned flags;  /* CREATE, CREATE_AS: tx_create_flags */
     uint64_t ttl_ms, linger_ms; /* CREATE_AS */
     struct bytes to; /* COPY */

@@ -67,7 +67,7 @@ int result_part_next(struct result_parts *parts, struct result_part *p)
     p->path = read_bytes(r, PATH_BYTES_MAX);
     p->id = read_uint(r);
     has_stat = read_u8(r);
-    if (p->kind > WANT_QUOTA || has_stat > 1) r->bad = true;
+    if (p->kind > WANT_SEQUENCE || has_stat > 1) r->bad = true;
     p->has_stat = has_stat == 1;
     if (p->has_stat) read_stat(r, &p->stat, parts->version);
     if (p->kind == WANT_GET) p->data = read_bytes(r, REQUEST_BYTES_MAX);

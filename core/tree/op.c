@@ -5,8 +5,8 @@
 #include "core/base/limits.h"
 #include "core/tree/path.h"
 
-/* On the wire only: a create that says more, and a touch with `keeps`. */
-enum { CODE_CREATE_WITH_LIFE = 32, CODE_KEEP = 33 };
+/* On the wire only: a create that says more, and a touch with `keeps` or `sequence`. */
+enum { CODE_CREATE_WITH_LIFE = 32, CODE_KEEP = 33, CODE_SEQUENCE = 34 };
 static_assert((int) OP_SESSION_ACK < (int) CODE_CREATE_WITH_LIFE, "unknown operation code");
 
 bool op_is_of_tree(enum op_kind kind)
@@ -36,6 +36,7 @@ static void put_quota(struct buf *out, const struct op *op)
 static uint8_t code_of(const struct op *op)
 {
     if (op->kind == OP_CREATE && op->life != NODE_STAYS) return CODE_CREATE_WITH_LIFE;
+    if (op->sequence != 0) return CODE_SEQUENCE;
     return op->keeps ? CODE_KEEP : (uint8_t) op->kind;
 }
 
@@ -55,6 +56,7 @@ void op_encode(struct buf *out, const struct op *op)
     case OP_DELETE:
     case OP_TOUCH:
         buf_put_bytes(out, op->path);
+        if (op->sequence != 0) buf_put_uint(out, op->sequence);
         return;
     case OP_SESSION_OPEN:
         buf_put_uint(out, op->owner);
@@ -135,10 +137,11 @@ int op_decode(struct reader *r, struct op *op)
 {
     uint8_t code = read_u8(r);
     const bool with_life = code == CODE_CREATE_WITH_LIFE;
+    const bool raises = code == CODE_SEQUENCE;
 
     *op = (struct op){ .keeps = code == CODE_KEEP };
     if (with_life) code = OP_CREATE;
-    if (op->keeps) code = OP_TOUCH;
+    if (op->keeps || raises) code = OP_TOUCH;
     if (code < OP_CREATE || code > OP_SESSION_ACK) return ERR_BAD_MESSAGE;
     op->kind = (enum op_kind) code;
     if (op_is_of_tree(op->kind)) {
@@ -146,6 +149,7 @@ int op_decode(struct reader *r, struct op *op)
         if (path_check(op->path) != 0) r->bad = true;
     }
     read_fields(r, op, with_life);
+    if (raises && (op->sequence = read_uint(r)) == 0) r->bad = true;
     return r->bad ? ERR_BAD_MESSAGE : 0;
 }
 

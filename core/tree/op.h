@@ -20,6 +20,7 @@
  *     SESSION_ACK    id seq exceptions      (core/session/session.h); from level 3 on
  *     CREATE (32)    path data owner life u8 life_ms        of a node with a life (node.h)
  *     TOUCH (33)     path                   makes a transient node persistent; from level 3 on
+ *     TOUCH (34)     path sequence          only raises the node's sequence counter; from level 3 on
  *
  * Pure. */
 #ifndef CORE_TREE_OP_H
@@ -52,6 +53,7 @@ struct op {
     enum node_life life; /* CREATE */
     uint64_t life_ms;
     bool keeps; /* TOUCH: the node becomes persistent */
+    uint64_t sequence; /* TOUCH: if not 0, the new sequence counter (sequence.h) */
     uint64_t nodes_max, bytes_max, nodes, bytes; /* QUOTA */
 };
 

@@ -201,3 +201,16 @@ void path_join(struct buf *out, struct bytes parent, struct bytes name)
     if (!path_is_root(parent)) buf_put_u8(out, '/');
     buf_put_bytes_raw(out, name);
 }
+
+bool path_sequence_number(struct bytes path, uint64_t *number)
+{
+    enum { DIGITS = 10 };
+
+    *number = 0;
+    if (path.len < DIGITS) return false;
+    for (size_t i = path.len - DIGITS; i < path.len; i++) {
+        if (path.ptr[i] < '0' || path.ptr[i] > '9') return false;
+        *number = 10 * *number + (uint64_t) (path.ptr[i] - '0');
+    }
+    return true;
+}

@@ -30,4 +30,7 @@ bool path_is_reserved(struct bytes path);
 /* parent + "/" + name into `out` (cleared first), without doubling the root's slash. */
 void path_join(struct buf *out, struct bytes parent, struct bytes name);
 
+/* True if the name ends in ten digits, as that of a sequential node does. */
+bool path_sequence_number(struct bytes path, uint64_t *number);
+
 #endif

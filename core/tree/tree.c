@@ -185,6 +185,11 @@ static void apply_touch(struct change *c, const struct op *op)
 {
     struct node n = need_node(c, op->path);
 
+    if (op->sequence != 0) {
+        if (op->sequence > n.created) n.created = op->sequence;
+        put_node(c, op->path, &n);
+        return;
+    }
     if (node_is_transient(&n)) expiry_forget(c, op->path, &n);
     else n.mtime = c->context->time_ms;
     if (op->keeps) {

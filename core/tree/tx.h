@@ -164,7 +164,7 @@ int tx_delete_tree(struct tx *t, struct bytes path, bool partly, struct tx_delet
 
 /* The node `from` and all below it, data and lives, without ephemeral nodes, to `to`, which
  * must not be there but its parent must; neither may lie in the other. As new nodes: versions
- * and times begin. Bounded like tx_delete_tree(). *nodes: how many. */
+ * and times begin, but sequence counters are preserved (sequence.h). Bounded like tx_delete_tree(). *nodes: how many. */
 int tx_copy(struct tx *t, struct bytes from, struct bytes to, uint64_t *nodes);
 
 /* Bounds the subtree: see quota.h. 0 = no limit, both 0 = no quota more. What is over it

@@ -6,6 +6,7 @@
 #include "core/tree/path.h"
 #include "core/tree/quota.h"
 #include "core/tree/transient.h"
+#include "core/tree/sequence.h"
 #include "core/tree/tx_inside.h"
 #include "core/tree/walk.h"
 
@@ -45,7 +46,7 @@ static const struct subtree_prefetch *subtree_prefetch_for(struct tx *t, struct 
 struct found_node {
     struct bytes data;
     enum node_life life;
-    uint64_t life_ms;
+    uint64_t life_ms, created;
 };
 
 /* Whether its list is that of the subtree as this transaction sees it. What its nodes hold goes
@@ -58,7 +59,7 @@ static bool subtree_prefetch_holds(struct tx *t, const struct subtree_prefetch *
         if (tx_gives_way(t)) return false;
         if (!node_find(&t->over.view, subtree_prefetch_path(s, i), &n) || n.pzxid > s->zxid) return false;
         if (found == NULL) continue;
-        buf_put(found, &(struct found_node){ n.data, n.life, n.life_ms },
+        buf_put(found, &(struct found_node){ n.data, n.life, n.life_ms, n.created },
                 sizeof(struct found_node));
     }
     if (t->work != NULL) *t->work += s->nodes;
@@ -195,6 +196,7 @@ struct subtree_copy {
     struct buf found;    /* what its nodes hold, as struct found_node: each is read once */
     struct bytes source; /* path of the node at hand; borrowed */
     struct buf path;     /* ... where it goes */
+    struct buf counters; /* path and sequence counter of each copy whose source has one */
     uint64_t nodes, bytes, data;
 };
 
@@ -221,7 +223,9 @@ static int copy_each_listed(struct subtree_copy *c, copy_each_fn each)
         struct found_node f;
 
         memcpy(&f, c->found.ptr + i * sizeof f, sizeof f);
-        const struct node n = { .data = f.data, .life = f.life, .life_ms = f.life_ms };
+        const struct node n = {
+            .data = f.data, .life = f.life, .life_ms = f.life_ms, .created = f.created
+        };
         put_target(c, path);
         err = tx_gives_way(c->t) ? ERR_PENDING : each(c, &n);
     }
@@ -249,6 +253,19 @@ static int copy_each(struct subtree_copy *c, copy_each_fn each)
     return err;
 }
 
+/* Below LEVEL_0_3, a copy's counter is the number of its children. A copy is rejected only
+ * if a generated name would then be at or above that counter. */
+static int check_name_below_counter(const struct subtree_copy *c)
+{
+    struct node parent;
+    uint64_t number;
+
+    if (c->nodes == 1 || !path_sequence_number(c->source, &number)) return 0;
+    if (!node_find(&c->t->over.view, path_parent(c->source), &parent)) return 0;
+    if (number < parent.children || number >= parent.created) return 0;
+    return tx_reject_sequence(c->t, path_parent(c->source));
+}
+
 static int copy_measure(struct subtree_copy *c, const struct node *n)
 {
     int err = tx_ask(c->t, PERMISSION_READ, c->source);
@@ -256,6 +273,8 @@ static int copy_measure(struct subtree_copy *c, const struct node *n)
     c->nodes++;
     c->data += n->data.len;
     c->bytes += c->path.len + n->data.len + OP_HEAD_BYTES_MAX;
+    /* For copy_counters(). Both of the node's ops together fit into OP_HEAD_BYTES_MAX. */
+    if (n->created > 0 && c->t->level >= LEVEL_0_3) c->bytes += c->path.len;
     if (c->path.len > PATH_BYTES_MAX) {
         tx_why(c->t, "a path of the copy would be longer than %u bytes", PATH_BYTES_MAX);
         return ERR_TOO_LARGE;
@@ -264,6 +283,7 @@ static int copy_measure(struct subtree_copy *c, const struct node *n)
         return too_large(c->t, "the copy");
     }
     if (err == 0) err = tx_ask(c->t, PERMISSION_CREATE, buf_bytes(&c->path));
+    if (err == 0 && c->t->level < LEVEL_0_3) err = check_name_below_counter(c);
     return err;
 }
 
@@ -278,7 +298,20 @@ static int copy_node(struct subtree_copy *c, const struct node *n)
                                   .life = transient ? NODE_STAYS : n->life,
                                   .life_ms = transient ? 0 : n->life_ms });
     c->t->subtree_ops++;
+    if (n->created == 0 || c->t->level < LEVEL_0_3) return 0;
+    buf_put_bytes(&c->counters, buf_bytes(&c->path));
+    buf_put_uint(&c->counters, n->created);
     return 0;
+}
+
+/* This comes last, because creating a child increments its parent's counter. */
+static void copy_counters(struct subtree_copy *c)
+{
+    for (struct reader r = reader_of(buf_bytes(&c->counters)); reader_left(&r) > 0;) {
+        const struct bytes path = read_bytes(&r, PATH_BYTES_MAX);
+
+        tx_append_sequence(c->t, path, read_uint(&r));
+    }
 }
 
 /* What the copy puts at and below `at`, which lies below its top. */
@@ -359,9 +392,11 @@ int tx_copy(struct tx *t, struct bytes from, struct bytes to, uint64_t *nodes)
     if (err == 0) err = tx_check_quotas(t, to, c.nodes, c.data);
     if (err == 0) err = check_quotas_below(&c);
     if (err == 0) err = copy_each(&c, copy_node);
+    if (err == 0) copy_counters(&c);
     if (err == 0) *nodes = c.nodes;
     if (err == 0 && tx_find(t, path_parent(to), &parent)) tx_keep(t, path_parent(to), &parent);
     buf_fini(&c.path);
     buf_fini(&c.found);
+    buf_fini(&c.counters);
     return err;
 }

@@ -47,7 +47,7 @@ core/server/admin core/server/clients/msgpack core/server/clients/zookeeper" ;;
     cli/auth) echo "$command core/access" ;;
     cli/dev) echo "$command cli/cluster cli/auth" ;;
     cli/backup) echo "$command core/backup" ;;
-    cli/import_export) echo "$command core/jute" ;;
+    cli/import_export) echo "$command core/jute core/tree" ;;
     cli/recipe) echo "$command core/machine lua/host lua/trial" ;;
     cli/shell) echo "$command lua/host" ;;
     cli/tidelockd) echo "cli/common core/log core/machine core/rpc core/server core/server/admin core/server/setup" ;;

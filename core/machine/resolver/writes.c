@@ -4,6 +4,7 @@
 #include "core/machine/resolver/rejected_request.h"
 #include "core/session/session.h"
 #include "core/tree/path.h"
+#include "core/tree/sequence.h"
 
 /* A create may bring its missing parents, each an op of its own, and event functions write
  * as recipes do. */
@@ -151,6 +152,8 @@ static int want_resolve(struct resolver *r, const struct want *w, struct done *d
         return tx_copy(&r->tx, w->path, w->to, &done->nodes);
     case WANT_QUOTA:
         return tx_quota(&r->tx, w->path, w->nodes_max, w->bytes_max);
+    case WANT_SEQUENCE:
+        return tx_raise_sequence(&r->tx, w->path, w->token);
     }
     return ERR_BAD_MESSAGE;
 }

@@ -132,6 +132,29 @@ def a_tree_of_many_pages_is_brought_up_to_date() -> None:
 
 
 @rule
+def sequence_counters_survive_export_import_and_copy() -> None:
+    counters = {"drained": 2, "held": 1, "huge": 5000000000, "queue": 3}
+    for name in ("drained", "drained", "queue", "queue", "queue"):
+        session.write("create", "/s/%s/n" % name, b"", sequential=True, parents=True)
+    session.write("create", "/s/held/n", b"", sequential=True, parents=True, ephemeral=True)
+    session.write("multi", [["create", "/s/huge", None], ["sequence", "/s/huge", counters["huge"]]])
+    for path in ("drained/n0000000000", "drained/n0000000001", "queue/n0000000000"):
+        session.write("delete", "/s/" + path)
+    tree = json.loads(cli("export", "json", "/s")[1])
+    result(file(tree), "/imported")
+    prints("", "copy", "/s", "/copied")
+    for top in ("/imported", "/copied"):
+        for name, counter in counters.items():
+            path = "%s/%s/n" % (top, name)
+            prints("%s%010d\n" % (path, counter), "create", path, "--sequential")
+    result(file(tree), "/imported")
+    prints("/imported/queue/n0000000004\n", "create", "/imported/queue/n", "--sequential")
+    del tree["sequences"]  # as release 0.2.0 exports it
+    result(file(tree), "/inferred")
+    prints("/inferred/queue/n0000000003\n", "create", "/inferred/queue/n", "--sequential")
+
+
+@rule
 def a_file_that_cannot_be_meant_is_refused_with_the_place() -> None:
     for value, part in (("{", "at byte"), ({}, 'no "nodes"'), ({"nodes": []}, "contains no nodes"),
                         ({"nodes": [{"path": "x"}]}, "node 1 (x)"),
@@ -140,6 +163,7 @@ def a_file_that_cannot_be_meant_is_refused_with_the_place() -> None:
                         ({"nodes": [{"path": "/x", "data": {"a": 1}}]}, "a string or null"),
                         ({"nodes": [{"path": "/x", "data_base64": "a"}]}, "not valid base64"),
                         ({"nodes": [{"path": "/x"}, {"path": "/x"}]}, "/x appears twice"),
+                        ({"nodes": [{"path": "/x"}], "sequences": [{"path": "/x"}]}, '"next"'),
                         ({"path": "/y", "nodes": [{"path": "/x"}]}, "not below /y")):
         fails(USAGE, part, "import", "json", file(value))
     fails(USAGE, 'a top-level "path"', "import", "json", file({"nodes": [{"path": "/x"}]}),

@@ -1,6 +1,7 @@
 /* t_tx_subtree.c -- changes of whole subtrees, and walks over them. Method: hand-made trees. */
 #include "core/base/errors.h"
 #include "core/tree/path.h"
+#include "core/tree/sequence.h"
 #include "core/tree/walk.h"
 #include "tests/lib/tx_rig.h"
 
@@ -230,6 +231,62 @@ static void a_copy_has_the_data_and_lives_and_begins_anew(void)
     OK(!exists("/b/c/x/e"));
 }
 
+/* /q has had four sequential children. Of them, only number 2 is persistent. */
+static void used_queue(uint32_t level)
+{
+    fresh_unbounded();
+    IS(create("/q", 0), 0);
+    for (int i = 0; i < 3; i++) IS(create("/q/n", TX_SEQUENTIAL), 0);
+    IS(create("/q/n", TX_SEQUENTIAL | TX_EPHEMERAL), 0);
+    IS(tx_delete(&t, BYTES_LIT("/q/n0000000000"), -1), 0);
+    IS(tx_delete(&t, BYTES_LIT("/q/n0000000001"), -1), 0);
+    keep_tx();
+    t.level = level;
+}
+
+static void a_copy_continues_the_sequence_of_its_source(void)
+{
+    uint64_t nodes;
+
+    used_queue(LEVEL_0_3);
+    IS(tx_copy(&t, BYTES_LIT("/q"), BYTES_LIT("/c"), &nodes), 0);
+    keep_tx();
+    IS(create("/c/n", TX_SEQUENTIAL), 0);
+    OK(bytes_equal(buf_bytes(&created), BYTES_LIT("/c/n0000000004")));
+}
+
+static void an_older_format_rejects_only_a_copy_whose_names_would_collide(void)
+{
+    uint64_t nodes;
+
+    used_queue(LEVEL_0_3 - 1);
+    IS(tx_copy(&t, BYTES_LIT("/q"), BYTES_LIT("/c"), &nodes), ERR_BAD_OPTION);
+    IS(tx_raise_sequence(&t, BYTES_LIT("/q"), 5), ERR_BAD_OPTION);
+    IS(t.ops.len, 0);
+    IS(tx_delete(&t, BYTES_LIT("/q/n0000000002"), -1), 0);
+    IS(create("/q/day-2026013100", 0), 0);
+    IS(tx_copy(&t, BYTES_LIT("/q"), BYTES_LIT("/c"), &nodes), 0);
+}
+
+static void a_sequence_counter_only_rises_and_keeps_ten_digits(void)
+{
+    struct reader ops;
+    struct op op;
+
+    used_queue(LEVEL_0_3);
+    IS(tx_raise_sequence(&t, BYTES_LIT("/q"), 3), 0);
+    IS(tx_raise_sequence(&t, BYTES_LIT("/none"), 9), ERR_NO_NODE);
+    IS(tx_raise_sequence(&t, BYTES_LIT("/q/n0000000003"), 9), ERR_EPHEMERAL_PARENT);
+    IS(tx_raise_sequence(&t, BYTES_LIT("/q"), SEQUENCE_RAISE_MAX + 1), ERR_TOO_LARGE);
+    IS(t.ops.len, 0);
+    IS(tx_raise_sequence(&t, BYTES_LIT("/q"), SEQUENCE_RAISE_MAX), 0);
+    ops = reader_of(buf_bytes(&t.ops));
+    IS(op_decode(&ops, &op), 0);
+    OK(op.kind == OP_TOUCH && op.sequence == SEQUENCE_RAISE_MAX && reader_left(&ops) == 0);
+    IS(create("/q/n", TX_SEQUENTIAL), 0);
+    OK(bytes_equal(buf_bytes(&created), BYTES_LIT("/q/n9999999999")));
+}
+
 static void a_copy_needs_a_free_place_outside_of_its_source(void)
 {
     uint64_t nodes;
@@ -319,6 +376,9 @@ int main(void)
     TEST(a_step_reads_few_nodes_however_many_there_are);
     TEST(large_nodes_make_a_step_shorter);
     TEST(a_copy_has_the_data_and_lives_and_begins_anew);
+    TEST(a_copy_continues_the_sequence_of_its_source);
+    TEST(an_older_format_rejects_only_a_copy_whose_names_would_collide);
+    TEST(a_sequence_counter_only_rises_and_keeps_ten_digits);
     TEST(a_copy_needs_a_free_place_outside_of_its_source);
     TEST(a_copy_that_is_too_large_or_too_deep_changes_nothing);
     TEST(subtrees_of_one_transaction_share_their_limit);

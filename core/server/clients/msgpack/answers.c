@@ -110,6 +110,8 @@ static const char *kind_name(unsigned kind)
         return "copy";
     case WANT_QUOTA:
         return "quota";
+    case WANT_SEQUENCE:
+        return "sequence";
     }
     return "unknown";
 }

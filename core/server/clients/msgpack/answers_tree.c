@@ -27,8 +27,10 @@ static uint64_t level_of(struct bytes path)
 static void put_node(struct buf *out, struct bytes path, const struct node *n, bool data)
 {
     const struct stat_view stat = node_stat(n);
+    const bool wraps = n->created > INT32_MAX; /* cversion no longer reveals the counter */
 
-    pack_map(out, 2u + data);
+    pack_map(out, 2u + data + wraps);
+    if (wraps) put_uint(out, "sequence", n->created);
     pack_cstr(out, "path");
     pack_str(out, path);
     answer_put_stat(out, &stat);

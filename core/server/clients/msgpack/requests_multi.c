@@ -113,6 +113,7 @@ static bool op_kind(struct bytes name, enum want_kind *kind)
         { "alive", WANT_ALIVE },         { "get", WANT_GET },
         { "stat", WANT_STAT },           { "touch", WANT_TOUCH },
         { "copy", WANT_COPY },           { "delete_tree", WANT_DELETE_TREE },
+        { "sequence", WANT_SEQUENCE },
     };
 
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
@@ -144,6 +145,7 @@ static bool op_read(const msgpack_object *op, struct want *w)
         break;
     case WANT_GUARD:
     case WANT_ALIVE:
+    case WANT_SEQUENCE:
         w->token = op_token(&o);
         break;
     case WANT_COPY:

@@ -1,0 +1,68 @@
+#include "cli/import_export/import_sequences.h"
+
+#include <stdio.h>
+
+#include "cli/common/ask.h"
+#include "cli/common/report.h"
+#include "core/base/errors.h"
+
+enum { OPS_MAX = 200 }; /* fits into one request with the longest paths */
+
+static int raise_counters(const struct options *o, struct remote *remote,
+                          const struct json_sequence *at, size_t count)
+{
+    struct ask a;
+
+    ask_init(&a, o, METHOD_MULTI, true);
+    pack_array(&a.params, (uint32_t) count);
+    for (size_t i = 0; i < count; i++) {
+        pack_array(&a.params, 3);
+        pack_cstr(&a.params, "sequence");
+        pack_str(&a.params, at[i].path);
+        pack_uint(&a.params, at[i].next);
+    }
+    a.args_count = 1;
+    const int code = ask_send(&a, remote, NULL, NULL);
+    ask_fini(&a);
+    return code;
+}
+
+/* The errors of a 0.2.0 server, a 0.2.0 leader, and a cluster below format level 3. */
+static bool is_unsupported(int code)
+{
+    return code == ERR_BAD_PARAMS || code == ERR_BAD_MESSAGE || code == ERR_BAD_OPTION;
+}
+
+/* A lower counter is harmless as long as it is above the numbers of all children. */
+static int continue_without_counters(const struct options *o, struct remote *remote,
+                                     const struct json_tree *tree)
+{
+    for (size_t i = 0; i < tree->sequences_count; i++) {
+        const struct json_sequence *s = &tree->sequences[i];
+
+        if (s->needed <= s->children) continue;
+        snprintf(
+            remote->message, sizeof remote->message,
+            "the nodes were imported, but this cluster cannot set the sequence counter of "
+            "%.*s: run `tidelock upgrade finish`, then import the file again",
+            (int) s->path.len, (const char *) s->path.ptr);
+        return ERR_BAD_OPTION;
+    }
+    report_note(o->command, "sequence counters were not imported, because that requires "
+                            "`tidelock upgrade finish`; no imported name is affected");
+    return 0;
+}
+
+int import_sequences(const struct options *o, struct remote *remote,
+                     const struct json_tree *tree)
+{
+    int code = 0;
+
+    for (size_t i = 0; i < tree->sequences_count && code == 0; i += OPS_MAX) {
+        const size_t left = tree->sequences_count - i;
+
+        code =
+            raise_counters(o, remote, &tree->sequences[i], left < OPS_MAX ? left : OPS_MAX);
+    }
+    return is_unsupported(code) ? continue_without_counters(o, remote, tree) : code;
+}

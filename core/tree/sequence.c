@@ -1,0 +1,48 @@
+#include "core/tree/sequence.h"
+
+#include <inttypes.h>
+
+#include "core/base/errors.h"
+#include "core/tree/tx_inside.h"
+
+/* The op is a touch only in its encoding, so it must not require a touch's permission. */
+void tx_append_sequence(struct tx *t, struct bytes path, uint64_t next)
+{
+    struct node n;
+
+    if (!node_find(&t->over.view, path, &n) || n.created >= next) return;
+    const struct tx_unasked unasked = tx_unasked_begin(t);
+    tx_append_uncounted(t,
+                        &(struct op){ .kind = OP_TOUCH, .path = path, .sequence = next });
+    tx_unasked_end(t, unasked);
+}
+
+int tx_reject_sequence(struct tx *t, struct bytes path)
+{
+    tx_why(
+        t,
+        "run `tidelock upgrade finish` first, because this format version cannot preserve "
+        "the sequence counter of %.*s",
+        (int) path.len, (const char *) path.ptr);
+    return ERR_BAD_OPTION;
+}
+
+int tx_raise_sequence(struct tx *t, struct bytes path, uint64_t next)
+{
+    struct node n;
+    int err = tx_check_writable(t, PERMISSION_CREATE, path);
+
+    if (err != 0) return err;
+    if (!tx_find(t, path, &n)) return ERR_NO_NODE;
+    if (n.owner != 0) return ERR_EPHEMERAL_PARENT;
+    if (n.created >= next) return 0;
+    if (next > SEQUENCE_RAISE_MAX) {
+        tx_why(t, "a sequence counter can be raised to %" PRIu64 " at most",
+               SEQUENCE_RAISE_MAX);
+        return ERR_TOO_LARGE;
+    }
+    if (t->level < LEVEL_0_3) return tx_reject_sequence(t, path);
+    err = tx_check_room(t, 1, path.len);
+    if (err == 0) tx_append_sequence(t, path, next);
+    return err;
+}

@@ -1,0 +1,25 @@
+/* sequence.h -- carries a node's sequence counter (`created` in node.h) over to a copy.
+ *
+ * Creating the children of a copy counts only the children that still exist. Without the
+ * original counter, new sequential children would sort before the copied ones or collide
+ * with them. Counters only increase, and can be raised from LEVEL_0_3 on. Pure. */
+#ifndef CORE_TREE_SEQUENCE_H
+#define CORE_TREE_SEQUENCE_H
+
+#include "core/base/level.h"
+#include "core/tree/tx.h"
+
+/* A client cannot raise a counter beyond ten digits, where names no longer sort. */
+#define SEQUENCE_RAISE_MAX UINT64_C(9999999999)
+
+/* Raises the counter of `path` to `next` if it is lower. Requires the permission to create
+ * there. ERR_NO_NODE, ERR_EPHEMERAL_PARENT, ERR_TOO_LARGE, ERR_BAD_OPTION below LEVEL_0_3. */
+int tx_raise_sequence(struct tx *t, struct bytes path, uint64_t next);
+
+/* The same without any check, for a node that this transaction has created. */
+void tx_append_sequence(struct tx *t, struct bytes path, uint64_t next);
+
+/* Explains that the cluster's format level is too low, and returns ERR_BAD_OPTION. */
+int tx_reject_sequence(struct tx *t, struct bytes path);
+
+#endif
