@@ -129,7 +129,7 @@ enum method_needs {
     M(COPY, "copy", NODES, V(path, p) V(to, p), WRITES, \
       "{zxid, copied}", \
       "Copies a subtree of up to 10000 nodes to a path that does not exist. Ephemeral nodes are" \
-      " skipped.") \
+      " skipped, and sequence counters are preserved.") \
     M(QUOTA_SET, "quota.set", NODES, V(path, p), WRITES V(nodes, u) V(bytes, u), \
       "{zxid}", \
       "Limits the number of nodes in a subtree and the total bytes of their data. A limit that " \
@@ -144,7 +144,9 @@ enum method_needs {
       "{options of create}], [\"set\", path, data, version], [\"delete\", path, version], " \
       "[\"check\", path, version], [\"absent\", path], [\"guard\", path, token], [\"alive\", " \
       "session], [\"get\", path], [\"stat\", path], [\"touch\", path], [\"delete_tree\", path]," \
-      " [\"copy\", path, to]. Trailing elements may be omitted. `get` and `stat` see the " \
+      " [\"copy\", path, to], [\"sequence\", path, next]. Trailing elements may be omitted. " \
+      "`sequence` raises the number of the node's next sequential child; it needs `create` on " \
+      "the node and format level 3. `get` and `stat` see the " \
       "effects of the ops before them. `stat` returns nil for a missing node.") \
     M(GET, "get", NODES, V(path, p), READS, \
       "{data, stat, zxid}", \
@@ -165,7 +167,8 @@ enum method_needs {
       "{nodes: [{path, stat, data}], more, zxid}", \
       "Returns one page of a subtree, with parents before their children and children in byte " \
       "order. `after` is the last path of the previous page. `depth` limits the number of " \
-      "levels, `data` includes the nodes' data, and `limit` is at most 1000.") \
+      "levels, `data` includes the nodes' data, and `limit` is at most 1000. A node whose " \
+      "sequence counter exceeds 31 bits has it in `sequence`.") \
     M(WATCH, "watch", NODES, V(path, p) V(watch, u), V(data, b) V(children, b) V(once, b) V(since, u) V(value, b) V(consistency, s) V(recursive, b) V(snapshot, b), \
       "{zxid, stat}", \
       "Sets a watch under a number that the client chooses. See Watches.") \

@@ -2,6 +2,7 @@
  * file is found for each slot.
  *
  * Method: files in memory, and empty files with archive names in a scratch directory. */
+#include <errno.h>
 #include <stdio.h>
 
 #include "core/backup/slots.h"
@@ -105,6 +106,7 @@ static void the_file_that_reaches_furthest_is_chosen_among_this_clusters_files(v
                   { 10, 0, 20 }, { 20, 20, 25 }, { 39, 39, 0 }, { 40, 0, 0 } };
     char directory[200], name[ARCHIVED_NAME_MAX];
     uint64_t next, first, last;
+    struct archived_survey s;
 
     OK(scratch_make(directory, sizeof directory, "archive"));
     for (size_t i = 0; i < sizeof files / sizeof files[0]; i++)
@@ -117,9 +119,14 @@ static void the_file_that_reaches_furthest_is_chosen_among_this_clusters_files(v
         if (cases[i].last == 0) continue;
         OK(archived_read(name, CLUSTER_ID, &first, &last) && last == cases[i].last);
     }
-    IS(archived_last(directory, CLUSTER_ID), 39);
+    IS(archived_survey(directory, CLUSTER_ID, 1, &s), 0);
+    OK(s.first == 2 && s.last == 39 && s.gap_last == 29 && s.missing == 1 &&
+       s.resume == 10);
+    IS(archived_survey(directory, CLUSTER_ID, 25, &s), 0);
+    OK(s.missing == 27 && s.resume == 27);
     scratch_wipe(directory);
-    IS(archived_last(directory, CLUSTER_ID), 0);
+    IS(archived_survey(directory, CLUSTER_ID, 7, &s), ENOENT);
+    OK(s.last == 0 && s.missing == 7 && s.resume == 7);
     OK(archived_find(directory, CLUSTER_ID, 1, name, &next) == UINT64_MAX);
 }
 
