@@ -91,7 +91,7 @@ static void push_array(struct json_reader *r, int table)
         if (++count % PENDING_MAX == 0) store_elements(r->L, table, count);
     }
     store_elements(r->L, table, count);
-    if (count == 0) luaL_setmetatable(r->L, VALUE_ARRAY);
+    luaL_setmetatable(r->L, count == 0 ? VALUE_ARRAY : VALUE_DECODED);
 }
 
 /* The same for keys and values. They are stored in order, so the last duplicate wins. */

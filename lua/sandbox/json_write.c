@@ -212,7 +212,7 @@ static void put_keys(struct json_writer *p, int index, enum value_mark mark)
     if (mark == MARK_ARRAY && !k.sequence) {
         fault_raise(p->L, ERR_SCRIPT_FAILED, "an array must have exactly the keys 1 to n");
     }
-    if (k.sequence && mark != MARK_MAP && (mark == MARK_ARRAY || k.count > 0)) {
+    if (k.sequence && mark != MARK_MAP && (mark != MARK_NONE || k.count > 0)) {
         put_array(p, index, k.count);
     } else {
         put_object(p, index, &k);

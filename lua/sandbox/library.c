@@ -233,7 +233,7 @@ static int mark(lua_State *L, const char *name, const char *mark_name)
     luaL_checktype(L, 1, LUA_TTABLE);
     lua_settop(L, 1);
     if (value_has_mark(L, 1, mark_name)) return 1;
-    if (lua_getmetatable(L, 1)) {
+    if (!value_has_mark(L, 1, VALUE_DECODED) && lua_getmetatable(L, 1)) {
         luaL_error(L, "%s: this table already has a metatable", name);
     }
     luaL_setmetatable(L, mark_name);

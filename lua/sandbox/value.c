@@ -17,6 +17,7 @@ void value_setup(lua_State *L)
     make_mark(L, VALUE_ARRAY);
     make_mark(L, VALUE_MAP);
     make_mark(L, VALUE_BINARY);
+    make_mark(L, VALUE_DECODED);
 }
 
 void value_push_null(lua_State *L)
@@ -44,6 +45,7 @@ enum value_mark value_mark_of(lua_State *L, int index)
 {
     if (!lua_getmetatable(L, index)) return MARK_NONE;
     lua_pop(L, 1);
+    if (value_has_mark(L, index, VALUE_DECODED)) return MARK_DECODED;
     if (value_has_mark(L, index, VALUE_ARRAY)) return MARK_ARRAY;
     if (value_has_mark(L, index, VALUE_MAP)) return MARK_MAP;
     return value_has_mark(L, index, VALUE_BINARY) ? MARK_BINARY : MARK_NONE;

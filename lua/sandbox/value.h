@@ -2,7 +2,7 @@
  *
  * In:  nil and booleans; integers of 64 bits, floats; str and bin both to a string; arrays
  *      and maps to tables. A nil inside an array is `null` (so that places stay), a member
- *      that is nil is left out. An empty array and a map with integer keys are marked as
+ *      that is nil is left out. An array and a map with integer keys are marked as
  *      what they are, so that they go out as they came. Refused: ext, integers above
  *      2^63 - 1, map keys other than strings and integers.
  * Out: a string that is UTF-8 to str, any other to bin; a table with the keys 1..n to an
@@ -29,6 +29,9 @@ enum {
 #define VALUE_ARRAY  "tidelock.array"
 #define VALUE_MAP    "tidelock.map"
 #define VALUE_BINARY "tidelock.binary"
+/* A decoded array with elements: it stays an array when it is emptied. Unlike VALUE_ARRAY, it may
+ * get other keys or another mark. */
+#define VALUE_DECODED "tidelock.decoded"
 
 void value_setup(lua_State *L); /* once a state */
 
@@ -42,7 +45,7 @@ void value_encode(lua_State *L, int index, struct buf *out);
 /* Is that a table with this mark? */
 bool value_has_mark(lua_State *L, int index, const char *mark);
 
-enum value_mark { MARK_NONE = 0, MARK_ARRAY, MARK_MAP, MARK_BINARY };
+enum value_mark { MARK_NONE = 0, MARK_ARRAY, MARK_MAP, MARK_BINARY, MARK_DECODED };
 enum value_mark value_mark_of(lua_State *L, int table);
 
 /* Appends text for a person, at most `len_max` bytes, a '?' for each byte that is not

@@ -99,7 +99,7 @@ static void decode_array(lua_State *L, struct value_decoder *d, uint64_t count)
         }
         lua_rawseti(L, -2, (lua_Integer) i);
     }
-    if (count == 0) luaL_setmetatable(L, VALUE_ARRAY); /* else its keys tell what it is */
+    luaL_setmetatable(L, count == 0 ? VALUE_ARRAY : VALUE_DECODED);
     d->depth--;
 }
 

@@ -166,7 +166,7 @@ static void encode_keys(lua_State *L, int index, struct encoder *e, enum value_m
     if (mark == MARK_ARRAY && !k.sequence) {
         fault_raise(L, ERR_SCRIPT_FAILED, "an array must have exactly the keys 1 to n");
     }
-    if (k.sequence && mark != MARK_MAP && (mark == MARK_ARRAY || k.count > 0)) {
+    if (k.sequence && mark != MARK_MAP && (mark != MARK_NONE || k.count > 0)) {
         encode_array(L, index, e, k.count);
     } else {
         encode_map(L, index, e, &k);

@@ -84,3 +84,15 @@ test("a table that is raised reaches the caller as its text and details", functi
   t:refused(bare, '{"code":"sold_out","left":0}')
   t:equal(bare:error().details.left, 0)
 end)
+
+test("a decoded array stays an array when it is emptied, and can still become a map", function(t)
+  t:create("/tidelock/recipes/lists", [[return { f = function(_, args)
+    local all = { args, json.decode("[1]"), msgpack.decode(msgpack.encode { 1 }) }
+    for _, list in ipairs(all) do list[1] = nil end
+    local keyed = json.decode("[1]")
+    keyed[1], keyed.a = nil, 1
+    return json.encode { msgpack.decode(msgpack.encode(all)), all, keyed, map(args),
+                         array(json.decode("[1.0]")) }
+  end }]])
+  t:equal(t:call("lists.f", { 1 }), '[[[],[],[]],[{},[],[]],{"a":1},{},[1.0]]')
+end)
