@@ -23,6 +23,7 @@
 #include "tests/sim/auth_workload.h"
 #include "tests/sim/lifetimes.h"
 #include "tests/sim/tenure.h"
+#include "tests/sim/timer_workload.h"
 #include "tests/sim/world.h"
 
 enum { BALLOTS_MAX = 8, CREATED_MAX = 1 << 14, ZXIDS_MAX = 1 << 15, ACKS_MAX = 256,
@@ -269,6 +270,7 @@ static void remember_zxids(struct world *w, struct slot_truth *truth,
         tenure_txn(w, &t, zxid);
         judge_ops(w, &t, zxid, p->reign.node, b.clock_ms);
         tenure_txn_end(w);
+        timer_workload_txn(w, &t, b.time_ms);
     }
 }
 

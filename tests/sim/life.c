@@ -20,6 +20,7 @@
 #include "tests/sim/upgrades.h"
 #include "tests/sim/uses.h"
 #include "tests/sim/subtree_workload.h"
+#include "tests/sim/timer_workload.h"
 #include "tests/sim/world.h"
 
 enum {
@@ -133,7 +134,7 @@ static bool at_rest(struct world *w)
     const uint32_t living = w->options.clients + w->options.guests;
 
     return clients_idle(w) && guests_idle(w) && subtree_workload_idle(w) && auth_workload_idle(w) && tenure_open(w) == living && /* T7 */
-           world_leader(w) != 0 && same_everywhere(w);
+           timer_workload_idle(w) && world_leader(w) != 0 && same_everywhere(w);
 }
 
 static void expect_progress(struct world *w, const char *among)
@@ -184,6 +185,7 @@ void life_run(struct world *w)
     admin_start(w);
     upgrades_start(w);
     subtree_workload_start(w);
+    timer_workload_start(w);
     auth_workload_start(w);
     while (w->now_us < 1000 * (uint64_t)w->options.life_ms && w->stats.slots < BUSY_SLOTS)
         world_step(w);

@@ -159,6 +159,8 @@ struct options options_draw(uint64_t seed)
     if (rng_below(&rng, o.subtree_workload ? 2 : 4) == 0) o.cold_us = between(&rng, 50, 600);
     draw_auth_workload(seed, &o);
     draw_bandwidth(seed, &o);
+    /* Slow links would never catch up with a recipe that writes all the time. */
+    o.timer_workload = seed % 5 == 0 && o.link_kbit == 0;
     return o;
 }
 
@@ -171,6 +173,7 @@ struct options options_calm(uint64_t seed)
     o.admin_gap_ms = o.upgrade_gap_ms = o.cold_us = 0;
     o.link_kbit = o.own_bytes = o.distance_us = 0;
     o.subtree_workload = o.auth_workload = false;
+    o.timer_workload = false;
     o.client_gap_us += 10000; /* scenarios last long, and count their slots */
     o.founders = o.nodes;
     o.loss_permille = o.double_permille = o.slow_permille = o.drift_permille = 0;

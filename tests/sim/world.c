@@ -12,6 +12,7 @@
 #include "tests/sim/streams.h"
 #include "tests/sim/tenure.h"
 #include "tests/sim/subtree_workload.h"
+#include "tests/sim/timer_workload.h"
 #include "tests/sim/world.h"
 
 static void bury(struct world *w)
@@ -87,6 +88,7 @@ void world_init(struct world *w, const struct options *o)
         w->nodes[id - 1].is_older = o->upgrade_gap_ms > 0;
     admin_init(w);
     subtree_workload_init(w);
+    timer_workload_init(w);
     auth_workload_init(w);
     for (uint32_t id = 1; id <= o->founders; id++) node_start(&w->nodes[id - 1]);
 }
@@ -99,6 +101,7 @@ void world_fini(struct world *w)
     tenure_fini(w);
     admin_fini(w);
     subtree_workload_fini(w);
+    timer_workload_fini(w);
     scenario_requests_fini(w);
     auth_workload_fini(w);
     network_fini(w);

@@ -19,6 +19,7 @@ struct shared;
 struct streams;
 struct tenure;
 struct subtree_workload;
+struct timer_workload;
 
 enum { OLD_FRAMES = 16 }; /* kept to arrive once more, late */
 
@@ -46,6 +47,7 @@ struct world {
     struct hearing *hearing;
     struct tenure *tenure;
     struct subtree_workload *subtree_workload;
+    struct timer_workload *timer_workload; /* NULL: this seed has none */
     struct auth_workload *auth_workload; /* NULL: nobody has a name */
     struct buf scenario_requests;    /* of a scenario: scenario_requests.h */
     struct stats stats;
