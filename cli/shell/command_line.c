@@ -172,6 +172,10 @@ void command_line_take(struct command_line_state *l, const char *word)
     } else if (l->command == NULL) {
         take_name(l, word);
     } else {
-        l->position++;
+        /* In `user allow` and `user can`, only the permission `own` takes recipe names. */
+        const bool skips = l->position == 1 && strcmp(word, "own") != 0 &&
+                           strstr(l->command->arguments, "] PATH") != NULL;
+
+        l->position += skips ? 2 : 1;
     }
 }
