@@ -7,7 +7,7 @@
 #include "core/base/errors.h"
 #include "core/base/hash.h"
 #include "core/base/log.h"
-#include "core/rpc/close_reasons.h"
+#include "core/base/close_reasons.h"
 #include "core/server/clients/read_auth.h"
 #include "core/server/clients/user_load.h"
 #include "core/server/net/address.h"

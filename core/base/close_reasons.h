@@ -2,8 +2,8 @@
  *
  * A full server closes the connection without an error response, so that clients of every
  * release try another server. Only this text distinguishes it from a server that is down. */
-#ifndef CORE_RPC_CLOSE_REASONS_H
-#define CORE_RPC_CLOSE_REASONS_H
+#ifndef CORE_BASE_CLOSE_REASONS_H
+#define CORE_BASE_CLOSE_REASONS_H
 
 #define CLOSE_REASON_FULL "connections, which is the limit"
 
