@@ -15,12 +15,14 @@ local partitions <const> = {}
 
 local MINE <const> = { ephemeral = true, parents = true }
 
--- How many of `count` are the caller's part.
+-- How many of `count` are the caller's part. Only the first `count` workers get any.
 local function share_of(tx, workers, count)
-  local all <const> = tx:children(workers)
-  local rank = 1
-  while all[rank] ~= tostring(tx.session) do rank = rank + 1 end
-  return count // #all + (rank <= count % #all and 1 or 0)
+  local all <const> = tx:children(workers, nil, count)
+  local me <const> = tostring(tx.session)
+  for rank, name in ipairs(all) do
+    if name == me then return count // #all + (rank <= count % #all and 1 or 0) end
+  end
+  return 0
 end
 
 -- What the caller has and shall keep, as a number; what it shall give back, as grants.

@@ -20,6 +20,15 @@ for tests in "$dir"/*_test.lua; do
     result $? "the guide's $(basename "$recipe") is in order" "$dir/out"
 done
 
+# A directory activates the triggers of all its recipes.
+mkdir "$dir/scale"
+cp tests/docs/scale.lua tests/docs/scale_test.lua "$dir/scale"
+for name in drafts features gpus offers partitions shifts workflow; do
+    cp "$dir/$name.lua" "$dir/scale"
+done
+"$tidelock" recipe test "$dir/scale" > "$dir/out" 2>&1
+result $? "the guide's examples work with 100,000 nodes: $(grep -c '^ok' "$dir/out")" "$dir/out"
+
 for file in "$dir"/*.lua; do
     same=examples/recipes/$(basename "$file")
     [ -f "$same" ] || continue
