@@ -246,6 +246,38 @@ static void one_shot_timers_need_level_3(void)
     end();
 }
 
+static bool may_write_mine(const struct permission_request *who, unsigned right,
+                           struct bytes path)
+{
+    (void) who;
+    (void) right;
+    return bytes_equal(path, BYTES_LIT("/mine"));
+}
+
+static void a_timer_that_a_called_recipe_sets_needs_no_permission(void)
+{
+    struct permission_request who = { .may = may_write_mine };
+    struct tx outer, inner;
+    struct buf created = { 0 };
+
+    begin();
+    tx_init(&outer, trial_view(&t), 1);
+    outer.level = LEVEL_0_3;
+    outer.who = &who;
+    IS(tx_create(&outer, BYTES_LIT("/mine"), BYTES_LIT("x"), 0, &created), 0);
+    tx_begin_inside(&inner, &outer);
+    IS(later_add(&inner, BYTES_LIT("r"), BYTES_LIT("f"), BYTES_LIT("\xc0"), 1), 0);
+    IS(tx_join(&outer, &inner), 0);
+    OK(tx_is_covered(&outer));
+    tx_append(&outer, &(struct op){ .kind = OP_CREATE, .path = BYTES_LIT("/theirs") });
+    OK(!tx_is_covered(&outer));
+    tx_fini(&inner);
+    tx_fini(&outer);
+    buf_fini(&created);
+    buf_fini(&who.denied_at);
+    end();
+}
+
 static int put_triggers(const char *name, int count)
 {
     char source[400];
@@ -295,6 +327,7 @@ int main(void)
     TEST(a_put_runs_and_examines_no_other_timer);
     TEST(each_recipe_has_its_own_share_of_one_shot_timers);
     TEST(one_shot_timers_need_level_3);
+    TEST(a_timer_that_a_called_recipe_sets_needs_no_permission);
     TEST(the_put_that_exceeds_the_limit_on_triggers_is_rejected);
     return tap_done();
 }
