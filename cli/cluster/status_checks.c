@@ -6,6 +6,7 @@
 #include "cli/common/remote.h"
 #include "cli/common/report.h"
 #include "cli/common/status_facts.h"
+#include "core/health/checks.h"
 
 enum { LATE_SLOTS = 10000 };
 
@@ -233,10 +234,10 @@ static void tell_differing(const struct status_checks *a, const char *command)
         if (!a->differs[i]) continue;
         report_note(
             command, "the on-disk state of server %u is corrupt: %s", (unsigned) one->node,
-            alone
-                ? "restore a backup (docs/operations/backup-restore.md), and check the disk"
-                : "the server repairs itself with a snapshot from another server; "
-                  "check the disk");
+            alone ? "restore a backup (" MANUAL
+                    "operations/backup-restore.md), and check the disk"
+                  : "the server repairs itself with a snapshot from another server; "
+                    "check the disk");
     }
 }
 

@@ -15,7 +15,7 @@ void check_fault_tolerance(struct findings *f, int voters, int tolerates)
     } else if (voters < 3) {
         findings_add(f, FINDING_WARN, "quorum",
                      "grow the cluster to three or five servers with tidelockd --join "
-                     "(docs/operations/membership.md)",
+                     "(" MANUAL "operations/membership.md)",
                      "a cluster of %d cannot tolerate a server failure", voters);
     } else {
         findings_add(f, FINDING_BAD, "quorum",
@@ -29,7 +29,7 @@ void check_no_leader(struct findings *f)
 {
     findings_add(f, FINDING_BAD, "quorum",
                  "start or reconnect servers until a majority of the voters is running; if "
-                 "they are permanently lost, see docs/operations/disaster-recovery.md",
+                 "they are permanently lost, see " MANUAL "operations/disaster-recovery.md",
                  "the cluster has no leader: writes and linearizable reads are blocked");
 }
 
@@ -49,7 +49,7 @@ static void report_unenforced(struct findings *f, const struct cluster_facts *c,
     if (count == 0) return;
     findings_add(f, open ? FINDING_BAD : FINDING_WARN, "access",
                  open ? "set `access = closed` and `tls` on every server and restart them "
-                        "one at a time (docs/operations/security.md)"
+                        "one at a time (" MANUAL "operations/security.md)"
                       : "add the rules that `tidelock user refused` lists, then set "
                         "`access = closed` on every server and restart them one at a time",
                  "permissions are not enforced on server%s %.*s (access = %s): users and "
@@ -74,13 +74,13 @@ void check_enforcement(struct findings *f, const struct cluster_facts *c)
 static void check_exposure(struct findings *f, const struct server_facts *s)
 {
     if (!s->exposed) return;
-    findings_add(
-        f, FINDING_WARN, "exposure",
-        "enable TLS and authentication (docs/operations/security.md), or listen on "
-        "a loopback address only",
-        "server %" PRIu32 " is open: any client that can connect can read and "
-        "write all data",
-        s->node);
+    findings_add(f, FINDING_WARN, "exposure",
+                 "enable TLS and authentication (" MANUAL
+                 "operations/security.md), or listen on "
+                 "a loopback address only",
+                 "server %" PRIu32 " is open: any client that can connect can read and "
+                 "write all data",
+                 s->node);
 }
 
 static void check_certificate(struct findings *f, const struct server_facts *s)
@@ -184,7 +184,7 @@ static void check_backups(struct findings *f, const struct cluster_facts *c)
         findings_add(
             f, FINDING_WARN, "backup",
             "enable tidelock-backup.timer, or run `tidelock backup save --dir DIR` "
-            "regularly (docs/operations/backup-restore.md)",
+            "regularly (" MANUAL "operations/backup-restore.md)",
             "no scheduled backup has ever succeeded");
     } else if (latest_ms > c->now_ms + HOUR_MS) {
         findings_add(
@@ -225,7 +225,7 @@ static void check_timers(struct findings *f, const struct server_facts *s)
     if (s->timers_failing == 0) return;
     findings_add(f, FINDING_WARN, "timers",
                  "`tidelock recipe log RECIPE` shows the error "
-                 "(docs/recipes/triggers.md#failing-timers)",
+                 "(" MANUAL "recipes/triggers.md#failing-timers)",
                  "%" PRIu32 " timer%s failing%s%s", s->timers_failing,
                  s->timers_failing > 1 ? "s are" : " is",
                  s->timer_names[0] != '\0' ? ": " : "", s->timer_names);

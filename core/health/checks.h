@@ -10,6 +10,9 @@
 #include "core/health/facts.h"
 #include "core/health/findings.h"
 
+/* Where the packages install the manual. */
+#define MANUAL "/usr/share/doc/tidelock/docs/"
+
 enum {
     CHECK_SLOW_DISK_US = 20000,
     CHECK_CLOCK_OFFSET_S = 5,

@@ -26,6 +26,8 @@ OWN_SETTINGS = {
     "api/protocol_basics.py": "it uses third-party RPC clients that have no TLS",
     "cli/lost_lock.py": "it secures its servers itself",
     "faults/slow_links.py": "it configures TLS itself",
+    "operations/admin_page.py": "health_reports.py covers the page of secured servers",
+    "operations/health_reports.py": "it secures its servers itself",
     "operations/kubernetes.py": "it runs the manifest, which secures its servers",
     "clients/zookeeper*": "zookeeper_acl.py covers the ZooKeeper port of secured servers",
     "cli/recipe_bundles.py": SCRIPTED,

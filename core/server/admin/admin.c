@@ -1,22 +1,24 @@
 #include "core/server/admin/admin.h"
 
 #include <stdio.h>
+#include <strings.h>
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/log.h"
 #include "core/server/admin/api.h"
 #include "core/server/admin/metrics.h"
+#include "core/server/admin/note_kinds.h"
 #include "core/server/admin/page.h"
 #include "core/server/admin/http_conn.h"
 #include "core/server/loop/stats.h"
 #include "core/server/net/counters.h"
+#include "core/server/peers/notes.h"
 #include "core/server/peers/stats.h"
 
 enum {
-    LOOK_MS = 20,          /* while there are visitors: a strong read takes about so long */
-    ASK_MS = 100,          /* between two strong reads for them */
-    FOLLOWS_SLOTS = 10000, /* who is further behind does not help when another one fails */
+    LOOK_MS = 20, /* while there are visitors: a strong read takes about so long */
+    ASK_MS = 100, /* between two strong reads for them */
 };
 
 /* --- what is told --- */
@@ -39,23 +41,6 @@ struct health admin_health(const struct admin *a)
     h.differs = driver_differs(a->driver);
     h.disk_full = driver_stats(a->driver).disk_full;
     return h;
-}
-
-int admin_tolerates(const struct admin *a)
-{
-    const struct roster *r = driver_roster(a->driver);
-    const uint64_t chosen = driver_status(a->driver).chosen;
-    int voters = 0, good = 0;
-
-    for (uint32_t i = 0; i < r->count; i++) {
-        const uint32_t id = r->at[i].id;
-        if (r->at[i].kind != MEMBER_VOTER) continue;
-        voters++;
-        const struct peer_stats seen = peers_stats(driver_peers(a->driver), id);
-        const bool follows = driver_member_chosen(a->driver, id) + FOLLOWS_SLOTS > chosen;
-        good += id == a->config->id || (seen.to && seen.from && follows);
-    }
-    return good - (voters / 2 + 1);
 }
 
 static bool is_path(const struct http_request *r, const char *path)
@@ -96,20 +81,57 @@ static bool has_read(struct admin *a)
     return false;
 }
 
-bool admin_answers(struct admin *a, const struct http_request *r)
+static bool is_api(const struct http_request *r)
 {
+    return r->path.len > 5 && bytes_begin_with(r->path, BYTES_LIT("/api/"));
+}
+
+static void start_lookup(struct http_conn *v, const struct http_request *r)
+{
+    struct admin *a = v->admin;
+    const struct login login = login_check(v, r);
+    const struct api_request q = { a, r, &login, &v->lookup };
+    struct buf sessions = { 0 };
+    struct member_sets sets;
+
+    if (login.status == 200) api_sessions_listed(&q, &sessions);
+    (void) cluster_health_members(&a->cluster, &sets);
+    session_lookup_start(&v->lookup, a->service, ++a->lookups, buf_bytes(&sessions),
+                         sets.responding);
+    buf_fini(&sessions);
+}
+
+static bool has_found_clients(struct http_conn *v, const struct http_request *r)
+{
+    if (v->lookup.number == 0) start_lookup(v, r);
+    return v->lookup.pending == 0;
+}
+
+bool admin_answers(struct http_conn *v, const struct http_request *r)
+{
+    struct admin *a = v->admin;
     const bool cluster = is_path(r, "/api/cluster");
     const bool ready = is_path(r, "/readyz") && asks_of(r) != HEALTH_ANY;
 
     if (a->driver == NULL) return true;
     const bool read = (!cluster && !ready && !is_path(r, "/leader")) || has_read(a);
     const bool looked = (!cluster && !is_path(r, "/metrics")) || has_looked(a);
-    return read && looked;
+    return read && looked && (!is_api(r) || has_found_clients(v, r));
+}
+
+/* Host names ignore case, and may end with the dot of the DNS root. */
+static bool is_name(struct bytes name, const char *own)
+{
+    size_t len = strlen(own);
+
+    if (name.len > 0 && name.ptr[name.len - 1] == '.') name.len--;
+    if (len > 0 && own[len - 1] == '.') len--;
+    return name.len == len && strncasecmp((const char *) name.ptr, own, len) == 0;
 }
 
 static bool is_host(struct bytes name, const struct address *a)
 {
-    return address_given(a) && bytes_equal(name, bytes_str(a->host));
+    return address_given(a) && is_name(name, a->host);
 }
 
 /* A name that leads here by somebody else's DNS is in no configuration. */
@@ -119,7 +141,7 @@ static bool is_own_host(const struct config *c, struct bytes name)
     struct sockaddr_storage number;
     struct address a = { .port = 1 };
 
-    if (name.len == 0 || bytes_equal(name, BYTES_LIT("localhost"))) return true;
+    if (name.len == 0 || is_name(name, "localhost")) return true;
     if (name.len >= sizeof text) return false;
     memcpy(a.host, name.ptr, name.len);
     if (address_number(&a, &number)) return true;
@@ -157,37 +179,36 @@ static void answer_metrics(struct admin *a, struct http_reply *reply)
     a->looked = false;
 }
 
-/* What tells of users' names, paths and sessions is for this machine, unless others are let
- * in. */
-static void answer_inside(struct admin *a, const struct http_request *r, bool near,
+/* The page itself contains no data. With 401, it shows its login form. */
+static void answer_inside(struct http_conn *v, const struct http_request *r,
                           struct http_reply *reply)
 {
-    if (!near && !a->config->admin_inside_all) {
-        answer_line(reply, 403,
-                    "this page is available only from the server's own machine: use ssh "
-                    "-L, or set admin-ui = all");
+    const struct login login = login_check(v, r);
+
+    if (login.status == 403) {
+        answer_line(reply, login.status, login.why);
     } else if (is_path(r, "/")) {
         page_answer(reply);
+        reply->status = login.status;
     } else {
+        const struct api_request q = { v->admin, r, &login, &v->lookup };
+
         reply->type = "application/json";
-        reply->status = api_answer(a, r, &reply->body);
-        a->looked = false;
+        reply->status = api_answer(&q, &reply->body);
+        v->admin->looked = false;
     }
 }
 
-static bool is_inside(const struct http_request *r)
-{
-    return is_path(r, "/") || (r->path.len > 5 && memcmp(r->path.ptr, "/api/", 5) == 0);
-}
-
-void admin_answer(struct admin *a, const struct http_request *r, bool near,
+void admin_answer(struct http_conn *v, const struct http_request *r,
                   struct http_reply *reply)
 {
+    struct admin *a = v->admin;
+
     if (!is_own_host(a->config, r->host)) {
         answer_line(reply, 421,
                     "the Host header does not name this server: use its IP address, or a "
                     "host name from its configuration");
-    } else if (is_path(r, "/livez")) {
+    } else if (is_path(r, "/livez") || is_path(r, "*")) {
         answer_line(reply, 200, "ok");
     } else if (a->driver == NULL) {
         answer_line(reply, 503, "opening the state");
@@ -195,8 +216,8 @@ void admin_answer(struct admin *a, const struct http_request *r, bool near,
         answer_ready(a, r, reply);
     } else if (is_path(r, "/metrics")) {
         answer_metrics(a, reply);
-    } else if (is_inside(r)) {
-        answer_inside(a, r, near, reply);
+    } else if (is_path(r, "/") || is_api(r)) {
+        answer_inside(v, r, reply);
     } else {
         answer_line(reply, 404,
                     "not found; the endpoints are /livez, /readyz, /leader, /metrics and / "
@@ -215,6 +236,7 @@ static void on_sleeps(uv_prepare_t *prepare)
     const uint64_t took_us = (worked_ns - a->worked_ns) / 1000;
     const bool first = a->worked_ns == 0;
 
+    http_conn_flush_all(a);
     a->worked_ns = worked_ns;
     if (first) return;
     counter_time(&counters.turns, took_us);
@@ -251,6 +273,32 @@ static void on_looked(struct system_look *look)
     if (!uv_is_closing((uv_handle_t *) &a->timer)) on_tick(&a->timer);
 }
 
+/* --- other servers --- */
+
+static void on_report_due(uv_timer_t *timer)
+{
+    const struct admin *a = timer->data;
+
+    cluster_health_send(&a->cluster);
+}
+
+static void on_note(void *ctx, uint32_t from, struct bytes note)
+{
+    struct admin *a = ctx;
+
+    if (note.len == 0) return;
+    const struct bytes body = bytes_of(note.ptr + 1, note.len - 1);
+
+    if (note.ptr[0] == NOTE_HEALTH) cluster_health_receive(&a->cluster, from, body);
+    if (note.ptr[0] == NOTE_FIND_SESSIONS) session_lookup_respond(a->service, from, body);
+    if (note.ptr[0] != NOTE_FOUND_SESSIONS) return;
+    LIST_EACH(at, &a->http_conns)
+    {
+        session_lookup_receive(&CONTAINER_OF(at, struct http_conn, member)->lookup, from,
+                               body);
+    }
+}
+
 /* --- start and end --- */
 
 void admin_init(struct admin *a, uv_loop_t *loop, const struct config *config,
@@ -260,9 +308,11 @@ void admin_init(struct admin *a, uv_loop_t *loop, const struct config *config,
     list_init(&a->http_conns);
     list_init(&a->dirties);
     CHECK(uv_timer_init(loop, &a->timer) == 0);
+    CHECK(uv_timer_init(loop, &a->reports) == 0);
     CHECK(uv_prepare_init(loop, &a->sleeps) == 0);
     (void) uv_loop_configure(loop, UV_METRICS_IDLE_TIME); /* without it turns seem long */
-    a->timer.data = a->sleeps.data = a;
+    a->timer.data = a->reports.data = a->sleeps.data = a;
+    a->cluster.service = service;
     a->system.done = on_looked;
     /* Of those that run before the loop sleeps, who started first runs last. */
     uv_prepare_start(&a->sleeps, on_sleeps);
@@ -304,6 +354,8 @@ void admin_start(struct admin *a, struct driver *driver, const char *data,
     a->driver = driver;
     a->system.data = data;
     a->system.state = state;
+    peer_notes_listen(driver_peers(driver), on_note, a);
+    uv_timer_start(&a->reports, on_report_due, HEALTH_REPORT_MS, HEALTH_REPORT_MS);
 }
 
 void admin_stop(struct admin *a)
@@ -313,7 +365,9 @@ void admin_stop(struct admin *a)
 
 void admin_close(struct admin *a)
 {
+    if (a->driver != NULL) peer_notes_listen(driver_peers(a->driver), NULL, NULL);
     a->driver = NULL;
+    uv_close((uv_handle_t *) &a->reports, NULL);
     if (a->listening) uv_close((uv_handle_t *) &a->listener, NULL);
     if (a->path_listening) uv_close((uv_handle_t *) &a->path_listener, NULL);
     uv_close((uv_handle_t *) &a->timer, NULL);

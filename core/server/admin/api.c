@@ -1,15 +1,9 @@
 #include "core/server/admin/api.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
-#include "core/base/check.h"
-#include "core/machine/resolver/inspect.h"
 #include "core/machine/script.h"
-#include "core/server/admin/api_maintenance.h"
 #include "core/server/admin/api_fields.h"
-#include "core/server/admin/lock_holders.h"
-#include "core/server/clients/protocol.h"
+#include "core/server/admin/api_maintenance.h"
+#include "core/server/admin/api_sessions.h"
 #include "core/server/clients/watches.h"
 #include "core/server/setup/version.h"
 #include "core/server/loop/stats.h"
@@ -20,11 +14,12 @@
 #include "core/tree/quota.h"
 #include "lua/host/host.h"
 
-enum { CHILDREN_PAGE = 200, CALLS_MAX = 200, CLIENTS_MAX = 500, DATA_SHOWN_MAX = 4096 };
+enum { CHILDREN_PAGE = 200, CHILDREN_SKIPPED_MAX = 2000, DATA_SHOWN_MAX = 4096 };
 
 /* --- /api/cluster --- */
 
-static void put_member(struct buf *out, const struct admin *a, const struct member *m)
+static void put_member(struct buf *out, const struct admin *a, const struct member *m,
+                       const struct member_sets *sets)
 {
     const struct replica_status r = driver_status(a->driver);
     const uint64_t has =
@@ -43,6 +38,7 @@ static void put_member(struct buf *out, const struct admin *a, const struct memb
         json_bool(out, "to", seen.to);
         json_bool(out, "from", seen.from);
     }
+    if (sets != NULL) json_bool(out, "responds", (sets->responding & node_bit(m->id)) != 0);
     if (m->id == a->config->id || r.serving)
         json_number(out, "lag", has < r.chosen ? (int64_t) (r.chosen - has) : 0);
     buf_put_u8(out, '}');
@@ -62,13 +58,28 @@ static void put_disk(struct buf *out, const struct admin *a)
     json_number(out, "memory_bytes", (int64_t) a->system.facts.resident_bytes);
 }
 
-static void put_cluster(struct buf *out, const struct admin *a)
+static void put_findings(struct buf *out, const struct admin *a, const struct health *h)
 {
+    struct findings f = { 0 };
+
+    cluster_health_check(&a->cluster, h, &f);
+    json_key(out, "findings");
+    findings_put_json(&f, out);
+    findings_fini(&f);
+}
+
+static void put_cluster(struct buf *out, const struct api_request *q)
+{
+    const struct admin *a = q->admin;
     const struct replica_status r = driver_status(a->driver);
     const struct roster *roster = driver_roster(a->driver);
     const struct health h = admin_health(a);
     char line[HEALTH_LINE_MAX];
+    struct member_sets sets;
+    const bool known = cluster_health_members(&a->cluster, &sets);
 
+    if (q->login->who.name[0] != '\0')
+        json_text(out, "user", bytes_str(q->login->who.name));
     json_text(out, "cluster", bytes_str(a->config->cluster));
     json_text(out, "version", bytes_str(TIDELOCK_VERSION));
     json_number(out, "id", a->config->id);
@@ -87,146 +98,26 @@ static void put_cluster(struct buf *out, const struct admin *a)
     if (r.serving) {
         json_number(out, "sessions", (int64_t) r.sessions_leased);
         json_number(out, "waiting_calls", (int64_t) r.waiting_calls);
-        json_number(out, "tolerates", admin_tolerates(a));
     }
+    if (known) json_number(out, "tolerates", cluster_health_tolerates(&a->cluster));
+    put_findings(out, a, &h);
     put_disk(out, a);
     json_key(out, "members");
     buf_put_u8(out, '[');
-    for (uint32_t i = 0; i < roster->count; i++) put_member(out, a, &roster->at[i]);
+    for (uint32_t i = 0; i < roster->count; i++)
+        put_member(out, a, &roster->at[i], known ? &sets : NULL);
     buf_put_u8(out, ']');
-}
-
-/* --- /api/holds --- */
-
-static void put_hold(void *ctx, const struct hold *h)
-{
-    struct buf *out = ctx;
-
-    json_item(out);
-    json_text(out, "kind", bytes_str(h->kind));
-    json_text(out, "path", h->path);
-    json_id(out, "session", h->session);
-    json_id(out, "token", h->token);
-    json_number(out, "since_ms", h->since_ms);
-    json_number(out, "waiting", (int64_t) h->waiting);
-    buf_put_u8(out, '}');
-}
-
-/* The place where a page ended, for the next one: bytes of a key, in hexadecimal. */
-static void put_next(struct buf *out, struct bytes at)
-{
-    json_key(out, "next");
-    buf_put_u8(out, '"');
-    for (size_t i = 0; i < at.len; i++) {
-        char digits[3];
-        snprintf(digits, sizeof digits, "%02x", at.ptr[i]);
-        buf_put_text(out, digits);
-    }
-    buf_put_u8(out, '"');
-}
-
-static void take_next(struct bytes text, struct buf *at)
-{
-    for (size_t i = 0; i + 1 < text.len; i += 2) {
-        const int high = hex_digit(text.ptr[i]), low = hex_digit(text.ptr[i + 1]);
-        if (high < 0 || low < 0) break;
-        buf_put_u8(at, (uint8_t) (high * 16 + low));
-    }
-}
-
-static void put_holds(struct buf *out, const struct admin *a, struct bytes after)
-{
-    struct buf at = { 0 };
-
-    take_next(after, &at);
-    if (at.len > 0 && at.ptr[0] != 'e') buf_clear(&at);
-    json_key(out, "holds");
-    buf_put_u8(out, '[');
-    const bool more = lock_holders_each(driver_view(a->driver), &at, put_hold, out);
-    buf_put_u8(out, ']');
-    if (more) put_next(out, buf_bytes(&at));
-    buf_fini(&at);
-}
-
-/* --- /api/waiting: calls of recipes that wait, on the leader --- */
-
-struct waiting_out {
-    struct buf *out;
-    int count;
-};
-
-static void put_waiting(void *ctx, const struct waiting_call *w)
-{
-    struct waiting_out *to = ctx;
-    struct reader paths = reader_of(buf_bytes(&w->paths));
-    struct buf name = { 0 };
-
-    if (to->count++ >= CALLS_MAX) return;
-    buf_put_bytes_raw(&name, w->recipe);
-    buf_put_u8(&name, '.');
-    buf_put_bytes_raw(&name, w->function);
-    json_item(to->out);
-    json_text(to->out, "function", buf_bytes(&name));
-    json_id(to->out, "session", w->session);
-    json_number(to->out, "since_ms", w->since_ms);
-    if (reader_left(&paths) > 0) json_text(to->out, "path", read_bytes(&paths, SIZE_MAX));
-    buf_put_u8(to->out, '}');
-    buf_fini(&name);
-}
-
-static void put_calls(struct buf *out, const struct admin *a)
-{
-    struct waiting_out to = { out, 0 };
-
-    json_key(out, "calls");
-    buf_put_u8(out, '[');
-    resolver_each_waiting(driver_resolver(a->driver), put_waiting, &to);
-    buf_put_u8(out, ']');
-    json_number(out, "count", to.count);
-}
-
-/* --- /api/clients: what each did is the difference of two answers --- */
-
-static void put_client(struct buf *out, const struct admin *a, struct conn *c)
-{
-    json_item(out);
-    json_number(out, "number", (int64_t) c->number);
-    json_text(out, "name", bytes_str(c->name));
-    json_text(out, "wire", bytes_str(c->wire->name));
-    json_number(out, "connected_ms", (int64_t) (uv_now(a->loop) - c->opened_ms));
-    json_number(out, "requests", (int64_t) c->asked_count);
-    json_number(out, "work", (int64_t) c->work);
-    json_number(out, "sent_bytes", (int64_t) c->out.written);
-    json_number(out, "unread_bytes", (int64_t) out_queued(&c->out));
-    json_number(out, "watches", (int64_t) watches_count(c));
-    json_number(out, "sessions", c->sessions_count);
-    buf_put_u8(out, '}');
-}
-
-static void put_clients(struct buf *out, const struct admin *a)
-{
-    int count = 0;
-
-    json_key(out, "clients");
-    buf_put_u8(out, '[');
-    LIST_EACH(at, &a->service->conns)
-    {
-        struct conn *c = CONTAINER_OF(at, struct conn, member);
-        if (!c->closing && count++ < CLIENTS_MAX) put_client(out, a, c);
-    }
-    buf_put_u8(out, ']');
-    json_number(out, "count", count);
 }
 
 /* --- /api/recipes --- */
 
-static void put_functions(struct buf *out, const struct admin *a)
+static void put_functions(struct buf *out, const struct api_request *q)
 {
     struct host_stats f;
 
     json_key(out, "functions");
     buf_put_u8(out, '[');
-    for (size_t i = 0; host_stats(driver_host(a->driver), i, &f); i++) {
+    for (size_t i = 0; host_stats(driver_host(q->admin->driver), i, &f); i++) {
         json_item(out);
         json_text(out, "name", f.name);
         json_number(out, "calls", (int64_t) f.calls);
@@ -263,88 +154,148 @@ static void put_node(struct buf *out, struct kv_view *v, struct bytes path,
     json_number(out, "quota_bytes_max", (int64_t) q.bytes_max);
 }
 
-static void put_children(struct buf *out, struct kv_view *v, struct bytes path,
+/* Children that the user may not read are skipped. The cursor is always the name of a
+ * listed child, so a listing that would skip too many ends early, with "truncated". */
+static void put_children(struct buf *out, const struct api_request *q, struct bytes path,
                          struct bytes after)
 {
+    struct kv_view *v = driver_view(q->admin->driver);
     struct buf name = { 0 }, next = { 0 }, child = { 0 };
     struct node n;
-    int count = 0;
+    int count = 0, skipped = 0;
 
     buf_put_bytes_raw(&name, after);
     json_key(out, "list");
     buf_put_u8(out, '[');
-    while (count < CHILDREN_PAGE &&
+    while (count < CHILDREN_PAGE && skipped < CHILDREN_SKIPPED_MAX &&
            node_child_next(v, path, buf_bytes(&name), KV_FORWARD, &next)) {
         const struct buf swap = name;
         name = next;
         next = swap;
-        count++;
         buf_clear(&child);
         buf_put_bytes_raw(&child, path);
         if (path.len > 1) buf_put_u8(&child, '/');
         buf_put_bytes_raw(&child, buf_bytes(&name));
-        if (!node_read(v, buf_bytes(&child), &n)) continue;
+        if (!login_may_read(q->admin, q->login, buf_bytes(&child)) ||
+            !node_read(v, buf_bytes(&child), &n)) {
+            skipped++;
+            continue;
+        }
+        count++;
         json_item(out);
         json_text(out, "name", buf_bytes(&name));
         put_node(out, v, buf_bytes(&child), &n);
         buf_put_u8(out, '}');
     }
     buf_put_u8(out, ']');
-    if (count == CHILDREN_PAGE) put_next(out, buf_bytes(&name));
+    if (count == CHILDREN_PAGE) api_cursor_put(out, buf_bytes(&name));
+    if (skipped == CHILDREN_SKIPPED_MAX) json_bool(out, "truncated", true);
     buf_fini(&name);
     buf_fini(&next);
     buf_fini(&child);
 }
 
-/* False: there is no such node. */
-static bool put_tree(struct buf *out, const struct admin *a, const struct http_request *r)
+static int fail(struct buf *out, int status, const char *error)
 {
-    struct kv_view *v = driver_view(a->driver);
-    struct buf path = { 0 }, after = { 0 };
-    struct node n;
-
-    http_value(r, "path", &path);
-    if (path.len == 0) buf_put_u8(&path, '/');
-    take_next(http_raw_value(r, "after"), &after);
-    const bool found = path_check(buf_bytes(&path)) == 0 && after.len <= PATH_BYTES_MAX &&
-                       node_read(v, buf_bytes(&path), &n);
-    if (found) {
-        json_text(out, "path", buf_bytes(&path));
-        put_node(out, v, buf_bytes(&path), &n);
-        if (a->config->admin_data) {
-            const size_t len = n.data.len < DATA_SHOWN_MAX ? n.data.len : DATA_SHOWN_MAX;
-            json_text(out, "data", bytes_of(n.data.ptr, len));
-        }
-        put_children(out, v, buf_bytes(&path), buf_bytes(&after));
-    }
-    buf_fini(&path);
-    buf_fini(&after);
-    return found;
+    json_text(out, "error", bytes_str(error));
+    return status;
 }
 
-int api_answer(const struct admin *a, const struct http_request *r, struct buf *body)
+static int put_subtree(struct buf *out, const struct api_request *q, struct bytes path,
+                       struct bytes after)
 {
-    int status = 200;
+    struct kv_view *v = driver_view(q->admin->driver);
+    struct node n;
 
-    buf_put_u8(body, '{');
-    if (bytes_equal(r->path, BYTES_LIT("/api/cluster"))) {
-        put_cluster(body, a);
-    } else if (bytes_equal(r->path, BYTES_LIT("/api/holds"))) {
-        put_holds(body, a, http_raw_value(r, "after"));
-    } else if (bytes_equal(r->path, BYTES_LIT("/api/waiting"))) {
-        put_calls(body, a);
-    } else if (bytes_equal(r->path, BYTES_LIT("/api/clients"))) {
-        put_clients(body, a);
-    } else if (bytes_equal(r->path, BYTES_LIT("/api/care"))) {
-        api_maintenance(body, a);
-    } else if (bytes_equal(r->path, BYTES_LIT("/api/busy"))) {
-        api_hot_paths(body, a);
-    } else if (bytes_equal(r->path, BYTES_LIT("/api/recipes"))) {
-        put_functions(body, a);
-    } else if (!bytes_equal(r->path, BYTES_LIT("/api/tree")) || !put_tree(body, a, r)) {
-        status = 404;
-        json_text(body, "error", BYTES_LIT("unknown API endpoint"));
+    if (path_check(path) != 0 || after.len > PATH_BYTES_MAX)
+        return fail(out, 404, "there is no such node");
+    if (!login_may_read(q->admin, q->login, path)) {
+        return fail(out, 403,
+                    path_is_reserved(path) ? "this path requires the permission `admin`"
+                                           : "this path requires the permission `read`");
     }
+    if (!node_read(v, path, &n)) return fail(out, 404, "there is no such node");
+    json_text(out, "path", path);
+    put_node(out, v, path, &n);
+    if (q->admin->config->admin_data) {
+        const size_t len = n.data.len < DATA_SHOWN_MAX ? n.data.len : DATA_SHOWN_MAX;
+
+        json_text(out, "data", bytes_of(n.data.ptr, len));
+    }
+    put_children(out, q, path, after);
+    return 200;
+}
+
+static int put_tree(struct buf *out, const struct api_request *q)
+{
+    struct buf path = { 0 }, after = { 0 };
+
+    http_value(q->http, "path", &path);
+    if (path.len == 0) buf_put_u8(&path, '/');
+    api_cursor_read(http_raw_value(q->http, "after"), &after);
+    const int status = put_subtree(out, q, buf_bytes(&path), buf_bytes(&after));
+
+    buf_fini(&path);
+    buf_fini(&after);
+    return status;
+}
+
+/* --- routes --- */
+
+static const struct route {
+    const char *path;
+    bool needs_monitor;
+    void (*put)(struct buf *out, const struct api_request *q);
+    void (*sessions)(struct buf *sessions, const struct api_request *q); /* or NULL */
+} routes[] = {
+    { "/api/cluster", false, put_cluster, NULL }, /* as much as `tidelock status` shows */
+    { "/api/holds", true, api_holds, api_holds_sessions },
+    { "/api/waiting", true, api_waiting, api_waiting_sessions },
+    { "/api/clients", true, api_clients, NULL },
+    { "/api/care", true, api_maintenance, NULL },
+    { "/api/busy", true, api_hot_paths, NULL },
+    { "/api/recipes", true, put_functions, NULL },
+};
+
+static const struct route *route_of(const struct api_request *q)
+{
+    for (size_t i = 0; i < sizeof routes / sizeof routes[0]; i++) {
+        if (bytes_equal(q->http->path, bytes_str(routes[i].path))) return &routes[i];
+    }
+    return NULL;
+}
+
+static bool is_permitted(const struct route *route, const struct api_request *q)
+{
+    return !route->needs_monitor || login_may_monitor(q->admin, q->login);
+}
+
+void api_sessions_listed(const struct api_request *q, struct buf *sessions)
+{
+    const struct route *route = route_of(q);
+
+    if (route != NULL && route->sessions != NULL && is_permitted(route, q))
+        route->sessions(sessions, q);
+}
+
+static int put_route(struct buf *out, const struct api_request *q)
+{
+    const struct route *route = route_of(q);
+
+    if (q->login->status != 200) return fail(out, q->login->status, q->login->why);
+    if (bytes_equal(q->http->path, BYTES_LIT("/api/tree"))) return put_tree(out, q);
+    if (route == NULL) return fail(out, 404, "unknown API endpoint");
+    if (!is_permitted(route, q))
+        return fail(out, 403, "this view requires the permission `monitor` on /");
+    route->put(out, q);
+    return 200;
+}
+
+int api_answer(const struct api_request *q, struct buf *body)
+{
+    buf_put_u8(body, '{');
+    const int status = put_route(body, q);
+
     buf_put_text(body, "}\n");
     return status;
 }

@@ -6,10 +6,19 @@
 #ifndef CORE_SERVER_ADMIN_API_H
 #define CORE_SERVER_ADMIN_API_H
 
-#include "core/server/admin/admin.h"
-#include "core/server/admin/http.h"
+#include "core/server/admin/login.h"
 
-/* Returns the HTTP status, which is 404 for an unknown path. */
-int api_answer(const struct admin *a, const struct http_request *r, struct buf *body);
+struct api_request {
+    const struct admin *admin;
+    const struct http_request *http;
+    const struct login *login;
+    const struct session_lookup *lookup; /* of api_sessions_listed() */
+};
+
+/* Appends the sessions whose clients the response will name, as LEB128 numbers. The user
+ * must be authenticated. */
+void api_sessions_listed(const struct api_request *q, struct buf *sessions);
+/* Returns the HTTP status. Unless it is 200, the body is {"error": TEXT}. */
+int api_answer(const struct api_request *q, struct buf *body);
 
 #endif

@@ -52,3 +52,24 @@ void json_item(struct buf *out)
     if (out->ptr[out->len - 1] != '[') buf_put_u8(out, ',');
     buf_put_u8(out, '{');
 }
+
+void api_cursor_put(struct buf *out, struct bytes at)
+{
+    json_key(out, "next");
+    buf_put_u8(out, '"');
+    for (size_t i = 0; i < at.len; i++) {
+        char digits[3];
+        snprintf(digits, sizeof digits, "%02x", at.ptr[i]);
+        buf_put_text(out, digits);
+    }
+    buf_put_u8(out, '"');
+}
+
+void api_cursor_read(struct bytes text, struct buf *at)
+{
+    for (size_t i = 0; i + 1 < text.len; i += 2) {
+        const int high = hex_digit(text.ptr[i]), low = hex_digit(text.ptr[i + 1]);
+        if (high < 0 || low < 0) break;
+        buf_put_u8(at, (uint8_t) (high * 16 + low));
+    }
+}

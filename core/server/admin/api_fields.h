@@ -13,4 +13,8 @@ void json_bool(struct buf *out, const char *name, bool value);
 /* Bytes that are not UTF-8 come as {base64}. */
 void json_text(struct buf *out, const char *name, struct bytes value);
 
+/* The field "next": the key at which a page ended, in hexadecimal. */
+void api_cursor_put(struct buf *out, struct bytes at);
+void api_cursor_read(struct bytes text, struct buf *at);
+
 #endif

@@ -60,8 +60,9 @@ static void put_backup(struct buf *out, const struct admin *a)
                     : (int64_t) (uv_now(a->loop) - counters.archive_since_ms));
 }
 
-void api_maintenance(struct buf *out, const struct admin *a)
+void api_maintenance(struct buf *out, const struct api_request *q)
 {
+    const struct admin *a = q->admin;
     struct buf lines = { 0 };
 
     put_leaders(out, driver_leaders(a->driver));
@@ -82,6 +83,7 @@ static void put_slow(void *ctx, const struct slow_request *r, bool is_call)
     json_text(out, "method", bytes_str(r->method));
     json_text(out, "about", bytes_of(r->about, r->about_len));
     json_text(out, "client", bytes_str(r->name[0] != '\0' ? r->name : r->address));
+    json_text(out, "user", bytes_str(r->user));
     json_text(out, "result", bytes_str(r->code == 0 ? "ok" : error_name(r->code)));
     json_number(out, "took_us", (int64_t) r->took_us);
     json_number(out, "ended_ms", (int64_t) r->ended_ms);
@@ -91,8 +93,9 @@ static void put_slow(void *ctx, const struct slow_request *r, bool is_call)
     buf_put_u8(out, '}');
 }
 
-void api_hot_paths(struct buf *out, const struct admin *a)
+void api_hot_paths(struct buf *out, const struct api_request *q)
 {
+    const struct admin *a = q->admin;
     const uint64_t now_ms = uv_now(a->loop);
     const struct hot_paths_window *w = hot_paths_report(&a->service->busy, now_ms);
 

@@ -3,9 +3,9 @@
 #ifndef CORE_SERVER_ADMIN_API_MAINTENANCE_H
 #define CORE_SERVER_ADMIN_API_MAINTENANCE_H
 
-#include "core/server/admin/admin.h"
+#include "core/server/admin/api.h"
 
-void api_maintenance(struct buf *out, const struct admin *a);
-void api_hot_paths(struct buf *out, const struct admin *a);
+void api_maintenance(struct buf *out, const struct api_request *q);
+void api_hot_paths(struct buf *out, const struct api_request *q);
 
 #endif

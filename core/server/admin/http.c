@@ -3,14 +3,17 @@
 #include <stdio.h>
 #include <strings.h>
 
+#include "core/tls/base64.h"
+
 static const struct {
     int status;
     const char *text;
 } statuses[] = {
     { 200, "OK" },
     { 400, "Bad Request" },
-    { 404, "Not Found" },
+    { 401, "Unauthorized" },
     { 403, "Forbidden" },
+    { 404, "Not Found" },
     { 405, "Method Not Allowed" },
     { 408, "Request Timeout" },
     { 413, "Content Too Large" },
@@ -121,9 +124,14 @@ static int read_first_line(struct bytes line, struct http_request *r, const char
     if (memcmp(line.ptr + 5, "1.", 2) != 0)
         return refuse(why, 505, "this port supports only HTTP/1.1");
     r->head = bytes_equal(method, BYTES_LIT("HEAD"));
+    r->options = bytes_equal(method, BYTES_LIT("OPTIONS"));
     r->last = line.ptr[7] == '0';
-    if (!r->head && !bytes_equal(method, BYTES_LIT("GET")))
+    if (!r->head && !r->options && !bytes_equal(method, BYTES_LIT("GET")))
         return refuse(why, 405, "this port is read-only: use GET or HEAD");
+    if (r->options && bytes_equal(target, BYTES_LIT("*"))) {
+        r->path = target;
+        return 200;
+    }
     return take_target(target, r) ? 200 : refuse(why, 400, "the path must begin with /");
 }
 
@@ -139,6 +147,8 @@ static int read_field(struct bytes line, struct http_request *r, bool *has_host,
         if (*has_host) return refuse(why, 400, "the request has more than one Host header");
         *has_host = true;
         if (r->host.len == 0) r->host = host_of(value);
+    } else if (is_word(name, "authorization")) {
+        r->authorization = value.len > 0 ? value : BYTES_LIT("");
     } else if (is_word(name, "connection")) {
         r->last = r->last || lists(value, "close");
     } else if (is_word(name, "transfer-encoding") ||
@@ -234,6 +244,25 @@ void http_value(const struct http_request *r, const char *name, struct buf *out)
     }
 }
 
+struct bytes http_secret(const struct http_request *r,
+                         uint8_t decoded[HTTP_SECRET_BYTES_MAX])
+{
+    struct bytes rest = r->authorization;
+    size_t len;
+
+    if (rest.ptr == NULL) return rest;
+    const struct bytes scheme = bytes_cut(&rest, ' '), token = trim(rest);
+
+    if (token.len > 0 && is_word(scheme, "bearer")) return token;
+    if (!is_word(scheme, "basic") || token.len / 4 * 3 > HTTP_SECRET_BYTES_MAX ||
+        !base64_read(token, decoded, &len))
+        return BYTES_LIT("");
+    struct bytes password = bytes_of(decoded, len);
+
+    (void) bytes_cut(&password, ':'); /* a key contains its user's name */
+    return password.len > 0 ? password : BYTES_LIT("");
+}
+
 /* --- an answer --- */
 
 void http_answer(struct buf *out, const struct http_reply *reply, bool last, bool head)
@@ -250,6 +279,8 @@ void http_answer(struct buf *out, const struct http_reply *reply, bool last, boo
                              reply->status, http_status_text(reply->status), reply->type,
                              reply->body.len, last ? "Connection: close\r\n" : "");
     buf_put(out, text, (size_t) len);
+    if (reply->status == 401)
+        buf_put_text(out, "WWW-Authenticate: Bearer realm=\"Tidelock\"\r\n");
     buf_put_bytes_raw(out, bytes_str(reply->headers));
     buf_put_bytes_raw(out, BYTES_LIT("\r\n"));
     if (!head) buf_put_bytes_raw(out, buf_bytes(&reply->body));

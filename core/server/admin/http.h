@@ -1,5 +1,5 @@
-/* http.h -- the subset of HTTP/1.1 that probes, scrapers and browsers need: GET and
- * HEAD, one request at a time, without request bodies. Pure.
+/* http.h -- the subset of HTTP/1.1 that probes, scrapers and browsers need: GET, HEAD
+ * and OPTIONS, one request at a time, without request bodies. Pure.
  *
  * It is implemented here because the only parser in Debian 12 is unmaintained. An
  * unsupported request gets an error status and one line of explanation. The connection
@@ -9,13 +9,16 @@
 
 #include "core/base/bytes.h"
 
-enum { HTTP_HEAD_BYTES_MAX = 8192 };
+enum { HTTP_HEAD_BYTES_MAX = 8192, HTTP_SECRET_BYTES_MAX = 384 };
+#define HTTP_ALLOW "Allow: GET, HEAD, OPTIONS\r\n"
 
 struct http_request {
-    struct bytes path, query; /* without the question mark, and not decoded */
-    struct bytes host;        /* without its port; a v6 address without brackets */
-    bool head;                /* HEAD: send only the headers */
-    bool last;                /* close the connection after it */
+    struct bytes path, query;   /* without the question mark, and not decoded */
+    struct bytes host;          /* without its port; a v6 address without brackets */
+    struct bytes authorization; /* the header's value; null: there is none */
+    bool options;               /* OPTIONS: respond with the status, and an empty body */
+    bool head;                  /* HEAD: send only the headers */
+    bool last;                  /* close the connection after it */
 };
 
 /* Parses the request at the start of `in`. Returns 0 if it is incomplete, or 200 if it
@@ -30,6 +33,11 @@ bool http_asks(const struct http_request *r, const char *word);
  * function decodes it into `out`. */
 struct bytes http_raw_value(const struct http_request *r, const char *name);
 void http_value(const struct http_request *r, const char *name, struct buf *out);
+
+/* Returns the Bearer token or the Basic password, which may point into `decoded`. It is null
+ * without an Authorization header, and empty if the header is malformed. */
+struct bytes http_secret(const struct http_request *r,
+                         uint8_t decoded[HTTP_SECRET_BYTES_MAX]);
 
 struct http_reply {
     int status;

@@ -15,6 +15,7 @@
     M(INFO, build, "version, level",                                                       \
       "Always 1. The labels give the server's version and the newest format version "      \
       "that it supports.")                                                                 \
+    M(INFO, cluster, "name", "Always 1. The label gives the name of the cluster.")         \
     M(GAUGE, process_start_time_seconds, "",                                               \
       "Start time of the process as a Unix timestamp.")                                    \
     M(COUNTER, process_cpu_seconds, "", "CPU time used by all threads.")                   \
@@ -34,6 +35,8 @@
     M(COUNTER, applied_slots, "", "Log slots that this server has applied.")               \
     M(GAUGE, peer_connected, "peer, direction",                                            \
       "1 if the connection to or from this peer is established.")                          \
+    M(GAUGE, peer_responding, "peer",                                                      \
+      "Leader only. 1 if this peer has responded within the election timeout.")            \
     M(GAUGE, peer_lag_slots, "peer",                                                       \
       "Leader only. Log slots that this peer has not applied yet.")                        \
     M(HISTOGRAM, loop_turn_seconds, "", "Duration of event-loop iterations.")              \
@@ -102,12 +105,19 @@
     M(GAUGE, clock_offset_seconds, "",                                                     \
       "Offset of this machine's clock from the other servers' clocks. Positive means "     \
       "ahead.")                                                                            \
+    M(GAUGE, has_backup, "", "1 if a scheduled backup has ever succeeded.")                \
     M(GAUGE, backup_time_seconds, "",                                                      \
-      "Time of the latest scheduled backup as a Unix timestamp.")                          \
+      "Time of the latest scheduled backup as a Unix timestamp. Absent if there is none.") \
     M(GAUGE, backup_bytes, "", "Size of the latest scheduled backup.")                     \
     M(GAUGE, archive_delay_seconds, "",                                                    \
       "Age of the oldest change that is not archived yet. Absent if no archive is "        \
       "configured.")                                                                       \
+    M(GAUGE, archive_failing, "",                                                          \
+      "1 if this server cannot write to its archive. Absent if no archive is configured.") \
+    M(GAUGE, archive_gap, "",                                                              \
+      "1 if the archive lacks changes that are newer than the latest scheduled backup.")   \
+    M(GAUGE, permissions_unenforced, "",                                                   \
+      "1 if users or rules exist, but this server does not have access = closed.")         \
     M(GAUGE, tls_cert_expiry_timestamp_seconds, "",                                        \
       "Unix timestamp at which the server's certificate or its CA expires. Absent if "     \
       "neither expires.")                                                                  \

@@ -1,5 +1,4 @@
 /* metrics_values.c -- computes the value of each row of metrics.h. */
-#include <math.h>
 #include <stdio.h>
 
 #include "core/base/check.h"
@@ -8,18 +7,16 @@
 #include "core/machine/resolver/timer_failures.h"
 #include "core/server/admin/admin.h"
 #include "core/server/admin/metrics.h"
+#include "core/server/clients/own_facts.h"
 #include "core/server/setup/version.h"
 #include "core/server/loop/stats.h"
 #include "core/server/net/clock.h"
 #include "core/server/net/counters.h"
 #include "core/server/peers/stats.h"
-#include "core/tree/node.h"
 #include "core/tree/quota.h"
 #include "lua/host/host.h"
 
 enum {
-    FOLLOWS_SLOTS =
-        10000, /* a voter that is further behind does not help when another fails */
     FUNCTIONS_TOLD_MAX = 200,
     QUOTAS_TOLD_MAX = 200,
 };
@@ -51,12 +48,18 @@ static void put_peers(struct metrics_out *o, const struct admin *a)
 {
     const struct roster *r = driver_roster(a->driver);
     const bool leads = driver_status(a->driver).serving;
+    struct member_sets sets;
     char labels[64];
 
+    (void) cluster_health_members(&a->cluster, &sets);
     for (uint32_t i = 0; i < r->count; i++) {
         const uint32_t id = r->at[i].id;
         if (id == a->config->id) continue;
         snprintf(labels, sizeof labels, "peer=\"%u\"", (unsigned) id);
+        if (o->metric == METRIC_peer_responding) {
+            if (leads) metrics_put(o, (sets.responding & node_bit(id)) != 0, labels);
+            continue;
+        }
         if (o->metric == METRIC_peer_lag_slots) {
             if (leads) metrics_put(o, (double) lag_of(a->driver, id), labels);
             continue;
@@ -190,23 +193,32 @@ static void put_request_times(struct metrics_out *o)
     }
 }
 
-/* {"time_ms": 1, "bytes": 2, ...}, as `tidelock backup save --dir` leaves it. */
+/* --- health --- */
+
 static void put_backup(struct metrics_out *o, const struct admin *a)
 {
-    const bool time = o->metric == METRIC_backup_time_seconds;
-    const char *name = time ? "\"time_ms\":" : "\"bytes\":";
-    struct node n;
+    const struct backup_record backup = own_backup_record(a->service);
 
-    if (!node_read(driver_view(a->driver), BYTES_LIT("/tidelock/backup/last"), &n)) return;
-    const uint8_t *end = n.data.ptr + n.data.len;
-    const uint8_t *at =
-        n.data.len == 0 ? NULL : memmem(n.data.ptr, n.data.len, name, strlen(name));
-    if (at == NULL) return;
-    double value = 0;
-    for (at += strlen(name); at < end && (*at == ' ' || (*at >= '0' && *at <= '9')); at++) {
-        if (*at != ' ') value = value * 10 + (*at - '0');
-    }
-    metrics_put(o, time ? floor(value / 1000) : value, NULL);
+    if (o->metric == METRIC_has_backup) put(o, backup.time_ms != 0);
+    else if (backup.time_ms == 0) return;
+    else put(o, o->metric == METRIC_backup_bytes ? backup.bytes : backup.time_ms / 1000);
+}
+
+static void put_archive(struct metrics_out *o, const struct admin *a)
+{
+    if (a->config->archive[0] == '\0') return;
+    const struct server_facts facts = own_facts(a->service);
+
+    if (o->metric == METRIC_archive_failing) put(o, facts.archive_error[0] != '\0');
+    else if (o->metric == METRIC_archive_gap) put(o, facts.archive_gap);
+    else metrics_put(o, (double) facts.archive_delay_ms / 1000, NULL);
+}
+
+static void put_unenforced(struct metrics_out *o, const struct admin *a)
+{
+    const struct server_facts facts = own_facts(a->service);
+
+    put(o, facts.has_users && facts.enforcement != ENFORCEMENT_CLOSED);
 }
 
 /* --- each --- */
@@ -276,6 +288,8 @@ void metrics_value(struct metrics_out *o, const struct admin *a)
     switch (o->metric) {
     case METRIC_build:
         return put_build(o);
+    case METRIC_cluster:
+        return metrics_put_by(o, "name", bytes_str(a->config->cluster), 1);
     case METRIC_process_start_time_seconds:
     case METRIC_process_cpu_seconds:
     case METRIC_process_resident_memory_bytes:
@@ -295,13 +309,14 @@ void metrics_value(struct metrics_out *o, const struct admin *a)
     case METRIC_voters:
         return put(o, count_voters(a));
     case METRIC_failures_tolerated:
-        if (r.serving) metrics_put(o, admin_tolerates(a), NULL);
+        if (r.serving) metrics_put(o, cluster_health_tolerates(&a->cluster), NULL);
         return;
     case METRIC_chosen_slots:
         return put(o, r.chosen);
     case METRIC_applied_slots:
         return put(o, r.applied);
     case METRIC_peer_connected:
+    case METRIC_peer_responding:
     case METRIC_peer_lag_slots:
         return put_peers(o, a);
     case METRIC_loop_turn_seconds:
@@ -378,17 +393,16 @@ void metrics_value(struct metrics_out *o, const struct admin *a)
     case METRIC_clock_offset_seconds:
     case METRIC_clock_off_seconds:
         return metrics_put(o, (double) clock_faults().off_ms / 1000, NULL);
+    case METRIC_has_backup:
     case METRIC_backup_time_seconds:
     case METRIC_backup_bytes:
         return put_backup(o, a);
     case METRIC_archive_delay_seconds:
-        if (a->config->archive[0] != '\0')
-            metrics_put(o,
-                        counters.archive_since_ms == 0
-                            ? 0
-                            : (double) (uv_now(a->loop) - counters.archive_since_ms) / 1000,
-                        NULL);
-        return;
+    case METRIC_archive_failing:
+    case METRIC_archive_gap:
+        return put_archive(o, a);
+    case METRIC_permissions_unenforced:
+        return put_unenforced(o, a);
     case METRIC_tls_cert_expiry_timestamp_seconds:
         return put_tls_expiry(o, a);
     case METRIC_tls_days:

@@ -47,6 +47,13 @@ bool attached_has(const struct conn *c, uint64_t session)
     return a != NULL && a->conn == c;
 }
 
+struct conn *attached_conn(const struct service *s, uint64_t session)
+{
+    const struct attachment *a = find(s, session);
+
+    return a == NULL ? NULL : a->conn;
+}
+
 bool attached_add(struct conn *c, uint64_t session, uint64_t zxid)
 {
     struct attachment *a = find(c->service, session);

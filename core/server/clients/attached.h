@@ -22,6 +22,7 @@ struct attachment {
 };
 
 bool attached_has(const struct conn *c, uint64_t session);
+struct conn *attached_conn(const struct service *s, uint64_t session); /* NULL: none */
 /* False: the connection has too many. The connection that had it loses it. */
 bool attached_add(struct conn *c, uint64_t session, uint64_t zxid);
 void attached_drop(struct conn *c, uint64_t session);

@@ -26,6 +26,11 @@ struct service;
 
 enum { AUTH_RECHECK_MS = 1000 };
 
+/* Returns the principal of a connection's first credential, or PRINCIPAL_ANYBODY if that is
+ * missing or unknown. `key` is null if the client sent none. */
+uint64_t auth_identify(struct kv_view *v, const uv_stream_t *stream,
+                       const struct tls_accept *tls, struct bytes key);
+
 /* Authenticates a connection. `key` is null if the client sent none. Returns:
  *
  *     0            The handshake is complete.

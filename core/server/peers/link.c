@@ -463,6 +463,12 @@ void link_send(struct link *l, struct bytes body)
     }
 }
 
+void link_send_note(struct link *l, struct bytes body)
+{
+    if (is_paced(l) && out_queued(&l->out) <= QUEUED_BYTES_MAX)
+        wire_frame_put(out_buf(&l->out), body);
+}
+
 void link_stop(struct link *l)
 {
     l->stopping = true;

@@ -369,6 +369,7 @@ static bool on_frame(void *ctx, struct peer_id from, struct bytes body)
         return true;
     }
     if (!p->config.identity->joined) return true; /* as if it were lost on the way */
+    if (peer_notes_take(p, from, body)) return true;
     return p->config.events.frame(p->config.events.ctx, from, body);
 }
 

@@ -1,10 +1,11 @@
-/* peers_inside.h -- what peers.c and addresses.c share: the connections of this server.
- * Internal to these two. */
+/* peers_inside.h -- what peers.c, addresses.c and notes.c share: the connections of this server.
+ * Internal to these files. */
 #ifndef CORE_SERVER_PEERS_PEERS_INSIDE_H
 #define CORE_SERVER_PEERS_PEERS_INSIDE_H
 
 #include "core/server/peers/inlet.h"
 #include "core/server/peers/link.h"
+#include "core/server/peers/notes.h"
 #include "core/server/peers/peers.h"
 #include "core/server/peers/addresses.h"
 
@@ -32,6 +33,8 @@ struct peers {
     uint64_t durable;
     char clients[NODES_MAX][ADDRESS_TEXT_MAX];
     uint64_t clients_version;
+    peer_note_fn on_note; /* or NULL */
+    void *note_ctx;
 };
 
 #endif

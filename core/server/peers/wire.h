@@ -20,7 +20,8 @@
  *               connection comes from. Texts as above. Then the sender's wall clock u64, in
  *               milliseconds of UTC; sent again now and then
  *
- * Between servers that support format version 3 there are also the frames of pieces.h.
+ * Between servers that support format version 3 there are also the frames of pieces.h
+ * and notes.h.
  *
  * `joined` is 0, or 1 + 2 * (newest level - 1): the levels that its sender speaks end there
  * (core/base/level.h). A program of level 1 sends 1, and takes anything but 0 for a yes.

@@ -387,7 +387,8 @@ static const struct config_key keys[] = {
       "permission. Default: 660",
       .set = set_client_mode, .expected = "an octal file mode, such as 660" },
     { "admin", CONFIG_PARSED,
-      "Address on which to serve health probes, metrics and the admin page over HTTP. "
+      "Address on which to serve health probes, metrics and the admin page over HTTP, and "
+      "also over HTTPS if tls is set. "
       "Default: 127.0.0.1:7402, if the port is free and no other member runs on this "
       "machine",
       .set = set_admin,
@@ -395,7 +396,8 @@ static const struct config_key keys[] = {
           "host:port, [v6]:port, unix:/path, both kinds separated by a comma, or off" },
     { "admin-ui", CONFIG_PARSED,
       "Which clients may open the admin page: only those on this machine (loopback), or "
-      "every client that can reach the admin port (all). Default: loopback",
+      "every client that can reach the admin port (all). With access = closed, the page "
+      "also requires a key. Default: loopback",
       .set = set_admin_inside, .expected = "loopback or all", .alias = "admin-inside" },
     { "admin-data", CONFIG_SWITCH, "Show the data of nodes on the admin page. Default: no",
       AT(admin_data) },

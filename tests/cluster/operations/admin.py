@@ -156,6 +156,46 @@ def no_guest_costs_another_one_anything() -> None:
     wait_for(lambda: ask(port, "/livez")[0] == 200, "it answers again")
 
 
+def exchange(port: int, requests: bytes) -> bytes:
+    """Closes the sending side at once, and reads until the server closes the connection."""
+    with socket.create_connection(("127.0.0.1", port), 20) as guest:
+        guest.sendall(requests)
+        guest.shutdown(socket.SHUT_WR)
+        return b"".join(iter(lambda: guest.recv(1 << 16), b""))
+
+
+@rule
+def a_client_that_half_closes_gets_the_responses_to_its_complete_requests() -> None:
+    requests = b"".join(b"GET %s HTTP/1.1\r\nHost: localhost\r\n\r\n" % path
+                        for path in (b"/metrics", b"/readyz", b"/metrics"))
+    for node in servers:
+        same(exchange(admins[node], requests + b"GET /liv").count(b"HTTP/1.1 "), 3, "responses")
+        same(exchange(admins[node], b""), b"", "the response to nothing")
+
+
+@rule
+def options_gets_the_status_of_get_and_an_empty_body() -> None:
+    response = exchange(admins[leader()], b"OPTIONS /livez HTTP/1.0\r\n\r\n")
+    assert response.startswith(b"HTTP/1.1 200 ") and response.endswith(b"\r\n\r\n"), response
+    assert b"Content-Length: 0\r\n" in response and b"Allow: GET" in response, response
+    follower = next(i for i in servers if i != leader())
+    assert b" 503 " in exchange(admins[follower], b"OPTIONS /leader HTTP/1.0\r\n\r\n")
+
+
+@rule
+def doctor_tells_a_removed_server_from_one_that_is_down() -> None:
+    def doctor() -> str:
+        return subprocess.run([TIDELOCK, "doctor", "--servers", ",".join(clients.values())],
+                              text=True, capture_output=True, timeout=40, check=False).stdout
+    gone = next(i for i in IDS if i not in servers)
+    wait_for(lambda: "member remove" in doctor(), "doctor suggests to remove it")
+    same(command("member", "remove", str(gone))[0], 0, "tidelock member remove")
+    wait_for(lambda: clients[gone] + " is no longer the address of a member" in doctor(),
+             "doctor reports the obsolete address")
+    text = doctor()
+    assert "delete the address from --servers" in text and "member remove" not in text, text
+
+
 @rule
 def who_comes_by_another_name_is_turned_away() -> None:
     port = admins[leader()]

@@ -40,6 +40,60 @@ static void a_request_is_read_to_its_empty_line(void)
     is(r.host, "::1");
 }
 
+static void options_is_accepted_for_a_path_and_for_the_server(void)
+{
+    IS(read_text("OPTIONS /readyz HTTP/1.0\r\n\r\n"), 200);
+    OK(r.options && !r.head);
+    IS(read_text("OPTIONS * HTTP/1.1\r\nHost: a\r\n\r\n"), 200);
+    IS(read_text("GET * HTTP/1.1\r\nHost: a\r\n\r\n"), 400);
+}
+
+static struct bytes secret_of(struct bytes authorization)
+{
+    static uint8_t decoded[HTTP_SECRET_BYTES_MAX];
+
+    r.authorization = authorization;
+    return http_secret(&r, decoded);
+}
+
+static void a_secret_is_a_bearer_token_or_a_basic_password(void)
+{
+    static const char *const malformed[] = { "", "Bearer", "Digest a", "Basic !",
+                                             "Basic YQ==" };
+    char huge[2 * HTTP_SECRET_BYTES_MAX + 7] = "Basic ";
+
+    IS(read_text("GET / HTTP/1.0\r\n\r\n"), 200);
+    OK(secret_of(r.authorization).ptr == NULL);
+    IS(read_text("GET / HTTP/1.0\r\nauthorization: bearer  a.3.b \r\n\r\n"), 200);
+    is(secret_of(r.authorization), "a.3.b");
+    is(secret_of(BYTES_LIT("Basic YW5uOmEuMy5i")), "a.3.b"); /* ann:a.3.b */
+    for (size_t i = 0; i < sizeof malformed / sizeof malformed[0]; i++) {
+        const struct bytes secret = secret_of(bytes_str(malformed[i]));
+
+        OK(secret.ptr != NULL && secret.len == 0);
+    }
+    memset(huge + 6, 'O', sizeof huge - 7);
+    IS(secret_of(bytes_str(huge)).len, 0);
+}
+
+static void any_authorization_is_read_within_its_bounds(void)
+{
+    static const char alphabet[] = "OjoA=+/ :";
+    struct buf text = { 0 };
+    struct rng rng;
+
+    rng_init(&rng, tap_seed(1));
+    for (int round = 0; round < 3000; round++) {
+        buf_fini(&text);
+        buf_put_text(&text, "Basic ");
+        for (uint64_t n = rng_below(&rng, 600); n > 0; n--)
+            buf_put_u8(&text, (uint8_t) alphabet[rng_below(&rng, round % 2 ? 4 : 9)]);
+        if (secret_of(buf_bytes(&text)).len >= HTTP_SECRET_BYTES_MAX) IS(round, -1);
+    }
+    buf_fini(&text);
+    OK(true);
+}
+
 static void a_value_is_decoded(void)
 {
     struct buf value = { 0 };
@@ -130,6 +184,9 @@ static void any_bytes_are_read_within_their_bounds(void)
 int main(void)
 {
     TEST(a_request_is_read_to_its_empty_line);
+    TEST(options_is_accepted_for_a_path_and_for_the_server);
+    TEST(a_secret_is_a_bearer_token_or_a_basic_password);
+    TEST(any_authorization_is_read_within_its_bounds);
     TEST(a_value_is_decoded);
     TEST(what_is_not_whole_is_waited_for);
     TEST(what_is_not_understood_is_refused_with_a_reason);

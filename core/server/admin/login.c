@@ -1,0 +1,76 @@
+#include "core/server/admin/login.h"
+
+#include "core/machine/query.h"
+#include "core/server/clients/authenticate.h"
+
+static struct login reject(int status, const char *why)
+{
+    return (struct login){ .status = status, .why = why };
+}
+
+static struct login authenticate(const struct http_conn *v, const struct http_request *r)
+{
+    struct kv_view *view = driver_view(v->admin->driver);
+    struct login l = { .status = 200 };
+    uint8_t decoded[HTTP_SECRET_BYTES_MAX];
+    const struct bytes key = http_secret(r, decoded);
+    const uint64_t number = auth_identify(view, &v->stream, &v->tls, key);
+
+    explicit_bzero(decoded, sizeof decoded);
+    if (number != PRINCIPAL_ANYBODY && principal_find(view, number, &l.who)) return l;
+    return reject(401, key.ptr != NULL
+                           ? "the key is unknown, has expired or was deleted"
+                           : "this server requires authentication: send the key from your "
+                             "access file as `Authorization: Bearer KEY`");
+}
+
+struct login login_check(const struct http_conn *v, const struct http_request *r)
+{
+    const struct config *config = v->admin->config;
+
+    if (!v->near && !config->admin_inside_all) {
+        return reject(403, "this page is available only from the server's own machine: use "
+                           "ssh -L, or set admin-ui = all");
+    }
+    if (config->access != ACCESS_CLOSED) {
+        return (struct login){ .status = 200,
+                               .who = { .key = PRINCIPAL_UNCHECKED, .admin = true } };
+    }
+    if (!v->near && tls_accept_is_plain(&v->tls)) {
+        return reject(403,
+                      "this server requires a key, which must not be sent unencrypted: "
+                      "use https:// on this port, or ssh -L");
+    }
+    return authenticate(v, r);
+}
+
+/* NULL: everything is allowed. */
+static const struct permission_request *rules_of(const struct admin *a,
+                                                 const struct login *l)
+{
+    if (l->who.admin) return NULL;
+    return queries_ask(driver_queries(a->driver), l->who.key, (struct bytes){ 0 });
+}
+
+bool login_may_monitor(const struct admin *a, const struct login *l)
+{
+    if (l->who.admin) return true;
+    struct queries *q = driver_queries(a->driver);
+
+    return permissions_grant(&q->permissions, q->machine->tally.access_zxid, l->who.key,
+                             CLUSTER_MONITOR);
+}
+
+bool login_may_read(const struct admin *a, const struct login *l, struct bytes path)
+{
+    const struct permission_request *who = rules_of(a, l);
+
+    return who == NULL || who->may(who, PERMISSION_READ, path);
+}
+
+bool login_hides(const struct admin *a, const struct login *l, struct bytes path)
+{
+    const struct permission_request *who = rules_of(a, l);
+
+    return who != NULL && who->hides(who, path);
+}

@@ -1,0 +1,30 @@
+/* login.h -- authenticates and authorizes requests for the admin page and /api/.
+ *
+ * With `access = closed`, each request needs a credential of the client port
+ * (core/server/clients/authenticate.h). The key is sent in the Authorization header. There
+ * are no cookies and no login sessions, so a deleted key stops working at once. Decisions
+ * use the applied state, and therefore need no quorum.
+ *
+ * Invariant L1: a key is accepted only over TLS, or from this machine. */
+#ifndef CORE_SERVER_ADMIN_LOGIN_H
+#define CORE_SERVER_ADMIN_LOGIN_H
+
+#include "core/server/admin/http_conn.h"
+
+struct login {
+    int status;      /* 200: authenticated, or no authentication is required; 401; 403 */
+    const char *why; /* static; unless the status is 200 */
+    struct access_principal who;
+};
+
+/* Also applies the `admin-ui` setting. */
+struct login login_check(const struct http_conn *v, const struct http_request *r);
+
+/* Whether the user may see clients, sessions, lock holders, the log and the
+ * configuration. */
+bool login_may_monitor(const struct admin *a, const struct login *l);
+bool login_may_read(const struct admin *a, const struct login *l, struct bytes path);
+/* Whether a rule explicitly hides the node from the user. */
+bool login_hides(const struct admin *a, const struct login *l, struct bytes path);
+
+#endif

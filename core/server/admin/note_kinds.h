@@ -1,0 +1,13 @@
+/* note_kinds.h -- the first byte of the notes (core/server/peers/notes.h) that admin ports
+ * exchange. A receiver ignores kinds that it does not know. Numbers are LEB128. */
+#ifndef CORE_SERVER_ADMIN_NOTE_KINDS_H
+#define CORE_SERVER_ADMIN_NOTE_KINDS_H
+
+enum note_kind {
+    /* leads u8 | responding members | voters that can help | core/health/facts.h */
+    NOTE_HEALTH = 1,
+    NOTE_FIND_SESSIONS = 2,  /* lookup number | session, repeated */
+    NOTE_FOUND_SESSIONS = 3, /* lookup number | (session | name | address), repeated */
+};
+
+#endif
