@@ -19,7 +19,10 @@ result $? "each alert fires for what it is about, and for nothing else"
 python3 - "$dir/rules.yml" <<'PYTHON' >"$dir/out" 2>&1
 import json, sys
 panels = json.load(open("cli/packaging/monitoring/dashboard.json", encoding="utf-8"))["panels"]
-asked = [t["expr"].replace("$job", "tidelock") for p in panels for t in p.get("targets", [])]
+asked = [t["expr"] for p in panels for t in p.get("targets", [])]
+# A fixed range is empty if it does not cover two scrapes.
+assert all("[$__rate_interval]" in expr for expr in asked if "rate(" in expr), "a rate has a fixed range"
+asked = [expr.replace("$job", "tidelock").replace("$__rate_interval", "4m") for expr in asked]
 rules = [{"record": "asked:%d" % i, "expr": expr} for i, expr in enumerate(asked)]
 json.dump({"groups": [{"name": "dashboard", "rules": rules}]}, open(sys.argv[1], "w", encoding="utf-8"))
 PYTHON
@@ -29,6 +32,7 @@ result $? "what the dashboard asks is sound"
 "$build/bin/tidelockd" --print-metrics >"$dir/metrics"
 grep -oh 'tidelock_[a-z_]*' "$rules" cli/packaging/monitoring/dashboard.json | sed 's/_bucket$//' |
     sort -u | while read -r name; do
+    case $name in tidelock_ | tidelock_cluster) continue ;; esac # a pattern and a label
     grep -q "^| \`$name\` " "$dir/metrics" || echo "$name is no metric"
 done >"$dir/out"
 [ ! -s "$dir/out" ]

@@ -3,24 +3,62 @@
 groups:
   - name: tidelock
     rules:
+      # One job may scrape several clusters, so alerts about a whole cluster group the servers by job, namespace and
+      # cluster name. This series adds the name as a label. Servers before version 0.3 do not export it.
+      - record: tidelock:server:info
+        expr: >
+          group by (job, instance, tidelock_cluster) (label_replace(tidelock_cluster_info, "tidelock_cluster", "$1", "name", "(.*)"))
+          or on (job, instance) group by (job, instance) ({__name__=~"tidelock_.+"})
+      # The scrape targets that are Tidelock servers, whatever their job is called.
+      - record: tidelock:server:up
+        expr: >
+          up{job=~".*tidelock.*"}
+          or (up and ignoring (version, level) last_over_time(tidelock_build_info[7d]))
+
+      # The first part also covers targets that service discovery has removed. It does not apply while servers before
+      # version 0.3 are running, because they may belong to the cluster.
+      - alert: TidelockIsDown
+        expr: >
+          (
+            group by (job, namespace, tidelock_cluster) (
+              label_replace(last_over_time(tidelock_cluster_info[1d]), "tidelock_cluster", "$1", "name", "(.*)"))
+            unless group by (job, namespace, tidelock_cluster) (tidelock_voters * on (job, instance) group_left (tidelock_cluster) tidelock:server:info)
+            unless on (job, namespace) (tidelock_voters unless on (job, instance) tidelock_cluster_info)
+          )
+          or on (job, namespace) max by (job, namespace) (tidelock:server:up) == 0
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: No server of {{ or $labels.tidelock_cluster $labels.job }} responds; the cluster is down, or Prometheus cannot reach it.
       - alert: TidelockHasNoLeader
-        expr: max by (job) (tidelock_has_leader) == 0
+        expr: max by (job, namespace, tidelock_cluster) (tidelock_has_leader * on (job, instance) group_left (tidelock_cluster) tidelock:server:info) == 0
         for: 10s
         labels: { severity: page }
         annotations:
-          summary: Cluster {{ $labels.job }} has no leader; writes and linearizable reads block or fail.
+          summary: Cluster {{ or $labels.tidelock_cluster $labels.job }} has no leader; writes and linearizable reads block or fail.
       - alert: TidelockNextFailureIsAnOutage
-        expr: max by (job) (tidelock_failures_tolerated) < 1 and max by (job) (tidelock_voters) > 2
+        expr: >
+          max by (job, namespace, tidelock_cluster) (
+            (tidelock_failures_tolerated and on (job, instance) tidelock_voters > 2)
+            * on (job, instance) group_left (tidelock_cluster) tidelock:server:info) < 1
         for: 5m
         labels: { severity: page }
         annotations:
-          summary: One more server failure in {{ $labels.job }} will block all writes.
+          summary: One more server failure in {{ or $labels.tidelock_cluster $labels.job }} will block all writes.
       - alert: TidelockServerIsAway
-        expr: up{job=~".*tidelock.*"} == 0
+        expr: tidelock:server:up == 0
         for: 5m
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.instance }} has been unreachable for five minutes."
+      - alert: TidelockMemberDoesNotRespond
+        expr: >
+          max by (job, namespace, tidelock_cluster, peer) (
+            tidelock_peer_responding * on (job, instance) group_left (tidelock_cluster) tidelock:server:info) == 0
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: Server {{ $labels.peer }} of {{ or $labels.tidelock_cluster $labels.job }} has not responded to the leader for five minutes.
       - alert: TidelockDiskIsFull
         expr: tidelock_disk_full == 1
         for: 1m
@@ -39,10 +77,12 @@ groups:
         annotations:
           summary: The disk of {{ $labels.instance }} takes more than 50 ms per write.
       - alert: TidelockLeadersChange
-        expr: max by (job) (increase(tidelock_leader_changes_total[15m])) > 3
+        expr: >
+          max by (job, namespace, tidelock_cluster) (
+            increase(tidelock_leader_changes_total[15m]) * on (job, instance) group_left (tidelock_cluster) tidelock:server:info) > 3
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.job }} had more than three leader changes in 15 minutes; check the network and the disks."
+          summary: "{{ or $labels.tidelock_cluster $labels.job }} had more than three leader changes in 15 minutes; check the network and the disks."
       - alert: TidelockStalls
         expr: increase(tidelock_loop_stalls_total[5m]) > 0
         for: 5m
@@ -69,15 +109,65 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.path }} has used {{ $value | humanizePercentage }} of its quota."
+      # tidelock_backup_time_seconds is absent until the first backup. The value is then -1.
       - alert: TidelockHasNoFreshBackup
-        expr: time() - max by (job) (tidelock_backup_time_seconds) > 26 * 3600
+        expr: >
+          time() - max by (job, namespace, tidelock_cluster) (
+            tidelock_backup_time_seconds * on (job, instance) group_left (tidelock_cluster) tidelock:server:info) > 26 * 3600
+          or -group by (job, namespace, tidelock_cluster) (tidelock_voters * on (job, instance) group_left (tidelock_cluster) tidelock:server:info)
+          unless group by (job, namespace, tidelock_cluster) (tidelock_backup_time_seconds * on (job, instance) group_left (tidelock_cluster) tidelock:server:info)
         for: 10m
         labels: { severity: ticket }
         annotations:
-          summary: The newest scheduled backup of {{ $labels.job }} is {{ $value | humanizeDuration }} old.
+          summary: >-
+            {{ if lt $value 0.0 }}No scheduled backup of {{ or $labels.tidelock_cluster $labels.job }} has ever succeeded.{{ else }}The newest
+            scheduled backup of {{ or $labels.tidelock_cluster $labels.job }} is {{ $value | humanizeDuration }} old.{{ end }}
       - alert: TidelockArchiveIsBehind
-        expr: min by (job) (tidelock_archive_delay_seconds) > 300
+        expr: >
+          min by (job, namespace, tidelock_cluster) (
+            tidelock_archive_delay_seconds * on (job, instance) group_left (tidelock_cluster) tidelock:server:info) > 300
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: No server of {{ $labels.job }} could write to the archive for {{ $value | humanizeDuration }}.
+          summary: No server of {{ or $labels.tidelock_cluster $labels.job }} could write to the archive for {{ $value | humanizeDuration }}.
+      - alert: TidelockArchiveIsFailing
+        expr: tidelock_archive_failing == 1
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} cannot write to its archive directory."
+      - alert: TidelockArchiveHasGap
+        expr: tidelock_archive_gap == 1
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: The archive of {{ $labels.instance }} has a gap; take a new backup.
+      - alert: TidelockCertificateExpires
+        expr: tidelock_tls_days <= 30
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: The certificate of {{ $labels.instance }} expires in {{ $value }} days.
+      - alert: TidelockCertificateExpiresNow
+        expr: tidelock_tls_days <= 3
+        for: 15m
+        labels: { severity: page }
+        annotations:
+          summary: The certificate of {{ $labels.instance }} expires within four days, or has expired.
+      - alert: TidelockPermissionsAreNotEnforced
+        expr: tidelock_permissions_unenforced == 1
+        for: 30m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} has users and rules, but does not enforce them; set access = closed."
+      - alert: TidelockTimerIsFailing
+        expr: max by (job, namespace, tidelock_cluster) (tidelock_timers_failing * on (job, instance) group_left (tidelock_cluster) tidelock:server:info) > 0
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "Failing recipe timers in {{ or $labels.tidelock_cluster $labels.job }}: {{ $value }}; tidelock doctor names them."
+      - alert: TidelockRequestIsQuarantined
+        expr: tidelock_quarantined_requests > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} rejects a request that crashed a server."

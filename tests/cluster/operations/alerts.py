@@ -1,32 +1,25 @@
 """alerts.py -- each alert that is installed fires when servers have the fault that it is about, and
 none fires while they do their work.
 
-Method: three servers are made to fail, one way after the other; what /metrics tells before and
-during that is continued for an hour (counters go on at the same pace), and promtool says which
-alerts of cli/packaging/monitoring/alerts.yml that fires.
+Method: three servers have one fault after the other, and promtool evaluates the packaged alerts
+on their metrics (tests/lib/promtool.py). health_reports.py covers further faults.
 """
 import json
 import os
-import re
 import signal
 import subprocess
 import sys
 import threading
 import time
-import urllib.request
-from typing import Dict, Optional, Set, Tuple
+from typing import Dict, Optional
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
+from promtool import SLOW_MACHINE, Samples, Scrapes, firing, scrape  # noqa: E402
 from tidelock import (TIDELOCK, Refused, Server, Session, begin, free_port,  # noqa: E402
                       make_folder, rule, run, wait_for)
 
-RULES = os.path.abspath("cli/packaging/monitoring/alerts.yml")
 IDS = (1, 2, 3)
-SAMPLE = re.compile(r"^(\w+)(\{.*\})? (\S+)$", re.M)
-SLOW_MACHINE = {"TidelockStalls", "TidelockDiskIsSlow"}  # they are right, where this one is slow
 MOVED = {"TidelockLeadersChange"}  # away from a bad disk: once here, and so all the hour long
-
-Samples = Dict[Tuple[str, str], float]
 
 begin(120)
 folder = make_folder()
@@ -47,63 +40,35 @@ def start(node: int) -> None:
 
 
 def look(node: int) -> Optional[Samples]:
-    """None: the server is away."""
-    try:
-        with urllib.request.urlopen("http://127.0.0.1:%d/metrics" % admins[node],
-                                    timeout=5) as answer:
-            text = answer.read().decode()
-    except OSError:
-        return None
-    return {(name, labels or "{}"): float(value) for name, labels, value in SAMPLE.findall(text)}
+    return scrape("127.0.0.1:%d" % admins[node])
 
 
 def metric(node: int, name: str) -> float:
-    return (look(node) or {}).get(("tidelock_" + name, "{}"), 0)
+    return (look(node) or {}).get(("tidelock_" + name, ""), 0)
 
 
 def leader() -> int:
     return wait_for(lambda: next((i for i in IDS if metric(i, "is_leader")), 0), "a leader")
 
 
-def series(before: Dict[int, Optional[Samples]], now: Dict[int, Optional[Samples]]) -> list:
-    found = []
-    for node in IDS:
-        where = 'job="tidelock",instance="%d"' % node
-        found.append({"series": "up{%s}" % where, "values": "%dx240" % (now[node] is not None)})
-        for (name, labels), value in (now[node] or {}).items():
-            if name.endswith("_time_seconds"):
-                value -= time.time()  # promtool's time begins at 0
-            step = 0.0
-            if name.endswith("_total"):
-                step = value - (before[node] or {}).get((name, labels), value)
-            inner = labels[1:-1] + "," if len(labels) > 2 else ""
-            found.append({"series": "%s{%s%s}" % (name, inner, where),
-                          "values": "%r+%rx240" % (value, step)})
-    return found
-
-
-def fired(before: Dict[int, Optional[Samples]], now: Dict[int, Optional[Samples]]) -> Set[str]:
-    with open(RULES, encoding="utf-8") as file:
-        names = re.findall(r"alert: (\w+)", file.read())
-    asked = [{"eval_time": "40m", "expr": 'sum(ALERTS{alertname="%s",alertstate="firing"}) * 0'
-              " or vector(1)" % name, "exp_samples": [{"labels": "{}", "value": 0}]}
-             for name in names]
-    test = os.path.join(folder, "test.json")
-    with open(test, "w", encoding="utf-8") as file:
-        json.dump({"rule_files": [RULES], "evaluation_interval": "15s", "tests": [
-            {"interval": "15s", "input_series": series(before, now),
-             "promql_expr_test": asked}]}, file)
-    env = {k: v for k, v in os.environ.items() if k != "LD_PRELOAD"}
-    told = subprocess.run([os.environ["PROMTOOL"], "test", "rules", test], text=True, env=env,
-                          capture_output=True, timeout=60, check=False)
-    text = told.stdout + told.stderr
-    silent = set(re.findall(r'alertname=\\*"(\w+)\\*"', text))
-    assert "FAILED" in text and silent <= set(names), text  # some are always silent
-    return set(names) - silent
-
-
-def all_of() -> Dict[int, Optional[Samples]]:
+def all_of() -> Scrapes:
     return {i: look(i) for i in IDS}
+
+
+def steady() -> Scrapes:
+    """A busy machine can delay a server for a moment, which must not count as the fault."""
+    def scrapes() -> Optional[Scrapes]:
+        got = all_of()
+        tolerated = [(one or {}).get(("tidelock_failures_tolerated", "")) for one in got.values()]
+        return got if 1 in tolerated and all(got.values()) else None
+    return wait_for(scrapes, "all servers respond")
+
+
+def note_backup(age_s: float) -> None:
+    record = {"time_ms": int(time.time() - age_s) * 1000, "bytes": 100}
+    Session([clients[1]], 60000).write("set", "/tidelock/backup/last", json.dumps(record).encode())
+    wait_for(lambda: all(metric(i, "backup_time_seconds") == record["time_ms"] // 1000
+                         for i in IDS), "all servers have the record")
 
 
 class Load:
@@ -132,6 +97,8 @@ for one in IDS:
     start(one)
 leader()
 Session([clients[1]], 60000).write("create", "/load", b"")
+Session([clients[1]], 60000).write("create", "/tidelock/backup/last", b"", parents=True)
+note_backup(0)
 
 
 @rule
@@ -139,7 +106,8 @@ def none_fires_while_servers_do_their_work() -> None:
     before = all_of()
     with Load():
         wait_for(lambda: metric(1, "transactions_total") > 200, "some work")
-    assert fired(before, all_of()) <= SLOW_MACHINE, fired(before, all_of())
+    told = firing(before, steady())
+    assert told <= SLOW_MACHINE, told
 
 
 @rule
@@ -149,7 +117,7 @@ def a_slow_disk_and_one_that_stalls() -> None:
         file.write("d")
     with Load():
         wait_for(lambda: metric(1, "log_sync_recent_seconds") > 0.08, "writes take long")
-        told = fired(before, all_of())
+        told = firing(before, steady())
     os.remove(bad_disk)
     assert "TidelockDiskIsSlow" in told and told <= SLOW_MACHINE | MOVED, told
 
@@ -160,8 +128,8 @@ def a_full_disk() -> None:
     with open(bad_disk, "w", encoding="utf-8") as file:
         file.write("f")
     with Load():
-        wait_for(lambda: metric(1, "disk_full") == 1, "there is no room")
-        told = fired(before, all_of())
+        wait_for(lambda: any(metric(i, "disk_full") for i in IDS), "there is no room")
+        told = firing(before, steady())
     os.remove(bad_disk)
     assert told - SLOW_MACHINE - MOVED == {"TidelockDiskIsFull"}, told
     wait_for(lambda: sum(metric(i, "disk_full") for i in IDS) == 0, "there is room again")
@@ -179,28 +147,26 @@ def a_server_that_stands_still_now_and_then() -> None:
             time.sleep(0.07)  # the fault itself: longer than a heartbeat may be late
             os.kill(servers[node].pid, signal.SIGCONT)
             now = look(node) or {}
-            key = ("tidelock_loop_stalls_total", "{}")
+            key = ("tidelock_loop_stalls_total", "")
             return now[key] > (before[node] or {})[key]
         wait_for(stands, "a turn of its loop was interrupted")
-    assert "TidelockStalls" in fired(before, all_of())
+    assert "TidelockStalls" in firing(before, steady())
 
 
 @rule
 def an_old_backup_and_a_quota_that_is_nearly_used_up() -> None:
     before = all_of()
     session = Session([clients[1]], 60000)
-    taken = int(time.time() - 30 * 3600) * 1000
-    session.write("create", "/tidelock/backup/last",
-                  json.dumps({"time_ms": taken, "bytes": 100}).encode(), parents=True)
+    note_backup(30 * 3600)
     session.write("quota.set", "/load", nodes=10)
     for i in range(8):
         session.write("create", "/load/%d" % i, b"")
     wait_for(lambda: metric(1, "transactions_total") == metric(2, "transactions_total"), "all")
-    told = fired(before, all_of())
+    told = firing(before, steady())
     assert told - SLOW_MACHINE == {"TidelockHasNoFreshBackup",
                                    "TidelockQuotaIsNearlyUsedUp"}, told
     session.write("quota.set", "/load")
-    session.write("delete_tree", "/tidelock/backup")
+    note_backup(0)
 
 
 @rule
@@ -210,24 +176,25 @@ def leaders_that_change_all_the_time() -> None:
         subprocess.run([TIDELOCK, "transfer", "--servers", ",".join(clients.values())],
                        check=True, capture_output=True, timeout=20)
         leader()
-    told = fired(before, all_of())
+    told = firing(before, steady())
     assert told - SLOW_MACHINE == {"TidelockLeadersChange"}, told
 
 
 @rule
 def one_server_that_is_gone_and_then_two() -> None:
+    before = steady()
     victim = next(i for i in IDS if i != leader())
     servers[victim].end(signal.SIGKILL)
     wait_for(lambda: metric(leader(), "failures_tolerated") == 0, "the leader has noticed")
-    told = fired(all_of(), all_of())
-    assert told - SLOW_MACHINE == {"TidelockServerIsAway",
-                                   "TidelockNextFailureIsAnOutage"}, told
+    told = firing(before, all_of())
+    assert told - SLOW_MACHINE - MOVED == {"TidelockServerIsAway", "TidelockMemberDoesNotRespond",
+                                           "TidelockNextFailureIsAnOutage"}, told
     second = leader()
     servers[second].end(signal.SIGKILL)
     last = next(i for i in IDS if i not in (victim, second))
     wait_for(lambda: metric(last, "has_leader") == 0, "nobody leads")
-    told = fired(all_of(), all_of())
-    assert told - SLOW_MACHINE == {"TidelockServerIsAway", "TidelockHasNoLeader"}, told
+    told = firing(before, all_of())
+    assert told - SLOW_MACHINE - MOVED == {"TidelockServerIsAway", "TidelockHasNoLeader"}, told
 
 
 run()

@@ -1,7 +1,7 @@
 # For `promtool test rules`: what each alert of cli/packaging/monitoring/alerts.yml fires for. The last
 # test is an ordinary day, on which none may.
 rule_files: [../../../cli/packaging/monitoring/alerts.yml]
-evaluation_interval: 15s
+evaluation_interval: 1m
 tests:
   - name: nobody leads
     interval: 15s
@@ -11,7 +11,7 @@ tests:
     alert_rule_test:
       - eval_time: 1m
         alertname: TidelockHasNoLeader
-      - eval_time: 2m
+      - eval_time: 3m
         alertname: TidelockHasNoLeader
         exp_alerts:
           - exp_labels: { severity: page, job: tidelock }
@@ -117,19 +117,19 @@ tests:
           - exp_labels: { severity: ticket, path: /a }
             exp_annotations: { summary: "/a has used 90% of its quota." }
 
-  - name: a backup of the day before yesterday, and a cluster that has none
+  - name: a backup that becomes too old, and a job that scrapes no voters
     interval: 1m
     input_series:
-      - { series: 'tidelock_backup_time_seconds{job="tidelock", instance="a"}', values: "0x1900" }
-      - { series: 'tidelock_nodes{job="other", instance="b"}', values: "1x1900" }
+      - { series: 'tidelock_backup_time_seconds{job="tidelock", instance="a"}', values: "-90000x130" }
+      - { series: 'tidelock_nodes{job="other", instance="b"}', values: "1x130" }
     alert_rule_test:
-      - eval_time: 25h
+      - eval_time: 1h
         alertname: TidelockHasNoFreshBackup
-      - eval_time: 30h
+      - eval_time: 2h
         alertname: TidelockHasNoFreshBackup
         exp_alerts:
           - exp_labels: { severity: ticket, job: tidelock }
-            exp_annotations: { summary: "The newest scheduled backup of tidelock is 1d 6h 0m 0s old." }
+            exp_annotations: { summary: "The newest scheduled backup of tidelock is 1d 3h 0m 0s old." }
 
   - name: an archive that nobody could write to, and one that a single server cannot reach
     interval: 1m
@@ -145,6 +145,96 @@ tests:
           - exp_labels: { severity: ticket, job: tidelock }
             exp_annotations: { summary: "No server of tidelock could write to the archive for 20m 0s." }
 
+  - name: all servers are down, and were never seen or are too old to export their cluster's name
+    interval: 1m
+    input_series:
+      - { series: 'up{job="tidelock", instance="a"}', values: "0x10" }
+      - { series: 'up{job="pods", instance="b"}', values: "1 0x10" }
+      - { series: 'tidelock_build_info{job="pods", instance="b", version="0.1.0", level="2"}', values: "1 stale" }
+      - { series: 'up{job="pods", instance="web"}', values: "1x10" }
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: TidelockIsDown
+        exp_alerts:
+          - exp_labels: { severity: page, job: tidelock }
+            exp_annotations: { summary: "No server of tidelock responds; the cluster is down, or Prometheus cannot reach it." }
+          - exp_labels: { severity: page, job: pods }
+            exp_annotations: { summary: "No server of pods responds; the cluster is down, or Prometheus cannot reach it." }
+
+  - name: clusters that share a job do not hide each other's failures
+    interval: 1m
+    input_series:
+      - { series: 'up{job="pods", instance="a"}', values: "1x30" }
+      - { series: 'tidelock_cluster_info{job="pods", instance="a", name="good"}', values: "1x30" }
+      - { series: 'tidelock_voters{job="pods", instance="a"}', values: "3x30" }
+      - { series: 'tidelock_has_leader{job="pods", instance="a"}', values: "1x30" }
+      - { series: 'tidelock_backup_time_seconds{job="pods", instance="a"}', values: "1x30" }
+      - { series: 'tidelock_cluster_info{job="pods", instance="b", name="stuck"}', values: "1x30" }
+      - { series: 'tidelock_voters{job="pods", instance="b"}', values: "3x30" }
+      - { series: 'tidelock_has_leader{job="pods", instance="b"}', values: "0x30" }
+      - { series: 'up{job="pods", instance="c"}', values: "1 0x30" }
+      - { series: 'tidelock_build_info{job="pods", instance="c", version="0.3.0", level="3"}', values: "1 stale" }
+      - { series: 'tidelock_cluster_info{job="pods", instance="c", name="down"}', values: "1 stale" }
+      - { series: 'up{job="pods", instance="d"}', values: "1 stale" }
+      - { series: 'tidelock_cluster_info{job="pods", instance="d", name="deleted"}', values: "1 stale" }
+      - { series: 'up{job="pods", instance="web"}', values: "0x30" }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: TidelockHasNoLeader
+        exp_alerts:
+          - exp_labels: { severity: page, job: pods, tidelock_cluster: stuck }
+            exp_annotations: { summary: "Cluster stuck has no leader; writes and linearizable reads block or fail." }
+      - eval_time: 20m
+        alertname: TidelockHasNoFreshBackup
+        exp_alerts:
+          - exp_labels: { severity: ticket, job: pods, tidelock_cluster: stuck }
+            exp_annotations: { summary: "No scheduled backup of stuck has ever succeeded." }
+      - eval_time: 20m
+        alertname: TidelockIsDown
+        exp_alerts:
+          - exp_labels: { severity: page, job: pods, tidelock_cluster: down }
+            exp_annotations: { summary: "No server of down responds; the cluster is down, or Prometheus cannot reach it." }
+          - exp_labels: { severity: page, job: pods, tidelock_cluster: deleted }
+            exp_annotations: { summary: "No server of deleted responds; the cluster is down, or Prometheus cannot reach it." }
+      - eval_time: 20m
+        alertname: TidelockServerIsAway
+        exp_alerts:
+          - exp_labels: { severity: ticket, job: pods, instance: c }
+            exp_annotations: { summary: "c has been unreachable for five minutes." }
+
+  - name: a rollback to a version that does not export the cluster's name is not an outage
+    interval: 1m
+    input_series:
+      - { series: 'up{job="tidelock", instance="a"}', values: "1x30" }
+      - { series: 'tidelock_cluster_info{job="tidelock", instance="a", name="prod"}', values: "1x4 stale" }
+      - { series: 'tidelock_voters{job="tidelock", instance="a"}', values: "3x30" }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: TidelockIsDown
+
+  - name: an archive with a gap, a request that crashed a server, and rules that are not enforced
+    interval: 1m
+    input_series:
+      - { series: 'tidelock_permissions_unenforced{instance="a"}', values: "1x40" }
+      - { series: 'tidelock_archive_gap{instance="a"}', values: "1x10" }
+      - { series: 'tidelock_quarantined_requests{instance="a"}', values: "1x10" }
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: TidelockArchiveHasGap
+        exp_alerts:
+          - exp_labels: { severity: ticket, instance: a }
+            exp_annotations: { summary: "The archive of a has a gap; take a new backup." }
+      - eval_time: 31m
+        alertname: TidelockPermissionsAreNotEnforced
+        exp_alerts:
+          - exp_labels: { severity: ticket, instance: a }
+            exp_annotations: { summary: "a has users and rules, but does not enforce them; set access = closed." }
+      - eval_time: 1m
+        alertname: TidelockRequestIsQuarantined
+        exp_alerts:
+          - exp_labels: { severity: ticket, instance: a }
+            exp_annotations: { summary: "a rejects a request that crashed a server." }
+
   - name: an ordinary day
     interval: 1m
     input_series:
@@ -152,6 +242,8 @@ tests:
       - { series: 'tidelock_has_leader{job="tidelock", instance="a"}', values: "1x100 0 1x500" }
       - { series: 'tidelock_failures_tolerated{job="tidelock", instance="a"}', values: "1x100 0x2 1x500" }
       - { series: 'tidelock_voters{job="tidelock", instance="a"}', values: "3x600" }
+      - { series: 'tidelock_backup_time_seconds{job="tidelock", instance="a"}', values: "0+60x600" }
+      - { series: 'tidelock_tls_days{instance="a"}', values: "31x600" }
       - { series: 'tidelock_disk_full{instance="a"}', values: "0x600" }
       - { series: 'tidelock_disk_free_bytes{instance="a"}', values: "10000000000-1000x600" }
       - { series: 'tidelock_log_sync_recent_seconds{instance="a"}', values: "0.001x100 0.2 0.001x500" }
