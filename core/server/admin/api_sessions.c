@@ -13,7 +13,7 @@ enum { CALLS_MAX = 200, CLIENTS_MAX = 500, CLIENT_SESSIONS_MAX = 8 };
 static_assert((int) LOCK_HOLDERS_SCAN_MAX <= (int) LOOKUP_SESSIONS_MAX,
               "one lookup covers a page");
 
-struct listing {
+struct api_listing {
     struct buf *out;
     const struct api_request *q;
     int count;
@@ -35,7 +35,7 @@ static void put_session(struct buf *out, const struct api_request *q, uint64_t s
 
 static void put_hold(void *ctx, const struct hold *h)
 {
-    const struct listing *to = ctx;
+    const struct api_listing *to = ctx;
 
     if (login_hides(to->q->admin, to->q->login, h->path)) return;
     json_item(to->out);
@@ -59,7 +59,7 @@ static bool each_hold(const struct api_request *q, struct buf *at, lock_holder_f
 
 void api_holds(struct buf *out, const struct api_request *q)
 {
-    struct listing to = { out, q, 0 };
+    struct api_listing to = { out, q, 0 };
     struct buf at = { 0 };
 
     json_key(out, "holds");
@@ -88,7 +88,7 @@ void api_holds_sessions(struct buf *sessions, const struct api_request *q)
 
 static void put_waiting(void *ctx, const struct waiting_call *w)
 {
-    struct listing *to = ctx;
+    struct api_listing *to = ctx;
     struct reader paths = reader_of(buf_bytes(&w->paths));
     struct buf name = { 0 };
 
@@ -111,7 +111,7 @@ static void put_waiting(void *ctx, const struct waiting_call *w)
 
 void api_waiting(struct buf *out, const struct api_request *q)
 {
-    struct listing to = { out, q, 0 };
+    struct api_listing to = { out, q, 0 };
 
     json_key(out, "calls");
     buf_put_u8(out, '[');
@@ -122,14 +122,14 @@ void api_waiting(struct buf *out, const struct api_request *q)
 
 static void add_waiter(void *ctx, const struct waiting_call *w)
 {
-    struct listing *to = ctx;
+    struct api_listing *to = ctx;
 
     if (to->count++ < CALLS_MAX) buf_put_uint(to->out, w->session);
 }
 
 void api_waiting_sessions(struct buf *sessions, const struct api_request *q)
 {
-    struct listing to = { sessions, q, 0 };
+    struct api_listing to = { sessions, q, 0 };
 
     resolver_each_waiting(driver_resolver(q->admin->driver), add_waiter, &to);
 }
