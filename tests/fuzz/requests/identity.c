@@ -21,12 +21,12 @@ void identity_set(const struct conn *c, enum client_identity identity)
     *entry_of(c) = identity;
 }
 
-bool __wrap_gate_is_plain(const struct tls_accept *g)
+bool __wrap_tls_accept_is_plain(const struct tls_accept *g)
 {
     return g->state == TLS_ACCEPT_PLAIN && identity_of(g) == IDENTITY_PLAINTEXT;
 }
 
-bool __wrap_gate_is_server(const struct tls_accept *g)
+bool __wrap_tls_accept_is_server(const struct tls_accept *g)
 {
     return g->state == TLS_ACCEPT_PLAIN && identity_of(g) == IDENTITY_ADMIN;
 }
