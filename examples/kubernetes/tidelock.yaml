@@ -21,6 +21,7 @@ data:
 
     # The secret tidelock-server, made of what `tidelock cert new` writes.
     tls = /etc/tidelock/tls/server.pem
+    access = closed
 ---
 # For applications: one of the servers that are ready. It names the others.
 apiVersion: v1
@@ -49,6 +50,21 @@ spec:
     - { name: peer, port: 7401, targetPort: peer }
     - { name: admin, port: 7402, targetPort: admin }
 ---
+# Only servers may connect to the peer port. Clients authenticate, so their port is not restricted.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: tidelock
+  labels: { app: tidelock }
+spec:
+  podSelector:
+    matchLabels: { app: tidelock }
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{ port: 7400 }, { port: 7402 }]
+    - ports: [{ port: 7401 }]
+      from: [{ podSelector: { matchLabels: { app: tidelock } } }]
+---
 # Nodes are drained one after the other: two of three servers always serve.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -67,7 +83,7 @@ metadata:
   labels: { app: tidelock }
 spec:
   serviceName: tidelock-peers
-  replicas: 3
+  replicas: 3 # change it here, together with `members`: `kubectl apply` reverts `kubectl scale`
   podManagementPolicy: Parallel # the first start needs all of them
   minReadySeconds: 10
   selector:
@@ -98,7 +114,7 @@ spec:
           labelSelector: { matchLabels: { app: tidelock } }
       containers:
         - name: tidelockd
-          image: tidelock:latest # of the Containerfile, in a registry that your cluster reaches
+          image: registry.example/tidelock:1 # your build of the Containerfile
           args:
             - --config=/etc/tidelock/tidelockd.conf
             - --advertise=$(POD_NAME).tidelock-peers.$(POD_NAMESPACE).svc:7400
@@ -108,6 +124,9 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - name: POD_NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+            # For `kubectl exec POD -- tidelock ...`, which then acts as an administrator.
+            - { name: TIDELOCK_SERVERS, value: "unix:/var/lib/tidelock/admin.sock" }
+            - { name: TIDELOCK_TLS, value: /etc/tidelock/tls/server.pem }
           ports:
             - { name: client, containerPort: 7400 }
             - { name: peer, containerPort: 7401 }

@@ -4,7 +4,7 @@ and volumes, and come back by themselves.
 Method: no Kubernetes. Each pod is a network, a host name and a view of files of its own, within a
 network that is the test's. The servers in them get the manifest's flags, configuration, variables
 and volumes; names of pods are in a file that all of them see as /etc/hosts. Probes are asked as
-the manifest says.
+the manifest says, and the README's `kubectl exec` commands are run in the pods.
 """
 import http.client
 import os
@@ -18,12 +18,13 @@ from typing import Any, Dict, List
 import yaml  # type: ignore
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import (TIDELOCK, TIDELOCKD, adopt, begin, make_folder, rule, run,  # noqa: E402
-                      same, wait_for)
+from tidelock import (BIN, TIDELOCK, TIDELOCKD, adopt, begin, make_folder, rule,  # noqa: E402
+                      run, same, wait_for)
 
 MANIFEST = os.path.join(os.path.dirname(os.path.abspath(__file__)),
                         "../../../examples/kubernetes/tidelock.yaml")
 NAMESPACE = "shop"
+NOT_PERMITTED = 6
 # In a view of its own: /etc with the pod's files before the machine's, /var/lib with its volume.
 ENTER = """set -e
 hostname "$NAME"
@@ -49,7 +50,8 @@ pod_spec = full_set["template"]["spec"]
 container = pod_spec["containers"][0]
 subprocess.run([TIDELOCK, "cert", "new", "tidelock"], cwd=folder, check=True,
                stdout=subprocess.DEVNULL)
-os.environ["TIDELOCK_TLS"] = folder + "/ca.pem"
+pod_env = {"PATH": BIN + ":" + os.environ["PATH"],
+           **{e["name"]: e["value"] for e in container["env"] if "value" in e}}
 
 
 def settings() -> Dict[str, str]:
@@ -87,8 +89,8 @@ class Pod:
         self.process = subprocess.Popen(
             ["unshare", "--net", "--mount", "--uts", "--propagation", "private",
              "sh", "-c", ENTER, "sh", TIDELOCKD, *self.words()],
-            env=dict(os.environ, NAME=self.name, FOLDER=self.folder, VOLUME=self.volume,
-                     HOSTS=hosts),
+            env=dict(os.environ, **pod_env, NAME=self.name, FOLDER=self.folder,
+                     VOLUME=self.volume, HOSTS=hosts),
             stdin=subprocess.PIPE, stderr=open(self.folder + "/log", "ab"), text=True)
         adopt(self.process.pid)
         ours = os.readlink("/proc/self/ns/net")
@@ -137,10 +139,23 @@ def publish() -> None:
 
 def client(*words: str) -> str:
     """The command line in a pod of an application: it is told the service, which is any of them."""
-    done = subprocess.run([TIDELOCK, *words, "--servers", ",".join(p.address for p in pods)],
+    done = subprocess.run([TIDELOCK, *words, "--access", folder + "/ann.access",
+                           "--servers", ",".join(p.address for p in pods)],
                           capture_output=True, text=True, timeout=60, check=False)
     assert done.returncode == 0, "%s: %s" % (words, done.stderr)
     return done.stdout
+
+
+def follow_readme(heading: str) -> None:
+    """Runs the section's `kubectl exec` commands."""
+    with open(os.path.join(os.path.dirname(MANIFEST), "README.md"), encoding="utf-8") as readme:
+        section = readme.read().split("# " + heading + "\n")[1].split("\n##")[0]
+    commands = re.findall(r"(?m)^kubectl exec tidelock-0 -- (.*)$", section)
+    assert commands, heading
+    enter = "nsenter -t %d --net --mount --uts " % pods[0].process.pid
+    done = subprocess.run(["sh", "-ec", "\n".join(["umask 077"] + [enter + c for c in commands])],
+                          cwd=folder, env=pod_env, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done
 
 
 def all_ready() -> None:
@@ -184,7 +199,23 @@ def the_pods_found_a_cluster_once_all_are_there() -> None:
     pods[1].start()
     pods[2].start()
     all_ready()
+    follow_readme("Create users")
+    follow_readme("Replace the CA")  # which lists the certificates of all pods
     client("create", "/kept", "x")
+
+
+@rule
+def only_users_with_a_key_get_in_and_only_where_their_rules_allow() -> None:
+    def status(*words: str, **env: str) -> int:
+        """In another pod, because the names in an access file resolve only there."""
+        return subprocess.run(["nsenter", "-t", str(pods[1].process.pid), "--net", "--mount",
+                               TIDELOCK, *words], env={"PATH": pod_env["PATH"], **env},
+                              capture_output=True, timeout=60, check=False).returncode
+    same(status("create", "/x", "--servers", pods[0].address, TIDELOCK_TLS=folder + "/ca.pem"),
+         NOT_PERMITTED, "a client with only the CA")
+    web = folder + "/web.access"
+    same(status("create", "/apps/web/a", "--parents", TIDELOCK_ACCESS=web), 0, "the user's path")
+    same(status("get", "/kept", TIDELOCK_ACCESS=web), NOT_PERMITTED, "another path")
 
 
 @rule
@@ -231,6 +262,18 @@ def a_set_that_grows_gets_more_servers() -> None:
     pods[0].end()  # an old one comes back with the new configuration
     pods[0].start()
     all_ready()
+
+
+@rule
+def a_set_that_shrinks_can_grow_again_once_the_claims_are_deleted() -> None:
+    follow_readme("Shrink to three servers")
+    for pod in pods[3:]:
+        pod.end()
+        pod.lose_volume()
+    same(client("member", "list").count("voter"), 3, "voters")
+    for pod in pods[3:]:
+        pod.start()
+    wait_for(lambda: client("member", "list").count("voter") == 5, "all vote", 40)
 
 
 def tails() -> None:
