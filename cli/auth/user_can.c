@@ -6,6 +6,7 @@
 #include "cli/common/ask.h"
 #include "cli/common/json.h"
 #include "cli/common/report.h"
+#include "core/base/escape.h"
 #include "core/base/errors.h"
 
 struct verdict {
@@ -18,10 +19,11 @@ static void put_yes_no(struct buf *text, const struct verdict *v)
 {
     buf_printf(text, v->can ? "yes" : "no");
     if (v->rule.len > 0) {
-        buf_printf(text, ", by: %.*s", (int) v->rule.len, (const char *) v->rule.ptr);
+        buf_put_text(text, ", by: ");
+        escape_put(text, buf_bytes(&v->rule));
     } else if (v->needs.len > 0) {
-        buf_printf(text, ", requires: %.*s", (int) v->needs.len,
-                   (const char *) v->needs.ptr);
+        buf_put_text(text, ", requires: ");
+        escape_put(text, buf_bytes(&v->needs));
     }
     buf_put_u8(text, '\n');
 }

@@ -5,6 +5,7 @@
 #include "cli/commands.h"
 #include "cli/common/json.h"
 #include "cli/common/report.h"
+#include "core/base/escape.h"
 
 typedef void (*put_fn)(struct buf *text, const msgpack_object *item);
 
@@ -57,9 +58,7 @@ static int print(const struct options *o, enum method method, const char *member
 
 static void put_member(struct buf *text, const msgpack_object *item, const char *name)
 {
-    const struct bytes value = rpc_bytes(rpc_member(item, name));
-
-    buf_printf(text, "%.*s", (int) value.len, (const char *) value.ptr);
+    escape_put(text, rpc_bytes(rpc_member(item, name)));
 }
 
 /* --- list --- */
@@ -81,9 +80,9 @@ static void put_key(struct buf *text, const msgpack_object *key)
 
 static void put_rule(struct buf *text, const msgpack_object *from)
 {
-    const struct bytes rule = rpc_bytes(from);
-
-    buf_printf(text, "    %.*s\n", (int) rule.len, (const char *) rule.ptr);
+    buf_put_text(text, "    ");
+    escape_put(text, rpc_bytes(from));
+    buf_put_u8(text, '\n');
 }
 
 static void put_user(struct buf *text, const msgpack_object *user)

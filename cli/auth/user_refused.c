@@ -10,6 +10,7 @@
 #include "cli/common/broadcast.h"
 #include "cli/common/json.h"
 #include "cli/common/report.h"
+#include "core/base/escape.h"
 
 enum { DENIALS_MAX = 10000 };
 
@@ -98,12 +99,13 @@ static void put_plain(struct buf *text, const struct refused_row *r,
     buf_printf(text, "%s %6llu  ", report_time(r->time_ms).text,
                (unsigned long long) r->count);
     if (part[0].len == 0) buf_printf(text, "removed key %llu", (unsigned long long) r->key);
-    buf_put_bytes_raw(text, part[0]);
-    buf_printf(text, ": %.*s %.*s", (int) part[1].len, (const char *) part[1].ptr,
-               (int) part[2].len, (const char *) part[2].ptr);
-    if (part[3].len > 0) {
-        buf_printf(text, "  requires: %.*s", (int) part[3].len, (const char *) part[3].ptr);
-    }
+    escape_put(text, part[0]);
+    buf_put_text(text, ": ");
+    escape_put(text, part[1]);
+    buf_put_u8(text, ' ');
+    escape_put(text, part[2]);
+    if (part[3].len > 0) buf_put_text(text, "  requires: ");
+    escape_put(text, part[3]);
     buf_put_u8(text, '\n');
 }
 

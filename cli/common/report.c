@@ -135,8 +135,20 @@ struct report_time report_time(uint64_t time_ms)
     return form;
 }
 
-int report_write(const char *command, struct bytes text)
+int report_write_raw(const char *command, struct bytes text)
 {
     if (os_write_all(STDOUT_FILENO, text)) return CLI_OK;
     return errno == EPIPE ? 128 + SIGPIPE : report_error(command, ERR_IO, strerror(errno));
+}
+
+int report_write(const char *command, struct bytes text)
+{
+    struct buf escaped = { 0 };
+
+    if (text.len == 0 || !isatty(STDOUT_FILENO)) return report_write_raw(command, text);
+    escape_put_lines(&escaped, text);
+    const int status = report_write_raw(command, buf_bytes(&escaped));
+
+    buf_fini(&escaped);
+    return status;
 }

@@ -43,7 +43,13 @@ struct report_time report_time(uint64_t time_ms);
 
 /* Writes all of `text` to stdout and returns the exit status. A full disk is an error. When
  * the reader has gone (`| head`) nothing is said, and the status is the one that a shell
- * gives to a program that SIGPIPE ended. */
+ * gives to a program that SIGPIPE ended.
+ *
+ * On a terminal, control characters other than line endings and tabs are escaped. Files and
+ * pipes get the exact bytes. A report must escape each user's text itself (escape_put()), so
+ * that the text cannot forge a line. */
 int report_write(const char *command, struct bytes text);
+/* The same without escaping, for text with our own colours or cursor movements. */
+int report_write_raw(const char *command, struct bytes text);
 
 #endif

@@ -10,6 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "core/base/escape.h"
 #include "core/base/os_file.h"
 #include "core/base/os_time.h"
 
@@ -80,11 +81,12 @@ static bool begin(void)
 static void format_line(char *line, const char *command, const char *format,
                         va_list arguments)
 {
-    int len = snprintf(line, LINE_BYTES - 1, "tidelock: %s: ", command);
+    char text[LINE_BYTES];
+    const size_t len = (size_t) snprintf(text, sizeof text, "tidelock: %.64s: ", command);
 
-    len += vsnprintf(line + len, LINE_BYTES - 1 - (size_t) len, format, arguments);
-    if (len > LINE_BYTES - 2) len = LINE_BYTES - 2;
-    strcpy(line + len, "\n");
+    vsnprintf(text + len, sizeof text - len, format, arguments);
+    (void) escape_copy(bytes_str(text), line, LINE_BYTES - 1);
+    strcpy(line + strlen(line), "\n");
 }
 
 /* Where no thread is to be had: now, or never. A line is short enough for a pipe that has

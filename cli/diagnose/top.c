@@ -158,6 +158,14 @@ static int look(const struct options *o, struct look *l)
     return status;
 }
 
+static int print_page(const struct options *o, bool screen, struct bytes text)
+{
+    const int status =
+        screen ? report_write_raw(o->command, BYTES_LIT("\033[H\033[2J")) : 0;
+
+    return status != 0 ? status : report_write(o->command, text);
+}
+
 static int tell(const struct options *o, const struct look *before, const struct look *now,
                 bool screen, row_order order)
 {
@@ -168,9 +176,8 @@ static int tell(const struct options *o, const struct look *before, const struct
     subtract(&shown, before);
     if (count_of(&shown) > 0)
         qsort(shown.clients.ptr, count_of(&shown), sizeof(struct busy_client), order);
-    if (screen) buf_printf(&text, "\033[H\033[2J");
     (o->json ? put_json : put_plain)(&text, &shown);
-    const int status = report_write(o->command, buf_bytes(&text));
+    const int status = print_page(o, screen, buf_bytes(&text));
     buf_fini(&shown.clients);
     buf_fini(&text);
     return status;
@@ -221,9 +228,8 @@ static int top_parts(const struct options *o, bool screen, bool recipes)
         status = (recipes ? top_groups_recipes : top_groups_paths)(o, &p);
         if (status != 0) break;
         buf_clear(&text);
-        if (screen) buf_printf(&text, "\033[H\033[2J");
         put_parts(&text, &p, o->json, recipes);
-        status = report_write(o->command, buf_bytes(&text));
+        status = print_page(o, screen, buf_bytes(&text));
         if (screen && !recipes) usleep(LOOK_US);
     } while (screen && status == 0);
     top_groups_fini(&p);

@@ -8,6 +8,7 @@
 #include "cli/commands.h"
 #include "cli/common/json.h"
 #include "cli/common/report.h"
+#include "core/base/escape.h"
 
 enum { FLUSH_BYTES = 65536 };
 
@@ -48,18 +49,27 @@ static void put_colour(struct printing *p, const char *colour)
     if (p->coloured) buf_put_bytes_raw(&p->text, bytes_str(colour));
 }
 
+static void put_data(struct printing *p, const msgpack_object *data)
+{
+    struct buf json = { 0 };
+
+    json_from_msgpack(&json, data);
+    (p->terminal ? escape_put_lines : buf_put_bytes_raw)(&p->text, buf_bytes(&json));
+    buf_fini(&json);
+}
+
 static void put_plain(struct printing *p, struct bytes name, uint64_t level, bool parent,
                       const msgpack_object *data)
 {
     buf_printf(&p->text, "%*s", (int) (2 * level), "");
     put_colour(p, parent ? "\x1b[1;34m" : "");
-    if (p->terminal) columns_put_visible(&p->text, name);
+    if (p->terminal) escape_put(&p->text, name);
     else buf_put_bytes_raw(&p->text, name);
     put_colour(p, parent ? "\x1b[0m" : "");
     if (data != NULL) {
         buf_put_u8(&p->text, ' ');
         put_colour(p, "\x1b[2m");
-        json_from_msgpack(&p->text, data);
+        put_data(p, data);
         put_colour(p, "\x1b[0m");
     }
     buf_put_u8(&p->text, '\n');
@@ -173,7 +183,9 @@ static int ask_page(struct printing *p, struct remote *remote, const char *path)
 static void flush(struct printing *p, size_t at_least)
 {
     if (p->text.len < at_least) return;
-    p->status = report_write(p->o->command, buf_bytes(&p->text));
+    const bool has_colours = p->coloured && !p->o->json;
+
+    p->status = (has_colours ? report_write_raw : report_write)(p->o->command, buf_bytes(&p->text));
     buf_clear(&p->text);
 }
 

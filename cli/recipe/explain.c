@@ -4,6 +4,7 @@
 #include "cli/common/broadcast.h"
 #include "cli/common/json.h"
 #include "cli/common/report.h"
+#include "core/base/escape.h"
 
 static const msgpack_object *item(const msgpack_object *list, uint32_t i)
 {
@@ -18,11 +19,6 @@ static struct bytes text_at(const msgpack_object *list, uint32_t i)
     return rpc_bytes(item(list, i));
 }
 
-static void put_text(struct buf *out, struct bytes text)
-{
-    if (text.ptr != NULL) buf_put_bytes_raw(out, text);
-}
-
 /* "would answer 5", "would wait for /a /b", "would fail: no_node: ..." */
 static void put_outcome(struct buf *out, const msgpack_object *e)
 {
@@ -32,7 +28,7 @@ static void put_outcome(struct buf *out, const msgpack_object *e)
 
     if (rpc_member(e, "error") != NULL) {
         buf_put_bytes_raw(out, BYTES_LIT("would fail: "));
-        put_text(out, rpc_bytes(rpc_member(e, "message")));
+        escape_put(out, rpc_bytes(rpc_member(e, "message")));
     } else if (!rpc_is_true(rpc_member(e, "waits"))) {
         buf_put_bytes_raw(out, BYTES_LIT("would return "));
         json_from_msgpack(out, value);
@@ -40,7 +36,7 @@ static void put_outcome(struct buf *out, const msgpack_object *e)
         buf_put_bytes_raw(out, BYTES_LIT("would wait for"));
         for (uint32_t i = 0; item(paths, i) != NULL; i++) {
             buf_put_u8(out, ' ');
-            put_text(out, text_at(paths, i));
+            escape_put(out, text_at(paths, i));
         }
         if (within_ms > 0) {
             buf_printf(out, ", for up to %llu ms", (unsigned long long) within_ms);
@@ -59,7 +55,7 @@ static void put_steps(struct buf *out, const msgpack_object *steps)
                    (const char *) place.ptr,
                    (unsigned long long) rpc_uint(item(step, 3), 0), (int) function.len,
                    (const char *) function.ptr);
-        put_text(out, text_at(step, 2));
+        escape_put(out, text_at(step, 2));
         buf_put_u8(out, '\n');
     }
 }
@@ -72,15 +68,15 @@ static void put_changes(struct buf *out, const msgpack_object *e)
         const msgpack_object *write = item(writes, i);
 
         buf_put_bytes_raw(out, BYTES_LIT("writes "));
-        put_text(out, text_at(write, 0));
+        escape_put(out, text_at(write, 0));
         buf_put_u8(out, ' ');
-        put_text(out, text_at(write, 1));
+        escape_put(out, text_at(write, 1));
         buf_printf(out, " (%llu bytes)\n",
                    (unsigned long long) rpc_uint(item(write, 2), 0));
     }
     for (uint32_t i = 0; item(wakes, i) != NULL; i++) {
         buf_put_bytes_raw(out, BYTES_LIT("wakes "));
-        put_text(out, text_at(wakes, i));
+        escape_put(out, text_at(wakes, i));
         buf_put_u8(out, '\n');
     }
     buf_printf(out, "costs %llu of %u fuel\n",

@@ -8,6 +8,7 @@
 #include "cli/recipe/explain.h"
 #include "cli/common/json.h"
 #include "cli/common/report.h"
+#include "core/base/escape.h"
 #include "core/client/protocol/core.h"
 
 /* Lines, each with the time by which all are put in order. */
@@ -65,12 +66,19 @@ static void lines_end(struct log_lines *l, struct buf *out, const char *separato
 
 static void put_member(struct buf *out, const msgpack_object *map, const char *name)
 {
-    const struct bytes text = rpc_bytes(rpc_member(map, name));
-
-    if (text.ptr != NULL) buf_put_bytes_raw(out, text);
+    escape_put(out, rpc_bytes(rpc_member(map, name)));
 }
 
 /* --- what runs said --- */
+
+static void put_arguments(struct buf *out, const msgpack_object *args)
+{
+    struct buf json = { 0 };
+
+    json_from_msgpack(&json, args);
+    escape_put(out, buf_bytes(&json));
+    buf_fini(&json);
+}
 
 static void put_failure(struct buf *out, const char *begin, const msgpack_object *run)
 {
@@ -88,7 +96,7 @@ static void put_failure(struct buf *out, const char *begin, const msgpack_object
         put_member(out, run, "path");
     } else if (args != NULL && args->type != MSGPACK_OBJECT_NIL) {
         buf_put_bytes_raw(out, BYTES_LIT("\n    with "));
-        json_from_msgpack(out, args);
+        put_arguments(out, args);
     }
     buf_put_u8(out, '\n');
 }
@@ -98,18 +106,18 @@ static void put_run(struct buf *out, const msgpack_object *run)
 {
     const msgpack_object *said = rpc_member(run, "said");
     const struct bytes function = rpc_bytes(rpc_member(run, "function"));
-    char begin[200];
+    char begin[sizeof(struct report_time) + ESCAPE_MAX];
 
-    snprintf(begin, sizeof begin, "%s %.*s",
-             report_time(rpc_uint(rpc_member(run, "time_ms"), 0)).text, (int) function.len,
-             (const char *) function.ptr);
+    snprintf(begin, sizeof begin, "%s %s",
+             report_time(rpc_uint(rpc_member(run, "time_ms"), 0)).text,
+             escape_text(function).text);
     for (uint32_t i = 0;
          said != NULL && said->type == MSGPACK_OBJECT_ARRAY && i < said->via.array.size;
          i++) {
         const struct bytes text = rpc_bytes(&said->via.array.ptr[i]);
 
         buf_printf(out, "%s: ", begin);
-        if (text.ptr != NULL) buf_put_bytes_raw(out, text);
+        escape_put(out, text);
         buf_put_u8(out, '\n');
     }
     if (rpc_member(run, "error") != NULL) put_failure(out, begin, run);
@@ -187,7 +195,7 @@ static void put_call(struct buf *out, const msgpack_object *call)
     const uint64_t version = rpc_uint(rpc_member(call, "version"), 0);
     const struct bytes function = rpc_bytes(rpc_member(call, "function"));
 
-    buf_printf(out, "%-28.*s since %s", (int) function.len, (const char *) function.ptr,
+    buf_printf(out, "%-28s since %s", escape_text(function).text,
                report_time(rpc_uint(rpc_member(call, "since_ms"), 0)).text);
     if (version != 0) {
         buf_printf(out, " on version %llu%s", (unsigned long long) version,
@@ -200,7 +208,7 @@ static void put_call(struct buf *out, const msgpack_object *call)
         const struct bytes path = rpc_bytes(&paths->via.array.ptr[i]);
 
         buf_put_u8(out, ' ');
-        if (path.ptr != NULL) buf_put_bytes_raw(out, path);
+        escape_put(out, path);
     }
     buf_put_u8(out, '\n');
 }

@@ -7,6 +7,7 @@
 #include "cli/common/broadcast.h"
 #include "cli/common/json.h"
 #include "cli/common/report.h"
+#include "core/base/escape.h"
 #include "core/base/errors.h"
 
 enum { FUNCTIONS_MAX = 4096, COUNTS = 10 };
@@ -89,13 +90,14 @@ static void put_plain(struct buf *text, const struct function *f, uint64_t now_m
 {
     const uint64_t *n = f->counts, runs = n[RUNS] == 0 ? 1 : n[RUNS];
 
-    buf_printf(text, "%-28s %10llu %10llu %8llu %8llu %8llu %9llu %9llu", f->name,
+    buf_printf(text, "%-28s %10llu %10llu %8llu %8llu %8llu %9llu %9llu", escape_text(bytes_str(f->name)).text,
                ull(n[CALLS]), ull(n[RUNS]), ull(n[WAITS]), ull(n[ERRORS]), ull(n[OVER]),
                ull(n[FUEL] / runs), ull(n[TIME] * 1000 / runs));
     if (n[RESTS_UNTIL] > now_ms) {
         buf_printf(text, " throttled for %llu ms", ull(n[RESTS_UNTIL] - now_ms));
     }
-    if (f->last_error[0] != '\0') buf_printf(text, " last error: %s", f->last_error);
+    if (f->last_error[0] != '\0') buf_put_text(text, " last error: ");
+    escape_put(text, bytes_str(f->last_error));
     buf_put_u8(text, '\n');
 }
 

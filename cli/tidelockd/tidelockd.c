@@ -5,6 +5,7 @@
 
 #include "cli/common/std_fds.h"
 #include "core/base/errors.h"
+#include "core/base/escape.h"
 #include "core/log/log.h"
 #include "core/machine/batch.h"
 #include "core/rpc/rpc.h"
@@ -75,8 +76,12 @@ static int print_metrics(void)
 
 static void print_line(void *ctx, const char *text)
 {
+    struct buf line = { 0 };
+
     (void)ctx;
-    puts(text);
+    escape_put_lines(&line, bytes_str(text));
+    buf_put_u8(&line, '\n');
+    print(&line);
 }
 
 static void drop_line(void *ctx, const char *text)

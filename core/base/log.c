@@ -6,6 +6,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "core/base/escape.h"
 #include "core/base/log_recent.h"
 #include "core/base/log_writer.h"
 
@@ -34,7 +35,7 @@ size_t log_format(char line[LOG_LINE_BYTES], const char *level, const char *comp
 
 void log_line(enum log_level level, const char *component, const char *format, ...)
 {
-    char line[LOG_LINE_BYTES], text[1800];
+    char line[LOG_LINE_BYTES], text[1800], escaped[sizeof text];
     va_list args;
 
     if (level > level_max) return;
@@ -44,7 +45,8 @@ void log_line(enum log_level level, const char *component, const char *format, .
     for (char *at = text; *at != '\0'; at++) { /* one event stays one line */
         if (*at == '\n' || *at == '\r') *at = ' ';
     }
-    const size_t len = log_format(line, level_names[level], component, text);
+    (void) escape_copy(bytes_str(text), escaped, sizeof escaped);
+    const size_t len = log_format(line, level_names[level], component, escaped);
     if (level <= LOG_WARN) log_recent_keep(bytes_of(line, len));
     log_put(line, len);
 }

@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "core/access/principal.h"
+#include "core/base/escape.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/utf8.h"
@@ -25,11 +26,13 @@ static void put_text(struct buf *out, struct bytes text)
     for (size_t i = 0; i < text.len; i++)
         plain &= text.ptr[i] > ' ' && strchr("\"\\=", text.ptr[i]) == NULL;
     if (!plain) buf_put_u8(out, '"');
-    for (size_t i = 0; i < text.len; i++) {
+    for (size_t i = 0; i < text.len;) {
         const uint8_t c = text.ptr[i];
+        char step[ESCAPE_STEP_MAX];
 
+        i += escape_step(bytes_of(text.ptr + i, text.len - i), step);
         if (c == '"' || c == '\\') buf_put_u8(out, '\\');
-        buf_put_u8(out, c < ' ' ? '.' : c);
+        buf_put_text(out, c < ' ' ? "." : step);
     }
     if (!plain) buf_put_u8(out, '"');
 }
