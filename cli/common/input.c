@@ -37,10 +37,23 @@ static int fail_large(const struct options *o, const char *name, int fd)
     return fail(o, name, ERR_TOO_LARGE, why);
 }
 
+bool input_is_stdin(const char *name)
+{
+    return strcmp(name, "-") == 0 || strcmp(name, "/dev/stdin") == 0;
+}
+
+/* cli/shell/run.c gives the commands of a script an input that cannot be read. */
+static const char *input_error_text(int error)
+{
+    return error == EBADF ? "it cannot be read, as in a script of `tidelock shell`; pass an "
+                            "argument or a file"
+                          : strerror(error);
+}
+
 static int read_all(const struct options *o, const char *name, int fd, struct buf *data)
 {
     if (!os_read_all(fd, data, REQUEST_BYTES_MAX))
-        return fail(o, name, ERR_IO, strerror(errno));
+        return fail(o, name, ERR_IO, input_error_text(errno));
     return data->len > REQUEST_BYTES_MAX ? fail_large(o, name, fd) : 0;
 }
 
@@ -48,7 +61,7 @@ int input_read(const struct options *o, const char *name, struct buf *data)
 {
     int fd, status;
 
-    if (strcmp(name, "-") == 0) return read_all(o, "standard input", STDIN_FILENO, data);
+    if (input_is_stdin(name)) return read_all(o, "standard input", STDIN_FILENO, data);
     fd = open(name, O_RDONLY | O_CLOEXEC);
     if (fd < 0) return fail(o, name, ERR_IO, strerror(errno));
     status = read_all(o, name, fd, data);

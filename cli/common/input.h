@@ -4,6 +4,8 @@
 
 #include "cli/common/options.h"
 
+bool input_is_stdin(const char *name); /* "-" or /dev/stdin */
+
 /* Appends all of a file, or of standard input for "-"; at most REQUEST_BYTES_MAX. Returns
  * 0, or the exit status of a mistake that was told. `data` has memory afterwards, also when
  * nothing was read: empty is not null. */

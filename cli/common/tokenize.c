@@ -3,9 +3,18 @@
 #include <ctype.h>
 #include <stdlib.h>
 
+#include "core/base/text.h"
+
+#define NO_BREAK_SPACE "\xc2\xa0"
+
+static bool is_escape(char quote, char next)
+{
+    return quote == 0 || (quote == '"' && (next == '"' || next == '\\'));
+}
+
 /* Copies one word to *to; *at then stands behind it. Returns the quote that is open at the
  * end of the line, '\\' for a lone backslash, or 0. */
-static char take_word(const char **at, char **to)
+static char take_word(const char **at, char **to, bool *has_no_break_space)
 {
     char quote = 0;
 
@@ -16,12 +25,13 @@ static char take_word(const char **at, char **to)
             quote = 0;
         } else if (quote == 0 && (c == '"' || c == '\'')) {
             quote = c;
-        } else if (c == '\\' &&
-                   (quote == 0 || (quote == '"' && (next == '"' || next == '\\')))) {
+        } else if (c == '\\' && is_escape(quote, next)) {
             *at += 1;
             if (next == '\0') return c;
             *(*to)++ = next;
         } else {
+            if (quote == 0 && strncmp(*at, NO_BREAK_SPACE, 2) == 0)
+                *has_no_break_space = true;
             *(*to)++ = c;
         }
     }
@@ -32,6 +42,7 @@ const char *shell_words_split(struct shell_words *w, const char *line)
 {
     char *to = w->text = mem_alloc(2 * strlen(line) + 1); /* a zero behind each word */
     char open = 0;
+    bool has_no_break_space = false;
 
     w->count = 0;
     w->last = 0;
@@ -45,7 +56,7 @@ const char *shell_words_split(struct shell_words *w, const char *line)
         }
         w->at[w->count++] = to;
         w->last = (size_t) (at - line);
-        open = take_word(&at, &to);
+        open = take_word(&at, &to, &has_no_break_space);
         *to++ = '\0';
         w->goes_on = *at == '\0' || open != 0;
     }
@@ -54,7 +65,61 @@ const char *shell_words_split(struct shell_words *w, const char *line)
     if (open != 0)
         return open == '"' ? "a double quote is not closed"
                            : "a single quote is not closed";
+    if (has_no_break_space) {
+        return "it contains a no-break space (U+00A0): replace it with a space, or quote "
+               "it";
+    }
     return NULL;
+}
+
+bool shell_is_comment(struct bytes line)
+{
+    return bytes_begin_with(text_trim(line), BYTES_LIT("#"));
+}
+
+/* An apostrophe inside a word does not continue on the next line, where it would swallow other
+ * commands. */
+static size_t command_len(struct bytes text)
+{
+    const char *all = (const char *) text.ptr;
+    bool spans_lines = false;
+    char quote = 0;
+
+    for (size_t i = 0; i < text.len; i++) {
+        const char c = all[i], next = i + 1 < text.len ? all[i + 1] : '\n';
+
+        if ((c == '\n' || c == '\r') && (quote == 0 || !spans_lines)) return i;
+        if (quote != 0 && c == quote) {
+            quote = 0;
+        } else if (quote == 0 && (c == '"' || c == '\'')) {
+            quote = c;
+            spans_lines = i > 0 && strchr(" \t\"'", all[i - 1]) != NULL;
+        } else if (c == '\\' && is_escape(quote, next) && next != '\n' && next != '\r') {
+            i++;
+        }
+    }
+    return text.len;
+}
+
+void shell_command_take(struct bytes *rest, struct buf *command)
+{
+    const struct bytes text = text_without_bom(*rest);
+    const struct bytes first_line = text_line(rest);
+
+    buf_clear(command);
+    if (!shell_is_comment(first_line)) {
+        const size_t len = command_len(text);
+
+        for (size_t i = 0; i < len; i++) {
+            const bool is_crlf =
+                text.ptr[i] == '\r' && i + 1 < len && text.ptr[i + 1] == '\n';
+
+            if (!is_crlf) buf_put_u8(command, text.ptr[i]);
+        }
+        *rest = bytes_of(text.ptr + len, text.len - len);
+        (void) text_line(rest); /* the line ending */
+    }
+    buf_put_u8(command, '\0');
 }
 
 void shell_words_free(struct shell_words *w)
@@ -67,7 +132,10 @@ void shell_words_quote(struct buf *out, struct bytes word)
 {
     if (word.len == 0) buf_put_bytes_raw(out, BYTES_LIT("''"));
     for (size_t i = 0; i < word.len; i++) {
-        if (isspace(word.ptr[i]) || strchr("\"'\\", word.ptr[i]) != NULL)
+        const struct bytes rest = bytes_of(word.ptr + i, word.len - i);
+
+        if (isspace(word.ptr[i]) || bytes_begin_with(rest, BYTES_LIT(NO_BREAK_SPACE)) ||
+            strchr("\"'\\", word.ptr[i]) != NULL)
             buf_put_u8(out, '\\');
         buf_put_u8(out, word.ptr[i]);
     }

@@ -20,6 +20,14 @@ struct shell_words {
 const char *shell_words_split(struct shell_words *w, const char *line);
 void shell_words_free(struct shell_words *w);
 
+/* A comment must be skipped before it is split, because its quotes need not be closed. */
+bool shell_is_comment(struct bytes line);
+
+/* Takes the next command off `rest`, which must not be empty, and stores it with a NUL; a comment
+ * becomes an empty command. A command ends with its line, except inside a quoted word, where CRLF
+ * becomes LF. */
+void shell_command_take(struct bytes *rest, struct buf *command);
+
 /* Appends the word, quoted so that it parses back as the same single word. */
 void shell_words_quote(struct buf *out, struct bytes word);
 

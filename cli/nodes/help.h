@@ -55,8 +55,8 @@
     "the same arguments and flags as the command of that name. An OP can also be a\n"       \
     "condition: \"check PATH [--version N]\" or \"absent PATH\". If any operation fails,\n" \
     "none is applied; a failed condition gives exit status 5. Without OP, operations are\n" \
-    "read from standard input, one per line. Prints the created paths and the data that\n"  \
-    "was read.\n"                                                                           \
+    "read from standard input, one per line; a quoted value may span lines. Prints the\n"   \
+    "created paths and the data that was read.\n"                                           \
     "\n"                                                                                    \
     "Example:\n"                                                                            \
     "  tidelock txn 'absent /blue' 'create /green on'\n"                                    \

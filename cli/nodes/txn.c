@@ -13,6 +13,7 @@
 #include "cli/common/report.h"
 #include "cli/common/tokenize.h"
 #include "core/base/suggest.h"
+#include "core/base/text.h"
 
 static const struct command conditions[] = {
     { TOPIC_NODES, "check", "PATH", "", "", FLAG_BIT(VERSION), 1, 1, false, NULL },
@@ -73,7 +74,8 @@ static int pack_data(struct txn_ops *t, const struct options *o, bool needed)
     bool given;
     int status;
 
-    if (t->from_input && strcmp(from, "-") == 0) {
+    if (t->from_input &&
+        (strcmp(from, "-") == 0 || (options_given(o, FLAG_FILE) && input_is_stdin(from)))) {
         return report_usage(
             o->command, "standard input is already used for the operations; pass the data "
                         "with --file FILE");
@@ -188,13 +190,15 @@ static int read_op(struct txn_ops *t, struct shell_words *w)
 static int read_line(struct txn_ops *t, const char *line)
 {
     struct shell_words w;
+
+    if (shell_is_comment(bytes_str(line))) return 0;
     const char *why = shell_words_split(&w, line);
     int status = 0;
 
     if (why != NULL) {
         status = report_usage(t->o->command, "operation %u cannot be parsed: %s",
                               t->count + 1, why);
-    } else if (w.count > 0 && w.at[0][0] != '#') {
+    } else if (w.count > 0) {
         status = read_op(t, &w);
     }
     shell_words_free(&w);
@@ -203,20 +207,22 @@ static int read_line(struct txn_ops *t, const char *line)
 
 static int read_input(struct txn_ops *t)
 {
-    struct buf text = { 0 };
+    struct buf text = { 0 }, command = { 0 };
     int status = input_read(t->o, "-", &text);
+    struct bytes rest = buf_bytes(&text);
 
-    if (status == 0 && memchr(text.ptr, '\0', text.len) != NULL) {
+    if (status == 0 && text_is_utf16(rest)) {
+        status = report_usage(t->o->command, "standard input is UTF-16: pass UTF-8 text");
+    } else if (status == 0 && memchr(text.ptr, '\0', text.len) != NULL) {
         status = report_usage(t->o->command,
                               "standard input contains a NUL byte: pass UTF-8 text");
     }
-    buf_put_u8(&text, '\0');
     t->from_input = true;
-    for (char *line = (char *) text.ptr, *next; status == 0 && line != NULL; line = next) {
-        next = strchr(line, '\n');
-        if (next != NULL) *next++ = '\0';
-        status = read_line(t, line);
+    while (status == 0 && rest.len > 0) {
+        shell_command_take(&rest, &command);
+        status = read_line(t, (const char *) command.ptr);
     }
+    buf_fini(&command);
     buf_fini(&text);
     return status;
 }

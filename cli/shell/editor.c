@@ -1,13 +1,16 @@
 #include "cli/shell/editor.h"
 
+#include <errno.h>
 #include <histedit.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <wchar.h>
 
 #include "cli/common/report.h"
 #include "cli/common/tokenize.h"
+#include "core/base/escape.h"
 #include "core/base/os_input.h"
 
 enum { HISTORY_LINES = 1000, SHOWN_MAX = 200 };
@@ -19,6 +22,7 @@ struct shell_edit {
     shell_complete_fn fn;
     void *ctx;
     bool cancelled;
+    bool has_invalid_bytes; /* in the line that is being typed */
     struct buf line;
 };
 
@@ -28,6 +32,32 @@ static char *prompt_of(EditLine *edit)
 
     el_get(edit, EL_CLIENTDATA, &e);
     return (char *) (uintptr_t) e->prompt; /* it is only read */
+}
+
+/* Replaces libedit's reader, which silently drops bytes that are invalid in the locale. */
+static int read_character(EditLine *edit, wchar_t *c)
+{
+    struct shell_edit *e;
+    mbstate_t state = { 0 };
+
+    el_get(edit, EL_CLIENTDATA, &e);
+    for (;;) {
+        char byte;
+        const ssize_t got = read(STDIN_FILENO, &byte, 1);
+
+        if (got < 0 && errno == EINTR) {
+            el_set(edit, EL_REFRESH); /* the window was resized, or the shell was resumed */
+            continue;
+        }
+        if (got <= 0) return (int) got;
+        const size_t len = mbrtowc(c, &byte, 1, &state);
+
+        if (len == (size_t) -2) continue;
+        if (len != (size_t) -1) return 1;
+        e->has_invalid_bytes = true;
+        *c = byte == '\r' || byte == '\n' ? (wchar_t) byte : L'?';
+        return 1;
+    }
 }
 
 /* --- ^C --- */
@@ -86,8 +116,8 @@ static void show(const struct complete *c)
             printf("... and %zu more\n", c->count - i);
             break;
         }
-        printf(what.len > 0 ? "%-24.*s %.*s\n" : "%.*s%.*s\n", (int) word.len,
-               (const char *) word.ptr, (int) what.len, (const char *) what.ptr);
+        printf(what.len > 0 ? "%-24s %s\n" : "%s%s\n", escape_text(word).text,
+               escape_text(what).text);
     }
     fflush(stdout);
 }
@@ -219,6 +249,7 @@ struct shell_edit *shell_edit_open(const char *file, shell_complete_fn fn, void 
     load(e);
     el_set(e->edit, EL_CLIENTDATA, e);
     el_set(e->edit, EL_PROMPT, prompt_of);
+    el_set(e->edit, EL_GETCFN, read_character);
     el_set(e->edit, EL_EDITOR, "emacs");
     el_set(e->edit, EL_SIGNAL, 1);
     el_set(e->edit, EL_HIST, history, e->history);
@@ -246,13 +277,19 @@ enum shell_read shell_edit_read(struct shell_edit *e, const char *prompt, const 
     const char *text;
 
     e->prompt = prompt;
-    e->cancelled = false;
+    e->cancelled = e->has_invalid_bytes = false;
     text = el_gets(e->edit, &count);
     if (e->cancelled) {
         fputs("^C\n", stdout);
         return SHELL_CANCELLED;
     }
     if (text == NULL || count <= 0) return SHELL_END;
+    if (e->has_invalid_bytes) {
+        report_note("shell",
+                    "the line was not run, because the terminal sent bytes that are "
+                    "invalid in this locale: set LANG to the terminal's encoding");
+        return SHELL_CANCELLED;
+    }
     buf_clear(&e->line);
     buf_put(&e->line, text, strcspn(text, "\r\n"));
     buf_put_u8(&e->line, '\0');

@@ -7,9 +7,9 @@
     "Reads one command per line, without the \"tidelock\" prefix. Tab completes commands,\n" \
     "flags, paths and recipes. `cd PATH` sets the base for relative paths, `lua LINE`\n"    \
     "runs Lua with a connection in the variable c, and `help` lists all commands. If the\n" \
-    "input is a pipe, the shell exits with the status of the last command. The history is\n" \
-    "saved in $TIDELOCK_HISTORY (default ~/.tidelock_history), except for lines that\n"     \
-    "start with a space."
+    "input is a pipe or a file, the shell stops at the first command that fails and exits\n" \
+    "with its status. The history is saved in $TIDELOCK_HISTORY (default\n"                 \
+    "~/.tidelock_history), except for lines that start with a space."
 
 #define COMPLETION_HELP                                                                     \
     "The packages install completion. To load it manually, run the line for your shell:\n"  \

@@ -52,6 +52,16 @@ static void tell(lua_State *L)
 
 /* --- the state --- */
 
+static int print_values(lua_State *L)
+{
+    size_t len;
+    const char *text = luaL_checklstring(L, 1, &len);
+
+    fflush(stdout);
+    (void) report_write("lua", bytes_of(text, len));
+    return 0;
+}
+
 /* Leaves the function that runs a text: cli/shell/within.lua. */
 static lua_State *open_state(const struct options *o)
 {
@@ -64,7 +74,8 @@ static lua_State *open_state(const struct options *o)
     lua_settop(L, 0);
     if (luaL_loadbuffer(L, (const char *) s->source, s->len, "=within.lua") == LUA_OK) {
         lua_pushstring(L, o->servers);
-        if (call(L, 1, 1) == LUA_OK) {
+        lua_pushcfunction(L, print_values);
+        if (call(L, 2, 1) == LUA_OK) {
             lua_setfield(L, LUA_REGISTRYINDEX, "tidelock.shell");
             return L;
         }
@@ -85,6 +96,7 @@ bool shell_lua_run(lua_State **lua, const struct options *o, const char *text, b
     lua_pushstring(L, text);
     if (call(L, 1, 1) != LUA_OK) {
         *failed = true;
+        fflush(stdout);
         tell(L);
         return true;
     }

@@ -1,16 +1,19 @@
 #include "cli/shell/run.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/wait.h>
+#include <unistd.h>
 
 #include "cli/shell/command_line.h"
 #include "cli/common/report.h"
 #include "cli/shell/path.h"
 #include "cli/common/tokenize.h"
+#include "core/base/check.h"
 
 extern char **environ;
 
@@ -84,7 +87,7 @@ static int wait_for(pid_t pid)
 }
 
 /* The terminal sends its ^C to all of us; it is meant for the command. */
-static int run(char **argv)
+static int run(char **argv, const posix_spawn_file_actions_t *files)
 {
     struct sigaction ignored = { .sa_handler = SIG_IGN }, before[2];
     posix_spawnattr_t how;
@@ -100,13 +103,32 @@ static int run(char **argv)
     posix_spawnattr_setflags(&how, POSIX_SPAWN_SETSIGDEF);
     sigaction(SIGINT, &ignored, &before[0]);
     sigaction(SIGQUIT, &ignored, &before[1]);
-    const int code = posix_spawn(&pid, "/proc/self/exe", NULL, &how, argv, environ);
+    const int code = posix_spawn(&pid, "/proc/self/exe", files, &how, argv, environ);
     const int status = code == 0 ? wait_for(pid) : CLI_FAILED;
 
     if (code != 0) report_note("shell", "%s: %s", argv[1], strerror(code));
     sigaction(SIGINT, &before[0], NULL);
     sigaction(SIGQUIT, &before[1], NULL);
     posix_spawnattr_destroy(&how);
+    return status;
+}
+
+/* In a script, standard input is /dev/null. That suits the programs that a command starts, but
+ * `set PATH -` must fail instead of storing an empty value. */
+static int run_with_input(char **argv, const struct command_line_state *l)
+{
+    const bool starts_programs =
+        l->command != NULL && (l->command->takes_rest || (l->given & FLAG_BIT(EXEC)) != 0);
+    posix_spawn_file_actions_t files;
+
+    CHECK(posix_spawn_file_actions_init(&files) == 0);
+    if (!starts_programs && !isatty(STDIN_FILENO)) {
+        CHECK(posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_WRONLY,
+                                               0) == 0);
+    }
+    const int status = run(argv, &files);
+
+    posix_spawn_file_actions_destroy(&files);
     return status;
 }
 
@@ -152,7 +174,7 @@ int shell_run(const struct options *o, const char *folder, char **words, size_t 
         is_one_of(l.command->name, looks) && (l.given & FLAG_BIT(HELP)) == 0) {
         argv[n++] = (char *) (uintptr_t) folder; /* it is only read */
     }
-    const int status = run(argv);
+    const int status = run_with_input(argv, &l);
 
     for (size_t i = 0; i < globals + count; i++) free(owned[i]);
     free(owned);

@@ -4,6 +4,9 @@
  * Each command runs in its own process, so it can be interrupted and behaves exactly as
  * it does outside the shell. This file keeps what outlives a command: the current node,
  * the history and the Lua state. */
+#include <errno.h>
+#include <fcntl.h>
+#include <langinfo.h>
 #include <locale.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,7 +20,9 @@
 #include "cli/shell/path.h"
 #include "cli/shell/run.h"
 #include "cli/common/tokenize.h"
+#include "core/base/escape.h"
 #include "core/base/os_input.h"
+#include "core/base/text.h"
 
 enum { STATEMENT_BYTES_MAX = 8 << 20 }; /* the largest value, with every byte escaped */
 
@@ -28,7 +33,8 @@ struct shell {
     struct buf text; /* Lua that goes on in the next line; or empty */
     bool in_lua;     /* lines are Lua until the end of input */
     bool ends;
-    int status; /* of the last command */
+    int status;      /* of the last command */
+    int exit_status; /* the argument of `exit` */
 };
 
 static const struct {
@@ -80,6 +86,26 @@ static int help(struct shell *s, char **words, size_t count)
     return status;
 }
 
+static int print_folder(const struct shell *s)
+{
+    char line[SHELL_PATH_MAX + 1];
+
+    snprintf(line, sizeof line, "%s\n", s->folder);
+    return report_write("pwd", bytes_str(line));
+}
+
+static int leave_with(struct shell *s, char **words, size_t count)
+{
+    uint64_t status = CLI_OK;
+
+    if (count > 2 || (count == 2 && !options_read_number(words[1], 0, 255, &status))) {
+        return report_usage(words[0], "expected no argument, or a status from 0 to 255");
+    }
+    s->ends = true;
+    s->exit_status = (int) status;
+    return CLI_OK;
+}
+
 /* False: it is none of the shell's own. */
 static bool run_builtin(struct shell *s, char **words, size_t count)
 {
@@ -90,11 +116,10 @@ static bool run_builtin(struct shell *s, char **words, size_t count)
                                              count - 1)
                               : change_folder(s, count == 2 ? words[1] : "/");
     } else if (strcmp(words[0], "pwd") == 0) {
-        printf("%s\n", s->folder);
-        fflush(stdout);
-        s->status = CLI_OK;
+        s->status =
+            count > 1 ? report_usage("pwd", "expected no argument") : print_folder(s);
     } else if (strcmp(words[0], "exit") == 0 || strcmp(words[0], "quit") == 0) {
-        s->ends = true;
+        s->status = leave_with(s, words, count);
     } else if (strcmp(words[0], "help") == 0) {
         s->status = help(s, words, count);
     } else if (strcmp(words[0], "shell") == 0) {
@@ -142,11 +167,12 @@ static void run_line(struct shell *s, const char *line)
         run_lua(s, lua);
         return;
     }
+    if (shell_is_comment(bytes_str(line))) return;
     const char *why = shell_words_split(&w, line);
 
     if (why != NULL) {
         s->status = report_usage("shell", "cannot parse the line: %s", why);
-    } else if (w.count > 0 && w.at[0][0] != '#' && !run_builtin(s, w.at, w.count)) {
+    } else if (w.count > 0 && !run_builtin(s, w.at, w.count)) {
         s->status = shell_run(s->o, s->folder, w.at, w.count);
     }
     shell_words_free(&w);
@@ -197,7 +223,8 @@ static void put_prompt(const struct shell *s, struct buf *prompt)
     if (s->text.len > 0) {
         buf_put_bytes_raw(prompt, BYTES_LIT("  >> "));
     } else {
-        buf_printf(prompt, s->in_lua ? "lua> " : "%s> ", s->folder);
+        escape_put(prompt, bytes_str(s->in_lua ? "lua" : s->folder));
+        buf_put_text(prompt, "> ");
     }
     buf_put_u8(prompt, '\0');
 }
@@ -217,6 +244,13 @@ static void leave(struct shell *s, enum shell_read read)
     s->ends = !inside;
 }
 
+/* In the C locale, libedit drops every character that is not ASCII. */
+static void choose_locale(void)
+{
+    setlocale(LC_CTYPE, "");
+    if (strcmp(nl_langinfo(CODESET), "ANSI_X3.4-1968") == 0) setlocale(LC_CTYPE, "C.UTF-8");
+}
+
 static int talk(struct shell *s)
 {
     char *file = history_file();
@@ -224,7 +258,7 @@ static int talk(struct shell *s)
     struct shell_edit *e;
     const char *line;
 
-    setlocale(LC_CTYPE, "");
+    choose_locale();
     e = shell_edit_open(file, complete, s);
     if (e == NULL) {
         free(file);
@@ -243,8 +277,10 @@ static int talk(struct shell *s)
     shell_edit_close(e);
     buf_fini(&prompt);
     free(file);
-    return CLI_OK;
+    return s->exit_status;
 }
+
+/* --- a script --- */
 
 static int report_input(const struct os_input *in)
 {
@@ -253,41 +289,62 @@ static int report_input(const struct os_input *in)
         return CLI_FAILED;
     }
     if (in->status == OS_INPUT_NOT_TEXT) {
-        return report_usage("shell",
-                            "the script contains a NUL byte: save it as UTF-8 text");
+        return report_usage(
+            "shell",
+            "the script contains a NUL byte, as UTF-16 text does: save it as UTF-8");
     }
     return report_usage("shell",
                         "a line or Lua statement of the script is longer than %d bytes",
                         STATEMENT_BYTES_MAX);
 }
 
-/* From a file or a pipe: nothing is asked, and the status is the last command's. */
-static int obey(struct shell *s)
+/* Later commands usually depend on earlier ones: after a failed `cd`, they would work on other
+ * nodes. */
+static int run_lines(struct shell *s, struct os_input *in)
 {
-    /* A script may be endless, as each statement runs and is forgotten. */
-    struct os_input in = { .file = stdin, .bytes_max = UINT64_MAX };
     struct buf line = { 0 };
+    unsigned long long number = 0;
 
-    while (!s->ends && os_input_line(&in, &line, STATEMENT_BYTES_MAX - s->text.len)) {
-        char *text = (char *) line.ptr;
-
-        text[strcspn(text, "\r\n")] = '\0';
-        run_line(s, text);
-        if (s->text.len >= STATEMENT_BYTES_MAX) in.status = OS_INPUT_LINE_TOO_LONG;
+    while (!s->ends && s->status == CLI_OK &&
+           os_input_line(in, &line, STATEMENT_BYTES_MAX - s->text.len)) {
+        number++;
+        line.ptr[strcspn((char *) line.ptr, "\n")] = '\0';
+        run_line(s, (const char *) text_without_bom(buf_bytes(&line)).ptr);
+        if (s->text.len >= STATEMENT_BYTES_MAX) in->status = OS_INPUT_LINE_TOO_LONG;
     }
     buf_fini(&line);
-    if (in.status != OS_INPUT_OK && in.status != OS_INPUT_END) return report_input(&in);
-    if (s->text.len > 0) {
-        s->status = report_usage("lua", "the input ends in the middle of a statement");
+    if (s->status != CLI_OK) {
+        report_note("shell", "the script was stopped because line %llu failed", number);
+        return s->status;
     }
-    return s->status;
+    if (in->status != OS_INPUT_OK && in->status != OS_INPUT_END) return report_input(in);
+    if (s->text.len == 0) return s->exit_status;
+    return report_usage("lua", "the input ends in the middle of a statement");
+}
+
+/* The script moves to another descriptor, so that no command can consume part of it. It may be
+ * endless, as each statement runs and is forgotten. */
+static int run_script(struct shell *s)
+{
+    const int fd = fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+    struct os_input in = { .file = fd < 0 ? NULL : fdopen(fd, "r"),
+                           .bytes_max = UINT64_MAX };
+    int status = CLI_FAILED;
+
+    if (in.file == NULL || freopen("/dev/null", "r", stdin) == NULL) {
+        report_note("shell", "standard input: %s", strerror(errno));
+    } else {
+        status = run_lines(s, &in);
+    }
+    if (in.file != NULL) fclose(in.file);
+    return status;
 }
 
 int command_shell(const struct options *o)
 {
     struct shell s = { .o = o, .folder = "/" };
 
-    const int status = isatty(STDIN_FILENO) ? talk(&s) : obey(&s);
+    const int status = isatty(STDIN_FILENO) ? talk(&s) : run_script(&s);
 
     shell_lua_close(s.lua);
     buf_fini(&s.text);

@@ -1,8 +1,9 @@
 -- within.lua -- what `tidelock shell` does with a text in Lua. Returns a function that runs it,
 -- prints its values, and returns false when the text goes on in the next line.
 
-local tidelock <const>, servers <const> = require "tidelock", ...
+local tidelock <const>, servers <const>, write <const> = require "tidelock", ...
 local DEPTH <const> = 5
+local FAILURE <const> = assert(debug.getregistry()["tidelock.error"])
 
 local function written(value, depth)
     if type(value) == "string" then return string.format("%q", value) end
@@ -23,13 +24,16 @@ local function written(value, depth)
     return "{" .. table.concat(parts, ", ") .. "}"
 end
 
+-- A method of the client returns nil and an error instead of raising it. That is a failure too.
 local function show(...)
+    local first <const>, second <const> = ...
+    if first == nil and getmetatable(second) == FAILURE then error(second) end
     local parts <const> = {}
     for i = 1, select("#", ...) do
         local value <const> = select(i, ...)
         parts[i] = type(value) == "string" and value or written(value, 1)
     end
-    if #parts > 0 then print(table.concat(parts, "\t")) end
+    if #parts > 0 then write(table.concat(parts, "\t") .. "\n") end
 end
 
 -- The connection is made when somebody uses it.

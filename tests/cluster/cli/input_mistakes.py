@@ -47,6 +47,19 @@ def file(name: str, data: bytes) -> str:
 
 
 @rule
+def txn_reads_the_same_operations_from_any_editor_as_from_arguments() -> None:
+    lines = [b"# don't edit", b"create /lines 'one", b"# two' ", b"", MARK + b"get /lines",
+             b"delete /lines"]
+    for end in (b"\n", b"\r\n"):
+        gives("/lines\none\n# two\n", "txn", stdin=MARK + end.join(lines))
+    gives("/cr\n", "txn", stdin=b"# comment\rcreate /cr x\rdelete /cr\r")
+    for stdin, part in ((b"create /a it's\ncreate /b don't\n", "quote is not closed"),
+                        ("create /a x".encode("utf-16"), "UTF-16")):
+        status, _, err = cli("txn", stdin=stdin)
+        assert status == USAGE and part in err, err
+
+
+@rule
 def data_comes_from_a_word_standard_input_or_a_file_in_every_command() -> None:
     some = file("some", b"any\nbytes\0")
     commands = {"create": ["create"], "set": ["set"], "config put": ["config", "put"]}

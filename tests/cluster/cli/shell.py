@@ -4,7 +4,9 @@ Method: one server. The terminal is tmux's: keys are sent, and what its screen s
 for. What each command and flag is called comes from --help, so nothing can be left out.
 """
 import os
+import pty
 import re
+import select
 import shlex
 import shutil
 import socket
@@ -169,19 +171,54 @@ def lines_from_a_pipe_are_obeyed() -> None:
 
 
 @rule
-def what_cannot_be_done_is_told_and_the_next_line_counts() -> None:
+def a_script_stops_at_the_first_failure() -> None:
     for line, part in (("get 'x", "a single quote is not closed"),
                        ("frob", "unknown command 'frob'"),
                        ("cd /none", "node does not exist"), ("cd a b", "one path"),
                        ("get /none", "node does not exist"), ("lua x y", "syntax error"),
                        ("lua error('oh')", "oh"), ("shell", "already in the tidelock shell"),
+                       ("lua c:delete('/none')", "no_node"), ("exit now", "status from 0"),
+                       ("set /apple -", "in a script"), ("txn", "in a script"),
+                       ("create /a\u00a0b", "no-break space"),
                        ("lua for i = 1, 2 do", "middle of a statement"),
                        ("get " + 5000 * "x", "the limit is 1024")):
         status, out, err = execute(TIDELOCK, "shell", data=line)
         assert status != 0 and part in err and out == "", "%s: %r" % (line[:40], (status, out, err))
         if "for" not in line:
-            same(execute(TIDELOCK, "shell", data=line + "\npwd")[:2], (0, "/\n"), line[:40])
-    same(execute(TIDELOCK, "shell", data="get /none")[0], NOT_FOUND, "the last one's status")
+            same(execute(TIDELOCK, "shell", data=line + "\npwd")[:2], (status, ""), line[:40])
+    status, _, err = execute(TIDELOCK, "shell", data="\ncd /ap\ndelete apple")
+    same((status, "line 2 failed" in err, cli("get", "/apple")), (NOT_FOUND, True, "10MB"), err)
+    same(execute(TIDELOCK, "shell", data="exit 9\npwd"), (9, "", ""), "exit")
+
+
+@rule
+def no_command_consumes_the_script() -> None:
+    script = "lock /consumer -- cat\nlua io.read('a')\n" + "#\n" * 50000 + "pwd"
+    same(execute(TIDELOCK, "shell", data=script), (0, "\n/\n", ""), "the output")
+
+
+@rule
+def a_script_may_come_from_any_editor() -> None:
+    for end in ("\n", "\r\n", "\r"):
+        script = end.join(["\ufeff# don't edit", "cd app", "", "\ufeffpwd"])
+        same(execute(TIDELOCK, "shell", data=script), (0, "/app\n", ""), repr(end))
+
+
+@rule
+def without_a_locale_typed_text_is_stored_exactly_or_rejected() -> None:
+    ours, theirs = pty.openpty()
+    env = {k: v for k, v in variables.items() if not k.startswith(("LC_", "LANG"))}
+    shown = b""
+    with subprocess.Popen([TIDELOCK, "shell"], stdin=theirs, stdout=theirs, stderr=theirs,
+                          env=dict(env, TIDELOCK_HISTORY="")) as shell:
+        for count, line in enumerate(("create /typed Zürich-€5\r".encode(),
+                                      "set /typed Zürich\r".encode("latin-1"), b"exit\r"), 1):
+            while shown.count(b"/> ") < count and select.select([ours], [], [], 30)[0]:
+                shown += os.read(ours, 4096)
+            os.write(ours, line)
+        shell.wait(30)
+    same(cli("get", "/typed"), "Zürich-€5", "the value")
+    assert b"invalid in this locale" in shown, shown
 
 
 class Terminal:
