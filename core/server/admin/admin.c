@@ -185,6 +185,7 @@ static void answer_inside(struct http_conn *v, const struct http_request *r,
 {
     const struct login login = login_check(v, r);
 
+    login_audit(v, r, &login);
     if (login.status == 403) {
         answer_line(reply, login.status, login.why);
     } else if (is_path(r, "/")) {

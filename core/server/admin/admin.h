@@ -40,7 +40,8 @@ struct admin {
     struct system_look system;
     bool looked; /* `system` was refreshed for the next metrics request */
     struct cluster_health cluster;
-    uint64_t lookups; /* the number of the latest session lookup */
+    uint64_t bad_key_ms; /* when a failed login was last audited; 0: never */
+    uint64_t lookups;    /* the number of the latest session lookup */
     uint8_t read_buffer[ADMIN_READ_BYTES];
 };
 

@@ -19,10 +19,11 @@ struct http_conn {
     struct tls_accept tls;
     struct buf in;                /* decrypted */
     struct session_lookup lookup; /* for the current request */
-    uint64_t since_ms; /* when the current phase began: request, response or idle */
-    uint64_t waits_ms; /* the deadline of a deferred response; 0: none */
-    bool last;         /* close the connection after the pending output */
-    bool input_ended;  /* the client has closed its sending side */
+    uint64_t since_ms;    /* when the current phase began: request, response or idle */
+    uint64_t waits_ms;    /* the deadline of a deferred response; 0: none */
+    bool last;            /* close the connection after the pending output */
+    bool input_ended;     /* the client has closed its sending side */
+    uint64_t audited_key; /* of the latest login in the audit log; 0: none */
     bool closing;
     bool near; /* on this machine */
     uv_shutdown_t parting;

@@ -1,7 +1,10 @@
 #include "core/server/admin/login.h"
 
 #include "core/machine/query.h"
+#include "core/server/clients/audit_log.h"
 #include "core/server/clients/authenticate.h"
+
+enum { BAD_KEY_AUDIT_MS = 1000 };
 
 static struct login reject(int status, const char *why)
 {
@@ -42,6 +45,20 @@ struct login login_check(const struct http_conn *v, const struct http_request *r
                       "use https:// on this port, or ssh -L");
     }
     return authenticate(v, r);
+}
+
+void login_audit(struct http_conn *v, const struct http_request *r, const struct login *l)
+{
+    struct admin *a = v->admin;
+
+    if (l->status == 200 && l->who.key != v->audited_key) {
+        v->audited_key = l->who.key;
+        audit_log_page_login(a->service, l->who.key, &v->stream);
+    } else if (l->status == 401 && r->authorization.ptr != NULL &&
+               uv_now(a->loop) - a->bad_key_ms >= BAD_KEY_AUDIT_MS) {
+        a->bad_key_ms = uv_now(a->loop);
+        audit_log_page_login(a->service, PRINCIPAL_ANYBODY, &v->stream);
+    }
 }
 
 /* NULL: everything is allowed. */

@@ -19,6 +19,9 @@ struct login {
 
 /* Also applies the `admin-ui` setting. */
 struct login login_check(const struct http_conn *v, const struct http_request *r);
+/* Audits a user's first request on a connection, and at most one unknown key per second, so
+ * that unauthenticated clients cannot flood the audit log. */
+void login_audit(struct http_conn *v, const struct http_request *r, const struct login *l);
 
 /* Whether the user may see clients, sessions, lock holders, the log and the
  * configuration. */

@@ -247,18 +247,28 @@ static void tell_denials(struct service *s)
     }
 }
 
-void audit_log_login(const struct conn *c, const char *result)
+static void put_login(struct service *s, uint64_t key, const uv_stream_t *stream,
+                      const char *action, const char *result)
 {
-    struct service *s = c->service;
     struct buf *out = &s->audit_log.lines;
     char address[ADDRESS_TEXT_MAX];
 
-    if (s->audit_log.files == NULL || c->who.key == PRINCIPAL_UNCHECKED) return;
-    address_of_caller(&c->stream, address);
+    if (s->audit_log.files == NULL || key == PRINCIPAL_UNCHECKED) return;
+    address_of_caller(stream, address);
     audit_put_time(out, clock_ms(CLOCK_REALTIME));
-    put_who(out, s, c->who.key);
-    buf_printf(out, " server=%" PRIu32 " do=login from=%s result=%s\n", s->config->id,
+    put_who(out, s, key);
+    buf_printf(out, " server=%" PRIu32 " do=%s from=%s result=%s\n", s->config->id, action,
                address, result);
+}
+
+void audit_log_login(const struct conn *c, const char *result)
+{
+    put_login(c->service, c->who.key, &c->stream, "login", result);
+}
+
+void audit_log_page_login(struct service *s, uint64_t key, const uv_stream_t *stream)
+{
+    put_login(s, key, stream, "page.login", key == PRINCIPAL_ANYBODY ? "bad_key" : "ok");
 }
 
 void audit_log_request(const struct conn *c, const char *method, struct bytes target)

@@ -31,5 +31,7 @@ void audit_log_login(const struct conn *c, const char *result);
 /* Records that a request was let in that needs `admin`, `backup` or `monitor`. Its outcome is
  * not known yet. `target` is its first argument, or empty. */
 void audit_log_request(const struct conn *c, const char *method, struct bytes target);
+/* Records a login to the admin page. `key` is PRINCIPAL_ANYBODY if it failed. */
+void audit_log_page_login(struct service *s, uint64_t key, const uv_stream_t *stream);
 
 #endif

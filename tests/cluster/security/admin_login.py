@@ -4,9 +4,11 @@ allow, and it reports servers that do not enforce the rules.
 Method: HTTP and HTTPS requests to a cluster of three, one of which is finally restarted as open.
 """
 import base64
+import glob
 import http.client
 import json
 import os
+import re
 import socket
 import sys
 from typing import Any, List, Optional, Tuple
@@ -110,6 +112,18 @@ def a_denied_path_is_missing_from_the_lock_holders() -> None:
         same(len(api("holds", "ann")["holds"]), 2)
         same([(h["path"], h["user"]) for h in api("holds", "oncall")["holds"]],
              [("/apps/open/l", "ann")])
+
+
+@rule
+def logins_are_in_the_audit_log() -> None:
+    def audited(pattern: str) -> bool:
+        text = ""
+        for path in glob.glob(os.path.join(cluster.folder, "0", "audit", "*")):
+            with open(path, encoding="utf-8") as file:
+                text += file.read()
+        return re.search(pattern, text) is not None
+    wait_for(lambda: audited(r"user=oncall .*do=page.login from=127\S+ result=ok"), "the login")
+    wait_for(lambda: audited(r"do=page.login from=127\S+ result=bad_key"), "the wrong key")
 
 
 @rule
