@@ -8,6 +8,7 @@
 #include "cli/cluster/help.h"
 #include "cli/commands.h"
 #include "cli/common/credentials.h"
+#include "cli/common/enforcement.h"
 #include "cli/common/help.h"
 #include "cli/common/interrupt.h"
 #include "cli/common/proctitle.h"
@@ -132,19 +133,23 @@ static const struct command commands[] = {
       "show a node's lock holder, waiters and last change, or slow requests",
       "Recognizes the built-in recipes by their nodes. Clients appear as program@host:pid\n"
       "unless they set their own name. `tidelock why slow` lists the slowest requests of\n"
-      "the last ten minutes, with likely causes.", 0, 1, 1, false, command_why },
+      "the last ten minutes, with likely causes.", FLAG_BIT(ANY), 1, 1, false, command_why },
     { TOPIC_DIAGNOSTICS, "top", "", "show the busiest clients, paths and recipes",
       "Shows each client's activity in the last second. The work column is the client's\n"
       "share of server time. Paths are grouped by their first three components. On a\n"
       "terminal, the display refreshes until interrupted.", FLAG_BIT(BY),
       0, 0, false, command_top },
     { TOPIC_DIAGNOSTICS, "session list", "", "list sessions and their clients",
-      "Lists only sessions whose client is connected. A session without a client expires\n"
-      "after its timeout.", 0, 0, 0, false, command_session_list },
-    { TOPIC_DIAGNOSTICS, "session end", "ID",
+      "A detached session has no connection, and expires after its timeout. Its key is the\n"
+      "one that opened it.", FLAG_BIT(SESSION_USER) | FLAG_BIT(SESSION_KEY),
+      0, 0, false, command_session_list },
+    { TOPIC_DIAGNOSTICS, "session end", "[ID]",
       "close a session; its locks are released after their lock delay",
       "Use this command when a client hangs while holding a lock. The client is notified\n"
-      "that its session has expired.", 0, 1, 1, false, command_session_end },
+      "that its session has expired. With --user or --key instead of ID, it ends all\n"
+      "matching sessions and prints their IDs. Remove a leaked key first, or its clients can\n"
+      "open new sessions.", FLAG_BIT(SESSION_USER) | FLAG_BIT(SESSION_KEY),
+      0, 1, false, command_session_end },
     { TOPIC_CLUSTER, "transfer", "", "transfer leadership to another server", TRANSFER_HELP,
       FLAG_BIT(NEXT_LEADER), 0, 0, false, command_transfer },
     { TOPIC_CLUSTER, "restart", "[HOST:PORT] [-- COMMAND]",
@@ -194,7 +199,8 @@ static const struct command commands[] = {
       FLAG_BIT(ADMIN) | FLAG_BIT(NOTE) | FLAG_BIT(CERT) | FLAG_BIT(KEY_TTL) |
       FLAG_BIT(ACCESS_TO), 1, 1, false, command_user_add },
     { TOPIC_SECURITY, "user remove", "NAME", "remove a user or one of the user's keys",
-      "The affected connections are closed immediately.", FLAG_BIT(KEY),
+      "The affected connections are closed immediately. Their sessions and locks remain\n"
+      "until they expire; `tidelock session end --user NAME` or `--key N` ends them now.", FLAG_BIT(KEY),
       1, 1, false, command_user_remove },
     { TOPIC_SECURITY, "user allow", "NAME RIGHTS [RECIPES] PATH",
       "grant a user permissions on a subtree", RULE_HELP, FLAG_BIT(NODE_ONLY) |
@@ -275,6 +281,14 @@ static const struct command commands[] = {
 };
 /* clang-format on */
 
+/* Users and rules are worth nothing on a server that does not enforce them. `user can` exits
+ * with 6 to say no. */
+static bool must_check_enforcement(const struct command *command, int status)
+{
+    if (strncmp(command->name, "user ", strlen("user ")) != 0) return false;
+    return status == CLI_OK || (status == CLI_NOT_PERMITTED && command->run == command_user_can);
+}
+
 int main(int argc, char **argv)
 {
     const struct command_table table = { commands, sizeof commands / sizeof commands[0] };
@@ -290,6 +304,7 @@ int main(int argc, char **argv)
     if (status < 0) {
         credentials_take(&options);
         status = command->run(&options);
+        if (must_check_enforcement(command, status)) enforcement_warn(&options);
     }
     if (interrupt_came() != 0) interrupt_end();
     return status;

@@ -164,6 +164,10 @@ static void on_answer(void *ctx, int code, const char *message, const msgpack_ob
     if (b->phase == BENCH_END) return;
     if (s->phase == BENCH_PREPARE) {
         unit_told(b, s, code, message);
+    } else if (code == ERR_NOT_PERMITTED) { /* every further operation would be denied too */
+        slot_put(b, s);
+        b->fatal = code;
+        snprintf(b->result->why, sizeof b->result->why, "%s", message == NULL ? "" : message);
     } else if (code != 0) {
         bench_op_end(b, s, code, message);
     } else {

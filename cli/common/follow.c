@@ -11,13 +11,19 @@ static bool has_output(const struct follow *f)
     return f->lines.len > 0 || f->runs.len > 0;
 }
 
-/* A strong read: servers are there, and have a majority. The read is of /, which a user who
- * may watch a subtree need not be allowed to read. */
+/* The result of a strong read of the followed path shows whether the servers have a quorum.
+ * What is wrong with the path is reported by the watch. */
+static bool is_about_path(int code)
+{
+    return code == ERR_NO_NODE || code == ERR_NOT_PERMITTED || code == ERR_BAD_PATH ||
+           code == ERR_TOO_LARGE;
+}
+
 static void on_answer(void *ctx, const tl_result *r)
 {
     struct follow *f = ctx;
 
-    f->reached |= r->code == 0 || r->code == TL_NOT_PERMITTED || has_output(f);
+    f->reached |= r->code == 0 || is_about_path(r->code) || has_output(f);
     if (!f->reached && !f->over)
         f->status = report_error(f->o->command, r->code, r->message);
 }
@@ -30,7 +36,7 @@ int follow_open(struct follow *f, const struct options *o)
     f->o = o;
     if (code != 0) return report_error(o->command, code, tl_message());
     if (!options_given(o, FLAG_EXEC)) interrupt_without_reader();
-    (void) tl_get_stat_async(f->client, "/", on_answer, f);
+    (void) tl_get_stat_async(f->client, o->words[0], on_answer, f);
     return 0;
 }
 
@@ -83,6 +89,27 @@ int follow_on(struct follow *f, follow_run_fn run)
     return f->status;
 }
 
+/* The event that ends a watch has no message, but a denied read of the same path has one. */
+static int report_denial(const struct options *o)
+{
+    struct remote remote;
+    struct ask a;
+    int code = remote_open(&remote, o, 0);
+
+    if (code != 0) return ask_fail(o, code, remote.message);
+    ask_init(&a, o, METHOD_STAT, false);
+    pack_cstr(&a.params, o->words[0]);
+    a.args_count = 1;
+    code = ask_send(&a, &remote, NULL, NULL);
+    const int status = ask_fail(o, ERR_NOT_PERMITTED,
+                                code == ERR_NOT_PERMITTED ? remote.message
+                                : "requires the `read` permission on the path and its descendants");
+
+    ask_fini(&a);
+    remote_close(&remote);
+    return status;
+}
+
 int follow_fail(struct ask *a, int code)
 {
     const struct options *o = a->o;
@@ -92,6 +119,7 @@ int follow_fail(struct ask *a, int code)
 
     ask_fini(a);
     if (status != 0) return status;
+    if (code == ERR_NOT_PERMITTED) return report_denial(o);
     if (code == ERR_BUSY) { /* the event that ends a watch carries no message */
         return report_error(o->command, code,
                             "limit user-watches-max reached; close some of this user's "

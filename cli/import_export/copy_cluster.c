@@ -165,7 +165,7 @@ static bool write_changes(struct copy_side *side, const struct copy_change *chan
         if (changes[i].acl) copy_acls_write(&s->lists, &changes[i], &ops);
     }
     const int code = tl_multi(s->client, ops.at, ops.count, NULL, NULL, &failed);
-    if (code != 0 && failed >= 0 && s->side.status == 0) {
+    if (code != 0 && code != TL_NOT_PERMITTED && failed >= 0 && s->side.status == 0) {
         s->side.status = report_error(s->o->command, code, ops.at[failed].path);
     }
     copy_ops_fini(&ops);

@@ -33,6 +33,7 @@ struct profile_of {
     size_t sources_count;
     uint64_t fuel; /* of the whole call */
     char failed[300];
+    bool is_denied;
     bool told; /* by this server */
 };
 
@@ -70,6 +71,8 @@ static void on_explained(void *ctx, const msgpack_object *result)
     const struct bytes message = rpc_bytes(rpc_member(e, "message"));
 
     p->told = lines != NULL;
+    p->is_denied =
+        bytes_equal(rpc_bytes(rpc_member(e, "error")), BYTES_LIT("not_permitted"));
     p->fuel = rpc_uint(rpc_member(e, "fuel"), 0);
     snprintf(p->failed, sizeof p->failed, "%.*s", (int) message.len,
              (const char *) message.ptr);
@@ -203,7 +206,7 @@ static int tell(const struct profile_of *p)
 
     if (p->lines_count == 0) {
         report_note(p->o->command, "%s", p->failed);
-        return CLI_FAILED;
+        return p->is_denied ? CLI_NOT_PERMITTED : CLI_FAILED;
     }
     (p->o->json ? put_json : put_plain)(p, &text);
     status = report_write(p->o->command, buf_bytes(&text));

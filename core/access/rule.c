@@ -5,6 +5,7 @@
 
 #include "core/access/key.h"
 #include "core/access/rule_inside.h"
+#include "core/base/text.h"
 #include "core/base/utf8.h"
 
 /* --- words --- */
@@ -118,7 +119,7 @@ static bool check_comment(struct rule_reader *r, struct bytes comment)
 
 static bool check_characters(struct rule_reader *r, struct bytes line)
 {
-    if (memchr(line.ptr, '\0', line.len) != NULL || (line.len > 0 && line.ptr[0] >= 0xfe))
+    if (memchr(line.ptr, '\0', line.len) != NULL || text_is_utf16(line))
         return rule_mistake(r, "the text is UTF-16 or binary: save it as UTF-8");
     for (; line.len > 0; rule_skip(&line, line.ptr[0] == '\\' && line.len > 1 ? 2 : 1)) {
         const uint32_t c = rule_lookalike(line);
@@ -182,16 +183,8 @@ static struct bytes trim(struct bytes s)
 
 bool rule_line(struct bytes *text, struct bytes *line)
 {
-    size_t len = 0;
-
-    /* On any line, because files may have been concatenated. */
-    if (text->len >= 3 && memcmp(text->ptr, "\xef\xbb\xbf", 3) == 0) rule_skip(text, 3);
-    if (text->len == 0) return false;
-    while (len < text->len && text->ptr[len] != '\n' && text->ptr[len] != '\r') len++;
-    *line = bytes_of(text->ptr, len);
-    rule_skip(text, len);
-    if (text->len > 0 && text->ptr[0] == '\r') rule_skip(text, 1);
-    if (text->len > 0 && text->ptr[0] == '\n') rule_skip(text, 1);
+    if (text_without_bom(*text).len == 0) return false;
+    *line = text_line(text);
     return true;
 }
 

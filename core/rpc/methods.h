@@ -206,14 +206,14 @@ enum method_needs {
       "Sets the name of this client in lists and logs. The name has at most 63 printable " \
       "characters and is usually program@host:pid.") \
     M(CLIENT_LIST, "client.list", MONITOR, , V(after, u), \
-      "{node, clients: [{number, name, address, wire, connected_ms, requests, pending, work, sent_bytes, unread_bytes, watches}], next}", \
+      "{node, clients: [{number, name, address, user, key, wire, connected_ms, requests, pending, work, sent_bytes, unread_bytes, watches}], next}", \
       "Lists this server's connections. `requests`, `work` and `sent_bytes` are totals since " \
       "the connection opened; `work` is roughly microseconds of server time. If the result has " \
       "`next`, pass it as `after` to get the next page.") \
     M(SESSION_LIST, "session.list", MONITOR, , V(after, u) V(all, b) V(optional, b), \
-      "{node, sessions: [{id, name, address, user}], next}", \
+      "{node, sessions: [{id, name, address, user, key}], next}", \
       "The sessions that are attached at this server, and whose they are. next: as above. With " \
-      "all, every session of the cluster instead, attached or not, as {id, user}. With " \
+      "all, every session of the cluster instead, attached or not, as {id, user, key}. With " \
       "`optional`, a denial is not recorded for user.refused or the audit log.") \
     M(SESSION_END, "session.end", ADMIN, V(id, u), , \
       "{zxid}", \
@@ -225,7 +225,7 @@ enum method_needs {
       "seconds, grouped by their first three components. The counts are estimated from every " \
       "sixteenth request.") \
     M(SLOW, "slow", MONITOR, , , \
-      "{node, requests: [{method, about, name, address, ago_ms, took_us, queued_us, disk_us, leader_changes, stalls, call, result}]}", \
+      "{node, requests: [{method, about, name, user, address, ago_ms, took_us, queued_us, disk_us, leader_changes, stalls, call, result}]}", \
       "Returns this server's slowest requests of the last ten minutes. `queued_us` is the time " \
       "before the request started, and `disk_us` is the log's sync time. `leader_changes` and " \
       "`stalls` count events during the request. `call` marks a recipe call, which may have " \
@@ -290,9 +290,10 @@ enum method_needs {
       "Removes a user with all of its keys, or only the key with the number `key`. The keys are" \
       " invalid from the returned zxid on, and their connections are closed.") \
     M(USER_LIST, "user.list", ADMIN, , READS V(user, s), \
-      "{users: [{name, rules: [text], keys: [{number, created_ms, until_ms, note, cert}]}], zxid}", \
+      "{users: [{name, problem, rules: [text], keys: [{number, created_ms, until_ms, note, cert}]}], zxid}", \
       "Lists all users, or one user, with their rules and keys. It never returns a secret. " \
-      "`until_ms` is the UTC time at which a key expires.") \
+      "`until_ms` is the UTC time at which a key expires. `problem` is present if the stored " \
+      "rules would be rejected today.") \
     M(USER_ALLOW, "user.allow", NODES, V(name, s) V(rule, s), WRITES V(remove, b), \
       "{zxid}", \
       "Adds a rule, such as \"read,write /apps/web\", \"lock /locks/web\" or \"read /apps " \
@@ -309,7 +310,7 @@ enum method_needs {
       "may check any user, and other users only themselves. `exists` is false for an unknown " \
       "user.") \
     M(USER_REFUSED, "user.refused", MONITOR, , V(user, s), \
-      "{node, refused: [{time_ms, user, do, path, count, needs}]}", \
+      "{node, refused: [{time_ms, user, key, do, path, count, needs}]}", \
       "Lists the requests that this server has denied since it started, newest first, including" \
       " those that it would deny with access = closed. Each server has its own list. `needs` is" \
       " the rule that would allow the request.") \

@@ -69,7 +69,11 @@ class Worker:
 def tell(*args: str, **env: str) -> str:
     done = subprocess.run([TIDELOCK, *args], cwd=own, capture_output=True, text=True, timeout=40,
                           env=dict(env, PATH=os.environ["PATH"]), check=False)
-    same((done.returncode, done.stderr), (0, ""), " ".join(args))
+    same(done.returncode, 0, " ".join(args) + ": " + done.stderr)
+    if args[0] == "user":  # it runs while the servers are permissive
+        assert "permissions are not enforced" in done.stderr, done.stderr
+    else:
+        same(done.stderr, "", " ".join(args))
     return done.stdout
 
 

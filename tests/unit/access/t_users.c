@@ -7,6 +7,7 @@
 #include "core/access/principal.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/machine/resolver/inside.h"
 #include "core/session/session.h"
 #include "tests/lib/resolver_one.h"
 
@@ -234,6 +235,47 @@ static void a_session_belongs_to_the_name_that_opened_it(void)
     end();
 }
 
+static void a_session_records_its_key_from_level_3_on(void)
+{
+    static const uint8_t secret[SESSION_SECRET_BYTES];
+
+    for (uint32_t level = 2; level <= 3; level++) {
+        begin_at(level);
+        const uint64_t key = number(submit(0, id(0, 0), add("web", 1)));
+        const uint64_t tag =
+            rig_submit(&g, &(struct request){ .kind = REQUEST_SESSION_OPEN,
+                                              .by = key,
+                                              .timeout_ms = 10000,
+                                              .secret = bytes_of(secret, sizeof secret) });
+
+        rig_settle(&g);
+        const uint64_t session = rig_answer(&g, tag)->zxid;
+
+        OK(bytes_equal(session_user(applied(), session), BYTES_LIT("web")));
+        IS(session_key(applied(), session), level == 3 ? key : 0);
+        end();
+    }
+}
+
+static void a_closed_cluster_is_not_rolled_back_to_a_level_without_users(void)
+{
+    const struct request q = { .kind = REQUEST_LEVEL,
+                               .by = PRINCIPAL_ADMIN,
+                               .level.number = 1 };
+
+    begin_at(2);
+    resolver_peers(g.resolver, &(struct resolver_peers){ .newest = LEVEL_NEWEST });
+    for (int closed = 1; closed >= 0; closed--) {
+        g.resolver->permissions.mode = closed ? ACCESS_CLOSED : ACCESS_OPEN;
+        const uint64_t tag = rig_submit(&g, &q);
+
+        rig_settle(&g);
+        IS(code(tag), closed ? ERR_BAD_PARAMS : 0);
+        IS(g.machine.level.number, closed ? 2 : 1);
+    }
+    end();
+}
+
 int main(void)
 {
     TEST(a_user_gets_a_key_and_further_ones);
@@ -245,5 +287,7 @@ int main(void)
     TEST(the_servers_own_names_are_nobodys);
     TEST(nothing_of_it_is_written_before_level_2);
     TEST(a_session_belongs_to_the_name_that_opened_it);
+    TEST(a_session_records_its_key_from_level_3_on);
+    TEST(a_closed_cluster_is_not_rolled_back_to_a_level_without_users);
     return tap_done();
 }

@@ -153,10 +153,16 @@ static void put_attached_sessions(struct service *s, uint32_t msgid, uint64_t af
         last = at->number;
         LIST_EACH(link, &at->sessions)
         {
+            const uint64_t id = CONTAINER_OF(link, struct attachment, by_conn)->session;
+            struct session session;
+
+            /* An ended session stays attached until its client notices. */
+            if (id <= driver_zxid(s->driver) &&
+                !session_read(driver_view(s->driver), id, &session))
+                continue;
             pack_map(&list.items, 5);
             put_uint(&list.items, "key", key_of(at));
-            put_session(s, CONTAINER_OF(link, struct attachment, by_conn)->session,
-                        &list.items);
+            put_session(s, id, &list.items);
             put_who(at, &list.items);
             list.count++;
         }
