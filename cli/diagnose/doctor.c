@@ -11,6 +11,7 @@
 #include "cli/common/columns.h"
 #include "cli/common/remote.h"
 #include "cli/common/report.h"
+#include "cli/diagnose/migration_check.h"
 #include "core/base/errors.h"
 #include "core/client/access_file.h"
 #include "core/health/checks.h"
@@ -309,5 +310,6 @@ int command_doctor(const struct options *o)
     check_quorum(&f);
     check_servers(&f, o);
     check_versions(&f);
+    if (has_quorum()) migration_check(&f, o);
     return print(o, &f);
 }

@@ -120,6 +120,22 @@ static int read_all(struct folder_store *s)
     return code;
 }
 
+/* A source that a failed migration restored is not a change to roll back. */
+static int apply_stamps(struct folder_store *s)
+{
+    struct recipe_stamp stamp;
+    int code = 0;
+
+    for (size_t i = 0; i < s->f->count && code == 0; i++) {
+        struct folder_standing *at = &s->stand[i];
+
+        if (!at->there) continue;
+        code = migration_read_stamp(s->o, &s->remote, s->f->at[i].name, &stamp);
+        if (code == 0 && stamp.source_mzxid == at->since) at->since = stamp.source_zxid;
+    }
+    return code;
+}
+
 /* --- one transaction --- */
 
 static void put_op(struct folder_store *s, size_t i, const char *kind, uint32_t parts)
@@ -222,10 +238,11 @@ static int finish(struct folder_store *s, int code)
 {
     if (code == 0) code = commit(s);
     int status = code == 0 ? 0 : fail(s, code);
+    bool aborted = false;
 
     for (size_t i = 0; i < s->f->count && status == 0; i++) {
         if (s->done[i] != NULL)
-            status = migration_await(s->o, &s->remote, s->f->at[i].name);
+            status = migration_await(s->o, &s->remote, s->f->at[i].name, s->zxid, &aborted);
     }
     if (status == 0) status = tell(s);
 
@@ -300,6 +317,7 @@ int bundle_rollback(const struct options *o, const struct bundle *f)
 
     if (s == NULL) return status;
     code = read_all(s);
+    if (code == 0) code = apply_stamps(s);
     for (size_t i = 0; i < f->count; i++) {
         if (s->stand[i].since > newest) newest = s->stand[i].since;
     }

@@ -1,11 +1,20 @@
-/* migration.h -- waits for the data migration that storing a recipe may have started. */
+/* migration.h -- follows the data migrations that storing a recipe may start or abort. */
 #ifndef CLI_RECIPE_MIGRATION_H
 #define CLI_RECIPE_MIGRATION_H
 
 #include "cli/common/remote.h"
+#include "core/machine/recipe_stamp.h"
 
-/* Returns 0 when it is complete. If it fails, prints the error and returns the exit
- * status. */
-int migration_await(const struct options *o, struct remote *remote, struct bytes name);
+/* Waits until the recipe is not part of a migration, and prints the progress of one that takes
+ * long. `zxid` is that of the write that stored the recipe. Returns 0 if the migration
+ * succeeded or if that write aborted it, which sets *aborted. Otherwise prints the error and
+ * returns the exit status. */
+int migration_await(const struct options *o, struct remote *remote, struct bytes name,
+                    uint64_t zxid, bool *aborted);
+
+/* Reads the stamp, which identifies a source that a failed migration has restored. Returns 0, also
+ * if there is none, or an error code with remote->message. */
+int migration_read_stamp(const struct options *o, struct remote *remote, struct bytes name,
+                         struct recipe_stamp *stamp);
 
 #endif

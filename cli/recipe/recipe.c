@@ -138,27 +138,34 @@ static int print_stored(const struct options *o, struct bytes name, const struct
     return status;
 }
 
-int recipe_store(const struct options *o, struct remote *remote, const char *path,
-                 struct bytes source)
+static int store_and_await(const struct options *o, struct remote *remote, struct bytes name,
+                           const char *path, struct bytes source)
 {
     struct stored s = { 0 };
+    bool aborted = false;
     const int code = store(o, remote, path, source, &s);
 
     if (code != 0) return ask_fail(o, code, remote->message);
-    return print_stored(o, bytes_str(o->words[0]), &s);
+    const int status = migration_await(o, remote, name, s.zxid, &aborted);
+
+    return status != 0 ? status : print_stored(o, name, &s);
+}
+
+int recipe_store(const struct options *o, struct remote *remote, const char *path,
+                 struct bytes source)
+{
+    return store_and_await(o, remote, bytes_str(o->words[0]), path, source);
 }
 
 static int put_source(const struct options *o, struct bytes name, const char *path,
                       struct bytes source)
 {
     struct remote remote;
-    struct stored s = { 0 };
-    int code = remote_open(&remote, o, SESSION_TIMEOUT_DEFAULT_MS), status;
+    const int code = remote_open(&remote, o, SESSION_TIMEOUT_DEFAULT_MS);
 
     if (code != 0) return ask_fail(o, code, remote.message);
-    code = store(o, &remote, path, source, &s);
-    status = code == 0 ? migration_await(o, &remote, name) : ask_fail(o, code, remote.message);
-    if (status == 0) status = print_stored(o, name, &s);
+    const int status = store_and_await(o, &remote, name, path, source);
+
     remote_close(&remote);
     return status;
 }
@@ -382,7 +389,10 @@ static int rm(const struct options *o, struct remote *remote, const char *path)
     ask_fini(&a);
     if (code == ERR_NO_NODE) return recipe_fail_missing(o, remote);
     if (code != 0) return ask_fail(o, code, remote->message);
-    if (!o->json) return CLI_OK;
+    bool aborted = false;
+    const int awaited = migration_await(o, remote, bytes_str(o->words[0]), s.zxid, &aborted);
+
+    if (awaited != 0 || !o->json) return awaited;
 
     struct buf text = { 0 };
     buf_printf(&text, "{\"name\":\"%s\",\"zxid\":%llu}\n", o->words[0],

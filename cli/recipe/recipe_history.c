@@ -8,6 +8,7 @@
 #include "cli/commands.h"
 #include "cli/recipe/bundle_store.h"
 #include "cli/common/json.h"
+#include "cli/recipe/migration.h"
 #include "cli/recipe/recipe.h"
 #include "cli/common/report.h"
 #include "core/base/limits.h"
@@ -50,6 +51,22 @@ static int read_version(const struct options *o, struct remote *remote, const ch
     return code;
 }
 
+/* The recipe's own node. A source that a failed migration restored keeps its zxid and time. */
+static int read_current(const struct options *o, struct remote *remote, const char *path,
+                        struct version *v)
+{
+    struct recipe_stamp stamp;
+
+    v->zxid = 0;
+    int code = read_version(o, remote, path, v);
+
+    if (code == 0) code = migration_read_stamp(o, remote, bytes_str(o->words[0]), &stamp);
+    if (code != 0 || stamp.source_mzxid != v->zxid) return code;
+    v->zxid = stamp.source_zxid;
+    v->since_ms = (int64_t) stamp.source_ms;
+    return 0;
+}
+
 struct kept_path {
     char text[sizeof SCRIPT_HISTORY + RECIPE_NAME_BYTES_MAX + 32];
 };
@@ -72,8 +89,7 @@ static int find_version(const struct options *o, struct remote *remote, const ch
     v->zxid = zxid;
     code = read_version(o, remote, path_of_kept(o->words[0], zxid).text, v);
     if (code != ERR_NO_NODE) return code == 0 && v->gone ? ERR_NO_NODE : code;
-    v->zxid = 0;
-    code = read_version(o, remote, path, v);
+    code = read_current(o, remote, path, v);
     return code == 0 && v->zxid != zxid ? ERR_NO_NODE : code;
 }
 
@@ -169,7 +185,7 @@ static int history(const struct options *o, struct remote *remote, const char *p
     if (o->json) buf_printf(&text, "{\"versions\":[");
     code = put_kept(o, remote, &text);
     const size_t kept = text.len;
-    if (code == 0) code = read_version(o, remote, path, &newest);
+    if (code == 0) code = read_current(o, remote, path, &newest);
     if (code == 0 && !newest.gone) put_line(o, &text, &newest, true);
     if (o->json) buf_printf(&text, "]}\n");
     if (code == ERR_NO_NODE && kept > (o->json ? strlen("{\"versions\":[") : 0)) code = 0;

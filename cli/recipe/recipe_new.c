@@ -100,6 +100,15 @@ int command_recipe_new(const struct options *o)
 
 /* --- check --- */
 
+/* The servers report other load errors, because they may have libraries that are not here. Of a
+ * cycle they would see only the first missing recipe. */
+static bool is_cycle(struct buf *findings)
+{
+    buf_put_u8(findings, '\0');
+    findings->len--;
+    return strstr((const char *) findings->ptr, HOST_REQUIRE_CYCLE) != NULL;
+}
+
 int recipe_own_check(const struct options *o, const char *file, struct bytes name,
                      struct bytes source)
 {
@@ -108,8 +117,9 @@ int recipe_own_check(const struct options *o, const char *file, struct bytes nam
     struct buf findings = { 0 };
     int status = CLI_OK;
 
-    if (lint_loads(name, source, beside, &findings) &&
-        lint_run(name, source, beside, &findings) > 0) {
+    if (lint_loads(name, source, beside, &findings)
+            ? lint_run(name, source, beside, &findings) > 0
+            : is_cycle(&findings)) {
         report_note(o->command,
                     "%.*snot stored: fix the problems that `tidelock recipe check` "
                     "reports, or pass --untested to store the recipe anyway",

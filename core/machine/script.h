@@ -40,6 +40,15 @@ enum { SCRIPT_EVERY_MS_MIN = 1000 };
 #define SCRIPT_MIGRATION_FAILED ".failed" /* no recipe's name has a dot */
 #define SCRIPT_VERSION_PATTERN "/../version/%llu"
 
+/* The node DIRECTORY/<name>; its data, or null bytes. Both borrow from the view. */
+bool script_node_read(struct kv_view *v, const char *directory, struct bytes name,
+                      struct node *n);
+struct bytes script_node_data(struct kv_view *v, const char *directory, struct bytes name);
+/* The <name> of a path at or below DIRECTORY/<name>; else null bytes. */
+struct bytes script_name_of(const char *directory, struct bytes path);
+/* Whether a list of names, each as buf_put_bytes(), contains this one. */
+bool script_names_have(struct bytes names, struct bytes name);
+
 /* A function that runs when a path that fits the pattern is written. */
 struct script_binding {
     bool validates; /* it may only read: it judges. Else it may write, too */
@@ -114,6 +123,7 @@ struct script_call {
     const struct script_event *event; /* instead of args, for an event function; else NULL */
     uint64_t fuel_max; /* 0: the normal budget */
     struct script_steps *steps; /* NULL: nobody asks */
+    struct bytes migration; /* the lead of the migration that this run is part of; else null */
     bool cancel; /* run the module's cancel(tx, args, function) instead, if it has one */
 };
 
@@ -132,6 +142,8 @@ struct script_result {
     bool until_gone;    /* WAIT: run again only when none of `paths` is there */
     uint64_t within_ms; /* WAIT: run again then at the latest; 0 = only for a change */
     bool continues;     /* DONE, of SCRIPT_DUE: `value` is the cursor for another step */
+    bool held;          /* ERR_BUSY: it needs a recipe that is part of a migration. `paths` has
+                         * that recipe's node in SCRIPT_MIGRATIONS */
     uint64_t fuel;      /* what the run cost; SCRIPT_FUEL_MAX is near 10 ms */
 };
 
@@ -154,7 +166,7 @@ static inline void script_result_clear(struct script_result *out)
     buf_clear(&out->value);
     buf_clear(&out->message);
     buf_clear(&out->paths);
-    out->until_gone = out->continues = false;
+    out->until_gone = out->continues = out->held = false;
     out->code = 0;
     out->fuel = out->within_ms = 0;
 }
@@ -170,8 +182,8 @@ struct scripts {
     /* Would this source do as the recipe of that name? Before it is stored, so that a call
      * never finds one that does not load. `tx` has the others that it may need; NULL: no tree is
      * at hand. Ends with SCRIPT_DONE and its bindings as the value
-     * (script_binding_put()), or with SCRIPT_ERROR; `out` is empty. NULL: anything may be
-     * stored. */
+     * (script_binding_put()), or with SCRIPT_ERROR; `out` is empty. In both cases `paths`
+     * gets the names that the source required, directly or not. NULL: anything may be stored. */
     void (*check)(struct scripts *s, struct tx *tx, struct bytes name, struct bytes source,
                   struct script_result *out);
     /* There is a recipe of that name, for `tx` to call. NULL: of any. */

@@ -80,14 +80,14 @@ static void run_source(struct lua_host *h, const struct recipe_source *source,
     h->from.began = call->began;
     h->from.level = call->level;
     f->state = recipe_state_for(h, call->recipe, source->text, out);
-    if (f->state != NULL && call->event == NULL && !call->cancel &&
-        host_migrates(h, f->state, f->run.tx)) {
-        if (call->session == 0) end_with(out, ERR_BUSY, BYTES_LIT(HOST_MIGRATES));
-        else host_wait_for_migration(f->state, out);
-    } else if (f->state != NULL) {
+    if (f->state != NULL && (source->shipped || !host_is_held(h, f->state, call, f->run.tx))) {
         run_frame(f, out, NULL);
     }
     h->depth = 0;
+    if (h->held.len > 0) {
+        host_end_held(h, out);
+        return;
+    }
     tell_version(source, out);
     facts.took_ns = os_ns(CLOCK_MONOTONIC) - began_ns;
     if (!tx_is_put_off(f->run.tx)) record_run(h, call, out, &facts);
@@ -99,7 +99,13 @@ static void host_run(struct scripts *scripts, const struct script_call *call, st
     struct lua_host *h = CONTAINER_OF(scripts, struct lua_host, scripts);
     struct tx_run *run = &h->frames[0].run;
     struct recipe_source source;
+    struct script_call resumed;
 
+    if (call->began != 0) {
+        resumed = *call;
+        resumed.began = host_sources_zxid(h, tx, call);
+        call = &resumed;
+    }
     run->tx = tx;
     run->call = call;
     run->out = out;
@@ -112,8 +118,9 @@ static void host_run(struct scripts *scripts, const struct script_call *call, st
         run_source(h, &source, call, out);
     }
     out->fuel += HOST_RUN_FUEL;
-    host_note(h, call, tx, out);
+    if (!out->held) host_note(h, call, tx, out);
     run->tx = NULL;
+    run->call = NULL;
     CHECK(out->outcome != 0);
 }
 
@@ -178,6 +185,8 @@ void host_free(struct lua_host *h)
     buf_fini(&h->lines);
     buf_fini(&h->from.scratch);
     buf_fini(&h->stack);
+    buf_fini(&h->held);
+    buf_fini(&h->required);
     records_free(h);
     free(h);
 }

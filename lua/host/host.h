@@ -38,7 +38,7 @@
  * what that recipe's chunk returns, loaded into its own state.
  *
  * Before a source is stored it is checked: it must compile, run within the budget and return
- * a table with a function in it. The check has a state of its own.
+ * a table that is not empty. The check has a state of its own.
  *
  * Invariants: H1 no Lua error leaves host_run. H2 a run finds its state as loading left it,
  * whatever the runs before it did, and however they ended. H3 a state is used only for the
@@ -86,6 +86,8 @@ struct host_stats {
                               * end of a session nobody else is told. Until another source did
                               * well. Borrowed until its next run */
 };
+
+#define HOST_REQUIRE_CYCLE " requires itself: " /* in the error message of a cyclic require */
 
 struct lua_host;
 

@@ -1,5 +1,5 @@
-/* Before a source is stored: it must compile, run within the budget and return a table with
- * a function in it; and what its field `on` binds must be there. */
+/* Before a source is stored: it must compile, run within the budget and return a table that
+ * is not empty; and what its field `on` binds must be there. */
 #include <lauxlib.h>
 #include <stdio.h>
 #include <string.h>
@@ -235,17 +235,16 @@ static void check_about(lua_State *L)
 static int check_protected(lua_State *L)
 {
     struct script_result *out = lua_touserdata(L, 1);
-    bool any = false;
 
     recipe_state_push_module(L);
-    for (lua_pushnil(L); lua_next(L, MODULE) != 0; lua_pop(L, 1)) {
-        any = any || lua_type(L, -1) == LUA_TFUNCTION;
-    }
-    if (!any) {
+    lua_pushnil(L);
+    if (lua_next(L, MODULE) == 0) {
         fault_raise(L, ERR_SCRIPT_FAILED,
-                    "a recipe must return a table of functions; %s has no function",
+                    "a recipe must return a table of functions or constants; %s has no function "
+                    "and no constant",
                     CONTAINER_OF(sandbox_of(L), struct recipe_state, sandbox)->name);
     }
+    lua_settop(L, MODULE);
     put_bindings(L, &out->value);
     check_about(L);
     return 0;
@@ -267,12 +266,16 @@ void host_check(struct scripts *scripts, struct tx *tx, struct bytes name,
     }
     h->from.tx = tx;
     h->from.began = h->from.level = 0;
-    if (!recipe_state_open(h, &s, name, source, out)) return;
+    if (!recipe_state_open(h, &s, name, source, out)) {
+        buf_put_bytes_raw(&out->paths, buf_bytes(&h->required));
+        return;
+    }
     sandbox_refill(&s.sandbox);
     out->outcome = SCRIPT_DONE;
     if (sandbox_call(&s.sandbox, check_protected, out) != LUA_OK) {
         end_with_error_value(&s, out);
     }
+    buf_put_bytes_raw(&out->paths, buf_bytes(&h->required));
     out->fuel = s.load_fuel + fuel_spent(&s.sandbox, h->budget.fuel_max) + source.len;
     recipe_state_close(&s);
 }

@@ -39,7 +39,6 @@ struct recipe_state {
     struct buf libraries; /* what it required: name, source, each as buf_put_bytes() */
     struct lua_host *host;
     bool loading;
-    bool has_migrations;
     uint64_t load_fuel; /* what loading it took, and no run has paid yet */
     uint64_t used;      /* host->uses when last used */
     bool running;      /* a run of it is under way, maybe another one inside of it */
@@ -95,6 +94,8 @@ struct lua_host {
     struct buf lines;       /* ... and what it tells */
     struct buf said;  /* by the run at hand: lines, each as buf_put_bytes() */
     struct buf stack; /* of its error */
+    struct buf held;  /* the recipe whose migration holds it up; mostly empty */
+    struct buf required; /* names, each as buf_put_bytes(), that the newest load asked for */
     struct buf notes[HOST_NOTES_MAX]; /* a ring */
     size_t notes_count;               /* ever made */
 };
@@ -105,12 +106,14 @@ bool host_split(struct bytes name, struct bytes *recipe, struct bytes *function)
 
 /* host_migrations.c: a recipe's calls wait while its tree is brought to a new version. */
 #define HOST_MIGRATES "the recipe's data is being migrated to a new version: retry"
-/* `on` of the module on top says how to come to one. */
-bool host_has_migrations(lua_State *L);
-bool host_migrates(const struct lua_host *h, const struct recipe_state *s, struct tx *t);
-/* Since the call began: then it goes on with the newest source. */
-bool host_migrated_since(struct tx *t, struct bytes recipe, uint64_t began);
-void host_wait_for_migration(const struct recipe_state *s, struct script_result *out);
+/* True if the recipe or one of its libraries is part of a migration that the run does not belong
+ * to. Sets h->held, and the outermost run then ends with host_end_held(), whatever it catches. */
+bool host_is_held(struct lua_host *h, const struct recipe_state *s,
+                  const struct script_call *call, struct tx *t);
+void host_end_held(struct lua_host *h, struct script_result *out);
+/* The zxid as of which the call's sources are chosen: `call->began`, or the end of a later
+ * migration of the recipe or one of its libraries. */
+uint64_t host_sources_zxid(struct lua_host *h, struct tx *t, const struct script_call *call);
 
 /* host_sources.c */
 struct recipe_source {

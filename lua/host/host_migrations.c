@@ -1,61 +1,109 @@
-/* host_migrations.c -- makes a recipe's calls wait while its data is migrated
- * (core/machine/resolver/recipe_migrations.h), so that no call sees half-migrated data.
- * Only recipes that declare a migration are checked, so other recipes pay nothing. */
-#include <string.h>
-
-#include "core/machine/resolver/recipe_migrations.h"
-#include "core/tree/path.h"
+/* host_migrations.c -- keeps recipe code away from data that is being migrated, or that has
+ * another version than the code (core/machine/resolver/recipe_migrations.h).
+ *
+ * Both checks start with one read of SCRIPT_MIGRATIONS, which settles them unless a migration is
+ * running or has run since the call began. */
+#include "core/base/errors.h"
+#include "core/machine/migration_state.h"
+#include "core/machine/recipe_stamp.h"
 #include "lua/host/host_inside.h"
 
-bool host_has_migrations(lua_State *L)
+/* A migration may run its own members, and those of a migration whose data is already final. */
+static bool is_held(struct kv_view *v, struct bytes name, struct bytes running)
 {
-    const int module = lua_gettop(L);
-    bool some = false;
+    struct migration_state s;
 
-    lua_pushliteral(L, "on");
-    if (lua_rawget(L, module) == LUA_TTABLE) {
-        for (lua_pushnil(L); !some && lua_next(L, module + 1) != 0;
-             lua_settop(L, module + 2)) {
-            if (!lua_istable(L, -1)) continue;
-            lua_pushliteral(L, "migrate");
-            some = lua_rawget(L, -2) != LUA_TNIL;
-        }
-    }
-    lua_settop(L, module);
-    return some;
+    if (!migration_state_read(v, name, &s)) return false;
+    if (running.ptr == NULL) return true;
+    if (bytes_equal(s.lead, running)) return false;
+    return !migration_state_read(v, s.lead, &s) || s.phase != MIGRATION_FINISHING;
 }
 
-/* The functions that do it may call the recipe, and others on their way too. */
-bool host_migrates(const struct lua_host *h, const struct recipe_state *s, struct tx *t)
+bool host_is_held(struct lua_host *h, const struct recipe_state *s,
+                  const struct script_call *call, struct tx *t)
 {
-    const struct script_event *event = h->frames[0].run.call->event;
-
-    if (!s->has_migrations || (event != NULL && event->cause == SCRIPT_MIGRATES))
-        return false;
-    return migration_is_on(&t->over.view, bytes_str(s->name));
-}
-
-bool host_migrated_since(struct tx *t, struct bytes recipe, uint64_t began)
-{
-    struct buf path = { 0 };
+    struct reader libraries = reader_of(buf_bytes(&s->libraries));
+    struct bytes name = call->recipe;
     struct node n;
 
-    path_join(&path, BYTES_LIT(SCRIPT_VERSIONS), recipe);
-    const bool since = node_read(&t->over.view, buf_bytes(&path), &n) && n.mzxid > began;
-
-    buf_fini(&path);
-    return since || migration_is_on(&t->over.view, recipe);
+    if (!node_find(&t->over.view, BYTES_LIT(SCRIPT_MIGRATIONS), &n) || n.children == 0) {
+        return false;
+    }
+    while (!is_held(&t->over.view, name, call->migration)) {
+        if (reader_left(&libraries) == 0) return false;
+        name = read_bytes(&libraries, SIZE_MAX);
+        (void) read_bytes(&libraries, SIZE_MAX);
+    }
+    buf_clear(&h->held);
+    buf_put_bytes_raw(&h->held, name);
+    return true;
 }
 
-void host_wait_for_migration(const struct recipe_state *s, struct script_result *out)
+void host_end_held(struct lua_host *h, struct script_result *out)
 {
     struct buf path = { 0 };
 
-    path_join(&path, BYTES_LIT(SCRIPT_MIGRATIONS), bytes_str(s->name));
-    buf_clear(&out->paths);
+    end_with(out, ERR_BUSY, buf_bytes(&h->held));
+    buf_put_text(&out->message, ": " HOST_MIGRATES);
+    migration_path(&path, buf_bytes(&h->held), "");
     buf_put_bytes(&out->paths, buf_bytes(&path));
-    out->until_gone = true;
+    out->held = out->until_gone = true;
     out->within_ms = 0;
-    out->outcome = SCRIPT_WAIT;
+    buf_clear(&h->held);
     buf_fini(&path);
+}
+
+static uint64_t later_of(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+/* The latest migration of the libraries that the recipe required at `call->began`. */
+static uint64_t libraries_migrated_zxid(struct lua_host *h, struct tx *t,
+                                        const struct script_call *call)
+{
+    struct script_result unused = { 0 };
+    struct recipe_source source;
+    struct buf scratch = { 0 };
+    const struct recipe_state *s = NULL;
+    uint64_t zxid = 0;
+
+    h->from.tx = t;
+    h->from.began = call->began;
+    h->from.level = call->level;
+    if (host_find_source(h, t, call, &scratch, &source) && !source.shipped) {
+        s = recipe_state_for(h, call->recipe, source.text, &unused);
+    }
+    struct reader libraries =
+        reader_of(s == NULL ? BYTES_LIT("") : buf_bytes(&s->libraries));
+
+    while (reader_left(&libraries) > 0) {
+        const struct bytes name = read_bytes(&libraries, SIZE_MAX);
+
+        zxid = later_of(zxid, recipe_migrated_zxid(&t->over.view, name));
+        (void) read_bytes(&libraries, SIZE_MAX);
+    }
+    buf_fini(&scratch);
+    buf_fini(&unused.value);
+    buf_fini(&unused.message);
+    buf_fini(&unused.paths);
+    return zxid;
+}
+
+/* The newer sources may require other libraries, so the search repeats. */
+uint64_t host_sources_zxid(struct lua_host *h, struct tx *t, const struct script_call *call)
+{
+    struct script_call at = *call;
+    struct node n;
+
+    if (call->began == 0 || !host_name_is_legal(call->recipe) ||
+        !node_find(&t->over.view, BYTES_LIT(SCRIPT_MIGRATIONS), &n) ||
+        n.pzxid <= call->began) {
+        return call->began;
+    }
+    for (uint64_t zxid = recipe_migrated_zxid(&t->over.view, call->recipe);;) {
+        at.began = later_of(at.began, zxid);
+        zxid = libraries_migrated_zxid(h, t, &at);
+        if (zxid <= at.began) return at.began;
+    }
 }

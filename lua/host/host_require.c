@@ -13,7 +13,7 @@
 #include "lua/sandbox/fault.h"
 #include "lua/host/host_inside.h"
 
-enum { LIBRARIES_MAX = 16 };
+enum { LIBRARIES_MAX = 16, REQUIRED_BYTES_MAX = 4 * LIBRARIES_MAX * HOST_NAME_BYTES_MAX };
 
 static const char
     LOADED; /* its address is the registry's name for what libraries returned */
@@ -74,6 +74,35 @@ static void load(lua_State *L, struct recipe_state *s, struct bytes source)
                 lua_tostring(L, 1));
 }
 
+/* The libraries that are still loading form the chain that leads back to the name at 1. */
+static _Noreturn void raise_cycle(lua_State *L, const struct recipe_state *s)
+{
+    const char *name = lua_tostring(L, 1);
+    bool in_cycle = strcmp(s->name, name) == 0;
+
+    lua_pushstring(L, name);
+    for (lua_Integer i = 1; lua_rawgeti(L, 2, i) == LUA_TSTRING; i++) {
+        const char *library = lua_tostring(L, -1);
+        const bool is_loading = lua_getfield(L, 2, library) == LUA_TBOOLEAN;
+
+        lua_pushfstring(L, in_cycle && is_loading ? " -> %s" : "", library);
+        in_cycle = in_cycle || strcmp(library, name) == 0;
+        lua_replace(L, -3);
+        lua_pop(L, 1);
+        lua_concat(L, 2);
+    }
+    fault_raise(L, ERR_SCRIPT_FAILED, "require: %s" HOST_REQUIRE_CYCLE "%s -> %s", name,
+                lua_tostring(L, -2), name);
+}
+
+/* A missing library is noted too, because storing it changes how the recipe loads. */
+static void note_required(struct lua_host *h, struct bytes name)
+{
+    if (!host_name_is_legal(name) || h->required.len > REQUIRED_BYTES_MAX) return;
+    if (!script_names_have(buf_bytes(&h->required), name))
+        buf_put_bytes(&h->required, name);
+}
+
 static int require(lua_State *L)
 {
     struct recipe_state *s = CONTAINER_OF(sandbox_of(L), struct recipe_state, sandbox);
@@ -89,10 +118,8 @@ static int require(lua_State *L)
     push_loaded(L);
     lua_pushvalue(L, 1);
     if (lua_rawget(L, 2) == LUA_TTABLE) return 1;
-    if (!lua_isnil(L, -1) || strcmp(s->name, lua_tostring(L, 1)) == 0) {
-        fault_raise(L, ERR_SCRIPT_FAILED, "require: %s requires itself",
-                    lua_tostring(L, 1));
-    }
+    if (!lua_isnil(L, -1) || strcmp(s->name, lua_tostring(L, 1)) == 0) raise_cycle(L, s);
+    note_required(s->host, bytes_str(lua_tostring(L, 1)));
     source = find(s->host, bytes_str(lua_tostring(L, 1)));
     if (source.ptr == NULL) {
         fault_raise(
@@ -105,8 +132,8 @@ static int require(lua_State *L)
     }
     lua_pushboolean(L, 1); /* it is on its way */
     lua_setfield(L, 2, lua_tostring(L, 1));
-    lua_pushboolean(L, 1);
-    lua_rawseti(L, 2, (lua_Integer) lua_rawlen(L, 2) + 1); /* counts them */
+    lua_pushvalue(L, 1);
+    lua_rawseti(L, 2, (lua_Integer) lua_rawlen(L, 2) + 1); /* lists them in order */
     load(L, s, source);
     lua_pushvalue(L, -1);
     lua_setfield(L, 2, lua_tostring(L, 1));

@@ -397,6 +397,7 @@ static void find_state(lua_State *L, struct lua_host *h, struct host_frame *f)
 {
     struct recipe_source source;
 
+    f->call.began = host_sources_zxid(h, f->run.tx, &f->call);
     if (!host_find_source(h, f->run.tx, &f->call, &f->run.name, &source)) {
         fault_raise(L, ERR_NO_RECIPE, "%s: %s", lua_tostring(L, 2),
                     error_text(ERR_NO_RECIPE));
@@ -414,19 +415,9 @@ static void find_state(lua_State *L, struct lua_host *h, struct host_frame *f)
     }
     sandbox_charge(L, f->state->load_fuel + pages_fuel(f->state));
     f->state->load_fuel = 0;
-}
-
-/* The call waits with the recipe that it calls. */
-static void wait_for_migration(lua_State *L, struct lua_host *h, struct host_frame *f,
-                               struct tx_run *run)
-{
-    if (!host_migrates(h, f->state, f->run.tx)) return;
-    if (run->tx->read_only || run->call->event != NULL) {
+    if (!source.shipped && host_is_held(h, f->state, &f->call, f->run.tx)) {
         fault_raise(L, ERR_BUSY, "%s: " HOST_MIGRATES, lua_tostring(L, 2));
     }
-    host_wait_for_migration(f->state, run->out);
-    tx_object_push_wait(L);
-    lua_error(L);
 }
 
 /* The outcome of the run inside, for the one that called it. */
@@ -478,7 +469,6 @@ void run_other(lua_State *L, struct tx_run *run)
     script_result_clear(&f->out);
     begin_inside(f, run->tx);
     find_state(L, h, f);
-    wait_for_migration(L, h, f, run);
     h->depth++;
     over = run_frame(f, &f->out, sandbox_of(L));
     h->depth--;

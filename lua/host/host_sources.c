@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/machine/recipe_stamp.h"
 #include "lua/host/host_inside.h"
 #include "lua/host/shipped.h"
 
@@ -67,7 +68,7 @@ static bool find_in_tree(struct tx *t, struct bytes name, uint64_t began,
     there = tx_read(t, buf_bytes(scratch), &newest) && newest.data.ptr != NULL;
     if (there) *source = (struct recipe_source){ .text = newest.data };
     if (began == 0 || (there && newest.mzxid <= began)) return there;
-    if (there && host_migrated_since(t, name, began)) return true;
+    if (there && recipe_source_zxid(&t->over.view, name, newest.mzxid) <= began) return true;
 
     put_path(scratch, SCRIPT_HISTORY, name);
     if (find_kept(t, began, scratch, &kept, &version)) {

@@ -145,7 +145,6 @@ static int load(lua_State *L)
                     "%s: a recipe must return a table of functions, not %s", s->name,
                     lua_typename(L, lua_type(L, -1)));
     }
-    s->has_migrations = host_has_migrations(L);
     lua_rawsetp(L, LUA_REGISTRYINDEX, &MODULE);
     lua_settop(L, 0);
     lua_gc(L, LUA_GCINC, COLLECT_AT, 0, 0);
@@ -165,6 +164,7 @@ bool recipe_state_open(struct lua_host *h, struct recipe_state *s, struct bytes 
         end_with(out, ERR_OVER_BUDGET, BYTES_LIT("the budget is too small for any recipe"));
         return false;
     }
+    buf_clear(&h->required);
     s->host = h;
     s->loading = true;
     sandbox_refill(&s->sandbox);

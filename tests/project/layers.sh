@@ -43,7 +43,7 @@ core/server/admin core/server/clients/msgpack core/server/clients/zookeeper" ;;
     cli/exec) echo "$client cli/common" ;;
     cli/nodes | cli/coordination) echo "$command cli/exec" ;;
     cli/cluster | cli/bench) echo "$command" ;;
-    cli/diagnose) echo "$command cli/cluster" ;;
+    cli/diagnose) echo "$command cli/cluster core/machine" ;;
     cli/auth) echo "$command core/access" ;;
     cli/dev) echo "$command cli/cluster cli/auth" ;;
     cli/backup) echo "$command core/backup" ;;

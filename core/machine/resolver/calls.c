@@ -6,6 +6,7 @@
 #include "core/machine/call_auth.h"
 #include "core/machine/resolver/inside.h"
 #include "core/machine/resolver/pacing.h"
+#include "core/machine/resolver/recipe_migrations.h"
 #include "core/machine/resolver/rejected_request.h"
 #include "core/machine/resolver/shares.h"
 #include "core/session/session.h"
@@ -235,6 +236,7 @@ static void run_script(struct resolver *r, const struct parked_call *c, const st
                                 .began = c->asker.began,
                                 .steps = r->steps,
                                 .level = r->level.number,
+                                .migration = r->migrating,
                                 .cancel = cancel };
 
     script_result_clear(&r->out);
@@ -254,8 +256,7 @@ static bool call_has_waited(struct resolver *r, const struct parked_call *c)
            s.last >= c->asker.seq;
 }
 
-/* What a call is to wait for tells it of changes there: that is to read. (While a recipe's tree
- * changes its version, the host itself has all its calls wait for that.) */
+/* What a call is to wait for tells it of changes there: that is to read. */
 static void ask_for_waits(struct resolver *r)
 {
     struct reader paths = reader_of(buf_bytes(&r->out.paths));
@@ -263,8 +264,7 @@ static void ask_for_waits(struct resolver *r)
     while (r->tx.who != NULL && reader_left(&paths) > 0) {
         const struct bytes path = script_wait_path(read_bytes(&paths, SIZE_MAX));
 
-        if (!path_is_within(path, BYTES_LIT(SCRIPT_MIGRATIONS)) &&
-            !path_is_within(path, BYTES_LIT(TREE_LOCK_DELAYS))) {
+        if (!path_is_within(path, BYTES_LIT(TREE_LOCK_DELAYS))) {
             (void) tx_ask(&r->tx, PERMISSION_READ, path);
         }
     }
@@ -295,12 +295,51 @@ static bool run_cancel(struct resolver *r, const struct parked_call *c, const st
 {
     struct guarded_work work = request_work(&c->asker, q, "cancel");
 
+    if (c->only_held) {
+        held_call_unmark(r, &c->asker);
+        return true;
+    }
     if (!quarantine_enter(r->quarantine, &work)) return false;
     run_script(r, c, q, true);
     const bool passes = call_passes(r, c, q);
 
     quarantine_leave(r->quarantine, &work);
-    return passes;
+    if (passes || !r->out.held) return passes;
+    txn_begin(r, c->asker.session, CALL_OPS_MAX);
+    migration_defer_cancel(r, &c->asker, c->request);
+    return true;
+}
+
+void call_run_deferred_cancel(struct resolver *r, const struct asker *a, struct bytes request)
+{
+    const struct parked_call c = { .asker = *a, .request = request };
+    struct request q;
+
+    CHECK(request_decode(request, &q) == 0);
+    txn_begin(r, a->session, CALL_OPS_MAX);
+    if (!run_cancel(r, &c, &q)) txn_begin(r, 0, 0);
+}
+
+/* The run needed a recipe that is being migrated. Its writes are dropped, and the call waits for
+ * the end of the migration. */
+static int call_hold(struct resolver *r, struct parked_call *c, const struct request *q)
+{
+    if (!call_has_waited(r, c)) c->only_held = true;
+    txn_begin(r, c->asker.session, CALL_OPS_MAX);
+    if (c->only_held) held_call_mark(r, &c->asker);
+    r->own_ops = r->tx.ops.len;
+    return call_wait(r, c, q);
+}
+
+/* The function has now run, and the call waits or has its result. */
+static void call_end_hold(struct resolver *r, struct parked_call *c)
+{
+    const struct asker nobody = { 0 };
+
+    c->only_held = false;
+    txn_begin(r, c->asker.session, 0);
+    held_call_unmark(r, &c->asker);
+    if (r->tx.ops.len > 0) txn_commit(r, &nobody, 0, (struct bytes){ 0 });
 }
 
 /* What the earlier runs of a call left must not stay when a later one is refused: its module
@@ -326,6 +365,7 @@ static int run_once(struct resolver *r, struct parked_call *c, const struct requ
     run_script(r, c, q, false);
     (void) call_passes(r, c, q);
     if (is_put_off(r)) return ERR_PENDING;
+    if (r->out.held && c->asker.session != 0) return call_hold(r, c, q);
     switch (r->out.outcome) {
     case SCRIPT_DONE:
         if (r->out.value.len > 0) result.value = buf_bytes(&r->out.value);
@@ -354,13 +394,19 @@ static int call_run(struct resolver *r, struct parked_call *c)
     CHECK(request_decode(c->request, &q) == 0);
     struct guarded_work work = request_work(&c->asker, &q, "call");
 
+    if (has_waited && !c->waits) c->only_held = held_call_is_marked(r, &c->asker);
+    r->out.held = false;
     if (quarantine_enter(r->quarantine, &work)) {
         code = run_once(r, c, &q, &good);
         quarantine_leave(r->quarantine, &work);
     } else {
         txn_refuse(r, &c->asker, ERR_QUARANTINED, BYTES_LIT(QUARANTINE_WHY), -1);
     }
-    if (code == 0 && !good && has_waited) call_clean_up(r, c, &q);
+    if (code == 0 && !good && has_waited) {
+        call_clean_up(r, c, &q);
+    } else if (c->only_held && !r->out.held && !is_put_off(r)) {
+        call_end_hold(r, c);
+    }
     return code;
 }
 

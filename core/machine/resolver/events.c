@@ -49,6 +49,7 @@ static int run_function(struct events *e, struct tx *t, const struct binding *b,
                                       .user = e->user,
                                       .level = r->level.number,
                                       .event = event,
+                                      .migration = r->migrating,
                                       .steps = r->steps,
                                       .fuel_max = e->fuel };
 

@@ -9,7 +9,9 @@
  *     trigger_old_value.c      ... and what a path held before a write
  *     bindings.c    ... and what they are bound to
  *     timers.c      functions that run at a certain time: see timers.h
- *     recipe_migrations.c  functions that bring a recipe's tree to a new version
+ *     recipe_migrations.c  functions that bring a recipe's tree to a new version: see
+ *                   migration_inside.h
+ *     deployment.c  what follows from all sources of one write: dependents.c, and migrations
  *     recipes.c     the source of a recipe: checked, and kept when it is replaced
  *     leases.c      sessions: opened, closed, expired
  *     session_renewals.c    ... their deadlines, and which of them are silent
@@ -100,6 +102,7 @@ struct parked_call {
     struct deadline due;  /* the earlier of the two, in resolver.deadlines */
     bool waits;           /* it is in its session's lane */
     bool recorded;        /* this reign has put it into a batch */
+    bool only_held;       /* it has waited only for migrations, and its function never ran */
     bool woken;
     bool is_queued;       /* it counts in usage->queued */
     uint32_t tries;       /* that were put off since it was woken */
@@ -194,7 +197,10 @@ struct resolver {
     size_t bindings_count;
     int64_t triggers_added; /* by the transaction at hand; negative if it removes more */
     struct timers timers;
-    bool events_changed;
+    struct dependents *dependents; /* NULL until a put needs the index */
+    struct bytes migrating;        /* the lead of the migration whose transaction is at hand */
+    struct buf migration_turn;     /* the migration that ran last */
+    bool migrations_behind;        /* the latest tick left them work to do */
 
     struct table lanes, watch_paths;
     struct table calls; /* that wait, by session and seq */
@@ -420,6 +426,8 @@ void call_refuse_all(struct resolver *r, const struct parked_call *c, int code);
 void call_cancel(struct resolver *r, const struct asker *a, uint64_t target_seq);
 /* Withdraws the waiting call that has the asker's seq. */
 void call_abandon(struct resolver *r, const struct asker *a);
+/* Begins a transaction with the `cancel` of a call that was withdrawn during a migration. */
+void call_run_deferred_cancel(struct resolver *r, const struct asker *a, struct bytes request);
 void call_run_first(struct resolver *r);
 void calls_time_out(struct resolver *r);
 /* Takes it out of everything and frees it; its lane may be empty then. */

@@ -6,6 +6,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/machine/call_auth.h"
+#include "core/machine/recipe_stamp.h"
 #include "core/machine/resolver/inside.h"
 #include "core/machine/resolver/shares.h"
 #include "core/session/session.h"
@@ -18,12 +19,14 @@ static void find_version(struct resolver *r, struct waiting_call *w, uint64_t be
 {
     struct buf path = { 0 }, name = { 0 };
     struct node newest;
+    const uint64_t migrated = recipe_migrated_zxid(&r->pending.view, w->recipe);
     char after[24];
 
+    if (migrated > began) began = migrated;
     path_join(&path, BYTES_LIT(SCRIPT_DIRECTORY), w->recipe);
     if (node_read(&r->pending.view, buf_bytes(&path), &newest)) {
-        w->version = newest.mzxid;
-        w->replaced = newest.mzxid > began;
+        w->version = recipe_source_zxid(&r->pending.view, w->recipe, newest.mzxid);
+        w->replaced = w->version > began;
     }
     path_join(&path, BYTES_LIT(SCRIPT_HISTORY), w->recipe);
     snprintf(after, sizeof after, "%020llu", (unsigned long long) began + 1);

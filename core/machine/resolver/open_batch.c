@@ -154,7 +154,7 @@ static void refuse(struct resolver *r, const struct asker *a, struct result *res
  * it done. */
 static bool may_be_done_later(const struct asker *a, int code)
 {
-    return code == ERR_DISK_FULL && a->seq != 0;
+    return (code == ERR_DISK_FULL || code == ERR_BUSY) && a->seq != 0;
 }
 
 void txn_refuse(struct resolver *r, const struct asker *a, int code, struct bytes detail,

@@ -1,234 +1,237 @@
 #include "core/machine/resolver/recipe_migrations.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/base/limits.h"
-#include "core/machine/resolver/inside.h"
+#include "core/machine/resolver/migration_inside.h"
 #include "core/machine/resolver/undo.h"
 #include "core/tree/path.h"
+#include "core/tree/walk.h"
 
 enum {
-    UNDO_FUEL = 300,    /* a change, twice what it cost to write it */
-    FORGET_FUEL = 1000, /* a slice, beside what it holds */
-    FORGET_BYTES_OF_FUEL = 8,
+    STEP_FUEL = 1000, /* for the bookkeeping of any step */
+    DELETE_FUEL = 1000,
+    DELETE_BYTES_PER_FUEL = 8,
+    /* A function may keep its cursor in a node and always return the same value, so some repeated
+     * writes to its own nodes are progress. */
+    REPEATS_MAX = 10000,
 };
 
-static const struct asker nobody = { 0 };
-
-/* --- what stands in the tree --- */
-
-struct migration_state {
-    bool back;
-    uint64_t from;   /* the version that the tree had */
-    uint64_t slices; /* kept */
-    struct bytes at; /* what the function answered last: MessagePack; borrowed */
-};
-
-static void join(struct buf *out, const char *directory, struct bytes name, const char *end)
+static void commit(struct resolver *r)
 {
-    path_join(out, bytes_str(directory), name);
-    buf_put_bytes_raw(out, bytes_str(end));
+    static const struct asker nobody = { 0 };
+
+    txn_commit(r, &nobody, TXN_FINAL, (struct bytes){ 0 });
 }
 
-static bool state_read(struct kv_view *v, struct bytes name, struct migration_state *s)
-{
-    struct buf path = { 0 };
-    struct node n;
+/* --- running --- */
 
-    join(&path, SCRIPT_MIGRATIONS, name, "");
-    const bool there = node_read(v, buf_bytes(&path), &n);
-    struct reader reader = reader_of(there ? n.data : (struct bytes){ 0 });
-
-    *s = (struct migration_state){ .back = read_u8(&reader) != 0,
-                                   .from = read_uint(&reader) };
-    s->slices = read_uint(&reader);
-    s->at = read_bytes(&reader, SIZE_MAX);
-    buf_fini(&path);
-    return there && !reader.bad;
-}
-
-static int put(struct resolver *r, struct bytes path, struct bytes data)
-{
-    const int code = tx_set(&r->tx, path, data, -1);
-
-    return code == ERR_NO_NODE ? tx_create(&r->tx, path, data, TX_PARENTS, &r->created)
-                               : code;
-}
-
-static int state_put(struct resolver *r, struct bytes name, const struct migration_state *s)
-{
-    struct buf path = { 0 }, data = { 0 };
-
-    buf_put_u8(&data, s->back);
-    buf_put_uint(&data, s->from);
-    buf_put_uint(&data, s->slices);
-    buf_put_bytes(&data, s->at);
-    join(&path, SCRIPT_MIGRATIONS, name, "");
-    const int code = put(r, buf_bytes(&path), buf_bytes(&data));
-
-    buf_fini(&path);
-    buf_fini(&data);
-    return code;
-}
-
-bool migration_is_on(struct kv_view *v, struct bytes name)
-{
-    struct migration_state s;
-
-    return state_read(v, name, &s);
-}
-
-/* Of the recipe's tree; 0: nobody has said. */
-static uint64_t version_read(struct kv_view *v, struct bytes name)
-{
-    struct buf path = { 0 };
-    char text[24] = "";
-    struct node n;
-
-    join(&path, SCRIPT_VERSIONS, name, "");
-    if (node_read(v, buf_bytes(&path), &n) && n.data.len < sizeof text) {
-        memcpy(text, n.data.ptr, n.data.len);
-    }
-    buf_fini(&path);
-    return strtoull(text, NULL, 10);
-}
-
-static int version_put(struct resolver *r, struct bytes name, uint64_t version)
-{
-    struct buf path = { 0 };
-    char text[24];
-
-    snprintf(text, sizeof text, "%llu", (unsigned long long) version);
-    join(&path, SCRIPT_VERSIONS, name, "");
-    const int code = put(r, buf_bytes(&path), bytes_str(text));
-
-    buf_fini(&path);
-    return code;
-}
-
-/* The function of the version next after `after`, among a recipe's bindings; 0: none. */
-static uint64_t version_next(struct bytes bindings, uint64_t after, struct bytes *function)
-{
-    struct reader reader = reader_of(bindings);
-    struct script_binding b;
-    uint64_t next = 0;
-
-    while (script_binding_next(&reader, &b)) {
-        unsigned long long version;
-        char text[40] = "";
-
-        if (b.pattern.len >= sizeof text) continue;
-        memcpy(text, b.pattern.ptr, b.pattern.len);
-        if (sscanf(text, SCRIPT_VERSION_PATTERN, &version) != 1 || version <= after)
-            continue;
-        if (next != 0 && version > next) continue;
-        next = version;
-        *function = b.function;
-    }
-    return next;
-}
-
-static uint64_t version_newest(struct bytes bindings)
-{
-    struct bytes function;
-    uint64_t newest = 0, next;
-
-    while ((next = version_next(bindings, newest, &function)) != 0) newest = next;
-    return newest;
-}
-
-/* --- the beginning --- */
-
-static int refuse(struct resolver *r, int code, const char *why)
+static int reject(struct resolver *r, int code, const char *why)
 {
     buf_clear(&r->tx.why);
-    buf_put_bytes_raw(&r->tx.why, bytes_str(why));
+    buf_put_text(&r->tx.why, why);
     return code;
 }
 
-int migration_allows(struct resolver *r, struct bytes name)
+/* A function that moves or deletes nodes needs no cursor, so an unchanged `at` alone is no error. */
+static int check_progress(struct resolver *r, struct migration_state *s, bool same_at,
+                          const struct undo_summary *summary)
 {
-    if (!migration_is_on(&r->tx.over.view, name)) return 0;
-    return refuse(r, ERR_REFUSED,
-                  "this recipe's data is being migrated to a new version: retry when the "
-                  "migration is done");
+    s->repeats = same_at && !summary->reaches_nodes ? s->repeats + summary->writes : 0;
+    if (!same_at || (summary->changes_data && s->repeats <= REPEATS_MAX)) return 0;
+    return reject(
+        r, ERR_REFUSED,
+        "the migration never finishes, because its function returns the `event.at` "
+        "that it received and makes no progress: continue after `event.at`, as in "
+        "tx:each(path, event.at)");
 }
 
-/* A server of release 0.1.0 would run the new source at once. */
-static bool all_know_migrations(const struct resolver *r)
+/* Stores the undo records and the progress of a step whose function returned `at`. `member` may be
+ * the same state as `lead`. */
+static int step_record(struct resolver *r, struct migration_state *lead,
+                       struct migration_state *member, struct bytes at)
 {
-    return r->level.number > LEVEL_FIRST;
+    const bool reached = at.len == 0 || at.ptr[0] == 0xc0; /* nil */
+    struct undo_summary summary;
+
+    buf_clear(&r->tx.why);
+    int code = undo_record_step(r, lead, &summary);
+
+    if (code == 0) {
+        code = check_progress(r, lead, !reached && bytes_equal(at, member->at), &summary);
+    }
+    if (code != 0) return code;
+    if (at.len > MIGRATION_AT_BYTES_MAX || !txn_fits(r, at.len + 2 * PATH_BYTES_MAX)) {
+        return reject(r, ERR_TOO_LARGE,
+                      "one migration step writes too much: process fewer nodes per step");
+    }
+    lead->steps++;
+    lead->writes += summary.writes;
+    member->at = !reached ? at : (struct bytes){ 0 };
+    if (reached) data_version_put(&r->tx, lead->recipe, lead->version);
+    if (member != lead) migration_store(&r->tx, lead->recipe, member);
+    migration_store(&r->tx, lead->lead, lead);
+    return 0;
 }
 
-/* One that was removed has left its tree. */
-static bool was_there(struct resolver *r, struct bytes name)
+/* Runs the function and the triggers that it fires. An error has its text in r->out.message. */
+static int step_run(struct resolver *r, const struct migration_step *step, struct bytes at,
+                    struct buf *returned)
 {
-    struct buf path = { 0 };
+    const struct script_event event = { .cause = SCRIPT_MIGRATES,
+                                        .due_ms = (int64_t) step->version,
+                                        .data = at };
+    const struct binding binding = { .b = { .function = buf_bytes(&step->function) },
+                                     .recipe = step->recipe };
+    struct events e = { .r = r, .fuel = SCRIPT_FUEL_MAX };
+
+    try_begin(r, r->due_tries);
+    txn_begin_try(r, 0, CALL_OPS_MAX);
+    int code = event_run(&e, &r->tx, &binding, &event);
+
+    buf_put_bytes_raw(returned, buf_bytes(&r->out.value));
+    if (code == 0) code = events_hear(&e, &r->tx);
+    return try_end_due(r) ? ERR_PENDING : code;
+}
+
+/* M4: if two migrations need each other's recipes, the newer one fails. */
+static bool waits_for_newer(struct resolver *r, const struct migration *m)
+{
+    struct reader paths = reader_of(buf_bytes(&r->out.paths));
+    struct migration_state other;
+
+    return r->out.held &&
+           migration_state_read(&r->pending.view, path_name(read_bytes(&paths, SIZE_MAX)),
+                                &other) &&
+           other.began > m->s.began;
+}
+
+static void step_fail(struct resolver *r, struct migration *m)
+{
+    struct buf why = { 0 };
+
+    buf_printf(&why, "version %" PRIu64 ": ", m->s.version);
+    buf_put_bytes_raw(&why, buf_bytes(&r->out.message));
+    txn_begin(r, 0, 0);
+    migration_fail(r, m, buf_bytes(&why));
+    buf_fini(&why);
+}
+
+/* Returns false if the step must be tried again later. */
+static bool step_forward(struct resolver *r, struct migration *m,
+                         const struct migration_step *step)
+{
+    const bool is_lead = bytes_equal(step->recipe, m->s.lead);
+    struct migration member;
+    struct buf at = { 0 };
+
+    CHECK(migration_load(r, step->recipe, &member));
+    m->s.recipe = step->recipe;
+    m->s.version = step->version;
+    struct migration_state next = m->s;
+    int code = step_run(r, step, member.s.at, &at);
+    const bool later = r->due_put_off || (code == ERR_BUSY && waits_for_newer(r, m));
+
+    if (code == 0) {
+        code = step_record(r, &next, is_lead ? &next : &member.s, buf_bytes(&at));
+        buf_clear(&r->out.message);
+        buf_put_bytes_raw(&r->out.message, r->tx.why.len > 0 ? buf_bytes(&r->tx.why)
+                                                             : bytes_str(error_text(code)));
+        if (code != 0) script_undone(r, step->recipe, buf_bytes(&step->function));
+    }
+    if (code != 0 && !later) step_fail(r, m);
+    if (!later) commit(r);
+    migration_fini(&member);
+    buf_fini(&at);
+    return !later;
+}
+
+static void finishing_begin(struct resolver *r, struct migration *m)
+{
+    m->s.phase = MIGRATION_FINISHING;
+    m->s.slices = 0;
+    migration_store(&r->tx, m->s.lead, &m->s);
+}
+
+static bool run_forward(struct resolver *r, struct migration *m)
+{
+    struct migration_step step;
+    bool done = true;
+
+    if (migration_next_step(r, m, &step)) {
+        done = step_forward(r, m, &step);
+    } else {
+        txn_begin(r, 0, 0);
+        migration_stamp_success(r, m);
+        finishing_begin(r, m);
+        commit(r);
+    }
+    buf_fini(&step.function);
+    return done;
+}
+
+/* --- undoing --- */
+
+/* There is no tx_finish(): a container that was empty before the migration must stay. */
+static void run_undo(struct resolver *r, struct migration *m)
+{
+    txn_begin(r, 0, CALL_OPS_MAX);
+    r->tx.reserved_allowed = true;
+    if (m->s.slices > 0) {
+        undo_some(r, &m->s);
+        migration_store(&r->tx, m->s.lead, &m->s);
+    } else {
+        migration_restore_sources(r, m);
+        finishing_begin(r, m);
+    }
+    commit(r);
+}
+
+/* --- finishing --- */
+
+/* Deletes some of the nodes below a member's node, except the plan. False: there are none. */
+static bool delete_records(struct resolver *r, struct bytes name)
+{
+    struct buf top = { 0 }, plan = { 0 };
+    struct tree_walk w;
+    uint64_t fuel = 0;
     struct node n;
 
-    join(&path, SCRIPT_HISTORY, name, "");
-    const bool was = node_read(&r->tx.over.view, buf_bytes(&path), &n) && n.children > 0;
-
-    buf_fini(&path);
-    return was;
+    migration_path(&top, name, "");
+    migration_path(&plan, name, MIGRATION_PLAN);
+    tree_walk_init(&w, &r->pending.view, buf_bytes(&top), BYTES_LIT(""));
+    while (fuel < SCRIPT_FUEL_MAX / 2 && tree_walk_up(&w) && w.path.len > top.len) {
+        if (bytes_equal(buf_bytes(&w.path), buf_bytes(&plan))) continue;
+        CHECK(node_find(&r->pending.view, buf_bytes(&w.path), &n));
+        fuel += DELETE_FUEL + n.data.len / DELETE_BYTES_PER_FUEL;
+        bookkeeping_delete(&r->tx, buf_bytes(&w.path));
+    }
+    tree_walk_fini(&w);
+    buf_fini(&top);
+    buf_fini(&plan);
+    r->fuel += fuel;
+    return fuel > 0;
 }
 
-/* Of the last time. */
-static void forget_failure(struct resolver *r, struct bytes name)
+/* Deletes the members' nodes, which lets their calls run. False: records were deleted instead. */
+static bool release_members(struct resolver *r, const struct migration *m)
 {
+    struct reader members = reader_of(buf_bytes(&m->members));
     struct buf path = { 0 };
 
-    join(&path, SCRIPT_MIGRATIONS, name, SCRIPT_MIGRATION_FAILED);
-    MAYBE(tx_delete(&r->tx, buf_bytes(&path), -1) != 0);
+    while (reader_left(&members) > 0) {
+        if (delete_records(r, read_bytes(&members, SIZE_MAX))) return false;
+    }
+    for (members = reader_of(buf_bytes(&m->members)); reader_left(&members) > 0;) {
+        migration_path(&path, read_bytes(&members, SIZE_MAX), MIGRATION_PLAN);
+        bookkeeping_delete(&r->tx, buf_bytes(&path));
+        bookkeeping_delete(&r->tx, path_parent(buf_bytes(&path)));
+    }
     buf_fini(&path);
+    return true;
 }
 
-int migration_begin(struct resolver *r, struct bytes name, struct bytes bindings,
-                    bool replaces)
-{
-    const uint64_t newest = version_newest(bindings);
-    uint64_t from = version_read(&r->tx.over.view, name);
-    char why[200];
-
-    if (newest == 0 && from == 0) return 0;
-    forget_failure(r, name);
-    if (from == 0 && !replaces && !was_there(r, name)) return version_put(r, name, newest);
-    if (from == 0) from = 1;
-    if (newest == from || (newest == 0 && from == 1)) return 0;
-    if (newest < from) {
-        snprintf(
-            why, sizeof why,
-            "the recipe's data is at version %llu, but this source is written for version "
-            "%llu: migrate the data back with the migration function of a version %llu",
-            (unsigned long long) from, (unsigned long long) (newest == 0 ? 1 : newest),
-            (unsigned long long) from + 1);
-        return refuse(r, ERR_REFUSED, why);
-    }
-    if (!all_know_migrations(r)) {
-        return refuse(r, ERR_NOT_ALL_READY,
-                      "migrations require format level 2: run `tidelock upgrade finish`");
-    }
-    return state_put(r, name, &(struct migration_state){ .from = from });
-}
-
-/* --- slices --- */
-
-static void slice_path(struct buf *out, struct bytes name, uint64_t slice)
-{
-    char end[24];
-
-    snprintf(end, sizeof end, "/%010llu", (unsigned long long) slice);
-    join(out, SCRIPT_MIGRATIONS, name, end);
-}
-
-/* --- forward --- */
-
-/* All calls that wait: they, or what they call, may wait for nodes that are others by now.
- */
-static void tell_calls(struct resolver *r)
+/* M5: a call, or a recipe that it calls, may now wait for other nodes than before. */
+static void wake_all_calls(struct resolver *r)
 {
     LIST_EACH(at, &r->lanes_all)
     {
@@ -236,257 +239,66 @@ static void tell_calls(struct resolver *r)
         {
             struct parked_call *c = CONTAINER_OF(call, struct parked_call, by_lane);
 
-            if (list_empty(&c->by_ready)) call_ready(r, c); /* else it is on its way */
+            if (list_empty(&c->by_ready)) call_ready(r, c);
         }
     }
 }
 
-static void commit(struct resolver *r)
+static void run_finish(struct resolver *r, const struct migration *m)
 {
-    tx_finish(&r->tx);
-    txn_commit(r, &nobody, TXN_FINAL, (struct bytes){ 0 });
-}
+    bool released = false;
 
-static void finish(struct resolver *r, struct bytes name)
-{
-    struct buf path = { 0 };
-    struct tx_deleted deleted;
-
-    join(&path, SCRIPT_MIGRATIONS, name, "");
-    MAYBE(tx_delete_tree(&r->tx, buf_bytes(&path), false, &deleted) != 0);
-    commit(r);
-    buf_fini(&path);
-    tell_calls(r);
-}
-
-/* What the slice did is dropped; from here on the way leads back. */
-static void turn_back(struct resolver *r, struct bytes name, struct migration_state *s,
-                      uint64_t version)
-{
-    struct buf path = { 0 }, why = { 0 };
-    char text[40];
-
-    snprintf(text, sizeof text, "version %llu: ", (unsigned long long) version);
-    buf_put_bytes_raw(&why, bytes_str(text));
-    buf_put_bytes_raw(&why, buf_bytes(&r->out.message));
-    txn_begin(r, 0, 0);
-    r->tx.reserved_allowed = true;
-    join(&path, SCRIPT_MIGRATIONS, name, SCRIPT_MIGRATION_FAILED);
-    MAYBE(put(r, buf_bytes(&path), buf_bytes(&why)) != 0);
-    s->back = true;
-    s->at = (struct bytes){ 0 };
-    MAYBE(state_put(r, name, s) != 0);
-    commit(r);
-    buf_fini(&path);
-    buf_fini(&why);
-}
-
-/* Behind a run that did well: what it changed is kept, and where it goes on. `at` is nil
- * when the version is reached. */
-static int slice_end(struct resolver *r, struct bytes name, struct migration_state *s,
-                     uint64_t version)
-{
-    const bool reached = s->at.len == 0 || s->at.ptr[0] == 0xc0;
-    struct buf kept = { 0 }, path = { 0 };
-    int code = changes_keep(r, &kept);
-
-    r->tx.reserved_allowed = true;
-    r->tx.ops_max += 8;
-    slice_path(&path, name, s->slices++);
-    if (code == 0 && kept.len > 0) {
-        code = tx_create(&r->tx, buf_bytes(&path), buf_bytes(&kept), 0, &r->created);
-    }
-    if (reached) s->at = (struct bytes){ 0 };
-    if (code == 0 && reached) code = version_put(r, name, version);
-    if (code == 0) code = state_put(r, name, s);
-    if (code == 0 && !txn_fits(r, 0))
-        code = refuse(r, ERR_TOO_LARGE,
-                      "one migration step writes too much: process fewer nodes per step");
-    buf_fini(&kept);
-    buf_fini(&path);
-    return code;
-}
-
-static void forward(struct resolver *r, struct bytes name, struct migration_state *s,
-                    uint64_t version, struct bytes function)
-{
-    const struct script_event event = { .cause = SCRIPT_MIGRATES,
-                                        .due_ms = (int64_t) version,
-                                        .data = s->at };
-    const struct binding binding = { .b = { .function = function }, .recipe = name };
-    struct events e = { .r = r, .fuel = SCRIPT_FUEL_MAX };
-    struct buf at = { 0 };
-    struct migration_state next = *s;
-    int code;
-
-    try_begin(r, r->due_tries);
-    txn_begin_try(r, 0, CALL_OPS_MAX);
-    code = event_run(&e, &r->tx, &binding, &event);
-    buf_put_bytes_raw(&at, buf_bytes(&r->out.value));
-    next.at = buf_bytes(&at);
-    if (code == 0) code = events_hear(&e, &r->tx);
-    if (try_end_due(r)) {
-        buf_fini(&at);
-        return;
-    }
-    if (code == 0) {
-        buf_clear(&r->tx.why);
-        code = slice_end(r, name, &next, version);
-        buf_clear(&r->out.message);
-        buf_put_bytes_raw(&r->out.message, r->tx.why.len > 0 ? buf_bytes(&r->tx.why)
-                                                             : bytes_str(error_text(code)));
-        if (code != 0) script_undone(r, name, function);
-    }
-    if (code == 0) commit(r);
-    else turn_back(r, name, s, version);
-    buf_fini(&at);
-}
-
-/* All is done: nobody will go back. They may hold much, so that this takes its turns, too.
- */
-static void forget_slices(struct resolver *r, struct bytes name, struct migration_state *s)
-{
-    struct buf path = { 0 };
-    uint64_t fuel = 0;
-    struct node n;
-
-    txn_begin(r, 0, CALL_OPS_MAX);
-    r->tx.reserved_allowed = true;
-    while (s->slices > 0 && fuel < SCRIPT_FUEL_MAX / 2) {
-        slice_path(&path, name, --s->slices);
-        fuel += FORGET_FUEL;
-        if (!node_read(&r->pending.view, buf_bytes(&path), &n))
-            continue; /* it changed nothing */
-        fuel += n.data.len / FORGET_BYTES_OF_FUEL;
-        MAYBE(tx_delete(&r->tx, buf_bytes(&path), -1) != 0);
-    }
-    MAYBE(state_put(r, name, s) != 0);
-    r->fuel += fuel;
-    commit(r);
-    buf_fini(&path);
-}
-
-/* --- back --- */
-
-/* The source that the new one replaced, as `recipe history` has it. */
-static void restore_source(struct resolver *r, struct bytes name)
-{
-    struct buf directory = { 0 }, path = { 0 }, newest = { 0 }, source = { 0 };
-    struct node n;
-
-    join(&directory, SCRIPT_HISTORY, name, "");
-    if (node_child_next(&r->pending.view, buf_bytes(&directory), (struct bytes){ 0 },
-                        KV_BACKWARD, &newest)) {
-        path_join(&path, buf_bytes(&directory), buf_bytes(&newest));
-        if (node_read(&r->pending.view, buf_bytes(&path), &n))
-            buf_put_bytes_raw(&source, n.data);
-    }
-    join(&path, SCRIPT_DIRECTORY, name, "");
-    const struct want w = { .kind = WANT_SET,
-                            .path = buf_bytes(&path),
-                            .data = buf_bytes(&source) };
-
-    if (source.len > 0) {
-        MAYBE(recipe_check(r, &w, r->fuel) != 0);
-        MAYBE(tx_set(&r->tx, w.path, w.data, -1) != 0);
-        MAYBE(recipe_bind(r, name, buf_bytes(&r->out.value)) != 0);
-    }
-    buf_fini(&directory);
-    buf_fini(&path);
-    buf_fini(&newest);
-    buf_fini(&source);
-}
-
-static void back(struct resolver *r, struct bytes name, struct migration_state *s)
-{
-    struct buf path = { 0 };
-    struct node n;
-
-    txn_begin(r, 0, 2 * CALL_OPS_MAX);
-    r->tx.reserved_allowed = true;
-    if (s->slices == 0) {
-        restore_source(r, name);
-        MAYBE(version_put(r, name, s->from) != 0);
-        finish(r, name);
-        return;
-    }
-    slice_path(&path, name, --s->slices);
-    if (node_read(&r->pending.view, buf_bytes(&path), &n)) {
-        changes_undo(r, n.data);
-        MAYBE(tx_delete(&r->tx, buf_bytes(&path), -1) != 0);
-    }
-    MAYBE(state_put(r, name, s) != 0);
-    r->fuel += (uint64_t) r->tx.ops_count * UNDO_FUEL;
-    commit(r);
-    buf_fini(&path);
-}
-
-/* --- the leader's part --- */
-
-/* One slice, or the end of it. */
-static void step(struct resolver *r, struct bytes name, struct migration_state *s)
-{
-    const uint64_t version = version_read(&r->pending.view, name);
-    struct buf path = { 0 };
-    struct bytes function;
-    struct node n = { 0 };
-
-    join(&path, SCRIPT_EVENTS, name, "");
-    (void) node_read(&r->pending.view, buf_bytes(&path), &n);
-    const uint64_t next = version_next(n.data, version == 0 ? s->from : version, &function);
-
-    if (s->back) {
-        back(r, name, s);
-    } else if (next != 0) {
-        struct buf kept = { 0 }; /* the cell moves when others change */
-
-        buf_put_bytes_raw(&kept, function);
-        forward(r, name, s, next, buf_bytes(&kept));
-        buf_fini(&kept);
-    } else if (s->slices > 0) {
-        forget_slices(r, name, s);
-    } else {
+    if (!migration_run_deferred(r, m)) {
         txn_begin(r, 0, 0);
-        r->tx.reserved_allowed = true;
-        finish(r, name);
+        released = release_members(r, m);
     }
-    buf_fini(&path);
+    commit(r);
+    if (released) wake_all_calls(r);
 }
 
-/* The first one that is under way; those that failed have a dot in their name. */
-static bool find(struct resolver *r, struct buf *name, struct migration_state *s)
+/* --- scheduling --- */
+
+/* Runs one transaction of the migration that `name` leads, if there is one and it can proceed. */
+static bool run_one(struct resolver *r, struct bytes name)
 {
-    const struct bytes directory = BYTES_LIT(SCRIPT_MIGRATIONS);
-    struct buf next = { 0 };
-    struct node n;
-    bool found = false;
+    struct migration m;
+    bool ran = migration_load(r, name, &m) && bytes_equal(m.s.lead, name);
 
-    if (!node_read(&r->pending.view, directory, &n)) return false;
-    while (!found && node_child_next(&r->pending.view, directory, buf_bytes(name),
-                                     KV_FORWARD, &next)) {
-        buf_clear(name);
-        buf_put_bytes_raw(name, buf_bytes(&next));
-        found = memchr(name->ptr, '.', name->len) == NULL &&
-                state_read(&r->pending.view, buf_bytes(name), s);
+    if (ran) {
+        r->migrating = m.s.lead;
+        r->fuel += STEP_FUEL;
+        if (m.s.phase == MIGRATION_RUNNING) ran = run_forward(r, &m);
+        else if (m.s.phase == MIGRATION_UNDOING) run_undo(r, &m);
+        else run_finish(r, &m);
+        r->migrating = (struct bytes){ 0 };
     }
-    buf_fini(&next);
-    return found;
+    migration_fini(&m);
+    return ran;
 }
 
+/* r->migration_turn is the name that had the last turn. The loop stops when a whole pass from the
+ * first name has run nothing. */
 void migrations_run(struct resolver *r)
 {
-    struct buf name = { 0 }, at = { 0 };
-    struct migration_state s;
+    const struct bytes directory = BYTES_LIT(SCRIPT_MIGRATIONS);
+    struct buf *name = &r->migration_turn;
+    bool again = name->len > 0;
+    struct node n;
 
-    while (r->scripts != NULL && resolver_room(r) && !r->due_put_off) {
-        buf_clear(&name);
-        if (!find(r, &name, &s)) break;
-        if (r->events_changed) bindings_load(r);
-        buf_clear(&at);
-        buf_put_bytes_raw(&at, s.at);
-        s.at = buf_bytes(&at);
-        step(r, buf_bytes(&name), &s);
+    r->migrations_behind = false;
+    if (r->scripts == NULL || !node_read(&r->pending.view, directory, &n) ||
+        n.children == 0) {
+        return;
     }
-    buf_fini(&name);
-    buf_fini(&at);
+    while (resolver_room(r) && !r->due_put_off) {
+        if (node_child_next(&r->pending.view, directory, buf_bytes(name), KV_FORWARD,
+                            name)) {
+            again |= run_one(r, buf_bytes(name));
+            continue;
+        }
+        buf_clear(name);
+        if (!again) return;
+        again = false;
+    }
+    r->migrations_behind = true;
 }

@@ -4,8 +4,8 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/machine/recipe_stamp.h"
 #include "core/machine/resolver/inside.h"
-#include "core/machine/resolver/recipe_migrations.h"
 
 /* The name of the recipe whose node this is; null bytes: of none. */
 static struct bytes recipe_of(struct bytes path)
@@ -117,6 +117,9 @@ int version_keep(struct resolver *r, const char *directory, struct bytes name, c
     if (!changes_source(r, w, &n)) return 0;
     buf_clear(&r->kept_source); /* the node's cell may move while nodes are created */
     buf_put_bytes_raw(&r->kept_source, n.data);
+    if (strcmp(directory, SCRIPT_HISTORY) == 0) {
+        n.mzxid = recipe_source_zxid(&r->tx.over.view, name, n.mzxid);
+    }
     code = version_put(r, directory, name, n.mzxid, buf_bytes(&r->kept_source));
     if (code == 0 && w->kind == WANT_DELETE) {
         code = version_put(r, directory, name, r->tx.zxid, (struct bytes){ 0 });
@@ -129,19 +132,12 @@ static int keep(struct resolver *r, const struct want *w)
 {
     const struct bytes none = { 0 };
     struct bytes name;
-    struct node replaced;
     int code;
 
     if (w->path.len == 0) return 0;
     name = recipe_of(w->path);
     if (name.ptr == NULL || (!stores_source(w) && !changes_source_of(w))) return 0;
-    const bool replaces = changes_source(r, w, &replaced);
-
-    code = migration_allows(r, name);
-    if (code == 0 && stores_source(w)) {
-        code = migration_begin(r, name, buf_bytes(&r->out.value), replaces);
-    }
-    if (code == 0) code = version_keep(r, SCRIPT_HISTORY, name, w);
+    code = version_keep(r, SCRIPT_HISTORY, name, w);
     if (code != 0) return code;
     return recipe_bind(r, name, stores_source(w) ? buf_bytes(&r->out.value) : none);
 }

@@ -4,6 +4,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/machine/resolver/dependents.h"
 #include "core/machine/resolver/inside.h"
 #include "core/machine/resolver/pacing.h"
 #include "core/machine/resolver/recipe_migrations.h"
@@ -70,6 +71,7 @@ void resolver_free(struct resolver *r)
     buf_fini(&r->kept);
     buf_fini(&r->kept_source);
     buf_fini(&r->event);
+    buf_fini(&r->migration_turn);
     free(r->woken);
     deadlines_fini(&r->deadlines);
     free(r);
@@ -105,6 +107,7 @@ void resolver_stop(struct resolver *r)
     permissions_forget(&r->permissions);
     tx_reset(&r->tx);
     bindings_clear(r);
+    dependents_forget(r);
     kv_overlay_clear(&r->pending);
     buf_clear(&r->txns);
     r->txns_count = r->answers_count = 0;
@@ -446,7 +449,8 @@ void resolver_applied(struct resolver *r, uint64_t zxid)
 static bool is_behind(const struct resolver *r)
 {
     return r->started && (r->due_put_off || !list_empty(&r->endings) || !r->renewals.loaded ||
-                          r->renewals.to_mark.len > 0 || timers_are_due_soon(r));
+                          r->renewals.to_mark.len > 0 || r->migrations_behind ||
+                          timers_are_due_soon(r));
 }
 
 struct resolver_stats resolver_stats(const struct resolver *r)

@@ -8,6 +8,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/machine/resolver/inside.h"
+#include "core/machine/resolver/recipe_migrations.h"
 
 /* All that the functions of one end write together, so that it fits beside the end itself.
  */
@@ -42,6 +43,7 @@ struct chain {
     struct before before;
     struct buf stretches, event;
     bool endless;
+    bool held; /* by a migration, so the whole chain runs when that ends */
 };
 
 static void undone(struct resolver *r, const struct binding *b, const char *why)
@@ -61,13 +63,15 @@ static bool run_well(struct chain *c, struct tx *inside, const struct binding *b
 
     if (code != 0) {
         c->endless = code == ERR_OVER_BUDGET && s->depth >= CHAIN_DEPTH_ODD;
+        c->held = code == ERR_BUSY && e->r->out.held;
         return false;
     }
     s->emptied = s->at + inside->ops.len; /* who judges writes nothing */
     e->hears = HEARS_JUDGES;
     good = events_hear(e, inside) == 0 && tx_join(&c->tx, inside) == 0;
     e->hears = HEARS_FOLLOWERS;
-    if (!good) script_undone(e->r, b->recipe, b->b.function);
+    c->held = !good && e->r->out.held;
+    if (!good && !c->held) script_undone(e->r, b->recipe, b->b.function);
     return good;
 }
 
@@ -107,7 +111,8 @@ static void follow_write(struct chain *c, struct follow_stretch *s)
     if (b == NULL) return;
     event.before = before_write(&c->before, here, op.path);
     event_copy(&c->event, &event);
-    for (; !c->endless && b != NULL; b = event_next(&c->events, b, event.path)) {
+    for (; !c->endless && !c->held && b != NULL;
+         b = event_next(&c->events, b, event.path)) {
         run_apart(c, b, &event, s->depth + 1);
     }
 }
@@ -120,7 +125,7 @@ static void chain_run(struct chain *c, const struct binding *b,
     run_apart(c, b, event, 0);
     for (size_t i = 0; i < c->stretches.len; i += sizeof s) {
         memcpy(&s, c->stretches.ptr + i, sizeof s);
-        while (!c->endless && s.at < s.end) follow_write(c, &s);
+        while (!c->endless && !c->held && s.at < s.end) follow_write(c, &s);
     }
 }
 
@@ -152,6 +157,11 @@ static bool follow(struct following *f, const struct binding *b,
     before_begin(&c.before, &c.tx);
     chain_run(&c, b, event);
     before_end(&c.before);
+    if (c.held) {
+        tx_fini(&c.tx);
+        tx_begin_inside(&c.tx, &f->r->tx);
+        migration_defer_trigger(f->r, &c.tx, b, event);
+    }
     f->fuel += SCRIPT_FUEL_MAX - c.events.fuel;
     fits = chain_join(f, &c, b);
     tx_fini(&c.tx);

@@ -1,99 +1,436 @@
 #include "core/machine/resolver/undo.h"
 
+#include <stdio.h>
+#include <stdlib.h>
+
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/base/limits.h"
+#include "core/base/hash.h"
+#include "core/machine/resolver/bookkeeping.h"
 #include "core/machine/resolver/inside.h"
+#include "core/tree/path.h"
+#include "core/tree/sequence.h"
+#include "core/tree/transient.h"
 
-static int refuse(struct resolver *r, int code, const char *why)
+enum {
+    UNDO_NOTE = 0x80,
+    SLICE_BYTES_MAX = REQUEST_BYTES_MAX - 1024,
+    PUT_BYTES_MAX = 3 << 19,  /* so that one transaction can restore it */
+    UNDO_CHANGES_MAX = 1000,  /* of one transaction */
+    UNDO_BYTES_AIM = 1 << 20, /* likewise */
+    CHANGE_FUEL = 300,
+    BYTES_PER_FUEL = 8,
+};
+
+/* The last byte of a note. */
+enum { NOTE_INTERMEDIATE = 1, NOTE_PARENT_EXPIRES = 2, NOTE_LIFE_SHIFT = 2 };
+
+struct undo_change {
+    enum op_kind kind;
+    struct bytes path, before;
+    enum node_life life;
+    uint64_t
+        sequence; /* the counter of a deleted node, for the names of sequential children */
+    bool intermediate;
+    bool parent_expires; /* the server may delete the parent because this node is gone */
+};
+
+struct undo_log {
+    struct tx *tx;
+    struct kv_view *view; /* the state before the transaction */
+    const struct migration_state *s;
+    bool is_put;     /* it is the log of the put, and not that of the steps */
+    struct buf path; /* of one of its nodes */
+    uint64_t cached_zxid;
+    bool cached_own;
+};
+
+static struct undo_log log_of(struct resolver *r, const struct migration_state *s,
+                              bool is_put)
+{
+    return (struct undo_log){
+        .tx = &r->tx, .view = &r->pending.view, .s = s, .is_put = is_put
+    };
+}
+
+/* Valid until the next call. */
+static struct bytes log_path(struct undo_log *log, const char *prefix, uint64_t number)
+{
+    migration_path(&log->path, log->s->lead, "/");
+    buf_printf(&log->path, "%s%010" PRIu64, prefix, number);
+    return buf_bytes(&log->path);
+}
+
+/* --- own nodes --- */
+
+/* The newest slice with a number below `end`. Release 0.2.0 leaves gaps in the numbers. */
+static bool slice_before(struct undo_log *log, uint64_t end, uint64_t *number,
+                         struct node *n)
+{
+    const struct bytes path = log_path(log, "", end);
+    struct buf name = { 0 };
+    const bool found =
+        node_child_next(log->view, path_parent(path), path_name(path), KV_BACKWARD, &name);
+
+    buf_put_u8(&name, '\0');
+    *number = strtoull((const char *) name.ptr, NULL, 10);
+    buf_fini(&name);
+    return found && *number < end && node_read(log->view, log_path(log, "", *number), n);
+}
+
+static bool is_step(struct undo_log *log, uint64_t zxid)
+{
+    uint64_t low = 0, high = log->s->steps, number;
+    struct node n;
+
+    while (low < high) {
+        const uint64_t middle = low + (high - low) / 2;
+        const bool found = slice_before(log, middle + 1, &number, &n);
+
+        if (found && n.czxid == zxid) return true;
+        if (found && n.czxid > zxid) high = number;
+        else low = middle + 1;
+    }
+    return false;
+}
+
+/* Release 0.2.0 deletes the slices that it undoes, and does not mark its transactions. */
+static bool is_undo_of_0_2(struct undo_log *log, uint64_t zxid)
+{
+    uint64_t number;
+    struct node n;
+
+    return zxid <= log->s->adopted_zxid && slice_before(log, log->s->steps, &number, &n) &&
+           zxid > n.czxid;
+}
+
+static bool is_own(struct undo_log *log, uint64_t zxid)
+{
+    struct node n;
+
+    if (log->is_put) return zxid == log->s->began;
+    if (zxid <= log->s->began) return false;
+    if (zxid != log->cached_zxid) {
+        log->cached_zxid = zxid;
+        log->cached_own = is_step(log, zxid) || is_undo_of_0_2(log, zxid) ||
+                          node_read(log->view, log_path(log, "own-", zxid), &n);
+    }
+    return log->cached_own;
+}
+
+/* --- recording --- */
+
+static void record_put(struct buf *out, unsigned kind, struct bytes path, struct bytes data,
+                       unsigned flags)
+{
+    buf_put_u8(out, (uint8_t) kind);
+    buf_put_bytes(out, path);
+    buf_put_bytes(out, data);
+    buf_put_u8(out, (uint8_t) flags);
+}
+
+static void note_put(struct buf *out, unsigned flags, uint64_t sequence)
+{
+    uint8_t counter[sizeof sequence];
+
+    put_u64(counter, sequence);
+    record_put(out, UNDO_NOTE, BYTES_LIT(""),
+               bytes_of(counter, sequence == 0 ? 0 : sizeof counter), flags);
+}
+
+static void change_encode(struct buf *out, const struct undo_change *c)
+{
+    const unsigned life = c->life == NODE_CONTAINER ? 0 : (unsigned) c->life;
+    const unsigned flags = (c->intermediate ? NOTE_INTERMEDIATE : 0u) |
+                           (c->parent_expires ? NOTE_PARENT_EXPIRES : 0u) |
+                           life << NOTE_LIFE_SHIFT;
+
+    record_put(out, c->kind, c->path, c->before, c->life == NODE_CONTAINER);
+    if (flags != 0 || c->sequence != 0) note_put(out, flags, c->sequence);
+}
+
+/* The directories that a put changes as a consequence of storing a source. */
+static bool describes_recipes(struct bytes path)
+{
+    static const char *const directories[] = { "recipes", "history", "events", "versions",
+                                               "times",   "later",   "owners", "owned" };
+    const struct bytes name = script_name_of("/tidelock", path);
+
+    for (size_t i = 0; i < sizeof directories / sizeof *directories; i++) {
+        if (bytes_equal(name, bytes_str(directories[i]))) return true;
+    }
+    return false;
+}
+
+/* Returns false if the node could not be created again. */
+static bool describe_deletion(struct undo_log *log, struct undo_change *c)
+{
+    struct node n = { 0 }, parent = { 0 };
+
+    (void) node_read(log->view, c->path, &n);
+    (void) node_read(log->view, path_parent(c->path), &parent);
+    c->life = n.life == NODE_CONTAINER || node_is_transient(&n) ? n.life : NODE_STAYS;
+    c->sequence = n.created;
+    c->parent_expires = parent.life != NODE_STAYS;
+    return n.owner == 0 && n.life != NODE_TTL;
+}
+
+/* `written` has the paths that earlier ops of the transaction wrote. */
+static bool record_op(struct undo_log *log, const struct op *op, struct bytes before,
+                      struct kv_overlay *written, struct buf *out,
+                      struct undo_summary *summary)
+{
+    struct undo_change c = { .kind = op->kind, .path = op->path, .before = before };
+    struct bytes unused;
+    struct node n;
+    const bool own = kv_get(&written->view, op->path, &unused) ||
+                     (node_read(log->view, op->path, &n) && is_own(log, n.mzxid));
+
+    kv_put(written, op->path, BYTES_LIT(""), 0);
+    summary->writes++;
+    summary->changes_data |= op->kind != OP_SET || !bytes_equal(before, op->data);
+    if (op->kind == OP_SET && own) return true;
+    summary->reaches_nodes = true;
+    c.intermediate = op->kind == OP_DELETE && own;
+    if (op->kind == OP_DELETE && !describe_deletion(log, &c) && !log->is_put) return false;
+    change_encode(out, &c);
+    return true;
+}
+
+static bool record_all(struct undo_log *log, struct buf *out, struct undo_summary *summary)
+{
+    struct kv_overlay written;
+    struct before before;
+    bool good = true;
+
+    *summary = (struct undo_summary){ 0 };
+    note_put(out, 0, 0);
+    kv_overlay_init(&written, NULL, log->view->seed);
+    before_begin(&before, log->tx);
+    for (size_t at = 0; good && at < log->tx->ops.len && out->len <= PUT_BYTES_MAX;) {
+        const size_t here = at;
+        const struct op op = event_op_at(&log->tx->ops, &at);
+
+        if (op.kind != OP_CREATE && op.kind != OP_SET && op.kind != OP_DELETE) continue;
+        if (log->is_put && !describes_recipes(op.path)) continue;
+        good = record_op(log, &op, before_write(&before, here, op.path), &written, out,
+                         summary);
+    }
+    before_end(&before);
+    kv_overlay_fini(&written);
+    return good;
+}
+
+static int reject(struct resolver *r, int code, const char *why)
 {
     buf_clear(&r->tx.why);
-    buf_put_bytes_raw(&r->tx.why, bytes_str(why));
+    buf_put_text(&r->tx.why, why);
     return code;
 }
 
-/* Of a node that goes what it was, so that it can come back; and that it can. */
-static int keep_deleted(struct resolver *r, const struct op *op, struct buf *kept)
+/* A slice counts against quotas and needs disk space, like the writes that it records. */
+static int slice_create(struct resolver *r, struct bytes path, struct bytes records)
 {
-    struct node n = { 0 };
+    const struct tx_unasked unasked = tx_unasked_begin(&r->tx);
 
-    if (op->kind == OP_DELETE) (void) node_read(&r->pending.view, op->path, &n);
-    buf_put_u8(kept, n.life == NODE_CONTAINER);
-    return n.owner == 0 && n.life != NODE_TTL ? 0 : ERR_REFUSED;
+    r->tx.reserved_allowed = true;
+    r->tx.ops_max = UINT32_MAX;
+    const int code = tx_create(&r->tx, path, records, 0, &r->created);
+
+    tx_unasked_end(&r->tx, unasked);
+    return code;
 }
 
-int changes_keep(struct resolver *r, struct buf *kept)
+int undo_record_step(struct resolver *r, struct migration_state *s,
+                     struct undo_summary *summary)
 {
-    const size_t len = r->tx.ops.len;
-    struct before before;
+    struct undo_log log = log_of(r, s, false);
+    struct buf records = { 0 };
     int code = 0;
 
-    before_begin(&before, &r->tx);
-    for (size_t at = 0; at < len && code == 0;) {
-        const size_t here = at;
-        const struct op op = event_op_at(&r->tx.ops, &at);
-
-        if (!event_is_told(&op)) continue;
-        buf_put_u8(kept, (uint8_t) op.kind);
-        buf_put_bytes(kept, op.path);
-        buf_put_bytes(kept, before_write(&before, here, op.path));
-        code = keep_deleted(r, &op, kept);
-    }
-    before_end(&before);
-    if (code != 0) {
-        return refuse(r, code,
+    if (!record_all(&log, &records, summary)) {
+        code = reject(r, ERR_REFUSED,
                       "a migration cannot delete ephemeral or TTL nodes, because a "
                       "rollback could not restore them");
+    } else if (records.len > SLICE_BYTES_MAX) {
+        code = reject(r, ERR_TOO_LARGE,
+                      "one migration step overwrites more than 1 MiB: process fewer "
+                      "nodes per step");
+    } else if (summary->writes > 0) {
+        code = slice_create(r, log_path(&log, "", s->slices), buf_bytes(&records));
+        if (code == 0) s->slices++;
     }
-    return kept->len <= REQUEST_BYTES_MAX - 1024
-               ? 0
-               : refuse(r, ERR_TOO_LARGE,
-                        "one migration step overwrites more than 1 MiB: process fewer "
-                        "nodes per step");
+    buf_fini(&records);
+    buf_fini(&log.path);
+    return code;
 }
 
-static void undo(struct resolver *r, enum op_kind kind, struct bytes path,
-                 struct bytes before, bool container)
+int undo_record_put(struct resolver *r, const struct migration_state *s)
 {
-    int code = 0;
+    struct undo_log log = log_of(r, s, true);
+    struct undo_summary summary;
+    struct buf records = { 0 };
 
-    if (kind == OP_CREATE) {
-        code = tx_delete(&r->tx, path, -1);
-    } else {
-        if (kind == OP_SET) code = tx_set(&r->tx, path, before, -1);
-        if (kind == OP_DELETE || code == ERR_NO_NODE) {
-            code = tx_create(&r->tx, path, before,
-                             TX_PARENTS | (container ? TX_CONTAINER : 0), &r->created);
+    CHECK(record_all(&log, &records, &summary));
+    const bool fits = records.len <= PUT_BYTES_MAX;
+
+    for (size_t at = 0; fits && at < records.len; at += SLICE_BYTES_MAX) {
+        const size_t left = records.len - at;
+
+        MAYBE(bookkeeping_put(
+            log.tx, log_path(&log, "put-", at / SLICE_BYTES_MAX),
+            bytes_of(records.ptr + at, left < SLICE_BYTES_MAX ? left : SLICE_BYTES_MAX)));
+    }
+    buf_fini(&records);
+    buf_fini(&log.path);
+    return fits ? 0 : ERR_TOO_LARGE;
+}
+
+/* --- undoing --- */
+
+static void note_apply(struct undo_change *c, unsigned flags, struct bytes counter)
+{
+    const struct node n = { .life = (enum node_life)(flags >> NOTE_LIFE_SHIFT) };
+
+    c->intermediate = (flags & NOTE_INTERMEDIATE) != 0;
+    c->parent_expires = (flags & NOTE_PARENT_EXPIRES) != 0;
+    if (node_is_transient(&n)) c->life = n.life;
+    if (counter.len == sizeof c->sequence) c->sequence = get_u64(counter.ptr);
+}
+
+/* Fills `changes` with one struct undo_change for each record, and returns their number. An
+ * administrator can write anything to these nodes, so invalid records are skipped. */
+static size_t changes_decode(struct bytes records, struct buf *changes)
+{
+    const bool legacy = records.len > 0 && records.ptr[0] != UNDO_NOTE;
+    struct reader r = reader_of(records);
+    size_t count = 0;
+
+    while (reader_left(&r) > 0 && !r.bad) {
+        const unsigned kind = read_u8(&r);
+        struct undo_change c = { .intermediate = legacy, .parent_expires = legacy };
+
+        c.path = read_bytes(&r, PATH_BYTES_MAX);
+        c.before = read_bytes(&r, REQUEST_BYTES_MAX);
+        const unsigned flags = read_u8(&r);
+
+        if (kind == UNDO_NOTE && count > 0) {
+            note_apply((struct undo_change *) (void *) changes->ptr + count - 1, flags,
+                       c.before);
         }
+        if (r.bad || kind < OP_CREATE || kind > OP_DELETE || path_check(c.path) != 0)
+            continue;
+        c.kind = (enum op_kind) kind;
+        c.life = flags != 0 ? NODE_CONTAINER : NODE_STAYS;
+        buf_put(changes, &c, sizeof c);
+        count++;
     }
-    MAYBE(code != 0); /* others may have written there since */
+    return count;
 }
 
-void changes_undo(struct resolver *r, struct bytes kept)
+static struct bytes gone_path(struct undo_log *log, struct bytes path)
 {
-    struct reader reader = reader_of(kept);
-    struct buf places = { 0 };
+    return log_path(log, "gone-", hash_bytes(path, 0));
+}
 
-    while (reader_left(&reader) > 0) {
-        const size_t at = (size_t) (reader.at - kept.ptr);
+static void create_again(struct undo_log *log, const struct undo_change *c)
+{
+    struct kv_view *v = &log->tx->over.view;
+    struct node n;
 
-        buf_put(&places, &at, sizeof at);
-        (void) read_u8(&reader);
-        (void) read_bytes(&reader, SIZE_MAX);
-        (void) read_bytes(&reader, SIZE_MAX);
-        (void) read_u8(&reader);
-        if (reader.bad) break;
+    if (node_read(v, gone_path(log, c->path), &n) && bytes_equal(n.data, c->path)) return;
+    if (!c->parent_expires && !node_read(v, path_parent(c->path), &n)) return;
+    if (!bookkeeping_make_parents(log->tx, c->path, NODE_CONTAINER)) return;
+    tx_append(log->tx,
+              &(struct op){
+                  .kind = OP_CREATE, .path = c->path, .data = c->before, .life = c->life });
+    if (c->sequence != 0 && log->tx->level >= LEVEL_0_3) {
+        tx_append_sequence(log->tx, c->path, c->sequence);
     }
-    for (size_t i = places.len / sizeof(size_t); i > 0; i--) {
-        size_t at;
+}
 
-        memcpy(&at, places.ptr + (i - 1) * sizeof at, sizeof at);
-        reader = reader_of(bytes_of(kept.ptr + at, kept.len - at));
-        const enum op_kind kind = (enum op_kind) read_u8(&reader);
-        const struct bytes path = read_bytes(&reader, SIZE_MAX),
-                           before = read_bytes(&reader, SIZE_MAX);
+/* If `intermediate`, the nodes that this transaction has written are still own. */
+static void change_undo(struct undo_log *log, const struct undo_change *c,
+                        bool intermediate)
+{
+    struct node n;
 
-        undo(r, kind, path, before, read_u8(&reader) != 0);
+    if (!node_read(&log->tx->over.view, c->path, &n)) {
+        if (c->kind == OP_DELETE) create_again(log, c);
+        if (c->kind != OP_CREATE) return;
+        MAYBE(bookkeeping_put(log->tx, gone_path(log, c->path), c->path));
+        return;
     }
-    buf_fini(&places);
+    if (n.mzxid == log->tx->zxid ? !intermediate : !is_own(log, n.mzxid)) return;
+    if (c->kind != OP_CREATE) MAYBE(bookkeeping_put(log->tx, c->path, c->before));
+    else if (!path_is_root(c->path)) bookkeeping_delete(log->tx, c->path);
+}
+
+/* Undoes the last of `left` changes, as long as they are all intermediate or all final. Returns
+ * how many are left. The undo of a create suits both kinds of transaction. */
+static size_t changes_undo(struct undo_log *log, const struct undo_change *changes,
+                           size_t left)
+{
+    const size_t end = left > UNDO_CHANGES_MAX ? left - UNDO_CHANGES_MAX : 0;
+    bool decided = false, intermediate = false;
+
+    for (; left > end && log->tx->ops.len < UNDO_BYTES_AIM; left--) {
+        const struct undo_change *c = &changes[left - 1];
+
+        if (c->kind != OP_CREATE) {
+            if (decided && c->intermediate != intermediate) break;
+            decided = true;
+            intermediate = c->intermediate;
+        }
+        change_undo(log, c, intermediate);
+    }
+    if (intermediate) {
+        MAYBE(
+            bookkeeping_put(log->tx, log_path(log, "own-", log->tx->zxid), BYTES_LIT("")));
+    }
+    return left;
+}
+
+void undo_some(struct resolver *r, struct migration_state *s)
+{
+    struct undo_log log = log_of(r, s, false);
+    struct buf changes = { 0 };
+    uint64_t number;
+    struct node n;
+
+    if (slice_before(&log, s->slices, &number, &n)) {
+        const size_t count = changes_decode(n.data, &changes);
+        const size_t left =
+            s->undo_left != 0 && s->undo_left < count ? s->undo_left : count;
+
+        s->undo_left =
+            changes_undo(&log, (const struct undo_change *) (void *) changes.ptr, left);
+        s->slices = s->undo_left > 0 ? number + 1 : number;
+        r->fuel += (left - s->undo_left) * CHANGE_FUEL + n.data.len / BYTES_PER_FUEL;
+    } else {
+        s->slices = 0;
+    }
+    buf_fini(&changes);
+    buf_fini(&log.path);
+}
+
+void undo_put(struct resolver *r, const struct migration_state *s)
+{
+    struct undo_log log = log_of(r, s, true);
+    struct buf records = { 0 }, changes = { 0 };
+    struct node n;
+
+    for (uint64_t i = 0; node_read(log.view, log_path(&log, "put-", i), &n); i++) {
+        if (records.len + n.data.len > PUT_BYTES_MAX) break;
+        buf_put_bytes_raw(&records, n.data);
+    }
+    for (size_t left = changes_decode(buf_bytes(&records), &changes);
+         left > 0 && log.tx->ops.len < REQUEST_BYTES_MAX + PUT_BYTES_MAX; left--) {
+        change_undo(&log, (const struct undo_change *) (void *) changes.ptr + left - 1,
+                    true);
+        r->fuel += CHANGE_FUEL;
+    }
+    buf_fini(&records);
+    buf_fini(&changes);
+    buf_fini(&log.path);
 }

@@ -1,6 +1,8 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/machine/resolver/deployment.h"
 #include "core/machine/resolver/inside.h"
+#include "core/machine/resolver/recipe_migrations.h"
 #include "core/machine/resolver/rejected_request.h"
 #include "core/session/session.h"
 #include "core/tree/path.h"
@@ -158,6 +160,19 @@ static int want_resolve(struct resolver *r, const struct want *w, struct done *d
     return ERR_BAD_MESSAGE;
 }
 
+/* A request for the previous source of a migrating recipe writes nothing itself.
+ * deployment_finish() aborts the migration, whose undo restores that source. */
+static bool want_aborts(struct resolver *r, const struct want *w)
+{
+    const struct done done = { .stat_of = w->kind == WANT_SET ? w->path : (struct bytes){ 0 } };
+    struct node n;
+
+    if (!migration_is_aborted_by(r, w) || !node_read(&r->tx.over.view, w->path, &n)) return false;
+    if (tx_ask(&r->tx, PERMISSION_WRITE, w->path) != 0) return false;
+    put_part(r, w, &done);
+    return true;
+}
+
 /* All wants in order; at the first that fails refuses the whole and is false. */
 static bool wants_resolve(struct resolver *r, const struct asker *a,
                           const struct request *q, uint32_t *parts_count)
@@ -175,6 +190,10 @@ static bool wants_resolve(struct resolver *r, const struct asker *a,
         CHECK(code == 0); /* request_decode() has seen them all */
         if (tx_gives_way(&r->tx)) return false;
         code = want_allowed(r, &w);
+        if (code == 0 && want_aborts(r, &w)) {
+            *parts_count += 1;
+            continue;
+        }
         if (code == 0) code = recipe_check(r, &w, fuel_first);
         if (code == 0) code = rules_stored_check(r, &w);
         if (code == ERR_NOT_PERMITTED) (void) txn_allowed(r); /* what it takes */
@@ -215,6 +234,7 @@ void write_resolve(struct resolver *r, const struct asker *a, const struct reque
     r->tx.reserved_allowed = true; /* this is how recipes are put; scripts may not */
     txn_ask(r, a, (struct bytes){ 0 });
     if (!wants_resolve(r, a, q, &result.parts_count)) return;
+    if (!deployment_finish(r, a, q)) return;
     int code = txn_allowed(r);
     if (code == 0) code = bindings_admit(r);
     if (code == 0) code = events_run(r, a);

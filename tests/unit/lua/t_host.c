@@ -122,7 +122,7 @@ static void a_source_is_checked_before_it_is_stored(void)
     OK(has(check("r", BYTES_LIT("\033Lua\124")), "script_failed: "));
     OK(has(check("r", BYTES_LIT("")), "must return a table of functions, not nil"));
     OK(has(check("r", BYTES_LIT("return 5")), "not number"));
-    OK(has(check("r", BYTES_LIT("return { n = 5 }")), "has no function"));
+    OK(has(check("r", BYTES_LIT("return {}")), "has no function"));
     OK(has(check("r", BYTES_LIT("error({})")), "script_failed: "));
     OK(has(check("r", BYTES_LIT("os.exit()")), "script_failed: r:1: "));
     OK(has(check("r", BYTES_LIT("while true do end")), "over_budget: fuel"));

@@ -1,0 +1,19 @@
+/* deployment.h -- the checks and consequences that concern all sources of one write together.
+ *
+ * recipes.c handles each source as it is written. This module runs afterwards, and works from the
+ * transaction's ops, so it also sees sources that were copied or deleted with a subtree. */
+#ifndef CORE_MACHINE_RESOLVER_DEPLOYMENT_H
+#define CORE_MACHINE_RESOLVER_DEPLOYMENT_H
+
+#include <stdbool.h>
+
+struct asker;
+struct request;
+struct resolver;
+
+/* Call after all wants of a write. Updates the dependents of the changed recipes (dependents.h),
+ * and starts or aborts migrations (recipe_migrations.h). Returns false if it has rejected the
+ * request or put it off. */
+bool deployment_finish(struct resolver *r, const struct asker *a, const struct request *q);
+
+#endif
