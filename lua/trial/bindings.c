@@ -66,6 +66,8 @@ static int state(lua_State *L)
 {
     struct result result;
 
+    /* tests.c reports the cause, even if the test catches this error. */
+    if (trial_of(L)->endless.len > 0) luaL_error(L, "the work never finishes");
     if (!trial_answer(trial_of(L), (size_t) luaL_checkinteger(L, 1), &result)) {
         lua_pushliteral(L, "waits");
         return 1;

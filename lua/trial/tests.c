@@ -213,6 +213,11 @@ static void run_one(struct running *r)
     trial_init(&r->trial);
     host_look_beside(r->trial.host, r->tests->beside);
     good = put_recipes(r) && protect(r, run);
+    if (r->trial.endless.len > 0) {
+        good = false;
+        buf_clear(&r->bindings.message);
+        put(&r->bindings.message, buf_bytes(&r->trial.endless));
+    }
     trial_fini(&r->trial);
     if (r->said.len > 0) put_comment(&r->report->text, bytes_of(r->said.ptr, r->said.len - 1));
     put_outcome(r->report, good, buf_bytes(&r->name), buf_bytes(&r->bindings.message));

@@ -6,7 +6,10 @@
 
 enum {
     STEP_MS = 50,
-    SETTLE_ROUNDS_MAX = 1000, /* calls may wake each other for ever */
+    /* Work counts as endless when one request or step of time leads to either of these. Both are
+     * several times what a job over 100,000 nodes needs. */
+    SETTLE_ROUNDS_MAX = 3000,
+    SETTLE_RUNS_MAX = 500000,
 };
 
 static struct trial_call *call_at(const struct trial *t, size_t i)
@@ -83,16 +86,43 @@ static void tell_time(struct trial *t)
     service_clock_step(&t->machine.clock, t->machine.clock_ms, t->now.now_ms, t->now.wall_ms, true);
 }
 
+/* Returns false if there was nothing to do. */
+static bool run_round(struct trial *t)
+{
+    resolver_turn(t->resolver);
+    resolver_tick(t->resolver, t->now);
+    return take(t);
+}
+
+/* Runs two more rounds to find the functions that are still active. */
+static void describe_endless(struct trial *t)
+{
+    uint64_t runs[HOST_RECORDS_MAX];
+    struct host_stats stats;
+    size_t count = 0, named = 0;
+
+    while (count < HOST_RECORDS_MAX && host_stats(t->host, count, &stats)) runs[count++] = stats.runs;
+    if (!run_round(t) || !run_round(t)) return;
+    buf_put_text(&t->endless, "the work never finishes:");
+    for (size_t i = 0; i < count && host_stats(t->host, i, &stats); i++) {
+        if (stats.runs == runs[i]) continue;
+        buf_printf(&t->endless, "%s %.*s has run %" PRIu64 " times", named++ > 0 ? "," : "",
+                   (int) stats.name.len, (const char *) stats.name.ptr, stats.runs);
+    }
+    buf_put_text(&t->endless, "; look for calls that wake each other, and for a migration or "
+                              "timer that always returns a cursor");
+}
+
 static void settle(struct trial *t)
 {
-    tell_time(t);
-    const int rounds = t->rounds_max > 0 ? t->rounds_max : SETTLE_ROUNDS_MAX;
+    const int rounds = t->rounds_max > 0 ? t->rounds_max : t->endless.len > 0 ? 1 : SETTLE_ROUNDS_MAX;
+    const uint64_t runs_end = trial_runs(t) + SETTLE_RUNS_MAX;
 
-    for (int i = 0; i < rounds; i++) {
-        resolver_turn(t->resolver);
-        resolver_tick(t->resolver, t->now);
-        if (!take(t)) return;
+    tell_time(t);
+    for (int i = 0; i < rounds && trial_runs(t) < runs_end; i++) {
+        if (!run_round(t)) return;
     }
+    if (t->rounds_max == 0 && t->endless.len == 0) describe_endless(t);
 }
 
 static void reign_begin(struct trial *t)
@@ -132,6 +162,7 @@ void trial_fini(struct trial *t)
         buf_fini(&call_at(t, i)->request);
         buf_fini(&call_at(t, i)->answer);
     }
+    buf_fini(&t->endless);
     buf_fini(&t->calls);
     buf_fini(&t->sessions);
 }
@@ -265,7 +296,7 @@ void trial_leap(struct trial *t, int64_t ms)
 
 void trial_advance(struct trial *t, uint64_t ms)
 {
-    while (ms > 0) {
+    while (ms > 0 && t->endless.len == 0) {
         const uint64_t step = ms < STEP_MS ? ms : STEP_MS;
 
         renew_all(t);

@@ -37,6 +37,7 @@ struct trial {
     uint64_t round, slot, reign_first;
     int rounds_max;      /* of the leader's loop after each request or step of time: for tests of what
                           * takes several. 0: until nothing is left to do */
+    struct buf endless;  /* an error message, once the leader has had work that did not finish */
     struct buf calls;    /* struct trial_call; a call's tag is its place + 1 */
     struct buf sessions; /* struct trial_session */
 };
