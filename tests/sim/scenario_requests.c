@@ -36,7 +36,11 @@ void scenario_requests_answer(struct world *w, uint64_t tag, int code, struct by
     if (code == 0) CHECK(result_decode(bytes, &result) == 0);
     struct result_parts parts = result_parts_of(&result);
     if (result.parts_count > 0) CHECK(result_part_next(&parts, &part) == 0);
-    *e = (struct scenario_request){ result.code, part.id, w->now_us };
+    *e =
+        (struct scenario_request){ .code = result.code, .id = part.id, .at_us = w->now_us };
+    if (result.value.len > 0 && result.value.len < sizeof e->value) {
+        memcpy(e->value, result.value.ptr, result.value.len);
+    }
 }
 
 uint64_t scenario_request_send(struct world *w, uint32_t id, const struct request *q)

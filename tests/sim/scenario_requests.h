@@ -12,6 +12,7 @@ struct scenario_request {
     int code;
     uint64_t id;    /* of the session that it opened */
     uint64_t at_us; /* when it was answered */
+    char value[64]; /* a call's result as MessagePack, if it fits */
 };
 
 void scenario_requests_fini(struct world *w);

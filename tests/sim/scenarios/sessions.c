@@ -2,6 +2,7 @@
 #include "core/base/check.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/pauses.h"
+#include "tests/sim/deploy_workload.h"
 #include "tests/sim/scenarios/locks.h"
 #include "tests/sim/scenarios/scenarios.h"
 
@@ -72,5 +73,6 @@ const struct scenario scenarios_sessions[] = {
     { "41-tokens-rise-over-restarts", 3, tokens_rise_over_restarts },
     { "42-grant-removed-by-others", 3, grant_removed_by_others },
     { "43-unused-locks-leave-nothing", 3, unused_locks_leave_nothing },
+    { "44-recipes-deployed-amid-crashes", 3, deploy_workload_run },
     { NULL, 0, NULL },
 };
