@@ -12,6 +12,7 @@
 #include "core/base/check.h"
 #include "core/base/json_parser.h"
 #include "core/base/list.h"
+#include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "core/rpc/rpc.h"
 
@@ -24,6 +25,7 @@ struct parse {
     struct os_input *stream; /* NULL: all of the text is in memory */
     struct buf window;       /* of a stream: holds the text from start on */
     uint64_t dropped;        /* bytes of the stream before start */
+    uint64_t dropped_lines;
     unsigned depth;
 };
 
@@ -32,6 +34,14 @@ static bool parse_value(struct parse *p, struct buf *out);
 static bool wrong(struct parse *p, const char *why)
 {
     return json_parse_fail(&p->json, why);
+}
+
+static uint64_t count_newlines(const uint8_t *at, const uint8_t *end)
+{
+    uint64_t count = 0;
+
+    for (; at != end; at++) count += *at == '\n';
+    return count;
 }
 
 /* Drops the text before the current token, and appends the next piece of the stream. */
@@ -45,6 +55,7 @@ static bool read_more(struct json_parser *json)
         return wrong(p, "a string, number or run of spaces is longer than 16 MiB");
     }
     p->dropped += (uint64_t) (json->token - p->start);
+    p->dropped_lines += count_newlines(p->start, json->token);
     if (json->token > p->start) memmove(p->window.ptr, json->token, kept);
     p->window.len = kept;
     const bool more = os_input_more(p->stream, &p->window);
@@ -154,32 +165,68 @@ static bool parse_value(struct parse *p, struct buf *out)
     return false;
 }
 
-/* As some editors and shells of Windows write text: two bytes for each character. */
-static bool is_utf16(struct bytes text)
-{
-    return text.len >= 2 &&
-           (memcmp(text.ptr, "\xff\xfe", 2) == 0 || memcmp(text.ptr, "\xfe\xff", 2) == 0 ||
-            (text.ptr[0] != '\0' && text.ptr[1] == '\0'));
-}
-
 static void check_encoding(struct parse *p)
 {
-    const struct bytes mark = BYTES_LIT("\xef\xbb\xbf"); /* some editors put it in front */
+    enum { BOM_BYTES = 3 };
     struct json_parser *json = &p->json;
 
-    while (p->stream != NULL && (size_t) (json->end - json->at) < mark.len) {
+    while (p->stream != NULL && (size_t) (json->end - json->at) < BOM_BYTES) {
         if (!read_more(json)) break;
     }
     const struct bytes text = bytes_of(json->at, (size_t) (json->end - json->at));
 
-    if (is_utf16(text)) wrong(p, "the input is UTF-16; save it as UTF-8");
+    if (text_is_utf16(text) || (text.len >= 2 && text.ptr[0] != '\0' && text.ptr[1] == '\0')) wrong(p, "the input is UTF-16; save it as UTF-8");
     if (p->stream == NULL && !utf8_is_text(text)) wrong(p, "the input is not UTF-8");
-    if (bytes_begin_with(text, mark)) json->at += mark.len;
+    json->at = text_without_bom(text).ptr;
+}
+
+/* Names what people write in place of JSON, from the text at the error. */
+static const char *hint_of(struct bytes rest)
+{
+    static const char *const hints[][2] = {
+        { "//", "JSON has no comments" },
+        { "/*", "JSON has no comments" },
+        { "#", "JSON has no comments" },
+        { "```", "remove the Markdown code fence" },
+        { "'", "JSON strings need double quotes" },
+        { "\xe2\x80\x9c", "replace the typographic quotes with \"" },
+        { "\xc2\xa0", "replace the no-break space with a space" },
+        { "NaN", "JSON has no NaN" },
+        { "Infinity", "JSON has no infinite numbers" },
+    };
+
+    for (size_t i = 0; i < sizeof hints / sizeof hints[0]; i++) {
+        if (bytes_begin_with(rest, bytes_str(hints[i][0]))) return hints[i][1];
+    }
+    return NULL;
+}
+
+static bool is_after_trailing_comma(const struct parse *p)
+{
+    const struct bytes before = text_trim(bytes_of(p->start, (size_t) (p->json.at - p->start)));
+
+    return p->json.at < p->json.end && (*p->json.at == ']' || *p->json.at == '}') &&
+           before.len > 0 && before.ptr[before.len - 1] == ',';
+}
+
+static const char *describe_error(const struct parse *p)
+{
+    static char room[240];
+    const uint64_t line = p->dropped_lines + count_newlines(p->start, p->json.at) + 1;
+    const char *hint = is_after_trailing_comma(p)
+                           ? "remove the trailing comma"
+                           : hint_of(bytes_of(p->json.at, (size_t) (p->json.end - p->json.at)));
+    char where[32] = "";
+
+    if (line > 1) snprintf(where, sizeof where, " (line %" PRIu64 ")", line);
+    snprintf(room, sizeof room, "%s, at byte %" PRIu64 "%s%s%s", p->json.why,
+             p->dropped + (uint64_t) (p->json.at - p->start) + 1, where,
+             hint == NULL ? "" : ": ", hint == NULL ? "" : hint);
+    return room;
 }
 
 static bool parse_document(struct parse *p, struct buf *out, const char **why)
 {
-    static char room[120];
     const size_t before = out->len;
     struct buf scratch = { 0 };
 
@@ -193,9 +240,7 @@ static bool parse_document(struct parse *p, struct buf *out, const char **why)
     buf_fini(&scratch);
     if (good) return true;
     out->len = before;
-    snprintf(room, sizeof room, "%s, at byte %" PRIu64, p->json.why,
-             p->dropped + (uint64_t) (p->json.at - p->start) + 1);
-    *why = room;
+    *why = describe_error(p);
     return false;
 }
 

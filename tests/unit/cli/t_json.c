@@ -261,6 +261,15 @@ static void a_stream_is_parsed_like_the_whole_text(void)
     buf_fini(&pieces);
 }
 
+static void what_people_write_in_place_of_json_is_named(void)
+{
+    refused_since(BYTES_LIT("{\n  \"a\": 1,\n}"), "(line 3): remove the trailing comma");
+    refused_since(BYTES_LIT("// note\n1"), "JSON has no comments");
+    refused_since(BYTES_LIT("```json\n1\n```"), "code fence");
+    refused_since(BYTES_LIT("{'a': 1}"), "need double quotes");
+    refused_since(BYTES_LIT("[NaN]"), "no NaN");
+}
+
 int main(void)
 {
     TEST(values_of_every_kind_come_back);
@@ -275,5 +284,6 @@ int main(void)
     TEST(bytes_that_are_no_text_are_printed_as_base64);
     TEST(broken_texts_always_get_a_verdict);
     TEST(a_stream_is_parsed_like_the_whole_text);
+    TEST(what_people_write_in_place_of_json_is_named);
     return tap_done();
 }
