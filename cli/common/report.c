@@ -12,6 +12,7 @@
 #include "core/base/errors.h"
 #include "core/base/os_file.h"
 #include "core/base/escape.h"
+#include "core/base/close_reasons.h"
 
 enum cli_exit report_exit_of(int code)
 {
@@ -75,9 +76,22 @@ static const char *without_prefix(const char *text, const char *word)
     return text[len] == ':' && text[len + 1] == ' ' ? text + len + 2 : text;
 }
 
+/* The client library keeps trying other servers after these rejections, and finally reports
+ * that it reached none. Its detail text has the last reason. */
+static int cause_of(int code, const char **detail)
+{
+    if (code != ERR_UNREACHABLE || *detail == NULL) return code;
+    if (strstr(*detail, CLOSE_REASON_FULL) != NULL) return ERR_BUSY;
+    if (strstr(*detail, error_text(ERR_TLS_REQUIRED)) == NULL) return code;
+    *detail = "pass your access file with --access FILE or TIDELOCK_ACCESS; if the server needs "
+              "no key, set TIDELOCK_TLS=ca.pem instead";
+    return ERR_TLS_REQUIRED;
+}
+
 /* A server's message repeats the name and the text in front of what it adds. */
 int report_error(const char *command, int code, const char *detail)
 {
+    code = cause_of(code, &detail);
     const char *added = detail == NULL ? "" : without_prefix(detail, error_name(code));
 
     added = without_prefix(added, error_text(code));

@@ -80,6 +80,8 @@ def a_full_server_reports_the_cause_inside_tls_and_admits_administrators() -> No
     strangers = idle("127.0.0.4", 2 * PENDING)
     said = cluster.cli("get", "/", user="c")[1]
     assert "this server has %d connections" % CONNECTIONS in said, said
+    for said in (said, cluster.cli("status", user="c")[1], cluster.cli("top", user="c")[1]):
+        assert "busy: " in said and "unreachable" not in said, said
     cluster.cli("session", "end", str(session), user="operator", check=True)
     cluster.cli("create", "/a", "", check=True)
     cluster.cli("delete", "/a", user="operator", check=True)

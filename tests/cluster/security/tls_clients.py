@@ -75,7 +75,8 @@ def close_notify_is_answered() -> None:
 
 @rule
 def each_thing_that_does_not_fit_is_named() -> None:
-    fails(cluster.servers, None, "accepts only TLS connections")
+    fails(cluster.servers, None, "tls_required: this server accepts only TLS connections")
+    fails(cluster.servers, None, "--access FILE")
     fails(cluster.servers, os.path.join(other, "ca.pem"), "was issued by an untrusted CA")
     fails(cluster.servers, os.path.join(folder, "nothing.pem"), "No such file")
     fails(plain.servers, CA, "does not use TLS")
