@@ -123,12 +123,15 @@ static const struct command commands[] = {
     { TOPIC_DIAGNOSTICS, "status", "", "print the servers and their roles",
       "Queries the servers in --servers and all members that they report. The exit status\n"
       "is 7 if the cluster has no leader, which blocks writes and linearizable reads. It is\n"
-      "1 for other problems, which are described on standard error.", FLAG_BIT(CHECK),
+      "1 for other problems, which are described on standard error. `applied` counts the\n"
+      "log slots that a server has applied, `zxid` is its latest transaction, and `behind`\n"
+      "is the number of slots by which it trails the leader.", FLAG_BIT(CHECK),
       0, 0, false, command_status },
     { TOPIC_DIAGNOSTICS, "doctor", "", "check the cluster for problems and suggest fixes",
-      "Checks every server's connections, disk, clock and version, and how many failures\n"
-      "the cluster can tolerate. The exit status is 0 if the cluster is healthy, 1 for\n"
-      "warnings and 2 for critical problems.", 0, 0, 0, false, command_doctor },
+      "Checks how many failures the cluster can tolerate, each server's connections, disk,\n"
+      "clock, certificate and version, the backups, archives and timers, and whether\n"
+      "permissions are enforced. The exit status is 0 if the cluster is healthy, 1 for\n"
+      "warnings, 2 for critical problems and 3 if no server responds.", 0, 0, 0, false, command_doctor },
     { TOPIC_DIAGNOSTICS, "why", "PATH|slow",
       "show a node's lock holder, waiters and last change, or slow requests",
       "Recognizes the built-in recipes by their nodes. Clients appear as program@host:pid\n"

@@ -66,10 +66,11 @@ static void check_versions(struct findings *f)
         if (strcmp(p->version, first->version) == 0 &&
             p->level_newest == first->level_newest)
             continue;
-        findings_add(
-            f, FINDING_WARN, "version", "finish the upgrade: docs/operations/upgrading.md",
-            "server %u runs version %s, and server %u runs %s", (unsigned) first->node,
-            first->version, (unsigned) p->node, p->version);
+        findings_add(f, FINDING_WARN, "version",
+                     "finish the upgrade: " MANUAL "operations/upgrading.md",
+                     "server %u runs version %s, and server %u runs %s",
+                     (unsigned) first->node, first->version, (unsigned) p->node,
+                     p->version);
         return;
     }
     if (first == NULL) return;
@@ -194,7 +195,7 @@ static void check_limits(struct findings *f, const struct server_status *a)
 {
     static const char to_do[] =
         "find the client with `tidelock top` and `tidelock session list`, "
-        "or raise the limit: docs/reference/limits.md";
+        "or raise the limit: " MANUAL "reference/limits.md";
 
     for (size_t i = 0; i < a->limits_count; i++) {
         const struct server_status_limit *l = &a->limits[i];

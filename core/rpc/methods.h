@@ -200,7 +200,9 @@ enum method_needs {
     M(STATUS, "status", NAME, , , \
       "{node, cluster, role, leader, round, chosen, applied, zxid, digest, lease_ms, disk_us, boot, version, members, shipped, level, level_newest, ...}", \
       "Returns this server's status. `shipped` lists the built-in recipes. `members` is [{id, " \
-      "kind, peer, client, chosen}].") \
+      "kind, peer, client, chosen}]. `has_users` is true if users or rules exist. " \
+      "`backup_time_ms` is the time of the latest scheduled backup, or 0. `archive_error`, " \
+      "`archive_gap` and `archive_delay_ms` describe this server's archive.") \
     M(CLIENT_NAME, "client.name", NAME, V(name, s), , \
       "nil", \
       "Sets the name of this client in lists and logs. The name has at most 63 printable " \

@@ -116,7 +116,7 @@ def the_commands_end_with_status_7_within_their_time():
         assert status == 7, "%s: status %d, wanted 7: %s" % (args[0], status, text)
         assert "no_quorum" in text, text
         assert took < LATE_S, "%s took %.1f s" % (args[0], took)
-    for args in (("get", "/m"), ("ls", "/"), ("stat", "/m"),
+    for args in (("get", "/m"), ("ls", "/"), ("stat", "/m"), ("why", "/m"),
                  ("call", "--read", "lock.holder", '{"path":"/l"}')):
         status, text, took = cli(*args, "--any")
         assert status == 0 and took < LATE_S, "%s --any: %d, %.1f s" % (args[0], status, took)
