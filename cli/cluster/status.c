@@ -12,6 +12,7 @@
 #include "cli/common/probe.h"
 #include "core/base/errors.h"
 #include "core/health/checks.h"
+#include "core/base/escape.h"
 
 /* What was asked: probes[i] is the answer of servers.at[i]. */
 static struct servers servers;
@@ -133,7 +134,7 @@ static void put_plain(struct buf *text)
         buf_printf(text, "%-3s %-9s %-*s ", id, role_of(i), width,
                    server_text(&servers.at[i], name));
         if (p->node == 0) {
-            columns_put_visible(text, bytes_str(p->why));
+            escape_put(text, bytes_str(p->why));
             buf_put_u8(text, '\n');
         } else if (accounts.leader < 0) {
             buf_printf(text, "%12llu %12llu %8s\n", (unsigned long long) p->applied,

@@ -25,18 +25,6 @@ bool columns_coloured(void)
            strcmp(term, "dumb") != 0;
 }
 
-void columns_put_visible(struct buf *out, struct bytes text)
-{
-    char step[ESCAPE_STEP_MAX];
-
-    while (text.len > 0) {
-        const size_t len = escape_step(text, step);
-
-        buf_put_bytes_raw(out, bytes_str(step));
-        text = bytes_of(text.ptr + len, text.len - len);
-    }
-}
-
 /* --- columns --- */
 
 struct cell {
@@ -100,7 +88,7 @@ void columns_put(struct buf *out, struct bytes names, unsigned width)
     while (reader_left(&r) > 0) {
         struct cell c = { .from = text.len };
 
-        columns_put_visible(&text, read_bytes(&r, names.len));
+        escape_put(&text, read_bytes(&r, names.len));
         c.len = text.len - c.from;
         c.width = characters(bytes_of(text.ptr + c.from, c.len));
         buf_put(&list, &c, sizeof c);

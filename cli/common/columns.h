@@ -14,7 +14,4 @@ bool columns_coloured(void);
  * order runs down each column. */
 void columns_put(struct buf *out, struct bytes names, unsigned width);
 
-/* Appends arbitrary user text, with control characters escaped. */
-void columns_put_visible(struct buf *out, struct bytes text);
-
 #endif

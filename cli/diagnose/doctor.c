@@ -8,13 +8,13 @@
 #include "cli/cluster/status_checks.h"
 #include "cli/commands.h"
 #include "cli/common/clock.h"
-#include "cli/common/columns.h"
 #include "cli/common/remote.h"
 #include "cli/common/report.h"
 #include "cli/diagnose/migration_check.h"
 #include "core/base/errors.h"
 #include "core/client/access_file.h"
 #include "core/health/checks.h"
+#include "core/base/escape.h"
 
 static struct servers servers;
 static struct probe probes[SERVERS_MAX];
@@ -250,10 +250,10 @@ static void put_plain(struct buf *text, const struct findings *f)
 {
     for (size_t i = 0; i < f->count; i++) {
         buf_printf(text, "%-5s ", finding_level_name(f->at[i].level));
-        columns_put_visible(text, bytes_str(f->at[i].what));
+        escape_put(text, bytes_str(f->at[i].what));
         if (f->at[i].to_do != NULL) {
             buf_put_text(text, "\n      ");
-            columns_put_visible(text, bytes_str(f->at[i].to_do));
+            escape_put(text, bytes_str(f->at[i].to_do));
         }
         buf_put_u8(text, '\n');
     }
