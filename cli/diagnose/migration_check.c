@@ -96,7 +96,7 @@ void migration_check(struct findings *f, const struct options *o)
     }
     if (code == 0) return;
     findings_add(
-        f, code == ERR_NOT_PERMITTED ? FINDING_OK : FINDING_WARN, "migration", NULL,
+        f, code == ERR_NOT_PERMITTED ? FINDING_SKIPPED : FINDING_WARN, "migration", NULL,
         "recipe migrations were not checked: reading " SCRIPT_MIGRATIONS " failed with %s",
         error_name(code));
 }

@@ -41,14 +41,14 @@ void findings_fini(struct findings *f)
 
 enum finding_level findings_worst(const struct findings *f)
 {
-    return f->count == 0 ? FINDING_OK : f->at[0].level;
+    return f->count == 0 || f->at[0].level < FINDING_OK ? FINDING_OK : f->at[0].level;
 }
 
 const char *finding_level_name(enum finding_level level)
 {
-    static const char *const names[] = { "ok", "warn", "bad" };
+    static const char *const names[] = { "skip", "ok", "warn", "bad" };
 
-    return names[level];
+    return names[level - FINDING_SKIPPED];
 }
 
 void findings_put_json(const struct findings *f, struct buf *out)

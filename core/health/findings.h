@@ -6,7 +6,12 @@
 #include "core/base/bytes.h"
 
 /* The worst level is the exit status of `tidelock doctor`. */
-enum finding_level { FINDING_OK = 0, FINDING_WARN = 1, FINDING_BAD = 2 };
+enum finding_level {
+    FINDING_SKIPPED = -1, /* the user may not run this check */
+    FINDING_OK = 0,
+    FINDING_WARN = 1,
+    FINDING_BAD = 2,
+};
 
 struct finding {
     enum finding_level level;
@@ -27,8 +32,8 @@ void findings_add(struct findings *f, enum finding_level level, const char *chec
     __attribute__((format(printf, 5, 6)));
 void findings_fini(struct findings *f);
 
-enum finding_level findings_worst(const struct findings *f);
-const char *finding_level_name(enum finding_level level); /* "ok", "warn" or "bad" */
+enum finding_level findings_worst(const struct findings *f); /* at least FINDING_OK */
+const char *finding_level_name(enum finding_level level);    /* such as "warn" */
 /* Appends [{"level", "what", "to_do", "check"}, ...]. */
 void findings_put_json(const struct findings *f, struct buf *out);
 

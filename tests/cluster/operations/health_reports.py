@@ -76,7 +76,7 @@ def doctor() -> Tuple[int, List[str]]:
     status, text = cluster.cli("doctor", "-o", "json", user="oncall")
     findings = json.loads(next(line for line in text.splitlines() if line.startswith("[")))
     return status, ["%s: %s; %s" % (f["level"], f["what"], f["to_do"]) for f in findings
-                    if f["level"] != "ok" and f["check"] != "disk_latency"]
+                    if f["level"] in ("warn", "bad") and f["check"] != "disk_latency"]
 
 
 def doctor_reports(status: int, *parts: str) -> str:

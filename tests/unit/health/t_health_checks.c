@@ -159,6 +159,16 @@ static void the_most_severe_finding_comes_first(void)
     findings_fini(&f);
 }
 
+static void a_skipped_check_is_neither_ok_nor_a_problem(void)
+{
+    struct findings f = { 0 };
+
+    findings_add(&f, FINDING_SKIPPED, "a", NULL, "not permitted");
+    IS(findings_worst(&f), FINDING_OK);
+    OK(strcmp(finding_level_name(f.at[0].level), "skip") == 0);
+    findings_fini(&f);
+}
+
 static void facts_survive_their_encoding_and_ignore_newer_fields(void)
 {
     struct server_facts got;
@@ -204,6 +214,7 @@ int main(void)
     TEST(an_archive_that_fails_lags_or_has_a_gap_is_reported);
     TEST(failing_timers_are_named_as_far_as_they_fit);
     TEST(the_most_severe_finding_comes_first);
+    TEST(a_skipped_check_is_neither_ok_nor_a_problem);
     TEST(facts_survive_their_encoding_and_ignore_newer_fields);
     TEST(damaged_facts_are_rejected_or_can_be_checked);
     return tap_done();
