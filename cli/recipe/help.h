@@ -15,6 +15,9 @@
     "because other clients may rely on it. With DIR, all recipes in the directory are\n"    \
     "stored in one transaction; if any test fails, none is stored.\n"                       \
     "\n"                                                                                    \
+    "A library is rejected if a stored recipe would no longer load with it. If the put\n"   \
+    "starts a data migration, the command waits for it and prints its progress.\n"          \
+    "\n"                                                                                    \
     WRITE_HELP
 
 #define RECIPE_CHECK_HELP                                                                   \
@@ -30,7 +33,8 @@
     "ZXID identifies a version, as shown by `tidelock recipe history`. The default is the\n" \
     "most recently replaced version. The current version is added to the history. With\n"   \
     "DIR, such as ./recipes, one transaction restores the versions that were in place\n"    \
-    "before the recipes in that directory were stored together.\n" WRITE_HELP
+    "before the recipes in that directory were stored together. During a data migration,\n" \
+    "a rollback aborts the migration and restores the previous sources and data.\n" WRITE_HELP
 
 #define RECIPE_STATS_HELP                                                                   \
     "The counts start when each server starts. A blocking call runs more than once. Fuel\n" \

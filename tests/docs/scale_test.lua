@@ -57,6 +57,12 @@ test("partitions: a worker beyond the number of partitions waits", function(t)
   t:ok(late:start("partitions.next", { path = "/p" }):waits())
 end)
 
+test("wallet: all amounts are migrated", function(t)
+  fill(t, "/wallets", "1.20")
+  t:migrate("wallet", 1)
+  t:equal({ t:get("/wallets/1"), t:get("/wallets/99999") }, { "120", "120" })
+end)
+
 test("workflow: the largest plan that is accepted can be processed", function(t)
   local steps <const> = {}
   for i = 1, 2000 do steps["step" .. i] = {} end

@@ -23,7 +23,7 @@ done
 # A directory activates the triggers of all its recipes.
 mkdir "$dir/scale"
 cp tests/docs/scale.lua tests/docs/scale_test.lua "$dir/scale"
-for name in drafts features gpus offers partitions shifts workflow; do
+for name in drafts features gpus offers partitions shifts wallet workflow; do
     cp "$dir/$name.lua" "$dir/scale"
 done
 "$tidelock" recipe test "$dir/scale" > "$dir/out" 2>&1

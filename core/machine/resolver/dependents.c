@@ -296,9 +296,26 @@ static int check_not_migrating(struct update *u, struct bytes name, struct bytes
     return code;
 }
 
-static void broken_add(struct update *u, struct bytes name, struct bytes error)
+/* The host's message for a missing library would advise storing it, not keeping it. */
+static void first_error_put(struct update *u, const struct loaded *loaded)
 {
-    if (u->broken_count++ == 0) buf_put_bytes_raw(&u->first_error, error);
+    for (struct reader l = reader_of(loaded->libraries); reader_left(&l) > 0;) {
+        const struct bytes name = read_bytes(&l, SIZE_MAX);
+
+        if (!script_names_have(u->changed, name) ||
+            script_node_data(&u->r->tx.over.view, SCRIPT_DIRECTORY, name).ptr != NULL) {
+            continue;
+        }
+        buf_printf(&u->first_error, "it requires %.*s", (int) name.len,
+                   (const char *) name.ptr);
+        return;
+    }
+    buf_put_bytes_raw(&u->first_error, loaded->value);
+}
+
+static void broken_add(struct update *u, struct bytes name, const struct loaded *loaded)
+{
+    if (u->broken_count++ == 0) first_error_put(u, loaded);
     else buf_put_text(&u->broken, ", ");
     buf_put_bytes_raw(&u->broken,
                       u->broken_count > BROKEN_NAMES_MAX ? BYTES_LIT("...") : name);
@@ -341,7 +358,7 @@ static int candidate_update(struct update *u, struct bytes name, struct buf *key
 
     if (code != 0) return code;
     if (!l.fails) return rebind(u, name, l.value);
-    broken_add(u, name, l.value);
+    broken_add(u, name, &l);
     return 0;
 }
 
