@@ -147,6 +147,8 @@ static void print_overview(const struct command_table *table, const char *group)
     printf("\nglobal flags:\n");
     print_flags(GLOBAL_FLAGS);
     printf("  --version                  print the version (must precede any command)\n\n"
+           "To rebuild a cluster, use `tidelockd restore` (from a backup) or `tidelockd recover`\n"
+           "(from a surviving server).\n\n"
            "exit status: 0 ok, 1 failed, 2 usage, 3 unreachable, 4 not found, 5 conflict,\n"
            "6 not permitted, 7 no quorum. Run `tidelock COMMAND --help` for details.\n");
 }
