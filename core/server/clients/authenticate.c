@@ -1,8 +1,6 @@
 #include "core/server/clients/authenticate.h"
 
 #include <stdio.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
@@ -13,6 +11,7 @@
 #include "core/tls/digest.h"
 #include "core/server/clients/conn.h"
 #include "core/server/loop/flow.h"
+#include "core/server/net/local_peer.h"
 #include "core/session/session.h"
 #include "core/tree/node.h"
 
@@ -54,29 +53,12 @@ static uint64_t by_certificate(const struct tls_accept *tls, struct kv_view *v)
     return tls_accept_names(tls, look_for, &l) ? l.key : PRINCIPAL_ANYBODY;
 }
 
-/* In a user namespace, every peer without a mapping has this UID. */
-static uid_t overflow_uid(void)
-{
-    static unsigned uid;
-
-    if (uid != 0) return uid;
-    FILE *file = fopen("/proc/sys/kernel/overflowuid", "re");
-
-    if (file == NULL || fscanf(file, "%u", &uid) != 1) uid = 65534;
-    if (file != NULL) fclose(file);
-    return uid;
-}
-
 static uint64_t by_socket(const uv_stream_t *stream)
 {
-    struct ucred peer;
-    socklen_t len = sizeof peer;
     uv_os_fd_t fd;
 
     if (uv_fileno((const uv_handle_t *) stream, &fd) != 0) return PRINCIPAL_ANYBODY;
-    if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) != 0) return PRINCIPAL_ANYBODY;
-    if (peer.uid == overflow_uid()) return PRINCIPAL_ANYBODY;
-    return peer.uid == 0 || peer.uid == geteuid() ? PRINCIPAL_ADMIN : PRINCIPAL_ANYBODY;
+    return local_peer_is_trusted(fd) ? PRINCIPAL_ADMIN : PRINCIPAL_ANYBODY;
 }
 
 uint64_t auth_identify(struct kv_view *v, const uv_stream_t *stream,

@@ -6,7 +6,7 @@
  *     2  A certificate. This cluster's server certificate has all permissions. Any other
  *        certificate identifies the user who has its URI, DNS name or IP address.
  *     3  The peer of a Unix socket. Root and the server's own user can read the data
- *        directory anyway, so they are `admin`. The overflow UID is never trusted.
+ *        directory anyway, so they are `admin`.
  *     4  No credential. If the server authenticates clients, the user is `anybody`.
  *
  * An unknown key is checked again a second later, and only then rejected. This gives a

@@ -1,0 +1,37 @@
+"""socket_peers.py -- a Unix socket makes no other account an administrator."""
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
+from tidelock import TIDELOCK, TIDELOCKD, Skip, begin, rule, run, wait_for  # noqa: E402
+
+begin(90)
+
+
+@rule
+def a_server_with_the_overflow_uid_does_not_trust_unmapped_accounts() -> None:
+    if os.geteuid() != 0:
+        raise Skip("it needs root, to act as a second account")
+    with tempfile.TemporaryDirectory(dir="/tmp") as folder:  # which every account can enter
+        os.chmod(folder, 0o755)
+        shutil.copy(TIDELOCK, folder)
+        address = "unix:%s/socket" % folder
+        with subprocess.Popen(["unshare", "--map-user=65534", "--map-group=65534", TIDELOCKD,
+                               "--id", "1", "--data", folder + "/data", "--client", address,
+                               "--client-mode", "0666", "--access", "closed", "--admin", "off"],
+                              stderr=subprocess.DEVNULL) as server:
+            def status() -> int:
+                return subprocess.run([folder + "/tidelock", "get", "/", "--servers", address],
+                                      user=12345, group=12345, env={}, capture_output=True,
+                                      timeout=30, check=False).returncode
+            try:
+                wait_for(lambda: status() in (0, 6), "the server responds")
+                assert status() == 6, "another account was taken for an administrator"
+            finally:
+                server.kill()
+
+
+run()
