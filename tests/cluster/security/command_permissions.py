@@ -196,7 +196,8 @@ def check(number: int, case: Case, needs: str) -> None:
     root.call("create", path, b"")
     if "ENSEMBLE" in case.command:
         with Connection(source.nodes[1]) as c:
-            c.call("create", path + "/a", b"", parents=True)
+            c.call("create", path, b"")
+            c.call("create", path + "/a", b"")
     if "--user other" in case.command:
         with cluster.connect("other") as c:
             c.call("session.open", timeout_ms=600000)
