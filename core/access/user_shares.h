@@ -26,6 +26,7 @@
       "send fewer at once")                                                                \
     X(OUTPUT_BYTES, "user-output-bytes-max", "bytes of unread responses",                  \
       "read responses sooner")                                                             \
+    X(BINDINGS, "user-bindings-max", "triggers, timers and migrations", "remove some")     \
     X(RATE, "user-requests-per-second", "requests per second", "send fewer")               \
     X(WORK, "user-work-percent", "percent of the server's time", "send fewer")
 
@@ -37,6 +38,8 @@ enum share_kind {
 };
 
 enum { SHARE_WHY_MAX = 256 };
+/* The default leaves three quarters of the cluster's triggers to other owners. */
+enum { USER_BINDINGS_MAX = 256 };
 
 struct user_shares {
     uint64_t max[SHARE_KINDS]; /* 0: no limit */

@@ -1,5 +1,6 @@
 #include "core/machine/call_auth.h"
 
+#include "core/access/recipe_words.h"
 #include "core/base/errors.h"
 
 static void deny(struct script_result *out, const char *user,
@@ -21,7 +22,11 @@ static void deny(struct script_result *out, const char *user,
 static bool recipe_exists(struct scripts *scripts, const struct script_call *call,
                           struct tx *tx)
 {
-    return scripts->has == NULL || scripts->has(scripts, tx, call->level, call->recipe);
+    struct bytes recipe, function;
+
+    recipe_word_split(call->recipe, &recipe, &function);
+    if (function.ptr != NULL) return false;
+    return scripts->has == NULL || scripts->has(scripts, tx, call->level, recipe);
 }
 
 void call_auth_run(struct scripts *scripts, struct permissions *permissions,

@@ -11,6 +11,7 @@ void queries_init(struct queries *q, struct scripts *scripts, struct machine *ma
     *q = (struct queries){ .scripts = scripts, .machine = machine };
     tx_init(&q->tx, &machine->applied->view, seed);
     permissions_init(&q->permissions, &machine->applied->view, ACCESS_OPEN);
+    q->tx.permissions = &q->permissions;
 }
 
 void queries_fini(struct queries *q)
@@ -60,6 +61,8 @@ static void run_script(struct queries *q, const struct query *query)
     q->tx.read_only = true;
     q->tx.io_budget = &q->io_budget;
     q->tx.who = who;
+    q->tx.by = query->by;
+    q->tx.tally = m->tally;
     q->tx.zxid = m->zxid;
     q->tx.time_ms = m->time_ms > m->clock.wall_ms ? m->time_ms : m->clock.wall_ms;
     q->tx.clock_ms = service_clock_ms(&m->clock, m->clock_ms);

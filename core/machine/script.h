@@ -108,6 +108,7 @@ struct script_line {
 /* What a run does, step by step, for who wants to know before it is done: one MessagePack
  * value each, as the host makes them (lua/host/host.h); and what each line took. */
 struct script_steps {
+    const struct recipe_viewer *viewer; /* who reads them (recipe_viewer.h); NULL: anyone */
     struct buf list;
     uint32_t count;
     const struct buf *lines; /* of struct script_line; the host's, until somebody asks again */
@@ -186,8 +187,10 @@ struct scripts {
      * gets the names that the source required, directly or not. NULL: anything may be stored. */
     void (*check)(struct scripts *s, struct tx *tx, struct bytes name, struct bytes source,
                   struct script_result *out);
-    /* There is a recipe of that name, for `tx` to call. NULL: of any. */
+    /* There is a recipe of that name, or a public function RECIPE.FUNCTION, for `tx` to call.
+     * NULL: of any. */
     bool (*has)(struct scripts *s, struct tx *tx, uint32_t level, struct bytes name);
+    bool (*is_built_in)(struct bytes name); /* NULL: none is */
     /* What a run wrote is lost, though it ended well: whoever judged or followed it failed,
      * which `why` tells. To be counted; NULL: nobody counts. */
     void (*undone)(struct scripts *s, const struct script_call *call, const struct tx *tx,

@@ -54,6 +54,7 @@ enum { STAT_FIELDS_COUNT = 13 };
     F(NAME, "an authenticated user, with any permissions")                                                 \
     F(NODES, "permissions on the nodes that it accesses")                                        \
     F(MONITOR, "the permission `monitor` or `admin` on `/`")                               \
+    F(OWNER, "an `own` rule, or the permission `monitor` or `admin` on `/`")               \
     F(BACKUP, "the permission `backup` or `admin` on `/`")                                 \
     F(ADMIN, "the permission `admin` on `/`")                                                   \
     F(SERVER, "the certificate of a server of this cluster, or `admin` on `/`")
@@ -236,16 +237,18 @@ enum method_needs {
       "{functions: [{name, calls, runs, waits, errors, over_budget, fuel, fuel_max, time_us, rests, rests_until_ms, last_error}]}", \
       "Returns statistics for each recipe function since this server started. `rests_until_ms` " \
       "is the UTC time until which the function is throttled for exceeding its budget. " \
-      "`last_error` is set for triggers.") \
-    M(RECIPE_WAITING, "recipe.waiting", MONITOR, , , \
+      "`last_error` is set for triggers and timers. Without `monitor` or `admin`, a user gets " \
+      "only the functions that it may call, and only the errors of its own recipes.") \
+    M(RECIPE_WAITING, "recipe.waiting", OWNER, , , \
       "{calls: [{function, args, session, seq, since_ms, version, replaced, paths: [path]}]}", \
       "Lists the waiting calls. Only the leader has any. `since_ms` is the UTC time since which" \
       " the call has waited on this leader. `version` is the zxid of the recipe source that the" \
-      " call runs, or 0 for a built-in recipe.") \
-    M(RECIPE_LOG, "recipe.log", MONITOR, , , \
+      " call runs, or 0 for a built-in recipe. An owner gets only the calls of its recipes.") \
+    M(RECIPE_LOG, "recipe.log", OWNER, , , \
       "{runs: [{function, time_ms, zxid, session, seq, fuel, args, said: [text], error, message, stack}]}", \
       "Returns this server's most recent recipe runs that called tx:log() or failed. `args` is " \
-      "nil if the arguments are long. A trigger has `path` instead.") \
+      "nil if the arguments are long. A trigger has `path` instead. An owner gets only the " \
+      "runs of its recipes.") \
     M(TRANSFER, "transfer", ADMIN, , V(node, u), \
       "{leader}", \
       "Transfers leadership to the server `node`, or by default to any server that is up to " \

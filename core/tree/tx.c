@@ -53,6 +53,7 @@ void tx_reset(struct tx *t)
     t->prefetches = NULL;
     t->io_budget = NULL;
     t->who = NULL;
+    t->by = 0;
     t->reserved_allowed = t->read_only = t->track_reads = false;
 }
 

@@ -73,6 +73,8 @@ struct tx {
     bool track_reads;
     struct buf judged; /* by tx_judge(): path, data, each as buf_put_bytes() */
     struct permission_request *who; /* whose rights are asked first; NULL: it may do all */
+    uint64_t by; /* the principal whose request this is (core/access/principal.h); 0: none */
+    struct permissions *permissions; /* for the owners of recipes; may be NULL; kept by tx_reset() */
     struct buf unasked; /* stretches of `ops` that the server adds by itself: tx_unasked_begin() */
 };
 

@@ -3,6 +3,7 @@
 
 #include <lauxlib.h>
 
+#include "core/access/principal.h"
 #include "core/base/errors.h"
 #include "core/base/limits.h"
 #include "core/tree/path.h"
@@ -699,6 +700,18 @@ void tx_put_id(lua_State *L, const struct tx_run *run, struct buf *out)
     put_number(out, run->call->seq);
 }
 
+static void push_user(lua_State *L, const struct tx_run *run)
+{
+    struct access_principal who;
+
+    sandbox_charge(L, TX_READ_FUEL);
+    (void) principal_find(&run->tx->over.view, run->tx->by, &who);
+    const char *name = run->tx->by != PRINCIPAL_UNCHECKED ? who.name : run->default_user;
+
+    if (name[0] != '\0') lua_pushstring(L, name);
+    else lua_pushnil(L);
+}
+
 /* What is no function is made when it is asked for. */
 static int tx_object_value(lua_State *L)
 {
@@ -711,6 +724,8 @@ static int tx_object_value(lua_State *L)
         text_push(L, buf_bytes(&run->name));
     } else if (strcmp(name, "session") == 0) {
         lua_pushinteger(L, (lua_Integer) run->call->session);
+    } else if (strcmp(name, "user") == 0) {
+        push_user(L, run);
     } else if (strcmp(name, "zxid") == 0) {
         lua_pushinteger(L, (lua_Integer) run->tx->zxid);
     } else {

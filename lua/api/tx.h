@@ -7,6 +7,8 @@
  *     tx.id                this call's own name, the same in every run of it:
  *                          "s<session>-<seq>"; without a session "z<zxid>", other each run
  *     tx.session  tx.zxid  the caller's session (0 = none); what this transaction will be
+ *     tx.user              the user whose request caused the run; in a timer or migration, the
+ *                          recipe's owner; else nil
  *     tx:now()             the batch's time, milliseconds of UTC
  *
  *     tx:exists(path)      boolean
@@ -124,6 +126,7 @@ struct tx_run {
      * `tx` that costs something. */
     void (*say)(lua_State *L, struct tx_run *run);
     void (*step)(lua_State *L, struct tx_run *run, struct bytes what);
+    const char *default_user; /* tx.user if no client caused the run; may be "" */
     struct lua_host *host;
 };
 

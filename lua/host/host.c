@@ -4,11 +4,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "core/access/recipe_words.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/os_time.h"
 #include "lua/sandbox/fault.h"
 #include "lua/host/host_inside.h"
+#include "lua/host/shipped.h"
 
 /* --- names --- */
 
@@ -63,6 +65,24 @@ static void tell_version(const struct recipe_source *source, struct script_resul
     buf_put_bytes_raw(&out->message, bytes_str(text));
 }
 
+/* Call after host_enter(). */
+static void load_and_run(struct lua_host *h, const struct recipe_source *source,
+                         const struct script_call *call, struct script_result *out)
+{
+    struct host_frame *f = &h->frames[0];
+
+    h->depth = 1;
+    h->from.tx = f->run.tx;
+    h->from.began = call->began;
+    h->from.level = call->level;
+    f->state = recipe_state_for(h, call->recipe, source->text, out);
+    if (f->state != NULL && (source->shipped || !host_is_held(h, f->state, call, f->run.tx))) {
+        run_frame(f, out, NULL);
+    }
+    h->depth = 0;
+    owner_leave(&f->scope, f->run.tx, out);
+}
+
 /* The first frame: what the resolver asked for. */
 static void run_source(struct lua_host *h, const struct recipe_source *source,
                        const struct script_call *call, struct script_result *out)
@@ -75,15 +95,13 @@ static void run_source(struct lua_host *h, const struct recipe_source *source,
     uint64_t began_ns = os_ns(CLOCK_MONOTONIC);
 
     if (record_rests(record_find(h, call), call, &facts, out)) return;
-    h->depth = 1;
-    h->from.tx = f->run.tx;
-    h->from.began = call->began;
-    h->from.level = call->level;
-    f->state = recipe_state_for(h, call->recipe, source->text, out);
-    if (f->state != NULL && (source->shipped || !host_is_held(h, f->state, call, f->run.tx))) {
-        run_frame(f, out, NULL);
+    const enum owner_verdict verdict = host_enter(f, source, out);
+
+    if (verdict == OWNER_IGNORES) {
+        record_skip(h, call, f->run.tx, out);
+        return;
     }
-    h->depth = 0;
+    if (verdict == OWNER_RUNS) load_and_run(h, source, call, out);
     if (h->held.len > 0) {
         host_end_held(h, out);
         return;
@@ -124,14 +142,56 @@ static void host_run(struct scripts *scripts, const struct script_call *call, st
     CHECK(out->outcome != 0);
 }
 
+struct function_search {
+    struct bytes name;
+    bool found;
+};
+
+static int search_function(lua_State *L)
+{
+    struct function_search *search = lua_touserdata(L, 1);
+
+    search->found = run_has_function(L, search->name);
+    return 0;
+}
+
+static bool source_has_function(struct lua_host *h, const struct script_call *call,
+                                struct bytes source)
+{
+    struct function_search search = { .name = call->function };
+    struct script_result *unused = &h->frames[0].out;
+    struct recipe_state *s = recipe_state_for(h, call->recipe, source, unused);
+
+    if (s == NULL) return false;
+    sandbox_refill(&s->sandbox);
+    (void) sandbox_call(&s->sandbox, search_function, &search);
+    lua_settop(s->sandbox.lua, 0);
+    recipe_state_settle(s);
+    return search.found;
+}
+
 static bool host_has(struct scripts *scripts, struct tx *tx, uint32_t level, struct bytes name)
 {
     struct lua_host *h = CONTAINER_OF(scripts, struct lua_host, scripts);
-    const struct script_call call = { .recipe = name, .level = level };
+    struct script_call call = { .level = level };
     struct recipe_source source;
 
-    return host_name_is_legal(name) &&
-           host_find_source(h, tx, &call, &h->frames[0].run.name, &source);
+    recipe_word_split(name, &call.recipe, &call.function);
+    if (!host_name_is_legal(call.recipe) ||
+        !host_find_source(h, tx, &call, &h->frames[0].run.name, &source)) return false;
+    if (call.function.ptr == NULL) return true;
+    h->from.tx = tx;
+    h->from.began = 0;
+    h->from.level = level;
+    return function_is_open(call.function) && source_has_function(h, &call, source.text);
+}
+
+static bool host_is_built_in(struct bytes name)
+{
+    const struct recipe_shipped *r = RECIPES_SHIPPED;
+
+    while (r->name != NULL && !bytes_equal(bytes_str(r->name), name)) r++;
+    return r->name != NULL;
 }
 
 /* --- the host --- */
@@ -144,6 +204,7 @@ struct lua_host *host_new(struct sandbox_budget budget)
     h->scripts.check = host_check;
     h->scripts.undone = host_undone;
     h->scripts.has = host_has;
+    h->scripts.is_built_in = host_is_built_in;
     h->budget = budget;
     h->states_bytes_max = HOST_CACHE_BYTES_DEFAULT;
     list_init(&h->states_by_use);
@@ -172,6 +233,7 @@ static void frame_fini(struct host_frame *f)
     buf_fini(&f->out.message);
     buf_fini(&f->out.paths);
     buf_fini(&f->args);
+    owner_scope_fini(&f->scope);
     buf_fini(&f->name);
 }
 

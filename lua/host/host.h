@@ -49,6 +49,7 @@
 
 #include <stdbool.h>
 
+#include "core/access/key.h"
 #include "core/machine/script.h"
 #include "lua/sandbox/sandbox.h"
 
@@ -85,6 +86,7 @@ struct host_stats {
     struct bytes last_error; /* of an event function, or why what it wrote was undone: at the
                               * end of a session nobody else is told. Until another source did
                               * well. Borrowed until its next run */
+    const char *error_owner; /* who owned the recipe at the time of that error; may be "" */
 };
 
 #define HOST_REQUIRE_CYCLE " requires itself: " /* in the error message of a cyclic require */
@@ -99,6 +101,11 @@ struct lua_host;
  * A step (struct script_steps) is [place, function, what, fuel]: "stock:14", "get", "/apples",
  * and what was spent until then. */
 bool host_note_at(const struct lua_host *h, size_t index, struct bytes *note);
+/* The recipe of a note that exists, and its owner at the time of the run. */
+struct host_note_origin {
+    char recipe[HOST_NAME_BYTES_MAX + 1], owner[ACCESS_NAME_MAX + 1];
+};
+const struct host_note_origin *host_note_origin(const struct lua_host *h, size_t index);
 
 /* Sources beside the tree, for tools that have none or an empty one: false, or the source of the
  * recipe of that name, which stays as long as the host. It may be required and called; what it

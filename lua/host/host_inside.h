@@ -7,12 +7,14 @@
  *     host_runs.c     one run, its outcome, and runs inside of runs
  *     host_check.c    before a source is stored: it loads, and what it is bound to
  *     host_migrations.c  calls wait while their recipe's tree goes to a new version
+ *     host_owners.c   runs act as their recipe's owner
  *     host_log.c      what they say: tx:log(), errors with their stack, steps
  *     host_records.c  what every function did; who goes over the budget too often rests */
 #ifndef LUA_HOST_HOST_INSIDE_H
 #define LUA_HOST_HOST_INSIDE_H
 
 #include "core/base/table.h"
+#include "core/machine/recipe_owner.h"
 #include "lua/host/host.h"
 #include "lua/sandbox/profile.h"
 #include "lua/api/tx.h"
@@ -54,6 +56,7 @@ struct host_frame {
     struct tx tx;
     bool tx_open;
     struct script_result out;
+    struct owner_scope scope;
     struct buf args, name;
 };
 
@@ -97,6 +100,7 @@ struct lua_host {
     struct buf held;  /* the recipe whose migration holds it up; mostly empty */
     struct buf required; /* names, each as buf_put_bytes(), that the newest load asked for */
     struct buf notes[HOST_NOTES_MAX]; /* a ring */
+    struct host_note_origin note_origins[HOST_NOTES_MAX];
     size_t notes_count;               /* ever made */
 };
 
@@ -127,6 +131,17 @@ bool source_find(struct tx *t, const struct script_call *call, struct buf *scrat
 /* The same, or one that lies beside the tree (host_look_beside()). */
 bool host_find_source(struct lua_host *h, struct tx *t, const struct script_call *call,
                       struct buf *scratch, struct recipe_source *source);
+
+/* host_owners.c */
+/* owner_enter() for this frame, whose `run` is ready. */
+enum owner_verdict host_enter(struct host_frame *f, const struct recipe_source *source,
+                              struct script_result *out);
+/* False if the owner who reads the log of the outermost run does not own this one. */
+bool host_may_log(const struct tx_run *run);
+/* How much of this run the reader of its steps may see. */
+enum host_visibility { HOST_SHOWS_NOTHING, HOST_SHOWS_SOME, HOST_SHOWS_ALL };
+enum host_visibility host_visibility(const struct tx_run *run);
+void host_owner_of(const struct tx *tx, struct bytes recipe, char name[ACCESS_NAME_MAX + 1]);
 
 /* host_states.c */
 /* The state with exactly that source compiled, or NULL, and `out` says why. */
@@ -182,6 +197,9 @@ void record_run(struct lua_host *h, const struct script_call *call,
 /* The `undone` of core/machine/script.h. */
 void host_undone(struct scripts *scripts, const struct script_call *call,
                  const struct tx *tx, struct bytes why);
+/* Records why a trigger did not run, which `out` contains, and lets the write proceed. */
+void record_skip(struct lua_host *h, const struct script_call *call, const struct tx *tx,
+                 struct script_result *out);
 void records_free(struct lua_host *h);
 
 #endif

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "core/base/errors.h"
+#include "core/machine/recipe_viewer.h"
 #include "lua/sandbox/fault.h"
 #include "lua/host/host_inside.h"
 #include "lua/sandbox/json.h"
@@ -62,8 +63,9 @@ void host_say(lua_State *L, struct tx_run *run)
 
     put_line(L, line);
     sandbox_charge(L, HOST_SAY_FUEL + line->len / 8);
-    if (run->call->steps != NULL) host_step(L, run, buf_bytes(line));
-    if (said->len + line->len > HOST_SAID_BYTES_MAX) return;
+    if (run->call->steps != NULL && host_visibility(run) == HOST_SHOWS_ALL)
+        host_step(L, run, buf_bytes(line));
+    if (!host_may_log(run) || said->len + line->len > HOST_SAID_BYTES_MAX) return;
     buf_put_bytes(said, buf_bytes(line));
 }
 
@@ -73,11 +75,14 @@ void host_say(lua_State *L, struct tx_run *run)
 void host_step(lua_State *L, struct tx_run *run, struct bytes what)
 {
     struct script_steps *steps = run->call->steps;
+    const enum host_visibility visibility = host_visibility(run);
     lua_Debug here = { 0 }, above = { .currentline = -1 };
     msgpack_packer pk;
     char place[HOST_NAME_BYTES_MAX + 16];
 
-    if (steps->list.len > HOST_STEPS_BYTES_MAX) return;
+    if (steps->list.len > HOST_STEPS_BYTES_MAX || visibility == HOST_SHOWS_NOTHING) return;
+    if (visibility == HOST_SHOWS_SOME && !viewer_sees_text(steps->viewer, what))
+        what = BYTES_LIT(VIEWER_HIDDEN);
     if (lua_getstack(L, 0, &here)) lua_getinfo(L, "n", &here);
     if (lua_getstack(L, 1, &above)) lua_getinfo(L, "Sl", &above);
     snprintf(place, sizeof place, "%s:%d", above.short_src, above.currentline);
@@ -131,6 +136,7 @@ static void pack_args(msgpack_packer *pk, const struct script_call *call, struct
 static void keep(struct lua_host *h, const struct script_call *call, const struct tx *tx,
                  const struct script_result *out)
 {
+    struct host_note_origin *origin = &h->note_origins[h->notes_count % HOST_NOTES_MAX];
     struct buf *entry = &h->notes[h->notes_count++ % HOST_NOTES_MAX];
     const bool failed = out->outcome == SCRIPT_ERROR;
     char name[2 * HOST_NAME_BYTES_MAX + 2];
@@ -139,6 +145,9 @@ static void keep(struct lua_host *h, const struct script_call *call, const struc
     snprintf(name, sizeof name, "%.*s.%.*s", (int) call->recipe.len,
              (const char *) call->recipe.ptr, (int) call->function.len,
              (const char *) call->function.ptr);
+    snprintf(origin->recipe, sizeof origin->recipe, "%.*s", (int) call->recipe.len,
+             (const char *) call->recipe.ptr);
+    host_owner_of(tx, call->recipe, origin->owner);
     buf_clear(entry);
     msgpack_packer_init(&pk, entry, append);
     msgpack_pack_map(&pk, failed ? 11 : 8);
@@ -187,10 +196,19 @@ void host_note_undone(struct lua_host *h, const struct script_call *call,
     buf_fini(&out.message);
 }
 
+static size_t first_note(const struct lua_host *h)
+{
+    return h->notes_count > HOST_NOTES_MAX ? h->notes_count - HOST_NOTES_MAX : 0;
+}
+
+const struct host_note_origin *host_note_origin(const struct lua_host *h, size_t index)
+{
+    return &h->note_origins[(first_note(h) + index) % HOST_NOTES_MAX];
+}
+
 bool host_note_at(const struct lua_host *h, size_t index, struct bytes *note)
 {
-    const size_t first =
-        h->notes_count > HOST_NOTES_MAX ? h->notes_count - HOST_NOTES_MAX : 0;
+    const size_t first = first_note(h);
 
     if (first + index >= h->notes_count) return false;
     *note = buf_bytes(&h->notes[(first + index) % HOST_NOTES_MAX]);

@@ -26,7 +26,7 @@ struct host_record {
     char name[2 * HOST_NAME_BYTES_MAX + 2];
     size_t name_len, recipe_len;
     struct throttle *throttles; /* one for each user who has exceeded the budget */
-    char error[HOST_ERROR_BYTES_MAX];
+    char error[HOST_ERROR_BYTES_MAX], error_owner[ACCESS_NAME_MAX + 1];
     uint64_t error_source; /* the hash of the source that failed so; 0: it was not its fault */
 };
 
@@ -68,6 +68,7 @@ static struct host_record *record_add(struct lua_host *h, const struct script_ca
     r->name_len = (size_t)len;
     r->recipe_len = call->recipe.len;
     r->stats.name = bytes_of(r->name, r->name_len);
+    r->stats.error_owner = r->error_owner;
     return r;
 }
 
@@ -164,13 +165,15 @@ static void strike(struct host_record *r, struct bytes user, const struct run_fa
 /* --- counts --- */
 
 /* Cut between characters. */
-static void keep_error(struct host_record *r, struct bytes message, uint64_t source)
+static void keep_error(struct host_record *r, const struct tx *tx, struct bytes message,
+                       uint64_t source)
 {
     const size_t len = utf8_head(message, sizeof r->error).len;
 
     if (len > 0) memcpy(r->error, message.ptr, len);
     r->stats.last_error = bytes_of(r->error, len);
     r->error_source = source;
+    host_owner_of(tx, bytes_of(r->name, r->recipe_len), r->error_owner);
 }
 
 /* It is told until another source did well, which is the mend. */
@@ -201,7 +204,7 @@ void record_run(struct lua_host *h, const struct script_call *call,
     count_run(&r->stats, call, out, facts->took_ns);
     if (out->outcome != SCRIPT_ERROR) forget_error(r, facts->source);
     else if (call->event != NULL)
-        keep_error(r, buf_bytes(&out->message), hash_bytes(facts->source, 0));
+        keep_error(r, h->frames[0].run.tx, buf_bytes(&out->message), hash_bytes(facts->source, 0));
     if (out->outcome != SCRIPT_ERROR || out->code != ERR_OVER_BUDGET) return;
     r->stats.over_budget++;
     if (facts->may_rest) strike(r, call->user, facts);
@@ -219,9 +222,24 @@ void host_undone(struct scripts *scripts, const struct script_call *call,
     host_note_undone(h, call, tx, buf_bytes(&message));
     if (r != NULL && call->steps == NULL) {
         r->stats.errors++;
-        keep_error(r, buf_bytes(&message), 0);
+        keep_error(r, tx, buf_bytes(&message), 0);
     }
     buf_fini(&message);
+}
+
+/* The log would contain the path, which the owner may not read. */
+void record_skip(struct lua_host *h, const struct script_call *call, const struct tx *tx,
+                 struct script_result *out)
+{
+    const bool counts = call->steps == NULL && !tx_is_put_off(tx);
+    struct host_record *r = counts ? record_make(h, call, out) : NULL;
+
+    if (r != NULL) {
+        r->stats.errors++;
+        keep_error(r, tx, buf_bytes(&out->message), 0);
+    }
+    script_result_clear(out);
+    out->outcome = SCRIPT_DONE;
 }
 
 bool host_stats(const struct lua_host *h, size_t index, struct host_stats *out)

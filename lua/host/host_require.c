@@ -44,6 +44,7 @@ bool libraries_hold(struct lua_host *h, const struct recipe_state *s)
                            source = read_bytes(&r, SIZE_MAX);
 
         if (!bytes_equal(find(h, name), source)) return false;
+        if (!owner_may_require(h->from.tx, bytes_str(s->name), name)) return false;
     }
     return true;
 }
@@ -126,6 +127,14 @@ static int require(lua_State *L)
             L, ERR_NO_RECIPE,
             "require: there is no recipe %s; upload it first with `tidelock recipe put`",
             lua_tostring(L, 1));
+    }
+    if (!owner_may_require(s->host->from.tx, bytes_str(s->name),
+                           bytes_str(lua_tostring(L, 1)))) {
+        fault_raise(
+            L, ERR_NOT_PERMITTED,
+            "require: the library %s belongs to another user than %s, and would run with "
+            "the wrong permissions: give both the same owner, or use tx:call()",
+            lua_tostring(L, 1), s->name);
     }
     if (lua_rawlen(L, 2) == LIBRARIES_MAX) {
         fault_raise(L, ERR_SCRIPT_FAILED, "require: more than %d libraries", LIBRARIES_MAX);

@@ -235,6 +235,20 @@ static void raise_no_function(lua_State *L, struct bytes name)
     fault_raise(L, ERR_NO_FUNCTION, "%s%s", text, lua_tostring(L, -1));
 }
 
+/* The arguments of an explained timer or migration replace fields of the event on top. */
+static void override_event(lua_State *L, struct bytes args)
+{
+    const int event = lua_gettop(L);
+
+    value_push(L, args);
+    for (lua_pushnil(L); lua_istable(L, event + 1) && lua_next(L, event + 1) != 0;) {
+        lua_pushvalue(L, -2);
+        lua_insert(L, -2);
+        lua_rawset(L, event);
+    }
+    lua_settop(L, event);
+}
+
 /* The two arguments after `tx`. */
 static void push_arguments(lua_State *L, const struct host_call *c)
 {
@@ -247,6 +261,7 @@ static void push_arguments(lua_State *L, const struct host_call *c)
     }
     if (event != NULL) push_event(L, c->run, event);
     else value_push(L, c->call->args);
+    if (event != NULL && c->call->args.len > 0) override_event(L, c->call->args);
     text_push(L, c->call->function);
 }
 
@@ -318,7 +333,9 @@ enum sandbox_over run_frame(struct host_frame *f, struct script_result *out,
     if (around == NULL) {
         sandbox_refill(b);
         sandbox_limit(b, c.call->fuel_max);
-        if (c.call->steps != NULL) begin_profile(f->run.host, b, c.call->steps);
+        if (c.call->steps != NULL && host_visibility(&f->run) != HOST_SHOWS_NOTHING) {
+            begin_profile(f->run.host, b, c.call->steps);
+        }
     } else {
         sandbox_share(b, around);
     }
@@ -393,6 +410,7 @@ static void read_name(lua_State *L, struct lua_host *h, struct host_frame *f)
     f->call.cancel = false;
 }
 
+/* Enters the scope of the recipe's owner last, because nothing may raise inside that scope. */
 static void find_state(lua_State *L, struct lua_host *h, struct host_frame *f)
 {
     struct recipe_source source;
@@ -417,6 +435,10 @@ static void find_state(lua_State *L, struct lua_host *h, struct host_frame *f)
     f->state->load_fuel = 0;
     if (!source.shipped && host_is_held(h, f->state, &f->call, f->run.tx)) {
         fault_raise(L, ERR_BUSY, "%s: " HOST_MIGRATES, lua_tostring(L, 2));
+    }
+    if (host_enter(f, &source, &f->out) != OWNER_RUNS) {
+        lua_pushnil(L);
+        fault_raise_again(L, f->out.code, buf_bytes(&f->out.message));
     }
 }
 
@@ -472,6 +494,7 @@ void run_other(lua_State *L, struct tx_run *run)
     h->depth++;
     over = run_frame(f, &f->out, sandbox_of(L));
     h->depth--;
+    owner_leave(&f->scope, f->run.tx, &f->out);
     sandbox_settle(&f->state->sandbox, over, L);
     end_inside(L, f, run);
 }

@@ -117,7 +117,7 @@ static int call(lua_State *L)
 
 static int query(lua_State *L)
 {
-    struct query q;
+    struct query q = { .by = trial_principal(trial_of(L), (uint64_t) luaL_checkinteger(L, 3)) };
     struct result result;
 
     q.recipe = split_name(L, 1, &q.function);
@@ -180,7 +180,14 @@ static int open_session(lua_State *L)
     const lua_Integer timeout_ms = luaL_checkinteger(L, 1);
 
     luaL_argcheck(L, timeout_ms > 0, 1, "a timeout in milliseconds");
-    lua_pushinteger(L, (lua_Integer) trial_open(trial_of(L), (uint64_t) timeout_ms));
+    lua_pushinteger(L, (lua_Integer) trial_open_as(trial_of(L), (uint64_t) timeout_ms,
+                                                   (uint64_t) luaL_optinteger(L, 2, 0)));
+    return 1;
+}
+
+static int add_user(lua_State *L)
+{
+    lua_pushinteger(L, (lua_Integer) trial_add_user(trial_of(L), text_at(L, 1)));
     return 1;
 }
 
@@ -304,7 +311,8 @@ static const luaL_Reg FUNCTIONS[] = {
     { "vanish", vanish },         { "advance", advance }, { "new_leader", new_leader },
     { "leap", leap },             { "now", now },         { "runs", runs },
     { "read", read_node },        { "children", children }, { "fuel", fuel },
-    { "notes", notes },           { "say", say },           { NULL, NULL },
+    { "notes", notes },           { "say", say },           { "add_user", add_user },
+    { NULL, NULL },
 };
 
 void trial_bindings_push(lua_State *L, struct trial_bindings *b)

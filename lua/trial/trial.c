@@ -40,6 +40,13 @@ static struct trial_session *session_find(const struct trial *t, uint64_t id)
     return NULL;
 }
 
+uint64_t trial_principal(const struct trial *t, uint64_t session)
+{
+    const struct trial_session *s = session_find(t, session);
+
+    return s != NULL && s->by != 0 ? s->by : t->by;
+}
+
 /* --- slots --- */
 
 static void keep_answer(void *ctx, const struct txn *txn, uint64_t zxid, struct bytes result)
@@ -189,7 +196,10 @@ static size_t send_encoded(struct trial *t, uint64_t session, uint64_t seq,
     struct trial_call c = { .session = session, .seq = seq };
     const size_t call = calls_count(t);
 
-    request_encode(&c.request, request);
+    struct request sent = *request;
+
+    if (sent.by == 0) sent.by = trial_principal(t, session);
+    request_encode(&c.request, &sent);
     buf_put(&t->calls, &c, sizeof c);
     submit(t, call);
     settle(t);
@@ -245,14 +255,42 @@ void trial_query(struct trial *t, const struct query *query, struct result *resu
 
 /* --- sessions --- */
 
+uint64_t trial_add_user(struct trial *t, struct bytes name)
+{
+    static const uint8_t hash[KEY_HASH_BYTES] = { 0 };
+    const struct request q = {
+        .kind = REQUEST_USER,
+        .user = { .action = USER_ADD, .name = name, .hash = bytes_of(hash, sizeof hash) }
+    };
+    struct result_part part = { 0 };
+    struct result result;
+
+    t->by = PRINCIPAL_ADMIN;
+    t->queries.permissions.mode = ACCESS_CLOSED;
+    resolver_set_access(t->resolver, ACCESS_CLOSED);
+    if (bytes_equal(name, BYTES_LIT(PRINCIPAL_ANYBODY_NAME))) return PRINCIPAL_ANYBODY;
+    if (!access_name_fits(name)) return 0;
+    if (!trial_answer(t, send_encoded(t, 0, 0, &q), &result) || result.code != 0) return 0;
+    struct result_parts parts = result_parts_of(&result);
+
+    CHECK(result_part_next(&parts, &part) == 0);
+    return part.id;
+}
+
 uint64_t trial_open(struct trial *t, uint64_t timeout_ms)
 {
+    return trial_open_as(t, timeout_ms, 0);
+}
+
+uint64_t trial_open_as(struct trial *t, uint64_t timeout_ms, uint64_t by)
+{
     const struct request q = { .kind = REQUEST_SESSION_OPEN,
+                               .by = by,
                                .timeout_ms = timeout_ms,
                                .secret = BYTES_LIT("0123456789abcdef") };
     const size_t call = send_encoded(t, 0, 0, &q);
     struct result_part part = { 0 };
-    struct trial_session s = { 0 };
+    struct trial_session s = { .by = by };
     struct result result;
     struct result_parts parts;
 

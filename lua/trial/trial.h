@@ -24,6 +24,7 @@ struct trial_call {
 struct trial_session {
     uint64_t id;
     uint64_t seq; /* of its newest request */
+    uint64_t by;  /* who opened it; 0: the default client */
     bool vanished;
 };
 
@@ -35,6 +36,7 @@ struct trial {
     struct lua_host *host;
     struct resolver_time now;
     uint64_t round, slot, reign_first;
+    uint64_t by; /* the default client: unchecked, or `admin` once there are users */
     int rounds_max;      /* of the leader's loop after each request or step of time: for tests of what
                           * takes several. 0: until nothing is left to do */
     struct buf endless;  /* an error message, once the leader has had work that did not finish */
@@ -45,8 +47,15 @@ struct trial {
 void trial_init(struct trial *t);
 void trial_fini(struct trial *t);
 
+/* Adds a key for this user, who is created if necessary, and returns its number; 0 if the name
+ * is invalid or reserved. From now on, the cluster has access = closed. */
+uint64_t trial_add_user(struct trial *t, struct bytes name);
+/* The principal that sends the requests of this session; `session` may be 0. */
+uint64_t trial_principal(const struct trial *t, uint64_t session);
+
 /* The session's id. It is open, and ends by trial_end(), or by time once it vanished. */
 uint64_t trial_open(struct trial *t, uint64_t timeout_ms);
+uint64_t trial_open_as(struct trial *t, uint64_t timeout_ms, uint64_t by);
 void trial_end(struct trial *t, uint64_t session);
 void trial_vanish(struct trial *t, uint64_t session);
 

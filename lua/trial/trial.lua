@@ -103,6 +103,24 @@ function client_methods:delete(path)
   return call_of("delete " .. path, host.delete(self.id, path)):value()
 end
 
+--- Runs a function to read only; {value} or {error = {name, message, details}}.
+function client_methods:query(name, args)
+  local state <const>, value <const>, message <const>, details <const> = host.query(name, args, self.id)
+  if state == "done" then return { value = value } end
+  return { error = failure_of(value, message, details) }
+end
+
+local function store(client, path, data)
+  if select(2, host.read(path)) then return client:set(path, data) end
+  client:create(path, data, { parents = true })
+end
+
+--- Stores a recipe; without `source`, its current source again. A user's session becomes its owner.
+function client_methods:put(name, source)
+  local path <const> = "/tidelock/recipes/" .. name
+  store(self, path, source or host.read(path) or error("put: there is no recipe " .. name, 2))
+end
+
 local session_methods <const> = {}
 
 --- The client closes its session.
@@ -119,18 +137,29 @@ end
 
 local world <const> = with(client_methods, { id = 0 })
 
---- A new session; timeout_ms: 10000 if left out.
-function world:session(timeout_ms)
-  local session <const> = with(session_methods, with(client_methods, {}))
-  session.id = host.open(timeout_ms or 10000)
-  return session
+-- The number of a new key for the user. `rules`, if given, replace the user's rules.
+local function key_of(user, rules)
+  local key <const> = type(user) == "string" and host.add_user(user) or 0
+  if key == 0 then error("session: " .. show(user) .. " is not a valid user name", 3) end
+  if type(rules) == "table" then rules = table.concat(rules, "\n") end
+  if rules then store(world, "/tidelock/access/users/" .. user, rules) end
+  return key
 end
 
---- Runs a function to read only; {value} or {error = {name, message, details}}.
-function world:query(name, args)
-  local state <const>, value <const>, message <const>, details <const> = host.query(name, args)
-  if state == "done" then return { value = value } end
-  return { error = failure_of(value, message, details) }
+--- A new session. Pass a timeout in milliseconds (default 10000), or {timeout, user, rules};
+-- `rules` is a text or a list of lines. After the first user, permissions are enforced, and all
+-- other clients are the user `admin`.
+function world:session(options)
+  if type(options) ~= "table" then options = { timeout = options } end
+  for name in pairs(options) do
+    if name ~= "timeout" and name ~= "user" and name ~= "rules" then
+      error("session: no such option: " .. tostring(name), 2)
+    end
+  end
+  local key <const> = (options.user or options.rules) and key_of(options.user, options.rules)
+  local session <const> = with(session_methods, with(client_methods, {}))
+  session.id = host.open(options.timeout or 10000, key or 0)
+  return session
 end
 
 --- The data of a node, its stat, whether it is there, the names of its children.

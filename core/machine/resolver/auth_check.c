@@ -3,7 +3,7 @@
  * Permissions are checked while the transaction is built (core/tree/tx.h). This file
  * selects the principal, and handles a denial. Work that no client requested needs no
  * permission and has no principal: the expiry of sessions and nodes, the cleanup of
- * calls, and triggers. */
+ * calls, and triggers. A recipe's owner still confines it (../recipe_owner.h). */
 #include <stdio.h>
 
 #include "core/access/requirement.h"
@@ -14,6 +14,7 @@
 void txn_ask(struct resolver *r, const struct asker *a, struct bytes recipe)
 {
     r->tx.who = permissions_check(&r->permissions, r->tx.tally.access_zxid, a->by, recipe);
+    r->tx.by = a->by;
 }
 
 /* What it takes: "write at /apps/web". */

@@ -240,6 +240,7 @@ static void run_script(struct resolver *r, const struct parked_call *c, const st
                                 .cancel = cancel };
 
     script_result_clear(&r->out);
+    r->tx.by = c->asker.by; /* also for `cancel`, which has no txn_ask() */
     call_auth_run(r->scripts, &r->permissions, &call, &r->tx, &r->out);
     r->own_ops = r->tx.ops.len;
     r->fuel += r->out.fuel;

@@ -7,6 +7,7 @@
 #include "core/base/hash.h"
 #include "core/machine/resolver/inside.h"
 #include "core/machine/resolver/recipe_migrations.h"
+#include "core/machine/resolver/recipe_ownership.h"
 
 enum {
     SCAN_FUEL = 200, /* for each source that is searched for `require` */
@@ -330,8 +331,9 @@ static int rebind(struct update *u, struct bytes name, struct bytes bindings)
         return 0;
     if (!script_names_have(u->changed, name)) buf_put_bytes(&u->rebound, name);
     buf_clear(&t->why);
-    const int code = recipe_bind(u->r, name, bindings);
+    int code = ownership_admit(u->r, name, bindings);
 
+    if (code == 0) code = recipe_bind(u->r, name, bindings);
     if (code != 0) {
         buf_printf(u->why, "the new triggers of %.*s cannot be stored: ", (int) name.len,
                    (const char *) name.ptr);

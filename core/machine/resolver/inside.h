@@ -21,6 +21,7 @@
  *     watches.c     which calls a changed path wakes
  *     inspect.c     which calls wait, and what one would do: for people
  *     expiring.c    nodes that expire
+ *     recipe_ownership.c  who owns a stored recipe, and the owner's quota
  *     auth_rules.c    the rules of users: checked, and kept when they are replaced
  *     auth_check.c      what the one who asks may do
  *     shares.c      what each user holds of its shares

@@ -6,6 +6,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/machine/call_auth.h"
+#include "core/machine/recipe_viewer.h"
 #include "core/machine/recipe_stamp.h"
 #include "core/machine/resolver/inside.h"
 #include "core/machine/resolver/shares.h"
@@ -91,6 +92,51 @@ static size_t begin(struct resolver *r)
     return t->ops.len;
 }
 
+/* The event with which the leader would run a private function. A function that is neither
+ * scheduled nor a migration gets the arguments as they are, like a one-shot timer. */
+static struct script_event event_of(struct resolver *r, const struct query *query)
+{
+    const struct bytes version = BYTES_LIT("/../version/");
+    struct reader bindings =
+        reader_of(script_node_data(&r->pending.view, SCRIPT_EVENTS, query->recipe));
+    struct script_binding b;
+
+    while (script_binding_next(&bindings, &b)) {
+        char number[24];
+
+        if (!bytes_equal(b.function, query->function) || path_check(b.pattern) == 0)
+            continue;
+        if (!bytes_begin_with(b.pattern, version))
+            return (struct script_event){ .cause = SCRIPT_DUE, .due_ms = r->tx.time_ms };
+        snprintf(number, sizeof number, "%.*s", (int) (b.pattern.len - version.len),
+                 (const char *) b.pattern.ptr + version.len);
+        return (struct script_event){ .cause = SCRIPT_MIGRATES,
+                                      .due_ms = strtoll(number, NULL, 10) };
+    }
+    return (struct script_event){ .cause = SCRIPT_LATER,
+                                  .due_ms = r->tx.time_ms,
+                                  .data = query->args };
+}
+
+/* Such a run has no caller whose permissions would limit it. */
+static bool may_run_private(struct resolver *r, const struct query *query)
+{
+    return bytes_begin_with(query->function, BYTES_LIT("_")) &&
+           query->function.len <= SCRIPT_NAME_BYTES_MAX &&
+           query->recipe.len <= SCRIPT_NAME_BYTES_MAX &&
+           viewer_sees_version(r->steps->viewer, query->recipe, 0);
+}
+
+static void run_private(struct resolver *r, const struct query *query,
+                        struct script_call call)
+{
+    const struct script_event event = event_of(r, query);
+
+    call.event = &event;
+    call.session = call.seq = r->tx.session = 0;
+    r->scripts->run(r->scripts, &call, &r->tx, &r->out);
+}
+
 static void run(struct resolver *r, const struct query *query)
 {
     struct script_call call = { .recipe = query->recipe,
@@ -106,8 +152,13 @@ static void run(struct resolver *r, const struct query *query)
 
     script_result_clear(&r->out);
     call.user = usage_name(principal_usage(r, &asker));
-    txn_ask(r, &asker, query->recipe);
-    call_auth_run(r->scripts, &r->permissions, &call, &r->tx, &r->out);
+    if (may_run_private(r, query)) {
+        run_private(r, query, call);
+    } else {
+        txn_ask(r, &asker, query->recipe);
+        call_auth_run(r->scripts, &r->permissions, &call, &r->tx, &r->out);
+    }
+    r->own_ops = r->tx.ops.len;
     r->fuel += r->out.fuel;
     if (txn_allowed(r) != 0 || r->out.outcome == SCRIPT_ERROR) return;
     own = r->out;
@@ -117,6 +168,21 @@ static void run(struct resolver *r, const struct query *query)
     r->spare = r->out;
     r->out = own;
     tx_finish(&r->tx);
+}
+
+/* The arguments cannot be used to guess what a trigger has written. */
+static void take_visible_ops(struct resolver *r, struct explained *out, size_t at)
+{
+    struct recipe_viewer viewer = *out->steps.viewer;
+
+    while (at < r->tx.ops.len) {
+        const size_t from = at;
+        const struct op op = event_op_at(&r->tx.ops, &at);
+
+        if (from >= r->own_ops) viewer.args = (struct bytes){ 0 };
+        if (viewer_sees_text(&viewer, op.path))
+            buf_put(&out->ops, r->tx.ops.ptr + from, at - from);
+    }
 }
 
 static void take_result(struct resolver *r, struct explained *out, size_t own)
@@ -132,15 +198,20 @@ static void take_result(struct resolver *r, struct explained *out, size_t own)
         out->result.message = buf_bytes(&r->message);
         return;
     }
-    buf_put(&out->ops, r->tx.ops.ptr + own, r->tx.ops.len - own);
+    take_visible_ops(r, out, own);
     watches_would_wake(r, buf_bytes(&out->ops), &out->woken);
     if (s->outcome != SCRIPT_WAIT) return;
     out->waits = true;
     out->within_ms = s->within_ms;
     struct reader paths = reader_of(buf_bytes(s->paths.len > 0 ? &s->paths : &r->tx.reads));
 
-    while (reader_left(&paths) > 0)
-        buf_put_bytes(&out->paths, script_wait_path(read_bytes(&paths, SIZE_MAX)));
+    while (reader_left(&paths) > 0) {
+        const struct bytes path = script_wait_path(read_bytes(&paths, SIZE_MAX));
+
+        buf_put_bytes(&out->paths, viewer_sees_text(out->steps.viewer, path)
+                                       ? path
+                                       : BYTES_LIT(VIEWER_HIDDEN));
+    }
 }
 
 bool resolver_explain(struct resolver *r, const struct query *query, struct explained *out)
@@ -151,12 +222,18 @@ bool resolver_explain(struct resolver *r, const struct query *query, struct expl
 
     if (!r->started) bindings_load(r);
     own = begin(r);
+    struct recipe_viewer viewer =
+        viewer_of(&r->permissions, r->tx.tally.access_zxid, query->by);
+
+    viewer.args = query->args;
+    out->steps.viewer = &viewer;
     r->tx.io_budget = &io_budget;
     r->steps = &out->steps;
     run(r, query);
     r->steps = NULL;
     out->fuel = r->fuel - fuel;
     if (!io_budget.gave_way) take_result(r, out, own);
+    out->steps.viewer = NULL;
     tx_reset(&r->tx);
     if (!r->started) bindings_clear(r);
     return !io_budget.gave_way;

@@ -20,7 +20,8 @@ typedef void (*waiting_fn)(void *ctx, const struct waiting_call *call);
 void resolver_each_waiting(struct resolver *r, waiting_fn each, void *ctx);
 
 /* What a call would do if it arrived now from a new session, including the effects of
- * triggers. */
+ * triggers. It contains only what query.by may see (../recipe_viewer.h). The owner of a recipe
+ * can also explain its private functions. */
 struct explained {
     struct result
         result; /* value, or code, message and details; borrowed until the next run */

@@ -6,6 +6,7 @@
 #include "core/base/errors.h"
 #include "core/machine/recipe_stamp.h"
 #include "core/machine/resolver/inside.h"
+#include "core/machine/resolver/recipe_ownership.h"
 
 /* The name of the recipe whose node this is; null bytes: of none. */
 static struct bytes recipe_of(struct bytes path)
@@ -137,7 +138,8 @@ static int keep(struct resolver *r, const struct want *w)
     if (w->path.len == 0) return 0;
     name = recipe_of(w->path);
     if (name.ptr == NULL || (!stores_source(w) && !changes_source_of(w))) return 0;
-    code = version_keep(r, SCRIPT_HISTORY, name, w);
+    code = stores_source(w) ? ownership_admit(r, name, buf_bytes(&r->out.value)) : 0;
+    if (code == 0) code = version_keep(r, SCRIPT_HISTORY, name, w);
     if (code != 0) return code;
     return recipe_bind(r, name, stores_source(w) ? buf_bytes(&r->out.value) : none);
 }

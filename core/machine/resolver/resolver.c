@@ -27,6 +27,7 @@ struct resolver *resolver_new(const struct resolver_config *config, struct machi
     permissions_init(&r->permissions, &r->pending.view, config->access);
     r->permissions.denials = config->denials;
     r->shares = config->shares;
+    r->tx.permissions = &r->permissions;
     user_ledger_init(&r->usage, sizeof(struct user_usage));
     subtree_prefetches_init(&r->prefetches, &r->pending.view);
     list_init(&r->lanes_all);
@@ -44,6 +45,11 @@ struct resolver *resolver_new(const struct resolver_config *config, struct machi
 void resolver_full(struct resolver *r, bool full)
 {
     r->full = full;
+}
+
+void resolver_set_access(struct resolver *r, enum access_mode access)
+{
+    r->permissions.mode = access;
 }
 
 void resolver_free(struct resolver *r)

@@ -37,6 +37,8 @@ struct resolver_config {
 
 struct resolver *resolver_new(const struct resolver_config *config, struct machine *m);
 void resolver_free(struct resolver *r);
+/* Replaces resolver_config.access. Call it between requests. */
+void resolver_set_access(struct resolver *r, enum access_mode access);
 
 /* The reign begins: everything before it is applied. Gives every session its deadline. */
 void resolver_start(struct resolver *r, uint64_t now_ms);

@@ -3,6 +3,7 @@
 #include "core/machine/resolver/deployment.h"
 #include "core/machine/resolver/inside.h"
 #include "core/machine/resolver/recipe_migrations.h"
+#include "core/machine/resolver/recipe_ownership.h"
 #include "core/machine/resolver/rejected_request.h"
 #include "core/session/session.h"
 #include "core/tree/path.h"
@@ -116,7 +117,7 @@ static int read_check(struct resolver *r, const struct want *w)
 static int want_allowed(struct resolver *r, const struct want *w)
 {
     if (w->kind == WANT_GUARD || w->kind == WANT_ALIVE || !path_is_reserved(w->path)) return 0;
-    return tx_ask(&r->tx, PERMISSION_ADMIN, w->path);
+    return ownership_allows(r, w) ? 0 : tx_ask(&r->tx, PERMISSION_ADMIN, w->path);
 }
 
 /* Does what is wanted. */
@@ -194,6 +195,7 @@ static bool wants_resolve(struct resolver *r, const struct asker *a,
             *parts_count += 1;
             continue;
         }
+        if (code == 0) code = ownership_assign(r, &w);
         if (code == 0) code = recipe_check(r, &w, fuel_first);
         if (code == 0) code = rules_stored_check(r, &w);
         if (code == ERR_NOT_PERMITTED) (void) txn_allowed(r); /* what it takes */
@@ -205,8 +207,7 @@ static bool wants_resolve(struct resolver *r, const struct asker *a,
         if (code == 0) code = rules_keep(r, &w);
         if (code == 0) code = want_resolve(r, &w, &done);
         if (is_put_off(r)) return false;
-        if (code == ERR_NOT_PERMITTED) {
-            (void) txn_allowed(r);
+        if (code == ERR_NOT_PERMITTED && txn_allowed(r) != 0) {
             txn_refuse(r, a, code, buf_bytes(&r->out.message), i);
             return false;
         }

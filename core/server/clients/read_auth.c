@@ -46,6 +46,26 @@ bool conn_require(const struct conn *c, enum cluster_permission permission)
                                permission);
 }
 
+bool conn_deploys(const struct conn *c)
+{
+    struct queries *q = queries_of(c);
+    const uint64_t changed = q->machine->tally.access_zxid;
+    const struct rules *rules =
+        permissions_of_user(&q->permissions, changed, bytes_str(c->who.name));
+
+    return rules != NULL && rules_deploy_some(rules) && conn_is_known(c);
+}
+
+struct recipe_viewer conn_recipe_viewer(const struct conn *c)
+{
+    struct queries *q = queries_of(c);
+    struct recipe_viewer viewer =
+        viewer_of(&q->permissions, q->machine->tally.access_zxid, c->who.key);
+
+    viewer.sees_all |= conn_is_granted(c, CLUSTER_MONITOR);
+    return viewer;
+}
+
 struct bytes conn_limited_user(const struct conn *c)
 {
     struct queries *q = queries_of(c);

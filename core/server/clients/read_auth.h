@@ -8,6 +8,7 @@
 
 #include "core/access/permissions.h"
 #include "core/base/limits.h"
+#include "core/machine/recipe_viewer.h"
 #include "core/server/clients/conn.h"
 
 /* The permissions for one read, or NULL if everything is allowed. The result is valid
@@ -32,6 +33,10 @@ bool conn_is_known(const struct conn *c);
 /* As permissions_grant() and permissions_require(). */
 bool conn_is_granted(const struct conn *c, enum cluster_permission permission);
 bool conn_require(const struct conn *c, enum cluster_permission permission);
+/* Whether a rule lets the connection's user deploy some recipe. */
+bool conn_deploys(const struct conn *c);
+/* What the connection may see of recipe runs. With `monitor`, it sees all of them. */
+struct recipe_viewer conn_recipe_viewer(const struct conn *c);
 /* As permissions_limited_user(). */
 struct bytes conn_limited_user(const struct conn *c);
 

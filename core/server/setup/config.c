@@ -267,6 +267,7 @@ static void defaults(struct config *c)
             [SHARE_REQUESTS] = USER_REQUESTS_MAX,
             [SHARE_REQUEST_BYTES] = USER_REQUEST_BYTES_MAX,
             [SHARE_OUTPUT_BYTES] = USER_OUTPUT_BYTES_MAX,
+            [SHARE_BINDINGS] = USER_BINDINGS_MAX,
             [SHARE_RATE] = USER_REQUESTS_PER_SECOND,
             [SHARE_WORK] = USER_WORK_PERCENT,
         },

@@ -482,6 +482,10 @@ static const struct config_key keys[] = {
       "Maximum total size of a user's unread responses on this server. Applies to "
       "non-administrators with access = closed; 0 means no limit. Default: 64 MiB",
       AT(user_max[SHARE_OUTPUT_BYTES]), .max = USER_SHARE_MAX },
+    { "user-bindings-max", CONFIG_NUMBER,
+      "Maximum number of triggers, timers and migrations in the recipes that one user owns. "
+      "Applies with access = closed; 0 means no limit. Default: 256",
+      AT(user_max[SHARE_BINDINGS]), .max = USER_SHARE_MAX },
     { "user-requests-per-second", CONFIG_NUMBER,
       "Maximum request rate per user on this server. Applies to non-administrators with "
       "access = closed; 0 means no limit. Default: 200000",

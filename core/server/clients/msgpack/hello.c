@@ -9,6 +9,7 @@
 #include "core/server/clients/authenticate.h"
 #include "core/server/clients/msgpack/fields.h"
 #include "core/server/clients/msgpack/limits_reached.h"
+#include "core/server/clients/read_auth.h"
 #include "core/server/clients/msgpack/conn_state.h"
 #include "core/server/clients/msgpack/protocol.h"
 #include "core/server/clients/own_facts.h"
@@ -214,18 +215,24 @@ static void put_function(const struct host_stats *f, struct buf *out)
     put_uint(out, "rests_until_ms", (uint64_t) f->rests_until_ms);
 }
 
-void greet_recipe_stats(struct service *s, uint32_t msgid, struct buf *out)
+void greet_recipe_stats(const struct conn *c, uint32_t msgid, struct buf *out)
 {
-    const struct lua_host *h = driver_host(s->driver);
+    const struct recipe_viewer viewer = conn_recipe_viewer(c);
+    struct list_out list = { 0 };
     struct host_stats f;
-    uint32_t count = 0;
 
-    while (host_stats(h, count, &f)) count++;
+    for (size_t i = 0; host_stats(driver_host(c->service->driver), i, &f); i++) {
+        struct bytes function = f.name;
+        const struct bytes recipe = bytes_cut(&function, '.');
+
+        if (!viewer_sees_counters(&viewer, recipe, function)) continue;
+        if (!viewer_sees_run(&viewer, recipe, f.error_owner)) f.last_error = BYTES_LIT("");
+        put_function(&f, &list.items);
+        list.count++;
+    }
     rpc_response_begin(out, msgid);
     pack_map(out, 1);
-    pack_cstr(out, "functions");
-    pack_array(out, count);
-    for (uint32_t i = 0; host_stats(h, i, &f); i++) put_function(&f, out);
+    put_list(out, "functions", &list);
 }
 
 static void put_clocks(struct buf *out)

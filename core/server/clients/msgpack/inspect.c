@@ -9,6 +9,7 @@
 #include "core/server/clients/job_builders.h"
 #include "core/server/clients/conn.h"
 #include "core/server/clients/msgpack/fields.h"
+#include "core/server/clients/read_auth.h"
 #include "core/server/loop/driver.h"
 #include "core/tree/op.h"
 #include "lua/host/host.h"
@@ -116,12 +117,20 @@ bool inspect_explain(struct buf *out, const struct job *j)
 
 /* --- calls that wait --- */
 
+struct waiting_list {
+    struct recipe_viewer viewer;
+    struct list_out calls;
+};
+
 static void put_waiting(void *ctx, const struct waiting_call *w)
 {
-    struct list_out *list = ctx;
+    struct waiting_list *waiting = ctx;
+    struct list_out *list = &waiting->calls;
     struct buf *out = &list->items, name = { 0 };
 
     if (list->count == WAITING_TOLD_MAX) return;
+    if (!viewer_sees_version(&waiting->viewer, w->recipe, w->replaced ? w->version : 0))
+        return;
     list->count++;
     buf_put_bytes_raw(&name, w->recipe);
     buf_put_u8(&name, '.');
@@ -142,26 +151,31 @@ static void put_waiting(void *ctx, const struct waiting_call *w)
     buf_fini(&name);
 }
 
-void inspect_waiting(struct service *s, uint32_t msgid, struct buf *out)
+void inspect_waiting(const struct conn *c, uint32_t msgid, struct buf *out)
 {
-    struct list_out list = { 0 };
+    struct waiting_list list = { .viewer = conn_recipe_viewer(c) };
 
-    resolver_each_waiting(driver_resolver(s->driver), put_waiting, &list);
+    resolver_each_waiting(driver_resolver(c->service->driver), put_waiting, &list);
     rpc_response_begin(out, msgid);
     pack_map(out, 1);
-    put_list(out, "calls", &list);
+    put_list(out, "calls", &list.calls);
 }
 
 /* --- what runs said --- */
 
-void inspect_log(struct service *s, uint32_t msgid, struct buf *out)
+void inspect_log(const struct conn *c, uint32_t msgid, struct buf *out)
 {
-    const struct lua_host *h = driver_host(s->driver);
+    const struct lua_host *h = driver_host(c->service->driver);
+    const struct recipe_viewer viewer = conn_recipe_viewer(c);
     struct list_out list = { 0 };
     struct bytes note;
 
-    for (; host_note_at(h, list.count, &note); list.count++) {
+    for (size_t i = 0; host_note_at(h, i, &note); i++) {
+        const struct host_note_origin *origin = host_note_origin(h, i);
+
+        if (!viewer_sees_run(&viewer, bytes_str(origin->recipe), origin->owner)) continue;
         buf_put_bytes_raw(&list.items, note);
+        list.count++;
     }
     rpc_response_begin(out, msgid);
     pack_map(out, 1);

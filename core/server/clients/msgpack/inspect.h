@@ -8,7 +8,7 @@
 /* For a query that is ready to run. */
 bool inspect_explain(struct buf *out, const struct job *j);
 
-void inspect_waiting(struct service *s, uint32_t msgid, struct buf *out);
-void inspect_log(struct service *s, uint32_t msgid, struct buf *out);
+void inspect_waiting(const struct conn *c, uint32_t msgid, struct buf *out);
+void inspect_log(const struct conn *c, uint32_t msgid, struct buf *out);
 
 #endif

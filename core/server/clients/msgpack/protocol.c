@@ -180,11 +180,11 @@ static bool answered_at_once(struct conn *c, const struct rpc_message *m)
     } else if (m->method == METHOD_SLOW) {
         traffic_slow(c->service, m->msgid, out);
     } else if (m->method == METHOD_RECIPE_STATS) {
-        greet_recipe_stats(c->service, m->msgid, out);
+        greet_recipe_stats(c, m->msgid, out);
     } else if (m->method == METHOD_RECIPE_WAITING) {
-        inspect_waiting(c->service, m->msgid, out);
+        inspect_waiting(c, m->msgid, out);
     } else if (m->method == METHOD_RECIPE_LOG) {
-        inspect_log(c->service, m->msgid, out);
+        inspect_log(c, m->msgid, out);
     } else if (m->method == METHOD_USER_REFUSED) {
         users_refused(c, m->msgid, &all->values, out);
     } else if (m->method == METHOD_CERTIFICATES) {
@@ -263,6 +263,13 @@ static bool is_optional(const struct rpc_message *m)
 }
 
 /* Checks the permission that a method needs regardless of any node. */
+static bool may_monitor(const struct conn *c, const struct rpc_message *m)
+{
+    if (!is_optional(m)) return conn_require(c, CLUSTER_MONITOR);
+    return c->service->config->access != ACCESS_CLOSED ||
+           conn_is_granted(c, CLUSTER_MONITOR);
+}
+
 static bool has_needs(const struct conn *c, const struct rpc_message *m)
 {
     switch (rpc_method_needs(m->method)) {
@@ -272,9 +279,9 @@ static bool has_needs(const struct conn *c, const struct rpc_message *m)
     case NEEDS_BACKUP:
         return conn_require(c, CLUSTER_BACKUP);
     case NEEDS_MONITOR:
-        if (!is_optional(m)) return conn_require(c, CLUSTER_MONITOR);
-        return c->service->config->access != ACCESS_CLOSED ||
-               conn_is_granted(c, CLUSTER_MONITOR);
+        return may_monitor(c, m);
+    case NEEDS_OWNER:
+        return conn_deploys(c) || may_monitor(c, m);
     case NEEDS_SERVER:
         return conn_is_server(c) || conn_require(c, CLUSTER_ADMIN);
     case NEEDS_NAME:

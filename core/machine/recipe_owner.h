@@ -1,0 +1,66 @@
+/* recipe_owner.h -- confines a recipe's code to the permissions of its owner.
+ *
+ * resolver/recipe_ownership.c assigns owners. The script host encloses every run in a scope,
+ * whatever started the run. A recipe without an owner is not confined.
+ *
+ * Invariants:
+ * O1 Code of an owned recipe accesses a node only if the owner's current rules allow it, and
+ *    so do the rules of the caller and of the owners of all enclosing runs.
+ * O2 A trigger runs only for paths that its owner may currently read and write.
+ * O3 A library shares the Lua state of the recipe that requires it, so the library has the
+ *    same owner as that recipe, or none.
+ * O4 A replaced version never runs under a later owner.
+ *
+ * With access = open, owners have no effect. Pure. */
+#ifndef CORE_MACHINE_RECIPE_OWNER_H
+#define CORE_MACHINE_RECIPE_OWNER_H
+
+#include "core/access/owner.h"
+#include "core/access/permissions.h"
+#include "core/machine/script.h"
+
+/* owner_read() in the view of a transaction, which may be NULL. With access = open, no recipe
+ * has an owner. */
+bool owner_find(struct tx *t, struct bytes recipe, struct recipe_owner *owner);
+
+/* The rules that the user had when the transaction began; NULL: there is no such user.
+ * Borrowed until the transaction changes any user's rules, or ends. */
+const struct rules *owner_rules(struct tx *t, struct bytes user);
+
+/* Whether these rules, which may be NULL, let a trigger of the recipe observe the path. */
+bool owner_may_observe(const struct rules *rules, struct bytes recipe, struct bytes path);
+
+bool owner_may_require(struct tx *t, struct bytes recipe, struct bytes library); /* O3 */
+
+/* One run of a recipe. Zero it before its first use; it can be reused. */
+struct owner_scope {
+    struct permission_request ask; /* must be first */
+    struct recipe_owner owner;
+    const struct rules *rules;
+    uint64_t words; /* rules_function() of this run, and of the runs that it calls */
+    struct owner_scope *calling; /* the nearest enclosing run that has an owner, or NULL */
+    uint64_t calling_words;      /* its `words` before this run */
+};
+
+enum owner_verdict {
+    OWNER_RUNS,    /* call owner_leave() after the run */
+    OWNER_DENIES,  /* `out` contains the error */
+    OWNER_IGNORES, /* O2: the write proceeds without this trigger; `out` has the reason */
+};
+
+/* What the host knows about the source that is about to run. */
+struct owner_source {
+    bool built_in;
+    uint64_t replaced_version; /* the zxid that stored it; 0 if it is the current version */
+};
+
+/* `around` is the scope of the run that called this function with tx:call(), or NULL. */
+enum owner_verdict owner_enter(struct owner_scope *s, struct owner_scope *around,
+                               struct tx *t, const struct script_call *call,
+                               struct owner_source source, struct script_result *out);
+/* Replaces the outcome with ERR_NOT_PERMITTED if the owner's rules denied any access, even
+ * if the recipe caught the error. s->owner stays valid. */
+void owner_leave(struct owner_scope *s, struct tx *t, struct script_result *out);
+void owner_scope_fini(struct owner_scope *s);
+
+#endif

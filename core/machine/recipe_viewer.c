@@ -1,0 +1,63 @@
+#include "core/machine/recipe_viewer.h"
+
+#include "core/access/owner.h"
+#include "core/tree/path.h"
+
+struct recipe_viewer viewer_of(struct permissions *p, uint64_t changed, uint64_t by)
+{
+    struct recipe_viewer v = { .state = p->state };
+
+    v.sees_all =
+        p->mode != ACCESS_CLOSED || permissions_grant(p, changed, by, CLUSTER_ADMIN);
+    if (v.sees_all) return v;
+    const struct bytes name = permissions_limited_user(p, changed, by);
+
+    memcpy(v.name, name.ptr, name.len);
+    v.rules = permissions_of_user(p, changed, bytes_str(v.name));
+    return v;
+}
+
+bool viewer_sees_run(const struct recipe_viewer *v, struct bytes recipe, const char *owner)
+{
+    return v->sees_all || (v->rules != NULL && strcmp(owner, v->name) == 0 &&
+                           rules_deploy(v->rules, recipe));
+}
+
+bool viewer_sees_version(const struct recipe_viewer *v, struct bytes recipe,
+                         uint64_t replaced_version)
+{
+    struct recipe_owner owner;
+
+    if (v->sees_all) return true;
+    if (!owner_read(v->state, recipe, &owner)) return false;
+    return (replaced_version == 0 || replaced_version >= owner.since) &&
+           viewer_sees_run(v, recipe, owner.name);
+}
+
+bool viewer_sees_counters(const struct recipe_viewer *v, struct bytes recipe,
+                          struct bytes function)
+{
+    struct recipe_owner owner;
+
+    return v->sees_all ||
+           rules_may_call(v->rules, recipe, function, owner_read(v->state, recipe, &owner));
+}
+
+static bool contains(struct bytes all, struct bytes part)
+{
+    for (size_t at = 0; at + part.len <= all.len; at++) {
+        if (all.ptr[at] == part.ptr[0] && memcmp(all.ptr + at, part.ptr, part.len) == 0)
+            return true;
+    }
+    return false;
+}
+
+bool viewer_sees_text(const struct recipe_viewer *v, struct bytes text)
+{
+    if (v->sees_all || text.len == 0) return true;
+    if (v->rules != NULL && path_check(text) == 0 &&
+        rules_may(v->rules, 0, PERMISSION_READ, text)) {
+        return true;
+    }
+    return v->args.len <= VIEWER_ARGS_BYTES_MAX && contains(v->args, text);
+}

@@ -1,0 +1,43 @@
+/* recipe_viewer.h -- decides what a user may see of recipe statistics, logs, waiting calls
+ * and explanations.
+ *
+ * An owned recipe reads only what its owner may read (recipe_owner.h), so the owner may see
+ * everything about its runs. Other users see only what they can read directly, or what they
+ * sent themselves. Pure. */
+#ifndef CORE_MACHINE_RECIPE_VIEWER_H
+#define CORE_MACHINE_RECIPE_VIEWER_H
+
+#include "core/access/permissions.h"
+
+struct recipe_viewer {
+    bool sees_all; /* an administrator, or any user of a server that is not closed */
+    char name[ACCESS_NAME_MAX + 1];
+    struct kv_view *state;
+    const struct rules *rules; /* NULL: none */
+    struct bytes args;         /* of the call that is being explained; set by the caller */
+};
+
+/* The arguments are those of permissions_check(). The viewer is valid until the state's
+ * rules change. */
+struct recipe_viewer viewer_of(struct permissions *p, uint64_t changed, uint64_t by);
+
+/* Whether the viewer may see everything about a run of `recipe` that belonged to `owner`. */
+bool viewer_sees_run(const struct recipe_viewer *v, struct bytes recipe, const char *owner);
+/* The same for a run of the current version, or of the replaced version that this zxid
+ * stored. */
+bool viewer_sees_version(const struct recipe_viewer *v, struct bytes recipe,
+                         uint64_t replaced_version);
+
+/* Whether the viewer may see the counters of a function: it owns it or may call it. */
+bool viewer_sees_counters(const struct recipe_viewer *v, struct bytes recipe,
+                          struct bytes function);
+
+/* Whether `text` is a path that the viewer may read, or is part of `args`. */
+bool viewer_sees_text(const struct recipe_viewer *v, struct bytes text);
+
+/* Longer arguments are not searched, because each step of a run would search them again. */
+enum { VIEWER_ARGS_BYTES_MAX = 1024 };
+
+#define VIEWER_HIDDEN "(hidden)"
+
+#endif

@@ -1,0 +1,51 @@
+/* host_owners.c -- applies the owner of a recipe (core/machine/recipe_owner.h) to each run, and
+ * decides who may see what a run logs (core/machine/recipe_viewer.h). */
+#include "core/base/check.h"
+#include "core/machine/recipe_viewer.h"
+#include "lua/host/host_inside.h"
+
+static const struct host_frame *frame_of(const struct tx_run *run)
+{
+    return CONTAINER_OF(run, struct host_frame, run);
+}
+
+enum owner_verdict host_enter(struct host_frame *f, const struct recipe_source *source,
+                              struct script_result *out)
+{
+    struct host_frame *first = f->run.host->frames;
+    const struct script_event *event = first->run.call->event;
+    const struct owner_source about = { source->shipped, source->version };
+
+    /* A trigger must not take a write that no client made for a write of its own owner. */
+    f->run.default_user =
+        event != NULL && event->path.len == 0 ? first->scope.owner.name : "";
+    return owner_enter(&f->scope, f == first ? NULL : &f[-1].scope, f->run.tx, f->run.call,
+                       about, out);
+}
+
+bool host_may_log(const struct tx_run *run)
+{
+    const char *reader = run->host->frames[0].scope.owner.name;
+
+    return reader[0] == '\0' || strcmp(reader, frame_of(run)->scope.owner.name) == 0;
+}
+
+enum host_visibility host_visibility(const struct tx_run *run)
+{
+    const struct recipe_viewer *viewer = run->call->steps->viewer;
+
+    if (viewer == NULL ||
+        viewer_sees_run(viewer, run->call->recipe, frame_of(run)->scope.owner.name)) {
+        return HOST_SHOWS_ALL;
+    }
+    return run->host->frames[0].run.call->event == NULL ? HOST_SHOWS_SOME
+                                                        : HOST_SHOWS_NOTHING;
+}
+
+void host_owner_of(const struct tx *tx, struct bytes recipe, char name[ACCESS_NAME_MAX + 1])
+{
+    struct recipe_owner owner;
+
+    (void) owner_find((struct tx *) tx, recipe, &owner); /* it only reads */
+    memcpy(name, owner.name, strlen(owner.name) + 1);
+}
