@@ -11,6 +11,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/machine/resolver/inside.h"
+#include "core/machine/resolver/recipe_migrations.h"
 #include "core/machine/resolver/shares.h"
 #include "core/tree/path.h"
 
@@ -37,6 +38,13 @@ static int fail_many(struct events *e)
     return fail(e->r, ERR_OVER_BUDGET, text);
 }
 
+/* A placeholder exists only to be held, so the migration's own writes pass it. */
+static bool is_idle_placeholder(const struct resolver *r, struct tx *t, const struct binding *b)
+{
+    return bytes_equal(b->b.function, BYTES_LIT(MIGRATION_PLACEHOLDER)) &&
+           (r->migrating.ptr != NULL || !migration_is_on(&t->over.view, b->recipe));
+}
+
 static int run_function(struct events *e, struct tx *t, const struct binding *b,
                         const struct script_event *event)
 {
@@ -54,6 +62,7 @@ static int run_function(struct events *e, struct tx *t, const struct binding *b,
                                       .fuel_max = e->fuel };
 
     if (tx_gives_way(t)) return fail(r, ERR_PENDING, "");
+    if (is_idle_placeholder(r, t, b)) return 0;
     if (++e->runs > EVENT_RUNS_MAX || e->fuel == 0) return fail_many(e);
     t->reserved_allowed = t->track_reads = false;
     t->read_only = b->b.validates;

@@ -4,6 +4,7 @@
  *     recipe_migrations.c   the phases, and the scheduling of migrations
  *     migration_restore.c   the sources and versions after a failure
  *     migration_deferred.c  triggers and `cancel` functions that wait for the end
+ *     migration_triggers.c  the paths of the triggers that a failure would restore
  *     undo.c                the undo log */
 #ifndef CORE_MACHINE_RESOLVER_MIGRATION_INSIDE_H
 #define CORE_MACHINE_RESOLVER_MIGRATION_INSIDE_H
@@ -47,6 +48,10 @@ void migration_fail(struct resolver *r, struct migration *m, struct bytes why);
 void migration_restore_sources(struct resolver *r, const struct migration *m);
 /* Makes the members' waiting calls continue with the new sources. */
 void migration_stamp_success(struct resolver *r, const struct migration *m);
+
+/* migration_triggers.c. Both work in the current transaction: the put, and that of the success. */
+void migration_placeholders_add(struct resolver *r, struct bytes name);
+void migration_placeholders_remove(struct resolver *r, const struct migration *m);
 
 /* migration_deferred.c */
 /* Begins a transaction that runs the oldest deferred function. False: there is none. */

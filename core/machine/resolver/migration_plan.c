@@ -313,6 +313,7 @@ static bool plan_create(struct resolver *r, struct bytes lead, struct bytes name
         const struct bytes name = read_bytes(&members, SIZE_MAX);
 
         member_create(r, name, s);
+        migration_placeholders_add(r, name);
         dependents_add_libraries(r, name, &pinned);
     }
     buf_put_bytes(&plan, names);

@@ -162,6 +162,7 @@ static bool run_forward(struct resolver *r, struct migration *m)
     } else {
         txn_begin(r, 0, 0);
         migration_stamp_success(r, m);
+        migration_placeholders_remove(r, m);
         finishing_begin(r, m);
         commit(r);
     }

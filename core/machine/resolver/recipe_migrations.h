@@ -27,6 +27,8 @@
 #include "core/machine/migration_state.h"
 #include "core/machine/script.h"
 
+#define MIGRATION_PLACEHOLDER "-" /* a trigger that does nothing: migration_triggers.c */
+
 struct asker;
 struct binding;
 struct resolver;

@@ -1,5 +1,6 @@
 /* t_migration_holds.c -- migrations end, take turns, and keep all other recipe code away from their
  * data. */
+#include "core/machine/resolver/inside.h"
 #include "tests/lib/trial_deploy.h"
 
 #define RECIPE "/tidelock/recipes/r"
@@ -147,6 +148,27 @@ static void cancel_and_expiry_triggers_run_after_a_failure(void)
     end();
 }
 
+static void a_trigger_that_the_new_source_lacks_misses_nothing_if_it_is_restored(void)
+{
+    const char *const source = STAGED("tx:create('/watched/own')", "") "return m";
+    struct want w = want(WANT_CREATE_AS, "/watched/ttl", "");
+
+    prepare();
+    w.ttl_ms = 100;
+    IS(answer(send_wants(&w, 1))->code, 0);
+    IS(put_source("r", source), 0);
+    IS(write_node(WANT_CREATE, "/watched/x", ""), ERR_BUSY);
+    trial_advance(&t, 200);
+    finish_migration("r", "/fail");
+    STR(data("/log"), "oldold");
+    IS(put_source("r", source), 0);
+    finish_migration("r", "/end");
+    create("/watched/x", "");
+    STR(data("/log"), "oldold");
+    IS(t.resolver->bindings_count, 0);
+    end();
+}
+
 static void a_waiting_call_switches_to_all_new_libraries_together(void)
 {
     const struct want put[] = {
@@ -269,6 +291,7 @@ int main(void)
     TEST(cancel_does_not_run_for_a_call_that_only_waited_for_the_migration);
     TEST(cancel_and_expiry_triggers_run_after_a_success);
     TEST(cancel_and_expiry_triggers_run_after_a_failure);
+    TEST(a_trigger_that_the_new_source_lacks_misses_nothing_if_it_is_restored);
     TEST(a_waiting_call_switches_to_all_new_libraries_together);
     TEST(libraries_that_a_rollback_needs_cannot_change);
     TEST(an_endless_migration_does_not_block_another);

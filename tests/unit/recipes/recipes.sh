@@ -58,10 +58,10 @@ echo 'return { w = function(tx) tx:set("/n", tx.id) return tx:wait("/n") end }' 
 echo 'test("t", function(t) t:create("/n") t:session():start("x.w") pcall(t.call, t:session(), "x.w") end)' \
     > "$dir/x_test.lua"
 says "calls that wake each other forever fail the test" 1 "the work never finishes: x.w has run"
-echo 'return { on = { { version = 2, migrate = "_m" } }, _m = function(_, e) return (e.at or 0) + 1 end }' \
+echo 'return { on = { { version = 2, migrate = "_m" } }, _m = function() return 1 end }' \
     > "$dir/x.lua"
 echo 'test("t", function(t) t:migrate("x", 1) end)' > "$dir/x_test.lua"
-says "an endless migration fails the test" 1 "the work never finishes: x._m has run"
+says "an endless migration fails the test" 1 "the migration never finishes"
 echo 'return 5' > "$dir/x.lua"
 echo 'test("any", function() end)' > "$dir/x_test.lua"
 says "a recipe that does not load fails every test" 1 "a recipe must return a table of functions"
