@@ -92,6 +92,7 @@ static void take_status(void *ctx, const msgpack_object *result)
     a->recoveries = rpc_uint(rpc_member(result, "recoveries"), 0);
     a->joined = a->cluster != 0;
     a->time_ahead_s = rpc_uint(rpc_member(result, "time_ahead_ms"), 0) / 1000;
+    a->has_migrations = rpc_is_true(rpc_member(result, "has_migrations"));
     take_limits(a, rpc_member(result, "limits_reached"));
     take_members(a, rpc_member(result, "members"),
                  rpc_uint(rpc_member(result, "chosen"), 0));

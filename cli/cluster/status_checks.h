@@ -18,6 +18,7 @@ struct server_status { /* of one server */
     uint32_t node;     /* 0: no answer */
     uint32_t leader;   /* that it follows; 0: none */
     bool joined;       /* its cluster is bootstrapped */
+    bool has_migrations;
     uint64_t cluster, recoveries;
     uint64_t time_ahead_s; /* how far its service time is ahead of the clocks */
     /* Sets of ids, 1 << (id - 1) each. */

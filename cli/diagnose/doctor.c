@@ -311,6 +311,7 @@ int command_doctor(const struct options *o)
     check_quorum(&f);
     check_servers(&f, o);
     check_versions(&f);
-    if (has_quorum()) migration_check(&f, o);
+    /* The check needs `admin`, and a needless attempt would be recorded as a denial. */
+    if (has_quorum() && statuses.at[statuses.leader].has_migrations) migration_check(&f, o);
     return print(o, &f);
 }

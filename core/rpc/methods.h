@@ -201,7 +201,8 @@ enum method_needs {
     M(STATUS, "status", NAME, , , \
       "{node, cluster, role, leader, round, chosen, applied, zxid, digest, lease_ms, disk_us, boot, version, members, shipped, level, level_newest, ...}", \
       "Returns this server's status. `shipped` lists the built-in recipes. `members` is [{id, " \
-      "kind, peer, client, chosen}]. `has_users` is true if users or rules exist. " \
+      "kind, peer, client, chosen}]. `has_users` is true if users or rules exist, " \
+      "and `has_migrations` if a recipe migration may be running. " \
       "`backup_time_ms` is the time of the latest scheduled backup, or 0. `archive_error`, " \
       "`archive_gap` and `archive_delay_ms` describe this server's archive.") \
     M(CLIENT_NAME, "client.name", NAME, V(name, s), , \

@@ -6,6 +6,7 @@
 #include "core/base/check.h"
 #include "core/machine/resolver/reachable_members.h"
 #include "core/machine/resolver/timer_failures.h"
+#include "core/machine/script.h"
 #include "core/server/clients/authenticate.h"
 #include "core/server/clients/msgpack/fields.h"
 #include "core/server/clients/msgpack/limits_reached.h"
@@ -15,6 +16,7 @@
 #include "core/server/clients/own_facts.h"
 #include "core/server/setup/version.h"
 #include "core/server/net/clock.h"
+#include "core/tree/node.h"
 #include "lua/host/host.h"
 #include "lua/host/shipped.h"
 
@@ -258,12 +260,21 @@ static void put_failing_timers(const struct service *s, struct buf *out)
     }
 }
 
-enum { HEALTH_FIELDS = 7 };
+enum { HEALTH_FIELDS = 8 };
+
+static bool has_migrations(const struct service *s)
+{
+    struct node n;
+
+    return node_read(driver_view(s->driver), BYTES_LIT(SCRIPT_MIGRATIONS), &n) &&
+           node_stat(&n).num_children > 0;
+}
 
 static void put_health(const struct service *s, struct buf *out)
 {
     const struct server_facts facts = own_facts(s);
 
+    put_bool(out, "has_migrations", has_migrations(s));
     put_bool(out, "has_users", facts.has_users);
     put_uint(out, "backup_time_ms", facts.backup_time_ms);
     put_str(out, "archive_error", facts.archive_error);
