@@ -10,7 +10,7 @@
 #include "cli/common/report.h"
 #include "core/access/key.h"
 #include "core/access/principal.h"
-#include "core/access/rule.h"
+#include "core/access/rules.h"
 #include "core/base/errors.h"
 
 enum { TRIES = 10 };
@@ -109,6 +109,29 @@ static int change_once(const struct options *o, struct remote *remote,
     return code;
 }
 
+static int change_retrying(const struct options *o, struct remote *remote,
+                           struct rule_change *c)
+{
+    int code = change_once(o, remote, c);
+
+    for (int i = 1; i < TRIES && (code == ERR_BAD_VERSION || code == ERR_NODE_EXISTS); i++)
+        code = change_once(o, remote, c); /* another client has edited the rules */
+    return code;
+}
+
+/* `backup` and `monitor` are tried as recipe names first, because only the server knows whether
+ * such a recipe exists. Returns false if the rule has no other spelling. */
+static bool respell(struct rule_change *c)
+{
+    const bool differs = rules_spell_cluster_words(buf_bytes(&c->rule), NULL, &c->text);
+
+    if (differs) {
+        buf_clear(&c->rule);
+        buf_put_bytes_raw(&c->rule, buf_bytes(&c->text));
+    }
+    return differs;
+}
+
 static int report_failure(const struct options *o, int code, const char *message)
 {
     const char *line = strstr(message, "line ");
@@ -148,11 +171,10 @@ static int change(const struct options *o, struct rule_change *c)
     int code = remote_open(&remote, o, SESSION_TIMEOUT_DEFAULT_MS);
 
     if (code != 0) return report_error(o->command, code, remote.message);
-    for (int i = 0; i < TRIES; i++) {
-        code = change_once(o, &remote, c);
-        if (code != ERR_BAD_VERSION && code != ERR_NODE_EXISTS)
-            break; /* no concurrent edit */
-    }
+    code = change_retrying(o, &remote, c);
+    if ((code == ERR_BAD_PARAMS || (code == 0 && c->result == RULES_NOT_FOUND)) &&
+        respell(c))
+        code = change_retrying(o, &remote, c);
     const int status =
         code == 0 ? report_result(o, c) : report_failure(o, code, remote.message);
 

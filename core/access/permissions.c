@@ -199,7 +199,7 @@ static void refused(const struct permission_request *ask)
     const struct requirement needed =
         requirement_of(ask->denied, buf_bytes(&ask->denied_at));
 
-    denials_add(a->denials, a->of->by, needed.word, needed.path);
+    denials_add(a->denials, a->of->by, needed.rule_word, needed.path);
 }
 
 static bool hides(const struct permission_request *ask, struct bytes path)
@@ -276,7 +276,7 @@ bool permissions_require(struct permissions *r, uint64_t changed, uint64_t by,
     const struct requirement needed = requirement_of_cluster(permission);
 
     if (permissions_grant(r, changed, by, permission)) return true;
-    denials_add(r->denials, find(r, changed, by)->by, needed.word, needed.path);
+    denials_add(r->denials, find(r, changed, by)->by, needed.rule_word, needed.path);
     return r->mode == ACCESS_WATCH;
 }
 
@@ -366,7 +366,7 @@ void permissions_explain(struct permissions *r, struct bytes user, struct bytes 
     v->exists = v->can || bytes_equal(user, BYTES_LIT(PRINCIPAL_ANYBODY_NAME)) ||
                 read_user(r, user, &n);
     if (rules != NULL && !v->can && path_is_root(path) &&
-        cluster_permission_find(word, &cluster)) {
+        cluster_permission_of_word(word, &cluster)) {
         v->can = rules_grant(rules, cluster);
         buf_put_bytes_raw(&v->rule, rules_why_granted(rules, cluster));
     } else if (rules != NULL && !v->can) {

@@ -4,16 +4,18 @@
 
 struct requirement requirement_of_cluster(enum cluster_permission permission)
 {
-    return (struct requirement){ cluster_permission_name(permission), BYTES_LIT("/") };
+    return (struct requirement){ cluster_permission_name(permission), BYTES_LIT("/"),
+                                 cluster_permission_word(permission) };
 }
 
 struct requirement requirement_of(unsigned right, struct bytes path)
 {
     if (path_is_within(path, BYTES_LIT(RULES_BACKUP_NODES)))
         return requirement_of_cluster(CLUSTER_BACKUP);
-    return (struct requirement){
-        right_name(path_is_reserved(path) ? (unsigned) PERMISSION_ADMIN : right), path
-    };
+    const char *word =
+        right_name(path_is_reserved(path) ? (unsigned) PERMISSION_ADMIN : right);
+
+    return (struct requirement){ word, path, word };
 }
 
 void requirement_put(struct buf *out, struct requirement needed)

@@ -8,6 +8,7 @@
 struct requirement {
     const char *word; /* a permission */
     struct bytes path;
+    const char *rule_word; /* how a rule spells it */
 };
 
 /* Below /tidelock, this is `admin` or `backup` instead of `right`. Borrows `path`. */

@@ -227,10 +227,26 @@ bool cluster_permission_find(struct bytes word, enum cluster_permission *permiss
     return false;
 }
 
+const char *cluster_permission_word(enum cluster_permission permission)
+{
+    static const char *const words[CLUSTER_PERMISSIONS] = { "admin", "@backup",
+                                                            "@monitor" };
+
+    return words[permission];
+}
+
+bool cluster_permission_of_word(struct bytes word, enum cluster_permission *permission)
+{
+    for (*permission = 0; *permission < CLUSTER_PERMISSIONS; (*permission)++) {
+        if (bytes_equal(word, bytes_str(cluster_permission_word(*permission)))) return true;
+    }
+    return false;
+}
+
 static uint64_t cluster_word(const struct rules *r, enum cluster_permission permission)
 {
     if (permission == CLUSTER_ADMIN) return PERMISSION_ADMIN;
-    return rules_recipe(r, bytes_str(cluster_permission_name(permission)));
+    return rules_recipe(r, bytes_str(cluster_permission_word(permission)));
 }
 
 bool rules_grant(const struct rules *r, enum cluster_permission permission)
@@ -517,8 +533,15 @@ static bool words_read(struct rules *r, const struct rule_reader *reader,
             right != 0 || source->is_recipe == NULL || source->is_recipe(source->ctx, word);
 
         enum cluster_permission cluster;
-        const bool is_cluster = !known && cluster_permission_find(word, &cluster);
+        const bool is_cluster = right == 0 && cluster_permission_of_word(word, &cluster);
 
+        if (!known && cluster_permission_find(word, &cluster)) {
+            tell(reader, why,
+                 "is not a recipe: write the permission of that name with an @, as in "
+                 "`allow @backup /`",
+                 word);
+            return false;
+        }
         if (is_cluster && !path_is_root(l->path)) {
             tell(reader, why, "applies to the whole cluster: use the path /", word);
             return false;
@@ -707,6 +730,30 @@ bool rules_inherit_from(struct bytes text, struct bytes parent)
         found = reader.rule.kind == RULE_LIKE && bytes_equal(reader.rule.like, parent);
     rule_reader_fini(&reader);
     return found;
+}
+
+bool rules_spell_cluster_words(struct bytes line, const struct rules_source *source,
+                               struct buf *out)
+{
+    const uint8_t *copied = line.ptr;
+    enum cluster_permission cluster;
+    struct rule_reader reader;
+    struct bytes words = { 0 }, word;
+
+    buf_clear(out);
+    rule_reader_init(&reader, line, BYTES_LIT("user"));
+    if (rule_next(&reader) && own_names(reader.rule.words).ptr == NULL)
+        words = reader.rule.words;
+    while (words.len > 0 && rule_word(&words, &word)) {
+        if (!cluster_permission_find(word, &cluster) || cluster == CLUSTER_ADMIN) continue;
+        if (source != NULL && source->is_recipe(source->ctx, word)) continue;
+        buf_put(out, copied, (size_t) (word.ptr - copied));
+        buf_put_u8(out, '@');
+        copied = word.ptr;
+    }
+    buf_put(out, copied, (size_t) (line.ptr + line.len - copied));
+    rule_reader_fini(&reader);
+    return out->len != line.len;
 }
 
 /* --- all of it --- */

@@ -18,7 +18,8 @@
 struct rules;
 
 /* Permissions for the cluster as a whole, which a rule grants on "/". `admin` includes the
- * others. Those are stored like recipe names, so recipes with these names keep working. */
+ * others. In a rule, those are spelled @backup and @monitor: a plain word names a recipe, and
+ * a rule for a recipe must never come to grant more. */
 enum cluster_permission {
     CLUSTER_ADMIN,
     CLUSTER_BACKUP,
@@ -28,6 +29,10 @@ enum cluster_permission {
 const char *cluster_permission_name(enum cluster_permission permission);
 /* Returns false if no cluster permission has this name. */
 bool cluster_permission_find(struct bytes word, enum cluster_permission *permission);
+
+/* The same two functions for the spelling in rules. */
+const char *cluster_permission_word(enum cluster_permission permission);
+bool cluster_permission_of_word(struct bytes word, enum cluster_permission *permission);
 
 /* `backup` allows everything in this subtree, and `monitor` allows reading it. */
 #define RULES_BACKUP_NODES "/tidelock/backup"
@@ -51,6 +56,12 @@ struct rules_source {
  * the line, the word and the remedy. */
 bool rules_check(struct bytes text, struct bytes user, const struct rules_source *source,
                  struct buf *why);
+
+/* Commands accept `backup` and `monitor` for @backup and @monitor if no recipe has that name.
+ * Replaces `out` with the rule `line` in that spelling, and returns whether it differs. If
+ * `source` is NULL, no recipe exists. */
+bool rules_spell_cluster_words(struct bytes line, const struct rules_source *source,
+                               struct buf *out);
 
 /* Whether `text` has the line `like PARENT`. */
 bool rules_inherit_from(struct bytes text, struct bytes parent);

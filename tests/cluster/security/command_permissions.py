@@ -151,6 +151,7 @@ def finish(process: "subprocess.Popen[str]") -> Tuple[int, str]:
 
 def grant(permissions: List[Tuple[str, str]]) -> None:
     text = "".join("allow %s %s\n" % permission for permission in permissions)
+    text = re.sub(r"allow (backup|monitor) ", r"allow @\1 ", text)
     root.call("set", "/tidelock/access/users/tester", text.encode())
     for server in roots:
         server.call("stat", "/")  # a strong read, after which the server has the new rules

@@ -123,6 +123,31 @@ def user_refused_names_a_removed_key() -> None:
 
 
 @rule
+def user_refused_does_not_advise_a_recipe_permission_on_the_whole_tree() -> None:
+    cluster.add_user("caller")
+    expect(6, "`lock`", "lock", "/locks/a", "--", "true", user="caller")
+    expect(0, "requires: allow lock PATH\n", "user", "refused", "caller")
+
+
+@rule
+def a_rule_for_a_recipe_named_monitor_never_grants_that_permission() -> None:
+    cluster.add_user("oncall", "monitor /")
+    expect(0, "by: allow @monitor /", "user", "can", "oncall", "monitor", "/")
+    root.call("create", "/tidelock/recipes/monitor", b"return { f = function() end }", parents=True)
+    cluster.add_user("app", "monitor /")
+    expect(0, "", "call", "monitor.f", user="app")
+    expect(6, "`monitor`", "session", "list", user="app")
+    expect(6, "not_permitted", "call", "monitor.f", user="oncall")
+    expect(0, "", "session", "list", user="oncall")
+    expect(0, "", "recipe", "rm", "monitor")
+    expect(6, "`monitor`", "session", "list", user="app")
+    expect(0, "", "user", "allow", "oncall", "monitor", "/", "--remove")
+    expect(6, "`monitor`", "session", "list", user="oncall")
+    root.call("user.allow", "oncall", "monitor /")
+    expect(0, "", "session", "list", user="oncall")
+
+
+@rule
 def the_first_rule_creates_anybody_with_a_warning() -> None:
     same(without_key("get", "/apps").returncode, 6)
     expect(1, "tidelock user allow anybody", "user", "add", "anybody")

@@ -159,9 +159,9 @@ static void denying_admin_takes_away_what_admin_allowed(void)
 
 static void backup_and_monitor_are_smaller_than_admin(void)
 {
-    struct rules *backup = rules_of("allow backup /"),
-                 *monitor = rules_of("allow monitor /");
-    struct rules *admin = rules_of("allow admin /\ndeny backup /"),
+    struct rules *backup = rules_of("allow @backup /"),
+                 *monitor = rules_of("allow @monitor /");
+    struct rules *admin = rules_of("allow admin /\ndeny @backup /"),
                  *reader = rules_of("allow read /");
 
     OK(rules_grant(backup, CLUSTER_BACKUP) && rules_grant(monitor, CLUSTER_MONITOR));
@@ -179,6 +179,16 @@ static void backup_and_monitor_are_smaller_than_admin(void)
     rules_free(monitor);
     rules_free(admin);
     rules_free(reader);
+}
+
+static void a_stored_rule_for_a_recipe_grants_no_cluster_permission(void)
+{
+    struct rules *r =
+        rules_new(BYTES_LIT("allow backup monitor /"), BYTES_LIT("web"), &source);
+
+    OK(may(r, "backup", PERMISSION_WRITE, "/a"));
+    OK(!rules_grant(r, CLUSTER_BACKUP) && !rules_grant(r, CLUSTER_MONITOR));
+    rules_free(r);
 }
 
 static void a_denial_holds_however_the_file_was_saved(void)
@@ -307,7 +317,8 @@ static void a_mistake_says_where_and_what(void)
         { "# why\xe2\x80\xa8"
           "deny read /a",
           "U+2028" },
-        { "allow backup /a", "use the path /" },
+        { "allow backup /", "with an @" },
+        { "allow @backup /a", "use the path /" },
         { "\nlike heir", "line 2: `web` is the user being edited" },
         { "like orphan", "`removed` is not a user" },
         { "like broken", "(in the rules of broken)" },
@@ -481,6 +492,7 @@ int main(void)
     TEST(inherited_rules_apply_at_any_depth_with_their_denials);
     TEST(denying_admin_takes_away_what_admin_allowed);
     TEST(backup_and_monitor_are_smaller_than_admin);
+    TEST(a_stored_rule_for_a_recipe_grants_no_cluster_permission);
     TEST(a_denial_holds_however_the_file_was_saved);
     TEST(stored_rules_that_new_text_may_not_have_keep_their_meaning);
     TEST(any_path_can_be_written_in_a_rule);

@@ -9,6 +9,15 @@
 #include "core/tree/node.h"
 #include "core/tree/path.h"
 
+static bool is_recipe(void *ctx, struct bytes name)
+{
+    struct queries *q = ctx;
+
+    if (q->scripts == NULL || q->scripts->has == NULL) return true;
+    tx_reset(&q->tx);
+    return q->scripts->has(q->scripts, &q->tx, q->machine->level.number, name);
+}
+
 /* --- allow and deny --- */
 
 /* Both methods have the same values at the same places. */
@@ -28,14 +37,18 @@ static int check_user(struct rpc_values *v, const struct job *j, struct bytes pa
 static int edit_text(struct rpc_values *v, const struct job *j, struct bytes old,
                      struct buf *text)
 {
-    struct buf line = { 0 };
+    const struct rules_source source = { .ctx = driver_queries(j->conn->service->driver),
+                                         .is_recipe = is_recipe };
+    struct buf line = { 0 }, spelled = { 0 };
 
     buf_put_text(&line, j->method == METHOD_USER_ALLOW ? "allow " : "deny ");
     buf_put_bytes_raw(&line, v->USER_ALLOW.rule.bytes);
+    (void) rules_spell_cluster_words(buf_bytes(&line), &source, &spelled);
     const enum rules_edit_result result =
-        rules_edit(old, buf_bytes(&line), v->USER_ALLOW.remove.number != 0, text);
+        rules_edit(old, buf_bytes(&spelled), v->USER_ALLOW.remove.number != 0, text);
 
     buf_fini(&line);
+    buf_fini(&spelled);
     if (result == RULES_NOT_FOUND) {
         return requests_refuse(v, ERR_NO_NODE,
                                "this user has no such rule: see `tidelock user list`");
@@ -101,11 +114,19 @@ static bool is_known(struct queries *q, struct bytes word)
     enum cluster_permission cluster;
     struct bytes recipe, function;
 
-    if (cluster_permission_find(word, &cluster) || own_names(word).ptr != NULL) return true;
-    if (right_of(word) != 0 || q->scripts == NULL || q->scripts->has == NULL) return true;
-    tx_reset(&q->tx);
+    if (cluster_permission_of_word(word, &cluster) || own_names(word).ptr != NULL)
+        return true;
     recipe_word_split(word, &recipe, &function);
-    return q->scripts->has(q->scripts, &q->tx, q->machine->level.number, recipe);
+    return right_of(word) != 0 || is_recipe(q, recipe);
+}
+
+/* As rules_spell_cluster_words(), for one word. */
+static struct bytes spell_word(struct queries *q, struct bytes word)
+{
+    enum cluster_permission cluster;
+
+    if (!cluster_permission_find(word, &cluster) || is_recipe(q, word)) return word;
+    return bytes_str(cluster_permission_word(cluster));
 }
 
 static int refuse(struct buf *out, const struct job *j, int code, const char *why)
@@ -125,7 +146,8 @@ int rules_answer(struct buf *out, const struct job *j)
 {
     struct queries *q = driver_queries(j->conn->service->driver);
     struct reader r = reader_of(buf_bytes(&j->body));
-    const struct bytes name = read_bytes(&r, SIZE_MAX), word = read_bytes(&r, SIZE_MAX);
+    const struct bytes name = read_bytes(&r, SIZE_MAX);
+    const struct bytes word = spell_word(q, read_bytes(&r, SIZE_MAX));
     const struct bytes path = read_bytes(&r, SIZE_MAX);
     struct permissions_verdict verdict = { 0 };
 

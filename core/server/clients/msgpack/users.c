@@ -199,6 +199,8 @@ static void children_walk(struct kv_view *v, struct bytes parent, child_fn each,
     buf_fini(&path);
 }
 
+enum { INHERITED_BYTES_MAX = 2 << 20 };
+
 struct listed_key {
     struct bytes user;
     size_t at, len; /* its row, in `keys` */
@@ -209,6 +211,7 @@ struct listing {
     struct listed_key *at;
     size_t count, size;
     struct kv_view *view;
+    size_t inherited_bytes; /* of rules that were checked so far */
     struct buf rows, keys, lines, path, problem;
     uint32_t rows_count;
     size_t next; /* of `at`, which are sorted then: users come in that order, too */
@@ -251,6 +254,7 @@ static bool text_of(void *ctx, struct bytes user, struct bytes *text)
     path_join(&l->path, BYTES_LIT(ACCESS_USERS), user);
     if (!node_read(l->view, buf_bytes(&l->path), &n)) return false;
     *text = n.data;
+    l->inherited_bytes += n.data.len;
     return true;
 }
 
@@ -259,6 +263,8 @@ static bool check_rules(struct listing *l, struct bytes user, struct bytes text)
 {
     const struct rules_source source = { .ctx = l, .text_of = text_of };
 
+    /* Thousands of users with a large role would block the event loop. */
+    if (l->inherited_bytes > INHERITED_BYTES_MAX) return true;
     return rules_check(text, user, &source, &l->problem);
 }
 
@@ -320,6 +326,16 @@ void users_list(struct buf *out, const struct job *j)
 
 /* --- refusals --- */
 
+/* A call that was denied before it ran has no path, and "/" would be far too much to advise. */
+static bool is_denied_call(const struct denial_row *row)
+{
+    const struct bytes word = bytes_str(row->right);
+    enum cluster_permission cluster;
+
+    return path_is_root(buf_bytes(&row->path)) && right_of(word) == 0 &&
+           !cluster_permission_of_word(word, &cluster);
+}
+
 /* "allow write /apps/web": the rule that it would take. No rule helps a removed key. */
 static void put_needed(struct buf *out, const struct denial_row *row, bool helps)
 {
@@ -328,7 +344,8 @@ static void put_needed(struct buf *out, const struct denial_row *row, bool helps
     buf_put_bytes_raw(&rule, BYTES_LIT("allow "));
     buf_put_bytes_raw(&rule, bytes_str(row->right));
     buf_put_u8(&rule, ' ');
-    rule_put_path(&rule, buf_bytes(&row->path));
+    if (is_denied_call(row)) buf_put_text(&rule, "PATH");
+    else rule_put_path(&rule, buf_bytes(&row->path));
     pack_cstr(out, "needs");
     pack_str(out, helps ? buf_bytes(&rule) : BYTES_LIT(""));
     buf_fini(&rule);
