@@ -541,6 +541,7 @@ int driver_open(const struct driver_config *config, struct driver **driver, char
     held_init(&d->held);
     d->host = host_new(
         (struct sandbox_budget){ SCRIPT_MEMORY_MAX, SCRIPT_FUEL_MAX, SCRIPT_CPU_MAX_MS });
+    host_limit_cache(d->host, config->config->recipe_cache_bytes);
     int code = open_state(d, why, why_size);
     if (code == 0) code = open_log(d, recovered, why, why_size);
     if (code == 0) {

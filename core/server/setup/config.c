@@ -274,6 +274,7 @@ static void defaults(struct config *c)
         .log_segment_bytes = 64u << 20,
         .log_keep_bytes = 128u << 20,
         .cache_bytes = 64u << 20,
+        .recipe_cache_bytes = 256u << 20,
         .audit_hours = 24,
         .heartbeat_ms = HEARTBEAT_MS,
         .election_min_ms = ELECTION_MIN_MS,

@@ -63,7 +63,7 @@ struct config {
     uint64_t tree_nodes_max, tree_bytes_max; /* of the whole tree; 0 = without a limit */
     uint64_t user_max[SHARE_KINDS];          /* one user's shares; 0 = without a limit */
     bool user_connections_given;
-    uint64_t log_segment_bytes, log_keep_bytes, cache_bytes;
+    uint64_t log_segment_bytes, log_keep_bytes, cache_bytes, recipe_cache_bytes;
     char archive[CONFIG_PATH_MAX]; /* what is chosen goes there, too; or empty */
     uint32_t audit_hours; /* the state at rest is read once in so many; 0 = never */
     uint32_t heartbeat_ms, election_min_ms, election_max_ms;

@@ -503,6 +503,9 @@ static const struct config_key keys[] = {
       AT(log_keep_bytes), .min = 64u << 10, .max = UINT64_C(1) << 40 },
     { "cache-bytes", CONFIG_NUMBER, "Size of the in-memory node cache. Default: 64 MiB",
       AT(cache_bytes), .min = 1u << 20, .max = UINT64_C(1) << 40 },
+    { "recipe-cache-bytes", CONFIG_NUMBER,
+      "Memory for keeping recipes compiled between runs. Default: 256 MiB",
+      AT(recipe_cache_bytes), .min = 1u << 20, .max = UINT64_C(1) << 40 },
     { "archive", CONFIG_PARSED,
       "Directory to which the server copies all committed changes every minute. "
       "Together with a backup, the archive allows point-in-time recovery. Default: "
