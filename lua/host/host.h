@@ -62,7 +62,8 @@ enum {
     HOST_RUN_FUEL = 200,     /* what any run costs a turn beside its own fuel: near 2 us */
     HOST_PAGES_FUEL = 10000, /* the same, when the recipe's data is put back by the page */
     HOST_BINDINGS_MAX = SCRIPT_BINDINGS_MAX,
-    HOST_RECORDS_MAX = 1024, /* functions with statistics; what comes later has none */
+    HOST_RECORDS_MAX = 1024, /* functions with statistics; a later one has none, unless it
+                              * exceeds its budget */
     HOST_ERROR_BYTES_MAX = 160, /* of a last error */
 
     /* A function that goes over its budget so often in so long rests; each rest is twice as

@@ -57,19 +57,51 @@ struct host_record *record_find(struct lua_host *h, const struct script_call *ca
     return at == 0 ? NULL : &h->records[at - 1];
 }
 
-static struct host_record *record_add(struct lua_host *h, const struct script_call *call)
+static struct host_record *record_add(struct lua_host *h, const struct script_call *call,
+                                      size_t index)
 {
-    struct host_record *r = &h->records[h->records_count];
+    struct host_record *r = &h->records[index];
     int len = snprintf(r->name, sizeof r->name, "%.*s.%.*s", (int)call->recipe.len,
                        (const char *)call->recipe.ptr, (int)call->function.len,
                        (const char *)call->function.ptr);
 
-    *record_place(h, call) = (uint16_t)++h->records_count;
+    *record_place(h, call) = (uint16_t)(index + 1);
     r->name_len = (size_t)len;
     r->recipe_len = call->recipe.len;
     r->stats.name = bytes_of(r->name, r->name_len);
     r->stats.error_owner = r->error_owner;
     return r;
+}
+
+static void throttles_free(struct host_record *r)
+{
+    for (struct throttle *t = r->throttles, *next; t != NULL; t = next) {
+        next = t->next;
+        free(t);
+    }
+}
+
+/* Frees the newest record that never exceeded its budget, or else the oldest. Returns its index. */
+static size_t record_evict(struct lua_host *h)
+{
+    size_t index = HOST_RECORDS_MAX - 1;
+
+    while (index > 0 && h->records[index].throttles != NULL) index--;
+    throttles_free(&h->records[index]);
+    memset(&h->records[index], 0, sizeof h->records[index]);
+    memset(h->records_at, 0, sizeof h->records_at);
+    for (size_t i = 0; i < HOST_RECORDS_MAX; i++) {
+        const struct host_record *r = &h->records[i];
+
+        if (i == index) continue;
+        const struct script_call call = {
+            .recipe = bytes_of(r->name, r->recipe_len),
+            .function = bytes_of(r->name + r->recipe_len + 1, r->name_len - r->recipe_len - 1)
+        };
+
+        *record_place(h, &call) = (uint16_t)(i + 1);
+    }
+    return index;
 }
 
 /* What has no such function gets no record: callers choose names. */
@@ -79,11 +111,15 @@ static struct host_record *record_make(struct lua_host *h, const struct script_c
     struct host_record *r = record_find(h, call);
     bool none = out->outcome == SCRIPT_ERROR && out->code == ERR_NO_FUNCTION;
 
-    if (r != NULL || none || h->records_count == HOST_RECORDS_MAX) return r;
+    if (r != NULL || none) return r;
+    if (h->records_count == HOST_RECORDS_MAX) {
+        /* Without a record, the function would never be throttled. */
+        return out->code == ERR_OVER_BUDGET ? record_add(h, call, record_evict(h)) : NULL;
+    }
     if (h->records == NULL) {
         h->records = mem_zalloc(HOST_RECORDS_MAX * sizeof *h->records);
     }
-    return record_add(h, call);
+    return record_add(h, call, h->records_count++);
 }
 
 /* --- rest --- */
@@ -251,12 +287,7 @@ bool host_stats(const struct lua_host *h, size_t index, struct host_stats *out)
 
 void records_free(struct lua_host *h)
 {
-    for (size_t i = 0; i < h->records_count; i++) {
-        for (struct throttle *t = h->records[i].throttles, *next; t != NULL; t = next) {
-            next = t->next;
-            free(t);
-        }
-    }
+    for (size_t i = 0; i < h->records_count; i++) throttles_free(&h->records[i]);
     free(h->records);
     h->records = NULL;
     h->records_count = 0;

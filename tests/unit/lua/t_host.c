@@ -161,6 +161,25 @@ static void more_recipes_than_states_work_all_the_same(void)
     bench_fini(&b);
 }
 
+static void a_function_beyond_the_limit_on_statistics_is_throttled(void)
+{
+    char name[40];
+    int failed = 0;
+
+    fresh();
+    bench_recipe_put(&b, "wide", BYTES_LIT("local m = { hog = function() while true do end end } "
+                                           "for i = 1, 1024 do m['f' .. i] = function() return 1 end end return m"));
+    for (int i = 1; i <= HOST_RECORDS_MAX; i++) {
+        snprintf(name, sizeof name, "wide.f%d", i);
+        failed += strcmp(call(name, "nil"), "1") != 0;
+    }
+    IS(failed, 0);
+    for (int i = 0; i < HOST_STRIKES_MAX; i++) OK(has(call("wide.hog", "nil"), "over_budget"));
+    OK(has(call("wide.hog", "nil"), "resting"));
+    STR(call("wide.f1", "nil"), "1");
+    bench_fini(&b);
+}
+
 static void a_failed_run_writes_nothing(void)
 {
     struct node n;
@@ -465,6 +484,7 @@ int main(void)
     TEST(a_source_is_checked_before_it_is_stored);
     TEST(a_check_leaves_the_recipe_in_use_as_it_is);
     TEST(more_recipes_than_states_work_all_the_same);
+    TEST(a_function_beyond_the_limit_on_statistics_is_throttled);
     TEST(a_failed_run_writes_nothing);
     TEST(a_refusal_carries_its_message_and_details);
     TEST(a_code_that_is_no_word_is_refused);
