@@ -17,7 +17,10 @@
  * been replaced since; null: from that transaction on there was none in the tree. The newest
  * ones are kept. */
 #define SCRIPT_HISTORY "/tidelock/history"
-enum { SCRIPT_HISTORY_MAX = 20 };
+enum {
+    SCRIPT_HISTORY_MAX = 20,
+    SCRIPT_HISTORY_PINNED_MAX = LIMIT(1000, 40), /* while waiting calls use the oldest version */
+};
 
 /* <here>/<name> lists what the recipe of that name is bound to: script_bindings, encoded. */
 #define SCRIPT_EVENTS "/tidelock/events"
@@ -125,6 +128,8 @@ struct script_call {
     uint64_t fuel_max; /* 0: the normal budget */
     struct script_steps *steps; /* NULL: nobody asks */
     struct bytes migration; /* the lead of the migration that this run is part of; else null */
+    struct buf *sources; /* gets the names of the other recipes that it uses, each once and as
+                          * buf_put_bytes(); may be NULL */
     bool cancel; /* run the module's cancel(tx, args, function) instead, if it has one */
 };
 
@@ -142,6 +147,7 @@ struct script_result {
     struct buf paths;   /* each as buf_put_bytes(); empty = what tx read (tx->reads) */
     bool until_gone;    /* WAIT: run again only when none of `paths` is there */
     uint64_t within_ms; /* WAIT: run again then at the latest; 0 = only for a change */
+    bool has_cancel;    /* WAIT: the recipe's `cancel` must run if the session ends first */
     bool continues;     /* DONE, of SCRIPT_DUE: `value` is the cursor for another step */
     bool held;          /* ERR_BUSY: it needs a recipe that is part of a migration. `paths` has
                          * that recipe's node in SCRIPT_MIGRATIONS */
@@ -167,7 +173,7 @@ static inline void script_result_clear(struct script_result *out)
     buf_clear(&out->value);
     buf_clear(&out->message);
     buf_clear(&out->paths);
-    out->until_gone = out->continues = out->held = false;
+    out->until_gone = out->has_cancel = out->continues = out->held = false;
     out->code = 0;
     out->fuel = out->within_ms = 0;
 }

@@ -228,6 +228,11 @@ static bool end_ephemerals(struct tx *t, uint64_t id, bool expired, uint64_t nod
     return !more;
 }
 
+void session_mark_ended(struct tx *t, uint64_t id)
+{
+    append_session_op(t, &(struct op){ .kind = OP_SESSION_END, .owner = id });
+}
+
 int session_close(struct tx *t, uint64_t id, bool expired, uint64_t nodes_max,
                   struct buf *last)
 {
@@ -238,9 +243,7 @@ int session_close(struct tx *t, uint64_t id, bool expired, uint64_t nodes_max,
         append_session_op(t, &(struct op){ .kind = OP_SESSION_CLOSE, .owner = id });
         return 0;
     }
-    if (s.timeout_ms > 0) {
-        append_session_op(t, &(struct op){ .kind = OP_SESSION_END, .owner = id });
-    }
+    if (s.timeout_ms > 0) session_mark_ended(t, id);
     return ERR_PENDING;
 }
 

@@ -71,6 +71,9 @@ int session_open(struct tx *t, uint64_t timeout_ms, struct bytes secret);
 int session_close(struct tx *t, uint64_t id, bool expired, uint64_t nodes_max,
                   struct buf *last);
 
+/* Marks a live session as over and deletes no node yet; session_close() does the rest. */
+void session_mark_ended(struct tx *t, uint64_t id);
+
 /* What to do with request (id, seq), which acknowledges up to `ack`. Consults what `v`
  * shows: on the leader that is the newest state, unchosen results included. */
 enum session_verdict {

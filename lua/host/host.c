@@ -106,6 +106,8 @@ static void run_source(struct lua_host *h, const struct recipe_source *source,
         host_end_held(h, out);
         return;
     }
+    /* The built-in recipes' waiting calls leave only ephemeral nodes. */
+    out->has_cancel = out->outcome == SCRIPT_WAIT && !source->shipped && f->state->has_cancel;
     tell_version(source, out);
     facts.took_ns = os_ns(CLOCK_MONOTONIC) - began_ns;
     if (!tx_is_put_off(f->run.tx)) record_run(h, call, out, &facts);

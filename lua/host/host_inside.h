@@ -40,6 +40,7 @@ struct recipe_state {
     struct buf source; /* H3 */
     struct buf libraries; /* what it required: name, source, each as buf_put_bytes() */
     struct lua_host *host;
+    bool has_cancel;
     bool loading;
     uint64_t load_fuel; /* what loading it took, and no run has paid yet */
     uint64_t used;      /* host->uses when last used */

@@ -321,6 +321,25 @@ static void begin_profile(struct lua_host *h, struct sandbox *b, struct script_s
     sandbox_profile(b, &h->profile);
 }
 
+static void note_source(struct buf *sources, struct bytes name)
+{
+    if (!script_names_have(buf_bytes(sources), name)) buf_put_bytes(sources, name);
+}
+
+/* The resolver keeps these recipes' versions for as long as the call waits. */
+static void note_sources(const struct host_frame *f, bool is_inner)
+{
+    struct reader libraries = reader_of(buf_bytes(&f->state->libraries));
+    struct buf *sources = f->run.call->sources;
+
+    if (sources == NULL) return;
+    if (is_inner) note_source(sources, f->run.call->recipe);
+    while (reader_left(&libraries) > 0) {
+        note_source(sources, read_bytes(&libraries, SIZE_MAX));
+        (void) read_bytes(&libraries, SIZE_MAX);
+    }
+}
+
 enum sandbox_over run_frame(struct host_frame *f, struct script_result *out,
                             const struct sandbox *around)
 {
@@ -340,6 +359,7 @@ enum sandbox_over run_frame(struct host_frame *f, struct script_result *out,
         sandbox_share(b, around);
     }
     f->run.waits = f->run.far_known = f->run.uses_steps = false;
+    note_sources(f, around != NULL);
     f->state->running = true;
     fuel_first = b->fuel;
     status = sandbox_call(b, run_protected, &c);

@@ -48,11 +48,12 @@ static bool find_kept(struct tx *t, uint64_t began, const struct buf *directory,
     return found;
 }
 
-static bool history_is_full(struct tx *t, const struct buf *directory)
+static bool history_was_pruned(struct tx *t, const struct buf *directory)
 {
     struct node n;
 
-    return tx_read(t, buf_bytes(directory), &n) && n.children >= SCRIPT_HISTORY_MAX;
+    return tx_read(t, buf_bytes(directory), &n) && n.children >= SCRIPT_HISTORY_MAX &&
+           n.created > n.children;
 }
 
 /* A call goes on with the source that it began with; when that is not kept any more, with
@@ -76,7 +77,7 @@ static bool find_in_tree(struct tx *t, struct bytes name, uint64_t began,
         *source = (struct recipe_source){ .text = kept.data, .version = version };
         return true;
     }
-    return there && history_is_full(t, scratch);
+    return there && history_was_pruned(t, scratch);
 }
 
 bool host_find_source(struct lua_host *h, struct tx *t, const struct script_call *call,

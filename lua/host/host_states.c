@@ -146,6 +146,7 @@ static int load(lua_State *L)
                     lua_typename(L, lua_type(L, -1)));
     }
     lua_rawsetp(L, LUA_REGISTRYINDEX, &MODULE);
+    s->has_cancel = run_has_function(L, BYTES_LIT("cancel"));
     lua_settop(L, 0);
     lua_gc(L, LUA_GCINC, COLLECT_AT, 0, 0);
     lua_gc(L, LUA_GCCOLLECT);

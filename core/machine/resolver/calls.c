@@ -67,15 +67,26 @@ void call_due_changed(struct resolver *r, struct parked_call *c)
     }
 }
 
-void call_drop(struct resolver *r, struct parked_call *c)
+static void call_detach(struct resolver *r, struct parked_call *c)
 {
     watches_drop(r, c);
     deadlines_remove(&r->deadlines, &c->due);
     ready_remove(r, c);
     if (c->waits) leave_lane(r, c);
+}
+
+static void call_free(struct parked_call *c)
+{
     LIST_EACH_SAFE(at, after, &c->also) also_drop(also_of(at));
     buf_fini(&c->until_gone);
+    buf_fini(&c->sources);
     free(c);
+}
+
+void call_drop(struct resolver *r, struct parked_call *c)
+{
+    call_detach(r, c);
+    call_free(c);
 }
 
 /* Others who asked for the call hear its result, or, where none is stored, the same refusal. */
@@ -213,6 +224,7 @@ static int call_wait(struct resolver *r, struct parked_call *c, const struct req
     } else {
         if (r->tx.ops.len > 0 || !c->recorded) txn_commit(r, a, 0, (struct bytes){ 0 });
         c->recorded = true;
+        c->has_cancel = c->has_cancel || r->out.has_cancel;
         if (c->asker.began == 0) c->asker.began = r->zxid;
         if (!c->waits) call_register(r, c, q->timeout_ms);
         watches_set(r, c, paths_of_run(r), r->out.until_gone);
@@ -225,7 +237,7 @@ static int call_wait(struct resolver *r, struct parked_call *c, const struct req
 }
 
 static void run_script(struct resolver *r, const struct parked_call *c, const struct request *q,
-                       bool cancel)
+                       struct buf *sources, bool cancel)
 {
     struct script_call call = { .recipe = q->recipe,
                                 .function = q->function,
@@ -237,6 +249,7 @@ static void run_script(struct resolver *r, const struct parked_call *c, const st
                                 .steps = r->steps,
                                 .level = r->level.number,
                                 .migration = r->migrating,
+                                .sources = sources,
                                 .cancel = cancel };
 
     script_result_clear(&r->out);
@@ -301,7 +314,7 @@ static bool run_cancel(struct resolver *r, const struct parked_call *c, const st
         return true;
     }
     if (!quarantine_enter(r->quarantine, &work)) return false;
-    run_script(r, c, q, true);
+    run_script(r, c, q, NULL, true);
     const bool passes = call_passes(r, c, q);
 
     quarantine_leave(r->quarantine, &work);
@@ -350,8 +363,31 @@ static void call_clean_up(struct resolver *r, const struct parked_call *c, const
     const struct asker nobody = { 0 };
 
     txn_begin(r, c->asker.session, CALL_OPS_MAX);
-    if (!run_cancel(r, c, q) || r->tx.ops.len == 0 || !txn_fits(r, 0)) return;
+    if (!run_cancel(r, c, q)) return;
+    tx_finish(&r->tx);
+    if (r->tx.ops.len == 0 || !txn_fits(r, 0)) return;
     txn_commit(r, &nobody, 0, (struct bytes){ 0 });
+}
+
+void call_orphan(struct resolver *r, struct parked_call *c, struct list *orphans)
+{
+    call_detach(r, c);
+    list_push(orphans, &c->by_lane);
+    r->kept_bytes += c->request.len;
+    waiting_count(c->usage, c->request);
+}
+
+void call_orphan_end(struct resolver *r, struct list *orphans, bool cancels)
+{
+    struct parked_call *c = LIST_FIRST(orphans, struct parked_call, by_lane);
+    struct request q;
+
+    CHECK(request_decode(c->request, &q) == 0);
+    if (cancels) call_clean_up(r, c, &q);
+    list_remove(&c->by_lane);
+    r->kept_bytes -= c->request.len;
+    waiting_uncount(c->usage, c->request);
+    call_free(c);
 }
 
 static int run_once(struct resolver *r, struct parked_call *c, const struct request *q, bool *good)
@@ -363,7 +399,7 @@ static int run_once(struct resolver *r, struct parked_call *c, const struct requ
     r->tx.track_reads = true;
     txn_ask(r, &c->asker, q->recipe);
     if (!guards_pass(r, &c->asker, q)) return is_put_off(r) ? ERR_PENDING : 0;
-    run_script(r, c, q, false);
+    run_script(r, c, q, &c->sources, false);
     (void) call_passes(r, c, q);
     if (is_put_off(r)) return ERR_PENDING;
     if (r->out.held && c->asker.session != 0) return call_hold(r, c, q);

@@ -13,6 +13,7 @@
  *                   migration_inside.h
  *     deployment.c  what follows from all sources of one write: dependents.c, and migrations
  *     recipes.c     the source of a recipe: checked, and kept when it is replaced
+ *     pinned_versions.c  ... and for as long as waiting calls use it
  *     leases.c      sessions: opened, closed, expired
  *     session_renewals.c    ... their deadlines, and which of them are silent
  *     stored_results.c  limits on stored results; selective acknowledgement
@@ -105,6 +106,8 @@ struct parked_call {
     bool recorded;        /* this reign has put it into a batch */
     bool only_held;       /* it has waited only for migrations, and its function never ran */
     bool woken;
+    bool has_cancel;      /* as in struct script_result */
+    struct buf sources;   /* as in struct script_call */
     bool is_queued;       /* it counts in usage->queued */
     uint32_t tries;       /* that were put off since it was woken */
     struct list by_lane, by_ready;
@@ -153,6 +156,7 @@ struct resolver {
 
     struct kv_overlay pending; /* resolved, not yet applied */
     uint64_t zxid;             /* the newest given out */
+    uint64_t zxid_inherited;   /* the newest of earlier reigns */
     struct tree_tally tally; /* of the tree as pending shows it */
     struct tx_limits limits;
     bool full; /* nothing may make the tree larger */
@@ -309,6 +313,11 @@ int recipe_keep(struct resolver *r, const struct want *w);
 int version_keep(struct resolver *r, const char *directory, struct bytes name,
                  const struct want *w);
 
+/* pinned_versions.c */
+/* Whether a waiting call may need the version that was current between these zxids, or an older one. */
+bool version_is_pinned(const struct resolver *r, struct bytes recipe, uint64_t from_zxid,
+                       uint64_t until_zxid);
+
 /* auth_rules.c */
 /* The rules of a user are stored only when they can be read, whoever writes them: 0, or a code
  * with r->out's message. */
@@ -406,8 +415,10 @@ void renewal_by_request(struct resolver *r, uint64_t session); /* before it is r
 struct lane *lane_find(const struct resolver *r, uint64_t session);
 struct lane *lane_make(struct resolver *r, uint64_t session);
 void lane_release(struct resolver *r, struct lane *lane); /* frees it if it is empty */
-/* All that the session still has here is answered with ERR_SESSION_EXPIRED. */
-void lane_end(struct resolver *r, uint64_t session);
+/* All that the session still has here is answered with ERR_SESSION_EXPIRED. The calls whose
+ * `cancel` must still run go to `orphans` (call_orphan()). */
+void lane_end(struct resolver *r, uint64_t session, struct list *orphans);
+bool lane_has_cancels(const struct resolver *r, uint64_t session);
 void lanes_clear(struct resolver *r);
 bool kept_has_room(const struct resolver *r, struct bytes request);
 int held_add(struct resolver *r, const struct asker *a, struct bytes request);
@@ -433,6 +444,10 @@ void call_run_first(struct resolver *r);
 void calls_time_out(struct resolver *r);
 /* Takes it out of everything and frees it; its lane may be empty then. */
 void call_drop(struct resolver *r, struct parked_call *c);
+/* Moves a call of an ending session from its lane to `orphans`, by its `by_lane`. It counts against
+ * the limits on waiting calls until call_orphan_end(), which runs its `cancel` if `cancels`. */
+void call_orphan(struct resolver *r, struct parked_call *c, struct list *orphans);
+void call_orphan_end(struct resolver *r, struct list *orphans, bool cancels);
 
 /* watches.c */
 void watches_set(struct resolver *r, struct parked_call *c, struct bytes paths, bool until_gone);

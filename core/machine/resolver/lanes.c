@@ -183,13 +183,14 @@ void helds_time_out(struct resolver *r)
 }
 
 /* Drops everything of the lane, answering it with `code` if that is not 0. */
-static void lane_empty(struct resolver *r, struct lane *lane, int code)
+static void lane_empty(struct resolver *r, struct lane *lane, int code, struct list *orphans)
 {
     while (!list_empty(&lane->calls)) {
         struct parked_call *c = LIST_FIRST(&lane->calls, struct parked_call, by_lane);
 
         if (code != 0) call_refuse_all(r, c, code);
-        call_drop(r, c);
+        if (orphans != NULL && c->has_cancel) call_orphan(r, c, orphans);
+        else call_drop(r, c);
     }
     while (!list_empty(&lane->helds)) {
         struct held_request *h = held_of_lane(lane->helds.next);
@@ -200,16 +201,28 @@ static void lane_empty(struct resolver *r, struct lane *lane, int code)
     lane_release(r, lane);
 }
 
-void lane_end(struct resolver *r, uint64_t session)
+bool lane_has_cancels(const struct resolver *r, uint64_t session)
+{
+    const struct lane *lane = lane_find(r, session);
+
+    if (lane == NULL) return false;
+    LIST_EACH(at, &lane->calls)
+    {
+        if (CONTAINER_OF(at, struct parked_call, by_lane)->has_cancel) return true;
+    }
+    return false;
+}
+
+void lane_end(struct resolver *r, uint64_t session, struct list *orphans)
 {
     struct lane *lane = lane_find(r, session);
 
-    if (lane != NULL) lane_empty(r, lane, ERR_SESSION_EXPIRED);
+    if (lane != NULL) lane_empty(r, lane, ERR_SESSION_EXPIRED, orphans);
 }
 
 void lanes_clear(struct resolver *r)
 {
     while (!list_empty(&r->lanes_all)) {
-        lane_empty(r, LIST_FIRST(&r->lanes_all, struct lane, by_all), 0);
+        lane_empty(r, LIST_FIRST(&r->lanes_all, struct lane, by_all), 0, NULL);
     }
 }

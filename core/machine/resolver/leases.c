@@ -69,6 +69,7 @@ struct ending {
     bool expired;
     uint64_t from_ms; /* it rests until then */
     struct buf last;  /* the path that went last */
+    struct list orphans; /* calls whose `cancel` runs before any node goes */
     struct buf next;  /* ... once the transaction at hand is committed */
 };
 
@@ -92,6 +93,7 @@ static struct ending *ending_new(struct resolver *r, const struct asker *a, bool
 
     e->asker = *a;
     e->expired = expired;
+    list_init(&e->orphans);
     buf_put_bytes_raw(&e->last, session_teardown_path(&r->machine->ends, a->session));
     list_push(&r->endings, &e->link);
     return e;
@@ -147,26 +149,44 @@ static void spend_on_drops(struct resolver *r, uint64_t id)
     r->fuel += (s.last - s.ack_high + (lane == NULL ? 0 : lane->calls_count)) * DROP_FUEL;
 }
 
-/* The end of a session that lives, for whoever asks: mostly in one transaction. When that is put
+/* Builds the first transaction of an end, mostly the only one: as close_some(). When that is put
  * off the session lives on. So its calls are answered only once the end has been built without a
  * wait; their answers come before it, and it is built again. */
+static int end_at_once(struct resolver *r, struct ending *e)
+{
+    const bool trying = r->trying;
+    int code = close_some(r, e, CLOSE_NODES_MAX);
+
+    if (is_put_off(r)) return code;
+    spend_on_drops(r, e->asker.session);
+    if (lane_find(r, e->asker.session) == NULL) return code;
+    lane_end(r, e->asker.session, NULL);
+    r->trying = false;
+    code = close_some(r, e, CLOSE_NODES_MAX);
+    r->trying = trying;
+    return code;
+}
+
+/* `cancel` functions may need many turns, and may look for the call's ephemeral nodes. So the first
+ * transaction only marks the session as over, and endings_go_on() does the rest. */
+static int end_after_cancels(struct resolver *r, struct ending *e)
+{
+    spend_on_drops(r, e->asker.session);
+    lane_end(r, e->asker.session, &e->orphans);
+    txn_begin(r, 0, 1);
+    session_mark_ended(&r->tx, e->asker.session);
+    return ERR_PENDING;
+}
+
+/* The end of a session that lives, for whoever asks. */
 static void lease_end(struct resolver *r, const struct asker *a, bool expired)
 {
     struct ending *e = ending_new(r, a, expired);
-    int code = close_some(r, e, CLOSE_NODES_MAX);
+    const int code = lane_has_cancels(r, a->session) ? end_after_cancels(r, e) : end_at_once(r, e);
 
     if (is_put_off(r)) {
         ending_free(e);
         return;
-    }
-    spend_on_drops(r, a->session);
-    if (lane_find(r, a->session) != NULL) {
-        const bool trying = r->trying;
-
-        lane_end(r, a->session);
-        r->trying = false;
-        code = close_some(r, e, CLOSE_NODES_MAX);
-        r->trying = trying;
     }
     expiry_remove(r->expiry, a->session);
     session_uncount(r, a->session);
@@ -246,6 +266,10 @@ static void endings_go_on(struct resolver *r)
     while (resolver_room(r) && (e = ending_next(r)) != NULL) {
         list_remove(&e->link);
         list_push(&r->endings, &e->link);
+        if (!list_empty(&e->orphans)) {
+            call_orphan_end(r, &e->orphans, true);
+            continue;
+        }
         try_begin(r, r->due_tries);
         const int code = close_some(r, e, END_STEP_NODES_MAX);
 
@@ -264,7 +288,10 @@ void lease_ending_found(struct resolver *r, uint64_t id)
 void leases_clear(struct resolver *r)
 {
     while (!list_empty(&r->endings)) {
-        ending_free(LIST_FIRST(&r->endings, struct ending, link));
+        struct ending *e = LIST_FIRST(&r->endings, struct ending, link);
+
+        while (!list_empty(&e->orphans)) call_orphan_end(r, &e->orphans, false);
+        ending_free(e);
     }
     r->endings_pace = (struct pace){ 0 };
     renewals_clear(r);

@@ -1,6 +1,7 @@
 /* What a write of a recipe's source brings with it: it is checked before, and what it
  * replaces is kept, for calls that began with it and for those who want it back. */
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
@@ -73,6 +74,35 @@ static int version_put(struct resolver *r, const char *directory, struct bytes n
     return code == ERR_NODE_EXISTS ? 0 : code;
 }
 
+static uint64_t zxid_of(struct buf *version)
+{
+    buf_put_u8(version, '\0');
+    version->len--;
+    return strtoull((const char *) version->ptr, NULL, 10);
+}
+
+static bool oldest_is_pinned(struct resolver *r, struct bytes parent, struct bytes name,
+                             struct buf *oldest)
+{
+    struct buf next = { 0 };
+    const bool pinned = tx_child_next(&r->tx, parent, buf_bytes(oldest), KV_FORWARD, &next) &&
+                        version_is_pinned(r, name, zxid_of(oldest), zxid_of(&next));
+
+    buf_fini(&next);
+    return pinned;
+}
+
+static int history_admit(struct resolver *r, uint64_t versions)
+{
+    if (versions <= SCRIPT_HISTORY_PINNED_MAX) return 0;
+    buf_clear(&r->tx.why);
+    buf_printf(&r->tx.why,
+               "a waiting call still uses a version from %d puts ago: find it with `tidelock "
+               "recipe waiting`, and cancel it or end its session",
+               SCRIPT_HISTORY_PINNED_MAX);
+    return ERR_OVER_QUOTA;
+}
+
 static int versions_prune(struct resolver *r, const char *directory, struct bytes name)
 {
     struct buf parent = { 0 }, first = { 0 };
@@ -82,10 +112,15 @@ static int versions_prune(struct resolver *r, const char *directory, struct byte
     buf_put_bytes_raw(&parent, bytes_str(directory));
     buf_put_u8(&parent, '/');
     buf_put_bytes_raw(&parent, name);
-    while (code == 0 && tx_read(&r->tx, buf_bytes(&parent), &n) &&
-           n.children > SCRIPT_HISTORY_MAX) {
+    for (int left = SCRIPT_HISTORY_MAX; code == 0 && left > 0; left--) { /* a put stays small */
+        if (!tx_read(&r->tx, buf_bytes(&parent), &n) || n.children <= SCRIPT_HISTORY_MAX) break;
         CHECK(tx_child_next(&r->tx, buf_bytes(&parent), (struct bytes){ 0 }, KV_FORWARD,
                             &first));
+        if (strcmp(directory, SCRIPT_HISTORY) == 0 &&
+            oldest_is_pinned(r, buf_bytes(&parent), name, &first)) {
+            code = history_admit(r, n.children);
+            break;
+        }
         buf_clear(&r->kept);
         buf_put_bytes_raw(&r->kept, buf_bytes(&parent));
         buf_put_u8(&r->kept, '/');

@@ -88,7 +88,7 @@ void resolver_start(struct resolver *r, uint64_t now_ms)
     CHECK(!r->started);
     r->started = true;
     r->now_ms = now_ms;
-    r->zxid = r->machine->zxid;
+    r->zxid = r->zxid_inherited = r->machine->zxid;
     r->time_ms = r->machine->time_ms;
     r->clock_ms = service_clock_ms(&r->machine->clock, r->machine->clock_ms);
     r->clock_told_ms = r->machine->clock_ms;
@@ -105,9 +105,9 @@ void resolver_start(struct resolver *r, uint64_t now_ms)
 void resolver_stop(struct resolver *r)
 {
     lanes_clear(r);
+    leases_clear(r);
     CHECK(r->calls_count == 0 && r->helds_count == 0 && r->kept_bytes == 0); /* V4 */
     CHECK(r->watch_paths.count == 0 && r->deadlines.count == 0);
-    leases_clear(r);
     user_ledger_clear(&r->usage);
     subtree_prefetches_clear(&r->prefetches);
     permissions_forget(&r->permissions);

@@ -140,7 +140,7 @@ static void one_that_began_with_a_shipped_recipe_stays_with_it(void)
     size_t first = trial_send(&t, session, &q), second = trial_send(&t, session, &q);
     IS(answer(first)->code, 0);
     IS(answer(second)->code, 1);
-    IS(put("lock", 9), 0);
+    for (int i = 0; i < SCRIPT_HISTORY_MAX + 5; i++) IS(put("lock", 9), 0);
     trial_new_leader(&t);
     IS(write_node(WANT_DELETE, "/l/holder", NULL), 0);
     IS(answer(second)->code, 0);
@@ -160,8 +160,37 @@ static void a_time_limit_runs_cancel_of_that_version(void)
     end();
 }
 
-/* Who waits longer than that goes on with the newest. */
-static void the_history_is_bounded(void)
+static void the_end_of_a_session_runs_cancel_of_that_version(void)
+{
+    begin();
+    IS(put("r", 1), 0);
+    size_t first = call("r", "v", 0);
+    IS(put("r", 2), 0);
+    trial_end(&t, session);
+    IS(answer(first)->code, ERR_SESSION_EXPIRED);
+    OK(node_is("/cancelled", "1"));
+    end();
+}
+
+static void a_leader_that_stops_before_cancel_has_run_leaves_nothing(void)
+{
+    const struct request close = { .kind = REQUEST_SESSION_CLOSE, .session = 1 };
+    struct buf request = { 0 };
+
+    begin();
+    IS(session, close.session);
+    IS(put("r", 1), 0);
+    (void) call("r", "v", 0);
+    request_encode(&request, &close);
+    IS(resolver_submit(t.resolver, &(struct resolver_request){ 1, 0, buf_bytes(&request), 0 }, t.now), 0);
+    trial_new_leader(&t); /* the close was never chosen, so the call waits again */
+    OK(!node_is("/cancelled", "1"));
+    IS(resolver_stats(t.resolver).waiting, 1);
+    buf_fini(&request);
+    end();
+}
+
+static void the_history_is_bounded_except_for_versions_in_use(void)
 {
     begin();
     IS(put("r", 0), 0);
@@ -170,10 +199,64 @@ static void the_history_is_bounded(void)
     IS(kept_count(), 19);
     size_t young = call("r", "v", 0);
     for (int i = 20; i < 25; i++) IS(put("r", i), 0);
-    IS(kept_count(), SCRIPT_HISTORY_MAX);
+    IS(kept_count(), 24);
     IS(write_node(WANT_CREATE, "/go", ""), 0);
-    IS(number(old), 24);
+    IS(number(old), 0);
     IS(number(young), 19);
+    IS(put("r", 25), 0);
+    IS(kept_count(), SCRIPT_HISTORY_MAX);
+    end();
+}
+
+static void only_calls_that_use_a_recipe_keep_its_versions(void)
+{
+    static const char *const users[] = { "caller", "requirer", "stranger" };
+
+    for (int i = 0; i < 3; i++) {
+        begin();
+        IS(put("r", 1), 0);
+        IS(put_source("caller", "return { v = function(tx, go) return tx:call('r.v', go) end }"), 0);
+        IS(put_source("requirer", "return { v = require('r').v }"), 0);
+        IS(put("stranger", 1), 0);
+        size_t waiting = call(users[i], "v", 0);
+        for (int k = 2; k < 25; k++) IS(put("r", k), 0);
+        IS(kept_count(), i < 2 ? 23 : SCRIPT_HISTORY_MAX);
+        IS(write_node(WANT_CREATE, "/go", ""), 0);
+        IS(number(waiting), 1);
+        end();
+    }
+}
+
+static void a_new_leader_keeps_the_versions_of_calls_that_are_not_resent_yet(void)
+{
+    begin();
+    IS(put("r", 1), 0);
+    size_t waiting = call("r", "v", 0);
+    struct trial_call *calls = (struct trial_call *) (void *) t.calls.ptr;
+
+    calls[waiting].answered = true; /* the next leader does not get it */
+    trial_new_leader(&t);
+    calls[waiting].answered = false;
+    for (int k = 2; k < 25; k++) IS(put("r", k), 0);
+    trial_new_leader(&t);
+    IS(write_node(WANT_CREATE, "/go", ""), 0);
+    IS(number(waiting), 1);
+    end();
+}
+
+static void the_put_that_would_keep_too_many_versions_is_rejected(void)
+{
+    int failed = 0;
+
+    begin();
+    IS(put("r", 1), 0);
+    size_t waiting = call("r", "v", 0);
+    for (int i = 0; i < SCRIPT_HISTORY_PINNED_MAX; i++) failed += put("r", 2) != 0;
+    IS(failed, 0);
+    IS(put("r", 3), ERR_OVER_QUOTA);
+    IS(write_node(WANT_CREATE, "/go", ""), 0);
+    IS(number(waiting), 1);
+    IS(put("r", 3), 0);
     end();
 }
 
@@ -218,7 +301,12 @@ int main(void)
     TEST(a_deleted_recipe_still_serves_who_waits);
     TEST(one_that_began_with_a_shipped_recipe_stays_with_it);
     TEST(a_time_limit_runs_cancel_of_that_version);
-    TEST(the_history_is_bounded);
+    TEST(the_end_of_a_session_runs_cancel_of_that_version);
+    TEST(a_leader_that_stops_before_cancel_has_run_leaves_nothing);
+    TEST(the_history_is_bounded_except_for_versions_in_use);
+    TEST(only_calls_that_use_a_recipe_keep_its_versions);
+    TEST(a_new_leader_keeps_the_versions_of_calls_that_are_not_resent_yet);
+    TEST(the_put_that_would_keep_too_many_versions_is_rejected);
     TEST(a_refused_write_keeps_nothing);
     TEST(a_result_takes_the_place_of_the_mark);
     return tap_done();
