@@ -72,6 +72,7 @@ struct user_usage {
     struct list backlog;
     struct user_pace pace;       /* of its requests */
     struct user_pace woken_pace; /* of its woken calls, on the leader */
+    struct user_pace timer_pace; /* of the timers of its recipes, on the leader */
 };
 
 struct user_ledger {

@@ -1,6 +1,6 @@
 #include "core/machine/recipe_viewer.h"
 
-#include "core/access/owner.h"
+#include "core/machine/recipe_owner.h"
 #include "core/tree/path.h"
 
 struct recipe_viewer viewer_of(struct permissions *p, uint64_t changed, uint64_t by)
@@ -14,6 +14,18 @@ struct recipe_viewer viewer_of(struct permissions *p, uint64_t changed, uint64_t
 
     memcpy(v.name, name.ptr, name.len);
     v.rules = permissions_of_user(p, changed, bytes_str(v.name));
+    return v;
+}
+
+struct recipe_viewer viewer_of_writer(struct tx *t)
+{
+    struct recipe_viewer v = { .state = &t->over.view };
+    struct access_principal who;
+
+    if (t->by == PRINCIPAL_UNCHECKED || !principal_find(v.state, t->by, &who)) return v;
+    memcpy(v.name, who.name, sizeof v.name);
+    v.rules = owner_rules(t, bytes_str(v.name));
+    v.sees_all = who.admin || (v.rules != NULL && rules_grant(v.rules, CLUSTER_ADMIN));
     return v;
 }
 

@@ -8,6 +8,7 @@
 #define CORE_MACHINE_RECIPE_VIEWER_H
 
 #include "core/access/permissions.h"
+#include "core/tree/tx.h"
 
 struct recipe_viewer {
     bool sees_all; /* an administrator, or any user of a server that is not closed */
@@ -20,6 +21,8 @@ struct recipe_viewer {
 /* The arguments are those of permissions_check(). The viewer is valid until the state's
  * rules change. */
 struct recipe_viewer viewer_of(struct permissions *p, uint64_t changed, uint64_t by);
+/* The client whose request `t` is, on a closed server. Without one, the viewer sees nothing. */
+struct recipe_viewer viewer_of_writer(struct tx *t);
 
 /* Whether the viewer may see everything about a run of `recipe` that belonged to `owner`. */
 bool viewer_sees_run(const struct recipe_viewer *v, struct bytes recipe, const char *owner);

@@ -139,6 +139,7 @@ static void host_run(struct scripts *scripts, const struct script_call *call, st
     }
     out->fuel += HOST_RUN_FUEL;
     if (!out->held) host_note(h, call, tx, out);
+    host_hide_trigger_error(call, tx, out);
     run->tx = NULL;
     run->call = NULL;
     CHECK(out->outcome != 0);

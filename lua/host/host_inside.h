@@ -142,6 +142,10 @@ bool host_may_log(const struct tx_run *run);
 /* How much of this run the reader of its steps may see. */
 enum host_visibility { HOST_SHOWS_NOTHING, HOST_SHOWS_SOME, HOST_SHOWS_ALL };
 enum host_visibility host_visibility(const struct tx_run *run);
+/* Call after the run is logged. An error of the tree names a node that the writer, who receives
+ * the trigger's error, may not be allowed to see. */
+void host_hide_trigger_error(const struct script_call *call, struct tx *tx,
+                             struct script_result *out);
 void host_owner_of(const struct tx *tx, struct bytes recipe, char name[ACCESS_NAME_MAX + 1]);
 
 /* host_states.c */

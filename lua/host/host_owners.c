@@ -1,6 +1,7 @@
 /* host_owners.c -- applies the owner of a recipe (core/machine/recipe_owner.h) to each run, and
  * decides who may see what a run logs (core/machine/recipe_viewer.h). */
 #include "core/base/check.h"
+#include "core/base/errors.h"
 #include "core/machine/recipe_viewer.h"
 #include "lua/host/host_inside.h"
 
@@ -40,6 +41,36 @@ enum host_visibility host_visibility(const struct tx_run *run)
     }
     return run->host->frames[0].run.call->event == NULL ? HOST_SHOWS_SOME
                                                         : HOST_SHOWS_NOTHING;
+}
+
+/* The author of a trigger chooses the text of its own errors. */
+static bool may_name_a_node(int code)
+{
+    return code != ERR_REFUSED && code != ERR_SCRIPT_FAILED && code != ERR_OVER_BUDGET &&
+           code != ERR_RESTING && code != ERR_BUSY;
+}
+
+void host_hide_trigger_error(const struct script_call *call, struct tx *tx,
+                             struct script_result *out)
+{
+    struct recipe_owner owner;
+
+    if (out->outcome != SCRIPT_ERROR || !may_name_a_node(out->code)) return;
+    if (call->event == NULL || call->event->path.len == 0 || tx->permissions == NULL)
+        return;
+    if (tx->permissions->mode != ACCESS_CLOSED) return;
+    const struct recipe_viewer writer = viewer_of_writer(tx);
+
+    (void) owner_find(tx, call->recipe, &owner);
+    if (viewer_sees_run(&writer, call->recipe, owner.name)) return;
+    buf_clear(&out->value);
+    buf_clear(&out->message);
+    buf_printf(
+        &out->message,
+        "the trigger %.*s.%.*s failed; its owner or an administrator can find the cause "
+        "with `tidelock recipe log`",
+        (int) call->recipe.len, (const char *) call->recipe.ptr, (int) call->function.len,
+        (const char *) call->function.ptr);
 }
 
 void host_owner_of(const struct tx *tx, struct bytes recipe, char name[ACCESS_NAME_MAX + 1])

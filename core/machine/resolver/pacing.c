@@ -1,5 +1,6 @@
 #include "core/machine/resolver/pacing.h"
 
+#include "core/access/owner.h"
 #include "core/access/user_pace.h"
 
 enum { BYTES_OF_A_US = 128 }; /* to copy, encrypt, send, log and apply them */
@@ -31,6 +32,18 @@ struct paced_work pacing_of_request(struct resolver *r, const struct asker *a,
 struct paced_work pacing_of_woken(struct resolver *r, const struct parked_call *c)
 {
     return begin(r, c->usage, c->usage == NULL ? NULL : &c->usage->woken_pace);
+}
+
+struct paced_work pacing_of_timer(struct resolver *r, struct bytes recipe)
+{
+    struct recipe_owner owner;
+
+    if (r->shares == NULL || r->permissions.mode != ACCESS_CLOSED ||
+        !owner_read(&r->pending.view, recipe, &owner))
+        return begin(r, NULL, NULL);
+    struct user_usage *u = user_ledger_entry(&r->usage, bytes_str(owner.name));
+
+    return begin(r, u, &u->timer_pace);
 }
 
 bool pacing_pauses(struct resolver *r, const struct paced_work *w)

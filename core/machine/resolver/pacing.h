@@ -4,7 +4,7 @@
 
 #include "core/machine/resolver/inside.h"
 
-/* One request, or one run of a woken call. */
+/* One request, one run of a woken call, or one step of a timer. */
 struct paced_work {
     struct user_usage *user;
     struct user_pace *pace; /* NULL: it is not limited */
@@ -15,6 +15,8 @@ struct paced_work {
 struct paced_work pacing_of_request(struct resolver *r, const struct asker *a,
                                     const struct request *q);
 struct paced_work pacing_of_woken(struct resolver *r, const struct parked_call *c);
+/* The owner of the recipe pays. */
+struct paced_work pacing_of_timer(struct resolver *r, struct bytes recipe);
 /* True: the work must not begin yet. */
 bool pacing_pauses(struct resolver *r, const struct paced_work *w);
 /* After the work, and before the open batch is taken. */

@@ -7,12 +7,14 @@
 #include "core/base/errors.h"
 #include "core/base/hash.h"
 #include "core/machine/resolver/inside.h"
+#include "core/machine/resolver/pacing.h"
 #include "core/machine/resolver/recipe_migrations.h"
 #include "core/tree/path.h"
 
 enum {
     STEP_FUEL = 1000, /* for reading and writing a timer's records */
     POSTPONE_MS = 50, /* while a migration is in progress */
+    PAUSE_MS = 10,    /* while the recipe's owner has used up its share of the time */
     STORE_RETRY_MS = 1000,
     SOON_MS = 100,                /* the longest time between an idle server's ticks */
     RECORDS_BYTES_MAX = 16 << 10, /* what a step writes after its function */
@@ -105,7 +107,12 @@ static struct timer *first_due(const struct resolver *r)
 static void step(struct resolver *r, struct timer *t)
 {
     const uint64_t took_us = kv_took_us(&r->pending.view);
+    const struct paced_work work = pacing_of_timer(r, bytes_str(t->recipe));
 
+    if (pacing_pauses(r, &work)) {
+        timer_wake_at(r, t, (uint64_t) r->time_ms + PAUSE_MS);
+        return;
+    }
     if (migration_is_on(&r->pending.view, bytes_str(t->recipe))) {
         timer_wake_at(r, t, (uint64_t) r->time_ms + POSTPONE_MS);
     } else if (t->kind == TIMER_SCHEDULED) {
@@ -114,6 +121,7 @@ static void step(struct resolver *r, struct timer *t)
         timer_queue_step(r, t);
     }
     r->fuel += STEP_FUEL + (kv_took_us(&r->pending.view) - took_us) * FUEL_OF_A_US;
+    pacing_charge(r, &work, 0);
 }
 
 void timers_run_due(struct resolver *r)

@@ -245,19 +245,25 @@ static void put_clocks(struct buf *out)
     put_uint(out, "time_ahead_ms", (uint64_t) faults.ahead_ms);
 }
 
-static void put_failing_timers(const struct service *s, struct buf *out)
+static void put_failing_timers(const struct conn *c, struct buf *out)
 {
+    const struct recipe_viewer viewer = conn_recipe_viewer(c);
     struct timer_failure all[16];
-    const size_t count =
-        resolver_failing_timers(driver_resolver(s->driver), all, sizeof all / sizeof *all);
+    struct list_out list = { 0 };
+    const size_t count = resolver_failing_timers(driver_resolver(c->service->driver), all,
+                                                 sizeof all / sizeof *all);
 
-    pack_cstr(out, "failing_timers");
-    pack_array(out, (uint32_t) count);
     for (size_t i = 0; i < count; i++) {
-        pack_map(out, 2);
-        put_str(out, "function", all[i].function);
-        put_uint(out, "failures", all[i].failures);
+        struct bytes function = bytes_str(all[i].function);
+        const struct bytes recipe = bytes_cut(&function, '.');
+
+        if (!viewer_sees_counters(&viewer, recipe, function)) continue;
+        pack_map(&list.items, 2);
+        put_str(&list.items, "function", all[i].function);
+        put_uint(&list.items, "failures", all[i].failures);
+        list.count++;
     }
+    put_list(out, "failing_timers", &list);
 }
 
 enum { HEALTH_FIELDS = 8 };
@@ -270,8 +276,9 @@ static bool has_migrations(const struct service *s)
            node_stat(&n).num_children > 0;
 }
 
-static void put_health(const struct service *s, struct buf *out)
+static void put_health(const struct conn *c, struct buf *out)
 {
+    const struct service *s = c->service;
     const struct server_facts facts = own_facts(s);
 
     put_bool(out, "has_migrations", has_migrations(s));
@@ -281,7 +288,7 @@ static void put_health(const struct service *s, struct buf *out)
     put_bool(out, "archive_gap", facts.archive_gap);
     put_uint(out, "archive_delay_ms", facts.archive_delay_ms);
     put_uint(out, "timers_failing", facts.timers_failing);
-    put_failing_timers(s, out);
+    put_failing_timers(c, out);
 }
 
 void greet_status(struct conn *c, uint32_t msgid, struct buf *out)
@@ -298,7 +305,7 @@ void greet_status(struct conn *c, uint32_t msgid, struct buf *out)
     const int lineage = r.level.number > LEVEL_FIRST ? LINEAGE_FIELDS : 0;
 
     pack_map(out, (uint32_t) (35 + HEALTH_FIELDS + lineage + ends));
-    put_health(s, out);
+    put_health(c, out);
     put_uint(out, "quarantined", quarantine_count(driver_quarantine(s->driver)));
     put_bool(out, "disk_full", driver_disk_full(s->driver));
     put_str(out, "access", access_mode_name(s->config->access));

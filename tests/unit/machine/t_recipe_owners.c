@@ -1,0 +1,142 @@
+/* The rules for owners that need the resolver's internals, and those that planted bugs
+ * break. tests/recipes/owners_test.lua has the others. */
+#include "core/machine/resolver/inside.h"
+#include "core/access/user_pace.h"
+#include "tests/lib/trial_one.h"
+
+#define WRITES_OTHER "function(tx) tx:set('/other', 'changed') end"
+
+static struct user_shares shares;
+static uint64_t pay; /* a session of the team */
+
+static int send_as(uint64_t as, struct want w)
+{
+    struct request q = { .kind = REQUEST_WRITE, .single = true, .wants_count = 1 };
+    struct buf wants = { 0 };
+
+    want_encode(&wants, &w);
+    q.wants = buf_bytes(&wants);
+    const int code = answer(trial_send(&t, as, &q))->code;
+
+    buf_fini(&wants);
+    return code;
+}
+
+static void begin_with_team(const char *rules, const char *source)
+{
+    begin();
+    pay = trial_open_as(&t, 10000, trial_add_user(&t, BYTES_LIT("pay")));
+    IS(write_node(WANT_SET, ACCESS_USERS "/pay", rules), 0);
+    IS(write_node(WANT_CREATE, "/other", "1"), 0);
+    IS(send_as(pay, want(WANT_CREATE, SCRIPT_DIRECTORY "/pay_a", source)), 0);
+}
+
+static bool other_is_unchanged(void)
+{
+    struct node n;
+
+    return node_read(trial_view(&t), BYTES_LIT("/other"), &n) && n.version == 0;
+}
+
+static int call_as(uint64_t as)
+{
+    struct request q = { .kind = REQUEST_CALL,
+                         .recipe = BYTES_LIT("pay_a"),
+                         .function = BYTES_LIT("f"),
+                         .args = BYTES_LIT("\xc0") };
+
+    return answer(trial_send(&t, as, &q))->code;
+}
+
+static void neither_a_timer_nor_an_administrators_call_leaves_the_owners_paths(void)
+{
+    begin_with_team("allow own pay_* /pay",
+                    "return { on = { { every = 1000, run = 'f' } }, f = " WRITES_OTHER
+                    " }");
+    trial_advance(&t, 3000);
+    OK(trial_runs(&t) > 0);
+    IS(call_as(0), ERR_NOT_PERMITTED);
+    OK(other_is_unchanged());
+    end();
+}
+
+static void the_owners_permissions_do_not_replace_the_callers(void)
+{
+    begin_with_team("allow own pay_* /other",
+                    "return { f = function(tx) return tx:get('/other') end }");
+    const uint64_t web = trial_open_as(&t, 10000, trial_add_user(&t, BYTES_LIT("web")));
+
+    IS(write_node(WANT_SET, ACCESS_USERS "/web", "allow pay_a /web"), 0);
+    IS(call_as(web), ERR_NOT_PERMITTED);
+    IS(call_as(pay), 0);
+    end();
+}
+
+static void a_revocation_applies_although_its_transaction_ran_the_owners_trigger(void)
+{
+    const struct want both[] = { want(WANT_SET, ACCESS_USERS "/pay", ""),
+                                 want(WANT_CREATE, "/other/a", "") };
+
+    begin_with_team("allow own pay_* /other",
+                    "return { on = { { path = '/other/*', react = '_f' } },"
+                    "_f = function() end, f = " WRITES_OTHER " }");
+    IS(answer(send_wants(both, 2))->code, 0);
+    IS(call_as(0), ERR_NOT_PERMITTED);
+    OK(other_is_unchanged());
+    end();
+}
+
+static void a_copy_cannot_store_a_recipe_without_an_owner(void)
+{
+    struct want copy = want(WANT_COPY, "/other", NULL);
+
+    begin_with_team("allow own pay_* /other\nallow admin /tidelock/recipes",
+                    "return { a = 1 }");
+    IS(send_as(pay, want(WANT_SET, "/other", "return { f = function() end }")), 0);
+    copy.to = BYTES_LIT(SCRIPT_DIRECTORY "/pay_b");
+    IS(send_as(pay, copy), ERR_NOT_PERMITTED);
+    IS(send_as(0, copy), 0);
+    end();
+}
+
+/* The steps of a timer that never finishes, in half a second. */
+static uint64_t steps_taken(bool another_user_is_active)
+{
+    const struct user_usage other = { .link.hash = 1 };
+
+    begin_with_team("allow own pay_* /pay",
+                    "return { on = { { every = 1000, run = '_f' } },"
+                    "_f = function(tx, event) while tx:fuel() > 800000 do end\n"
+                    "return (event.at or 0) + 1 end }");
+    shares = (struct user_shares){ .max = { [SHARE_WORK] = 5 } };
+    t.resolver->shares = &shares;
+    t.rounds_max = 1;
+    trial_advance(&t, 1000);
+    if (another_user_is_active) pace_note_active(&shares, &other, t.now.now_ms);
+    const uint64_t before = trial_runs(&t);
+
+    trial_advance(&t, 500);
+    const uint64_t steps = trial_runs(&t) - before;
+
+    t.resolver->shares = NULL;
+    end();
+    return steps;
+}
+
+static void a_teams_timer_yields_to_other_users_but_does_not_starve(void)
+{
+    const uint64_t alone = steps_taken(false), shared = steps_taken(true);
+
+    printf("# %d steps alone, %d with another user\n", (int) alone, (int) shared);
+    OK(shared > 0 && 2 * shared < alone);
+}
+
+int main(void)
+{
+    TEST(neither_a_timer_nor_an_administrators_call_leaves_the_owners_paths);
+    TEST(the_owners_permissions_do_not_replace_the_callers);
+    TEST(a_revocation_applies_although_its_transaction_ran_the_owners_trigger);
+    TEST(a_copy_cannot_store_a_recipe_without_an_owner);
+    TEST(a_teams_timer_yields_to_other_users_but_does_not_starve);
+    return tap_done();
+}
