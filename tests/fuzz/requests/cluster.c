@@ -99,7 +99,10 @@ static void on_tick(struct world *w, void *ctx)
         replica_listens(n->replica, front_listens(n));
         replica_tick(n->replica, node_time(n));
         node_soon(n);
-        schedule(n, 1000 * replica_tick_within_ms(n->replica), on_tick);
+        /* Timers that run back to back cost real time, while virtual time would barely move. */
+        const uint64_t within_ms = replica_tick_within_ms(n->replica);
+
+        schedule(n, 1000 * (within_ms < TICK_MS ? TICK_MS : within_ms), on_tick);
     }
     free(ctx);
 }
