@@ -19,6 +19,15 @@ enum {
     SILENT_BELL = 0, /* never rings, so a call that waits for it times out */
 };
 
+/* In the order of their seqs. */
+enum {
+    CALL_WAITER, /* waits over several rounds */
+    CALL_EARLY,  /* begins before a migration, and times out */
+    CALL_LATE,   /* begins during a migration, and times out */
+    CALL_GET,
+    CALLS,
+};
+
 struct actor {
     uint64_t session, seq;
 };
@@ -33,10 +42,9 @@ struct workload {
     struct world *w;
     struct deploy_model model;
     struct actor admin, caller;
-    uint32_t revision, writes; /* counters that make sources and values unique */
-    struct exchange
-        waiter;   /* a call that waits over several rounds; empty: there is none */
-    uint8_t bell; /* that it waits for */
+    uint32_t revision, writes;    /* counters that make sources and values unique */
+    struct exchange calls[CALLS]; /* of the caller; empty when finished */
+    uint8_t bell;                 /* that CALL_WAITER waits for */
     struct deploy_sources waiter_sources;
 };
 
@@ -86,7 +94,7 @@ static struct scenario_request exchange_finish(struct world *w, struct exchange 
     return scenario_request_of(w, e->number);
 }
 
-/* A client sends its waiting call again to each new leader. */
+/* A client sends its open calls again to each new leader. */
 static void maybe_crash(struct workload *k)
 {
     struct world *w = k->w;
@@ -97,7 +105,9 @@ static void maybe_crash(struct workload *k)
 
     scene_crash(w, leader);
     scene_start(w, leader);
-    if (k->waiter.bytes.len > 0) exchange_send(w, &k->waiter);
+    for (size_t i = 0; i < CALLS; i++) {
+        if (k->calls[i].bytes.len > 0) exchange_send(w, &k->calls[i]);
+    }
 }
 
 static struct exchange write_start(struct workload *k, struct actor *a,
@@ -357,11 +367,11 @@ static void round_migration(struct workload *k)
     struct actor guest = session_open(w);
 
     create_watched(k, &guest, m->sources.of[DEPLOY_MONEY].version, TX_EPHEMERAL);
-    struct exchange early = call_start(k, "wait", SILENT_BELL, 20 + draw(w, 60));
+    k->calls[CALL_EARLY] = call_start(k, "wait", SILENT_BELL, 20 + draw(w, 60));
 
     expect_code(w, "a migrating put", deploy(k, &m->sources, &next), 0);
-    struct exchange late = call_start(k, "wait", SILENT_BELL, 1 + draw(w, 40));
-    struct exchange get = call_start(k, "get", 0, 0);
+    k->calls[CALL_LATE] = call_start(k, "wait", SILENT_BELL, 1 + draw(w, 40));
+    k->calls[CALL_GET] = call_start(k, "get", 0, 0);
 
     session_close(w, &guest);
     m->triggered++;
@@ -380,16 +390,18 @@ static void round_migration(struct workload *k)
         deploy_model_apply(m, &next, tree_of(w));
         k->waiter_sources = next;
     }
-    expect_view(k, &get, &m->sources);
-    expect_code(w, "a call with a timeout", exchange_finish(w, &early).code, ERR_TIMEOUT);
-    expect_code(w, "a call with a timeout", exchange_finish(w, &late).code, ERR_TIMEOUT);
+    expect_view(k, &k->calls[CALL_GET], &m->sources);
+    expect_code(w, "a call with a timeout", exchange_finish(w, &k->calls[CALL_EARLY]).code,
+                ERR_TIMEOUT);
+    expect_code(w, "a call with a timeout", exchange_finish(w, &k->calls[CALL_LATE]).code,
+                ERR_TIMEOUT);
 }
 
 /* --- the whole run --- */
 
 static void waiter_start(struct workload *k)
 {
-    k->waiter = call_start(k, "wait", ++k->bell, 0);
+    k->calls[CALL_WAITER] = call_start(k, "wait", ++k->bell, 0);
     k->waiter_sources = k->model.sources;
     sync_calls(k);
 }
@@ -400,7 +412,7 @@ static void waiter_finish(struct workload *k)
 
     snprintf(path, sizeof path, "/m/bells/%u", (unsigned) k->bell);
     write_node(k, &k->admin, want_of(WANT_CREATE, path, ""));
-    expect_view(k, &k->waiter, &k->waiter_sources);
+    expect_view(k, &k->calls[CALL_WAITER], &k->waiter_sources);
 }
 
 static void set_up(struct workload *k)

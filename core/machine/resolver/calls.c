@@ -341,6 +341,7 @@ static int call_hold(struct resolver *r, struct parked_call *c, const struct req
     if (!call_has_waited(r, c)) c->only_held = true;
     txn_begin(r, c->asker.session, CALL_OPS_MAX);
     if (c->only_held) held_call_mark(r, &c->asker);
+    if (!c->only_held) c->has_cancel = true; /* a new leader cannot find out while it is held */
     r->own_ops = r->tx.ops.len;
     return call_wait(r, c, q);
 }

@@ -114,6 +114,21 @@ static void cancel_does_not_run_for_a_call_that_only_waited_for_the_migration(vo
     end();
 }
 
+static void cancel_runs_for_a_session_that_ends_under_a_new_leader(void)
+{
+    prepare();
+    const size_t call = start_call(session, "r", "wait");
+
+    IS(put_source("r", NEW), 0);
+    trial_new_leader(&t);
+    trial_end(&t, session);
+    STR(outcome(call), "session_expired");
+    STR(data("/log"), "");
+    succeed();
+    STR(data("/log"), "new");
+    end();
+}
+
 static void end_work_during_migration(void)
 {
     struct want w = want(WANT_CREATE_AS, "/watched/ttl", "");
@@ -289,6 +304,7 @@ int main(void)
     TEST(a_write_that_fires_its_trigger_is_busy_and_can_be_sent_again);
     TEST(a_timer_of_a_dependent_waits);
     TEST(cancel_does_not_run_for_a_call_that_only_waited_for_the_migration);
+    TEST(cancel_runs_for_a_session_that_ends_under_a_new_leader);
     TEST(cancel_and_expiry_triggers_run_after_a_success);
     TEST(cancel_and_expiry_triggers_run_after_a_failure);
     TEST(a_trigger_that_the_new_source_lacks_misses_nothing_if_it_is_restored);
