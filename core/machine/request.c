@@ -11,6 +11,8 @@ enum { REQUEST_VERSION_FIRST = 1, REQUEST_VERSION = 2, REQUEST_VERSION_NAMED = 3
  */
 enum { ENCODED_BYTES_MAX = RPC_BYTES_MAX };
 
+enum { WRITE_SINGLE = 1, WRITE_FENCED = 2 };
+
 static const unsigned create_flags = TX_EPHEMERAL | TX_SEQUENTIAL | TX_PARENTS;
 static const unsigned create_as_flags = create_flags | TX_CONTAINER;
 
@@ -149,6 +151,16 @@ static void put_wants(struct buf *out, const struct request *r)
     buf_put_bytes_raw(out, r->wants);
 }
 
+static void put_write(struct buf *out, const struct request *r)
+{
+    const bool fenced = r->fence.session != 0;
+
+    buf_put_u8(out, (r->single ? WRITE_SINGLE : 0) | (fenced ? WRITE_FENCED : 0));
+    if (fenced) buf_put_uint(out, r->fence.session);
+    if (fenced) buf_put_uint(out, r->fence.epoch);
+    put_wants(out, r);
+}
+
 static void put_member(struct buf *out, const struct member_ask *m)
 {
     buf_put_u8(out, (uint8_t)m->action);
@@ -182,8 +194,7 @@ void request_encode(struct buf *out, const struct request *r)
     buf_put_uint(out, r->ack);
     switch (r->kind) {
     case REQUEST_WRITE:
-        buf_put_u8(out, r->single);
-        put_wants(out, r);
+        put_write(out, r);
         break;
     case REQUEST_CALL:
         buf_put_bytes(out, r->recipe);
@@ -228,7 +239,7 @@ static int read_wants(struct reader *reader, struct request *r, uint32_t *others
 
     *others = 0;
     if (reader->bad) return ERR_BAD_MESSAGE;
-    if (count > MULTI_OPS_MAX) return ERR_TOO_LARGE;
+    if (count > (r->fence.session != 0 ? REQUEST_WANTS_MAX : MULTI_OPS_MAX)) return ERR_TOO_LARGE;
     for (uint64_t i = 0; i < count; i++) {
         int code = want_next(reader, &w);
 
@@ -240,16 +251,26 @@ static int read_wants(struct reader *reader, struct request *r, uint32_t *others
     return 0;
 }
 
+static void read_fence(struct reader *reader, struct request *r)
+{
+    r->fence.session = read_uint(reader);
+    r->fence.epoch = read_uint(reader);
+    if (r->fence.session == 0 || r->session != 0) reader->bad = true;
+}
+
 static int read_write(struct reader *reader, struct request *r)
 {
-    uint8_t single = read_u8(reader);
+    const uint8_t flags = read_u8(reader);
     uint32_t others;
-    int code = read_wants(reader, r, &others);
+
+    if ((flags & WRITE_FENCED) != 0) read_fence(reader, r);
+    const int code = read_wants(reader, r, &others);
+    const bool resumes = r->fence.session != 0 && r->fence.epoch == FENCE_RESUME;
 
     if (code != 0) return code;
-    r->single = single == 1;
-    if (single > 1 || (r->single && others != 1)) return ERR_BAD_MESSAGE;
-    return 0;
+    r->single = (flags & WRITE_SINGLE) != 0;
+    if (flags > (WRITE_SINGLE | WRITE_FENCED) || (r->single && others != 1)) return ERR_BAD_MESSAGE;
+    return resumes && r->wants_count > 0 ? ERR_BAD_MESSAGE : 0;
 }
 
 static int read_call(struct reader *reader, struct request *r)

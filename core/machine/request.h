@@ -4,7 +4,8 @@
  * Bytes (LEB128 unless said otherwise; `bytes` = length + 1 and content, 0 = null):
  *     version u8 | kind u8 | (version 3: by) | session seq ack | by kind:
  *     version: 2; from level 2 on 3, when somebody has a name. (1 had fewer wants.)
- *     WRITE          single u8 | count | count wants
+ *     WRITE          flags u8 (1: single; 2: fenced, from level 3 on) | (fenced: session
+ *                    epoch) | count | count wants
  *     CALL           recipe bytes | function bytes | args bytes | timeout_ms (0 = none)
  *                    | count | count wants, guards only
  *     CANCEL         seq of the waiting call; seq itself is 0
@@ -45,6 +46,10 @@ enum request_kind {
 /* The `ack` of a SESSION_CLOSE without a seq that an administrator sends for another client. That
  * client may still be running, so its lock delays apply. Earlier releases ignore the value. */
 enum { REQUEST_CLOSE_FORCED = 1 };
+
+/* The wants of a fenced write; other requests have MULTI_OPS_MAX. A ZooKeeper client limits a
+ * multi only by its bytes. The leader resolves all wants without serving others in between. */
+enum { REQUEST_WANTS_MAX = 16384 };
 
 enum want_kind {
     WANT_CHECK = 1,
@@ -92,11 +97,19 @@ struct user_ask {
     uint64_t ttl_ms;         /* ADD: the key ends then; 0: never */
 };
 
+/* The connection that sent a write without a seq: core/machine/resolver/session_fence.h. */
+struct request_fence {
+    uint64_t session; /* 0: the write is not fenced */
+    uint64_t epoch;
+};
+enum { FENCE_RESUME = 0 }; /* as the epoch of a write without wants: starts a new epoch */
+
 struct request {
     enum request_kind kind;
     uint64_t by; /* who asks: core/access/principal.h. The server with the connection says so */
     uint64_t session, seq, ack; /* 0, 0, 0: without a session, no promise on retry */
     bool single;                /* WRITE: one op apart from guards, answered as such */
+    struct request_fence fence; /* WRITE whose `session` is 0 */
     uint32_t wants_count;
     struct bytes wants;                  /* WRITE, CALL: encoded; see want_next() */
     struct bytes recipe, function, args; /* CALL; args is one MessagePack value */

@@ -95,7 +95,7 @@ static int read_parts(struct reader *reader, struct result *r)
     struct result_parts walk = { *reader, r->version };
     struct result_part p;
 
-    if (reader->bad || count > MULTI_OPS_MAX) return ERR_BAD_MESSAGE;
+    if (reader->bad || count > REQUEST_WANTS_MAX) return ERR_BAD_MESSAGE;
     for (uint64_t i = 0; i < count; i++) {
         int code = result_part_next(&walk, &p);
 
@@ -120,7 +120,7 @@ int result_decode(struct bytes bytes, struct result *r)
     if (reader.bad || version < RESULT_VERSION_FIRST || version > RESULT_VERSION) {
         return ERR_BAD_MESSAGE;
     }
-    if (code_negated > INT16_MAX || index_above > MULTI_OPS_MAX) return ERR_BAD_MESSAGE;
+    if (code_negated > INT16_MAX || index_above > REQUEST_WANTS_MAX) return ERR_BAD_MESSAGE;
     r->code = -(int)code_negated;
     r->index = (int64_t)index_above - 1;
     code = read_parts(&reader, r);

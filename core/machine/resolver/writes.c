@@ -5,6 +5,7 @@
 #include "core/machine/resolver/recipe_migrations.h"
 #include "core/machine/resolver/recipe_ownership.h"
 #include "core/machine/resolver/rejected_request.h"
+#include "core/machine/resolver/session_fence.h"
 #include "core/session/session.h"
 #include "core/tree/path.h"
 #include "core/tree/sequence.h"
@@ -231,7 +232,9 @@ void write_resolve(struct resolver *r, const struct asker *a, const struct reque
 {
     struct result result = { .index = -1 };
 
-    txn_begin_try(r, a->session, WRITE_OPS_MAX);
+    if (!session_fence_admit(r, a, q)) return;
+    txn_begin_try(r, q->fence.session != 0 ? q->fence.session : a->session,
+                  WRITE_OPS_MAX + (q->wants_count > MULTI_OPS_MAX ? q->wants_count : 0));
     r->tx.reserved_allowed = true; /* this is how recipes are put; scripts may not */
     txn_ask(r, a, (struct bytes){ 0 });
     if (!wants_resolve(r, a, q, &result.parts_count)) return;

@@ -94,8 +94,7 @@ void attached_elsewhere(struct service *s, uint64_t session, uint64_t zxid)
     if (a != NULL && a->zxid <= zxid) drop_moved(a);
 }
 
-/* The client that closes its own session learns the outcome from the response. */
-static bool is_closing_it(const struct conn *c, uint64_t session)
+bool attached_is_closing(const struct conn *c, uint64_t session)
 {
     LIST_EACH(at, &c->started)
     {
@@ -115,7 +114,7 @@ static void report_end(struct service *s, const struct txn *t)
     if (a == NULL || a->ended || session_read(driver_view(s->driver), t->session, &live)) return;
     a->ended = true;
     if (a->conn->wire->ended == NULL || !conn_hears(a->conn)) return;
-    if (!is_closing_it(a->conn, a->session)) a->conn->wire->ended(a->conn, a->session);
+    if (!attached_is_closing(a->conn, a->session)) a->conn->wire->ended(a->conn, a->session);
 }
 
 bool attached_report_deletes(struct conn *c, uint64_t session)

@@ -32,6 +32,9 @@ void attached_elsewhere(struct service *s, uint64_t session, uint64_t zxid);
 /* From now on the connection is notified when a node of the session is deleted. False: the
  * session is not attached to it. */
 bool attached_report_deletes(struct conn *c, uint64_t session);
+/* Whether the connection is waiting for the response to its own close of the session. That
+ * response, and no notification, reports the end of the session. */
+bool attached_is_closing(const struct conn *c, uint64_t session);
 /* Notifies the connections whose session this applied transaction ends, or whose nodes it
  * deletes. */
 void attached_txn(struct service *s, const struct txn *t);

@@ -211,6 +211,38 @@ static void a_call_carries_guards_only(void)
     IS(round_trip(&r), ERR_BAD_MESSAGE);
 }
 
+static int fenced_round_trip(const struct request *r, struct request_fence *fence)
+{
+    struct buf bytes = { 0 };
+    struct request decoded;
+
+    request_encode(&bytes, r);
+    const int code = request_decode(buf_bytes(&bytes), &decoded);
+
+    *fence = decoded.fence;
+    buf_fini(&bytes);
+    return code;
+}
+
+static void a_fenced_write_has_no_seq_and_a_resume_has_no_wants(void)
+{
+    struct request r = { .kind = REQUEST_WRITE, .fence = { 7, FENCE_RESUME } };
+    struct request_fence fence;
+    struct buf touch = { 0 };
+
+    IS(fenced_round_trip(&r, &fence), 0);
+    want_encode(&touch, &(struct want){ .kind = WANT_TOUCH, .path = BYTES_LIT("/a") });
+    r.wants = buf_bytes(&touch);
+    r.wants_count = 1;
+    IS(fenced_round_trip(&r, &fence), ERR_BAD_MESSAGE);
+    r.fence.epoch = 3;
+    IS(fenced_round_trip(&r, &fence), 0);
+    OK(fence.session == 7 && fence.epoch == 3);
+    r.session = r.seq = 7;
+    IS(fenced_round_trip(&r, &fence), ERR_BAD_MESSAGE);
+    buf_fini(&touch);
+}
+
 static void a_single_write_has_one_op_apart_from_guards(void)
 {
     struct request r = full_write();
@@ -352,6 +384,7 @@ int main(void)
     TEST(what_a_session_writes_needs_a_seq);
     TEST(cancel_and_close_need_a_session);
     TEST(a_call_carries_guards_only);
+    TEST(a_fenced_write_has_no_seq_and_a_resume_has_no_wants);
     TEST(a_single_write_has_one_op_apart_from_guards);
     TEST(too_many_wants_are_too_large);
     TEST(who_asks_travels_with_the_request);

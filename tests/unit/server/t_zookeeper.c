@@ -7,6 +7,7 @@
 #include "core/server/clients/service.h"
 #include "tests/lib/zk_pair.h"
 #include "tests/sim/port.h"
+#include "tests/sim/pauses.h"
 #include "tests/sim/scenarios/scenarios.h"
 #include "tests/sim/tenure.h"
 
@@ -34,6 +35,35 @@ static void a_session_opens_and_lives_on_at_another_server(void)
     zk_ask(&one, JUTE_CREATE, "sdai", "/more", "", JUTE_EPHEMERAL);
     STR(zk_receive(&one, 3), "session 2:0 3:0");
     IS(one.session, session);
+    end();
+}
+
+/* The two writes stay in the first connection until the session has moved on. */
+static void writes_of_an_old_connection_are_not_applied_after_a_resume(void)
+{
+    begin(1);
+    join(&one, 1);
+    zk_ask(&one, JUTE_CREATE, "sdai", "/value", "", 0);
+    STR(zk_receive(&one, 1), "1:0");
+    const uint32_t old = scene_follower(world);
+    zk_hang_up(&one);
+    join(&one, old);
+    node_freeze(scene_node(world, old));
+    zk_ask(&one, JUTE_SET_DATA, "sdi", "/value", "old", -1);
+    zk_ask(&one, JUTE_CREATE, "sdai", "/late", "", JUTE_EPHEMERAL);
+    scene_cut(world, scene_leader(world),
+              old); /* so that it misses the notice of the move */
+    other.session = one.session;
+    memcpy(other.secret, one.secret, sizeof other.secret);
+    join(&other, scene_leader(world));
+    node_thaw(scene_node(world, old));
+    scene_run(world, 20);
+    scene_mend(world);
+    STR(zk_receive(&one, 1), "end");
+    scene_run(world, 1000);
+    zk_ask(&other, JUTE_SET_DATA, "sdi", "/value", "new", 0);
+    zk_ask(&other, JUTE_EXISTS, "sw", "/late", 0);
+    STR(zk_receive(&other, 2), "1:0 2:-101");
     end();
 }
 
@@ -335,6 +365,7 @@ static void nonsense_costs_its_sender_at_most_the_connection(void)
 int main(void)
 {
     TEST(a_session_opens_and_lives_on_at_another_server);
+    TEST(writes_of_an_old_connection_are_not_applied_after_a_resume);
     TEST(who_sends_the_older_request_gets_the_older_answer);
     TEST(only_a_session_that_is_over_is_called_expired);
     TEST(the_older_connection_of_a_session_ends);

@@ -32,7 +32,7 @@ struct zk_times { /* request-to-reply times of sampled requests */
 
 struct zk_conn {
     uint64_t session;
-    uint64_t seq;         /* of the session's newest request that has one: writes.h */
+    uint64_t seq;         /* the session's highest sequence number: connect.h */
     uint64_t zxid;        /* the newest sent to the client; it must never decrease */
     bool tells_read_only; /* in the answer to its connect request */
     bool spoke;           /* it sent a message since the last renewal */

@@ -5,6 +5,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/log.h"
+#include "core/server/clients/attached.h"
 #include "core/server/clients/job_builders.h"
 #include "core/server/clients/dispatch.h"
 #include "core/server/clients/authenticate.h"
@@ -75,6 +76,46 @@ bool zk_connect_request(struct conn *c, struct bytes message)
     return true;
 }
 
+/* --- the fence --- */
+
+bool zk_is_fenced(const struct conn *c)
+{
+    return driver_queries(c->service->driver)->machine->level.number >= LEVEL_0_3;
+}
+
+/* A connection from before the upgrade has counted the session's sequence numbers itself, so it
+ * has the right epoch too. */
+void zk_fence_request(struct conn *c, struct request *r, bool ephemeral)
+{
+    struct zk_conn *own = zk_conn_of(c);
+
+    if (zk_is_fenced(c)) {
+        r->fence = (struct request_fence){ .session = own->session, .epoch = own->seq + 1 };
+    } else if (ephemeral) {
+        r->session = own->session;
+        r->seq = ++own->seq;
+        r->ack = r->seq - 1;
+    }
+}
+
+/* The new job starts when `attach` has finished, and responds in its place. */
+static void start_epoch(struct job *attach)
+{
+    const struct request_fence resume = { .session = attach->renew, .epoch = FENCE_RESUME };
+    struct job *j = dispatch_job(attach->conn);
+
+    if (j == NULL) {
+        attach->ends = true;
+        return;
+    }
+    job_build_write(j, &(struct request){ .kind = REQUEST_WRITE, .fence = resume });
+    j->method = ZK_CONNECT;
+    j->session = resume.session;
+    j->express = j->is_heartbeat = true;
+    memcpy(j->secret, attach->secret, sizeof j->secret);
+    dispatch_request(j, 0, NULL);
+}
+
 /* --- the answer --- */
 
 static void answer(struct buf *out, const struct job *j, uint64_t timeout_ms,
@@ -93,15 +134,14 @@ static void answer(struct buf *out, const struct job *j, uint64_t timeout_ms,
     jute_set_int(out, begun, (int32_t) (out->len - begun - 4));
 }
 
-static void begin(struct buf *out, struct job *j, uint64_t timeout_ms, uint64_t session)
+static void begin(struct buf *out, struct job *j, uint64_t session)
 {
     struct zk_conn *own = zk_conn_of(j->conn);
 
     own->session = session;
-    own->timeout_ms = timeout_ms;
     own->since_ms = (uint64_t) time(NULL) * 1000;
     j->conn->one_by_one = false;
-    answer(out, j, timeout_ms, session);
+    answer(out, j, own->timeout_ms, session);
 }
 
 void zk_connect_opened(struct buf *out, struct job *j, const struct result *r)
@@ -110,10 +150,13 @@ void zk_connect_opened(struct buf *out, struct job *j, const struct result *r)
     struct result_part part;
 
     if (r->code != 0 || result_part_next(&parts, &part) != 0) {
-        j->ends = true;
-        return;
+        zk_connect_rejected(out, j, r->code);
+    } else if (j->kind == JOB_OPENS) {
+        begin(out, j, part.id);
+    } else {
+        zk_conn_of(j->conn)->seq = part.id - 1;
+        begin(out, j, j->session);
     }
-    begin(out, j, j->timeout_ms, part.id);
 }
 
 void zk_connect_rejected(struct buf *out, struct job *j, int code)
@@ -140,8 +183,12 @@ int zk_connect_attached(struct buf *out, struct job *j)
     }
     own->seq = s.last;
     /* It lives as long as it was opened for, and the client may look after it sooner. */
-    begin(out, j, own->timeout_ms < s.timeout_ms ? own->timeout_ms : s.timeout_ms,
-          j->renew);
+    if (s.timeout_ms < own->timeout_ms) own->timeout_ms = s.timeout_ms;
+    if (zk_is_fenced(j->conn)) {
+        start_epoch(j);
+    } else {
+        begin(out, j, j->renew);
+    }
     return 0;
 }
 
@@ -155,8 +202,11 @@ static void look_after(struct conn *c, bool leaderless)
     struct session s;
 
     if (own->session == 0) return;
-    if (leaderless || !session_read(driver_view(d), own->session, &s)) {
+    if (leaderless) {
         conn_end(c);
+    } else if (!session_read(driver_view(d), own->session, &s)) {
+        /* The response to closeSession follows the deletion of the last ephemeral node. */
+        if (!attached_is_closing(c, own->session)) conn_end(c);
     } else if (own->spoke) {
         own->spoke = driver_read(d, 0, own->session) != 0;
     }

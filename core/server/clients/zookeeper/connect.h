@@ -4,10 +4,15 @@
  * "Expired" is final for a client, so the server sends it only after a quorum has
  * confirmed the expiry. A server that cannot confirm it closes the connection, and the
  * client tries another server. Any message from a client renews its session. Renewals
- * are sent to the leader once a second. */
+ * are sent to the leader once a second.
+ *
+ * From format level 3 on, a session is resumed in two steps. A confirmed read checks the
+ * password, and a write then fences the session's earlier connections
+ * (core/machine/resolver/session_fence.h). The client gets its response after both. */
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_CONNECT_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_CONNECT_H
 
+#include "core/machine/request.h"
 #include "core/server/clients/zookeeper/conn_state.h"
 
 /* Returns false if the message is not a connect request. */
@@ -15,6 +20,12 @@ bool zk_connect_request(struct conn *c, struct bytes message);
 void zk_connect_opened(struct buf *out, struct job *j, const struct result *r);
 int zk_connect_attached(struct buf *out, struct job *j);
 void zk_connect_rejected(struct buf *out, struct job *j, int code);
+
+/* Whether the cluster's format level allows fenced writes. */
+bool zk_is_fenced(const struct conn *c);
+/* Ties a write to the connection's session and epoch. Below level 3 there is no epoch, and only
+ * a write that creates ephemeral nodes names the session, with its next sequence number. */
+void zk_fence_request(struct conn *c, struct request *r, bool ephemeral);
 
 /* For client_protocol.turn: renews sessions, and disconnects the clients that this
  * server cannot serve. */

@@ -4,6 +4,7 @@
 #include "core/base/errors.h"
 #include "core/server/clients/job_builders.h"
 #include "core/server/clients/zookeeper/acl_store.h"
+#include "core/server/clients/zookeeper/connect.h"
 #include "core/server/clients/zookeeper/reply_context.h"
 #include "core/server/clients/zookeeper/reads.h"
 #include "core/server/clients/zookeeper/reserved.h"
@@ -194,11 +195,7 @@ void zk_wants_send(struct job *j, struct zk_write_ops *wants)
     j->guards = ZK_GUARDS + wants->guards.count;
     r.wants_count = j->guards + wants->ops.count + wants->behind.count;
     r.wants = buf_bytes(&all);
-    if (wants->ephemeral) {
-        r.session = own->session;
-        r.seq = ++own->seq;
-        r.ack = r.seq - 1;
-    }
+    zk_fence_request(j->conn, &r, wants->ephemeral);
     job_build_write(j, &r);
     j->session = own->session; /* on this connection still */
     if (wants->alone) j->conn->one_by_one = true;
