@@ -25,6 +25,7 @@
 #include "tests/sim/tenure.h"
 #include "tests/sim/timer_workload.h"
 #include "tests/sim/world.h"
+#include "tests/sim/zookeeper_clients.h"
 
 enum { BALLOTS_MAX = 8, CREATED_MAX = 1 << 14, ZXIDS_MAX = 1 << 15, ACKS_MAX = 256,
        REQUESTS_MAX = 1 << 16 };
@@ -267,6 +268,7 @@ static void remember_zxids(struct world *w, struct slot_truth *truth,
         once(w, &t);
 
         if (w->options.guests > 0) hearing_txn(w, zxid);
+        zookeeper_clients_txn(w, &t, zxid, b.level);
         tenure_txn(w, &t, zxid);
         judge_ops(w, &t, zxid, p->reign.node, b.clock_ms);
         tenure_txn_end(w);

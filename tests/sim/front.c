@@ -7,6 +7,7 @@
 #include "core/base/errors.h"
 #include "core/server/clients/msgpack/protocol.h"
 #include "core/server/clients/service.h"
+#include "core/server/clients/zookeeper/protocol.h"
 #include "core/state/state.h"
 #include "tests/sim/effects.h"
 #include "tests/sim/front.h"
@@ -67,6 +68,10 @@ void front_start(struct server *n)
     d->service.feed.page_nodes = 1; /* so that trees change while they are told */
     service_start(&d->service, d);
     d->hooks = service_clients(&d->service);
+    if (n->world->options.zookeeper_clients > 0) {
+        CHECK(service_open(&d->service, &ZOOKEEPER_PROTOCOL, NULL, NULL, 0) == 0);
+        d->port.zookeeper_listener = d->port.listener;
+    }
     CHECK(service_open(&d->service, front_wire, NULL, NULL, 0) == 0);
 }
 

@@ -22,6 +22,7 @@
 #include "tests/sim/subtree_workload.h"
 #include "tests/sim/timer_workload.h"
 #include "tests/sim/world.h"
+#include "tests/sim/zookeeper_clients.h"
 
 enum {
     UNAWARE_MS = 3000,  /* nobody leads for so long: the core may not know who belongs */
@@ -134,6 +135,7 @@ static bool at_rest(struct world *w)
     const uint32_t living = w->options.clients + w->options.guests;
 
     return clients_idle(w) && guests_idle(w) && subtree_workload_idle(w) && auth_workload_idle(w) && tenure_open(w) == living && /* T7 */
+           zookeeper_clients_idle(w) &&
            timer_workload_idle(w) && world_leader(w) != 0 && same_everywhere(w);
 }
 
@@ -162,6 +164,7 @@ void life_end(struct world *w)
     run_for(w, CORE_WORK_MS);
     clients_stop(w);
     guests_stop(w);
+    zookeeper_clients_stop(w);
     expect_progress(w, "the servers of a quorum");
 
     faults_heal(w, ~(nodes_set)0);
@@ -186,6 +189,7 @@ void life_run(struct world *w)
     upgrades_start(w);
     subtree_workload_start(w);
     timer_workload_start(w);
+    zookeeper_clients_start(w);
     auth_workload_start(w);
     while (w->now_us < 1000 * (uint64_t)w->options.life_ms && w->stats.slots < BUSY_SLOTS)
         world_step(w);

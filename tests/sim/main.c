@@ -88,6 +88,8 @@ static void print_sum(const struct stats *s, double took)
            ", thefts tried %" PRIu64 "\n",
            s->guest_ops, s->events_told, s->attached, s->rearmed, s->lagged,
            s->snapshots_told, s->taken_over, s->moved, s->thefts);
+    printf("ZooKeeper clients: writes %" PRIu64 ", sessions resumed %" PRIu64 "\n",
+           s->zookeeper_writes, s->zookeeper_resumes);
     printf("recipes used %" PRIu64 " times, calls withdrawn %" PRIu64
            ", users that died %" PRIu64 "\nfaults:",
            s->uses, s->uses_withdrawn, s->uses_died);

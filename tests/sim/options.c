@@ -60,6 +60,7 @@ void options_crowd(struct options *o)
     o->auth_workload = false;
     o->use = USE_NOTHING;
     o->guests = CROWD;
+    o->zookeeper_clients = 0;
     o->clients = 2;
     o->bulk_bytes = o->own_bytes = 0;
     o->nap_permille = CROWD_NAPS;
@@ -161,6 +162,7 @@ struct options options_draw(uint64_t seed)
     draw_bandwidth(seed, &o);
     /* Slow links would never catch up with a recipe that writes all the time. */
     o.timer_workload = seed % 5 == 0 && o.link_kbit == 0;
+    if (seed % 3 == 0 && o.guests > 0 && o.link_kbit == 0) o.zookeeper_clients = 2;
     return o;
 }
 
@@ -174,6 +176,7 @@ struct options options_calm(uint64_t seed)
     o.link_kbit = o.own_bytes = o.distance_us = 0;
     o.subtree_workload = o.auth_workload = false;
     o.timer_workload = false;
+    o.zookeeper_clients = 0;
     o.client_gap_us += 10000; /* scenarios last long, and count their slots */
     o.founders = o.nodes;
     o.loss_permille = o.double_permille = o.slow_permille = o.drift_permille = 0;
@@ -188,6 +191,7 @@ void options_print(const struct options *o)
            o->seed, o->nodes, o->founders, o->admin_gap_ms, o->clients, o->client_gap_us,
            o->session_ms, use_name(o->use), o->use_followed ? ", which is followed" : "",
            o->guests, o->nap_permille, o->bulk_bytes);
+    if (o->zookeeper_clients > 0) printf("%u ZooKeeper clients, ", o->zookeeper_clients);
     if (o->link_kbit > 0) {
         printf("links of %u kbit/s and %u us, values of %u bytes, ", o->link_kbit,
                o->distance_us, o->own_bytes);

@@ -74,6 +74,7 @@ struct options {
     bool auth_workload;           /* users with names, in a cluster that judges: auth_workload.c */
     uint64_t faults;       /* FAULT_BITs of the kinds that may strike */
     bool timer_workload;
+    uint32_t zookeeper_clients; /* only in seeds with guests */
     uint32_t life_ms, fault_gap_ms, client_gap_us;
     uint32_t loss_permille, double_permille, slow_permille; /* of frames */
     bool ordered;                /* frames of one link do not overtake each other */

@@ -20,6 +20,7 @@ struct port {
     uint64_t life;
     uv_loop_t loop;
     uv_stream_t *listener;
+    uv_stream_t *zookeeper_listener; /* in seeds with ZooKeeper clients */
     uv_connection_cb on_connection;
     uv_timer_cb on_timer;
     uv_timer_t *timer;

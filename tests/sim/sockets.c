@@ -16,6 +16,7 @@ struct wire {
     uint64_t life; /* of the server: in a later one nothing arrives any more */
     struct wire_owner owner;
     bool owned;
+    bool zookeeper; /* it leads to the ZooKeeper port */
     uint32_t events; /* on their way */
     uv_stream_t *stream; /* the server's end; NULL: not accepted yet, or closed */
     bool reading;
@@ -233,7 +234,7 @@ static void call_came(struct world *w, void *ctx)
         struct port *port = &n->front->port;
 
         port->calling = c;
-        port->on_connection(port->listener, 0);
+        port->on_connection(c->zookeeper ? port->zookeeper_listener : port->listener, 0);
         node_soon(n);
     }
     if (c->stream == NULL) fly(c, false, (struct bytes){ 0 }, down_came); /* refused */
@@ -257,6 +258,15 @@ struct wire *wire_open(struct world *w, uint32_t server, const struct wire_owner
     c->owned = true;
     c->window = 1000 + draw(w, 60000);
     send_up(c, (struct bytes){ 0 }, call_came);
+    return c;
+}
+
+struct wire *wire_open_zookeeper(struct world *w, uint32_t server,
+                                 const struct wire_owner *owner)
+{
+    struct wire *c = wire_open(w, server, owner);
+
+    c->zookeeper = true;
     return c;
 }
 
@@ -335,6 +345,16 @@ int uv_tcp_getpeername(const uv_tcp_t *tcp, struct sockaddr *name, int *len)
     (void)name;
     (void)len;
     return UV_ENOTCONN;
+}
+
+int uv_ip4_name(const struct sockaddr_in *address, char *text, size_t size)
+{
+    return inet_ntop(AF_INET, &address->sin_addr, text, (socklen_t)size) == NULL ? UV_ENOSPC : 0;
+}
+
+int uv_ip6_name(const struct sockaddr_in6 *address, char *text, size_t size)
+{
+    return inet_ntop(AF_INET6, &address->sin6_addr, text, (socklen_t)size) == NULL ? UV_ENOSPC : 0;
 }
 
 int uv_fileno(const uv_handle_t *handle, uv_os_fd_t *fd)

@@ -21,6 +21,8 @@ struct wire_owner { /* the client; not called from within the functions below */
 };
 
 struct wire *wire_open(struct world *w, uint32_t server, const struct wire_owner *owner);
+struct wire *wire_open_zookeeper(struct world *w, uint32_t server,
+                                 const struct wire_owner *owner);
 void wire_send(struct wire *c, struct bytes bytes);
 void wire_read(struct wire *c);  /* its owner is awake again */
 void wire_close(struct wire *c); /* the owner's reference ends */

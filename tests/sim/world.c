@@ -14,6 +14,7 @@
 #include "tests/sim/subtree_workload.h"
 #include "tests/sim/timer_workload.h"
 #include "tests/sim/world.h"
+#include "tests/sim/zookeeper_clients.h"
 
 static void bury(struct world *w)
 {
@@ -95,6 +96,7 @@ void world_init(struct world *w, const struct options *o)
 
 void world_fini(struct world *w)
 {
+    zookeeper_clients_fini(w);
     for (uint32_t id = 1; id <= w->options.nodes; id++) node_fini(&w->nodes[id - 1]);
     checks_fini(w);
     hearing_fini(w);

@@ -20,6 +20,7 @@ struct streams;
 struct tenure;
 struct subtree_workload;
 struct timer_workload;
+struct zookeeper_clients;
 
 enum { OLD_FRAMES = 16 }; /* kept to arrive once more, late */
 
@@ -44,6 +45,7 @@ struct world {
     struct checks *checks;
     struct admin *admin;
     struct guests *guests;
+    struct zookeeper_clients *zookeeper_clients; /* NULL in scenarios */
     struct hearing *hearing;
     struct tenure *tenure;
     struct subtree_workload *subtree_workload;
