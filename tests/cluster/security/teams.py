@@ -164,6 +164,26 @@ def only_the_owner_and_administrators_explain_timers_and_migrations() -> None:
 
 
 @rule
+def a_team_sees_its_migration_fail_and_aborts_it() -> None:
+    source = """return { f = function() end, on = { { version = 2, migrate = "_m" } },
+        _m = function(tx, event)
+          if not event.at then tx:set("/pay/m", "new") else %s end
+          return (event.at or 0) + 1
+        end }"""
+    says("pay", "create", "/pay/m", "old", "--parents")
+    put("pay", "pay_m", "return { f = function() return 'restored' end }")
+    code, text = cluster.cli("recipe", "put", write("pay_m", source % "tx:create('/ads/m')"),
+                             user="pay")
+    assert code == 1 and "permission on /ads/m" in text, text
+    says("pay", "set", "/tidelock/recipes/pay_m", source % "")
+    wait_for(lambda: says("pay", "get", "/pay/m") == "new", "the migration begins")
+    same(status("ads", "recipe", "rollback", "pay_m"), NOT_PERMITTED, "another team's rollback")
+    assert "was aborted" in says("pay", "recipe", "rollback", "pay_m")
+    same(says("pay", "call", "pay_m.f") + says("pay", "get", "/pay/m"), "restored\nold", "the end")
+    says("pay", "recipe", "rm", "pay_m")
+
+
+@rule
 def the_lock_permission_covers_every_form_of_the_lock_command() -> None:
     for number, option in enumerate((("--limit", "2"), ("--shared",), ("--exclusive",))):
         says("web", "lock", *option, "/locks/%d" % number, "--", "true")
