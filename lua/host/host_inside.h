@@ -28,6 +28,7 @@ enum {
     HOST_SAID_BYTES_MAX = 4096, /* by one of them */
     HOST_ARGS_BYTES_MAX = 1024, /* of a run's arguments; longer ones are not kept */
     HOST_SAY_FUEL = 30,
+    HOST_MISSES_KEPT = 4096,
     HOST_STEPS_BYTES_MAX = 128 << 10,
 };
 
@@ -80,6 +81,9 @@ struct lua_host {
     struct table states;       /* by the recipe's name */
     struct list states_by_use; /* the least recently used first */
     size_t states_bytes, states_bytes_max;
+    struct recipe_state spare;            /* for one run of a rarely used recipe: host_states.c */
+    uint64_t misses;                      /* of a crowded cache */
+    uint32_t missed[HOST_MISSES_KEPT];    /* the hashes of recent ones */
     uint64_t uses;
     struct host_frame frames[HOST_DEPTH_MAX];
     int depth;                   /* frames in use */

@@ -11,6 +11,8 @@ enum {
     VERSIONS_MAX = 8, /* of one recipe, so that replaced sources do not fill the cache */
     LOAD_WORK = 4,    /* a new state, in the units of tx->work: near 20 us each */
     SOURCE_BYTES_OF_WORK = 512,
+    STATES_CROWDED = 256,
+    SPARE_MEMORY_MAX = 256 << 10, /* a larger recipe needs its garbage collected after loading */
 };
 
 static const char MODULE; /* its address is the registry's name for what the recipe returned */
@@ -124,18 +126,17 @@ void recipe_states_free(struct lua_host *h)
         cache_remove(h, CONTAINER_OF(at, struct recipe_state, by_use));
     }
     table_fini(&h->states);
+    recipe_state_close(&h->spare);
 }
 
 /* In percent of what is kept, some 30 KB: nearly all runs end before anything is collected, and
  * what they leave goes at once (heap.h). */
 enum { COLLECT_AT = 1000 };
 
-/* The garbage is collected so that it is not kept, and runs begin far from the next time. */
-static int load(lua_State *L)
+static int run_chunk(lua_State *L)
 {
     struct recipe_state *s = lua_touserdata(L, 1);
 
-    tx_object_setup(L);
     sandbox_push_compiled(L, s->name, buf_bytes(&s->source));
     host_push_environment(L);
     lua_setupvalue(L, -2, 1);
@@ -148,9 +149,38 @@ static int load(lua_State *L)
     lua_rawsetp(L, LUA_REGISTRYINDEX, &MODULE);
     s->has_cancel = run_has_function(L, BYTES_LIT("cancel"));
     lua_settop(L, 0);
+    return 0;
+}
+
+/* The garbage is collected so that it is not kept, and runs begin far from the next time. */
+static int load(lua_State *L)
+{
+    const struct recipe_state *s = lua_touserdata(L, 1);
+
+    tx_object_setup(L);
+    if (s != NULL) run_chunk(L);
     lua_gc(L, LUA_GCINC, COLLECT_AT, 0, 0);
     lua_gc(L, LUA_GCCOLLECT);
     return 0;
+}
+
+/* Has `loader` run the source in the open state. False: the error value is on the stack. */
+static bool recipe_state_load(struct lua_host *h, struct recipe_state *s, struct bytes name,
+                              struct bytes source, lua_CFunction loader)
+{
+    memcpy(s->name, name.ptr, name.len);
+    s->name[name.len] = '\0';
+    buf_clear(&s->source);
+    buf_put_bytes_raw(&s->source, source);
+    buf_clear(&s->libraries);
+    buf_clear(&h->required);
+    s->host = h;
+    s->loading = true;
+    sandbox_refill(&s->sandbox);
+    const int status = sandbox_call(&s->sandbox, loader, s);
+    s->loading = false;
+    s->load_fuel = h->budget.fuel_max - s->sandbox.fuel;
+    return status == LUA_OK;
 }
 
 /* False: `out` says why. */
@@ -158,21 +188,11 @@ bool recipe_state_open(struct lua_host *h, struct recipe_state *s, struct bytes 
                        struct bytes source, struct script_result *out)
 {
     recipe_state_close(s);
-    memcpy(s->name, name.ptr, name.len);
-    s->name[name.len] = '\0';
-    buf_put_bytes_raw(&s->source, source);
     if (sandbox_open(&s->sandbox, h->budget) != 0) {
         end_with(out, ERR_OVER_BUDGET, BYTES_LIT("the budget is too small for any recipe"));
         return false;
     }
-    buf_clear(&h->required);
-    s->host = h;
-    s->loading = true;
-    sandbox_refill(&s->sandbox);
-    const int status = sandbox_call(&s->sandbox, load, s);
-    s->loading = false;
-    if (status == LUA_OK) {
-        s->load_fuel = h->budget.fuel_max - s->sandbox.fuel;
+    if (recipe_state_load(h, s, name, source, load)) {
         keep(s);
         return true;
     }
@@ -183,10 +203,52 @@ bool recipe_state_open(struct lua_host *h, struct recipe_state *s, struct bytes 
 }
 
 /* Compiling costs no fuel, but many loads in one turn would delay the leader's heartbeats. */
-static void charge_turn(const struct lua_host *h, const struct recipe_state *s)
+static void charge_turn(const struct lua_host *h, const struct recipe_state *s, size_t work)
 {
     if (h->from.tx == NULL || h->from.tx->work == NULL) return;
-    *h->from.tx->work += LOAD_WORK + (s->source.len + s->libraries.len) / SOURCE_BYTES_OF_WORK;
+    *h->from.tx->work += work + (s->source.len + s->libraries.len) / SOURCE_BYTES_OF_WORK;
+}
+
+/* A new state costs far more than compiling a small recipe. With thousands of recipes, one gets a
+ * state of its own only when it is used again soon. Until then it is compiled into the spare state,
+ * which was kept without any recipe and is put back to that after the run (H2).
+ *
+ * The hash changes from time to time, so that two names do not displace each other for ever. */
+static bool is_rarely_used(struct lua_host *h, struct bytes name)
+{
+    if (h->states.count < STATES_CROWDED && h->states_bytes <= h->states_bytes_max) return false;
+    const uint64_t hash = hash_bytes(name, h->misses++ / HOST_MISSES_KEPT);
+    uint32_t *missed = &h->missed[hash % HOST_MISSES_KEPT];
+    const bool is_new = *missed != (uint32_t) (hash >> 32);
+
+    *missed = (uint32_t) (hash >> 32);
+    return is_new;
+}
+
+static bool spare_open(struct lua_host *h)
+{
+    struct sandbox *b = &h->spare.sandbox;
+
+    if (sandbox_open(b, h->budget) != 0) return false;
+    sandbox_refill(b);
+    if (sandbox_call(b, load, NULL) == LUA_OK) sandbox_keep(b);
+    else sandbox_close(b);
+    return b->is_kept;
+}
+
+/* False: the recipe needs a state of its own, which also reports why it does not load. */
+static bool spare_load(struct lua_host *h, struct bytes name, struct bytes source)
+{
+    struct recipe_state *s = &h->spare;
+
+    if (s->running || (s->sandbox.lua == NULL && !spare_open(h))) return false;
+    sandbox_restore(&s->sandbox); /* the recipe before may have been loaded and never run */
+    const bool loaded = recipe_state_load(h, s, name, source, run_chunk);
+
+    charge_turn(h, s, 1);
+    if (loaded && s->sandbox.memory <= SPARE_MEMORY_MAX) return true;
+    sandbox_restore(&s->sandbox);
+    return false;
 }
 
 struct recipe_state *recipe_state_for(struct lua_host *h, struct bytes name,
@@ -194,6 +256,7 @@ struct recipe_state *recipe_state_for(struct lua_host *h, struct bytes name,
 {
     struct recipe_state *s = recipe_state_find(h, name, source);
 
+    if (s == NULL && is_rarely_used(h, name) && spare_load(h, name, source)) return &h->spare;
     if (s == NULL) {
         s = mem_zalloc(sizeof *s);
         if (!recipe_state_open(h, s, name, source, out)) {
@@ -201,7 +264,7 @@ struct recipe_state *recipe_state_for(struct lua_host *h, struct bytes name,
             free(s);
             return NULL;
         }
-        charge_turn(h, s);
+        charge_turn(h, s, LOAD_WORK);
         cache_add(h, s);
     }
     list_remove(&s->by_use);

@@ -4,15 +4,18 @@
     TIDELOCK_BUILD=build python3 tests/bench/timers.py [--counts 1000,10000] [--servers 3]
 
 For each count, a new cluster runs that many one-shot timers that are due at the same time. It then
-gets that many recipes with one scheduled trigger each, which are also due together. Costs are the
-leader's CPU time. Exits with 1 if timers finish more than two seconds after their time.
+runs as many scheduled triggers that are due together: first ten in each recipe, and then one in
+each recipe, so that every run compiles a recipe. Costs are the leader's CPU time. Exits with 1 if
+timers finish more than two seconds after their time.
 """
 import argparse
+import os
+import signal
 import sys
 import time
 from typing import Any, Callable, Dict, List
 
-from measure import cpu_s, head, resident_bytes, row
+from measure import cpu_s, head, resident_bytes, row, seconds_until_served
 from tidelock import Cluster, Connection, begin, wait_for
 
 DAY_MS = 86400000
@@ -26,11 +29,13 @@ ONE_SHOTS = """return {
   end,
   _run = function(tx) tx:create("/one-shot/", nil, { sequential = true }) end,
 }"""
-SCHEDULED = """return {
-  on = { { every = %d, at = %d, run = "_run" } },
-  _run = function(tx) tx:create("/scheduled/", nil, { sequential = true }) end,
-  get = function() return %d end,
-}"""
+SCHEDULED = """local m = { on = {} }
+for i = 1, %d do
+  m.on[i] = { every = %d, at = %d, run = "_run" .. i }
+  m["_run" .. i] = function(tx) tx:create("%s/", nil, { sequential = true }) end
+end
+function m.get() return 1 end
+return m"""
 
 
 def now_ms() -> int:
@@ -61,26 +66,33 @@ def measure(count: int, servers: int, lead_s: float) -> Dict[str, int]:
     cluster = Cluster(servers)
     leader = cluster.leader()
     c, pid, result = cluster.connect(leader, 60), cluster.pid(leader), {"Timers and recipes": count}
-    c.call("create", "/one-shot", "")
-    c.call("create", "/scheduled", "")
+    for path in "/one-shot", "/tens", "/ones":
+        c.call("create", path, "")
     c.call("create", "/tidelock/recipes/once", ONE_SHOTS, parents=True)
     due_ms = now_ms() + 1000
     pipeline(c, count // 100, lambda _: ["call", "once.set", {"due": due_ms, "count": 100}])
     result["One-shot timers finish after, ms"] = late_ms(c, "/one-shot", count, due_ms)
 
-    def put(method: str, i: int) -> List[Any]:
-        return [method, "/tidelock/recipes/r%d" % i, SCHEDULED % (DAY_MS, due_ms % DAY_MS, i)]
-
-    due_ms = now_ms() + int(1000 + lead_s * count / 10)
-    pipeline(c, count, lambda i: put("create", i))
-    result["Scheduled triggers finish after, ms"] = late_ms(c, "/scheduled", count, due_ms)
-    result["Put, us"] = cost_us(pid, c, lambda i: put("set", i % 1000))
-    result["Call of one recipe, us"] = cost_us(pid, c, lambda _: ["call", "r0.get", None])
-    pipeline(c, count, lambda i: ["call", "r%d.get" % i, None])
+    for path, each in ("/tens", 10), ("/ones", 1):
+        due_ms = now_ms() + int(1000 + lead_s * count / each / 10)
+        source = SCHEDULED % (each, DAY_MS, due_ms % DAY_MS, path)
+        prefix = "/tidelock/recipes" + path
+        pipeline(c, count // each, lambda i: ["create", prefix + str(i), source])
+        result["Scheduled triggers, %d in each recipe, finish after, ms" % each] = late_ms(
+            c, path, count, due_ms)
+    result["Put, us"] = cost_us(
+        pid, c, lambda i: ["set", "/tidelock/recipes/ones%d" % (i % 1000), source])
+    result["Call of one recipe, us"] = cost_us(pid, c, lambda _: ["call", "ones0.get", None])
+    pipeline(c, count, lambda i: ["call", "ones%d.get" % i, None])
     result["Call of each recipe in turn, us"] = cost_us(
-        pid, c, lambda i: ["call", "r%d.get" % (i % count), None])
+        pid, c, lambda i: ["call", "ones%d.get" % (i % count), None])
     result["Leader's memory, MiB"] = resident_bytes(pid) >> 20
     assert cluster.leader() == leader, "the leader has changed"
+    if servers >= 3:
+        follower = cluster.nodes[cluster.follower()]
+        os.kill(pid, signal.SIGKILL)
+        outage_s = seconds_until_served(follower, time.monotonic())
+        result["Outage after the leader is killed, ms"] = round(outage_s * 1000)
     cluster.dev("stop")
     return result
 

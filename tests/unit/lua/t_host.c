@@ -161,6 +161,35 @@ static void more_recipes_than_states_work_all_the_same(void)
     bench_fini(&b);
 }
 
+static void rarely_used_recipes_share_a_state_and_no_data(void)
+{
+    char name[40];
+
+    fresh();
+    host_limit_cache(b.host, 1);
+    bench_recipe_put(&b, "library", BYTES_LIT("return { n = 0, f = pairs }"));
+    for (int i = 0; i < 8; i++) {
+        snprintf(name, sizeof name, "rare%d", i);
+        bench_recipe_put(&b, name, BYTES_LIT(
+            "local l = require 'library' l.n = l.n + 1 seen = (seen or 0) + 1 "
+            "return { f = function(tx, other) l.n = l.n + 1 "
+            "return l.n * 10 + seen + (other and tx:call(other) or 0) end, "
+            "hog = function() while true do end end }"));
+    }
+    bench_recipe_put(&b, "broken", BYTES_LIT("error('at the top')"));
+    bench_recipe_put(&b, "large", BYTES_LIT("local s = ('x'):rep(500000) return { f = function() return #s end }"));
+    STR(call("rare0.f", "nil"), "21"); /* fills the cache */
+    STR(call("rare1.f", "nil"), "21");
+    STR(call("rare2.f", "'rare3.f'"), "42");
+    OK(has(call("rare4.hog", "nil"), "over_budget"));
+    STR(call("rare0.f", "'rare5.f'"), "42");
+    OK(has(call("broken.f", "nil"), "at the top"));
+    STR(call("large.f", "nil"), "500000");
+    STR(call("rare6.f", "nil"), "21");
+    STR(call("rare6.f", "nil"), "21");
+    bench_fini(&b);
+}
+
 static void a_function_beyond_the_limit_on_statistics_is_throttled(void)
 {
     char name[40];
@@ -484,6 +513,7 @@ int main(void)
     TEST(a_source_is_checked_before_it_is_stored);
     TEST(a_check_leaves_the_recipe_in_use_as_it_is);
     TEST(more_recipes_than_states_work_all_the_same);
+    TEST(rarely_used_recipes_share_a_state_and_no_data);
     TEST(a_function_beyond_the_limit_on_statistics_is_throttled);
     TEST(a_failed_run_writes_nothing);
     TEST(a_refusal_carries_its_message_and_details);
