@@ -4,6 +4,7 @@
 
 #include "core/tree/path.h"
 #include "lua/api/tx_inside.h"
+#include "lua/api/zookeeper_locks.h"
 #include "lua/sandbox/fault.h"
 #include "lua/sandbox/text.h"
 
@@ -303,6 +304,37 @@ static _Noreturn void refuse_kind(lua_State *L, const struct subject *s,
                               RECIPES[kind]));
 }
 
+/* Counting the recipe's own children spares nearly every call a seek. */
+static bool has_foreign_children(const struct subject *s, enum recipe_kind own)
+{
+    uint64_t known = has_child(s, "queue");
+
+    for (const struct reserved_name *r = RESERVED_NAMES; r < RESERVED_NAMES_END; r++) {
+        if (r->kind == own && known < s->node.children) known += has_child(s, r->name);
+    }
+    return known < s->node.children;
+}
+
+/* ZooKeeper's recipes do not wait for a native holder, so the native recipe must not grant
+ * anything while they use the path. A lock or an election that is held grants nothing. */
+static void check_zookeeper_lock(lua_State *L, const struct subject *s,
+                                 enum recipe_kind own)
+{
+    uint32_t reads = 0;
+
+    if (own != LOCK && own != ELECTION && own != RWLOCK && own != SEMAPHORE) return;
+    if ((own == LOCK && has_child(s, "holder")) ||
+        (own == ELECTION && has_child(s, "leader")))
+        return;
+    if (!has_foreign_children(s, own)) return;
+    const bool found = zookeeper_lock_is_at(&s->run->tx->over.view, s->path, &reads);
+
+    tx_charge_read(L, s->run, reads * TX_READ_FUEL);
+    if (!found) return;
+    refuse_as(L, s, "is used by a ZooKeeper client's lock or election",
+              "use the same ZooKeeper recipe on it, or choose another path");
+}
+
 int tx_object_check_kind(lua_State *L)
 {
     struct tx_run *run = tx_run_of(L);
@@ -318,6 +350,7 @@ int tx_object_check_kind(lua_State *L)
         s.node.owner != 0 ? kind_of_ephemeral(L, &s) : other_kind(&s, own);
 
     if (found != NO_KIND && found != own) refuse_kind(L, &s, found);
+    if (lua_isnoneornil(L, AT_TOKEN)) check_zookeeper_lock(L, &s, own);
     if (s.node.owner != 0 && !lua_isnoneornil(L, AT_TOKEN) &&
         !is_named_like_grant(path, own)) {
         refuse_as(L, &s,

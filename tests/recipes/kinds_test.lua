@@ -134,6 +134,45 @@ for _, own in ipairs(GRANTS) do
   end)
 end
 
+local CURATOR <const> = "/p/_c_0b9d1c52-6f0e-4c57-9d3a-2f6d1e7a8b90-"
+local CONTENDER <const> = { ephemeral = true, sequential = true, parents = true }
+
+for _, prefix in ipairs { CURATOR .. "lock-", CURATOR .. "latch-", CURATOR .. "__READ__", CURATOR .. "__WRIT__",
+                          "/p/leases/_c_0b9d1c52-lease-", "/p/f0b9d1c5__lock__", "/p/0b9d1c52__rlock__" } do
+  test("nothing is granted while a ZooKeeper client has " .. prefix, function(t)
+    local contender <const> = t:session()
+    contender:create(prefix, "", CONTENDER)
+    for _, name in ipairs { "lock.acquire", "election.campaign", "rwlock.read", "rwlock.write" } do
+      is_refused(t, start(t:session(), name), "wrong_kind")
+    end
+    is_refused(t, start(t:session(), "semaphore.acquire", { limit = 1 }), "wrong_kind")
+    contender:close()
+    start(t:session(), "lock.acquire"):value()
+  end)
+end
+
+test("a holder can release after a ZooKeeper client came, and the lock does not pass on", function(t)
+  local holder <const> = t:session()
+  local grant <const> = start(holder, "lock.acquire"):value()
+  local waiting <const> = start(t:session(), "lock.acquire")
+  t:session():create(CURATOR .. "lock-", "", CONTENDER)
+  holder:call("lock.release", { path = grant.path, token = grant.token })
+  is_refused(t, waiting, "wrong_kind")
+end)
+
+test("Curator's lock is recognized after many other children", function(t)
+  for i = 1, 40 do t:create("/p/" .. i, "", { parents = true }) end
+  t:session():create(CURATOR .. "lock-", "", CONTENDER)
+  is_refused(t, start(t:session(), "lock.acquire"), "wrong_kind")
+end)
+
+test("other sequential children do not prevent a lock", function(t)
+  t:session():create("/p/member-", "", CONTENDER)
+  t:create("/p/lock-", "", { sequential = true })
+  start(t:session(), "lock.acquire"):value()
+  t:ok(t:exists("/p/holder"))
+end)
+
 test("a queue and a lock on its directory of items exclude each other", function(t)
   start(t, "queue.add", { value = "v" })
   is_refused(t, start(t:session(), "lock.acquire", {}, "/p/items"), "wrong_kind")
