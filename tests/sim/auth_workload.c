@@ -99,7 +99,8 @@ void auth_workload_op(struct world *w, uint64_t zxid, const struct op *op)
         memcmp(op->path.ptr, "/land", 5) != 0) {
         return;
     }
-    *l = (struct land_op){ .zxid = zxid, .kind = op->kind };
+    /* A copy sets the sequence counter as part of creating the node. */
+    *l = (struct land_op){ .zxid = zxid, .kind = op->sequence != 0 ? OP_CREATE : op->kind };
     memcpy(l->path, op->path.ptr, op->path.len);
     p->land_count++;
 }
