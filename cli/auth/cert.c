@@ -72,9 +72,10 @@ static bool is_name(const char *cluster)
     return *cluster != '\0' && strlen(cluster) <= TLS_CLUSTER_MAX;
 }
 
-int cert_make(const struct options *o, const char *folder, const char *cluster)
+int cert_make(const struct options *o, const char *folder, const char *cluster,
+              const char *hosts)
 {
-    const struct tls_cert_request order = { .cluster = cluster };
+    const struct tls_cert_request order = { .cluster = cluster, .host = hosts };
     struct output files[FILES] = { { CERT_CA_KEY, SECRET, { 0 } },
                                    { CERT_SERVER, SECRET, { 0 } },
                                    { CERT_CA, PUBLIC, { 0 } } };
@@ -99,27 +100,13 @@ int cert_make(const struct options *o, const char *folder, const char *cluster)
     return status;
 }
 
-int command_cert_new(const struct options *o)
-{
-    static const char told[] = CERT_CA_KEY
-        "      CA private key: signs server certificates; keep it off the "
-        "servers\n" CERT_SERVER
-        "  server certificate and key: copy to every server, readable only "
-        "by its user\n" CERT_CA "      CA certificate for clients; not secret\n";
-    static const char json[] = "{\"ca_key\":\"" CERT_CA_KEY "\",\"server\":\"" CERT_SERVER
-                               "\",\"ca\":\"" CERT_CA "\"}\n";
-    const int status = cert_make(o, "", o->words[0]);
-
-    return status != CLI_OK ? status
-                            : report_write(o->command, bytes_str(o->json ? json : told));
-}
-
-/* Joins the words with commas. A valid host needs no quoting in a file name or in JSON. */
-static int take_hosts(const struct options *o, struct buf *hosts)
+/* Joins the words from `first` on with commas. A valid host needs no quoting in a file name or
+ * in JSON. */
+static int take_hosts(const struct options *o, size_t first, struct buf *hosts)
 {
     enum { HOST_BYTES_MAX = 250 }; /* with ".pem", it must fit in a file name */
 
-    for (size_t i = 0; i < o->words_count; i++) {
+    for (size_t i = first; i < o->words_count; i++) {
         const struct bytes host = bytes_str(o->words[i]);
         const enum tls_name_kind kind = tls_name_kind_of(host);
 
@@ -134,6 +121,24 @@ static int take_hosts(const struct options *o, struct buf *hosts)
         buf_put_u8(hosts, i + 1 < o->words_count ? ',' : '\0');
     }
     return CLI_OK;
+}
+
+int command_cert_new(const struct options *o)
+{
+    static const char told[] = CERT_CA_KEY
+        "      CA private key: signs server certificates; keep it off the "
+        "servers\n" CERT_SERVER
+        "  server certificate and key: copy to every server, readable only "
+        "by its user\n" CERT_CA "      CA certificate for clients; not secret\n";
+    static const char json[] = "{\"ca_key\":\"" CERT_CA_KEY "\",\"server\":\"" CERT_SERVER
+                               "\",\"ca\":\"" CERT_CA "\"}\n";
+    struct buf hosts = { 0 };
+    int status = take_hosts(o, 1, &hosts);
+
+    if (status == CLI_OK) status = cert_make(o, "", o->words[0], (const char *) hosts.ptr);
+    buf_fini(&hosts);
+    return status != CLI_OK ? status
+                            : report_write(o->command, bytes_str(o->json ? json : told));
 }
 
 static int issue(const struct options *o, const char *hosts, struct output *file)
@@ -153,7 +158,7 @@ int command_cert_issue(const struct options *o)
     char name[NAME_MAX + 1];
     struct output file = { .name = name, .mode = SECRET };
     struct buf hosts = { 0 }, text = { 0 };
-    int status = take_hosts(o, &hosts);
+    int status = take_hosts(o, 0, &hosts);
 
     snprintf(name, sizeof name, "%.250s.pem", o->words[0]);
     if (status == CLI_OK) status = issue(o, (const char *) hosts.ptr, &file);

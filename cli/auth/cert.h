@@ -34,7 +34,8 @@
 /* clang-format on */
 
 /* Creates all three files in `folder`, or none if any exists already. Prints any error,
- * and returns the exit status. */
-int cert_make(const struct options *o, const char *folder, const char *cluster);
+ * and returns the exit status. `hosts` is comma-separated, or NULL. */
+int cert_make(const struct options *o, const char *folder, const char *cluster,
+              const char *hosts);
 
 #endif

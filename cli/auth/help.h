@@ -7,7 +7,8 @@
     "Creates a certificate authority (CA) and server.pem. Copy server.pem to every server\n" \
     "and set `tls` to its path. Keep it secret: anyone who has it can act as a server of\n" \
     "the cluster. Clients use ca.pem. Existing files are never overwritten, and the\n"      \
-    "certificates do not expire."
+    "certificates do not expire. server.pem also lists each HOST, a DNS name or an IP\n"    \
+    "address, for clients that verify host names, such as ZooKeeper's Java client."
 
 #define USER_ADD_HELP                                                                       \
     "Writes NAME.access, which contains the server addresses, the CA certificate and the\n" \

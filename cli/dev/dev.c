@@ -284,7 +284,7 @@ static int secure(const struct options *o)
     if (!options_given(o, FLAG_SECURE)) return 0;
     const int status = add_secure_flags(o);
 
-    return status != 0 ? status : cert_make(o, state.dir, "dev");
+    return status != 0 ? status : cert_make(o, state.dir, "dev", NULL);
 }
 
 /* New server flags replace the saved ones, except those that --secure added. */

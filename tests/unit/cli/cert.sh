@@ -45,4 +45,10 @@ try it_is_valid_for_its_address openssl verify -CAfile ca.pem -verify_ip 10.0.0.
 try it_has_the_role_of_a_server sh -c "'$tidelock' cert show db1.example.pem | grep -q ' tidelock:server:prod '"
 try a_host_with_a_port_is_refused status 2 "$tidelock" cert issue db2:7400
 try issuing_needs_the_key_of_the_ca status 1 sh -c "cd half && '$tidelock' cert issue db2"
+mkdir hosts && cd hosts || exit 1
+try a_new_cluster_rejects_a_host_with_a_port status 2 "$tidelock" cert new prod db1:2181
+try a_new_cluster_can_list_its_hosts "$tidelock" cert new prod db1.example 10.0.0.2
+try the_shared_file_has_the_name openssl verify -x509_strict -CAfile ca.pem -verify_hostname db1.example server.pem
+try the_shared_file_has_the_address openssl verify -CAfile ca.pem -verify_ip 10.0.0.2 server.pem
+try the_cluster_name_is_not_a_host status 2 openssl verify -CAfile ca.pem -verify_hostname prod server.pem
 finish
