@@ -41,7 +41,7 @@ static const char *complaint_of(int reason)
     return NULL;
 }
 
-static const char *text_of(int reason)
+static const char *text_of(const struct tls_conn *s, int reason)
 {
     switch (reason) {
     case SSL_R_WRONG_VERSION_NUMBER:
@@ -55,7 +55,12 @@ static const char *text_of(int reason)
     case SSL_R_TLSV1_ALERT_PROTOCOL_VERSION:
     case SSL_R_VERSION_TOO_LOW:
     case SSL_R_NO_PROTOCOLS_AVAILABLE:
-        return "does not support TLS 1.3, which is required";
+        return SSL_get_min_proto_version(s->ssl) == TLS1_2_VERSION
+                   ? "supports neither TLS 1.2 nor TLS 1.3, one of which is required"
+                   : "does not support TLS 1.3, which is required";
+    case SSL_R_NO_SHARED_CIPHER:
+        return "offers no accepted cipher: enable AES-GCM or ChaCha20, with ECDHE in TLS "
+               "1.2";
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
         return "presented no certificate: only servers of this cluster may connect to this "
                "port";
@@ -72,7 +77,7 @@ void words_of_failure(const struct tls_conn *s, char why[TLS_WHY_MAX])
     const unsigned long error = ERR_peek_error();
     const int reason = ERR_GET_REASON(error);
     const char *other = words_of_other(s->kind), *complaint = complaint_of(reason);
-    const char *text = text_of(reason), *raw = ERR_reason_error_string(error);
+    const char *text = text_of(s, reason), *raw = ERR_reason_error_string(error);
 
     if (complaint != NULL) {
         snprintf(why, TLS_WHY_MAX, "%s rejected the certificate of %s: %s", other,

@@ -175,6 +175,9 @@ static SSL_CTX *context_new(struct load *l)
     CHECK(SSL_CTX_set_min_proto_version(c, TLS1_3_VERSION) == 1);
     CHECK(SSL_CTX_set_ciphersuites(c, "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:"
                                       "TLS_CHACHA20_POLY1305_SHA256") == 1);
+    /* These two apply only after tls_allow_version_1_2(). */
+    CHECK(SSL_CTX_set_cipher_list(c, "ECDHE+AESGCM:ECDHE+CHACHA20") == 1);
+    SSL_CTX_set_options(c, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET);
     CHECK(SSL_CTX_set_num_tickets(c, 0) == 1);     /* nothing is resumed */
     SSL_CTX_set_max_cert_list(c, CHAIN_BYTES_MAX); /* of a stranger */
     SSL_CTX_set_session_cache_mode(c, SSL_SESS_CACHE_OFF);

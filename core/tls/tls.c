@@ -129,6 +129,11 @@ void tls_expect(struct tls_conn *s, const char *cluster, const char *by)
     snprintf(s->by, sizeof s->by, "%s", by);
 }
 
+void tls_allow_version_1_2(struct tls_conn *s)
+{
+    if (is_usable(s)) CHECK(SSL_set_min_proto_version(s->ssl, TLS1_2_VERSION) == 1);
+}
+
 /* The queue of errors belongs to the thread, and an old one would be taken for a new one.
  */
 static void enter(struct tls_conn *s, struct bytes in, struct buf *out)

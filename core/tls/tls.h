@@ -1,4 +1,4 @@
-/* tls.h -- one TLS 1.3 connection that works on byte buffers, without a socket.
+/* tls.h -- one TLS connection that works on byte buffers, without a socket.
  *
  *     received bytes -> tls_open() -> plaintext, and sometimes records to send back
  *     plaintext      -> tls_put()  -> records to send
@@ -34,6 +34,9 @@ void tls_free(struct tls_conn *s); /* NULL is fine */
 /* Of a client, before tls_begin(): servers that name another cluster are refused. `by`
  * says so: the name of a file, for tls_error(). */
 void tls_expect(struct tls_conn *s, const char *cluster, const char *by);
+/* A connection requires TLS 1.3 unless this is called before the handshake. TLS 1.2 is limited
+ * to forward-secret AEAD ciphers, without renegotiation. */
+void tls_allow_version_1_2(struct tls_conn *s);
 
 /* The side that dials begins: appends its first record. */
 bool tls_begin(struct tls_conn *s, struct buf *wire);

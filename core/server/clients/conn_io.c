@@ -178,6 +178,7 @@ static void tls_accept_open(struct conn *c)
         (struct tls_accept){ .keyring =
                                  c->stream.type == UV_TCP ? c->service->keyring : NULL,
                              .kind = TLS_SERVICE,
+                             .allows_tls_1_2 = c->wire->allows_tls_1_2,
                              .out = &c->out,
                              .owner = &owner,
                              .ctx = c };

@@ -42,6 +42,7 @@ struct client_protocol {
     uint32_t methods_count;
     /* Responses are sent in request order, whichever job finishes first: replies.h. */
     bool in_order;
+    bool allows_tls_1_2; /* otherwise clients need TLS 1.3 */
     /* The error text for a connection that sends nothing for CONN_HELLO_MS, or does not
      * start with the handshake. The handshake is complete once auth_hello() succeeds. */
     const char *greet_first;

@@ -115,6 +115,7 @@ static void begin(struct tls_accept *g, struct bytes received)
     }
     g->state = TLS_ACCEPT_HANDSHAKING;
     g->tls_conn = tls_new(g->keyring->keys, g->kind, NULL);
+    if (g->allows_tls_1_2) tls_allow_version_1_2(g->tls_conn);
     out_hold(g->out);
 }
 

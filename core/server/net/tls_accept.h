@@ -27,6 +27,7 @@ struct tls_accept_owner {
 struct tls_accept {
     struct keyring *keyring; /* NULL: all is plain */
     enum tls_kind kind;
+    bool allows_tls_1_2;
     struct out *out;
     const struct tls_accept_owner *owner;
     void *ctx;

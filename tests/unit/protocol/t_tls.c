@@ -39,6 +39,35 @@ static bool says(const struct tls_rig_side *s, const char *part)
     return false;
 }
 
+static bool accepts_old_client(bool allows_1_2, int version, const char *ciphers)
+{
+    struct tls_keys *client = tls_rig_keys("prod.pem", true);
+    struct tls_keys *server = tls_rig_keys("prod.pem", false);
+    struct tls_rig_pair p;
+
+    SSL_CTX_set_security_level(client->context, 0);
+    OK(SSL_CTX_set_min_proto_version(client->context, version) == 1);
+    OK(SSL_CTX_set_max_proto_version(client->context, version) == 1);
+    OK(SSL_CTX_set_cipher_list(client->context, ciphers) == 1);
+    tls_rig_pair_make(&p, client, server, TLS_CLIENT, NULL);
+    if (allows_1_2) tls_allow_version_1_2(p.accepts.tls_conn);
+    tls_rig_run(&p, SIZE_MAX);
+    const bool accepted = tls_is_server(p.accepts.tls_conn);
+
+    tls_rig_pair_free(&p);
+    tls_keys_drop(client);
+    tls_keys_drop(server);
+    return accepted;
+}
+
+static void tls_1_2_needs_permission_and_a_modern_cipher(void)
+{
+    OK(accepts_old_client(true, TLS1_2_VERSION, "ALL"));
+    OK(!accepts_old_client(false, TLS1_2_VERSION, "ALL"));
+    OK(!accepts_old_client(true, TLS1_2_VERSION, "ECDHE-ECDSA-AES128-SHA256"));
+    OK(!accepts_old_client(true, TLS1_1_VERSION, "ALL"));
+}
+
 static void servers_with_the_same_file_talk_both_ways(void)
 {
     struct tls_rig_pair p;
@@ -349,6 +378,7 @@ int main(void)
 {
     begin();
     TEST(servers_with_the_same_file_talk_both_ways);
+    TEST(tls_1_2_needs_permission_and_a_modern_cipher);
     TEST(it_does_not_matter_how_the_bytes_are_cut);
     TEST(a_connection_that_rests_goes_on_where_it_was);
     TEST(what_is_said_is_not_in_the_wire_and_comes_whole_however_long);
