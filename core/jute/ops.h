@@ -71,6 +71,7 @@ enum jute_error {
     JUTE_NOT_EMPTY = -111,
     JUTE_INVALID_ACL = -114,
     JUTE_AUTH_FAILED = -115,
+    JUTE_READ_ONLY = -119, /* ZooKeeper calls it NotReadOnly */
     JUTE_NO_WATCHER = -121,
     JUTE_RECONFIG_DISABLED = -123,
     JUTE_QUOTA_EXCEEDED = -125,

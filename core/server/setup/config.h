@@ -44,6 +44,7 @@ struct config {
     bool admin_inside_all;              /* its page is for others than this machine, too */
     bool admin_data;                    /* the page shows what nodes hold */
     struct address zookeeper; /* listen here for ZooKeeper's clients; or not given */
+    bool zookeeper_read_only;
     struct address advertise; /* what clients are told; `client` unless given */
     struct address peer;      /* listen here for servers; our members' entry unless given */
     struct address members[NODES_MAX]; /* by id - 1; not given: no such member */

@@ -405,6 +405,10 @@ static const struct config_key keys[] = {
       "Address on which to listen for ZooKeeper clients, usually with port 2181. "
       "Default: disabled",
       .set = set_zookeeper, .expected = "host:port or [v6]:port" },
+    { "zookeeper-read-only", CONFIG_SWITCH,
+      "While this server has no quorum, serve possibly stale reads to ZooKeeper clients "
+      "that allow read-only mode. Default: no",
+      AT(zookeeper_read_only) },
     { "advertise", CONFIG_PARSED,
       "Address that the cluster announces to clients for this server. Default: the "
       "value of client",

@@ -35,6 +35,7 @@ struct zk_conn {
     uint64_t seq;         /* the session's highest sequence number: connect.h */
     uint64_t zxid;        /* the newest sent to the client; it must never decrease */
     bool tells_read_only; /* in the answer to its connect request */
+    bool read_only;       /* read_only.h */
     bool spoke;           /* it sent a message since the last renewal */
     struct buf digests;   /* its identities: names with hashes, each by buf_put_bytes() */
     uint32_t ids_count;

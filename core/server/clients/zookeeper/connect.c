@@ -11,13 +11,13 @@
 #include "core/server/clients/authenticate.h"
 #include "core/server/clients/zookeeper/write_builder.h"
 #include "core/server/clients/zookeeper/large_listing.h"
+#include "core/server/clients/zookeeper/read_only.h"
 #include "core/session/session.h"
 
 enum {
     CONNECT_BYTES_MIN = 28, /* with a null password */
     SWEEP_MS = 1000,
     REFUSED_LINE_MS = 10000, /* between two lines about refused clients */
-    LEADERLESS_MS = 1000,    /* then clients look for a server that serves */
 };
 
 /* --- the request --- */
@@ -58,15 +58,21 @@ bool zk_connect_request(struct conn *c, struct bytes message)
     if (r.bad) return false;
     own->timeout_ms = timeout_of(timeout);
     own->tells_read_only = reader_left(&r) > 0; /* who did not ask cannot read it */
+    const bool read_only = read_u8(&r) != 0 && zk_serves_read_only(c->service);
     /* It would go back in time here. */
     if ((int64_t) seen > 0 && seen > driver_zxid(c->service->driver)) return false;
     const char *why;
     if (auth_hello(c, (struct bytes){ 0 }, &why) != 0) return false;
-    zk_create_acl_marker(c);
+    if (!read_only) zk_create_acl_marker(c);
     struct job *j = dispatch_job(c);
     if (j == NULL) return false;
     j->method = ZK_CONNECT;
     c->one_by_one = true; /* what comes behind waits for the session */
+    if (read_only) {
+        dispatch_request(j, zk_read_only_connect(j, session, password) ? 0 : ERR_NO_QUORUM,
+                         NULL);
+        return true;
+    }
     if (session == 0) {
         job_build_open(j, own->timeout_ms);
     } else if (password.len == SESSION_SECRET_BYTES) {
@@ -122,6 +128,7 @@ static void answer(struct buf *out, const struct job *j, uint64_t timeout_ms,
                    uint64_t session)
 {
     static const uint8_t nothing[SESSION_SECRET_BYTES];
+    const struct zk_conn *own = zk_conn_of(j->conn);
     const uint8_t *secret = session == 0 ? nothing : j->secret;
     const size_t begun = out->len;
 
@@ -130,7 +137,7 @@ static void answer(struct buf *out, const struct job *j, uint64_t timeout_ms,
     jute_put_int(out, (int32_t) timeout_ms);
     jute_put_long(out, (int64_t) session);
     jute_put_bytes(out, bytes_of(secret, sizeof j->secret));
-    if (zk_conn_of(j->conn)->tells_read_only) jute_put_bool(out, false);
+    if (own->tells_read_only) jute_put_bool(out, own->read_only);
     jute_set_int(out, begun, (int32_t) (out->len - begun - 4));
 }
 
@@ -171,6 +178,10 @@ int zk_connect_attached(struct buf *out, struct job *j)
     struct session s;
     int code = 0;
 
+    if (own->read_only) {
+        begin(out, j, own->session);
+        return 0;
+    }
     if (!session_read(driver_view(j->conn->service->driver), j->renew, &s)) {
         code = ERR_SESSION_EXPIRED;
     } else if (!bytes_equal_secret(bytes_of(s.secret, sizeof s.secret),
@@ -202,7 +213,9 @@ static void look_after(struct conn *c, bool leaderless)
     struct session s;
 
     if (own->session == 0) return;
-    if (leaderless) {
+    if (own->read_only) {
+        zk_read_only_sweep(c);
+    } else if (leaderless) {
         conn_end(c);
     } else if (!session_read(driver_view(d), own->session, &s)) {
         /* The response to closeSession follows the deletion of the last ephemeral node. */
@@ -220,7 +233,7 @@ void zk_look_after(struct service *s, void *all)
     zk_listings_turn(s, own);
     if (now_ms - own->swept_ms < SWEEP_MS) return;
     own->swept_ms = now_ms;
-    const bool leaderless = driver_age(s->driver).leaderless_ms > LEADERLESS_MS;
+    const bool leaderless = zk_is_leaderless(s);
     LIST_EACH(at, &s->conns)
     {
         struct conn *c = CONTAINER_OF(at, struct conn, member);

@@ -10,6 +10,8 @@
 
 #include "core/base/check.h"
 #include "core/server/clients/authenticate.h"
+#include "core/server/clients/zookeeper/ensemble.h"
+#include "core/server/clients/zookeeper/read_only.h"
 #include "core/server/clients/zookeeper/watch_report.h"
 #include "core/tree/node.h"
 
@@ -55,6 +57,7 @@ static const char *mode_of(const struct conn *c)
     const struct roster *roster = driver_roster(d);
     const struct member *self = roster_find(roster, c->service->config->id);
 
+    if (zk_serves_read_only(c->service)) return "read-only";
     if (r.leader == 0) return NULL;
     if (roster->count <= 1) return "standalone";
     if (self != NULL && self->kind != MEMBER_VOTER) return "observer";
@@ -240,6 +243,7 @@ static void say_mntr(struct buf *out, struct conn *c)
                (uint64_t) files.rlim_cur);
     buf_printf(out, "zk_uptime\t%" PRIu64 "\n",
                uv_now(c->service->loop) - c->service->started_ms);
+    zk_ensemble_put_metrics(out, c->service);
 }
 
 static void say_conf(struct buf *out, struct conn *c)
@@ -326,7 +330,8 @@ static void say_ruok(struct buf *out, struct conn *c)
 
 static void say_isro(struct buf *out, struct conn *c)
 {
-    buf_printf(out, "%s", mode_of(c) == NULL ? "null" : "rw");
+    if (zk_serves_read_only(c->service)) buf_put_text(out, "ro");
+    else buf_put_text(out, mode_of(c) == NULL ? "null" : "rw");
 }
 
 /* --- the table --- */

@@ -10,6 +10,7 @@
 #include "core/server/clients/zookeeper/acl_store.h"
 #include "core/server/clients/zookeeper/watches.h"
 #include "core/server/clients/zookeeper/reply_context.h"
+#include "core/server/clients/zookeeper/read_only.h"
 #include "core/server/clients/zookeeper/reads.h"
 #include "core/server/clients/zookeeper/four_letter.h"
 #include "core/server/clients/zookeeper/writes.h"
@@ -62,6 +63,7 @@ static bool must_wait(struct conn *c, struct bytes frame)
 
 static void ask(struct job *j, int32_t type, struct bytes body)
 {
+    if (zk_conn_of(j->conn)->read_only && zk_read_only_intercepts(j, type)) return;
     switch (type) {
     case JUTE_CREATE:
     case JUTE_CREATE2:
@@ -187,6 +189,7 @@ static void moved(struct conn *c, uint64_t session)
 const struct client_protocol ZOOKEEPER_PROTOCOL = {
     .name = "zookeeper",
     .in_order = true,
+    .allows_tls_1_2 = true, /* the default of Java clients up to 3.8 */
     .greet_first = "no connect request was received",
     .conn_bytes = sizeof(struct zk_conn),
     .service_bytes = sizeof(struct zk_all),

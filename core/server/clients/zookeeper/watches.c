@@ -113,13 +113,14 @@ int zk_check_watches(struct job *j, const struct jute_ask *ask, bool removes)
 
 /* --- events --- */
 
-static void put_event(struct buf *out, enum event_type type, struct bytes path)
+static void put_event(struct buf *out, enum event_type type, struct bytes path,
+                      int64_t zxid)
 {
     const size_t begun = out->len;
 
     jute_put_int(out, 0);
     jute_put_int(out, EVENT_XID);
-    jute_put_long(out, NO_ZXID);
+    jute_put_long(out, zxid);
     jute_put_int(out, JUTE_OK);
     jute_put_int(out, (int32_t) type);
     jute_put_int(out, CONNECTED);
@@ -174,7 +175,7 @@ void zk_events(struct conn *c, uint64_t zxid, const struct changes *changes,
         if (firings[i].event == last) continue;
         last = firings[i].event;
         if (!may_hear(c, e, zxid)) continue;
-        put_event(conn_out(c), type_of(e), e->path);
+        put_event(conn_out(c), type_of(e), e->path, (int64_t) zxid);
     }
 }
 
@@ -211,7 +212,7 @@ bool zk_set_watches(struct buf *out, struct job *j, const struct jute_ask *ask)
             const int type = hidden ? 0 : missed(there ? &n : NULL, list, ask->long_number);
 
             if (type != 0) {
-                put_event(out, (enum event_type) type, path);
+                put_event(out, (enum event_type) type, path, NO_ZXID);
             } else if (zk_watch(j, path, marks[list]) != JUTE_OK || j->ends) {
                 j->ends = true; /* the client ignores this reply, and would miss events */
                 return false;

@@ -1,0 +1,54 @@
+#include "core/server/clients/zookeeper/ensemble.h"
+
+#include <inttypes.h>
+
+#include "core/machine/resolver/reachable_members.h"
+
+enum { SYNCED_LAG_SLOTS_MAX = 10000 }; /* the threshold of the cluster's health report */
+
+/* --- mntr --- */
+
+static nodes_set synced_among(struct driver *d, nodes_set members)
+{
+    const uint64_t chosen = driver_status(d).chosen;
+
+    for (uint32_t id = 1; id <= NODES_MAX; id++) {
+        if ((members & node_bit(id)) != 0 &&
+            driver_member_chosen(d, id) + SYNCED_LAG_SLOTS_MAX <= chosen) {
+            members &= ~node_bit(id);
+        }
+    }
+    return members;
+}
+
+static void put_count(struct buf *out, const char *key, nodes_set members)
+{
+    buf_printf(out, "zk_%s\t%d\n", key, __builtin_popcount(members));
+}
+
+static void put_followers(struct buf *out, const struct service *s, nodes_set voters)
+{
+    struct driver *d = s->driver;
+    const nodes_set others =
+        resolver_reachable(driver_resolver(d)) & ~node_bit(s->config->id);
+    const nodes_set synced = synced_among(d, others);
+
+    put_count(out, "learners", others);
+    put_count(out, "followers", others); /* the name before ZooKeeper 3.6 */
+    put_count(out, "synced_followers", synced & voters);
+    put_count(out, "synced_non_voting_followers", 0);
+    put_count(out, "synced_observers", synced & ~voters);
+    buf_printf(out, "zk_pending_syncs\t%" PRIu64 "\n", driver_status(d).pending_reads);
+}
+
+void zk_ensemble_put_metrics(struct buf *out, const struct service *s)
+{
+    const struct roster *roster = driver_roster(s->driver);
+    const nodes_set voters = roster_sets(roster).voters;
+    const uint32_t leader = driver_status(s->driver).leader;
+
+    if (roster->count <= 1) return;
+    put_count(out, "quorum_size", voters);
+    if (leader != 0) buf_printf(out, "zk_leader_id\t%u\n", leader);
+    if (leader == s->config->id) put_followers(out, s, voters);
+}
