@@ -21,6 +21,8 @@ import java.util.Map;
 import java.util.function.Consumer;
 import org.msgpack.core.MessageInsufficientBufferException;
 import org.msgpack.core.MessagePack;
+import org.msgpack.core.buffer.MessageBuffer;
+import org.msgpack.core.buffer.MessageBufferInput;
 
 /**
  * One connection to a server. Sending never blocks: one thread writes the queued requests in order, and one thread
@@ -28,8 +30,8 @@ import org.msgpack.core.MessagePack;
  */
 final class Connection {
     private static final int BUFFER_BYTES = 64 << 10;
-    /** The application starts on these responses while the reader decodes more. */
-    private static final int BATCH_MAX = 32;
+    /** So many messages in one read show that the application pipelines its requests. */
+    private static final int PIPELINED_MIN = 8;
 
     final Address address;
     List<?> features = List.of();
@@ -46,6 +48,8 @@ final class Connection {
     private Consumer<List<Received>> receiver;
     private int lastId;
     private volatile String closeReason;
+    private volatile boolean pipelined;
+    private Input source;
     private Decoder in;
     private OutputStream out;
 
@@ -80,8 +84,8 @@ final class Connection {
             input = new ChannelInput(channel);
             out = new ChannelOutput(channel);
         }
-        in = new Decoder(
-                new MessagePack.UnpackerConfig().withBufferSize(BUFFER_BYTES).newUnpacker(new TimedInput(input)));
+        source = new Input(input);
+        in = new Decoder(MessagePack.newDefaultUnpacker(source));
     }
 
     void send(String method, Handler handler, Object... params) {
@@ -128,6 +132,11 @@ final class Connection {
             while (outgoing.isEmpty() && !isClosed()) {
                 outgoing.wait();
             }
+        }
+        if (pipelined) {
+            Thread.yield(); // a system call costs more than a request, so the runnable callers first add theirs
+        }
+        synchronized (outgoing) {
             for (int bytes = 0; bytes < BUFFER_BYTES && !outgoing.isEmpty() && !isClosed();) {
                 bytes += outgoing.getFirst().message.size();
                 batch.add(outgoing.removeFirst());
@@ -144,14 +153,12 @@ final class Connection {
         receiver = batchReceiver;
         while (!isClosed()) {
             incoming.add(receive());
-            if (incoming.size() >= BATCH_MAX) {
-                passOnBatch();
-            }
         }
     }
 
     private void passOnBatch() {
         if (!incoming.isEmpty()) {
+            pipelined = incoming.size() >= PIPELINED_MIN;
             receiver.accept(incoming);
             incoming.clear();
         }
@@ -160,13 +167,23 @@ final class Connection {
     private Received receive() throws IOException {
         long before = in.bytesRead();
         try {
-            if (in.read() instanceof List<?> message && message.size() >= 3) {
+            List<?> get = in.hasNext() ? matchGet((int) (before - source.bytesBefore)) : null;
+            if ((get != null ? get : in.read()) instanceof List<?> message && message.size() >= 3) {
                 return new Received(message, (int) (in.bytesRead() - before));
             }
         } catch (MessageInsufficientBufferException e) {
             throw new IOException("the server closed the connection", e);
         }
         throw new IOException("the peer does not use Tidelock's client protocol: check the port");
+    }
+
+    private List<?> matchGet(int offset) throws IOException {
+        var response = new GetResponse(source.buffer, offset, source.length);
+        List<?> message = response.match();
+        if (message != null) {
+            in.skip(response.end() - offset);
+        }
+        return message;
     }
 
     /** Passes a response to its handler. */
@@ -204,36 +221,46 @@ final class Connection {
         }
     }
 
-    private abstract static class BulkInput extends InputStream {
-        @Override
-        public final int read() throws IOException {
-            byte[] one = new byte[1];
-            return read(one, 0, 1) < 0 ? -1 : one[0] & 0xff;
-        }
-    }
+    private final class Input implements MessageBufferInput {
+        final byte[] buffer = new byte[BUFFER_BYTES];
+        int length;
+        /** The number of bytes that were received before those in the buffer. */
+        long bytesBefore;
+        private final InputStream stream;
 
-    private final class TimedInput extends BulkInput {
-        private final InputStream source;
-
-        TimedInput(InputStream source) {
-            this.source = source;
+        Input(InputStream stream) {
+            this.stream = stream;
         }
 
         @Override
-        public int read(byte[] bytes, int offset, int length) throws IOException {
+        public MessageBuffer next() throws IOException {
             passOnBatch();
-            int count = source.read(bytes, offset, length);
+            int count = stream.read(buffer);
             receivedAt = System.nanoTime();
-            return count;
+            if (count < 0) {
+                return null;
+            }
+            bytesBefore += length;
+            length = count;
+            return MessageBuffer.wrap(buffer, 0, count);
         }
+
+        @Override
+        public void close() { } // the connection owns the stream
     }
 
     /** In Java 17, the streams of java.nio.channels.Channels cannot read and write at the same time. */
-    private static final class ChannelInput extends BulkInput {
+    private static final class ChannelInput extends InputStream {
         private final SocketChannel channel;
 
         ChannelInput(SocketChannel channel) {
             this.channel = channel;
+        }
+
+        @Override
+        public int read() throws IOException {
+            byte[] one = new byte[1];
+            return read(one, 0, 1) < 0 ? -1 : one[0] & 0xff;
         }
 
         @Override

@@ -9,6 +9,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.msgpack.core.MessageFormat;
+import org.msgpack.core.MessageIntegerOverflowException;
 import org.msgpack.core.MessageUnpacker;
 
 /** Reads MessagePack as null, Boolean, Long, Double, String, byte[], List or Map. One thread uses it. */
@@ -31,6 +32,15 @@ final class Decoder {
         return in.getTotalReadBytes();
     }
 
+    /** Blocks until a byte is buffered. Returns false at the end of the input. */
+    boolean hasNext() throws IOException {
+        return in.hasNext();
+    }
+
+    void skip(int bytes) throws IOException {
+        in.readPayloadAsReference(bytes);
+    }
+
     Object read() throws IOException {
         return value(Values.DEPTH_MAX);
     }
@@ -39,15 +49,13 @@ final class Decoder {
         if (levels < 0) {
             throw new IOException("a received value is nested too deeply");
         }
-        var format = in.getNextFormat();
-        return switch (format.getValueType()) {
+        return switch (in.getNextFormat().getValueType()) {
             case NIL -> {
                 in.unpackNil();
                 yield null;
             }
             case BOOLEAN -> in.unpackBoolean();
-            // Unsigned identifiers above Long.MAX_VALUE keep their 64 bits.
-            case INTEGER -> format == MessageFormat.UINT64 ? in.unpackBigInteger().longValue() : in.unpackLong();
+            case INTEGER -> integer();
             case FLOAT -> in.unpackDouble();
             case STRING -> textOrBytes(payload(in.unpackRawStringHeader()));
             case BINARY -> payload(in.unpackBinaryHeader());
@@ -55,6 +63,15 @@ final class Decoder {
             case MAP -> map(levels);
             case EXTENSION -> throw new IOException("the protocol does not use MessagePack extension types");
         };
+    }
+
+    /** Unsigned identifiers above Long.MAX_VALUE keep their 64 bits. */
+    private long integer() throws IOException {
+        try {
+            return in.unpackLong();
+        } catch (MessageIntegerOverflowException e) {
+            return e.getBigInteger().longValue();
+        }
     }
 
     private List<Object> list(int levels) throws IOException {
