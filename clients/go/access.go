@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 )
 
@@ -92,7 +93,9 @@ func (a *access) parse(text string) (blocks []*pem.Block, err error) {
 	for _, line := range strings.Split(text, "\n") {
 		line = strings.TrimSpace(line)
 		if block == nil && !strings.HasPrefix(line, "-----BEGIN ") {
-			a.setting(line)
+			if err := a.setting(line); err != nil {
+				return nil, err
+			}
 			continue
 		}
 		block = append(append(block, line...), '\n')
@@ -110,17 +113,52 @@ func (a *access) parse(text string) (blocks []*pem.Block, err error) {
 	return blocks, nil
 }
 
-func (a *access) setting(line string) {
+// setting takes a line outside the PEM blocks.
+func (a *access) setting(line string) (err error) {
+	if strings.HasPrefix(line, "#") || strings.HasPrefix(line, ";") {
+		return nil
+	}
+	if strings.Contains(line, "-----END ") {
+		return errors.New("an END line has no BEGIN line: copy or remove the whole block")
+	}
 	name, value, found := strings.Cut(line, "=")
 	if !found {
-		return
+		return nil
 	}
-	switch value = strings.TrimSpace(value); strings.TrimSpace(name) {
-	case "cluster":
-		a.cluster = value
-	case "servers":
-		a.servers = value
-	case "key":
-		a.key = value
+	name = strings.ToLower(strings.TrimSpace(name))
+	for meant, field := range map[string]*string{"cluster": &a.cluster, "servers": &a.servers, "key": &a.key} {
+		if name == meant {
+			*field, err = settingValue(name, strings.TrimSpace(value))
+		} else if isTypo(name, meant) {
+			err = fmt.Errorf("unknown setting '%s'; did you mean %s?", name, meant)
+		}
 	}
+	return err
+}
+
+var (
+	quotedValue  = regexp.MustCompile(`^(?:"([^"]*)"|'([^']*)')[\s\p{Z}]*(?:#.*)?$`)
+	valueComment = regexp.MustCompile(`(?:^|[\s\p{Z}])#.*`)
+)
+
+func settingValue(name, value string) (string, error) {
+	if quoted := quotedValue.FindStringSubmatch(value); quoted != nil {
+		return quoted[1] + quoted[2], nil
+	}
+	if strings.HasPrefix(value, `"`) || strings.HasPrefix(value, "'") {
+		return "", fmt.Errorf("%s must end with its closing quote or a comment (#)", name)
+	}
+	return strings.TrimSpace(valueComment.ReplaceAllString(value, "")), nil
+}
+
+// isTypo reports whether one character was added, omitted or replaced, or two were swapped.
+func isTypo(word, meant string) bool {
+	switch {
+	case word == "" || meant == "":
+		return len(word)+len(meant) <= 1
+	case word[0] == meant[0]:
+		return isTypo(word[1:], meant[1:])
+	}
+	return word == meant[1:] || word[1:] == meant[1:] || word[1:] == meant ||
+		len(meant) >= 2 && word == meant[1:2]+meant[:1]+meant[2:]
 }

@@ -48,7 +48,7 @@ func parseBlocks(blocks []*pem.Block) (certificates []*x509.Certificate, key cry
 	for _, block := range blocks {
 		switch {
 		case block.Type == "PKCS7":
-			unusable = errors.New("the certificates are in PKCS#7 format: " +
+			return nil, nil, errors.New("the certificates are in PKCS#7 format: " +
 				"convert them to PEM with `openssl pkcs7 -print_certs`")
 		case strings.HasSuffix(block.Type, "CERTIFICATE"):
 			var first asn1.RawValue // a TRUSTED CERTIFICATE has further data after the certificate

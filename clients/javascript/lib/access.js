@@ -9,7 +9,8 @@ const FILE_BYTES_MAX = 16 << 20
 const DEFAULT_PORT = 7400
 const HOST_AND_PORT = /^(?:\[([^\]]+)\]|([^:[\]/]+))(?::(\d+))?$/
 const PEM_BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----[^]*?-----END \1-----/g
-const SETTING = /^[ \t]*(cluster|servers|key)[ \t]*=[ \t]*(.*?)[ \t]*$/gm
+const SETTINGS = ['cluster', 'servers', 'key']
+const QUOTED = /^(["'])((?:(?!\1).)*)\1\s*(?:#.*)?$/
 const KEY = /^[!-~]+\.[!-~]+\.[!-~]+$/
 
 /** Returns the options of net.connect for an address, or null if the address is invalid. */
@@ -39,7 +40,31 @@ function readText (file) {
     throw new Error('it is in DER or PKCS#12 format: convert it to PEM with `openssl x509` or `openssl pkcs12`')
   }
   if (/^(fffe|feff|00..00|..00..00)/.test(bytes.toString('hex', 0, 4))) throw new Error('it is UTF-16: save it as UTF-8')
-  return bytes.toString().replaceAll('\ufeff', '').replace(/\r\n?/g, '\n')
+  const lines = bytes.toString().replaceAll('\ufeff', '').split(/\r\n?|\n/).map(line => line.trim())
+  return lines.filter(line => !/^[#;]/.test(line)).join('\n') // a certificate in a comment must not be trusted
+}
+
+/** Whether one character was added, omitted or replaced, or two were swapped. */
+function isTypo (word, meant) {
+  if (word && word[0] === meant[0]) return isTypo(word.slice(1), meant.slice(1))
+  return [word, word.slice(1)].includes(meant.slice(1)) || word.slice(1) === meant ||
+    word === meant.charAt(1) + meant.charAt(0) + meant.slice(2)
+}
+
+function parseSettings (text) {
+  const settings = {}
+  for (const [, before, after] of text.matchAll(/^([^=\n]*)=(.*)$/gm)) {
+    const [name, value] = [before.trim().toLowerCase(), after.trim()]
+    if (!SETTINGS.includes(name)) {
+      const meant = SETTINGS.find(setting => isTypo(name, setting))
+      if (meant) throw new Error(`unknown setting '${name}'; did you mean ${meant}?`)
+      continue
+    }
+    const quoted = QUOTED.exec(value)
+    if (/^["']/.test(value) && !quoted) throw new Error(`${name} must end with its closing quote or a comment (#)`)
+    settings[name] = quoted ? quoted[2] : value.split(/(?:^|\s)#/)[0].trim()
+  }
+  return settings
 }
 
 /** Returns a file's settings and PEM blocks. Errors never quote the file, because it contains secrets. */
@@ -48,7 +73,11 @@ function readFile (file) {
     const text = readText(file)
     const rest = text.replace(PEM_BLOCK, '\n')
     if (/^\s*-----BEGIN /m.test(rest)) throw new Error('a PEM block is incomplete: copy the whole file')
-    const settings = Object.fromEntries([...rest.matchAll(SETTING)].map(match => match.slice(1)))
+    if (rest.includes('-----END ')) throw new Error('an END line has no BEGIN line: copy or remove the whole block')
+    if (text.includes('-----BEGIN PKCS7-----')) {
+      throw new Error('it is in PKCS#7 format: convert it to PEM with `openssl pkcs7 -print_certs`')
+    }
+    const settings = parseSettings(rest)
     if (settings.key && !KEY.test(settings.key)) {
       throw new Error('the key is incomplete: it must be NAME.NUMBER.SECRET on one line')
     }

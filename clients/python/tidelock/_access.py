@@ -18,7 +18,8 @@ File = Union[str, "os.PathLike[str]", None]
 DEFAULT_PORT = 7400
 FILE_BYTES_MAX = 16 << 20
 _ADDRESS = re.compile(r"(?:\[([0-9A-Fa-f:.]+(?:%\w+)?)\]|([^:\[\]/\x00-\x20]+))(?::([0-9]{1,5}))?")
-_SETTING = re.compile(r"^[ \t]*(\w+)[ \t]*=[ \t]*(.*?)[ \t\r]*$", re.M)
+_SETTINGS = ("cluster", "servers", "key")
+_VALUE = re.compile(r"""(["'])((?:(?!\1).)*)\1\s*(?:#.*)?""")
 
 
 class Target:
@@ -59,13 +60,12 @@ class Access:
         return Target(address, servers, settings, context)
 
     def _load(self) -> Tuple[List[str], Dict[str, str], Optional[ssl.SSLContext]]:
-        text = b"\n".join(map(_read, self.files))
-        lines = BLOCK.sub(b"\n", text).decode("utf-8", "replace").replace("\ufeff", "")
-        settings = dict(_SETTING.findall(lines))
+        text = b"\n".join(map(_read_lines, self.files))
+        settings = _parse_settings(BLOCK.sub(b"\n", text).decode(), ", ".join(self.files))
         servers = _parse_servers(self.given or settings.get("servers") or self.fallback)
         files = self.files
         if b"-----BEGIN " not in text:
-            files, text = self.ca_files, b"\n".join(map(_read, self.ca_files))
+            files, text = self.ca_files, b"\n".join(map(_read_lines, self.ca_files))
         if not text:
             return servers, settings, None
         cached = self.cached
@@ -82,6 +82,39 @@ class Access:
 
 def _config(message: str) -> Error:
     return make_error("config", message)
+
+
+def _read_lines(file: str) -> bytes:
+    """Removes indentation and comment lines. A certificate in a comment must not be trusted."""
+    text = _read(file).decode("utf-8", "replace").replace("\ufeff", "")
+    lines = (line.strip() for line in re.split(r"[\r\n]", text))
+    return "\n".join(line for line in lines if not line.startswith(("#", ";"))).encode()
+
+
+def _parse_settings(text: str, file: str) -> Dict[str, str]:
+    """No error quotes a line, because it may be part of a secret."""
+    if "-----END " in text and "-----BEGIN " not in text:
+        raise _config(f"{file}: an END line has no BEGIN line: copy or remove the whole block")
+    settings = {}
+    for name, equals, value in (line.partition("=") for line in text.split("\n")):
+        name, value = name.strip().lower(), value.strip()
+        for meant in _SETTINGS if equals and name not in _SETTINGS else ():
+            if _is_typo(name, meant):
+                raise _config(f"{file}: unknown setting '{name}'; did you mean {meant}?")
+        if not equals or name not in _SETTINGS:
+            continue
+        quoted = _VALUE.fullmatch(value)
+        if value.startswith(('"', "'")) and not quoted:
+            raise _config(f"{file}: {name} must end with its closing quote or a comment (#)")
+        settings[name] = quoted[2] if quoted else re.split(r"(?:^|\s)#", value)[0].strip()
+    return settings
+
+
+def _is_typo(word: str, meant: str) -> bool:
+    """Whether one character was added, omitted or replaced, or two were swapped."""
+    while word and meant and word[0] == meant[0]:
+        word, meant = word[1:], meant[1:]
+    return meant[1:] in (word, word[1:]) or word[1:] == meant or word == meant[1::-1] + meant[2:]
 
 
 def _read(file: str) -> bytes:

@@ -56,7 +56,7 @@ def _read_blocks(text: bytes) -> Tuple[List[Certificate], bytes]:
             certificates.append(_parse(base64.b64decode(body)))
         elif label.endswith(b"PRIVATE KEY"):
             keys.append(_pem(label, base64.b64decode(body)))
-        elif label == b"PKCS7" and len(blocks) == 1:
+        elif label == b"PKCS7":
             raise ValueError("this is PKCS#7: convert it to PEM with `openssl pkcs7 -print_certs`")
     if len(keys) > 1:
         raise ValueError("more than one private key found: keep only one")

@@ -218,8 +218,9 @@ static bool is_ca_file(const char *path)
 
     if (file == NULL) return false;
     while (fgets(line, sizeof line, file) != NULL) {
-        has_credentials |=
-            strstr(line, "key = ") != NULL || strstr(line, "PRIVATE KEY") != NULL;
+        has_credentials |= strstr(line, "key = ") != NULL ||
+                           strstr(line, "servers = ") != NULL ||
+                           strstr(line, "PRIVATE KEY") != NULL;
     }
     fclose(file);
     return !has_credentials;

@@ -40,7 +40,7 @@ end
 local function has_credentials(path)
   local file <close> = io.open(path, "rb")
   local text <const> = file and file:read("a")
-  return not text or text:find("key = ", 1, true) or text:find("PRIVATE KEY", 1, true)
+  return not text or text:find("key = ") or text:find("servers = ") or text:find("PRIVATE KEY")
 end
 
 function commands.close()

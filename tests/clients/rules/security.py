@@ -139,3 +139,33 @@ def ca_bundles_are_accepted_and_other_formats_are_named(s: Context) -> None:
     for name, word in (("utf16", "UTF-16"), ("pkcs12", "PEM")):
         text = s.connect_fails("config", servers=cluster.servers, access=files.path(name))
         assert word in text, "the error for a %s file does not mention %s: %s" % (name, word, text)
+
+
+@rule
+def access_files_have_the_syntax_of_the_configuration(s: Context) -> None:
+    """Remove comment lines before you look for PEM blocks. Ignore the case of names, and remove
+    quotes and trailing comments from values. Reject a misspelled name and a partial block."""
+    cluster = s.enter_context(SecuredServers(1))
+    files = cluster.certificates
+    files.cluster_certificate("other")
+    key, ca, other = key_of(cluster.read("app.access")), *(
+        files.read(name + "/ca.pem").decode() for name in ("prod", "other"))
+    servers = "servers = %s\n" % cluster.servers
+    disabled = "".join("# " + line for line in ca.splitlines(True))
+
+    def file(text: str) -> str:
+        return cluster.write("edited.access", text.encode())
+
+    for text in ("%sKey = \"%s\" # mine\nCLUSTER='prod'\n; key = old\n%s" % (servers, key, ca),
+                 "%s\u00a0key\u00a0=\u00a0%s\t# mine\n%s%s" % (servers, key, disabled, ca),
+                 ("%skey = %s\n%s" % (servers, key, ca)).replace("\n", "\r")):
+        direct(s, file(text))
+    settings = "%skey = %s\n" % (servers, key)
+    s.connect_fails("unreachable", servers=None, access=file(settings + disabled + other),
+                    timeout_ms=500)
+    for text, word in (("%skye = %s\n%s" % (servers, key, ca), "did you mean key"),
+                       ("%skey = '%s\n%s" % (servers, key, ca), "closing quote"),
+                       (settings + ca + "-----END CERTIFICATE-----\n", "BEGIN"),
+                       (settings + ca + other.replace("CERTIFICATE", "PKCS7"), "PKCS#7")):
+        error = s.connect_fails("config", servers=None, access=file(text))
+        assert word in error and key not in error, "expected '%s' and no key: %s" % (word, error)

@@ -14,15 +14,18 @@ import java.util.ArrayList;
 import java.util.Base64;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 
 /** The settings, certificates and private key of access files and PEM files. Errors never quote their content. */
 final class AccessFile {
     private static final int BYTES_MAX = 16 << 20;
     private static final Pattern BLOCK =
             Pattern.compile("-----BEGIN ([A-Z0-9 #]+)-----(.*?)-----END \\1-----", Pattern.DOTALL);
-    private static final Pattern SETTING = Pattern.compile("(?m)^[ \t]*(cluster|servers|key)[ \t]*=(.*)$");
+    private static final List<String> SETTINGS = List.of("cluster", "servers", "key");
+    private static final Pattern QUOTED = Pattern.compile("(?:\"([^\"]*)\"|'([^']*)')\\s*(?:#.*)?");
     private static final Pattern USER_KEY = Pattern.compile("[!-~&&[^.]]+\\.[!-~&&[^.]]+\\.[!-~]+");
 
     final List<X509Certificate> certificates = new ArrayList<>();
@@ -47,12 +50,47 @@ final class AccessFile {
         if (outside.lines().anyMatch(line -> line.strip().startsWith("-----BEGIN "))) {
             throw invalid("the file ends in the middle of a PEM block: copy the whole file");
         }
-        for (var line = SETTING.matcher(outside); line.find();) {
-            settings.put(line.group(1), line.group(2).strip());
+        if (outside.contains("-----END ")) {
+            throw invalid("an END line has no BEGIN line: copy or remove the whole block");
         }
+        outside.lines().map(line -> line.split("=", 2)).filter(parts -> parts.length == 2)
+                .forEach(parts -> readSetting(parts[0].strip().toLowerCase(Locale.ROOT), parts[1].strip()));
         if (settings.containsKey("key") && !USER_KEY.matcher(settings.get("key")).matches()) {
             throw invalid("the key is incomplete: it must be NAME.NUMBER.SECRET on one line");
         }
+    }
+
+    private void readSetting(String setting, String value) {
+        if (!SETTINGS.contains(setting)) {
+            for (String meant : SETTINGS) {
+                if (isTypo(setting, meant)) {
+                    throw invalid("unknown setting '" + setting + "'; did you mean " + meant + "?");
+                }
+            }
+            return;
+        }
+        var quoted = QUOTED.matcher(value);
+        if (quoted.matches()) {
+            settings.put(setting, quoted.group(value.startsWith("\"") ? 1 : 2));
+        } else if (value.startsWith("\"") || value.startsWith("'")) {
+            throw invalid(setting + " must end with its closing quote or a comment (#)");
+        } else {
+            settings.put(setting, value.split("(^|\\s)#", 2)[0].strip());
+        }
+    }
+
+    /** Whether one character was added, omitted or replaced, or two were swapped. */
+    private static boolean isTypo(String word, String meant) {
+        if (word.isEmpty() || meant.isEmpty()) {
+            return word.length() + meant.length() <= 1;
+        }
+        String wordRest = word.substring(1);
+        String meantRest = meant.substring(1);
+        if (word.charAt(0) == meant.charAt(0)) {
+            return isTypo(wordRest, meantRest);
+        }
+        return word.equals(meantRest) || wordRest.equals(meantRest) || wordRest.equals(meant)
+                || meant.length() >= 2 && word.equals("" + meant.charAt(1) + meant.charAt(0) + meant.substring(2));
     }
 
     /** Returns an error about the file that was read last. */
@@ -88,7 +126,10 @@ final class AccessFile {
                         + "`openssl pkcs12 -nodes`, `openssl pkcs7 -print_certs` or `openssl x509 -inform der`");
             }
         }
-        return new String(bytes, StandardCharsets.UTF_8).replace("\ufeff", "");
+        // A certificate in a comment must not be trusted.
+        return new String(bytes, StandardCharsets.UTF_8).replace("\ufeff", "").replace('\u00a0', ' ').lines()
+                .map(String::strip).filter(line -> !line.startsWith("#") && !line.startsWith(";"))
+                .collect(Collectors.joining("\n"));
     }
 
     private void readBlock(String label, String body) {
