@@ -222,6 +222,9 @@ static void text_life(struct text *t, const struct op *op)
     case NODE_ATTACHED:
         text_put(t, " attached");
         break;
+    case NODE_GRACE_CONTAINER:
+        text_put(t, " container with grace period");
+        break;
     }
 }
 
@@ -245,6 +248,8 @@ static void text_op(struct text *t, const struct op *op)
     case OP_TOUCH:
         text_path(t, op->path);
         if (op->sequence != 0) text_number(t, " sequence=", op->sequence);
+        if (op->sets_acl) text_number(t, " acl_bytes=", op->acl.list.len);
+        if (op->restores) text_number(t, " version=", (uint32_t) op->history.version);
         break;
     case OP_QUOTA:
         text_path(t, op->path);

@@ -99,6 +99,7 @@ void machine_fini(struct machine *m)
 {
     buf_fini(&m->scratch);
     buf_fini(&m->deleted);
+    deletions_fini(&m->deletions);
     session_teardown_fini(&m->ends);
     idle_sessions_fini(&m->idle_sessions);
 }
@@ -253,6 +254,7 @@ static void apply_txn(struct machine *m, struct tree_context *c, const struct tx
     struct bytes result = t->result;
 
     buf_clear(&m->deleted);
+    deletions_clear(&m->deletions);
     apply_ops(m, c, t->ops);
     if (t->session != 0 && t->seq == 0) {
         follow_end(m, t);
@@ -270,6 +272,7 @@ static void apply_batch(struct machine *m, struct batch *b, machine_txn_fn each,
                               .clock_ms = b->clock_ms,
                               .tally = &m->tally,
                               .deleted = &m->deleted,
+                              .deletions = &m->deletions,
                               .level = m->level.number };
     struct txn t;
 

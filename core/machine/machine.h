@@ -48,6 +48,7 @@ struct machine {
     struct session_teardown ends;      /* of large sessions */
     struct idle_sessions idle_sessions;
     struct buf deleted; /* during machine_txn_fn: the transaction's struct deleted_ephemeral */
+    struct deletions deletions; /* likewise: all nodes that the transaction deleted */
     struct buf scratch;
 };
 

@@ -16,9 +16,16 @@ enum { WRITE_SINGLE = 1, WRITE_FENCED = 2 };
 static const unsigned create_flags = TX_EPHEMERAL | TX_SEQUENTIAL | TX_PARENTS;
 static const unsigned create_as_flags = create_flags | TX_CONTAINER;
 
+enum { CREATE_HAS_ACL = 256 }; /* only in the encoded flags of CREATE_AS */
+
+static bool has_path(enum want_kind kind)
+{
+    return kind != WANT_ALIVE && kind != WANT_ZOOKEEPER;
+}
+
 bool want_is_guard(enum want_kind kind)
 {
-    return kind == WANT_GUARD || kind == WANT_ALIVE;
+    return kind == WANT_GUARD || kind == WANT_ALIVE || kind == WANT_ZOOKEEPER;
 }
 
 /* -1, "any version", becomes 0. */
@@ -46,7 +53,7 @@ static struct bytes read_path(struct reader *r)
 void want_encode(struct buf *out, const struct want *w)
 {
     buf_put_u8(out, (uint8_t)w->kind);
-    if (w->kind != WANT_ALIVE) buf_put_bytes(out, w->path);
+    if (has_path(w->kind)) buf_put_bytes(out, w->path);
     switch (w->kind) {
     case WANT_CHECK:
     case WANT_DELETE:
@@ -56,11 +63,22 @@ void want_encode(struct buf *out, const struct want *w)
     case WANT_GET:
     case WANT_STAT:
     case WANT_TOUCH:
+    case WANT_GET_ACL:
         break;
     case WANT_GUARD:
     case WANT_ALIVE:
     case WANT_SEQUENCE:
         buf_put_uint(out, w->token);
+        break;
+    case WANT_ZOOKEEPER:
+        buf_put_uint(out, w->token);
+        buf_put_bytes(out, w->data);
+        break;
+    case WANT_SET_ACL:
+    case WANT_RESTORE:
+        put_version(out, w->version);
+        buf_put_bytes(out, w->acl);
+        if (w->kind == WANT_RESTORE) node_history_encode(out, &w->history);
         break;
     case WANT_CREATE:
         buf_put_uint(out, w->flags);
@@ -71,10 +89,11 @@ void want_encode(struct buf *out, const struct want *w)
         buf_put_bytes(out, w->data);
         break;
     case WANT_CREATE_AS:
-        buf_put_uint(out, w->flags);
+        buf_put_uint(out, w->flags | (w->acl.len > 0 ? CREATE_HAS_ACL : 0u));
         buf_put_uint(out, w->ttl_ms);
         buf_put_uint(out, w->linger_ms);
         buf_put_bytes(out, w->data);
+        if (w->acl.len > 0) buf_put_bytes(out, w->acl);
         break;
     case WANT_DELETE_TREE:
         buf_put_u8(out, w->partly);
@@ -93,12 +112,16 @@ static void read_create(struct reader *r, struct want *w)
 {
     const bool as = w->kind == WANT_CREATE_AS;
     uint64_t flags = read_uint(r);
+    const bool has_acl = as && (flags & CREATE_HAS_ACL) != 0;
 
+    if (has_acl) flags -= CREATE_HAS_ACL;
     if ((flags & ~(uint64_t)(as ? create_as_flags : create_flags)) != 0) r->bad = true;
     w->flags = (unsigned)flags;
     if (as) w->ttl_ms = read_uint(r);
     if (as) w->linger_ms = read_uint(r);
     w->data = read_bytes(r, ENCODED_BYTES_MAX);
+    if (has_acl) w->acl = read_bytes(r, ENCODED_BYTES_MAX);
+    if (has_acl && w->acl.len == 0) r->bad = true;
 }
 
 int want_next(struct reader *r, struct want *w)
@@ -106,8 +129,8 @@ int want_next(struct reader *r, struct want *w)
     uint8_t kind = read_u8(r);
 
     *w = (struct want){ .kind = (enum want_kind)kind, .version = -1 };
-    if (r->bad || kind < WANT_CHECK || kind > WANT_SEQUENCE) return ERR_BAD_MESSAGE;
-    if (kind != WANT_ALIVE) w->path = read_path(r);
+    if (r->bad || kind < WANT_CHECK || kind > WANT_RESTORE) return ERR_BAD_MESSAGE;
+    if (has_path(w->kind)) w->path = read_path(r);
     switch (w->kind) {
     case WANT_CHECK:
     case WANT_DELETE:
@@ -117,11 +140,22 @@ int want_next(struct reader *r, struct want *w)
     case WANT_GET:
     case WANT_STAT:
     case WANT_TOUCH:
+    case WANT_GET_ACL:
         break;
     case WANT_GUARD:
     case WANT_ALIVE:
     case WANT_SEQUENCE:
         w->token = read_uint(r);
+        break;
+    case WANT_ZOOKEEPER:
+        w->token = read_uint(r);
+        w->data = read_bytes(r, ENCODED_BYTES_MAX);
+        break;
+    case WANT_SET_ACL:
+    case WANT_RESTORE:
+        w->version = read_version(r);
+        w->acl = read_bytes(r, ENCODED_BYTES_MAX);
+        if (w->kind == WANT_RESTORE) w->history = node_history_read(r);
         break;
     case WANT_CREATE:
     case WANT_CREATE_AS:

@@ -21,7 +21,11 @@
  *                    token | CREATE flags data | SET version+1 data | DELETE version+1
  *                    (version -1 = any, so 0 stands for any) | ALIVE id | GET | STAT | TOUCH
  *                    | CREATE_AS flags ttl_ms linger_ms data | DELETE_TREE partly u8
- *                    | COPY to bytes | QUOTA nodes_max bytes_max
+ *                    | COPY to bytes | QUOTA nodes_max bytes_max | SEQUENCE next
+ *                    | ZOOKEEPER session identities | SET_ACL aversion+1 acl | GET_ACL
+ *                    | RESTORE aversion+1 acl history (core/tree/op.h)
+ *                    ALIVE and ZOOKEEPER have no path. If the flags of CREATE_AS include 256, an
+ *                    ACL follows the data.
  * Pure. */
 #ifndef CORE_MACHINE_REQUEST_H
 #define CORE_MACHINE_REQUEST_H
@@ -30,6 +34,7 @@
 #include "core/base/bytes.h"
 #include "core/machine/format_version.h"
 #include "core/machine/roster.h"
+#include "core/tree/node.h"
 
 enum request_kind {
     REQUEST_WRITE = 1,
@@ -67,15 +72,22 @@ enum want_kind {
     WANT_COPY,
     WANT_QUOTA,
     WANT_SEQUENCE,    /* raises a sequence counter; from level 3 on */
+    /* Earlier releases reject these as ERR_BAD_MESSAGE. Results use the kinds above for them. */
+    WANT_ZOOKEEPER, /* like ALIVE, with the client's identities: resolver/zookeeper_writes.h */
+    WANT_SET_ACL,   /* the three are described in core/tree/tx_acl.h */
+    WANT_GET_ACL,
+    WANT_RESTORE,
 };
 /* A condition that stands before a write and is none of its ops. */
 bool want_is_guard(enum want_kind kind);
 
 struct want {
     enum want_kind kind;
-    struct bytes path, data;
-    int64_t version; /* -1 = any */
-    uint64_t token;  /* GUARD: the czxid that the node must have; ALIVE: the session;
+    struct bytes path, data; /* ZOOKEEPER: `data` has the identities */
+    struct bytes acl;        /* CREATE_AS, SET_ACL, RESTORE; empty: open to all */
+    struct node_history history; /* RESTORE */
+    int64_t version; /* -1 = any. SET_ACL, RESTORE: that of the ACL */
+    uint64_t token;  /* GUARD: the czxid that the node must have; ALIVE, ZOOKEEPER: the session;
                         SEQUENCE: the counter */
     unsigned flags;  /* CREATE, CREATE_AS: tx_create_flags */
     uint64_t ttl_ms, linger_ms; /* CREATE_AS */

@@ -130,7 +130,7 @@ enum method_needs {
     M(COPY, "copy", NODES, V(path, p) V(to, p), WRITES, \
       "{zxid, copied}", \
       "Copies a subtree of up to 10000 nodes to a path that does not exist. Ephemeral nodes are" \
-      " skipped, and sequence counters are preserved.") \
+      " skipped, and sequence counters and ZooKeeper ACLs are preserved.") \
     M(QUOTA_SET, "quota.set", NODES, V(path, p), WRITES V(nodes, u) V(bytes, u), \
       "{zxid}", \
       "Limits the number of nodes in a subtree and the total bytes of their data. A limit that " \
@@ -145,7 +145,13 @@ enum method_needs {
       "{options of create}], [\"set\", path, data, version], [\"delete\", path, version], " \
       "[\"check\", path, version], [\"absent\", path], [\"guard\", path, token], [\"alive\", " \
       "session], [\"get\", path], [\"stat\", path], [\"touch\", path], [\"delete_tree\", path]," \
-      " [\"copy\", path, to], [\"sequence\", path, next]. Trailing elements may be omitted. " \
+      " [\"copy\", path, to], [\"sequence\", path, next], [\"acl\", path], " \
+      "[\"restore\", path, {version, aversion, ctime, mtime, sequence, acl}]. " \
+      "Trailing elements may be omitted. " \
+      "`acl` is a `get` whose data is the node's ZooKeeper ACL in Jute encoding, or nil if the " \
+      "node is open to all. `restore` overwrites all six fields of a node, fires no watch, " \
+      "returns a `stat` and needs format level 3; an omitted field is 0 or open. Both need " \
+      "`admin` on the node. " \
       "`sequence` raises the number of the node's next sequential child; it needs `create` on " \
       "the node and format level 3. `get` and `stat` see the " \
       "effects of the ops before them. `stat` returns nil for a missing node.") \

@@ -7,11 +7,23 @@
 enum {
     FORMAT_PLAIN = 1,
     FORMAT_WITH_LIFE = 2,
+    FORMAT_WITH_ACL = 3,
     FLAG_NULL = 1,
     HEAD_BYTES = 80,
     LIFE_BYTES = 16,
 };
 static_assert(HEAD_BYTES + LIFE_BYTES == NODE_HEAD_BYTES_MAX, "the longest head");
+
+bool node_is_container(const struct node *n)
+{
+    return n->life == NODE_CONTAINER || n->life == NODE_GRACE_CONTAINER;
+}
+
+int32_t node_version_after(int32_t version)
+{
+    if (version == INT32_MAX) return INT32_MIN;
+    return version == -2 ? 0 : version + 1;
+}
 
 struct stat_view node_stat(const struct node *n)
 {
@@ -28,7 +40,7 @@ struct stat_view node_stat(const struct node *n)
         .data_length = n->data.len,
         .num_children = n->children,
         .ttl = n->life == NODE_TTL ? n->life_ms : 0,
-        .container = n->life == NODE_CONTAINER,
+        .container = node_is_container(n),
     };
 }
 
@@ -126,10 +138,12 @@ void node_encode(struct buf *out, const struct node *n)
     const size_t head_len = plain ? HEAD_BYTES : HEAD_BYTES + LIFE_BYTES;
     uint8_t head[HEAD_BYTES + LIFE_BYTES] = { plain ? FORMAT_PLAIN : FORMAT_WITH_LIFE };
 
+    if (n->acl.len > 0) head[0] = FORMAT_WITH_ACL;
     head[1] = n->data.ptr == NULL ? FLAG_NULL : 0;
     head[2] = (uint8_t) n->life;
     put_u32(head + 4, (uint32_t) n->version);
     put_u32(head + 8, (uint32_t) n->aversion);
+    put_u32(head + 12, (uint32_t) n->acl.len);
     put_u64(head + 16, n->czxid);
     put_u64(head + 24, n->mzxid);
     put_u64(head + 32, n->pzxid);
@@ -141,15 +155,16 @@ void node_encode(struct buf *out, const struct node *n)
     put_u64(head + 80, n->life_ms);
     put_u64(head + 88, n->expires);
     buf_clear(out);
-    buf_reserve(out, head_len + n->data.len);
+    buf_reserve(out, head_len + n->acl.len + n->data.len);
     buf_put(out, head, head_len);
+    if (n->acl.len > 0) buf_put_bytes_raw(out, n->acl);
     buf_put_bytes_raw(out, n->data);
 }
 
 static bool head_is_legal(const uint8_t *head, size_t data_len)
 {
     return (head[1] == 0 || (head[1] == FLAG_NULL && data_len == 0)) && head[3] == 0 &&
-           get_u32(head + 12) == 0;
+           (get_u32(head + 12) != 0) == (head[0] == FORMAT_WITH_ACL);
 }
 
 /* Each life has what it needs, and no more: no two cells say the same. */
@@ -168,13 +183,16 @@ static bool life_is_legal(const struct node *n)
         return n->owner == 0 && (n->expires != 0 || n->children > 0);
     case NODE_ATTACHED:
         return n->owner == 0 && n->life_ms == 0 && n->expires == 0;
+    case NODE_GRACE_CONTAINER:
+        return n->owner == 0 && n->life_ms == 0 &&
+               (n->expires != 0) == (n->children == 0 && n->created > 0);
     }
     return false;
 }
 
 static int decode_life(const uint8_t *head, struct node *n)
 {
-    if (head[2] > NODE_ATTACHED) return ERR_DAMAGED;
+    if (head[2] > NODE_GRACE_CONTAINER) return ERR_DAMAGED;
     n->life = (enum node_life) head[2];
     n->life_ms = get_u64(head + 80);
     n->expires = get_u64(head + 88);
@@ -184,11 +202,14 @@ static int decode_life(const uint8_t *head, struct node *n)
 int node_decode(struct bytes cell, struct node *n)
 {
     const uint8_t *head = cell.ptr;
-    size_t head_len = HEAD_BYTES;
 
     if (cell.len == 0) return ERR_DAMAGED;
-    if (head[0] != FORMAT_PLAIN && head[0] != FORMAT_WITH_LIFE) return ERR_OTHER_VERSION;
-    if (head[0] == FORMAT_WITH_LIFE) head_len += LIFE_BYTES;
+    if (head[0] < FORMAT_PLAIN || head[0] > FORMAT_WITH_ACL) return ERR_OTHER_VERSION;
+    if (cell.len < HEAD_BYTES) return ERR_DAMAGED;
+    const bool has_life = head[0] == FORMAT_WITH_LIFE || (head[0] == FORMAT_WITH_ACL && head[2] != 0);
+    const size_t acl_at = has_life ? HEAD_BYTES + LIFE_BYTES : HEAD_BYTES;
+    const size_t acl_len = get_u32(head + 12), head_len = acl_at + acl_len;
+
     if (cell.len < head_len) return ERR_DAMAGED;
     if (!head_is_legal(head, cell.len - head_len)) return ERR_DAMAGED;
     *n = (struct node){
@@ -204,7 +225,8 @@ int node_decode(struct bytes cell, struct node *n)
         .created = get_u64(head + 72),
     };
     if (head[1] == 0) n->data = bytes_of(head + head_len, cell.len - head_len);
-    if (head[0] == FORMAT_WITH_LIFE) return decode_life(head, n);
+    if (acl_len > 0) n->acl = bytes_of(head + acl_at, acl_len);
+    if (has_life) return decode_life(head, n);
     return head[2] == 0 ? 0 : ERR_DAMAGED;
 }
 

@@ -3,13 +3,13 @@
  * Cell of a node ('n' parent 0x00 name; the root is 'n' 0x00), all little-endian:
  *
  *     offset size field
- *     0      1    format version: 1; 2 when there is more to say than 1 can
+ *     0      1    format version: 1; 2 when there is more to say than 1 can; 3 with an ACL
  *     1      1    flags: bit 0 = data is null
  *     2      1    life (2: what ends the node beside a delete; 1: zero)
  *     3      1    zero
  *     4      4    version      changes of the data; never -1 (skips it)
  *     8      4    aversion
- *     12     4    zero
+ *     12     4    length of the ACL in format 3, else zero
  *     16     8    czxid        transaction that created it: a fencing token
  *     24     8    mzxid        ... that last changed its data
  *     32     8    pzxid        ... that last created or deleted a child
@@ -27,6 +27,10 @@
  *                              TRANSIENT: when it was last in use, by the service's clock
  *     88     8    expires      TTL: when it goes, by the service's clock; 0: it has children
  *                              TRANSIENT: when the leader checks whether it is still in use
+ *                              GRACE_CONTAINER: when it is deleted; 0: it has or never had children
+ *
+ * Format 3 exists from LEVEL_0_3 on. It is format 1, or format 2 if the life is not zero, with the
+ * ZooKeeper ACL (acl.h) directly before the data.
  *
  * Cell of an ephemeral node's owner ('e' owner path) and of a node that expires ('t' expires
  * path): empty value. Pure. */
@@ -45,7 +49,12 @@ enum node_life {
                        place, so that the name is not free at once (a lock's delay) */
     NODE_TRANSIENT, /* from LEVEL_0_3: a recipe's directory, deleted when unused (transient.h) */
     NODE_ATTACHED,  /* from LEVEL_0_3: a recipe's state, deleted with its transient parent */
+    NODE_GRACE_CONTAINER, /* from LEVEL_0_3: deleted CONTAINER_GRACE_MS after its last child */
 };
+
+/* ZooKeeper looks for empty containers once a minute, and its clients rely on that delay. Replicas
+ * compute the time of the deletion, so this value is part of format level 3. */
+enum { CONTAINER_GRACE_MS = 60000 };
 
 struct node {
     int32_t version, aversion;
@@ -61,7 +70,19 @@ struct node {
     };
     uint64_t expires; /* the time in its 't' cell, by the service's clock; 0: it has none */
     struct bytes data; /* ptr NULL = null data; borrowed from the cell */
+    struct bytes acl;  /* empty: open to all, but see legacy_acls.h; borrowed likewise */
 };
+
+/* The fields that an import takes over from the original of a node. */
+struct node_history {
+    int32_t version;
+    int64_t ctime, mtime;
+    uint64_t created;
+};
+
+bool node_is_container(const struct node *n); /* of either kind */
+/* -1 in a request means any version, so no node is ever at it. */
+int32_t node_version_after(int32_t version);
 
 /* What clients see: ZooKeeper's stat, same names and meaning. */
 struct stat_view {
@@ -77,7 +98,7 @@ struct stat_view node_stat(const struct node *n);
 
 enum {
     NODE_KEY_BYTES_MAX = PATH_BYTES_MAX + 2, /* no key of a node is longer */
-    NODE_HEAD_BYTES_MAX = 96, /* what a cell takes beside the data */
+    NODE_HEAD_BYTES_MAX = 96, /* what a cell takes beside the data and the ACL */
 };
 
 /* Keys, into `out` (cleared first). */

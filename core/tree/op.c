@@ -5,8 +5,8 @@
 #include "core/base/limits.h"
 #include "core/tree/path.h"
 
-/* On the wire only: a create that says more, and a touch with `keeps` or `sequence`. */
-enum { CODE_CREATE_WITH_LIFE = 32, CODE_KEEP = 33, CODE_SEQUENCE = 34 };
+/* On the wire only: a create that says more, and the special kinds of touch. */
+enum { CODE_CREATE_WITH_LIFE = 32, CODE_KEEP = 33, CODE_SEQUENCE = 34, CODE_ACL, CODE_RESTORE };
 static_assert((int) OP_SESSION_ACK < (int) CODE_CREATE_WITH_LIFE, "unknown operation code");
 
 bool op_is_of_tree(enum op_kind kind)
@@ -33,10 +33,36 @@ static void put_quota(struct buf *out, const struct op *op)
     buf_put_uint(out, op->bytes);
 }
 
+void node_history_encode(struct buf *out, const struct node_history *h)
+{
+    buf_put_u32(out, (uint32_t) h->version);
+    buf_put_uint(out, (uint64_t) h->ctime);
+    buf_put_uint(out, (uint64_t) h->mtime);
+    buf_put_uint(out, h->created);
+}
+
+struct node_history node_history_read(struct reader *r)
+{
+    struct node_history h = { .version = (int32_t) read_u32(r) };
+
+    h.ctime = (int64_t) read_uint(r);
+    h.mtime = (int64_t) read_uint(r);
+    h.created = read_uint(r);
+    return h;
+}
+
+static void put_acl(struct buf *out, const struct op *op)
+{
+    buf_put_u32(out, (uint32_t) op->acl.version);
+    buf_put_bytes(out, op->acl.list);
+}
+
 static uint8_t code_of(const struct op *op)
 {
     if (op->kind == OP_CREATE && op->life != NODE_STAYS) return CODE_CREATE_WITH_LIFE;
     if (op->sequence != 0) return CODE_SEQUENCE;
+    if (op->sets_acl) return CODE_ACL;
+    if (op->restores) return CODE_RESTORE;
     return op->keeps ? CODE_KEEP : (uint8_t) op->kind;
 }
 
@@ -57,6 +83,8 @@ void op_encode(struct buf *out, const struct op *op)
     case OP_TOUCH:
         buf_put_bytes(out, op->path);
         if (op->sequence != 0) buf_put_uint(out, op->sequence);
+        if (op->sets_acl) put_acl(out, op);
+        if (op->restores) node_history_encode(out, &op->history);
         return;
     case OP_SESSION_OPEN:
         buf_put_uint(out, op->owner);
@@ -87,7 +115,7 @@ static void read_life(struct reader *r, struct op *op)
     uint8_t life = read_u8(r);
 
     op->life_ms = read_uint(r);
-    if (life == NODE_STAYS || life > NODE_ATTACHED) r->bad = true;
+    if (life == NODE_STAYS || life > NODE_GRACE_CONTAINER) r->bad = true;
     if ((life == NODE_LINGERS) != (op->owner != 0)) r->bad = true;
     if ((life == NODE_TTL || life == NODE_LINGERS) != (op->life_ms > 0)) r->bad = true;
     op->life = (enum node_life) life;
@@ -127,8 +155,12 @@ static void read_fields(struct reader *r, struct op *op, bool with_life)
         op->nodes = read_uint(r);
         op->bytes = read_uint(r);
         return;
-    case OP_DELETE:
     case OP_TOUCH:
+        if (op->sets_acl) op->acl.version = (int32_t) read_u32(r);
+        if (op->sets_acl) op->acl.list = read_bytes(r, REQUEST_BYTES_MAX);
+        if (op->restores) op->history = node_history_read(r);
+        return;
+    case OP_DELETE:
         return;
     }
 }
@@ -139,9 +171,11 @@ int op_decode(struct reader *r, struct op *op)
     const bool with_life = code == CODE_CREATE_WITH_LIFE;
     const bool raises = code == CODE_SEQUENCE;
 
-    *op = (struct op){ .keeps = code == CODE_KEEP };
+    *op = (struct op){ .keeps = code == CODE_KEEP,
+                       .sets_acl = code == CODE_ACL,
+                       .restores = code == CODE_RESTORE };
     if (with_life) code = OP_CREATE;
-    if (op->keeps || raises) code = OP_TOUCH;
+    if (op->keeps || raises || op->sets_acl || op->restores) code = OP_TOUCH;
     if (code < OP_CREATE || code > OP_SESSION_ACK) return ERR_BAD_MESSAGE;
     op->kind = (enum op_kind) code;
     if (op_is_of_tree(op->kind)) {

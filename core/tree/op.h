@@ -21,12 +21,16 @@
  *     CREATE (32)    path data owner life u8 life_ms        of a node with a life (node.h)
  *     TOUCH (33)     path                   makes a transient node persistent; from level 3 on
  *     TOUCH (34)     path sequence          only raises the node's sequence counter; from level 3 on
+ *     TOUCH (35)     path aversion u32 acl  only replaces the node's ACL; from level 3 on
+ *     TOUCH (36)     path history           only overwrites the node's history; from level 3 on
+ *     history        version u32 ctime mtime created
  *
  * Pure. */
 #ifndef CORE_TREE_OP_H
 #define CORE_TREE_OP_H
 
 #include "core/base/bytes.h"
+#include "core/tree/acl.h"
 #include "core/tree/node.h"
 
 enum op_kind {
@@ -54,6 +58,9 @@ struct op {
     uint64_t life_ms;
     bool keeps; /* TOUCH: the node becomes persistent */
     uint64_t sequence; /* TOUCH: if not 0, the new sequence counter (sequence.h) */
+    bool sets_acl, restores; /* TOUCH: it stores `acl`, or `history` */
+    struct node_acl acl;
+    struct node_history history;
     uint64_t nodes_max, bytes_max, nodes, bytes; /* QUOTA */
 };
 
@@ -64,6 +71,10 @@ void op_encode(struct buf *out, const struct op *op); /* appends */
 
 /* Reads the next op; ERR_BAD_MESSAGE when the bytes are none. Borrowed from the reader. */
 int op_decode(struct reader *r, struct op *op);
+
+/* The encoding of a history, which requests share. */
+void node_history_encode(struct buf *out, const struct node_history *h); /* appends */
+struct node_history node_history_read(struct reader *r);
 
 const char *op_name(enum op_kind kind);
 

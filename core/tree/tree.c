@@ -38,7 +38,7 @@ static void put_cell(struct change *c, struct bytes path, const struct node *n,
     uint8_t room[CELL_ROOM_BYTES];
     struct buf cell = { 0 };
 
-    if (NODE_HEAD_BYTES_MAX + n->data.len <= sizeof room) {
+    if (NODE_HEAD_BYTES_MAX + n->acl.len + n->data.len <= sizeof room) {
         cell = (struct buf){ .ptr = room, .cap = sizeof room };
     }
     node_key(&c->key, path);
@@ -84,7 +84,8 @@ static void expiry_set(struct change *c, struct bytes path, struct node *n, uint
     if (tally != NULL && expires < tally->expires_first) tally->expires_first = expires;
 }
 
-/* A node was changed. Without children, a TTL begins anew and a transient node needs a check. */
+/* A node was changed. Without children, a TTL begins anew and a transient node needs a check.
+ * A grace period is not extended. */
 static void expiry_begin(struct change *c, struct bytes path, struct node *n)
 {
     if (n->children > 0) return;
@@ -92,6 +93,8 @@ static void expiry_begin(struct change *c, struct bytes path, struct node *n)
         expiry_set(c, path, n, c->context->clock_ms + n->life_ms);
     } else if (n->life == NODE_TRANSIENT && n->expires == 0) {
         expiry_set(c, path, n, n->used_ms + TRANSIENT_CHECK_MS);
+    } else if (n->life == NODE_GRACE_CONTAINER && n->expires == 0 && n->created > 0) {
+        expiry_set(c, path, n, c->context->clock_ms + CONTAINER_GRACE_MS);
     }
 }
 
@@ -117,7 +120,7 @@ static void parent_gains(struct change *c, struct bytes path)
     parent.children++;
     parent.created++;
     parent.pzxid = c->context->zxid;
-    if (parent.life == NODE_TTL) expiry_forget(c, path, &parent);
+    if (parent.life != NODE_TRANSIENT) expiry_forget(c, path, &parent);
     put_node(c, path, &parent);
 }
 
@@ -160,19 +163,12 @@ static void apply_create(struct change *c, const struct op *op)
     kv_put_new(c->o, buf_bytes(&c->key), BYTES_LIT(""), c->context->zxid);
 }
 
-/* -1 in a request means any version, so no node is ever at it. */
-static int32_t version_after(int32_t version)
-{
-    if (version == INT32_MAX) return INT32_MIN;
-    return version == -2 ? 0 : version + 1;
-}
-
 static void apply_set(struct change *c, const struct op *op)
 {
     struct node n = need_node(c, op->path);
     const int64_t grown = (int64_t) op->data.len - (int64_t) n.data.len;
 
-    n.version = version_after(n.version);
+    n.version = node_version_after(n.version);
     n.mzxid = c->context->zxid;
     n.mtime = c->context->time_ms;
     n.data = op->data;
@@ -181,12 +177,37 @@ static void apply_set(struct change *c, const struct op *op)
     account(c, op->path, 0, grown);
 }
 
+static void apply_acl(struct change *c, const struct op *op)
+{
+    struct node n = need_node(c, op->path);
+
+    n.acl = op->acl.list;
+    n.aversion = op->acl.version;
+    put_node(c, op->path, &n);
+}
+
+static void apply_restore(struct change *c, const struct op *op)
+{
+    struct node n = need_node(c, op->path);
+
+    n.version = op->history.version;
+    n.ctime = op->history.ctime;
+    n.mtime = op->history.mtime;
+    n.created = op->history.created > n.children ? op->history.created : n.children;
+    if (n.life == NODE_GRACE_CONTAINER) {
+        expiry_forget(c, op->path, &n);
+        expiry_begin(c, op->path, &n);
+    }
+    put_node(c, op->path, &n);
+}
+
 static void apply_touch(struct change *c, const struct op *op)
 {
     struct node n = need_node(c, op->path);
 
     if (op->sequence != 0) {
         if (op->sequence > n.created) n.created = op->sequence;
+        if (n.life == NODE_GRACE_CONTAINER) expiry_begin(c, op->path, &n);
         put_node(c, op->path, &n);
         return;
     }
@@ -205,6 +226,7 @@ static void apply_delete(struct change *c, const struct op *op)
     struct node n = need_node(c, op->path);
 
     CHECK(n.children == 0); /* T3 */
+    if (c->context->deletions != NULL) deletions_add(c->context->deletions, op->path, &n);
     account(c, op->path, -1, -(int64_t) n.data.len);
     expiry_forget(c, op->path, &n);
     parent_loses(c, path_parent(op->path), &n);
@@ -240,7 +262,7 @@ void tree_apply(struct kv_overlay *o, const struct tree_context *c, const struct
         apply_delete(&change, op);
         break;
     case OP_TOUCH:
-        apply_touch(&change, op);
+        (op->sets_acl ? apply_acl : op->restores ? apply_restore : apply_touch)(&change, op);
         break;
     case OP_QUOTA:
         quota_apply(o, c, op);
@@ -294,11 +316,13 @@ static void check_owner(struct kv_view *v, struct bytes path, uint64_t owner)
 
 static void check_expiry(struct kv_view *v, struct bytes path, const struct node *n)
 {
+    const bool expires_empty =
+        n->life == NODE_TTL || (n->life == NODE_GRACE_CONTAINER && n->created > 0);
     struct buf key = { 0 };
     struct bytes value;
 
     if (n->life == NODE_TRANSIENT) CHECK(n->expires != 0 || n->children > 0); /* T5 */
-    else CHECK((n->expires != 0) == (n->life == NODE_TTL && n->children == 0)); /* T5 */
+    else CHECK((n->expires != 0) == (expires_empty && n->children == 0)); /* T5 */
     if (n->expires == 0) return;
     node_expiry_key(&key, n->expires, path);
     CHECK(kv_get(v, buf_bytes(&key), &value)); /* T5 */

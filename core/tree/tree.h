@@ -5,13 +5,15 @@
  * has an 'e' cell, has no children, and its owner is a live session. T3 every node but the
  * root has a parent. T4 czxid <= mzxid. T5 a TTL node has a 't' cell, at the time that it
  * names, if and only if it has no children. A transient node has one at least when it has no
- * children, and no other node has one.
+ * children. A grace container has one if and only if it had children and has none now. No other
+ * node has one.
  * T6 the counts of a quota are those of its subtree, and the
  * tally is that of the tree. */
 #ifndef CORE_TREE_TREE_H
 #define CORE_TREE_TREE_H
 
 #include "core/kv/kv.h"
+#include "core/tree/deletions.h"
 #include "core/tree/op.h"
 
 /* Who may what: core/access. */
@@ -39,6 +41,7 @@ struct tree_context {
     struct tree_tally *tally; /* NULL: not kept, and there are no quotas */
     uint32_t level;           /* that the state stands at; for the ops of sessions */
     struct buf *deleted;      /* receives a struct deleted_ephemeral for each; may be NULL */
+    struct deletions *deletions; /* receives every deleted node; may be NULL */
 };
 
 /* An op for which op_is_of_tree() holds. It fits the state (CHECK). Cells are stamped with

@@ -419,6 +419,9 @@ static int resolve_life(struct tx *t, const struct tx_creation *how, struct op *
                : ephemeral          ? NODE_STAYS
                                     : parents_life(t, how->flags);
     if (attached && op->life == NODE_TRANSIENT) op->life = NODE_ATTACHED;
+    if (container && (how->flags & TX_GRACE) != 0 && t->level >= LEVEL_0_3) {
+        op->life = NODE_GRACE_CONTAINER;
+    }
     return 0;
 }
 

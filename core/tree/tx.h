@@ -34,6 +34,8 @@ enum tx_create_flags {
     TX_TRANSIENT = 16, /* missing parents are transient, and so is the node unless ephemeral */
     TX_ATTACHED = 32,  /* missing parents are transient, and the node is attached */
     TX_SHARED = 64,    /* of tx_set_as(): the node may be another user's, despite X5 */
+    /* For ZooKeeper clients, with TX_CONTAINER: NODE_GRACE_CONTAINER, from LEVEL_0_3 on. */
+    TX_GRACE = 128,
 };
 
 struct tx_creation {
@@ -75,6 +77,9 @@ struct tx {
     struct permission_request *who; /* whose rights are asked first; NULL: it may do all */
     uint64_t by; /* the principal whose request this is (core/access/principal.h); 0: none */
     struct permissions *permissions; /* for the owners of recipes; may be NULL; kept by tx_reset() */
+    /* For tx_acl.h; may be NULL; kept by tx_reset(). The index is that of `legacy_view`. */
+    struct legacy_acls *legacy_acls;
+    struct kv_view *legacy_view;
     struct buf unasked; /* stretches of `ops` that the server adds by itself: tx_unasked_begin() */
 };
 
@@ -164,7 +169,7 @@ struct tx_deleted {
 };
 int tx_delete_tree(struct tx *t, struct bytes path, bool partly, struct tx_deleted *deleted);
 
-/* The node `from` and all below it, data and lives, without ephemeral nodes, to `to`, which
+/* The node `from` and all below it, data, ACLs and lives, without ephemeral nodes, to `to`, which
  * must not be there but its parent must; neither may lie in the other. As new nodes: versions
  * and times begin, but sequence counters are preserved (sequence.h). Bounded like tx_delete_tree(). *nodes: how many. */
 int tx_copy(struct tx *t, struct bytes from, struct bytes to, uint64_t *nodes);

@@ -1,12 +1,26 @@
 /* tx_permissions.c -- checks the permissions that a transaction needs. See permission.h. */
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/base/level.h"
+#include "core/jute/stored_acl.h"
 #include "core/tree/lock_delay.h"
 #include "core/tree/path.h"
 #include "core/tree/tx_inside.h"
 
+/* A change there overrides the ACLs of other nodes. Below LEVEL_0_3, servers of release 0.2.0
+ * write the records in the name of their clients. */
+static bool controls_acls(const struct tx *t, struct bytes path)
+{
+    return path_is_within(path, BYTES_LIT(ACL_SUPERUSER_NODE)) ||
+           (t->level >= LEVEL_0_3 && path_is_within(path, BYTES_LIT(STORED_ACL_ROOT)));
+}
+
 int tx_ask(struct tx *t, enum permission right, struct bytes path)
 {
+    if (t->who != NULL && right != PERMISSION_READ && controls_acls(t, path) &&
+        !permission_check(t->who, PERMISSION_ADMIN, path)) {
+        return ERR_NOT_PERMITTED;
+    }
     return permission_check(t->who, right, path) ? 0 : ERR_NOT_PERMITTED;
 }
 

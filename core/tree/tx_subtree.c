@@ -7,6 +7,7 @@
 #include "core/tree/quota.h"
 #include "core/tree/transient.h"
 #include "core/tree/sequence.h"
+#include "core/tree/tx_acl.h"
 #include "core/tree/tx_inside.h"
 #include "core/tree/walk.h"
 
@@ -41,16 +42,9 @@ static const struct subtree_prefetch *subtree_prefetch_for(struct tx *t, struct 
     return t->prefetches == NULL ? NULL : subtree_prefetches_find(t->prefetches, top, kind);
 }
 
-/* Of a node that is to be copied. Nothing changes a source while its copy is made, so the data
- * stays where it is. */
-struct found_node {
-    struct bytes data;
-    enum node_life life;
-    uint64_t life_ms, created;
-};
-
 /* Whether its list is that of the subtree as this transaction sees it. What its nodes hold goes
- * to `found`, each as a struct found_node, unless that is NULL. */
+ * to `found`, each as a struct node, unless that is NULL. Nothing changes a source while its copy
+ * is made, so the data stays where it is. */
 static bool subtree_prefetch_holds(struct tx *t, const struct subtree_prefetch *s, struct buf *found)
 {
     struct node n;
@@ -58,9 +52,7 @@ static bool subtree_prefetch_holds(struct tx *t, const struct subtree_prefetch *
     for (uint64_t i = 0; i < s->nodes; i++) {
         if (tx_gives_way(t)) return false;
         if (!node_find(&t->over.view, subtree_prefetch_path(s, i), &n) || n.pzxid > s->zxid) return false;
-        if (found == NULL) continue;
-        buf_put(found, &(struct found_node){ n.data, n.life, n.life_ms, n.created },
-                sizeof(struct found_node));
+        if (found != NULL) buf_put(found, &n, sizeof n);
     }
     if (t->work != NULL) *t->work += s->nodes;
     return true;
@@ -193,7 +185,7 @@ struct subtree_copy {
     struct bytes from, to;
     const struct subtree_prefetch *prefetch; /* whose list holds; or NULL, and a walk finds the nodes */
     uint64_t work_max;
-    struct buf found;    /* what its nodes hold, as struct found_node: each is read once */
+    struct buf found;    /* what its nodes hold, as struct node: each is read once */
     struct bytes source; /* path of the node at hand; borrowed */
     struct buf path;     /* ... where it goes */
     struct buf counters; /* path and sequence counter of each copy whose source has one */
@@ -220,12 +212,9 @@ static int copy_each_listed(struct subtree_copy *c, copy_each_fn each)
 
     for (uint64_t i = 0; i < c->prefetch->nodes && err == 0; i++) {
         const struct bytes path = subtree_prefetch_path(c->prefetch, i);
-        struct found_node f;
+        struct node n;
 
-        memcpy(&f, c->found.ptr + i * sizeof f, sizeof f);
-        const struct node n = {
-            .data = f.data, .life = f.life, .life_ms = f.life_ms, .created = f.created
-        };
+        memcpy(&n, c->found.ptr + i * sizeof n, sizeof n);
         put_target(c, path);
         err = tx_gives_way(c->t) ? ERR_PENDING : each(c, &n);
     }
@@ -266,6 +255,18 @@ static int check_name_below_counter(const struct subtree_copy *c)
     return tx_reject_sequence(c->t, path_parent(c->source));
 }
 
+static int measure_acl(struct subtree_copy *c, const struct node *n)
+{
+    const size_t len = tx_acl_of(c->t, c->source, n).list.len;
+
+    if (len == 0) return 0;
+    c->bytes += c->path.len + len + OP_HEAD_BYTES_MAX;
+    if (c->t->level >= LEVEL_0_3) return 0;
+    tx_why(c->t, "run `tidelock upgrade finish` first, because this format version cannot copy "
+                 "the ZooKeeper ACL of %.*s", (int) c->source.len, (const char *) c->source.ptr);
+    return ERR_BAD_OPTION;
+}
+
 static int copy_measure(struct subtree_copy *c, const struct node *n)
 {
     int err = tx_ask(c->t, PERMISSION_READ, c->source);
@@ -275,6 +276,7 @@ static int copy_measure(struct subtree_copy *c, const struct node *n)
     c->bytes += c->path.len + n->data.len + OP_HEAD_BYTES_MAX;
     /* For copy_counters(). Both of the node's ops together fit into OP_HEAD_BYTES_MAX. */
     if (n->created > 0 && c->t->level >= LEVEL_0_3) c->bytes += c->path.len;
+    if (err == 0) err = measure_acl(c, n);
     if (c->path.len > PATH_BYTES_MAX) {
         tx_why(c->t, "a path of the copy would be longer than %u bytes", PATH_BYTES_MAX);
         return ERR_TOO_LARGE;
@@ -291,12 +293,14 @@ static int copy_measure(struct subtree_copy *c, const struct node *n)
 static int copy_node(struct subtree_copy *c, const struct node *n)
 {
     const bool transient = node_is_transient(n);
+    const struct node_acl acl = { .list = tx_acl_of(c->t, c->source, n).list };
 
     tx_append(c->t, &(struct op){ .kind = OP_CREATE,
                                   .path = buf_bytes(&c->path),
                                   .data = n->data,
                                   .life = transient ? NODE_STAYS : n->life,
                                   .life_ms = transient ? 0 : n->life_ms });
+    if (acl.list.len > 0) CHECK(tx_append_acl(c->t, buf_bytes(&c->path), acl));
     c->t->subtree_ops++;
     if (n->created == 0 || c->t->level < LEVEL_0_3) return 0;
     buf_put_bytes(&c->counters, buf_bytes(&c->path));

@@ -14,7 +14,8 @@ allowed() {
     command="$client core/health cli cli/common"
     case "$1" in
     core/base | core/paxos | core/kv | core/rpc | core/jute | core/tls | core/health) ;;
-    core/tree | core/state) echo "core/kv" ;;
+    core/tree) echo "core/kv core/jute" ;;
+    core/state) echo "core/kv" ;;
     core/session | core/access) echo "core/kv core/tree" ;;
     core/machine) echo "$state core/paxos" ;; # only two headers of core/paxos, see below
     core/machine/resolver | core/watch) echo "$state core/machine" ;;

@@ -203,6 +203,7 @@ static int run_written(struct events *e, struct tx *t, struct before *before)
         if (b == NULL) continue;
         event.cause = here < finished ? SCRIPT_EMPTIED : SCRIPT_WRITTEN;
         event.before = before_write(before, here, op.path);
+        e->r->triggering_op = here;
         code = run_bound(e, t, b, &event);
     }
     return code;

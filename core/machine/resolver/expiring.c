@@ -22,10 +22,13 @@ static bool first_expiring(struct resolver *r, struct buf *key, uint64_t *expire
  * off. */
 static bool node_expire(struct resolver *r, struct bytes path)
 {
+    struct node n;
+
     try_begin(r, r->due_tries);
     txn_begin_try(r, 0, UINT32_MAX);
+    CHECK(node_find(&r->pending.view, path, &n)); /* T5 */
     tx_expire(&r->tx, path);
-    MAYBE(events_follow(r, SCRIPT_TTL, BYTES_LIT("")));
+    MAYBE(events_follow(r, node_is_container(&n) ? SCRIPT_EMPTIED : SCRIPT_TTL, BYTES_LIT("")));
     txn_spend_ending(r);
     if (!is_put_off(r)) txn_commit(r, &nobody, TXN_FINAL, (struct bytes){ 0 });
     return !try_end_due(r);

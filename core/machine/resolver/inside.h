@@ -4,6 +4,8 @@
  *     resolver.c    the public functions, the order of work, which kind goes where
  *     open_batch.c  the transaction at hand and the batch it goes into
  *     writes.c      wants -> tx
+ *     zookeeper_writes.c  ... and the ACL checks for ZooKeeper clients
+ *     acl_upgrade.c  moves the ACLs of earlier format levels into their nodes
  *     events.c      functions that are bound to paths: their runs
  *     trigger_on_expiry.c      ... at the end of a session or a TTL, which nobody can refuse
  *     trigger_old_value.c      ... and what a path held before a write
@@ -38,10 +40,13 @@
 #include "core/base/list.h"
 #include "core/base/table.h"
 #include "core/machine/request.h"
+#include "core/machine/resolver/acl_upgrade.h"
 #include "core/machine/resolver/resolver.h"
 #include "core/machine/resolver/timers.h"
+#include "core/machine/resolver/zookeeper_writes.h"
 #include "core/machine/result.h"
 #include "core/session/expiry.h"
+#include "core/tree/legacy_acls.h"
 
 /* A session that ends answers all that it still has here in the same batch as its end. */
 enum { ENDINGS_BYTES_MAX = 1 << 20, ENDING_BYTES_MAX = 96 };
@@ -186,6 +191,10 @@ struct resolver {
     struct user_ledger usage;   /* of this reign */
     struct user_pace forced_ends_pace; /* of the sessions that administrators end */
     struct tx tx; /* the transaction at hand */
+    struct zookeeper_write zookeeper; /* of that transaction */
+    size_t triggering_op; /* the offset in tx.ops of the op whose triggers ran last */
+    struct legacy_acls legacy_acls;   /* of pending */
+    struct acl_upgrade acl_upgrade;
     struct subtree_prefetches prefetches; /* of pending */
     bool trying;            /* between try_begin() and try_end() */
     struct io_budget io_budget; /* of that try */

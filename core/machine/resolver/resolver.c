@@ -24,6 +24,9 @@ struct resolver *resolver_new(const struct resolver_config *config, struct machi
     kv_overlay_init(&r->pending, &m->applied->view, m->applied->view.seed);
     kv_overlay_remember(&r->pending); /* what is forgotten of it was applied */
     tx_init(&r->tx, &r->pending.view, m->applied->view.seed);
+    legacy_acls_init(&r->legacy_acls, m->applied->view.seed);
+    r->tx.legacy_acls = &r->legacy_acls;
+    r->tx.legacy_view = &r->pending.view;
     permissions_init(&r->permissions, &r->pending.view, config->access);
     r->permissions.denials = config->denials;
     r->shares = config->shares;
@@ -77,6 +80,7 @@ void resolver_free(struct resolver *r)
     buf_fini(&r->kept);
     buf_fini(&r->kept_source);
     buf_fini(&r->event);
+    buf_fini(&r->zookeeper.starts);
     buf_fini(&r->migration_turn);
     free(r->woken);
     deadlines_fini(&r->deadlines);
@@ -111,6 +115,8 @@ void resolver_stop(struct resolver *r)
     user_ledger_clear(&r->usage);
     subtree_prefetches_clear(&r->prefetches);
     permissions_forget(&r->permissions);
+    legacy_acls_clear(&r->legacy_acls);
+    acl_upgrade_clear(&r->acl_upgrade);
     tx_reset(&r->tx);
     bindings_clear(r);
     dependents_forget(r);
@@ -390,6 +396,7 @@ void resolver_tick(struct resolver *r, struct resolver_time time)
     r->due_tries = r->due_put_off ? r->due_tries + 1 : 0;
     r->due_put_off = false;
     for (unsigned i = 0; i < KINDS; i++) kinds[(r->ticks + i) % KINDS](r);
+    acl_upgrade_run(r);
     run_put_off(r); /* what they have woken */
     r->ticks++;
 }
@@ -456,7 +463,8 @@ static bool is_behind(const struct resolver *r)
 {
     return r->started && (r->due_put_off || !list_empty(&r->endings) || !r->renewals.loaded ||
                           r->renewals.to_mark.len > 0 || r->migrations_behind ||
-                          timers_are_due_soon(r));
+                          timers_are_due_soon(r) ||
+                          (r->acl_upgrade.phase != ACL_UPGRADE_IDLE && !r->full));
 }
 
 struct resolver_stats resolver_stats(const struct resolver *r)

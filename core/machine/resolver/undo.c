@@ -11,9 +11,11 @@
 #include "core/tree/path.h"
 #include "core/tree/sequence.h"
 #include "core/tree/transient.h"
+#include "core/tree/tx_acl.h"
 
 enum {
     UNDO_NOTE = 0x80,
+    UNDO_ACL,
     SLICE_BYTES_MAX = REQUEST_BYTES_MAX - 1024,
     PUT_BYTES_MAX = 3 << 19,  /* so that one transaction can restore it */
     UNDO_CHANGES_MAX = 1000,  /* of one transaction */
@@ -28,6 +30,7 @@ enum { NOTE_INTERMEDIATE = 1, NOTE_PARENT_EXPIRES = 2, NOTE_LIFE_SHIFT = 2 };
 struct undo_change {
     enum op_kind kind;
     struct bytes path, before;
+    struct bytes acl; /* of a deleted node */
     enum node_life life;
     uint64_t
         sequence; /* the counter of a deleted node, for the names of sequential children */
@@ -145,8 +148,10 @@ static void change_encode(struct buf *out, const struct undo_change *c)
                            (c->parent_expires ? NOTE_PARENT_EXPIRES : 0u) |
                            life << NOTE_LIFE_SHIFT;
 
-    record_put(out, c->kind, c->path, c->before, c->life == NODE_CONTAINER);
+    record_put(out, c->kind, c->path, c->before,
+               node_is_container(&(struct node){ .life = c->life }));
     if (flags != 0 || c->sequence != 0) note_put(out, flags, c->sequence);
+    if (c->acl.len > 0) record_put(out, UNDO_ACL, BYTES_LIT(""), c->acl, 0);
 }
 
 /* The directories that a put changes as a consequence of storing a source. */
@@ -169,8 +174,9 @@ static bool describe_deletion(struct undo_log *log, struct undo_change *c)
 
     (void) node_read(log->view, c->path, &n);
     (void) node_read(log->view, path_parent(c->path), &parent);
-    c->life = n.life == NODE_CONTAINER || node_is_transient(&n) ? n.life : NODE_STAYS;
+    c->life = node_is_container(&n) || node_is_transient(&n) ? n.life : NODE_STAYS;
     c->sequence = n.created;
+    c->acl = tx_acl_of(log->tx, c->path, &n).list;
     c->parent_expires = parent.life != NODE_STAYS;
     return n.owner == 0 && n.life != NODE_TTL;
 }
@@ -294,7 +300,7 @@ static void note_apply(struct undo_change *c, unsigned flags, struct bytes count
 
     c->intermediate = (flags & NOTE_INTERMEDIATE) != 0;
     c->parent_expires = (flags & NOTE_PARENT_EXPIRES) != 0;
-    if (node_is_transient(&n)) c->life = n.life;
+    if (node_is_transient(&n) || n.life == NODE_GRACE_CONTAINER) c->life = n.life;
     if (counter.len == sizeof c->sequence) c->sequence = get_u64(counter.ptr);
 }
 
@@ -317,6 +323,9 @@ static size_t changes_decode(struct bytes records, struct buf *changes)
         if (kind == UNDO_NOTE && count > 0) {
             note_apply((struct undo_change *) (void *) changes->ptr + count - 1, flags,
                        c.before);
+        }
+        if (kind == UNDO_ACL && count > 0) {
+            ((struct undo_change *) (void *) changes->ptr)[count - 1].acl = c.before;
         }
         if (r.bad || kind < OP_CREATE || kind > OP_DELETE || path_check(c.path) != 0)
             continue;
@@ -344,6 +353,9 @@ static void create_again(struct undo_log *log, const struct undo_change *c)
     tx_append(log->tx,
               &(struct op){
                   .kind = OP_CREATE, .path = c->path, .data = c->before, .life = c->life });
+    if (c->acl.len > 0) {
+        MAYBE(tx_append_acl(log->tx, c->path, (struct node_acl){ .list = c->acl }));
+    }
     if (c->sequence != 0 && log->tx->level >= LEVEL_0_3) {
         tx_append_sequence(log->tx, c->path, c->sequence);
     }

@@ -72,6 +72,7 @@ static void change(struct resolver *r, const struct request *q)
     if (r->level.number == LEVEL_FIRST)
         r->level = (struct format_version){ .number = LEVEL_FIRST };
     format_version_put(&r->tx, &r->level);
+    if (r->level.number == LEVEL_0_3) acl_upgrade_begin(r);
     if (r->level.number > r->level_open) r->level_open = r->level.number;
 }
 

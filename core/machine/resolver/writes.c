@@ -9,6 +9,7 @@
 #include "core/session/session.h"
 #include "core/tree/path.h"
 #include "core/tree/sequence.h"
+#include "core/tree/tx_acl.h"
 
 /* A create may bring its missing parents, each an op of its own, and event functions write
  * as recipes do. */
@@ -21,11 +22,30 @@ struct done {
     bool more;
 };
 
+/* A result can reach a server of an earlier release, so it uses only the kinds known there. */
+static enum want_kind part_kind(enum want_kind kind)
+{
+    if (kind == WANT_CREATE_AS) return WANT_CREATE;
+    if (kind == WANT_ZOOKEEPER) return WANT_ALIVE;
+    if (kind == WANT_GET_ACL) return WANT_GET;
+    return kind == WANT_SET_ACL || kind == WANT_RESTORE ? WANT_STAT : kind;
+}
+
+static void put_acl(struct resolver *r, const struct want *w, struct bytes path,
+                    const struct node *n, struct result_part *part)
+{
+    if (!r->zookeeper.active && w->kind != WANT_GET_ACL) return;
+    const struct node_acl acl = tx_acl_of(&r->tx, path, n);
+
+    part->stat.aversion = acl.version;
+    if (w->kind == WANT_GET_ACL) part->data = acl.list;
+}
+
 static void put_part(struct resolver *r, const struct want *w, const struct done *done)
 {
     const struct bytes stat_of = done->stat_of;
-    const bool reads = w->kind == WANT_GET || w->kind == WANT_STAT;
-    struct result_part part = { .kind = w->kind == WANT_CREATE_AS ? WANT_CREATE : w->kind,
+    const bool reads = w->kind == WANT_GET || w->kind == WANT_STAT || w->kind == WANT_GET_ACL;
+    struct result_part part = { .kind = part_kind(w->kind),
                                 .id = done->nodes,
                                 .more = done->more };
     struct node n;
@@ -37,6 +57,7 @@ static void put_part(struct resolver *r, const struct want *w, const struct done
         CHECK(part.has_stat || reads);
         if (part.has_stat) part.stat = node_stat(&n);
         if (part.has_stat && w->kind == WANT_GET) part.data = n.data;
+        if (part.has_stat) put_acl(r, w, stat_of, &n, &part);
     }
     result_part_encode(&r->parts, &part);
 }
@@ -64,7 +85,7 @@ static struct bytes refusal_of(struct resolver *r, const struct want *w, int cod
     }
     if (code == ERR_CANCELLED) {
         buf_put_bytes_raw(text, BYTES_LIT("the client abandoned this request"));
-    } else if (w->kind == WANT_ALIVE) {
+    } else if (w->kind == WANT_ALIVE || w->kind == WANT_ZOOKEEPER) {
         buf_put_bytes_raw(
             text, BYTES_LIT("the session that must be alive has expired or was closed"));
     } else if (r->tx.why.len > 0) {
@@ -85,7 +106,7 @@ static int create_resolve(struct resolver *r, const struct want *w, struct done 
     int code = tx_create_as(&r->tx, w->path, w->data, &how, &r->created);
 
     done->stat_of = buf_bytes(&r->created);
-    return code;
+    return code != 0 ? code : tx_init_acl(&r->tx, done->stat_of, w->acl);
 }
 
 static int delete_tree_resolve(struct resolver *r, const struct want *w, struct done *done)
@@ -109,15 +130,17 @@ static int alive_check(struct resolver *r, const struct want *w)
 static int read_check(struct resolver *r, const struct want *w)
 {
     const int code = path_check(w->path);
+    /* An ACL contains password hashes. */
+    const enum permission needed = w->kind == WANT_GET_ACL ? PERMISSION_ADMIN : PERMISSION_READ;
 
-    return code != 0 ? code : tx_ask(&r->tx, PERMISSION_READ, w->path);
+    return code != 0 ? code : tx_ask(&r->tx, needed, w->path);
 }
 
 /* Before anything is done for a want that brings more with it than itself, or that tells by its
  * failure what is there. */
 static int want_allowed(struct resolver *r, const struct want *w)
 {
-    if (w->kind == WANT_GUARD || w->kind == WANT_ALIVE || !path_is_reserved(w->path)) return 0;
+    if (want_is_guard(w->kind) || !path_is_reserved(w->path)) return 0;
     return ownership_allows(r, w) ? 0 : tx_ask(&r->tx, PERMISSION_ADMIN, w->path);
 }
 
@@ -134,9 +157,11 @@ static int want_resolve(struct resolver *r, const struct want *w, struct done *d
     case WANT_GUARD:
         return tx_guard(&r->tx, w->path, w->token);
     case WANT_ALIVE:
+    case WANT_ZOOKEEPER:
         return alive_check(r, w);
     case WANT_GET:
     case WANT_STAT:
+    case WANT_GET_ACL:
         done->stat_of = w->path;
         return read_check(r, w);
     case WANT_CREATE:
@@ -158,6 +183,13 @@ static int want_resolve(struct resolver *r, const struct want *w, struct done *d
         return tx_quota(&r->tx, w->path, w->nodes_max, w->bytes_max);
     case WANT_SEQUENCE:
         return tx_raise_sequence(&r->tx, w->path, w->token);
+    case WANT_SET_ACL:
+        done->stat_of = w->path;
+        return tx_set_acl(&r->tx, w->path, w->acl, w->version);
+    case WANT_RESTORE:
+        done->stat_of = w->path;
+        return tx_restore(&r->tx, w->path, &w->history,
+                          (struct node_acl){ w->acl, (int32_t) w->version });
     }
     return ERR_BAD_MESSAGE;
 }
@@ -186,6 +218,7 @@ static bool wants_resolve(struct resolver *r, const struct asker *a,
 
     *parts_count = 0;
     buf_clear(&r->parts);
+    zookeeper_write_begin(&r->zookeeper, q);
     for (uint32_t i = 0; i < q->wants_count; i++) {
         int code = want_next(&wants, &w);
 
@@ -206,6 +239,7 @@ static bool wants_resolve(struct resolver *r, const struct asker *a,
         }
         code = recipe_keep(r, &w);
         if (code == 0) code = rules_keep(r, &w);
+        if (code == 0) code = zookeeper_want_admit(r, &w);
         if (code == 0) code = want_resolve(r, &w, &done);
         if (is_put_off(r)) return false;
         if (code == ERR_NOT_PERMITTED && txn_allowed(r) != 0) {
@@ -228,6 +262,17 @@ static bool wants_resolve(struct resolver *r, const struct asker *a,
     return true;
 }
 
+/* A ZooKeeper multi has a result for each operation, so the error must name one. */
+static void refuse_by_script(struct resolver *r, const struct asker *a)
+{
+    if (!r->zookeeper.active) {
+        txn_refuse_script(r, a);
+        return;
+    }
+    txn_refuse(r, a, r->out.code, buf_bytes(&r->out.message),
+               zookeeper_want_at(&r->zookeeper, r->triggering_op));
+}
+
 void write_resolve(struct resolver *r, const struct asker *a, const struct request *q)
 {
     struct result result = { .index = -1 };
@@ -239,12 +284,13 @@ void write_resolve(struct resolver *r, const struct asker *a, const struct reque
     txn_ask(r, a, (struct bytes){ 0 });
     if (!wants_resolve(r, a, q, &result.parts_count)) return;
     if (!deployment_finish(r, a, q)) return;
+    r->triggering_op = 0;
     int code = txn_allowed(r);
     if (code == 0) code = bindings_admit(r);
     if (code == 0) code = events_run(r, a);
     if (is_put_off(r)) return;
     if (code != 0) {
-        txn_refuse_script(r, a);
+        refuse_by_script(r, a);
         return;
     }
     result.parts = buf_bytes(&r->parts);

@@ -13,8 +13,8 @@ import sys
 from typing import List
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import (TIDELOCK, Cluster, Connection, begin, make_folder, rule, run,  # noqa: E402
-                      same)
+from tidelock import (TIDELOCK, Cluster, Connection, begin, make_folder,  # noqa: E402
+                      refusal, rule, run, same)
 import zk_client as zk  # noqa: E402
 
 begin(60)
@@ -38,6 +38,14 @@ with open(os.path.join(cluster.dir, "node-1.log"), encoding="utf-8") as log:
 def client(patience: float = 20) -> zk.Client:
     """One without a name."""
     return zk.Client([zookeeper], tls=context, patience=patience)
+
+
+class Anonymous(Connection):
+    """A native client without a name."""
+
+    def dial(self, address: str, timeout: float) -> socket.socket:
+        host, port = address.rsplit(":", 1)
+        return context.wrap_socket(socket.create_connection((host, int(port)), timeout))
 
 
 def names(body: bytes) -> List[bytes]:
@@ -82,8 +90,7 @@ def words_tell_a_stranger_nothing_about_others() -> None:
 @rule
 def rules_say_what_is_read_written_and_seen() -> None:
     root.call("create", "/tidelock/access/users/anybody",
-              b"allow read write /apps\ndeny read /apps/web/secret\n"
-              b"allow read create write delete /zookeeper\n", {"parents": True})
+              b"allow read write /apps\ndeny read /apps/web/secret\n", {"parents": True})
     c = client()
     same(c.get("/apps/web"), b"x")
     for kind in zk.GET, zk.EXISTS, zk.CHILDREN:
@@ -97,6 +104,26 @@ def rules_say_what_is_read_written_and_seen() -> None:
     same(c.do(zk.CREATE, zk.create("/apps/new"))[0], zk.NO_AUTH)
     same(c.do(zk.DELETE, zk.at("/apps/web/secret"))[0], zk.NO_AUTH)
     same(root.call("get", "/hidden")["data"], b"x")
+
+
+@rule
+def acls_need_no_permission_on_their_storage() -> None:
+    c, any_version = client(), b"\xff\xff\xff\xff"
+    read_only = struct.pack(">ii", 1, 1) + zk.text(b"world") + zk.text(b"anyone")
+    same([c.do(7, zk.text(path) + read_only + any_version)[0] for path in (b"/hidden", b"/apps")],
+         [zk.NO_AUTH, zk.OK], "setACL")
+    same(c.do(zk.SET, zk.text(b"/apps") + zk.text(b"y") + any_version)[0], zk.NO_AUTH)
+
+
+@rule
+def only_an_administrator_overrides_acls_through_the_native_port() -> None:
+    root.call("set", "/tidelock/access/users/anybody", b"allow read create write delete /\n")
+    for op in (["create", "/zookeeper/.super", b"me:hash", {"parents": True}],
+               ["create", "/zookeeper/.acl/0000000000", b"", {"parents": True}],
+               ["restore", "/apps", {}], ["acl", "/apps"]):
+        with Anonymous(cluster.addresses[0]) as anybody:
+            anybody.call("get", "/apps")
+            same(refusal(anybody, "multi", [op]), "not_permitted", op[1])
 
 
 @rule

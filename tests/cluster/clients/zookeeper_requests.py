@@ -11,7 +11,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (Connection, Server, begin, free_port, make_folder, rule, run,  # noqa: E402
-                      same, wait_for)
+                      same)
 import zk_client as zk  # noqa: E402
 from zk_client import BAD_VERSION, NO_AUTH, NO_NODE, NODE_EXISTS, OK  # noqa: E402
 
@@ -236,16 +236,28 @@ def a_connection_has_at_most_100_digests_and_no_unknown_scheme():
 
 
 @rule
-def stored_acls_are_removed_with_their_nodes_and_when_they_are_replaced():
-    def stored():
-        return native.call("get", "/zookeeper/.acl")["stat"]["numChildren"]
-    before, acl, owner = stored(), [(ALL, "ip", "127.0.0.1")], logged_in()
-    same([create("/kept", acl), create("/kept-ephemeral", acl, zk.EPHEMERAL, owner)], [OK, OK])
-    reply(SET_ACL, "/kept", acl, -1)
-    same(stored(), before + 2)
-    reply(zk.DELETE, "/kept", -1)
-    reply(zk.CLOSE, by=owner)
-    wait_for(lambda: stored() == before, "both ACLs are removed", 5)
+def native_clients_read_and_restore_acls_and_stats():
+    acl = pack([(READ, "ip", "127.0.0.1")])
+    fields = {"version": -5, "aversion": 2, "ctime": 1000, "mtime": 2000}
+    done = native.call("multi", [["create", "/restored", b""],
+                                 ["restore", "/restored", dict(fields, sequence=4, acl=acl)],
+                                 ["acl", "/restored"]])
+    same(done["results"][2]["data"], acl)
+    same({key: stat("/restored")[key] for key in (*fields, "cversion")}, dict(fields, cversion=8))
+    same(error(zk.SET, "/restored", "", -1), NO_AUTH)
+
+
+@rule
+def a_multi_that_a_trigger_rejects_names_the_rejected_operation():
+    native.call("create", "/tidelock/recipes/ports", b"""return {
+        on = { { path = "/port", validate = "_check" } },
+        _check = function(tx, event) if event.data == "bad" then tx:fail("bad", "no") end end }""",
+                parents=True)
+    same(create("/port"), OK)
+    sets = b"".join(struct.pack(">i?i", zk.SET, False, -1) + pack("/port", value, -1)
+                    for value in ("80", "bad", "81"))
+    body = reply(zk.MULTI, sets + struct.pack(">i?i", -1, True, -1))
+    same([struct.unpack_from(">i", body, 13 * i + 9)[0] for i in range(3)], [OK, NO_AUTH, -2])
 
 
 @rule

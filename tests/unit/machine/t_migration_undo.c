@@ -96,6 +96,26 @@ static void containers_are_restored_with_their_children(void)
     end();
 }
 
+static void a_deleted_node_is_restored_with_its_acl_and_grace_period(void)
+{
+    const struct bytes acl = BYTES_LIT("\0\0\0\1\0\0\0\1\0\0\0\5world\0\0\0\6anyone");
+    struct want wants[] = { { .kind = WANT_ZOOKEEPER },
+                            want(WANT_CREATE_AS, "/box", "lid") };
+    struct node n;
+
+    prepare();
+    wants[0].token = trial_open(&t, 60000);
+    wants[1].flags = TX_CONTAINER;
+    wants[1].acl = acl;
+    IS(answer(send_wants(wants, 2))->code, 0);
+    IS(put_source("r", STAGED("tx:delete('/box')", "") "return m"), 0);
+    STR(data("/box"), "none");
+    finish_migration("r", "/fail");
+    OK(node_read(trial_view(&t), BYTES_LIT("/box"), &n) && n.life == NODE_GRACE_CONTAINER &&
+       bytes_equal(n.acl, acl));
+    end();
+}
+
 static void a_restored_directory_does_not_reuse_sequential_names(void)
 {
     struct node n;
@@ -301,6 +321,7 @@ int main(void)
     TEST(deletes_and_creates_of_other_clients_stay);
     TEST(a_subtree_that_a_client_deleted_is_not_created_again);
     TEST(containers_are_restored_with_their_children);
+    TEST(a_deleted_node_is_restored_with_its_acl_and_grace_period);
     TEST(a_restored_directory_does_not_reuse_sequential_names);
     TEST(a_full_disk_does_not_stop_the_undo);
     TEST(timers_that_it_created_are_removed);

@@ -139,6 +139,55 @@ static void whoever_may_not_read_hears_nothing(void)
     end();
 }
 
+static void a_deletion_is_reported_by_the_acl_of_the_deleted_node(void)
+{
+    begin();
+    zk_ask(&other, JUTE_ADD_WATCH, "si", "/", 1);
+    STR(zk_receive(&other, 1), "1:0");
+    make_hers("/n", 0);
+    /* Deletes her node, and creates and deletes an open one at the same path. */
+    zk_ask(&one, JUTE_MULTI,
+           "iwisi"
+           "iwisdai"
+           "iwisi"
+           "iwi",
+           JUTE_DELETE, 0, -1, "/n", -1, JUTE_CREATE, 0, -1, "/n", "", 0, JUTE_DELETE, 0,
+           -1, "/n", -1, -1, 1, -1);
+    STR(zk_receive(&one, 1), "3:0");
+    zk_ask(&other, JUTE_SYNC, "s", "/");
+    STR(zk_receive(&other, 3), "1 /n 2 /n 2:0");
+    end();
+}
+
+static void a_login_applies_to_the_writes_that_are_sent_behind_it(void)
+{
+    begin();
+    make_hers("/hers", 0);
+    zk_ask(&other, JUTE_SET_DATA, "sdi", "/hers", "y", -1);
+    zk_ask(&other, JUTE_AUTH, "isd", 0, "digest", "ann:secret");
+    zk_ask(&other, JUTE_SET_DATA, "sdi", "/hers", "y", -1);
+    STR(zk_receive(&other, 3), "1:-102 2:0 3:0");
+    end();
+}
+
+static void an_acl_elsewhere_does_not_turn_a_race_into_a_disconnect(void)
+{
+    begin();
+    make_hers("/hers", 0);
+    for (int i = 0; i < 20; i++) {
+        zk_ask(&one, JUTE_CREATE, "sdai", "/p", "", 0);
+        (void) zk_receive(&one, 1);
+        catch_up();
+        zk_ask(&one, JUTE_DELETE, "si", "/p", -1);
+        zk_ask(&other, JUTE_SET_DATA, "sdi", "/p", "", -1);
+        (void) zk_receive(&one, 1);
+        const char *reply = strchr(zk_receive(&other, 1), ':');
+
+        OK(reply != NULL && (strcmp(reply, ":0") == 0 || strcmp(reply, ":-101") == 0));
+    }
+    end();
+}
+
 int main(void)
 {
     TEST(a_list_is_kept_to);
@@ -148,5 +197,8 @@ int main(void)
     TEST(a_list_is_replaced_at_its_version);
     TEST(the_root_can_have_a_list);
     TEST(whoever_may_not_read_hears_nothing);
+    TEST(a_deletion_is_reported_by_the_acl_of_the_deleted_node);
+    TEST(a_login_applies_to_the_writes_that_are_sent_behind_it);
+    TEST(an_acl_elsewhere_does_not_turn_a_race_into_a_disconnect);
     return tap_done();
 }

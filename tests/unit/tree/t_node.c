@@ -76,8 +76,20 @@ static void a_cell_of_another_format_is_named_so(void)
     struct node n;
 
     node_encode(&cell, &sample);
-    cell.ptr[0] = 3;
+    cell.ptr[0] = 4;
     IS(node_decode(buf_bytes(&cell), &n), ERR_OTHER_VERSION);
+}
+
+static void an_acl_comes_back_with_and_without_a_life(void)
+{
+    struct node n = { .acl = BYTES_LIT("list"), .data = BYTES_LIT("x") }, got;
+
+    for (int i = 0; i < 2; i++, n.life = NODE_GRACE_CONTAINER, n.data = (struct bytes){ 0 }) {
+        node_encode(&cell, &n);
+        IS(node_decode(buf_bytes(&cell), &got), 0);
+        OK(bytes_equal(got.acl, n.acl) && bytes_equal(got.data, n.data) && got.life == n.life);
+        IS(node_decode(bytes_of(cell.ptr, cell.len - n.data.len - 1), &got), ERR_DAMAGED);
+    }
 }
 
 static void a_cell_with_unknown_flags_is_damaged(void)
@@ -323,6 +335,7 @@ int main(void)
     TEST(null_data_is_not_empty_data);
     TEST(a_cell_cut_short_is_damaged);
     TEST(a_cell_of_another_format_is_named_so);
+    TEST(an_acl_comes_back_with_and_without_a_life);
     TEST(a_cell_with_unknown_flags_is_damaged);
     TEST(a_life_comes_back_and_a_plain_node_keeps_its_first_format);
     TEST(a_life_that_does_not_fit_its_node_is_damaged);

@@ -90,6 +90,7 @@ static const char *kind_name(unsigned kind)
     case WANT_GUARD:
         return "guard";
     case WANT_ALIVE:
+    case WANT_ZOOKEEPER:
         return "alive";
     case WANT_CREATE:
     case WANT_CREATE_AS:
@@ -99,8 +100,11 @@ static const char *kind_name(unsigned kind)
     case WANT_DELETE:
         return "delete";
     case WANT_GET:
+    case WANT_GET_ACL:
         return "get";
     case WANT_STAT:
+    case WANT_SET_ACL:
+    case WANT_RESTORE:
         return "stat";
     case WANT_TOUCH:
         return "touch";

@@ -101,6 +101,44 @@ static void op_create(struct op_reader *o, struct want *w)
     write_create_want(w, &options);
 }
 
+/* Versions wrap around to negative numbers. */
+static int64_t op_signed(struct op_reader *o, const msgpack_object *map, const char *name,
+                         int64_t max, uint32_t *known)
+{
+    const msgpack_object *number = rpc_member(map, name);
+
+    if (number == NULL || number->type != MSGPACK_OBJECT_NEGATIVE_INTEGER) {
+        const uint64_t value = op_number(o, map, name, known);
+
+        if (value > (uint64_t) max) o->bad = true;
+        return (int64_t) value;
+    }
+    if (number->via.i64 < -max - 1) o->bad = true;
+    *known += 1;
+    return number->via.i64;
+}
+
+static void op_restore(struct op_reader *o, struct want *w)
+{
+    const msgpack_object *map = op_part(o);
+
+    if (map == NULL || map->type != MSGPACK_OBJECT_MAP) {
+        o->bad = true;
+        return;
+    }
+    const msgpack_object *acl = rpc_member(map, "acl");
+    uint32_t known = acl != NULL;
+
+    if (acl != NULL) w->acl = rpc_bytes(acl);
+    if (acl != NULL && w->acl.ptr == NULL && acl->type != MSGPACK_OBJECT_NIL) o->bad = true;
+    w->version = op_signed(o, map, "aversion", INT32_MAX, &known);
+    w->history.version = (int32_t) op_signed(o, map, "version", INT32_MAX, &known);
+    w->history.ctime = op_signed(o, map, "ctime", INT64_MAX, &known);
+    w->history.mtime = op_signed(o, map, "mtime", INT64_MAX, &known);
+    w->history.created = op_number(o, map, "sequence", &known);
+    if (known != map->via.map.size) o->bad = true;
+}
+
 static bool op_kind(struct bytes name, enum want_kind *kind)
 {
     static const struct {
@@ -113,7 +151,8 @@ static bool op_kind(struct bytes name, enum want_kind *kind)
         { "alive", WANT_ALIVE },         { "get", WANT_GET },
         { "stat", WANT_STAT },           { "touch", WANT_TOUCH },
         { "copy", WANT_COPY },           { "delete_tree", WANT_DELETE_TREE },
-        { "sequence", WANT_SEQUENCE },
+        { "sequence", WANT_SEQUENCE },   { "acl", WANT_GET_ACL },
+        { "restore", WANT_RESTORE },
     };
 
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
@@ -151,14 +190,20 @@ static bool op_read(const msgpack_object *op, struct want *w)
     case WANT_COPY:
         w->to = op_path(&o);
         break;
+    case WANT_RESTORE:
+        op_restore(&o, w);
+        break;
     case WANT_CHECK_ABSENT:
     case WANT_GET:
+    case WANT_GET_ACL:
     case WANT_STAT:
     case WANT_TOUCH:
     case WANT_DELETE_TREE:
         break;
     case WANT_CREATE_AS:
     case WANT_QUOTA:
+    case WANT_ZOOKEEPER:
+    case WANT_SET_ACL:
         return false; /* no op has these names */
     }
     return !o.bad && o.left == 0;

@@ -1,16 +1,12 @@
 #include "core/server/clients/zookeeper/acl_check.h"
 
 #include <arpa/inet.h>
-#include <stdio.h>
-#include <stdlib.h>
 
 #include "core/tls/digest.h"
 #include "core/tree/node.h"
 
-enum { IDS_MAX = 100, ACL_BYTES_MAX = 16 << 10 };
-
-/* The digest of who may do everything is the data of this node, if somebody made it. */
-#define SUPER_NODE BYTES_LIT("/zookeeper/.super")
+/* Every write carries the identities to the leader. */
+enum { IDS_MAX = 100, IDS_BYTES_MAX = 16 << 10 };
 
 #define WORLD  BYTES_LIT("world")
 #define ANYONE BYTES_LIT("anyone")
@@ -18,30 +14,11 @@ enum { IDS_MAX = 100, ACL_BYTES_MAX = 16 << 10 };
 #define IP     BYTES_LIT("ip")
 #define X509   BYTES_LIT("x509")
 
-/* --- addresses --- */
+/* --- who asks --- */
 
-struct net { /* "127.0.0.0/8"; an address alone has 32 bits */
-    uint32_t address, mask;
-};
-
-static bool net_read(struct bytes id, struct net *n)
+static const struct zk_conn *own_of(const struct conn *c)
 {
-    char text[32], *slash, *end = "";
-    struct in_addr address;
-    unsigned long bits = 32;
-
-    if (id.len == 0 || id.len >= sizeof text) return false;
-    snprintf(text, sizeof text, "%.*s", (int) id.len, id.ptr);
-    slash = strchr(text, '/');
-    if (slash != NULL) {
-        *slash++ = '\0';
-        bits = strtoul(slash, &end, 10);
-        if (*slash < '0' || *slash > '9' || *end != '\0' || bits > 32) return false;
-    }
-    if (inet_pton(AF_INET, text, &address) != 1) return false;
-    n->address = ntohl(address.s_addr);
-    n->mask = bits == 0 ? 0 : UINT32_MAX << (32 - bits);
-    return true;
+    return (const struct zk_conn *) (const void *) c->own;
 }
 
 static bool is_v4(const struct conn *c)
@@ -51,17 +28,6 @@ static bool is_v4(const struct conn *c)
     return memcmp(c->address + 4, zeros, sizeof zeros) == 0;
 }
 
-static bool comes_from(const struct conn *c, struct bytes id)
-{
-    struct net n;
-
-    if (!is_v4(c) || !net_read(id, &n)) return false;
-    const uint32_t address = __builtin_bswap32(get_u32(c->address));
-    return ((address ^ n.address) & n.mask) == 0;
-}
-
-/* --- who asks --- */
-
 /* As the cluster knows them (core/access): by a certificate, mostly. "": by none. */
 static struct bytes user_of(const struct conn *c)
 {
@@ -70,8 +36,7 @@ static struct bytes user_of(const struct conn *c)
 
 static bool may_all(const struct conn *c)
 {
-    return ((const struct zk_conn *) (const void *) c->own)->is_super ||
-           (c->who.admin && c->who.key != PRINCIPAL_UNCHECKED);
+    return own_of(c)->is_super || (c->who.admin && c->who.key != PRINCIPAL_UNCHECKED);
 }
 
 static bool is_user_scheme(struct bytes scheme)
@@ -79,23 +44,54 @@ static bool is_user_scheme(struct bytes scheme)
     return bytes_equal(scheme, X509) || bytes_equal(scheme, BYTES_LIT("sasl"));
 }
 
-static bool is_digest_of(const struct conn *c, struct bytes id)
+static bool login_next(struct reader *logins, struct jute_acl *login)
 {
-    const struct zk_conn *own = (const struct zk_conn *) (const void *) c->own;
-    struct reader r = reader_of(buf_bytes(&own->digests));
+    if (reader_left(logins) == 0) return false;
+    login->scheme = read_bytes(logins, SIZE_MAX);
+    login->id = read_bytes(logins, SIZE_MAX);
+    return true;
+}
 
-    while (reader_left(&r) > 0) {
-        if (bytes_equal(read_bytes(&r, SIZE_MAX), id)) return true;
+bool zk_identity_add(struct conn *c, const char *scheme, struct bytes id)
+{
+    struct zk_conn *own = zk_conn_of(c);
+    struct reader logins = reader_of(buf_bytes(&own->logins));
+    struct jute_acl login;
+
+    while (login_next(&logins, &login)) {
+        if (bytes_equal(login.scheme, bytes_str(scheme)) && bytes_equal(login.id, id))
+            return true;
     }
-    return false;
+    if (own->ids_count >= IDS_MAX || own->logins.len + id.len > IDS_BYTES_MAX) return false;
+    acl_identity_put(&own->logins, scheme, id);
+    own->ids_count++;
+    return true;
+}
+
+struct bytes zk_identities(const struct conn *c)
+{
+    struct buf *out = &((struct zk_all *) c->all)->identities;
+
+    buf_clear(out);
+    if (may_all(c)) {
+        acl_identity_put(out, "super", BYTES_LIT(""));
+        return buf_bytes(out);
+    }
+    buf_put_bytes_raw(out, buf_bytes(&own_of(c)->logins));
+    if (is_v4(c)) acl_identity_put(out, "ip", bytes_of(c->address, 4));
+    if (user_of(c).len > 0) {
+        acl_identity_put(out, "x509", user_of(c));
+        acl_identity_put(out, "sasl", user_of(c));
+    }
+    return buf_bytes(out);
 }
 
 static bool is_super_digest(struct conn *c, struct bytes digest)
 {
     struct node n;
 
-    return node_read(driver_view(c->service->driver), SUPER_NODE, &n) && n.data.len > 0 &&
-           bytes_equal_secret(n.data, digest);
+    return node_read(driver_view(c->service->driver), BYTES_LIT(ACL_SUPERUSER_NODE), &n) &&
+           n.data.len > 0 && bytes_equal_secret(n.data, digest);
 }
 
 /* There are no accounts: any name and password is right, and is worth what lists say of it.
@@ -106,15 +102,13 @@ bool zk_identify(struct conn *c, struct bytes scheme, struct bytes id)
     struct buf digest = { 0 };
 
     if (bytes_equal(scheme, IP)) return true;
-    if (!bytes_equal(scheme, DIGEST) || own->ids_count >= IDS_MAX) return false;
+    if (!bytes_equal(scheme, DIGEST)) return false;
     tls_zookeeper_digest(&digest, id);
-    own->is_super |= is_super_digest(c, buf_bytes(&digest));
-    if (!is_digest_of(c, buf_bytes(&digest))) {
-        buf_put_bytes(&own->digests, buf_bytes(&digest));
-        own->ids_count++;
-    }
+    const bool added = zk_identity_add(c, "digest", buf_bytes(&digest));
+
+    own->is_super |= added && is_super_digest(c, buf_bytes(&digest));
     buf_fini(&digest);
-    return true;
+    return added;
 }
 
 static struct bytes name_of(struct bytes digest)
@@ -126,8 +120,8 @@ static struct bytes name_of(struct bytes digest)
 
 void zk_put_ids(struct buf *out, const struct conn *c)
 {
-    const struct zk_conn *own = (const struct zk_conn *) (const void *) c->own;
-    struct reader r = reader_of(buf_bytes(&own->digests));
+    const struct zk_conn *own = own_of(c);
+    struct reader r = reader_of(buf_bytes(&own->logins));
     char text[INET6_ADDRSTRLEN] = "";
 
     (void) inet_ntop(is_v4(c) ? AF_INET : AF_INET6, c->address, text, sizeof text);
@@ -138,9 +132,10 @@ void zk_put_ids(struct buf *out, const struct conn *c)
         jute_put_bytes(out, X509);
         jute_put_bytes(out, user_of(c));
     }
-    while (reader_left(&r) > 0) {
-        jute_put_bytes(out, DIGEST);
-        jute_put_bytes(out, name_of(read_bytes(&r, SIZE_MAX)));
+    for (struct jute_acl login; login_next(&r, &login);) {
+        jute_put_bytes(out, login.scheme);
+        jute_put_bytes(out,
+                       bytes_equal(login.scheme, DIGEST) ? name_of(login.id) : login.id);
     }
     if (!own->is_super) return;
     jute_put_bytes(out, BYTES_LIT("super"));
@@ -170,13 +165,13 @@ static void put_entry(struct buf *out, int32_t permissions, struct bytes scheme,
 
 static bool take_entry(const struct conn *c, const struct jute_acl *a, struct buf *out)
 {
-    const struct zk_conn *own = (const struct zk_conn *) (const void *) c->own;
-    struct net n;
+    const struct zk_conn *own = own_of(c);
 
     if (bytes_equal(a->scheme, BYTES_LIT("auth"))) {
-        struct reader r = reader_of(buf_bytes(&own->digests));
-        while (reader_left(&r) > 0)
-            put_entry(out, a->permissions, DIGEST, read_bytes(&r, SIZE_MAX));
+        struct reader r = reader_of(buf_bytes(&own->logins));
+        for (struct jute_acl login; login_next(&r, &login);) {
+            put_entry(out, a->permissions, login.scheme, login.id);
+        }
         if (user_of(c).len > 0) put_entry(out, a->permissions, X509, user_of(c));
         return own->ids_count > 0 || user_of(c).len > 0;
     }
@@ -189,7 +184,7 @@ static bool take_entry(const struct conn *c, const struct jute_acl *a, struct bu
         if (colon == NULL || memchr(colon + 1, ':', rest) != NULL) return false;
     } else if (is_user_scheme(a->scheme)) {
         if (a->id.len == 0) return false;
-    } else if (!bytes_equal(a->scheme, IP) || !net_read(a->id, &n)) {
+    } else if (!bytes_equal(a->scheme, IP) || !acl_network_is_valid(a->id)) {
         return false;
     }
     put_entry(out, a->permissions, a->scheme, a->id);
@@ -198,42 +193,43 @@ static bool take_entry(const struct conn *c, const struct jute_acl *a, struct bu
 
 bool zk_acl_take(const struct conn *c, const struct jute_list *given, struct buf *out)
 {
-    static const uint8_t open_to_all[] = "\0\0\0\1\0\0\0\37\0\0\0\5world\0\0\0\6anyone";
     struct jute_list left = *given;
     struct buf list = { 0 };
     struct jute_acl a;
     bool sound = given->count > 0;
 
     jute_put_int(&list, 0);
-    while (sound && jute_acl_next(&left, &a)) sound = take_entry(c, &a, &list);
-    sound = sound && list.len <= ACL_BYTES_MAX;
-    if (sound &&
-        !bytes_equal(buf_bytes(&list), bytes_of(open_to_all, sizeof open_to_all - 1))) {
-        buf_put_bytes_raw(out, buf_bytes(&list));
+    while (sound && jute_acl_next(&left, &a)) {
+        sound = take_entry(c, &a, &list) && list.len <= ACL_BYTES_MAX;
     }
+    if (sound) buf_put_bytes_raw(out, acl_stored_form(buf_bytes(&list)));
     buf_fini(&list);
     return sound;
 }
 
-static bool is_meant(const struct conn *c, const struct jute_acl *a)
-{
-    if (bytes_equal(a->scheme, WORLD)) return true;
-    if (bytes_equal(a->scheme, DIGEST)) return is_digest_of(c, a->id);
-    if (is_user_scheme(a->scheme)) return a->id.len > 0 && bytes_equal(a->id, user_of(c));
-    return bytes_equal(a->scheme, IP) && comes_from(c, a->id);
-}
-
 bool zk_acl_allows(const struct conn *c, struct bytes acl, unsigned permissions)
 {
-    struct reader r = reader_of(acl);
-    struct jute_list list = jute_acls(&r);
-    struct jute_acl a;
+    return acl.len == 0 || acl_allows(acl, zk_identities(c), permissions);
+}
 
-    if (acl.len == 0 || may_all(c)) return true;
-    while (jute_acl_next(&list, &a)) {
-        if (((unsigned) a.permissions & permissions) != 0 && is_meant(c, &a)) return true;
-    }
-    return false;
+struct node_acl zk_acl_of(struct conn *c, uint64_t zxid, struct bytes path,
+                          const struct node *n)
+{
+    struct legacy_acls *legacy = &((struct zk_all *) c->all)->legacy_acls;
+
+    /* While a batch is being applied, the state is ahead of the driver's zxid. */
+    legacy_acls_refresh(legacy, driver_view(c->service->driver),
+                        zxid > n->czxid ? zxid : n->czxid);
+    return legacy_acls_resolve(legacy, path, n);
+}
+
+const struct legacy_acls *zk_legacy_acls(struct conn *c)
+{
+    struct legacy_acls *legacy = &((struct zk_all *) c->all)->legacy_acls;
+    struct driver *d = c->service->driver;
+
+    legacy_acls_refresh(legacy, driver_view(d), driver_zxid(d));
+    return legacy;
 }
 
 void zk_acl_put_open(struct buf *out, int32_t permissions)
@@ -251,7 +247,7 @@ void zk_acl_put(struct buf *out, struct bytes acl, bool hides)
     struct jute_acl a;
 
     if (acl.len == 0) {
-        zk_acl_put_open(out, ZK_ALL_PERMISSIONS);
+        zk_acl_put_open(out, ACL_ALL);
         return;
     }
     jute_put_int(out, list.count);

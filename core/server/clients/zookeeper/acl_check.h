@@ -1,20 +1,11 @@
 /* acl_check.h -- a ZooKeeper client's identities, and what an ACL allows them.
  *
- * An ACL is kept in Jute encoding: a count, followed by the entries. A node without an
- * ACL allows everything. */
+ * This server checks reads and watch events against its applied state. The leader checks writes
+ * (core/machine/resolver/zookeeper_writes.h). Both use core/tree/acl.h. */
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_ACL_CHECK_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_ACL_CHECK_H
 
 #include "core/server/clients/zookeeper/conn_state.h"
-
-enum zk_right {
-    ZK_READ = 1,
-    ZK_WRITE = 2,
-    ZK_CREATE = 4,
-    ZK_DELETE = 8,
-    ZK_ADMIN = 16,
-    ZK_ALL_PERMISSIONS = 31
-};
 
 /* Converts a client's ACL to the stored form: expands "auth" to the client's identities
  * and removes duplicates. Appends nothing for an ACL that is open to all. Returns false
@@ -27,7 +18,17 @@ bool zk_acl_allows(const struct conn *c, struct bytes acl, unsigned permissions)
 void zk_acl_put(struct buf *out, struct bytes acl, bool hides);
 void zk_acl_put_open(struct buf *out, int32_t permissions); /* grants them to everyone */
 
-/* Adds an identity to the connection. Returns false if the scheme does not accept it. */
+/* The ACL of the node `n` at `path` in the applied state, whose newest transaction is `zxid`. */
+struct node_acl zk_acl_of(struct conn *c, uint64_t zxid, struct bytes path,
+                          const struct node *n);
+/* Returns the refreshed index of the ACLs that are stored outside their nodes. */
+const struct legacy_acls *zk_legacy_acls(struct conn *c);
+
+/* The connection's identities, valid until the next call for any connection. */
+struct bytes zk_identities(const struct conn *c);
+/* Adds an identity that the client has proved. Returns false if it has too many. */
+bool zk_identity_add(struct conn *c, const char *scheme, struct bytes id);
+/* Handles an auth request. Returns false if the scheme does not accept it. */
 bool zk_identify(struct conn *c, struct bytes scheme, struct bytes id);
 /* Appends the connection's identities as whoAmI returns them. */
 void zk_put_ids(struct buf *out, const struct conn *c);

@@ -3,9 +3,9 @@
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_CONN_STATE_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_CONN_STATE_H
 
-#include "core/base/table.h"
 #include "core/jute/ops.h"
 #include "core/server/clients/conn.h"
+#include "core/tree/legacy_acls.h"
 
 enum {
     /* After the length prefix: ZooKeeper's jute.maxbuffer. */
@@ -22,8 +22,6 @@ enum zk_method {
     ZK_REFUSED,    /* job.node is the negated error code */
     ZK_UNTOLD,     /* closes the connection instead of sending an error */
     ZK_WRONG_PATH, /* a create with an invalid path; the error depends on its parent */
-    /* Creates the nodes that this port needs; it has no client request or reply. */
-    ZK_FOUNDING,
 };
 
 struct zk_times { /* request-to-reply times of sampled requests */
@@ -37,11 +35,12 @@ struct zk_conn {
     bool tells_read_only; /* in the answer to its connect request */
     bool read_only;       /* read_only.h */
     bool spoke;           /* it sent a message since the last renewal */
-    struct buf digests;   /* its identities: names with hashes, each by buf_put_bytes() */
+    struct buf logins;    /* the identities that it has authenticated as: core/tree/acl.h */
     uint32_t ids_count;
-    bool is_super;    /* may do everything */
-    bool asked_sasl;  /* and was informed that SASL is not supported */
-    struct buf notes; /* for replies to requests in flight: reply_context.h */
+    bool sends_identities; /* with every write from now on: writes.h */
+    bool is_super;         /* may do everything */
+    bool asked_sasl;       /* and was informed that SASL is not supported */
+    struct buf notes;      /* for replies to requests in flight: reply_context.h */
     /* Statistics for four_letter.h. One request at a time is timed. */
     uint64_t received, sent, since_ms, told_ms, timeout_ms;
     uint64_t timed, timed_ms; /* the number of that request, and when it came */
@@ -51,25 +50,15 @@ struct zk_conn {
     bool has_read;          /* that read has completed */
 };
 
-struct zk_acl_store { /* acl_store.h */
-    uint64_t seed;
-    struct table by_czxid, by_path;
-    struct list all;
-    uint64_t count;
-    /* At the last refresh: the number of ACLs ever created, and the next name. */
-    uint64_t read, number;
-    bool are_some;
-    uint64_t mark;        /* czxid of the marker node; 0: there is none */
-    uint64_t looked_zxid; /* when the marker was last looked up */
-};
-
 struct zk_all {
     uint64_t seed;       /* of the ids of watches */
     uint64_t refused_ms; /* when a client without TLS was last logged */
     uint64_t swept_ms;   /* when the sessions were last checked */
     uint64_t received, sent;
     struct zk_times times;
-    struct zk_acl_store lists;
+    struct legacy_acls legacy_acls; /* of the applied state */
+    uint64_t old_leader_ms; /* when a write that an old leader rejected was last logged */
+    struct buf identities;  /* the result of zk_identities() */
     struct buf scratch;
     struct list listings; /* large_listing.h */
     uint32_t listings_count;
@@ -85,9 +74,6 @@ static inline bool zk_is_of_port(const struct conn *c, const struct conn *other)
 {
     return other->all == c->all && other->greeted && !other->closing;
 }
-
-/* Returns the refreshed ACL index, or NULL if there are no ACLs. */
-struct zk_acl_store *zk_acl_store_now(struct conn *c);
 
 /* A request was read, and is numbered j->number. */
 void zk_received(struct job *j, int32_t type);

@@ -9,7 +9,6 @@
 #include "core/server/clients/job_builders.h"
 #include "core/server/clients/dispatch.h"
 #include "core/server/clients/authenticate.h"
-#include "core/server/clients/zookeeper/write_builder.h"
 #include "core/server/clients/zookeeper/large_listing.h"
 #include "core/server/clients/zookeeper/read_only.h"
 #include "core/session/session.h"
@@ -63,7 +62,6 @@ bool zk_connect_request(struct conn *c, struct bytes message)
     if ((int64_t) seen > 0 && seen > driver_zxid(c->service->driver)) return false;
     const char *why;
     if (auth_hello(c, (struct bytes){ 0 }, &why) != 0) return false;
-    if (!read_only) zk_create_acl_marker(c);
     struct job *j = dispatch_job(c);
     if (j == NULL) return false;
     j->method = ZK_CONNECT;

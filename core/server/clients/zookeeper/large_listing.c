@@ -175,7 +175,7 @@ static bool has_many(struct conn *c, struct bytes path)
     struct zk_node n;
 
     return zk_node_read(c, path, &n) && n.stat.num_children > ZK_NAMES_AT_ONCE &&
-           zk_acl_allows(c, n.acl, ZK_READ);
+           zk_acl_allows(c, n.acl, ACL_READ);
 }
 
 /* One that its connection may have. NULL: there is no room yet; or, `*fails`, none ever. */

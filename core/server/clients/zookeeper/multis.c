@@ -6,7 +6,7 @@
 #include "core/tree/path.h"
 
 struct multi {
-    struct zk_write_ops wants;
+    struct zk_write_ops ops;
     struct zk_reply_context note;
     struct buf items;
 };
@@ -19,26 +19,24 @@ static bool may_stand_in_one(int32_t type)
 }
 
 /* What this server refuses by itself fails in its turn, so that one before it that fails
- * comes first: a check of a path that no node has stands in its place. Whether the parent
- * is there comes before a path that is wrong, so that is checked in front of it. */
+ * comes first: a check of a path that no node has stands in its place. For a wrong path, the
+ * error depends on the parent, so the leader gets a create of an invalid name in that parent. */
 static void refuse_one(struct multi *m, int error, struct bytes path)
 {
-    const struct want never = { .kind = WANT_CHECK,
-                                .path = BYTES_LIT("/."),
-                                .version = -1 };
+    struct want never = { .kind = WANT_CHECK, .path = BYTES_LIT("/."), .version = -1 };
+    struct buf invalid = { 0 };
 
+    if (error == ZK_WRONG_PATH) { /* it has a slash */
+        const struct bytes parent = zk_path_parent(path);
+
+        if (!path_is_root(parent)) buf_put_bytes_raw(&invalid, parent);
+        buf_put_bytes_raw(&invalid, never.path);
+        never = (struct want){ .kind = WANT_CREATE, .path = buf_bytes(&invalid) };
+    }
     m->note.failing = m->note.count;
     m->note.error = error;
-    if (error == ZK_WRONG_PATH) { /* it has a slash */
-        const struct want parent = { .kind = WANT_CHECK,
-                                     .path = zk_path_parent(path),
-                                     .version = -1 };
-        const bool can_be = path_check(parent.path) == 0;
-        if (can_be) zk_part_add(&m->wants.ops, &parent);
-        m->note.error = can_be ? JUTE_BAD_ARGUMENTS : JUTE_NO_NODE;
-    }
-    zk_part_add(&m->wants.ops, &never);
-    m->note.wants = m->wants.ops.count;
+    zk_want_add(&m->ops, &never);
+    buf_fini(&invalid);
 }
 
 static bool take_one(struct conn *c, struct multi *m, struct reader *r, int32_t type)
@@ -47,7 +45,7 @@ static bool take_one(struct conn *c, struct multi *m, struct reader *r, int32_t 
 
     if (!may_stand_in_one(type) || !jute_ask_read(r, type, &ask)) return false;
     if (m->note.error == 0) {
-        const int error = zk_want_take(c, &ask, &m->wants);
+        const int error = zk_want_take(c, &ask, &m->ops);
         if (error != 0) refuse_one(m, error, ask.path);
     }
     const bool contains = ask.number == JUTE_CONTAINER && type == JUTE_CREATE;
@@ -71,20 +69,17 @@ void zk_multi_ask(struct job *j, struct bytes body)
     struct reader r = reader_of(body);
     struct multi m = { .note = { .number = j->number } };
 
-    const bool sound = take_all(j->conn, &m, &r);
-    const uint32_t wants = m.wants.guards.count + m.wants.ops.count + m.wants.behind.count;
-    if (!sound) {
+    j->method = JUTE_MULTI;
+    if (!take_all(j->conn, &m, &r)) {
         zk_refuse_ask(j, JUTE_BAD_BYTES);
     } else if (m.note.count == 0) {
         zk_read_ask(j, JUTE_MULTI, (struct bytes){ 0 });
-    } else if (wants + ZK_GUARDS > MULTI_OPS_MAX) {
+    } else if (!zk_wants_send(j, &m.ops)) {
         zk_refuse_ask(j, JUTE_BAD_ARGUMENTS);
     } else {
-        j->method = JUTE_MULTI;
         zk_reply_context_put(j->conn, &m.note, buf_bytes(&m.items));
-        zk_wants_send(j, &m.wants);
     }
-    zk_write_ops_fini(&m.wants);
+    buf_fini(&m.ops.wants);
     buf_fini(&m.items);
 }
 
@@ -93,12 +88,13 @@ void zk_multi_ask(struct job *j, struct bytes body)
 static void put_failed(struct buf *out, const struct job *j, const struct result *r,
                        const struct zk_reply_context *note)
 {
-    const bool refused = r->index - j->guards + 1 == note->wants;
-    int64_t failing = refused ? note->failing : r->index - j->guards;
+    /* An error of the whole request is reported for the first operation. */
+    int64_t failing = r->index > (int64_t) j->guards ? r->index - j->guards : 0;
+    const bool refused =
+        note->error != 0 && note->error != ZK_WRONG_PATH && failing == note->failing;
 
-    /* What goes with them stands behind them. */
+    /* The result can be that of another request, see writes.h. */
     if (failing >= note->count) failing = note->count - 1;
-
     for (uint32_t i = 0; i < note->count; i++) {
         int error = i < failing ? JUTE_OK : JUTE_NOT_LOOKED_AT;
 
@@ -141,10 +137,6 @@ static bool put_results(struct buf *out, const struct job *j, const struct resul
         if (plain ? part.kind != kinds[item.type] : !zk_is_created(&part, item.path)) {
             return false;
         }
-        if (part.has_stat) {
-            zk_stat_complete(j->conn, r->zxid,
-                             part.path.ptr != NULL ? part.path : item.path, &part.stat);
-        }
         put_done(out, item.type, &part);
     }
     return true;
@@ -157,10 +149,6 @@ void zk_multi_written(struct buf *out, struct job *j, const struct result *r)
     struct reader items;
 
     CHECK(zk_reply_context_take(j->conn, j->number, &note, &items));
-    if (r->code != 0 && r->index < (int64_t) j->guards) { /* the whole of it */
-        zk_reply(out, j, r->zxid, zk_error_of(r->code));
-        return;
-    }
     const size_t begun = zk_reply_begin(out, j, r->zxid, JUTE_OK);
     if (r->code != 0) {
         put_failed(out, j, r, &note);

@@ -7,7 +7,6 @@
 #include "core/server/clients/dispatch.h"
 #include "core/server/clients/zookeeper/connect.h"
 #include "core/server/clients/zookeeper/large_listing.h"
-#include "core/server/clients/zookeeper/acl_store.h"
 #include "core/server/clients/zookeeper/watches.h"
 #include "core/server/clients/zookeeper/reply_context.h"
 #include "core/server/clients/zookeeper/read_only.h"
@@ -23,20 +22,21 @@ static void open_all(struct service *s, void *own)
 
     (void) s;
     all->seed = os_random();
-    zk_acl_store_init(&all->lists, all->seed);
+    legacy_acls_init(&all->legacy_acls, all->seed);
     list_init(&all->listings);
 }
 
 static void close_all(void *own)
 {
-    zk_acl_store_fini(&((struct zk_all *) own)->lists);
+    legacy_acls_clear(&((struct zk_all *) own)->legacy_acls);
+    buf_fini(&((struct zk_all *) own)->identities);
     buf_fini(&((struct zk_all *) own)->scratch);
 }
 
 static void close_conn(struct conn *c)
 {
     zk_listings_forget(c);
-    buf_fini(&zk_conn_of(c)->digests);
+    buf_fini(&zk_conn_of(c)->logins);
     buf_fini(&zk_conn_of(c)->notes);
 }
 
@@ -58,7 +58,7 @@ static bool must_wait(struct conn *c, struct bytes frame)
 {
     const struct bytes message = bytes_of(frame.ptr + 4, frame.len - 4);
 
-    return c->greeted && (zk_write_waits(c, message) || zk_listing_waits(c, message));
+    return c->greeted && zk_listing_waits(c, message);
 }
 
 static void ask(struct job *j, int32_t type, struct bytes body)
@@ -116,11 +116,12 @@ static bool take(struct conn *c, struct bytes message)
     ((struct zk_all *) c->all)->received++;
     if (!c->greeted) return zk_connect_request(c, bytes_of(r.at, reader_left(&r)));
     own->spoke = true;
-    if (c->jobs == 0) c->one_by_one = false; /* zk_write_waits() had it */
     struct job *j = dispatch_job(c);
     if (j == NULL) return false;
     j->id = (uint32_t) jute_int(&r);
     const int32_t type = jute_int(&r);
+    /* A write carries the client's identities, so it must wait for an earlier login. */
+    c->one_by_one = type == JUTE_AUTH || type == JUTE_SASL;
     zk_received(j, type);
     j->is_heartbeat = type == JUTE_PING;
     ask_guarded(j, type, bytes_of(r.at, reader_left(&r)));
@@ -136,7 +137,6 @@ static void refuse(struct buf *out, struct job *j, int code, const char *why)
     struct reader items;
 
     (void) why;
-    if (j->method == ZK_FOUNDING) return;
     if (j->method == ZK_CONNECT) {
         zk_connect_rejected(out, j, code);
         return;
@@ -146,22 +146,14 @@ static void refuse(struct buf *out, struct job *j, int code, const char *why)
     if (!j->ends) zk_reply(out, j, 0, zk_error_of(code));
 }
 
-/* What this server had looked at is not so any more; or no code says it. */
-static bool has_no_answer(const struct job *j, const struct result *r)
-{
-    if (r->code == 0) return false;
-    return zk_error_of(r->code) == 0 || (r->index >= 0 && r->index < (int64_t) j->guards);
-}
-
 static void result(struct buf *out, struct job *j, const struct result *r)
 {
-    if (j->method == ZK_FOUNDING) return;
     if (j->method == ZK_CONNECT) {
         zk_connect_opened(out, j, r);
     } else if (r->code == ERR_BUSY &&
                bytes_begin_with(r->message, BYTES_LIT("busy: limit "))) {
         refuse(out, j, ERR_OVER_QUOTA, NULL); /* reconnecting would not help */
-    } else if (has_no_answer(j, r)) {
+    } else if (zk_write_has_no_reply(j, r)) {
         j->ends = true;
     } else if (j->method == JUTE_MULTI) {
         zk_multi_written(out, j, r);

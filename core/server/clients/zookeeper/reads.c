@@ -140,11 +140,11 @@ static int count_below(struct buf *out, struct kv_view *v, struct bytes path)
 static int put_acl(struct buf *out, struct conn *c, const struct jute_ask *ask,
                    const struct zk_node *n)
 {
-    if (!zk_acl_allows(c, n->acl, ZK_READ | ZK_ADMIN)) return JUTE_NO_AUTH;
+    if (!zk_acl_allows(c, n->acl, ACL_READ | ACL_ADMIN)) return JUTE_NO_AUTH;
     if (zk_path_is_config(ask->path)) {
-        zk_acl_put_open(out, ZK_READ);
+        zk_acl_put_open(out, ACL_READ);
     } else {
-        zk_acl_put(out, n->acl, !zk_acl_allows(c, n->acl, ZK_ADMIN));
+        zk_acl_put(out, n->acl, !zk_acl_allows(c, n->acl, ACL_ADMIN));
     }
     zk_node_put_stat(out, n);
     return JUTE_OK;
@@ -160,7 +160,7 @@ static int read_node(struct buf *out, struct job *j, const struct jute_ask *ask)
     if (!may_see(j, ask->path)) return JUTE_NO_AUTH;
     if (!zk_node_read(j->conn, ask->path, &n)) return JUTE_NO_NODE;
     if (ask->type == JUTE_GET_ACL) return put_acl(out, j->conn, ask, &n);
-    if (!zk_acl_allows(j->conn, n.acl, ZK_READ)) return JUTE_NO_AUTH;
+    if (!zk_acl_allows(j->conn, n.acl, ACL_READ)) return JUTE_NO_AUTH;
     if (lists) {
         error = put_children(out, j, ask, &n);
     } else if (ask->type == JUTE_GET_DATA) {
@@ -226,7 +226,7 @@ static int wrong_path(const struct job *j)
     if (!zk_node_read(j->conn, parent, &n)) {
         return JUTE_NO_NODE;
     }
-    return JUTE_BAD_ARGUMENTS;
+    return zk_acl_allows(j->conn, n.acl, ACL_CREATE) ? JUTE_BAD_ARGUMENTS : JUTE_NO_AUTH;
 }
 
 /* --- several reads in one --- */

@@ -1,5 +1,5 @@
 #include "core/base/errors.h"
-#include "core/server/clients/zookeeper/acl_store.h"
+#include "core/server/clients/zookeeper/conn_state.h"
 
 /* --- counting --- */
 
@@ -86,7 +86,7 @@ int zk_error_of(int code)
         return JUTE_BAD_ARGUMENTS;
     case ERR_RESERVED:
     case ERR_NOT_PERMITTED:
-    case ERR_REFUSED: /* by an event function */
+    case ERR_REFUSED: /* by an ACL or a trigger */
         return JUTE_NO_AUTH;
     case ERR_OVER_QUOTA:
     case ERR_DISK_FULL:
@@ -98,12 +98,4 @@ int zk_error_of(int code)
         return JUTE_SYSTEM_ERROR;
     }
     return 0;
-}
-
-struct zk_acl_store *zk_acl_store_now(struct conn *c)
-{
-    struct zk_acl_store *lists = &((struct zk_all *) c->all)->lists;
-    struct driver *d = c->service->driver;
-
-    return zk_acl_store_refresh(lists, driver_view(d), driver_zxid(d)) ? lists : NULL;
 }

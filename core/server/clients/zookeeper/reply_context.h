@@ -12,7 +12,6 @@ struct zk_reply_context {
     uint32_t count;   /* of its operations */
     uint32_t failing; /* the operation that this server itself rejects */
     int32_t error;    /* the error for that operation; 0: none is rejected */
-    uint32_t wants;   /* the index of the `want` that fails in its place */
     uint32_t bytes;   /* of the items that follow */
 };
 

@@ -1,5 +1,6 @@
 #include "core/server/clients/zookeeper/reserved.h"
 
+#include "core/server/clients/zookeeper/acl_check.h"
 #include "core/tree/path.h"
 #include "core/tree/walk.h"
 
@@ -27,9 +28,9 @@ bool zk_path_is_config(struct bytes path)
 
 bool zk_path_is_hidden(struct bytes path)
 {
-    return path_is_reserved(path) || path_is_within(path, BYTES_LIT(ACL_STORE_NODE)) ||
-           bytes_equal(path, BYTES_LIT(ACL_MARKER_NODE)) ||
-           path_is_within(path, BYTES_LIT("/zookeeper/.super"));
+    return path_is_reserved(path) || path_is_within(path, BYTES_LIT(STORED_ACL_ROOT)) ||
+           bytes_equal(path, BYTES_LIT(STORED_ACL_MARKER)) ||
+           path_is_within(path, BYTES_LIT(ACL_SUPERUSER_NODE));
 }
 
 /* --- nodes --- */
@@ -50,18 +51,8 @@ static uint64_t children_more(struct kv_view *v, struct bytes path)
     }
     if (!bytes_equal(path, bytes_str(special[0]))) return 0;
     return (uint64_t) is_missing(v, special[1]) + is_missing(v, special[2]) -
-           !is_missing(v, ACL_STORE_NODE) - !is_missing(v, ACL_MARKER_NODE) -
-           !is_missing(v, "/zookeeper/.super");
-}
-
-static void read_list(struct conn *c, struct bytes path, struct zk_node *n)
-{
-    const struct zk_acl_store *lists = zk_acl_store_now(c);
-
-    n->list = lists == NULL ? NULL : zk_stored_acl_of(lists, path, n->stat.czxid);
-    if (n->list == NULL) return;
-    n->acl = n->list->is.acl;
-    n->stat.aversion = n->list->is.aversion;
+           !is_missing(v, STORED_ACL_ROOT) - !is_missing(v, STORED_ACL_MARKER) -
+           !is_missing(v, ACL_SUPERUSER_NODE);
 }
 
 /* ZooKeeper's servers begin with it, and its data are empty there. */
@@ -79,9 +70,13 @@ bool zk_node_read(struct conn *c, struct bytes path, struct zk_node *n)
     *n = (struct zk_node){ .data = BYTES_LIT(""), .given = is_given(path) };
     if (zk_path_is_hidden(path)) return false;
     if (node_read(v, path, &node)) {
+        const struct node_acl acl =
+            zk_acl_of(c, driver_zxid(c->service->driver), path, &node);
+
         n->stat = node_stat(&node);
         if (!n->given || node.data.ptr != NULL) n->data = node.data;
-        read_list(c, path, n);
+        n->acl = acl.list;
+        n->stat.aversion = acl.version;
     } else if (!zk_path_is_special(path)) {
         return false;
     }
@@ -148,9 +143,9 @@ int32_t zk_count_below(struct kv_view *v, struct bytes path)
     path = or_root(path);
     if (all > ZK_NAMES_MAX) return -1;
     if (path.len == 1) count -= count_at(v, BYTES_LIT("/tidelock"));
-    if (path_is_within(BYTES_LIT(ACL_STORE_NODE), path)) {
-        count -= count_at(v, BYTES_LIT(ACL_STORE_NODE)) + !is_missing(v, ACL_MARKER_NODE) +
-                 !is_missing(v, "/zookeeper/.super");
+    if (path_is_within(BYTES_LIT(STORED_ACL_ROOT), path)) {
+        count -= count_at(v, BYTES_LIT(STORED_ACL_ROOT)) +
+                 !is_missing(v, STORED_ACL_MARKER) + !is_missing(v, ACL_SUPERUSER_NODE);
     }
     for (size_t i = 0; i < SPECIAL_COUNT; i++) {
         const struct bytes other = bytes_str(special[i]);

@@ -5,13 +5,12 @@
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_RESERVED_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_RESERVED_H
 
-#include "core/server/clients/zookeeper/acl_store.h"
+#include "core/server/clients/zookeeper/conn_state.h"
 #include "core/tree/node.h"
 
 struct zk_node {
     struct stat_view stat;
-    struct bytes data, acl;           /* acl_check.h */
-    const struct zk_stored_acl *list; /* or NULL */
+    struct bytes data, acl; /* acl_check.h */
     bool given; /* clients see it as a node that always existed: zk_node_put_stat() */
 };
 

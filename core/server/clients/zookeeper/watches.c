@@ -64,6 +64,8 @@ static bool fits_share(struct conn *c, struct bytes path, enum zk_watch kind)
 int zk_watch(struct job *j, struct bytes path, enum zk_watch kind)
 {
     if (!fits_share(j->conn, path, kind)) return JUTE_QUOTA_EXCEEDED;
+    (void) zk_legacy_acls(
+        j->conn); /* a record is deleted before the event for its node is sent */
     if (!arm(j->conn, path, kind)) j->ends = true;
     return JUTE_OK;
 }
@@ -143,23 +145,29 @@ static enum event_type type_of(const struct event *e)
     return CHILDREN_CHANGED;
 }
 
-/* Whoever may not read a node hears nothing of it; of one that has gone, by its last list.
- */
+/* Finds the node that the event is about, which the transaction may have deleted. Returns false
+ * if that node has certainly no ACL. */
+static bool find_subject(struct conn *c, const struct event *e, struct node *n)
+{
+    struct driver *d = c->service->driver;
+    const struct deletions *deletions = &driver_queries(d)->machine->deletions;
+    const struct legacy_acls *legacy = &((struct zk_all *) c->all)->legacy_acls;
+
+    if (e->kind != EVENT_DELETED && node_read(driver_view(d), e->path, n)) return true;
+    if (deletions->acls.len == 0 && list_empty(&legacy->all)) return false;
+    return deletions_find(deletions, e->path, n);
+}
+
+/* A client receives events only for nodes that it may read. */
 static bool may_hear(struct conn *c, const struct event *e, uint64_t zxid)
 {
-    struct zk_acl_store *lists = &((struct zk_all *) c->all)->lists;
-    struct kv_view *v = driver_view(c->service->driver);
-    const struct zk_stored_acl *list;
     struct node n;
 
     if (zk_path_is_hidden(e->path)) return false;
     if (e->kind == EVENT_CREATED && zk_path_is_special(e->path))
         return false; /* it was there */
-    if (!zk_acl_store_refresh(lists, v, zxid)) return true;
-    list = e->kind != EVENT_DELETED && node_read(v, e->path, &n)
-               ? zk_stored_acl_of(lists, e->path, n.czxid)
-               : zk_stored_acl_at(lists, e->path);
-    return list == NULL || zk_acl_allows(c, list->is.acl, ZK_READ);
+    return !find_subject(c, e, &n) ||
+           zk_acl_allows(c, zk_acl_of(c, zxid, e->path, &n).list, ACL_READ);
 }
 
 /* One event for one change, however many watches it fires. */

@@ -2,8 +2,8 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/base/log.h"
 #include "core/server/clients/job_builders.h"
-#include "core/server/clients/zookeeper/acl_store.h"
 #include "core/server/clients/zookeeper/connect.h"
 #include "core/server/clients/zookeeper/reply_context.h"
 #include "core/server/clients/zookeeper/reads.h"
@@ -13,7 +13,20 @@
 
 static const int64_t TTL_MAX = (INT64_C(1) << 40) - 1;
 
+enum {
+    ENVELOPE_BYTES_MAX = 128,   /* of a request, in addition to its wants */
+    OLD_LEADER_LINE_MS = 10000, /* between two log lines about an old leader */
+};
+
 /* --- one operation --- */
+
+void zk_want_add(struct zk_write_ops *ops, const struct want *w)
+{
+    want_encode(&ops->wants, w);
+    ops->count++;
+    ops->ephemeral |= (w->flags & TX_EPHEMERAL) != 0;
+    ops->has_acl |= w->acl.len > 0 || w->kind == WANT_SET_ACL;
+}
 
 static bool is_sequential(int32_t flags)
 {
@@ -67,7 +80,8 @@ static int create_of(const struct conn *c, const struct jute_ask *ask, struct wa
     *w = (struct want){
         .kind = WANT_CREATE, .path = ask->path, .data = ask->data, .flags = tx_flags_of(ask)
     };
-    if ((w->flags & TX_CONTAINER) != 0) w->kind = WANT_CREATE_AS;
+    w->acl = buf_bytes(acl);
+    if ((w->flags & TX_CONTAINER) != 0 || acl->len > 0) w->kind = WANT_CREATE_AS;
     if (ask->type != JUTE_CREATE_TTL) return 0;
     w->kind = WANT_CREATE_AS;
     w->ttl_ms = (uint64_t) ask->long_number;
@@ -98,109 +112,103 @@ static int change_of(const struct jute_ask *ask, struct want *w, struct buf *scr
     return 0;
 }
 
-static int take_create(struct conn *c, const struct jute_ask *ask,
-                       struct zk_write_ops *wants)
+static int set_acl_of(const struct conn *c, const struct jute_ask *ask, struct want *w,
+                      struct buf *acl)
 {
-    struct buf acl = { 0 };
-    struct want w;
-    int error = create_of(c, ask, &w, &acl);
-
-    if (error == 0) error = zk_build_create(c, wants, &w, buf_bytes(&acl));
-    if (error == 0) {
-        wants->ephemeral |= (w.flags & TX_EPHEMERAL) != 0;
-        zk_part_add(&wants->ops, &w);
-    }
-    buf_fini(&acl);
-    return error;
-}
-
-static int take_acl(struct conn *c, const struct jute_ask *ask, struct zk_write_ops *wants)
-{
-    struct buf *scratch = &((struct zk_all *) c->all)->scratch, acl = { 0 };
-    int error = JUTE_INVALID_ACL;
+    struct buf *scratch = &((struct zk_all *) c->all)->scratch;
 
     if (zk_path_is_malformed(ask->path) || !zk_path_is_valid(ask->path, false, scratch)) {
         return JUTE_BAD_ARGUMENTS;
     }
-    if (is_closed(ask->path)) {
-        error = JUTE_NO_AUTH;
-    } else if (zk_acl_take(c, &ask->acl, &acl)) {
-        error = zk_build_acl(c, wants, ask, buf_bytes(&acl));
-    }
-    buf_fini(&acl);
-    return error;
+    if (!zk_acl_take(c, &ask->acl, acl)) return JUTE_INVALID_ACL;
+    *w = (struct want){ .kind = WANT_SET_ACL,
+                        .path = ask->path,
+                        .acl = buf_bytes(acl),
+                        .version = ask->number };
+    return 0;
 }
 
-int zk_want_take(struct conn *c, const struct jute_ask *ask, struct zk_write_ops *wants)
+static int want_of(const struct conn *c, const struct jute_ask *ask, struct want *w,
+                   struct buf *acl)
 {
     struct buf *scratch = &((struct zk_all *) c->all)->scratch;
-    const bool deletes = ask->type == JUTE_DELETE;
-    struct want w;
+    int error;
 
-    if (ask->type == JUTE_SET_ACL) return take_acl(c, ask, wants);
-    if (!deletes && ask->type != JUTE_SET_DATA && ask->type != JUTE_CHECK) {
-        return take_create(c, ask, wants);
-    }
-    int error = deletes ? delete_of(ask, &w, scratch) : change_of(ask, &w, scratch);
-    if (error != 0) return error;
-    if (is_closed(ask->path)) return JUTE_NO_AUTH;
-    if (deletes) {
-        error = zk_build_delete(c, wants, ask->path);
+    if (ask->type == JUTE_SET_ACL) {
+        error = set_acl_of(c, ask, w, acl);
+    } else if (ask->type == JUTE_DELETE) {
+        error = delete_of(ask, w, scratch);
+    } else if (ask->type == JUTE_SET_DATA || ask->type == JUTE_CHECK) {
+        error = change_of(ask, w, scratch);
     } else {
-        error = zk_build_node(c, wants, ask->path,
-                              ask->type == JUTE_CHECK ? ZK_READ : ZK_WRITE);
+        return create_of(c, ask, w, acl);
     }
-    if (error == 0) zk_part_add(&wants->ops, &w);
+    return error == 0 && is_closed(ask->path) ? JUTE_NO_AUTH : error;
+}
+
+int zk_want_take(struct conn *c, const struct jute_ask *ask, struct zk_write_ops *ops)
+{
+    struct buf acl = { 0 };
+    struct want w = { 0 };
+    /* The scheme "auth" can expand a small request enormously. */
+    const int error =
+        ops->wants.len > RPC_BYTES_MAX ? JUTE_BAD_ARGUMENTS : want_of(c, ask, &w, &acl);
+
+    if (error == 0) zk_want_add(ops, &w);
+    buf_fini(&acl);
     return error;
 }
 
 /* --- requests --- */
 
-/* No list was made or replaced since this server looked. */
-static struct want lists_guard(struct conn *c)
+/* It stays true, so that no write overtakes an earlier one that an old leader rejects. */
+static bool sends_identities(struct conn *c, const struct zk_write_ops *ops)
 {
-    const struct zk_acl_store *lists = &((struct zk_all *) c->all)->lists;
+    struct zk_conn *own = zk_conn_of(c);
 
-    (void) zk_acl_store_now(c);
-    if (lists->mark == 0) {
-        return (struct want){ .kind = WANT_CHECK_ABSENT,
-                              .path = BYTES_LIT(ACL_MARKER_NODE) };
+    own->sends_identities = own->sends_identities || ops->has_acl || zk_is_fenced(c) ||
+                            zk_legacy_acls(c)->root_czxid != 0;
+    return own->sends_identities;
+}
+
+/* Appends the wants that precede the operations, and returns their number. */
+static uint32_t put_guards(struct buf *out, struct conn *c, const struct zk_write_ops *ops)
+{
+    const uint64_t session = zk_conn_of(c)->session;
+
+    if (sends_identities(c, ops)) {
+        want_encode(out, &(struct want){ .kind = WANT_ZOOKEEPER,
+                                         .token = session,
+                                         .data = zk_identities(c) });
+        return 1;
     }
-    return (struct want){ .kind = WANT_GUARD,
-                          .path = BYTES_LIT(ACL_MARKER_NODE),
-                          .token = lists->mark };
+    want_encode(out, &(struct want){ .kind = WANT_ALIVE, .token = session });
+    want_encode(out, &(struct want){ .kind = WANT_CHECK_ABSENT,
+                                     .path = BYTES_LIT(STORED_ACL_ROOT) });
+    return 2;
 }
 
-/* One operation and nothing but guards: its result has no more than it needs. */
-static bool is_single(const struct job *j, const struct zk_write_ops *wants,
-                      const struct want *mark)
+bool zk_wants_send(struct job *j, const struct zk_write_ops *ops)
 {
-    return j->method != JUTE_MULTI && !wants->loose && wants->behind.count == 0 &&
-           mark->kind == WANT_GUARD;
-}
-
-void zk_wants_send(struct job *j, struct zk_write_ops *wants)
-{
-    struct zk_conn *own = zk_conn_of(j->conn);
-    const struct want alive = { .kind = WANT_ALIVE, .token = own->session };
-    const struct want unchanged = lists_guard(j->conn);
-    struct request r = { .kind = REQUEST_WRITE, .single = is_single(j, wants, &unchanged) };
+    const uint32_t wants_max = zk_is_fenced(j->conn) ? REQUEST_WANTS_MAX : MULTI_OPS_MAX;
     struct buf all = { 0 };
 
-    want_encode(&all, &alive);
-    want_encode(&all, &unchanged);
-    buf_put_bytes_raw(&all, buf_bytes(&wants->guards.wants));
-    buf_put_bytes_raw(&all, buf_bytes(&wants->ops.wants));
-    buf_put_bytes_raw(&all, buf_bytes(&wants->behind.wants));
-    j->guards = ZK_GUARDS + wants->guards.count;
-    r.wants_count = j->guards + wants->ops.count + wants->behind.count;
-    r.wants = buf_bytes(&all);
-    zk_fence_request(j->conn, &r, wants->ephemeral);
-    job_build_write(j, &r);
-    j->session = own->session; /* on this connection still */
-    if (wants->alone) j->conn->one_by_one = true;
+    j->guards = put_guards(&all, j->conn, ops);
+    buf_put_bytes_raw(&all, buf_bytes(&ops->wants));
+    struct request r = { .kind = REQUEST_WRITE,
+                         .single = j->method != JUTE_MULTI && j->guards == 1,
+                         .wants_count = j->guards + ops->count,
+                         .wants = buf_bytes(&all) };
+    const bool fits =
+        r.wants_count <= wants_max && all.len <= RPC_BYTES_MAX - ENVELOPE_BYTES_MAX;
+
+    if (fits) {
+        zk_fence_request(j->conn, &r, ops->ephemeral);
+        job_build_write(j, &r);
+        j->session = zk_conn_of(j->conn)->session; /* on this connection still */
+    }
     buf_fini(&all);
-    zk_write_ops_fini(wants);
+    return fits;
 }
 
 static void note_path(struct job *j, const struct jute_ask *ask)
@@ -217,25 +225,24 @@ static void note_path(struct job *j, const struct jute_ask *ask)
 void zk_write_ask(struct job *j, int32_t type, struct bytes body)
 {
     struct reader r = reader_of(body);
-    struct zk_write_ops wants = { 0 };
+    struct zk_write_ops ops = { 0 };
     struct jute_ask ask;
 
     if (!jute_ask_read(&r, type, &ask)) {
         zk_refuse_ask(j, JUTE_BAD_BYTES);
         return;
     }
-    const int error = zk_want_take(j->conn, &ask, &wants);
-    if (error == 0) {
-        j->method = (uint32_t) type;
-        if (wants.ephemeral || zk_acl_store_now(j->conn) != NULL) note_path(j, &ask);
-        zk_wants_send(j, &wants);
-        return;
-    }
-    zk_write_ops_fini(&wants);
+    int error = zk_want_take(j->conn, &ask, &ops);
+
+    j->method = (uint32_t) type;
+    if (error == 0 && !zk_wants_send(j, &ops)) error = JUTE_BAD_ARGUMENTS;
+    buf_fini(&ops.wants);
     if (error == ZK_WRONG_PATH) {
         zk_read_ask(j, ZK_WRONG_PATH, ask.path);
-    } else {
+    } else if (error != 0) {
         zk_refuse_ask(j, error);
+    } else if (ops.ephemeral) {
+        note_path(j, &ask);
     }
 }
 
@@ -247,21 +254,33 @@ bool zk_is_created(const struct result_part *part, struct bytes path)
            (path.len == 0 || memcmp(part->path.ptr, path.ptr, path.len) == 0);
 }
 
-void zk_stat_complete(struct conn *c, uint64_t zxid, struct bytes path,
-                      struct stat_view *stat)
+static bool is_from_old_leader(struct conn *c, const struct result *r)
 {
-    struct zk_acl_store *lists = &((struct zk_all *) c->all)->lists;
-    const bool are_some =
-        zk_acl_store_refresh(lists, driver_view(c->service->driver), zxid);
-    const struct zk_stored_acl *list =
-        are_some ? zk_stored_acl_of(lists, path, stat->czxid) : NULL;
+    struct zk_all *all = c->all;
+    const uint64_t now_ms = uv_now(c->service->loop);
 
-    if (list != NULL) stat->aversion = list->is.aversion;
+    if (r->code != ERR_BAD_MESSAGE || zk_is_fenced(c)) return false;
+    if (all->old_leader_ms == 0 || now_ms - all->old_leader_ms >= OLD_LEADER_LINE_MS) {
+        all->old_leader_ms = now_ms;
+        log_line(
+            LOG_WARN, "clients",
+            "msg=\"a ZooKeeper client was disconnected because the leader runs an older "
+            "version, which cannot check ACLs: transfer leadership to an upgraded "
+            "server\"");
+    }
+    return true;
+}
+
+bool zk_write_has_no_reply(const struct job *j, const struct result *r)
+{
+    /* An old leader has found an ACL that this server has not applied yet. */
+    if (r->code == ERR_NODE_EXISTS && r->index >= 0 && r->index < (int64_t) j->guards)
+        return true;
+    return r->code != 0 && (zk_error_of(r->code) == 0 || is_from_old_leader(j->conn, r));
 }
 
 void zk_written(struct buf *out, struct job *j, const struct result *r)
 {
-    const uint32_t skipped = r->parts_count == 1 ? 0 : j->guards; /* is_single() */
     struct result_parts parts = result_parts_of(r);
     struct result_part part = { 0 };
     struct zk_reply_context_item item = { 0 };
@@ -274,20 +293,17 @@ void zk_written(struct buf *out, struct job *j, const struct result *r)
         zk_reply(out, j, r->zxid, zk_error_of(r->code));
         return;
     }
-    for (uint32_t i = 0; i <= skipped && i < r->parts_count; i++) {
+    for (uint32_t i = 0; i < r->parts_count;
+         i++) { /* the last one is that of the operation */
         CHECK(result_part_next(&parts, &part) == 0);
     }
     const bool creates = part.kind == WANT_CREATE;
-    if (creates && !zk_is_created(&part, item.path)) {
+    if (item.path.len > 0 && !zk_is_created(&part, item.path)) {
         j->ends = true; /* it is the result of another request, see the header */
         return;
     }
     const size_t begun = zk_reply_begin(out, j, r->zxid, JUTE_OK);
     if (creates) jute_put_bytes(out, part.path);
-    if (j->method != JUTE_CREATE && j->method != JUTE_DELETE) {
-        const struct bytes path = creates ? part.path : item.path;
-        if (path.len > 0) zk_stat_complete(j->conn, r->zxid, path, &part.stat);
-        zk_put_stat(out, &part.stat);
-    }
+    if (j->method != JUTE_CREATE && j->method != JUTE_DELETE) zk_put_stat(out, &part.stat);
     zk_reply_end(out, begun);
 }

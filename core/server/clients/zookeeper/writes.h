@@ -4,29 +4,43 @@
  * A write that creates ephemeral nodes belongs to the session and needs its next `seq`.
  * The client's previous server may still have such a write in flight, and that write may
  * win. The result then belongs to the other write and does not match this request. In
- * that case the connection closes, which shows the client that the outcome is unknown. */
+ * that case the connection closes, which shows the client that the outcome is unknown.
+ *
+ * This server only validates the arguments. The leader checks the ACLs, with the identities that
+ * the write carries (core/machine/resolver/zookeeper_writes.h). A leader of release 0.2.0 cannot
+ * do that, so it rejects every write while an ACL exists. The connection then closes, and the
+ * client moves to another server. */
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_WRITES_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_WRITES_H
 
-#include "core/server/clients/zookeeper/write_builder.h"
+#include "core/machine/request.h"
+#include "core/server/clients/zookeeper/acl_check.h"
 
 /* Builds the job for a request of this type. `body` is the request after its header. */
 void zk_write_ask(struct job *j, int32_t type, struct bytes body);
 void zk_multi_ask(struct job *j, struct bytes body);
 void zk_written(struct buf *out, struct job *j, const struct result *r);
 void zk_multi_written(struct buf *out, struct job *j, const struct result *r);
+/* True if ZooKeeper has no error code for this result, so that the connection must close. */
+bool zk_write_has_no_reply(const struct job *j, const struct result *r);
 
 /* --- shared by single writes and multis --- */
 
-/* Checks one operation and adds it to `wants`. Returns 0 or the error. ZK_WRONG_PATH
+struct zk_write_ops {
+    struct buf wants;
+    uint32_t count;
+    bool ephemeral; /* it creates an ephemeral node */
+    bool has_acl;   /* it stores an ACL */
+};
+
+void zk_want_add(struct zk_write_ops *ops, const struct want *w);
+
+/* Validates one operation and adds it to `ops`. Returns 0 or the error. ZK_WRONG_PATH
  * means that the path is invalid, but an error about its parent takes precedence. */
-int zk_want_take(struct conn *c, const struct jute_ask *ask, struct zk_write_ops *wants);
-enum { ZK_GUARDS = 2 };                                        /* that every write has */
-void zk_wants_send(struct job *j, struct zk_write_ops *wants); /* and frees them */
+int zk_want_take(struct conn *c, const struct jute_ask *ask, struct zk_write_ops *ops);
+/* Makes the job a write of these operations. Returns false if they are too many or too large. */
+bool zk_wants_send(struct job *j, const struct zk_write_ops *ops);
 /* Whether a result belongs to a create at `path`. */
 bool zk_is_created(const struct result_part *part, struct bytes path);
-/* Completes the stat from the node's ACL as of transaction `zxid`. */
-void zk_stat_complete(struct conn *c, uint64_t zxid, struct bytes path,
-                      struct stat_view *stat);
 
 #endif

@@ -1,0 +1,231 @@
+#include "core/tree/tx_acl.h"
+
+#include "core/base/errors.h"
+#include "core/tree/legacy_acls.h"
+#include "core/tree/path.h"
+#include "core/tree/sequence.h"
+#include "core/tree/tx_inside.h"
+
+/* --- records, below LEVEL_0_3 --- */
+
+/* The index lacks the records of this transaction. They belong to the nodes that it has created,
+ * except that a request which replaces an ACL ends with the record of that ACL. */
+static bool find_new_record(struct tx *t, struct bytes path, const struct node *n,
+                            struct jute_stored_acl *record, uint64_t *number)
+{
+    char room[LEGACY_ACL_PATH_BYTES];
+    struct node root, stored;
+
+    if (t->level >= LEVEL_0_3) return false;
+    if (!node_find(&t->over.view, BYTES_LIT(STORED_ACL_ROOT), &root)) return false;
+    for (*number = root.created; (*number)-- > t->legacy_acls->root_created;) {
+        if (node_find(&t->over.view, legacy_acl_path(room, *number), &stored) &&
+            jute_stored_acl_read(stored.data, record) && bytes_equal(record->path, path) &&
+            (record->later ? record->czxid : stored.czxid) == n->czxid) {
+            return true;
+        }
+        if (n->czxid != t->zxid) break;
+    }
+    return false;
+}
+
+/* The index follows the state below the outermost transaction. */
+static void refresh(struct tx *t)
+{
+    legacy_acls_refresh(t->legacy_acls, t->legacy_view, t->zxid - 1);
+}
+
+static void drop_record(struct tx *t, struct bytes path, const struct node *n)
+{
+    char room[LEGACY_ACL_PATH_BYTES];
+    struct jute_stored_acl record;
+    struct node stored;
+    uint64_t number;
+
+    refresh(t);
+    if (!find_new_record(t, path, n, &record, &number)) {
+        const struct legacy_acl *old = legacy_acls_find(t->legacy_acls, path, n->czxid);
+
+        if (old == NULL) return;
+        number = old->number;
+    }
+    const struct op op = { .kind = OP_DELETE, .path = legacy_acl_path(room, number) };
+
+    if (node_find(&t->over.view, op.path, &stored) && stored.children == 0) {
+        tx_append_uncounted(t, &op);
+    }
+}
+
+/* Returns false if the node is ephemeral, and so cannot have children. */
+static bool ensure_directory(struct tx *t, struct bytes path, struct node *n)
+{
+    *n = (struct node){ 0 };
+    if (node_find(&t->over.view, path, n)) return n->owner == 0;
+    tx_append_uncounted(t, &(struct op){ .kind = OP_CREATE, .path = path });
+    return true;
+}
+
+/* Servers of release 0.2.0 check ACLs themselves, and rely on the marker to detect that their
+ * check was stale. */
+static void renew_marker(struct tx *t)
+{
+    const struct bytes path = BYTES_LIT(STORED_ACL_MARKER);
+    struct node marker;
+
+    if (node_find(&t->over.view, path, &marker)) {
+        if (marker.children > 0) return;
+        tx_append_uncounted(t, &(struct op){ .kind = OP_DELETE, .path = path });
+    }
+    tx_append_uncounted(t, &(struct op){ .kind = OP_CREATE, .path = path });
+}
+
+static bool append_record(struct tx *t, struct bytes path, const struct node *n,
+                          struct node_acl acl)
+{
+    const struct bytes directory = BYTES_LIT(STORED_ACL_ROOT);
+    const bool later = n->czxid != t->zxid;
+    char room[LEGACY_ACL_PATH_BYTES];
+    struct buf data = { 0 };
+    struct node root, taken;
+
+    if (!ensure_directory(t, path_parent(directory), &root)) return false;
+    if (!ensure_directory(t, directory, &root)) return false;
+    if (node_find(&t->over.view, legacy_acl_path(room, root.created), &taken)) return false;
+    if (later || root.created == 0) renew_marker(t);
+    jute_stored_acl_encode(&data, &(struct jute_stored_acl){ .later = later,
+                                                             .czxid = later ? n->czxid : 0,
+                                                             .aversion = acl.version,
+                                                             .path = path,
+                                                             .acl = acl.list });
+    drop_record(t, path, n);
+    tx_append_uncounted(t, &(struct op){ .kind = OP_CREATE,
+                                         .path = bytes_str(room),
+                                         .data = buf_bytes(&data),
+                                         .owner = later ? 0 : n->owner });
+    buf_fini(&data);
+    return true;
+}
+
+void tx_drop_legacy_acl(struct tx *t, struct bytes path)
+{
+    struct node n;
+
+    if (t->level >= LEVEL_0_3 || !node_read(&t->over.view, path, &n)) return;
+    const struct tx_unasked unasked = tx_unasked_begin(t);
+
+    drop_record(t, path, &n);
+    tx_unasked_end(t, unasked);
+}
+
+/* --- at any level --- */
+
+struct node_acl tx_acl_of(struct tx *t, struct bytes path, const struct node *n)
+{
+    struct jute_stored_acl record;
+    uint64_t number;
+
+    if (t->legacy_acls == NULL) return (struct node_acl){ n->acl, n->aversion };
+    refresh(t);
+    if (find_new_record(t, path, n, &record, &number)) {
+        return (struct node_acl){ record.acl, record.aversion };
+    }
+    return legacy_acls_resolve(t->legacy_acls, path, n);
+}
+
+bool tx_append_acl(struct tx *t, struct bytes path, struct node_acl acl)
+{
+    const struct tx_unasked unasked = tx_unasked_begin(t);
+    struct node n;
+    bool stored = true;
+
+    if (t->level >= LEVEL_0_3) {
+        tx_append_uncounted(
+            t,
+            &(struct op){ .kind = OP_TOUCH, .path = path, .sets_acl = true, .acl = acl });
+    } else {
+        stored = node_find(&t->over.view, path, &n) && append_record(t, path, &n, acl);
+    }
+    tx_unasked_end(t, unasked);
+    return stored;
+}
+
+static int store_acl(struct tx *t, struct bytes path, struct node_acl acl)
+{
+    if (!acl_is_valid(acl.list)) {
+        tx_why(t, "the ACL must be a Jute-encoded list of at most %d bytes", ACL_BYTES_MAX);
+        return ERR_BAD_OPTION;
+    }
+    const int err = tx_check_room(t, 1, path.len + acl.list.len);
+
+    if (err != 0) return err;
+    acl.list = acl_stored_form(acl.list);
+    if (tx_append_acl(t, path, acl)) return 0;
+    tx_why(t,
+           "a node that is not an ACL is in the way below " STORED_ACL_ROOT ": delete it");
+    return ERR_RESERVED;
+}
+
+int tx_init_acl(struct tx *t, struct bytes path, struct bytes acl)
+{
+    return acl.len == 0 ? 0 : store_acl(t, path, (struct node_acl){ .list = acl });
+}
+
+/* Reads the node whose ACL is to be replaced by one of `len` bytes. */
+static int read_for_change(struct tx *t, enum permission right, struct bytes path,
+                           size_t len, struct node *n)
+{
+    const int err = tx_check_writable(t, right, path);
+
+    if (err != 0) return err;
+    if (!tx_find(t, path, n)) return ERR_NO_NODE;
+    if (t->full && len > tx_acl_of(t, path, n).list.len) return ERR_DISK_FULL;
+    return tx_ask_owner(t, path, n);
+}
+
+int tx_set_acl(struct tx *t, struct bytes path, struct bytes acl, int64_t aversion)
+{
+    struct node n;
+    const int err = read_for_change(t, PERMISSION_WRITE, path, acl.len, &n);
+
+    if (err != 0) return err;
+    const int32_t current = tx_acl_of(t, path, &n).version;
+
+    if (aversion != -1 && aversion != current) return ERR_BAD_VERSION;
+    tx_keep(t, path, &n);
+    return store_acl(t, path, (struct node_acl){ acl, node_version_after(current) });
+}
+
+static int check_history(struct tx *t, const struct node_history *history, int32_t aversion)
+{
+    if (t->level < LEVEL_0_3) {
+        tx_why(t, "run `tidelock upgrade finish` first, because this format version cannot "
+                  "restore the versions and times of a node");
+        return ERR_BAD_OPTION;
+    }
+    if (history->version == -1 || aversion == -1 || history->created > SEQUENCE_RAISE_MAX) {
+        tx_why(t,
+               "a version cannot be -1, and a sequence counter is limited to ten digits");
+        return ERR_BAD_OPTION;
+    }
+    return 0;
+}
+
+int tx_restore(struct tx *t, struct bytes path, const struct node_history *history,
+               struct node_acl acl)
+{
+    struct node n;
+    int err = read_for_change(t, PERMISSION_ADMIN, path, acl.list.len, &n);
+
+    if (err == 0) err = check_history(t, history, acl.version);
+    if (err == 0) err = tx_check_room(t, 2, 2 * path.len + acl.list.len);
+    if (err != 0) return err;
+    const bool changes_acl = acl.version != n.aversion || !bytes_equal(acl.list, n.acl);
+    const struct tx_unasked unasked = tx_unasked_begin(t);
+
+    tx_keep(t, path, &n);
+    tx_append(t,
+              &(struct op){
+                  .kind = OP_TOUCH, .path = path, .restores = true, .history = *history });
+    tx_unasked_end(t, unasked);
+    return changes_acl ? store_acl(t, path, acl) : 0;
+}
