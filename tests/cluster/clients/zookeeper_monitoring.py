@@ -17,7 +17,7 @@ import zk_client as zk  # noqa: E402
 
 begin(60)
 VERSION = "3.8.0-tidelock, built on 01/01/2026 00:00 GMT"
-NODES = 6  # the root, three of the clients, /zookeeper and its hidden marker
+NODES = 4  # the root, and three of the clients
 port, address, data = free_port(), "127.0.0.1:%d" % free_port(), make_folder() + "/data"
 started = time.time()
 server = Server("--id", "1", "--data", data, "--client", address, "--admin", "off",
