@@ -30,7 +30,7 @@ struct snapshot {
 
 void feed_init(struct feed *f, const struct feed_io *io, uint64_t seed)
 {
-    *f = (struct feed){ .io = *io, .page_nodes = FEED_PAGE_NODES };
+    *f = (struct feed){ .io = *io, .page_nodes = FEED_PAGE_NODES, .watches_max = WATCHES_MAX };
     watch_table_init(&f->watches, seed);
     changes_init(&f->changes, seed);
     history_init(&f->history, FEED_HISTORY_SLOTS);
@@ -174,14 +174,16 @@ void feed_jump(struct feed *f)
 
 /* --- arming --- */
 
-static int arm_refusal(const struct feed *f, const struct watch_spec *spec)
+static int arm_refusal(const struct feed *f, const struct feed_wish *wish)
 {
+    const struct watch_spec *spec = &wish->spec;
+    const size_t owner_max = wish->owner_max != 0 ? wish->owner_max : CONN_WATCHES_MAX;
     const int code = path_check(spec->path);
 
     if (code != 0) return code;
     if (watch_armed(&f->watches, spec->owner, spec->id)) return ERR_BAD_PARAMS;
-    if (watch_count_of(&f->watches, spec->owner) >= CONN_WATCHES_MAX) return ERR_TOO_LARGE;
-    return watch_count(&f->watches) >= WATCHES_MAX ? ERR_BUSY : 0;
+    if (watch_count_of(&f->watches, spec->owner) >= owner_max) return ERR_TOO_LARGE;
+    return watch_count(&f->watches) >= f->watches_max ? ERR_BUSY : 0;
 }
 
 static struct replay *replay_new(struct feed *f, uint64_t owner, uint64_t slot)
@@ -251,7 +253,7 @@ int feed_arm(struct feed *f, const struct feed_wish *wish, uint64_t zxid)
 {
     struct watch_spec now = wish->spec;
     const struct watch_spec *spec = &now;
-    const int code = arm_refusal(f, spec);
+    const int code = arm_refusal(f, wish);
     uint64_t slot = 0;
 
     if (code != 0) return code;

@@ -84,6 +84,7 @@ struct feed_io {
 struct feed {
     struct feed_io io;
     int page_nodes; /* of a snapshot: FEED_PAGE_NODES, unless the caller wants fewer */
+    size_t watches_max; /* of all owners: WATCHES_MAX, unless the caller sets it */
     struct watch_table watches;
     struct changes changes; /* of the transaction at hand */
     struct history history;
@@ -107,6 +108,7 @@ void feed_jump(struct feed *f);
 
 struct feed_wish {
     struct watch_spec spec; /* without a run */
+    size_t owner_max;       /* watches of the owner; 0: CONN_WATCHES_MAX */
     bool resumes;           /* its events above spec.since come first */
     bool snapshot;          /* it is told what stands there; goes with neither `resumes` nor
                              * `once` nor WATCH_CHILDREN (CHECK) */

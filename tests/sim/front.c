@@ -63,6 +63,9 @@ void front_start(struct server *n)
     d->port.loop.data = &d->port;
     d->config.id = n->id;
     d->config.lease_ms = n->world->options.lease_ms;
+    d->config.zookeeper_timeout_min_ms = CONFIG_ZOOKEEPER_TIMEOUT_MIN_MS;
+    d->config.zookeeper_timeout_max_ms = CONFIG_ZOOKEEPER_TIMEOUT_MAX_MS;
+    d->config.zookeeper_watches_max = CONFIG_ZOOKEEPER_WATCHES_MAX;
     snprintf(d->config.cluster, sizeof d->config.cluster, "sim");
     service_init(&d->service, &d->port.loop, &d->config);
     d->service.feed.page_nodes = 1; /* so that trees change while they are told */

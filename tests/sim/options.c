@@ -162,8 +162,7 @@ struct options options_draw(uint64_t seed)
     draw_bandwidth(seed, &o);
     /* Slow links would never catch up with a recipe that writes all the time. */
     o.timer_workload = seed % 5 == 0 && o.link_kbit == 0;
-    if (seed % 3 == 0 && o.guests > 0 && o.link_kbit == 0 && o.upgrade_gap_ms == 0)
-        o.zookeeper_clients = 2;
+    if (seed % 3 == 0 && o.guests > 0 && o.link_kbit == 0) o.zookeeper_clients = 2;
     return o;
 }
 

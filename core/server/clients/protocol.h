@@ -26,6 +26,7 @@
 
 struct conn;
 struct service;
+struct txn;
 
 enum frame_result {
     FRAME_COMPLETE = 1, /* the input starts with a complete message */
@@ -55,6 +56,8 @@ struct client_protocol {
     void (*conn_close)(struct conn *c);         /* (opt) */
     /* (opt) once per loop iteration, for notifications to many clients. */
     void (*turn)(struct service *s, void *all);
+    /* (opt) for every applied transaction, before its events and its response. */
+    void (*txn)(struct service *s, void *all, const struct txn *t);
 
     /* --- input --- */
     /* `in` starts at a message boundary. With FRAME_COMPLETE, *len is the message's

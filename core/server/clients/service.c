@@ -40,6 +40,11 @@ static void on_txn(void *ctx, const struct txn *t, uint64_t zxid)
     struct service *s = ctx;
 
     attached_txn(s, t);
+    for (uint32_t i = 0; i < ENTRANCES_MAX && s->protocol_listeners[i].wire != NULL; i++) {
+        const struct protocol_listener *listener = &s->protocol_listeners[i];
+
+        if (listener->wire->txn != NULL) listener->wire->txn(s, listener->all, t);
+    }
     user_loads_note_write(s, t->by);
     feed_txn(&s->feed, t, zxid);
     audit_log_txn(s, t, zxid);

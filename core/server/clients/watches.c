@@ -188,8 +188,8 @@ static struct bytes limit_text(const struct job *j, int code, char *room, size_t
     } else if (code == ERR_BUSY) {
         snprintf(
             room, size,
-            "busy: this server has reached its limit of %u watches: use another server",
-            WATCHES_MAX);
+            "busy: this server has reached its limit of %zu watches: use another server",
+            f->watches_max);
     }
     return bytes_str(room);
 }
@@ -249,7 +249,11 @@ void watches_init(struct service *s)
                                 .page = on_page,
                                 .ahead = on_ahead };
 
+    /* One ZooKeeper connection must not be able to take all watches. */
+    const size_t needed = 2 * (size_t) s->config->zookeeper_watches_max;
+
     feed_init(&s->feed, &io, os_random());
+    if (needed > s->feed.watches_max) s->feed.watches_max = needed;
 }
 
 /* --- what clients ask --- */

@@ -276,6 +276,9 @@ static void defaults(struct config *c)
         .cache_bytes = 64u << 20,
         .recipe_cache_bytes = 256u << 20,
         .audit_hours = 24,
+        .zookeeper_timeout_min_ms = CONFIG_ZOOKEEPER_TIMEOUT_MIN_MS,
+        .zookeeper_timeout_max_ms = CONFIG_ZOOKEEPER_TIMEOUT_MAX_MS,
+        .zookeeper_watches_max = CONFIG_ZOOKEEPER_WATCHES_MAX,
         .heartbeat_ms = HEARTBEAT_MS,
         .election_min_ms = ELECTION_MIN_MS,
         .election_max_ms = ELECTION_MAX_MS,
@@ -437,6 +440,9 @@ static int complete(struct config *c, char *why)
     }
     /* Who had tls before there were names is not shut out by a new program. */
     if (c->tls[0] != '\0' && !c->access_given) c->access = ACCESS_WATCH;
+    if (c->zookeeper_timeout_min_ms > c->zookeeper_timeout_max_ms) {
+        return fail(why, "zookeeper-session-min-ms must not exceed zookeeper-session-max-ms");
+    }
     if (c->lease_ms >= c->election_min_ms) {
         return fail(why, "lease-ms must be below election-min-ms");
     }

@@ -25,6 +25,13 @@
 
 enum { CONFIG_WHY_MAX = 1024, CONFIG_PATH_MAX = 512, CLUSTER_NAME_MAX = 64 };
 
+/* Defaults. The timeouts are ZooKeeper's, with its usual tickTime of 2 s. */
+enum {
+    CONFIG_ZOOKEEPER_TIMEOUT_MIN_MS = 4000,
+    CONFIG_ZOOKEEPER_TIMEOUT_MAX_MS = 40000,
+    CONFIG_ZOOKEEPER_WATCHES_MAX = WATCHES_MAX / 2,
+};
+
 struct config {
     bool dev; /* one server, data in a fresh temporary directory unless given */
     uint32_t id;
@@ -45,6 +52,8 @@ struct config {
     bool admin_data;                    /* the page shows what nodes hold */
     struct address zookeeper; /* listen here for ZooKeeper's clients; or not given */
     bool zookeeper_read_only;
+    uint32_t zookeeper_timeout_min_ms, zookeeper_timeout_max_ms; /* of sessions */
+    uint32_t zookeeper_watches_max;                              /* of one connection */
     struct address advertise; /* what clients are told; `client` unless given */
     struct address peer;      /* listen here for servers; our members' entry unless given */
     struct address members[NODES_MAX]; /* by id - 1; not given: no such member */

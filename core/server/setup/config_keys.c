@@ -409,6 +409,20 @@ static const struct config_key keys[] = {
       "While this server has no quorum, serve possibly stale reads to ZooKeeper clients "
       "that allow read-only mode. Default: no",
       AT(zookeeper_read_only) },
+    { "zookeeper-session-min-ms", CONFIG_NUMBER,
+      "Shortest session timeout that a ZooKeeper client gets, like ZooKeeper's "
+      "minSessionTimeout. Default: 4000",
+      AT(zookeeper_timeout_min_ms), .min = 2 * SESSION_TIMEOUT_MIN_MS,
+      .max = SESSION_TIMEOUT_MAX_MS },
+    { "zookeeper-session-max-ms", CONFIG_NUMBER,
+      "Longest session timeout that a ZooKeeper client gets, like ZooKeeper's "
+      "maxSessionTimeout. Default: 40000",
+      AT(zookeeper_timeout_max_ms), .min = 2 * SESSION_TIMEOUT_MIN_MS,
+      .max = SESSION_TIMEOUT_MAX_MS },
+    { "zookeeper-watches-max", CONFIG_NUMBER,
+      "Maximum number of watches of one ZooKeeper connection. The server's limit for all "
+      "connections is twice this value, and at least 1,000,000. Default: 500000",
+      AT(zookeeper_watches_max), .min = 1, .max = 50000000 },
     { "advertise", CONFIG_PARSED,
       "Address that the cluster announces to clients for this server. Default: the "
       "value of client",

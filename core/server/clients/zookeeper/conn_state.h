@@ -10,9 +10,7 @@
 enum {
     /* After the length prefix: ZooKeeper's jute.maxbuffer. */
     ZK_MESSAGE_BYTES_MAX = 0xfffff,
-    ZK_HEAD_BYTES = 8, /* of a request: xid and type */
-    ZK_TIMEOUT_MIN_MS = 4000,
-    ZK_TIMEOUT_MAX_MS = 40000,
+    ZK_HEAD_BYTES = 8,                 /* of a request: xid and type */
     ZK_NAMES_MAX = LIMIT(20000, 1000), /* read in one loop iteration: about 50 ms */
 };
 
@@ -46,6 +44,7 @@ struct zk_conn {
     uint64_t timed, timed_ms; /* the number of that request, and when it came */
     int32_t last_type, last_xid;
     struct zk_times times;
+    struct zk_count *count; /* descendant_count.h; or NULL */
     struct zk_ahead *ahead; /* large_listing.c: the read that it waits for */
     bool has_read;          /* that read has completed */
 };
@@ -60,7 +59,9 @@ struct zk_all {
     uint64_t old_leader_ms; /* when a write that an old leader rejected was last logged */
     struct buf identities;  /* the result of zk_identities() */
     struct buf scratch;
-    struct list listings; /* large_listing.h */
+    uint64_t limit_logged_ms; /* zk_log_limit() */
+    struct list counts;       /* descendant_count.h */
+    struct list listings;     /* large_listing.h */
     uint32_t listings_count;
 };
 
@@ -74,6 +75,10 @@ static inline bool zk_is_of_port(const struct conn *c, const struct conn *other)
 {
     return other->all == c->all && other->greeted && !other->closing;
 }
+
+/* Logs that the connection is closed because it exceeds a limit, which the protocol cannot
+ * report to the client. At most one line a second. */
+void zk_log_limit(struct conn *c, const char *why, uint64_t limit);
 
 /* A request was read, and is numbered j->number. */
 void zk_received(struct job *j, int32_t type);

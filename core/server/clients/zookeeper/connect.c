@@ -21,10 +21,11 @@ enum {
 
 /* --- the request --- */
 
-static uint64_t timeout_of(int32_t asked)
+static uint64_t timeout_of(const struct config *config, int64_t asked)
 {
-    if (asked < ZK_TIMEOUT_MIN_MS) return ZK_TIMEOUT_MIN_MS;
-    return asked > ZK_TIMEOUT_MAX_MS ? ZK_TIMEOUT_MAX_MS : (uint64_t) asked;
+    if (asked < config->zookeeper_timeout_min_ms) return config->zookeeper_timeout_min_ms;
+    if (asked > config->zookeeper_timeout_max_ms) return config->zookeeper_timeout_max_ms;
+    return (uint64_t) asked;
 }
 
 /* These clients can be told nothing, so whoever runs the server is. */
@@ -55,7 +56,7 @@ bool zk_connect_request(struct conn *c, struct bytes message)
     const uint64_t session = (uint64_t) jute_long(&r);
     const struct bytes password = jute_bytes(&r);
     if (r.bad) return false;
-    own->timeout_ms = timeout_of(timeout);
+    own->timeout_ms = timeout_of(c->service->config, timeout);
     own->tells_read_only = reader_left(&r) > 0; /* who did not ask cannot read it */
     const bool read_only = read_u8(&r) != 0 && zk_serves_read_only(c->service);
     /* It would go back in time here. */
@@ -100,6 +101,13 @@ void zk_fence_request(struct conn *c, struct request *r, bool ephemeral)
         r->seq = ++own->seq;
         r->ack = r->seq - 1;
     }
+}
+
+void zk_fence_repeated(struct service *s, const struct zk_all *all, const struct txn *t)
+{
+    struct conn *c = (t->flags & TXN_REPEATED) != 0 ? attached_conn(s, t->session) : NULL;
+
+    if (c != NULL && c->all == all && conn_hears(c)) conn_end(c);
 }
 
 /* The new job starts when `attach` has finished, and responds in its place. */

@@ -12,6 +12,7 @@
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_CONNECT_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_CONNECT_H
 
+#include "core/machine/batch.h"
 #include "core/machine/request.h"
 #include "core/server/clients/zookeeper/conn_state.h"
 
@@ -26,6 +27,10 @@ bool zk_is_fenced(const struct conn *c);
 /* Ties a write to the connection's session and epoch. Below level 3 there is no epoch, and only
  * a write that creates ephemeral nodes names the session, with its next sequence number. */
 void zk_fence_request(struct conn *c, struct request *r, bool ephemeral);
+
+/* Below level 3, an old connection can use a sequence number first. The new connection's write
+ * would then get the other write's result, so this closes the connection before the response. */
+void zk_fence_repeated(struct service *s, const struct zk_all *all, const struct txn *t);
 
 /* For client_protocol.turn: renews sessions, and disconnects the clients that this
  * server cannot serve. */

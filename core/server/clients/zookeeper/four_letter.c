@@ -254,8 +254,9 @@ static void say_conf(struct buf *out, struct conn *c)
     buf_printf(out, "dataDir=%s\ndataLogDir=%s\n", config->data, config->data);
     buf_printf(out, "tickTime=2000\nmaxClientCnxns=%u\n",
                c->service->conns_max * CONNS_ADDRESS_PERCENT / 100);
-    buf_printf(out, "minSessionTimeout=%d\nmaxSessionTimeout=%d\n", ZK_TIMEOUT_MIN_MS,
-               ZK_TIMEOUT_MAX_MS);
+    buf_printf(out, "minSessionTimeout=%u\nmaxSessionTimeout=%u\n",
+               c->service->config->zookeeper_timeout_min_ms,
+               c->service->config->zookeeper_timeout_max_ms);
     buf_printf(out, "serverId=%u\n", config->id);
 }
 

@@ -6,6 +6,7 @@
 #include "core/server/clients/job_builders.h"
 #include "core/server/clients/dispatch.h"
 #include "core/server/clients/zookeeper/connect.h"
+#include "core/server/clients/zookeeper/descendant_count.h"
 #include "core/server/clients/zookeeper/large_listing.h"
 #include "core/server/clients/zookeeper/watches.h"
 #include "core/server/clients/zookeeper/reply_context.h"
@@ -24,6 +25,7 @@ static void open_all(struct service *s, void *own)
     all->seed = os_random();
     legacy_acls_init(&all->legacy_acls, all->seed);
     list_init(&all->listings);
+    list_init(&all->counts);
 }
 
 static void close_all(void *own)
@@ -36,6 +38,7 @@ static void close_all(void *own)
 static void close_conn(struct conn *c)
 {
     zk_listings_forget(c);
+    zk_count_forget(c);
     buf_fini(&zk_conn_of(c)->logins);
     buf_fini(&zk_conn_of(c)->notes);
 }
@@ -49,6 +52,8 @@ static enum frame_result cut(struct conn *c, struct bytes in, size_t *len)
     if (in.len < 4) return FRAME_INCOMPLETE;
     if (!c->greeted && !conn_must_encrypt(c) && zk_four_letter(c, in)) return FRAME_INVALID;
     const int32_t size = jute_int(&r);
+    if (c->greeted && size > ZK_MESSAGE_BYTES_MAX)
+        zk_log_limit(c, "its request is too large: split it", ZK_MESSAGE_BYTES_MAX);
     if (size < ZK_HEAD_BYTES || size > ZK_MESSAGE_BYTES_MAX) return FRAME_INVALID;
     *len = 4 + (size_t) size;
     return in.len < *len ? FRAME_INCOMPLETE : FRAME_COMPLETE;
@@ -58,7 +63,7 @@ static bool must_wait(struct conn *c, struct bytes frame)
 {
     const struct bytes message = bytes_of(frame.ptr + 4, frame.len - 4);
 
-    return c->greeted && zk_listing_waits(c, message);
+    return c->greeted && (zk_listing_waits(c, message) || zk_count_waits(c, message));
 }
 
 static void ask(struct job *j, int32_t type, struct bytes body)
@@ -165,6 +170,12 @@ static void result(struct buf *out, struct job *j, const struct result *r)
     }
 }
 
+static void follow_txn(struct service *s, void *all, const struct txn *t)
+{
+    zk_fence_repeated(s, all, t);
+    zk_counts_follow(all, t->ops);
+}
+
 static void lagged(struct conn *c, uint64_t zxid, const uint64_t *ids, size_t count)
 {
     (void) zxid;
@@ -189,6 +200,7 @@ const struct client_protocol ZOOKEEPER_PROTOCOL = {
     .close = close_all,
     .conn_close = close_conn,
     .turn = zk_look_after,
+    .txn = follow_txn,
     .cut = cut,
     .must_wait = must_wait,
     .take = take,

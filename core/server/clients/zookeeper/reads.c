@@ -2,6 +2,7 @@
 
 #include "core/server/clients/read_auth.h"
 #include "core/server/clients/zookeeper/connect.h"
+#include "core/server/clients/zookeeper/descendant_count.h"
 #include "core/server/clients/zookeeper/large_listing.h"
 #include "core/server/clients/zookeeper/watches.h"
 #include "core/server/clients/zookeeper/reserved.h"
@@ -128,11 +129,12 @@ static int put_children(struct buf *out, struct job *j, const struct jute_ask *a
     return JUTE_OK;
 }
 
-static int count_below(struct buf *out, struct kv_view *v, struct bytes path)
+/* There is no count only if the client's permissions have just changed. */
+static int count_below(struct buf *out, struct conn *c)
 {
-    const int32_t count = zk_count_below(v, path);
+    const int32_t count = zk_count_take(c);
 
-    if (count < 0) return JUTE_SYSTEM_ERROR;
+    if (count < 0) return ZK_UNTOLD;
     jute_put_int(out, count);
     return JUTE_OK;
 }
@@ -152,7 +154,6 @@ static int put_acl(struct buf *out, struct conn *c, const struct jute_ask *ask,
 
 static int read_node(struct buf *out, struct job *j, const struct jute_ask *ask)
 {
-    struct kv_view *v = driver_view(j->conn->service->driver);
     const bool lists = ask->type == JUTE_GET_CHILDREN || ask->type == JUTE_GET_CHILDREN2;
     struct zk_node n;
     int error = JUTE_OK;
@@ -166,7 +167,7 @@ static int read_node(struct buf *out, struct job *j, const struct jute_ask *ask)
     } else if (ask->type == JUTE_GET_DATA) {
         error = put_data(out, &n);
     } else {
-        error = count_below(out, v, ask->path);
+        error = count_below(out, j->conn);
     }
     if (error == JUTE_OK && ask->watch) {
         error = zk_watch(j, ask->path, lists ? ZK_WATCH_CHILDREN : ZK_WATCH_DATA);

@@ -1,5 +1,24 @@
+#include <inttypes.h>
+
 #include "core/base/errors.h"
+#include "core/base/log.h"
 #include "core/server/clients/zookeeper/conn_state.h"
+
+void zk_log_limit(struct conn *c, const char *why, uint64_t limit)
+{
+    enum { LOG_EVERY_MS = 1000 };
+    struct zk_all *all = c->all;
+    const uint64_t now_ms = uv_now(c->service->loop);
+    char address[ADDRESS_TEXT_MAX];
+
+    if (all->limit_logged_ms != 0 && now_ms - all->limit_logged_ms < LOG_EVERY_MS) return;
+    all->limit_logged_ms = now_ms;
+    address_of_caller(&c->stream, address);
+    log_line(LOG_WARN, "clients",
+             "msg=\"a ZooKeeper client was disconnected\" why=\"%s\" limit=%" PRIu64
+             " address=%s session=0x%" PRIx64,
+             why, limit, address, zk_conn_of(c)->session);
+}
 
 /* --- counting --- */
 

@@ -2,7 +2,6 @@
 
 #include "core/server/clients/zookeeper/acl_check.h"
 #include "core/tree/path.h"
-#include "core/tree/walk.h"
 
 static const char *const special[] = { "/zookeeper", "/zookeeper/config",
                                        "/zookeeper/quota" };
@@ -127,32 +126,16 @@ int32_t zk_children_put(struct buf *out, struct kv_view *v, struct bytes path)
     return count > ZK_NAMES_MAX ? -1 : count;
 }
 
-/* Of nodes that are there, `path` itself among them. */
-static uint64_t count_at(struct kv_view *v, struct bytes path)
+int32_t zk_special_count_below(struct bytes path)
 {
-    uint64_t nodes, bytes;
+    int32_t count = 0;
 
-    return tree_count(v, path, ZK_NAMES_MAX, &nodes, &bytes) ? nodes : ZK_NAMES_MAX + 1;
-}
-
-int32_t zk_count_below(struct kv_view *v, struct bytes path)
-{
-    const uint64_t all = count_at(v, or_root(path));
-    uint64_t count = all > 0 ? all - 1 : 0;
-
-    path = or_root(path);
-    if (all > ZK_NAMES_MAX) return -1;
-    if (path.len == 1) count -= count_at(v, BYTES_LIT("/tidelock"));
-    if (path_is_within(BYTES_LIT(STORED_ACL_ROOT), path)) {
-        count -= count_at(v, BYTES_LIT(STORED_ACL_ROOT)) +
-                 !is_missing(v, STORED_ACL_MARKER) + !is_missing(v, ACL_SUPERUSER_NODE);
-    }
     for (size_t i = 0; i < SPECIAL_COUNT; i++) {
         const struct bytes other = bytes_str(special[i]);
-        const bool below = other.len > path.len && path_is_within(other, path);
-        count += below && is_missing(v, special[i]);
+
+        count += other.len > path.len && path_is_within(other, path);
     }
-    return (int32_t) count;
+    return count;
 }
 
 /* --- paths --- */

@@ -23,8 +23,8 @@ int32_t zk_children_put(struct buf *out, struct kv_view *v, struct bytes path);
 int32_t zk_missing_put(struct buf *out, struct kv_view *v, struct bytes path);
 bool zk_child_is_hidden(struct bytes path, struct bytes name);
 
-/* Returns the number of visible descendants, or -1 if there are too many. */
-int32_t zk_count_below(struct kv_view *v, struct bytes path);
+/* Returns how many of the special nodes are descendants of `path`. */
+int32_t zk_special_count_below(struct bytes path);
 
 /* /zookeeper, /zookeeper/quota and /zookeeper/config: always there. */
 bool zk_path_is_special(struct bytes path);

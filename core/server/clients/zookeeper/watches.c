@@ -6,6 +6,7 @@
 #include "core/server/clients/zookeeper/large_listing.h"
 #include "core/server/clients/zookeeper/reserved.h"
 #include "core/server/clients/zookeeper/acl_check.h"
+#include "core/tree/path.h"
 
 enum event_type { CREATED = 1, DELETED, DATA_CHANGED, CHILDREN_CHANGED };
 enum { CONNECTED = 3, EVENT_XID = -1, NO_ZXID = -1 };
@@ -47,11 +48,20 @@ static bool arm(struct conn *c, struct bytes path, enum zk_watch kind)
                                               .what = what_of(kind),
                                               .once = kind == ZK_WATCH_CHILDREN ||
                                                       kind == ZK_WATCH_DATA,
-                                              .account = watches_account(c) } };
+                                              .account = watches_account(c) },
+                                    .owner_max = s->config->zookeeper_watches_max };
     const int code = feed_arm(&s->feed, &wish, driver_zxid(s->driver));
 
     /* It is armed already; or no node can ever be there. */
-    return code == 0 || code == ERR_BAD_PARAMS || code == ERR_BAD_PATH;
+    if (code == 0 || code == ERR_BAD_PARAMS || path_check(wish.spec.path) != 0) return true;
+    if (code == ERR_BUSY) {
+        zk_log_limit(c, "the server has too many watches: raise zookeeper-watches-max",
+                     s->feed.watches_max);
+    } else {
+        zk_log_limit(c, "it has too many watches: raise zookeeper-watches-max",
+                     wish.owner_max);
+    }
+    return false;
 }
 
 static bool fits_share(struct conn *c, struct bytes path, enum zk_watch kind)

@@ -1,10 +1,8 @@
 /* writes.h -- the ZooKeeper requests that go through the log.
  *
- * A write is guarded by its session, so it changes nothing once the session has expired.
- * A write that creates ephemeral nodes belongs to the session and needs its next `seq`.
- * The client's previous server may still have such a write in flight, and that write may
- * win. The result then belongs to the other write and does not match this request. In
- * that case the connection closes, which shows the client that the outcome is unknown.
+ * A write changes nothing once its session has expired or, from format level 3 on, has moved
+ * to another connection (connect.h). Below level 3, a write can get the result of an old
+ * connection's write. Its connection is closed by then, but the result is still decoded.
  *
  * This server only validates the arguments. The leader checks the ACLs, with the identities that
  * the write carries (core/machine/resolver/zookeeper_writes.h). A leader of release 0.2.0 cannot

@@ -1,0 +1,147 @@
+#include "core/server/clients/zookeeper/descendant_count.h"
+
+#include <stdlib.h>
+
+#include "core/base/check.h"
+#include "core/server/clients/read_auth.h"
+#include "core/server/clients/zookeeper/reserved.h"
+#include "core/tree/op.h"
+#include "core/tree/path.h"
+#include "core/tree/walk.h"
+
+enum { NODE_COST_BYTES = 128 }; /* for conn_spend(): a seek and a read */
+
+struct zk_count {
+    struct list member;   /* of all at this server */
+    uint64_t request;     /* its number on the connection */
+    struct buf top, last; /* the walk has passed `last`; empty: it has not begun */
+    bool done;
+    int64_t nodes;
+};
+
+/* The special nodes count whether they are stored or not. */
+static bool is_counted(const struct zk_count *n, struct bytes path)
+{
+    return path.len > n->top.len && path_is_within(path, buf_bytes(&n->top)) &&
+           !zk_path_is_hidden(path) && !zk_path_is_special(path);
+}
+
+/* The walk visits a node's subtree before its next sibling, so a slash sorts first. */
+static bool has_passed(const struct zk_count *n, struct bytes path)
+{
+    if (n->done) return true;
+    for (size_t i = 0; i < path.len && i < n->last.len; i++) {
+        const uint8_t a = path.ptr[i], b = n->last.ptr[i];
+
+        if (a != b) return a == '/' || (b != '/' && a < b);
+    }
+    return path.len <= n->last.len;
+}
+
+static void walk_some(struct zk_count *n, struct conn *c)
+{
+    struct tree_walk w;
+    struct node node;
+
+    tree_walk_init(&w, driver_view(c->service->driver), buf_bytes(&n->top),
+                   buf_bytes(&n->last));
+    while (!n->done && tree_walk_work(&w) < STEP_NODES_MAX && !conn_is_tired(c, false)) {
+        const bool into = w.path.len == 0 || !zk_path_is_hidden(buf_bytes(&w.path));
+
+        n->done = !tree_walk_down(&w, into, &node);
+        n->nodes += !n->done && is_counted(n, buf_bytes(&w.path));
+        conn_spend(c, NODE_COST_BYTES);
+    }
+    buf_clear(&n->last);
+    buf_put_bytes_raw(&n->last, buf_bytes(&w.path));
+    tree_walk_fini(&w);
+}
+
+static struct zk_count *count_for(struct conn *c, struct bytes path)
+{
+    struct zk_conn *own = zk_conn_of(c);
+
+    if (own->count != NULL && own->count->request == c->asked_count + 1) return own->count;
+    zk_count_forget(c);
+    own->count = mem_zalloc(sizeof *own->count);
+    own->count->request = c->asked_count + 1;
+    own->count->nodes = zk_special_count_below(path);
+    buf_put_bytes_raw(&own->count->top, path);
+    list_init(&own->count->member);
+    list_push(&((struct zk_all *) c->all)->counts, &own->count->member);
+    return own->count;
+}
+
+static bool may_count(struct conn *c, struct bytes path)
+{
+    return path_check(path) == 0 &&
+           (zk_path_is_special(path) ||
+            permission_check(conn_authorize(c), PERMISSION_READ, path));
+}
+
+bool zk_count_waits(struct conn *c, struct bytes message)
+{
+    struct reader r = reader_of(message);
+
+    (void) jute_int(&r);
+    if (jute_int(&r) != JUTE_COUNT_CHILDREN) return false;
+    if (c->jobs > 0) { /* one of them may still need the previous count */
+        c->one_by_one = true;
+        return true;
+    }
+    const struct bytes given = jute_bytes(&r);
+    const struct bytes path = given.len == 0 ? BYTES_LIT("/") : given;
+
+    if (r.bad || !may_count(c, path)) {
+        zk_count_forget(c);
+        return false;
+    }
+    struct zk_count *n = count_for(c, path);
+
+    walk_some(n, c);
+    if (!n->done) conn_wake(c);
+    return !n->done;
+}
+
+int32_t zk_count_take(struct conn *c)
+{
+    const struct zk_count *n = zk_conn_of(c)->count;
+    const int64_t nodes = n != NULL && n->done ? n->nodes : -1;
+
+    zk_count_forget(c);
+    return nodes < INT32_MAX ? (int32_t) nodes : INT32_MAX;
+}
+
+void zk_count_forget(struct conn *c)
+{
+    struct zk_count *n = zk_conn_of(c)->count;
+
+    if (n == NULL) return;
+    zk_conn_of(c)->count = NULL;
+    list_remove(&n->member);
+    buf_fini(&n->top);
+    buf_fini(&n->last);
+    free(n);
+}
+
+static void follow(struct zk_all *all, struct bytes path, int change)
+{
+    LIST_EACH(at, &all->counts)
+    {
+        struct zk_count *n = CONTAINER_OF(at, struct zk_count, member);
+
+        if (is_counted(n, path) && has_passed(n, path)) n->nodes += change;
+    }
+}
+
+void zk_counts_follow(struct zk_all *all, struct bytes ops)
+{
+    struct reader r = reader_of(ops);
+    struct op op;
+
+    while (!list_empty(&all->counts) && reader_left(&r) > 0) {
+        CHECK(op_decode(&r, &op) == 0);
+        if (op.kind == OP_CREATE) follow(all, op.path, 1);
+        if (op.kind == OP_DELETE) follow(all, op.path, -1);
+    }
+}
