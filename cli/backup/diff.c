@@ -96,6 +96,7 @@ static int put_change(struct diff *d, struct bytes key, char sign, const char *w
 static bool is_changed(const struct node *a, const struct node *b)
 {
     if (a->czxid != b->czxid || a->owner != b->owner) return true;
+    if (!bytes_equal(a->acl, b->acl)) return true;
     return (a->data.ptr == NULL) != (b->data.ptr == NULL) || !bytes_equal(a->data, b->data);
 }
 

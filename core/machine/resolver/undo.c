@@ -16,6 +16,7 @@
 enum {
     UNDO_NOTE = 0x80,
     UNDO_ACL,
+    UNDO_CONTAINER,
     SLICE_BYTES_MAX = REQUEST_BYTES_MAX - 1024,
     PUT_BYTES_MAX = 3 << 19,  /* so that one transaction can restore it */
     UNDO_CHANGES_MAX = 1000,  /* of one transaction */
@@ -35,6 +36,7 @@ struct undo_change {
     uint64_t
         sequence; /* the counter of a deleted node, for the names of sequential children */
     bool intermediate;
+    bool expires; /* the step did not delete this container, but its grace period may end */
     bool parent_expires; /* the server may delete the parent because this node is gone */
 };
 
@@ -148,7 +150,7 @@ static void change_encode(struct buf *out, const struct undo_change *c)
                            (c->parent_expires ? NOTE_PARENT_EXPIRES : 0u) |
                            life << NOTE_LIFE_SHIFT;
 
-    record_put(out, c->kind, c->path, c->before,
+    record_put(out, c->expires ? UNDO_CONTAINER : (unsigned) c->kind, c->path, c->before,
                node_is_container(&(struct node){ .life = c->life }));
     if (flags != 0 || c->sequence != 0) note_put(out, flags, c->sequence);
     if (c->acl.len > 0) record_put(out, UNDO_ACL, BYTES_LIT(""), c->acl, 0);
@@ -203,10 +205,41 @@ static bool record_op(struct undo_log *log, const struct op *op, struct bytes be
     return true;
 }
 
+/* Records the grace containers at and above the path in `directory`, and clears it. Call after
+ * the deletions of their children, so that the undo restores the containers first. */
+static void record_containers(struct undo_log *log, struct buf *directory, struct buf *out)
+{
+    struct undo_change c = { .kind = OP_DELETE,
+                             .path = buf_bytes(directory),
+                             .expires = true };
+    struct node n;
+
+    while (node_read(log->view, c.path, &n) && n.life == NODE_GRACE_CONTAINER &&
+           out->len <= PUT_BYTES_MAX) {
+        c.before = n.data;
+        MAYBE(describe_deletion(log, &c));
+        change_encode(out, &c);
+        c.path = path_parent(c.path);
+    }
+    buf_clear(directory);
+}
+
+/* `directory` is the parent of the preceding deletions, if the last op was one. */
+static void follow_directory(struct undo_log *log, const struct op *op,
+                             struct buf *directory, struct buf *out)
+{
+    const bool deletes = op->kind == OP_DELETE;
+
+    if (deletes && bytes_equal(path_parent(op->path), buf_bytes(directory))) return;
+    record_containers(log, directory, out);
+    if (deletes) buf_put_bytes_raw(directory, path_parent(op->path));
+}
+
 static bool record_all(struct undo_log *log, struct buf *out, struct undo_summary *summary)
 {
     struct kv_overlay written;
     struct before before;
+    struct buf directory = { 0 };
     bool good = true;
 
     *summary = (struct undo_summary){ 0 };
@@ -219,9 +252,12 @@ static bool record_all(struct undo_log *log, struct buf *out, struct undo_summar
 
         if (op.kind != OP_CREATE && op.kind != OP_SET && op.kind != OP_DELETE) continue;
         if (log->is_put && !describes_recipes(op.path)) continue;
+        follow_directory(log, &op, &directory, out);
         good = record_op(log, &op, before_write(&before, here, op.path), &written, out,
                          summary);
     }
+    record_containers(log, &directory, out);
+    buf_fini(&directory);
     before_end(&before);
     kv_overlay_fini(&written);
     return good;
@@ -313,8 +349,10 @@ static size_t changes_decode(struct bytes records, struct buf *changes)
     size_t count = 0;
 
     while (reader_left(&r) > 0 && !r.bad) {
-        const unsigned kind = read_u8(&r);
-        struct undo_change c = { .intermediate = legacy, .parent_expires = legacy };
+        unsigned kind = read_u8(&r);
+        struct undo_change c = { .intermediate = legacy,
+                                 .expires = kind == UNDO_CONTAINER,
+                                 .parent_expires = legacy };
 
         c.path = read_bytes(&r, PATH_BYTES_MAX);
         c.before = read_bytes(&r, REQUEST_BYTES_MAX);
@@ -327,6 +365,7 @@ static size_t changes_decode(struct bytes records, struct buf *changes)
         if (kind == UNDO_ACL && count > 0) {
             ((struct undo_change *) (void *) changes->ptr)[count - 1].acl = c.before;
         }
+        if (c.expires) kind = OP_DELETE;
         if (r.bad || kind < OP_CREATE || kind > OP_DELETE || path_check(c.path) != 0)
             continue;
         c.kind = (enum op_kind) kind;
@@ -373,6 +412,7 @@ static void change_undo(struct undo_log *log, const struct undo_change *c,
         MAYBE(bookkeeping_put(log->tx, gone_path(log, c->path), c->path));
         return;
     }
+    if (c->expires) return;
     if (n.mzxid == log->tx->zxid ? !intermediate : !is_own(log, n.mzxid)) return;
     if (c->kind != OP_CREATE) MAYBE(bookkeeping_put(log->tx, c->path, c->before));
     else if (!path_is_root(c->path)) bookkeeping_delete(log->tx, c->path);
@@ -389,7 +429,7 @@ static size_t changes_undo(struct undo_log *log, const struct undo_change *chang
     for (; left > end && log->tx->ops.len < UNDO_BYTES_AIM; left--) {
         const struct undo_change *c = &changes[left - 1];
 
-        if (c->kind != OP_CREATE) {
+        if (c->kind != OP_CREATE && !c->expires) {
             if (decided && c->intermediate != intermediate) break;
             decided = true;
             intermediate = c->intermediate;

@@ -22,7 +22,8 @@
  * A record of kind UNDO_NOTE describes the record before it; as the first record, it marks the
  * slice as written by release 0.3.0 or later. Release 0.2.0 skips notes. Its own slices record
  * every write, so all their changes are intermediate. A record of kind UNDO_ACL has the ZooKeeper
- * ACL of the node whose deletion precedes it. */
+ * ACL of the node whose deletion precedes it. A record of kind UNDO_CONTAINER describes a container
+ * above a deleted node, and is used only if the container's grace period has ended meanwhile. */
 #ifndef CORE_MACHINE_RESOLVER_UNDO_H
 #define CORE_MACHINE_RESOLVER_UNDO_H
 

@@ -96,23 +96,48 @@ static void containers_are_restored_with_their_children(void)
     end();
 }
 
-static void a_deleted_node_is_restored_with_its_acl_and_grace_period(void)
+#define READ_ONLY BYTES_LIT("\0\0\0\1\0\0\0\1\0\0\0\5world\0\0\0\6anyone")
+
+static void create_as_zookeeper_client(void)
 {
-    const struct bytes acl = BYTES_LIT("\0\0\0\1\0\0\0\1\0\0\0\5world\0\0\0\6anyone");
-    struct want wants[] = { { .kind = WANT_ZOOKEEPER },
+    struct want wants[] = { { .kind = WANT_ZOOKEEPER, .token = trial_open(&t, 60000) },
                             want(WANT_CREATE_AS, "/box", "lid") };
+
+    wants[1].flags = TX_CONTAINER;
+    wants[1].acl = READ_ONLY;
+    IS(answer(send_wants(wants, 2))->code, 0);
+}
+
+static void check_restored_as_created(void)
+{
     struct node n;
 
-    prepare();
-    wants[0].token = trial_open(&t, 60000);
-    wants[1].flags = TX_CONTAINER;
-    wants[1].acl = acl;
-    IS(answer(send_wants(wants, 2))->code, 0);
-    IS(put_source("r", STAGED("tx:delete('/box')", "") "return m"), 0);
     STR(data("/box"), "none");
     finish_migration("r", "/fail");
+    STR(data("/box"), "lid");
     OK(node_read(trial_view(&t), BYTES_LIT("/box"), &n) && n.life == NODE_GRACE_CONTAINER &&
-       bytes_equal(n.acl, acl));
+       bytes_equal(n.acl, READ_ONLY));
+}
+
+static void a_deleted_node_is_restored_with_its_acl_and_grace_period(void)
+{
+    prepare();
+    create_as_zookeeper_client();
+    IS(put_source("r", STAGED("tx:delete('/box')", "") "return m"), 0);
+    check_restored_as_created();
+    end();
+}
+
+static void so_is_a_container_whose_grace_period_ends_during_the_migration(void)
+{
+    prepare();
+    create_as_zookeeper_client();
+    create("/box/x", "x");
+    IS(put_source("r", STAGED("tx:delete('/box/x')", "") "return m"), 0);
+    STR(data("/box"), "lid");
+    for (int i = 0; i < 10; i++) trial_advance(&t, i == 0 ? CONTAINER_GRACE_MS : 1);
+    check_restored_as_created();
+    STR(data("/box/x"), "x");
     end();
 }
 
@@ -322,6 +347,7 @@ int main(void)
     TEST(a_subtree_that_a_client_deleted_is_not_created_again);
     TEST(containers_are_restored_with_their_children);
     TEST(a_deleted_node_is_restored_with_its_acl_and_grace_period);
+    TEST(so_is_a_container_whose_grace_period_ends_during_the_migration);
     TEST(a_restored_directory_does_not_reuse_sequential_names);
     TEST(a_full_disk_does_not_stop_the_undo);
     TEST(timers_that_it_created_are_removed);
