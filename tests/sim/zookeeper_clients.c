@@ -205,6 +205,8 @@ static uint32_t put_write(struct buf *b, struct zookeeper_client *c, int32_t typ
     struct buf data = { 0 };
     const uint32_t number = zookeeper_order_sent(&c->order, c->session, ephemeral, &data);
 
+    if (type != JUTE_CREATE && (c->world->options.faults & FAULT_BIT(FULL_DISK)) == 0)
+        c->order.required = number;
     put_path(b, c, ephemeral ? "/e" : "");
     jute_put_bytes(b, buf_bytes(&data));
     buf_fini(&data);

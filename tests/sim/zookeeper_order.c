@@ -9,6 +9,7 @@ enum { DATA_BYTES = 8 }; /* the client and the number */
 
 struct sent_write {
     uint64_t session;
+    uint32_t after; /* the write before it on its connection that cannot fail; or 0 */
     bool ephemeral, applied, failed;
 };
 
@@ -37,7 +38,7 @@ void zookeeper_order_fini(struct zookeeper_order *o)
 uint32_t zookeeper_order_sent(struct zookeeper_order *o, uint64_t session, bool ephemeral,
                               struct buf *data)
 {
-    const struct sent_write sent = { .session = session, .ephemeral = ephemeral };
+    const struct sent_write sent = { .session = session, .after = o->required, .ephemeral = ephemeral };
 
     buf_put(&o->writes, &sent, sizeof sent);
     buf_put_u32(data, o->client);
@@ -48,6 +49,7 @@ uint32_t zookeeper_order_sent(struct zookeeper_order *o, uint64_t session, bool 
 void zookeeper_order_connected(struct zookeeper_order *o)
 {
     o->resumed_after = count_of(o);
+    o->required = 0;
 }
 
 void zookeeper_order_answered(struct world *w, struct zookeeper_order *o, uint32_t number,
@@ -78,6 +80,8 @@ static void check_applied(struct world *w, struct zookeeper_order *o, const stru
         violated(w, o, number, "is applied after a newer one");
     if (fenced && number <= o->resumed_after)
         violated(w, o, number, "is applied after its session was resumed");
+    if (fenced && sent->after != 0 && !write_at(o, sent->after)->applied)
+        violated(w, o, number, "is applied although the write before it was dropped");
     if (sent->failed) violated(w, o, number, "failed and is applied");
     if (sent->ephemeral && op->owner != sent->session)
         violated(w, o, number, "creates a node for another session");

@@ -3,7 +3,8 @@
  * chosen transactions with what each client has sent and received.
  *
  *     Y1  a write is applied at most once, and only while its session lives
- *     Y2  a session's writes are applied in the order in which they were sent
+ *     Y2  a session's writes are applied in the order in which they were sent, and those
+ *         of one connection without gaps
  *     Y3  once a session has been resumed, no write of its earlier connections is applied
  *     Y4  a write that was acknowledged has been applied, and one that failed never is
  *     Y5  an ephemeral node belongs to the session that created it
@@ -22,6 +23,7 @@ struct txn;
 struct zookeeper_order {
     uint32_t client;
     struct buf writes;      /* by their number, which starts at 1 */
+    uint32_t required; /* the newest write on this connection that cannot fail; or 0 */
     uint32_t newest;        /* the highest number that was applied */
     uint32_t resumed_after; /* the writes up to this one came from earlier connections */
 };
