@@ -94,10 +94,9 @@ static void a_multi_has_up_to_16383_operations(void)
 
 enum { BRANCHES = 3 * STEP_NODES_MAX };
 
-/* "/t/N/x" is walked before "/t/N-", although it sorts after it as a string. */
 static void branch_path(char path[32], uint32_t branch, const char *suffix)
 {
-    snprintf(path, 32, "/t/%u%s", branch, suffix);
+    snprintf(path, 32, "/t/a/%u%s", branch, suffix);
 }
 
 static void create_branches(void)
@@ -106,6 +105,7 @@ static void create_branches(void)
     char path[32];
 
     put_create(&ops, "/t", JUTE_PERSISTENT);
+    put_create(&ops, "/t/a", JUTE_PERSISTENT);
     put_create(&ops, "/t-sibling", JUTE_PERSISTENT);
     for (uint32_t i = 0; i < 2 * BRANCHES; i++) {
         branch_path(path, i / 2, i % 2 == 0 ? "" : "/x");
@@ -115,7 +115,8 @@ static void create_branches(void)
     OK(multi_succeeds(&other));
 }
 
-/* Moves a leaf between two distant places, so the number of nodes never changes. */
+/* Moves a leaf, so the number of nodes never changes. "/t/a-N" is walked after everything below
+ * "/t/a", although it sorts before that as a string. */
 static void move_leaf(struct rng *rng, bool moved[BRANCHES])
 {
     const uint32_t leaf = (uint32_t) rng_below(rng, BRANCHES);
@@ -123,7 +124,7 @@ static void move_leaf(struct rng *rng, bool moved[BRANCHES])
     char home[32], away[32];
 
     branch_path(home, leaf, "/x");
-    branch_path(away, BRANCHES - 1 - leaf, "-");
+    snprintf(away, sizeof away, "/t/a-%u", leaf);
     put_versioned(&ops, JUTE_DELETE, moved[leaf] ? away : home);
     put_create(&ops, moved[leaf] ? home : away, JUTE_PERSISTENT);
     moved[leaf] = !moved[leaf];
@@ -147,7 +148,7 @@ static void a_count_in_steps_is_exact_while_nodes_move(void)
             if (rng_below(&rng, 4) == 0) move_leaf(&rng, moved);
             world_step(world);
         }
-        IS(int_in_reply(&one), 2 * BRANCHES);
+        IS(int_in_reply(&one), 2 * BRANCHES + 1);
     }
     end();
 }
