@@ -38,7 +38,9 @@ void zookeeper_order_fini(struct zookeeper_order *o)
 uint32_t zookeeper_order_sent(struct zookeeper_order *o, uint64_t session, bool ephemeral,
                               struct buf *data)
 {
-    const struct sent_write sent = { .session = session, .after = o->required, .ephemeral = ephemeral };
+    const struct sent_write sent = { .session = session,
+                                     .after = o->required,
+                                     .ephemeral = ephemeral };
 
     buf_put(&o->writes, &sent, sizeof sent);
     buf_put_u32(data, o->client);

@@ -23,7 +23,7 @@ struct txn;
 struct zookeeper_order {
     uint32_t client;
     struct buf writes;      /* by their number, which starts at 1 */
-    uint32_t required; /* the newest write on this connection that cannot fail; or 0 */
+    uint32_t required;      /* the newest write on this connection that cannot fail; or 0 */
     uint32_t newest;        /* the highest number that was applied */
     uint32_t resumed_after; /* the writes up to this one came from earlier connections */
 };

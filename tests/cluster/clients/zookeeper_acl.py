@@ -107,6 +107,13 @@ def rules_say_what_is_read_written_and_seen() -> None:
 
 
 @rule
+def a_user_with_few_permissions_resumes_its_session_and_writes() -> None:
+    c = client()
+    c.connect()
+    same(c.do(zk.SET, zk.text(b"/apps/web") + zk.text(b"y") + b"\xff\xff\xff\xff")[0], zk.OK)
+
+
+@rule
 def acls_need_no_permission_on_their_storage() -> None:
     c, any_version = client(), b"\xff\xff\xff\xff"
     read_only = struct.pack(">ii", 1, 1) + zk.text(b"world") + zk.text(b"anyone")
