@@ -208,6 +208,7 @@ static int ephemerals(struct buf *out, const struct job *j, const struct jute_as
 
         if (path.len < len || (len > 0 && memcmp(path.ptr, ask->path.ptr, len) != 0))
             continue;
+        if (zk_path_is_hidden(path)) continue; /* an ACL record, below format level 3 */
         jute_put_bytes(out, path);
         count++;
     }
