@@ -184,12 +184,20 @@ const struct rules *permissions_of_user(struct permissions *r, uint64_t changed,
 
 /* --- asking --- */
 
+static bool may_through_called(const struct permissions_checker *a, unsigned right,
+                               struct bytes path)
+{
+    return a->called != 0 && (right & PERMISSION_ALONE) == 0 &&
+           rules_may(a->of->rules, a->recipe | a->called, (enum permission) right, path);
+}
+
 static bool may(const struct permission_request *ask, unsigned right, struct bytes path)
 {
     const struct permissions_checker *a = (const struct permissions_checker *) ask;
     const uint64_t recipe = (right & PERMISSION_ALONE) != 0 ? 0 : a->recipe;
     const enum permission one = (enum permission)(right & ~(unsigned) PERMISSION_ALONE);
 
+    if (may_through_called(a, right, path)) return true;
     return a->of->rules != NULL && rules_may(a->of->rules, recipe, one, path);
 }
 
@@ -206,7 +214,9 @@ static bool hides(const struct permission_request *ask, struct bytes path)
 {
     const struct permissions_checker *a = (const struct permissions_checker *) ask;
 
-    return a->of->rules == NULL || rules_hide(a->of->rules, a->recipe, path);
+    if (a->of->rules == NULL || rules_hide(a->of->rules, a->recipe, path)) return true;
+    return a->called != 0 && rules_hide(a->of->rules, a->called, path) &&
+           !rules_may(a->of->rules, a->recipe, PERMISSION_READ, path);
 }
 
 struct permission_request *permissions_check(struct permissions *r, uint64_t changed,
@@ -219,6 +229,7 @@ struct permission_request *permissions_check(struct permissions *r, uint64_t cha
     if (a->of->admin) return NULL;
     a->recipe =
         recipe.len == 0 || a->of->rules == NULL ? 0 : rules_recipe(a->of->rules, recipe);
+    a->called = 0;
     a->ask.name = a->of->name;
     const size_t recipe_len = recipe.len < sizeof a->ask.recipe ? recipe.len : 0;
 
@@ -251,6 +262,14 @@ bool permissions_begin_call(struct permissions *r, struct bytes recipe,
 
     if (a->of->rules != NULL) a->recipe = rules_function(a->of->rules, recipe, function);
     return r->mode != ACCESS_CLOSED || may_call(r, a->of->rules, recipe, function);
+}
+
+uint64_t permissions_function(const struct permissions *r, struct bytes recipe,
+                              struct bytes function)
+{
+    const struct rules *rules = r->asker.of->rules;
+
+    return rules == NULL ? 0 : rules_function(rules, recipe, function);
 }
 
 void permissions_note_denied_call(struct permissions *r, struct bytes recipe)
@@ -352,6 +371,17 @@ static void explain_on_path(struct permissions *r, const struct rules *rules,
     }
 }
 
+/* A rule for a recipe allows nothing to the recipe's owner (core/machine/recipe_owner.h). */
+static bool names_own_recipe(struct permissions *r, struct bytes user, struct bytes word)
+{
+    struct bytes recipe, function;
+    struct recipe_owner owner;
+
+    recipe_word_split(word, &recipe, &function);
+    return right_of(word) == 0 && owner_read(r->state, recipe, &owner) &&
+           bytes_equal(user, bytes_str(owner.name));
+}
+
 void permissions_explain(struct permissions *r, struct bytes user, struct bytes word,
                          struct bytes path, struct permissions_verdict *v)
 {
@@ -371,6 +401,11 @@ void permissions_explain(struct permissions *r, struct bytes user, struct bytes 
         buf_put_bytes_raw(&v->rule, rules_why_granted(rules, cluster));
     } else if (rules != NULL && !v->can) {
         explain_on_path(r, rules, word, path, v);
+        if (names_own_recipe(r, user, word) && (v->can || v->rule.len == 0)) {
+            buf_clear(&v->rule);
+            explain_rights(rules, 0, PERMISSION_DATA, path, v);
+            word = BYTES_LIT("read create write delete");
+        }
     }
     if (!v->can && v->rule.len == 0) put_needed(&v->needs, word, path);
     rules_free(rules);

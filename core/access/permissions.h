@@ -28,6 +28,8 @@ struct permissions {
         struct permission_request ask;
         const struct permissions_of *of;
         uint64_t recipe;
+        uint64_t
+            called; /* permissions_function() of the functions that `recipe` is calling */
         struct denials *denials;
     } asker;
     struct permissions_by_name {
@@ -53,6 +55,10 @@ struct permission_request *permissions_check(struct permissions *r, uint64_t cha
 bool permissions_begin_call(struct permissions *r, struct bytes recipe,
                             struct bytes function);
 void permissions_note_denied_call(struct permissions *r, struct bytes recipe);
+
+/* rules_function() for the principal of the latest permissions_check(). */
+uint64_t permissions_function(const struct permissions *r, struct bytes recipe,
+                              struct bytes function);
 
 /* The rules of a named user; NULL if there is no such user. They are valid until this
  * function is called with another `changed`, and do not affect permissions_check(). */

@@ -131,7 +131,8 @@ static const struct {
     { "/tidelock/times/", PERMISSION_READ, true, false },
     { "/tidelock/owners/", PERMISSION_READ, false, false },
     { "/tidelock/versions/", PERMISSION_READ, false, false },
-    { "/tidelock/migrations/", PERMISSION_READ, false, true },
+    { RECIPE_MIGRATIONS "/", PERMISSION_READ, false, true },
+    { "/tidelock/later/", PERMISSION_READ | PERMISSION_DELETE, true, true },
 };
 
 struct bytes recipe_of_node(struct bytes path, enum permission right)

@@ -27,6 +27,7 @@ bool own_names_match(struct bytes names, struct bytes user, struct bytes recipe)
  * recipe has this permission on the node. Otherwise returns null bytes. */
 struct bytes recipe_of_node(struct bytes path, enum permission right);
 
-#define RECIPE_SOURCES "/tidelock/recipes"
+#define RECIPE_SOURCES    "/tidelock/recipes"
+#define RECIPE_MIGRATIONS "/tidelock/migrations"
 
 #endif

@@ -294,12 +294,14 @@ bool rules_deploy_some(const struct rules *r)
     return r->deploys;
 }
 
-/* Whoever deploys a recipe may use its nodes, and list the recipes. */
+/* Whoever deploys a recipe may use its nodes, and list the recipes and the migrations. */
 static bool deployer_may(const struct rules *r, struct said s, enum permission right,
                          struct bytes path)
 {
     if (!r->deploys || (s.denied & PERMISSION_ADMIN) != 0) return false;
-    if (bytes_equal(path, BYTES_LIT(RECIPE_SOURCES))) return right == PERMISSION_READ;
+    if (bytes_equal(path, BYTES_LIT(RECIPE_SOURCES)) ||
+        bytes_equal(path, BYTES_LIT(RECIPE_MIGRATIONS)))
+        return right == PERMISSION_READ;
     const struct bytes recipe = recipe_of_node(path, right);
 
     return recipe.ptr != NULL && rules_deploy(r, recipe);
@@ -317,7 +319,8 @@ bool rules_may(const struct rules *r, uint64_t recipe, enum permission right,
 
 bool rules_hide(const struct rules *r, uint64_t recipe, struct bytes path)
 {
-    if (bytes_begin_with(path, BYTES_LIT(RECIPE_SOURCES "/")))
+    if (bytes_begin_with(path, BYTES_LIT(RECIPE_SOURCES "/")) ||
+        bytes_begin_with(path, BYTES_LIT(RECIPE_MIGRATIONS "/")))
         return !rules_may(r, recipe, PERMISSION_READ, path);
     return (say(r, path).denied & asked(recipe, PERMISSION_READ, path)) != 0;
 }

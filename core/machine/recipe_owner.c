@@ -1,5 +1,8 @@
 #include "core/machine/recipe_owner.h"
 
+#include <stdio.h>
+
+#include "core/access/rule.h"
 #include "core/base/errors.h"
 #include "core/tree/path.h"
 
@@ -27,13 +30,67 @@ const struct rules *owner_rules(struct tx *t, struct bytes user)
                                user);
 }
 
+/* O5: `own` can deny the access, but cannot allow it. */
+static bool code_may(const struct rules *rules, uint64_t own, uint64_t called,
+                     enum permission right, struct bytes path)
+{
+    return rules != NULL && rules_may(rules, called, right, path) &&
+           (own == 0 || rules_may(rules, own | called, right, path));
+}
+
 bool owner_may_observe(const struct rules *rules, struct bytes recipe, struct bytes path)
 {
     if (rules == NULL) return false;
-    const uint64_t words = rules_recipe(rules, recipe);
+    const uint64_t own = rules_recipe(rules, recipe);
 
-    return rules_may(rules, words, PERMISSION_READ, path) &&
-           rules_may(rules, words, PERMISSION_WRITE, path);
+    return code_may(rules, own, 0, PERMISSION_READ, path) &&
+           code_may(rules, own, 0, PERMISSION_WRITE, path);
+}
+
+/* A star in a pattern is covered only by a rule for an ancestor, or by a star in a rule. */
+bool owner_covers_pattern(const struct rules *rules, struct bytes recipe,
+                          struct bytes pattern)
+{
+    struct buf path = { 0 };
+
+    for (size_t i = 0; i < pattern.len; i++) {
+        if (pattern.ptr[i] != '*') buf_put_u8(&path, pattern.ptr[i]);
+        else if (pattern.ptr[i - 1] == '/') buf_put_u8(&path, RULE_ANY);
+    }
+    const bool covered = owner_may_observe(rules, recipe, buf_bytes(&path));
+
+    buf_fini(&path);
+    return covered;
+}
+
+void owner_each_skipped_trigger(struct permissions *p, uint64_t changed,
+                                void (*each)(void *ctx, const struct skipped_trigger *t),
+                                void *ctx)
+{
+    struct buf name = { 0 }, bindings = { 0 };
+    struct recipe_owner owner;
+    struct script_binding b;
+
+    while (p->mode == ACCESS_CLOSED &&
+           node_child_next(p->state, BYTES_LIT(RECIPE_OWNERS), buf_bytes(&name), KV_FORWARD,
+                           &name)) {
+        const struct bytes recipe = buf_bytes(&name);
+
+        if (!owner_read(p->state, recipe, &owner)) continue;
+        const struct rules *rules = permissions_of_user(p, changed, bytes_str(owner.name));
+
+        buf_clear(&bindings);
+        buf_put_bytes_raw(&bindings, script_node_data(p->state, SCRIPT_EVENTS, recipe));
+        for (struct reader r = reader_of(buf_bytes(&bindings));
+             script_binding_next(&r, &b);) {
+            if (path_check(b.pattern) != 0 ||
+                owner_covers_pattern(rules, recipe, b.pattern))
+                continue;
+            each(ctx, &(struct skipped_trigger){ recipe, b.function, owner.name });
+        }
+    }
+    buf_fini(&name);
+    buf_fini(&bindings);
 }
 
 bool owner_may_require(struct tx *t, struct bytes recipe, struct bytes library)
@@ -56,10 +113,10 @@ static const struct owner_scope *scope_of(const struct permission_request *ask)
 static bool may(const struct permission_request *ask, unsigned right, struct bytes path)
 {
     const struct owner_scope *s = scope_of(ask);
-    const uint64_t words = (right & PERMISSION_ALONE) != 0 ? 0 : s->words;
     const enum permission one = (enum permission)(right & ~(unsigned) PERMISSION_ALONE);
 
-    return s->rules != NULL && rules_may(s->rules, words, one, path);
+    if ((right & PERMISSION_ALONE) != 0) return code_may(s->rules, 0, 0, one, path);
+    return code_may(s->rules, s->own_words, s->called_words, one, path);
 }
 
 static bool hides(const struct permission_request *ask, struct bytes path)
@@ -67,12 +124,12 @@ static bool hides(const struct permission_request *ask, struct bytes path)
     const struct owner_scope *s = scope_of(ask);
 
     if (ask->around != NULL && ask->around->hides(ask->around, path)) return true;
-    return s->rules == NULL || rules_hide(s->rules, s->words, path);
+    return s->rules == NULL || rules_hide(s->rules, s->own_words | s->called_words, path);
 }
 
 static void confine(struct owner_scope *s, struct tx *t, const struct script_call *call)
 {
-    s->words = s->rules == NULL ? 0 : rules_recipe(s->rules, call->recipe);
+    s->own_words = s->rules == NULL ? 0 : rules_recipe(s->rules, call->recipe);
     s->ask.name = t->who != NULL ? t->who->name : s->owner.name;
     s->ask.may = may;
     s->ask.hides = hides;
@@ -80,6 +137,56 @@ static void confine(struct owner_scope *s, struct tx *t, const struct script_cal
     s->ask.denied = 0;
     s->ask.around = t->who;
     t->who = &s->ask;
+}
+
+/* --- the caller and the enclosing runs --- */
+
+/* The checks of the client whose call this is; NULL for an administrator, and without a client. */
+static struct permissions_checker *caller_of(const struct tx *t)
+{
+    const struct permission_request *who = t->who;
+
+    while (who != NULL && who->around != NULL) who = who->around;
+    if (who == NULL || t->permissions == NULL) return NULL;
+    return who == &t->permissions->asker.ask ? &t->permissions->asker : NULL;
+}
+
+/* Among recipes without an owner, only the rules for the function that the client called apply. */
+static bool involves_owner(const struct owner_scope *s)
+{
+    return s->owner.name[0] != '\0' || s->calling != NULL;
+}
+
+/* O5: applies the rules for the functions that are running, of which `inner` is the innermost. */
+static void apply_function_rules(struct owner_scope *inner, struct tx *t)
+{
+    struct permissions_checker *caller = caller_of(t);
+
+    if (caller != NULL) caller->called = 0;
+    for (struct owner_scope *s = inner; s != NULL; s = s->around) {
+        s->called_words = 0;
+        for (const struct owner_scope *c = inner; c != s && s->rules != NULL; c = c->around)
+            s->called_words |= rules_function(s->rules, c->call->recipe, c->call->function);
+        if (caller != NULL && s->around != NULL && involves_owner(s)) {
+            caller->called |=
+                permissions_function(t->permissions, s->call->recipe, s->call->function);
+        }
+    }
+}
+
+/* Chooses the permission that the caller's denial suggests: the function that made the access,
+ * or none if the caller owns it (O5). */
+static void suggest_function(struct owner_scope *s, struct permission_request *caller)
+{
+    const struct script_call *call = s->call;
+
+    if (caller->denied == 0 || s->caller_was_denied || !involves_owner(s)) return;
+    for (struct owner_scope *e = s; e != NULL; e = e->around) e->caller_was_denied = true;
+    caller->recipe[0] = '\0';
+    if (strcmp(caller->name, s->owner.name) == 0) return;
+    if (call->recipe.len + 1 + call->function.len >= sizeof caller->recipe) return;
+    snprintf(caller->recipe, sizeof caller->recipe, "%.*s.%.*s", PRINTED(call->recipe),
+             PRINTED(call->function));
 }
 
 /* --- entering and leaving --- */
@@ -117,7 +224,9 @@ static enum owner_verdict judge(const struct owner_scope *s, const struct script
     if (!calling_owner_may_call(s, call)) {
         buf_printf(
             deny(out),
-            "user %s, who owns the calling recipe, has no permission for `%.*s.%.*s`",
+            "user %s, who owns the calling recipe, has no permission for `%.*s.%.*s`; "
+            "an administrator grants it with `tidelock user allow %s %.*s.%.*s PATH`",
+            s->calling->owner.name, PRINTED(call->recipe), PRINTED(call->function),
             s->calling->owner.name, PRINTED(call->recipe), PRINTED(call->function));
         return OWNER_DENIES;
     }
@@ -144,7 +253,12 @@ enum owner_verdict owner_enter(struct owner_scope *s, struct owner_scope *around
                                struct owner_source source, struct script_result *out)
 {
     const bool owned = owner_find(source.built_in ? NULL : t, call->recipe, &s->owner);
+    const struct permissions_checker *caller = caller_of(t);
 
+    s->call = call;
+    s->around = around;
+    s->caller_was_denied = caller != NULL && caller->ask.denied != 0;
+    buf_clear(&s->checked_waits);
     s->calling = around == NULL || around->owner.name[0] != '\0' ? around : around->calling;
     s->rules = owned ? owner_rules(t, bytes_str(s->owner.name)) : NULL;
     if (t->permissions != NULL && t->permissions->mode == ACCESS_CLOSED) {
@@ -152,28 +266,44 @@ enum owner_verdict owner_enter(struct owner_scope *s, struct owner_scope *around
 
         if (verdict != OWNER_RUNS) return verdict;
     }
-    if (s->calling != NULL && s->calling->rules != NULL) {
-        s->calling_words = s->calling->words;
-        s->calling->words |=
-            rules_function(s->calling->rules, call->recipe, call->function);
-    }
+    apply_function_rules(s, t);
     if (owned) confine(s, t, call);
     return OWNER_RUNS;
 }
 
 /* A call that waits for a node learns when it changes, which is a read. The host itself
  * makes calls wait for migrations. */
-static void check_waits(struct owner_scope *s, const struct script_result *out)
+static void check_waits(struct permission_request *who, const struct script_result *out)
 {
     struct reader paths = reader_of(buf_bytes(&out->paths));
 
-    while (out->outcome == SCRIPT_WAIT && reader_left(&paths) > 0) {
+    while (reader_left(&paths) > 0) {
         const struct bytes path = script_wait_path(read_bytes(&paths, SIZE_MAX));
 
         if (!path_is_within(path, BYTES_LIT(SCRIPT_MIGRATIONS))) {
-            (void) permission_check(&s->ask, PERMISSION_READ, path);
+            (void) permission_check(who, PERMISSION_READ, path);
         }
     }
+}
+
+/* A wait is checked once, with the rules for the function that waits, and the enclosing runs
+ * only pass it on. Returns whether it has been checked. */
+static bool pass_waits(struct owner_scope *s, struct tx *t, const struct script_result *out)
+{
+    const struct permissions_checker *caller = caller_of(t);
+
+    if (out->outcome != SCRIPT_WAIT || out->paths.len == 0) return false;
+    if (!bytes_equal(buf_bytes(&s->checked_waits), buf_bytes(&out->paths))) {
+        if (!involves_owner(s)) return false;
+        check_waits(t->who, out);
+        s->waiting_words = caller != NULL ? caller->called : 0;
+    }
+    if (s->around != NULL) {
+        buf_clear(&s->around->checked_waits);
+        buf_put_bytes_raw(&s->around->checked_waits, buf_bytes(&out->paths));
+        s->around->waiting_words = s->waiting_words;
+    }
+    return true;
 }
 
 static void report_denial(const struct owner_scope *s, struct script_result *out)
@@ -186,10 +316,14 @@ static void report_denial(const struct owner_scope *s, struct script_result *out
 
 void owner_leave(struct owner_scope *s, struct tx *t, struct script_result *out)
 {
-    if (s->calling != NULL && s->calling->rules != NULL)
-        s->calling->words = s->calling_words;
+    struct permissions_checker *caller = caller_of(t);
+    const bool waits = pass_waits(s, t, out);
+
+    apply_function_rules(s->around, t);
+    if (caller != NULL) suggest_function(s, &caller->ask);
+    /* The resolver checks the wait of a call again. */
+    if (caller != NULL && waits && s->around == NULL) caller->called = s->waiting_words;
     if (s->owner.name[0] == '\0') return;
-    check_waits(s, out);
     t->who = s->ask.around;
     if (s->ask.denied != 0 && !s->ask.only_notes) report_denial(s, out);
 }
@@ -197,4 +331,5 @@ void owner_leave(struct owner_scope *s, struct tx *t, struct script_result *out)
 void owner_scope_fini(struct owner_scope *s)
 {
     buf_fini(&s->ask.denied_at);
+    buf_fini(&s->checked_waits);
 }

@@ -10,6 +10,8 @@
  * O3 A library shares the Lua state of the recipe that requires it, so the library has the
  *    same owner as that recipe, or none.
  * O4 A replaced version never runs under a later owner.
+ * O5 A rule for a function applies while that function runs, to the caller and to the owners of
+ *    the enclosing runs. It allows nothing to the function's own owner, who writes its code.
  *
  * With access = open, owners have no effect. Pure. */
 #ifndef CORE_MACHINE_RECIPE_OWNER_H
@@ -30,6 +32,20 @@ const struct rules *owner_rules(struct tx *t, struct bytes user);
 /* Whether these rules, which may be NULL, let a trigger of the recipe observe the path. */
 bool owner_may_observe(const struct rules *rules, struct bytes recipe, struct bytes path);
 
+/* The same for all paths that a trigger's pattern matches. */
+bool owner_covers_pattern(const struct rules *rules, struct bytes recipe,
+                          struct bytes pattern);
+
+struct skipped_trigger {
+    struct bytes recipe, function;
+    const char *owner;
+};
+/* Reports each trigger whose owner's rules do not cover its pattern. `changed` is that of
+ * permissions_check(). */
+void owner_each_skipped_trigger(struct permissions *p, uint64_t changed,
+                                void (*each)(void *ctx, const struct skipped_trigger *t),
+                                void *ctx);
+
 bool owner_may_require(struct tx *t, struct bytes recipe, struct bytes library); /* O3 */
 
 /* One run of a recipe. Zero it before its first use; it can be reused. */
@@ -37,9 +53,14 @@ struct owner_scope {
     struct permission_request ask; /* must be first */
     struct recipe_owner owner;
     const struct rules *rules;
-    uint64_t words; /* rules_function() of this run, and of the runs that it calls */
+    const struct script_call *call;
+    uint64_t own_words;          /* rules_recipe() of this run, which can only deny (O5) */
+    uint64_t called_words;       /* rules_function() of the runs that it is calling */
+    struct owner_scope *around;  /* the run that called it, or NULL */
     struct owner_scope *calling; /* the nearest enclosing run that has an owner, or NULL */
-    uint64_t calling_words;      /* its `words` before this run */
+    bool caller_was_denied;      /* before this run, or in a run that it called */
+    struct buf checked_waits; /* the paths that a function called by this run waits for */
+    uint64_t waiting_words;   /* the caller's words for that function */
 };
 
 enum owner_verdict {

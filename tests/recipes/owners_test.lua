@@ -286,3 +286,64 @@ test("an owner can have 256 recipes", function(t)
   pay:delete("/tidelock/recipes/pay_2")
   pay:put("pay_more", source)
 end)
+
+test("a rule for a team's own recipe gives its code no access", function(t)
+  local pay <const> = begin(t)
+  pay:put("pay_2", t:get("/tidelock/recipes/owners"))
+  pay:put("pay_tick", timer('tx:set("/other/a", "2")'))
+  t:set(RULES .. "pay", "allow own pay_* /pay\nallow pay_any pay_any.set pay_2 pay_tick /other")
+  local other <const> = { path = "/other/a" }
+  for _, client in ipairs { pay, t:session() } do
+    for _, name in ipairs { "get", "set", "list", "wait" } do
+      t:refused(client:start("pay_any." .. name, other), "its owner pay")
+    end
+    t:refused(client:start("pay_any.call", { name = "pay_2.set", args = other }), "its owner pay")
+  end
+  t:advance(3000)
+  fails(t, "not_permitted", pay.put, pay, "pay_tick", trigger("/other/*", ""))
+  t:equal(t:get("/other/a"), "1")
+  t:set(RULES .. "pay", "allow own pay_* /pay\ndeny pay_any /pay/a")
+  t:refused(t:start("pay_any.get", { path = "/pay/a" }), "its owner pay")
+end)
+
+test("a rule for another team's function is enough for tx:call(), and only for that", function(t)
+  begin(t)
+  local web <const> = t:session { user = "web", rules = "allow own web_* /web\nallow pay_any.get pay_any.wait /pay" }
+  local get <const> = { name = "pay_any.get", args = { path = "/pay/a" } }
+  for _, name in ipairs { "web_any", "web_2" } do web:put(name, t:get("/tidelock/recipes/owners")) end
+  web:put("web_more", [[return { f = function(tx) tx:call("pay_any.get", { path = "/pay/a" })
+    return tx:get("/pay/a") end, g = function(tx) tx:call("pay_any.get", { path = "/pay/a" })
+    return tx:wait("/pay/a") end }]])
+  t:equal({ web:call("web_any.call", get), web:query("web_any.call", get).value }, { "1", "1" })
+  t:equal(web:call("web_any.call", { name = "web_2.call", args = get }), "1")
+  t:ok(web:start("web_any.call", { name = "pay_any.wait", args = get.args }):waits())
+  for _, client in ipairs { web, t:session() } do
+    t:refused(client:start("web_more.f"), "not_permitted")
+    t:refused(client:start("web_more.g"), "not_permitted")
+  end
+  local guest <const> = t:session { user = "guest", rules = "allow web_any /web" }
+  t:refused(guest:start("web_any.call", get), "or the permission `pay_any.get`")
+end)
+
+test("a denial suggests a single function, and never one of the caller's own", function(t)
+  local pay <const> = begin(t)
+  local web <const> = t:session { user = "web", rules = "allow pay_any.get /web" }
+  t:refused(web:start("pay_any.get", { path = "/pay/a" }), "or the permission `pay_any.get`")
+  local why <const> = pay:start("pay_any.get", { path = "/other/a" }):error().message
+  t:ok(why:find("`read` permission on /other/a", 1, true) and not why:find("pay_any"), why)
+end)
+
+test("a team can delete its own one-shot timers, and no others", function(t)
+  local pay <const> = begin(t)
+  local source <const> = 'return { f = function(tx) tx:later(60000, "f") end }'
+  pay:put("pay_later", source)
+  t:put("other", source)
+  local function timer_of(name)
+    t:call(name .. ".f")
+    return ("/tidelock/later/%s/%s"):format(name, t:children("/tidelock/later/" .. name)[1])
+  end
+  local own <const> = timer_of("pay_later")
+  fails(t, "not_permitted", pay.delete, pay, timer_of("other"))
+  fails(t, "not_permitted", pay.set, pay, own, "")
+  pay:delete(own)
+end)

@@ -2,6 +2,7 @@
 
 #include "core/access/recipe_words.h"
 #include "core/base/errors.h"
+#include "core/machine/later.h"
 #include "core/machine/recipe_owner.h"
 #include "core/machine/resolver/inside.h"
 #include "core/machine/resolver/shares.h"
@@ -39,6 +40,9 @@ static enum permission right_of_want(const struct want *w)
     if (k == WANT_CREATE && (w->flags & ~(unsigned) TX_PARENTS) == 0)
         return PERMISSION_CREATE;
     if (k == WANT_SET) return PERMISSION_WRITE;
+    /* Deleting a source as a subtree would bypass its history. */
+    if (k == WANT_DELETE_TREE && path_is_within(w->path, BYTES_LIT(LATER_DIRECTORY)))
+        return PERMISSION_DELETE;
     return k == WANT_DELETE ? PERMISSION_DELETE : PERMISSION_ADMIN;
 }
 
@@ -167,22 +171,6 @@ int ownership_assign(struct resolver *r, const struct want *w)
 
 /* --- trigger paths --- */
 
-/* A star in a pattern is covered only by a rule for an ancestor, or by a star in a rule. */
-static bool pattern_is_covered(const struct rules *rules, struct bytes recipe,
-                               struct bytes pattern)
-{
-    struct buf path = { 0 };
-
-    for (size_t i = 0; i < pattern.len; i++) {
-        if (pattern.ptr[i] != '*') buf_put_u8(&path, pattern.ptr[i]);
-        else if (pattern.ptr[i - 1] == '/') buf_put_u8(&path, RULE_ANY);
-    }
-    const bool covered = owner_may_observe(rules, recipe, buf_bytes(&path));
-
-    buf_fini(&path);
-    return covered;
-}
-
 static int check_patterns(struct resolver *r, struct bytes recipe, const char *owner,
                           struct bytes bindings)
 {
@@ -193,7 +181,7 @@ static int check_patterns(struct resolver *r, struct bytes recipe, const char *o
     while (script_binding_next(&reader, &b)) {
         const bool has_path = path_check(b.pattern) == 0; /* unlike timers and migrations */
 
-        if (!has_path || pattern_is_covered(rules, recipe, b.pattern)) continue;
+        if (!has_path || owner_covers_pattern(rules, recipe, b.pattern)) continue;
         buf_printf(&r->tx.why,
                    "the trigger %.*s.%.*s is bound to %.*s, but its owner %s may not read "
                    "and write there: bind it to a path of the owner's `own` rule",
