@@ -4,6 +4,7 @@
 
 #include "core/base/errors.h"
 #include "core/base/level.h"
+#include "core/machine/recipe_stamp.h"
 #include "core/machine/script.h"
 #include "core/tree/path.h"
 
@@ -69,7 +70,10 @@ uint64_t later_recipe_czxid(struct kv_view *v, struct bytes recipe)
     const bool exists = node_read(v, buf_bytes(&path), &n) && n.data.ptr != NULL;
 
     buf_fini(&path);
-    return exists ? n.czxid : 0;
+    if (!exists) return 0;
+    const struct recipe_stamp stamp = recipe_stamp_read(v, recipe);
+
+    return stamp.source_czxid == n.czxid ? stamp.first_czxid : n.czxid;
 }
 
 static uint64_t timers_count(struct kv_view *v, struct bytes recipe)

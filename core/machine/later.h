@@ -42,7 +42,8 @@ void later_encode(struct buf *out, const struct later *l);
 bool later_decode(struct bytes name, const struct node *n, struct later *l,
                   int64_t *time_ms);
 
-/* Identifies the recipe across puts, but not across a removal. 0 if it is not in the tree. */
+/* Identifies the recipe across puts, but not across a removal, unless a failed migration has
+ * undone it. 0 if it is not in the tree. */
 uint64_t later_recipe_czxid(struct kv_view *v, struct bytes recipe);
 
 #endif

@@ -24,6 +24,7 @@ void migration_state_encode(struct buf *out, const struct migration_state *s)
     buf_put_uint(out, s->before.source_ms);
     buf_put_uint(out, s->before.migrated_zxid);
     buf_put_u8(out, s->before.has_version);
+    buf_put_uint(out, s->before.czxid);
 }
 
 static void decode_extension(struct reader *r, struct migration_state *s)
@@ -43,6 +44,7 @@ static void decode_extension(struct reader *r, struct migration_state *s)
     s->before.source_ms = read_uint(r);
     s->before.migrated_zxid = read_uint(r);
     s->before.has_version = read_u8(r) != 0;
+    s->before.czxid = read_uint(r);
 }
 
 bool migration_state_decode(struct bytes name, struct bytes data, struct migration_state *s)

@@ -5,7 +5,7 @@
  *
  *     undoing u8 | from | slices | at bytes
  *     | phase u8 | failed u8 | legacy u8 | lead bytes | recipe bytes | version | steps | writes
- *     | repeats | undo_left | adopted_zxid | the four fields of `before`
+ *     | repeats | undo_left | adopted_zxid | the five fields of `before`
  *
  * Release 0.2.0 writes only the first line, and ignores the rest. Pure. */
 #ifndef CORE_MACHINE_MIGRATION_STATE_H
@@ -30,6 +30,7 @@ struct migration_before {
     uint64_t source_ms;
     uint64_t migrated_zxid;
     bool has_version; /* it had a node in SCRIPT_VERSIONS */
+    uint64_t czxid;   /* later_recipe_czxid() */
 };
 
 struct migration_state {

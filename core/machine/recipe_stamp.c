@@ -6,15 +6,17 @@
 
 struct recipe_stamp recipe_stamp_decode(struct bytes data)
 {
-    struct recipe_stamp s;
-    char text[128] = "";
+    struct recipe_stamp s = { 0 };
+    char text[160] = "";
 
     if (data.len > 0 && data.len < sizeof text) memcpy(text, data.ptr, data.len);
     const int fields = sscanf(
-        text, "%" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64, &s.source_mzxid,
-        &s.source_zxid, &s.source_ms, &s.version_mzxid, &s.migrated_zxid);
+        text,
+        "%" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64,
+        &s.source_mzxid, &s.source_zxid, &s.source_ms, &s.version_mzxid, &s.migrated_zxid,
+        &s.source_czxid, &s.first_czxid);
 
-    return fields == 5 ? s : (struct recipe_stamp){ 0 };
+    return fields >= 5 ? s : (struct recipe_stamp){ 0 };
 }
 
 void recipe_stamp_encode(struct buf *out, const struct recipe_stamp *s)
@@ -22,6 +24,8 @@ void recipe_stamp_encode(struct buf *out, const struct recipe_stamp *s)
     buf_printf(out, "%" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64,
                s->source_mzxid, s->source_zxid, s->source_ms, s->version_mzxid,
                s->migrated_zxid);
+    if (s->source_czxid != 0)
+        buf_printf(out, " %" PRIu64 " %" PRIu64, s->source_czxid, s->first_czxid);
 }
 
 struct recipe_stamp recipe_stamp_read(struct kv_view *v, struct bytes name)

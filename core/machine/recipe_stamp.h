@@ -4,7 +4,8 @@
  * previous source again, which gives the node a new mzxid, although it is still the same
  * version. The stamp maps that mzxid back, for the history and for the calls that wait.
  *
- * The stamp is the data of SCRIPT_HISTORY/<name>: the five fields as decimal text. Pure. */
+ * The stamp is the data of SCRIPT_HISTORY/<name>: its fields as decimal text. The last two are
+ * omitted if they are 0. Pure. */
 #ifndef CORE_MACHINE_RECIPE_STAMP_H
 #define CORE_MACHINE_RECIPE_STAMP_H
 
@@ -16,6 +17,9 @@ struct recipe_stamp {
     uint64_t source_ms;     /* at this time. */
     uint64_t version_mzxid; /* This mzxid of the data version's node is not a migration. */
     uint64_t migrated_zxid; /* the end of the latest successful migration */
+    uint64_t
+        source_czxid; /* If the source's node has this czxid, it was removed and restored, */
+    uint64_t first_czxid; /* and its one-shot timers (later.h) still carry this czxid. */
 };
 
 /* All zero if there is none. */

@@ -118,3 +118,21 @@ bool deployment_finish(struct resolver *r, const struct asker *a, const struct r
     buf_fini(&d.why);
     return code == 0 && !put_off;
 }
+
+void deployment_reject_own_hold(struct resolver *r)
+{
+    struct reader paths = reader_of(buf_bytes(&r->out.paths));
+
+    if (!r->out.held || reader_left(&paths) == 0) return;
+    const struct bytes name = path_name(read_bytes(&paths, SIZE_MAX));
+
+    if (migration_is_on(&r->pending.view, name)) return;
+    r->out.code = ERR_REFUSED;
+    r->out.held = false;
+    buf_clear(&r->out.message);
+    buf_printf(
+        &r->out.message,
+        "this request starts a data migration of %.*s, and also fires a trigger that "
+        "cannot run during that migration: store the recipe in a request of its own",
+        (int) name.len, (const char *) name.ptr);
+}

@@ -5,6 +5,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/machine/later.h"
 #include "core/machine/recipe_stamp.h"
 #include "core/machine/resolver/dependents.h"
 #include "core/machine/resolver/migration_inside.h"
@@ -283,6 +284,7 @@ static struct migration_before before_read(struct kv_view *v, struct bytes name)
     struct migration_before b = { .migrated_zxid = recipe_migrated_zxid(v, name) };
     struct node n;
 
+    b.czxid = later_recipe_czxid(v, name);
     b.has_version = script_node_read(v, SCRIPT_VERSIONS, name, &n);
     if (!script_node_read(v, SCRIPT_DIRECTORY, name, &n) || n.data.ptr == NULL) return b;
     b.source_zxid = stamp.source_mzxid == n.mzxid ? stamp.source_zxid : n.mzxid;

@@ -165,6 +165,10 @@ static void member_restore(struct tx *t, struct bytes name, const struct migrati
     if (script_node_read(&t->over.view, SCRIPT_DIRECTORY, name, &n) &&
         stamp.source_zxid != 0) {
         stamp.source_mzxid = n.mzxid;
+        if (s->before.czxid != 0 && s->before.czxid != n.czxid && t->level >= LEVEL_0_3) {
+            stamp.source_czxid = n.czxid;
+            stamp.first_czxid = s->before.czxid;
+        }
     }
     if (stamp.source_mzxid != 0 || stamp.version_mzxid != 0) stamp_put(t, name, &stamp);
 }

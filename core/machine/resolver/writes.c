@@ -289,6 +289,7 @@ void write_resolve(struct resolver *r, const struct asker *a, const struct reque
     if (code == 0) code = bindings_admit(r);
     if (code == 0) code = events_run(r, a);
     if (is_put_off(r)) return;
+    if (code == ERR_BUSY) deployment_reject_own_hold(r);
     if (code != 0) {
         refuse_by_script(r, a);
         return;

@@ -298,8 +298,50 @@ static void a_source_must_have_every_version_after_that_of_the_data(void)
     end();
 }
 
+static void a_multi_that_its_own_migration_would_hold_is_rejected_as_final(void)
+{
+    const struct want wants[] = { want(WANT_SET, RECIPE, NEW),
+                                  want(WANT_CREATE, "/watched/x", "") };
+
+    prepare();
+    const size_t multi = send_wants(wants, 2);
+
+    IS(answer(multi)->code, ERR_REFUSED);
+    OK(message_has(multi, "a request of its own"));
+    OK(!migrates("r"));
+    end();
+}
+
+static void a_recipe_that_a_failed_put_removed_gets_its_timers_back(void)
+{
+    const struct want wants[] = { want(WANT_DELETE, "/tidelock/recipes/u", NULL),
+                                  want(WANT_SET, RECIPE, NEW) };
+
+    prepare();
+    IS(put_source("u", "return { f = function(tx) tx:later(60000, '_g') end,"
+                       "_g = function(tx) tx:set('/log', tx:get('/log') .. 'x') end }"),
+       0);
+    for (int i = 0; i < 2; i++) {
+        STR(outcome(start_call(0, "u", "f")), "");
+        IS(answer(send_wants(wants, 2))->code, 0);
+        finish_migration("r", "/fail");
+    }
+    trial_new_leader(&t);
+    trial_leap(&t, 61000);
+    trial_advance(&t, 200);
+    STR(data("/log"), "xx");
+    STR(outcome(start_call(0, "u", "f")), "");
+    IS(answer(send_wants(wants, 2))->code, 0);
+    succeed();
+    trial_advance(&t, 200);
+    STR(data("/tidelock/later/u"), "none");
+    end();
+}
+
 int main(void)
 {
+    TEST(a_multi_that_its_own_migration_would_hold_is_rejected_as_final);
+    TEST(a_recipe_that_a_failed_put_removed_gets_its_timers_back);
     TEST(callers_wait_however_they_reach_the_recipe);
     TEST(a_write_that_fires_its_trigger_is_busy_and_can_be_sent_again);
     TEST(a_timer_of_a_dependent_waits);
