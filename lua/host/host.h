@@ -117,6 +117,12 @@ struct host_beside {
 };
 void host_look_beside(struct lua_host *h, struct host_beside beside);
 
+/* Loads a source without a tree. Appends the names of its functions to `functions`, and those of
+ * the recipes that it requires to `libraries`, each as buf_put_bytes(). Either may be NULL.
+ * Returns false if the source does not load. */
+bool host_describe(struct bytes name, struct bytes source, struct host_beside beside,
+                   struct buf *functions, struct buf *libraries);
+
 /* SCRIPT_MEMORY_MAX and SCRIPT_FUEL_MAX are the normal budget of a run. */
 struct lua_host *host_new(struct sandbox_budget budget);
 void host_free(struct lua_host *h);

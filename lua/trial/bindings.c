@@ -304,6 +304,41 @@ static int children(lua_State *L)
     return 1;
 }
 
+/* --- sources --- */
+
+static bool find_source(void *ctx, struct bytes name, struct bytes *text)
+{
+    struct trial_bindings *b = ctx;
+
+    *text = script_node_data(trial_view(b->trial), SCRIPT_DIRECTORY, name);
+    return text->ptr != NULL ||
+           (b->beside.find != NULL && b->beside.find(b->beside.ctx, name, text));
+}
+
+/* The source of a recipe in the tree, or else in the directory under test. */
+static int source(lua_State *L)
+{
+    struct bytes text;
+
+    if (!find_source(bindings_of(L), text_at(L, 1), &text)) return 0;
+    text_push(L, text);
+    return 1;
+}
+
+/* Whether the first recipe requires the second, directly or not. */
+static int depends_on(lua_State *L)
+{
+    struct trial_bindings *b = bindings_of(L);
+    const struct bytes name = text_at(L, 1), library = text_at(L, 2);
+    struct bytes text;
+
+    buf_clear(&b->next);
+    if (find_source(b, name, &text))
+        (void) host_describe(name, text, (struct host_beside){ find_source, b }, NULL, &b->next);
+    lua_pushboolean(L, script_names_have(buf_bytes(&b->next), library));
+    return 1;
+}
+
 static const luaL_Reg FUNCTIONS[] = {
     { "state", state },           { "call", call },       { "query", query },
     { "create", create },         { "set", set },         { "delete", delete },
@@ -312,6 +347,7 @@ static const luaL_Reg FUNCTIONS[] = {
     { "leap", leap },             { "now", now },         { "runs", runs },
     { "read", read_node },        { "children", children }, { "fuel", fuel },
     { "notes", notes },           { "say", say },           { "add_user", add_user },
+    { "source", source },         { "depends_on", depends_on },
     { NULL, NULL },
 };
 

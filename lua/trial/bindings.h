@@ -4,12 +4,14 @@
 
 #include <lua.h>
 
+#include "lua/host/host.h"
 #include "lua/trial/trial.h"
 
 /* Work space that outlives a Lua error; the trial changes from test to test. */
 struct trial_bindings {
     struct buf *said; /* lines of the test at hand */
     struct trial *trial;
+    struct host_beside beside; /* the recipes of the directory that are not in the tree */
     struct buf args, wants, name, next, message;
 };
 

@@ -254,6 +254,7 @@ int trial_tests_run(const struct trial_tests *tests, struct trial_report *report
 
     r.bindings.trial = &r.trial;
     r.bindings.said = &r.said;
+    r.bindings.beside = tests->beside;
     CHECK(sandbox_open(&r.sandbox, budget) == 0);
     if (!protect(&r, load)) {
         put_outcome(report, false, tests->tests_name, buf_bytes(&r.bindings.message));

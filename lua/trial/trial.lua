@@ -115,10 +115,46 @@ local function store(client, path, data)
   client:create(path, data, { parents = true })
 end
 
---- Stores a recipe; without `source`, its current source again. A user's session becomes its owner.
+local RECIPES <const>, OWNERS <const> = "/tidelock/recipes/", "/tidelock/owners/"
+local admin <const> = with(client_methods, { id = 0 })
+
+-- The recipes that were stored before the test began, each with the zxid that stored it.
+local preloaded = {}
+
+local function zxid_of(name)
+  local stat <const> = select(2, host.read(RECIPES .. name))
+  return stat and stat.mzxid
+end
+
+local function note_preloaded()
+  preloaded = {}
+  for _, name in ipairs(host.children("/tidelock/recipes")) do preloaded[name] = zxid_of(name) end
+end
+
+-- A team's library can be required only by that team's recipes. Its preloaded dependents belong
+-- to the administrators only because the test has not deployed them yet, so they follow it.
+local function preloaded_dependents(library)
+  local names <const> = {}
+  for name, zxid in pairs(preloaded) do
+    local untouched <const> = zxid == zxid_of(name) and not host.read(OWNERS .. name)
+    if untouched and name ~= library and host.depends_on(name, library) then names[#names + 1] = name end
+  end
+  return names
+end
+
+--- Stores a recipe; without `source`, its current source or that of its file. A user's session
+-- becomes its owner.
 function client_methods:put(name, source)
-  local path <const> = "/tidelock/recipes/" .. name
-  store(self, path, source or host.read(path) or error("put: there is no recipe " .. name, 2))
+  source = source or host.source(name) or error("put: there is no recipe " .. name, 2)
+  local dependents <const> = self.user and preloaded_dependents(name) or {}
+  for _, dependent in ipairs(dependents) do store(admin, OWNERS .. dependent, self.user) end
+  local stored <const>, why <const> = pcall(function()
+    for _, dependent in ipairs(dependents) do store(self, RECIPES .. dependent, host.source(dependent)) end
+    store(self, RECIPES .. name, source)
+  end)
+  if stored then return end
+  for _, dependent in ipairs(dependents) do admin:delete(OWNERS .. dependent) end
+  error(why, 0)
 end
 
 local session_methods <const> = {}
@@ -159,6 +195,7 @@ function world:session(options)
   local key <const> = (options.user or options.rules) and key_of(options.user, options.rules)
   local session <const> = with(session_methods, with(client_methods, {}))
   session.id = host.open(options.timeout or 10000, key or 0)
+  session.user = options.user
   return session
 end
 
@@ -236,8 +273,9 @@ local function tell_notes()
     for _, line in ipairs(note.said) do tell(note["function"] .. ": " .. line) end
     local undone <const> = note.error and note.message:find("^what it wrote was undone")
     if note.error and (note.path or undone) then
+      local written <const> = note.path and note.path:sub(1, 1) == "/" -- not a timer or a migration
       local stack <const> = note.stack ~= "" and ", at " .. note.stack or ""
-      tell(("%s failed%s: %s%s"):format(note["function"], note.path and " for " .. note.path or "",
+      tell(("%s failed%s: %s%s"):format(note["function"], written and " for " .. note.path or "",
                                         note.message, stack))
     end
   end
@@ -256,6 +294,7 @@ return {
   name = function(i) return tests[i] and tests[i].name end,
   run = function(i, seed)
     world.seed = seed
+    note_preloaded()
     local good <const>, why <const> = pcall(tests[i].run, world)
     tell_notes()
     if not good then error(why, 0) end

@@ -189,6 +189,30 @@ rm "$dir/folder/odd.lua"
 grep -q 'no node stands\|the value is false or nil' "$dir/out"
 result $? "a recipe alone may use those beside it, and these hear nothing" "$dir/out"
 
+mkdir "$dir/team"
+echo 'return { n = 1 }' > "$dir/team/a_lib.lua"
+echo 'return { n = require("a_lib").n }' > "$dir/team/a_mid.lua"
+echo 'local m = require "a_mid" return { f = function() return m.n end }' > "$dir/team/a_main.lua"
+cat > "$dir/team/a_main_test.lua" <<'END'
+for _, order in ipairs { "a_lib a_mid a_main", "a_main a_mid a_lib", "a_mid a_lib a_main" } do
+  test(order, function(t)
+    local team <const> = t:session { user = "a", rules = "allow own a_* /a" }
+    for name in order:gmatch("%S+") do team:put(name) end
+    for name in order:gmatch("%S+") do t:equal(t:get("/tidelock/owners/" .. name), "a") end
+    t:equal(team:call("a_main.f"), 1)
+  end)
+end
+test("not the dependent of another team", function(t)
+  local team <const> = t:session { user = "a", rules = "allow own a_lib /a" }
+  t:ok(not pcall(team.put, team, "a_lib"))
+  t:equal({ t:exists("/tidelock/owners/a_main"), t:call("a_main.f") }, { false, 1 })
+end)
+END
+for target in team team/a_main.lua; do
+    "$tidelock" recipe test "$dir/$target" > "$dir/out" 2>&1
+    result $? "a team puts its libraries in any order in the tests of $target" "$dir/out"
+done
+
 (cd "$dir" && "$tidelock" recipe new fresh && "$tidelock" recipe check fresh.lua &&
     "$tidelock" recipe test fresh.lua) > "$dir/out" 2>&1
 result $? "a new recipe is in order and passes its tests" "$dir/out"
