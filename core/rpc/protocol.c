@@ -222,8 +222,8 @@ static const char growth[] =
 #undef F
     "\n"
     "The same rules apply to the output of `tidelock -o json`. Paths under `/tidelock` are\n"
-    "reserved for the servers. If a new version needs a name there, it moves any existing node\n"
-    "with that name to `/tidelock/aside`.\n"
+    "reserved for the servers. Do not store your own nodes there: a new version may give any\n"
+    "name in that subtree a meaning, and then overwrites or deletes the node.\n"
     "\n"
     "**Protocol 1** is selected by `hello` with the argument 1, and every version supports it.\n"
     "Unlike protocol 2, it uses maps with integer keys, which many MessagePack libraries reject\n"

@@ -23,8 +23,8 @@ bool path_is_root(struct bytes path);
 bool path_is_within(struct bytes path, struct bytes top);
 
 /* The paths below /tidelock are the server's own: recipes and later configuration. Clients may
- * create others there, which mean nothing: a version that comes to need such a name moves what
- * stands there to /tidelock/aside when its level is finished. */
+ * create others there, which mean nothing: a later version may use any such name for its own
+ * nodes. */
 bool path_is_reserved(struct bytes path);
 
 /* parent + "/" + name into `out` (cleared first), without doubling the root's slash. */
