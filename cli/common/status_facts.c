@@ -24,7 +24,8 @@ static void name_timers(const msgpack_object *timers, struct server_facts *s)
     if (timers == NULL || timers->type != MSGPACK_OBJECT_ARRAY) return;
     for (uint32_t i = 0; i < timers->via.array.size; i++) {
         server_facts_name_timer(
-            s, rpc_bytes(rpc_member(&timers->via.array.ptr[i], "function")));
+            s, rpc_bytes(rpc_member(&timers->via.array.ptr[i], "function")),
+            rpc_bytes(rpc_member(&timers->via.array.ptr[i], "error")));
     }
 }
 

@@ -11,6 +11,7 @@
 #include "cli/common/remote.h"
 #include "cli/common/report.h"
 #include "cli/diagnose/migration_check.h"
+#include "cli/diagnose/trigger_check.h"
 #include "core/base/errors.h"
 #include "core/client/access_file.h"
 #include "core/health/checks.h"
@@ -311,7 +312,9 @@ int command_doctor(const struct options *o)
     check_quorum(&f);
     check_servers(&f, o);
     check_versions(&f);
-    /* The check needs `admin`, and a needless attempt would be recorded as a denial. */
+    /* The check needs `admin` or an `own` rule, and a needless attempt would be recorded as a denial. */
     if (has_quorum() && statuses.at[statuses.leader].has_migrations) migration_check(&f, o);
+    if (has_quorum() && statuses.facts[statuses.leader].enforcement == ENFORCEMENT_CLOSED)
+        trigger_check(&f, &servers.at[statuses.leader], limit_ms);
     return print(o, &f);
 }

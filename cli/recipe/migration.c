@@ -4,6 +4,7 @@
 
 #include "cli/common/ask.h"
 #include "cli/common/report.h"
+#include "cli/recipe/recipe.h"
 #include "core/base/os_time.h"
 #include "core/machine/migration_state.h"
 #include "core/machine/script.h"
@@ -54,6 +55,44 @@ int migration_read_stamp(const struct options *o, struct remote *remote, struct 
     *stamp = recipe_stamp_decode(buf_bytes(&n.data));
     buf_fini(&n.data);
     return code == ERR_NO_NODE || code == ERR_NOT_PERMITTED ? 0 : code;
+}
+
+int migration_find(const struct options *o, struct remote *remote, struct bytes name,
+                   bool *runs)
+{
+    struct fetched n = { 0 };
+    const int code = fetch(o, remote, SCRIPT_MIGRATIONS, name, "", &n);
+
+    *runs = code == 0;
+    buf_fini(&n.data);
+    return code == ERR_NO_NODE ? 0 : code;
+}
+
+int migration_reject_late_abort(const struct options *o, struct remote *remote,
+                                struct bytes name, uint64_t since_zxid, uint64_t zxid)
+{
+    struct fetched n = { 0 };
+    const int code = fetch(o, remote, SCRIPT_MIGRATIONS, name, SCRIPT_MIGRATION_FAILED, &n);
+
+    buf_fini(&n.data);
+    if (code == ERR_NO_NODE || (code == 0 && n.mzxid <= since_zxid)) return 0;
+    if (code != 0) return ask_fail(o, code, remote->message);
+    struct buf advice = { 0 };
+
+    buf_put_text(&advice, "the latest put of ");
+    buf_put_bytes_raw(&advice, name);
+    buf_put_text(&advice,
+                 " has failed in its migration, and the servers undo it by themselves");
+    if (zxid != 0) {
+        buf_printf(
+            &advice,
+            "; to also undo the put before it, run `tidelock recipe rollback %s %llu`",
+            o->words[0], (unsigned long long) zxid);
+    }
+    report_note(o->command, "nothing was changed: %.*s", (int) advice.len,
+                (const char *) advice.ptr);
+    buf_fini(&advice);
+    return CLI_CONFLICT;
 }
 
 static void report_progress(const struct options *o, struct remote *remote,
@@ -113,6 +152,30 @@ static int report_unknown(const struct options *o, struct remote *remote, struct
     return code == ERR_NOT_PERMITTED ? 0 : ask_fail(o, code, remote->message);
 }
 
+/* In the other recipes of the put, the reason is shortened and begins with the name of the recipe
+ * whose function failed. */
+static void report_failure(const struct options *o, struct remote *remote,
+                           struct bytes name, const struct fetched *reason)
+{
+    struct bytes why = buf_bytes(&reason->data), rest = why;
+    const struct bytes culprit = bytes_cut(&rest, ':');
+    struct fetched whole = { 0 };
+
+    if (rest.len > 1 && recipe_name_is_legal(culprit) &&
+        fetch(o, remote, SCRIPT_MIGRATIONS, culprit, SCRIPT_MIGRATION_FAILED, &whole) ==
+            0 &&
+        whole.mzxid == reason->mzxid) {
+        name = culprit;
+        why = buf_bytes(&whole.data);
+    }
+    report_note(o->command,
+                "%.*s: the recipe's data could not be migrated to the new version, "
+                "so the previous version was restored: %.*s",
+                (int) name.len, (const char *) name.ptr, (int) why.len,
+                (const char *) why.ptr);
+    buf_fini(&whole.data);
+}
+
 int migration_await(const struct options *o, struct remote *remote, struct bytes name,
                     uint64_t zxid, bool *aborted)
 {
@@ -128,11 +191,7 @@ int migration_await(const struct options *o, struct remote *remote, struct bytes
                     "were restored");
         *aborted = true;
     } else if (code == 0 && n.mzxid > zxid) {
-        report_note(o->command,
-                    "%.*s: the recipe's data could not be migrated to the new version, "
-                    "so the previous version was restored: %.*s",
-                    (int) name.len, (const char *) name.ptr, (int) n.data.len,
-                    (const char *) n.data.ptr);
+        report_failure(o, remote, name, &n);
         status = CLI_FAILED;
     } else if (code != 0 && code != ERR_NO_NODE) {
         status = report_unknown(o, remote, name, code);

@@ -9,6 +9,7 @@
 #include "cli/common/input.h"
 #include "cli/common/json.h"
 #include "cli/recipe/migration.h"
+#include "cli/recipe/pending_timers.h"
 #include "cli/recipe/recipe.h"
 #include "cli/common/report.h"
 #include "cli/common/shipped.h"
@@ -143,11 +144,15 @@ static int store_and_await(const struct options *o, struct remote *remote, struc
 {
     struct stored s = { 0 };
     bool aborted = false;
+    struct pending_timers timers;
+
+    pending_timers_read(o, remote, name, &timers);
     const int code = store(o, remote, path, source, &s);
+    const int status = code != 0 ? ask_fail(o, code, remote->message)
+                                 : migration_await(o, remote, name, s.zxid, &aborted);
 
-    if (code != 0) return ask_fail(o, code, remote->message);
-    const int status = migration_await(o, remote, name, s.zxid, &aborted);
-
+    if (status == 0) pending_timers_report_orphans(o, remote, name, &timers);
+    pending_timers_fini(&timers);
     return status != 0 ? status : print_stored(o, name, &s);
 }
 
@@ -375,9 +380,12 @@ static int show(const struct options *o, struct remote *remote, const char *path
 static int rm(const struct options *o, struct remote *remote, const char *path)
 {
     struct stored s = { 0 };
+    struct pending_timers timers;
     struct ask a;
     int code;
 
+    pending_timers_read(o, remote, bytes_str(o->words[0]), &timers);
+    pending_timers_fini(&timers); /* only the count is needed */
     ask_init(&a, o, METHOD_DELETE, true);
     pack_cstr(&a.params, path);
     a.args_count = 1;
@@ -392,6 +400,7 @@ static int rm(const struct options *o, struct remote *remote, const char *path)
     bool aborted = false;
     const int awaited = migration_await(o, remote, bytes_str(o->words[0]), s.zxid, &aborted);
 
+    if (awaited == 0) pending_timers_report_removal(o, bytes_str(o->words[0]), &timers);
     if (awaited != 0 || !o->json) return awaited;
 
     struct buf text = { 0 };

@@ -86,12 +86,17 @@ static void put_failure(struct buf *out, const char *begin, const msgpack_object
 
     buf_put_bytes_raw(out, bytes_str(begin));
     buf_put_bytes_raw(out, BYTES_LIT(" failed: "));
+    /* The message of a call has only the name of the missing function. */
+    if (args != NULL &&
+        bytes_equal(rpc_bytes(rpc_member(run, "error")), BYTES_LIT("no_function")))
+        buf_put_text(out, "no such function: ");
     put_member(out, run, "message");
     if (rpc_bytes(rpc_member(run, "stack")).len > 0) {
         buf_put_bytes_raw(out, BYTES_LIT("\n    at "));
         put_member(out, run, "stack");
     }
-    if (rpc_member(run, "path") != NULL) {
+    /* For a timer or a migration, `path` is a fixed text. */
+    if (bytes_begin_with(rpc_bytes(rpc_member(run, "path")), BYTES_LIT("/"))) {
         buf_put_bytes_raw(out, BYTES_LIT("\n    for "));
         put_member(out, run, "path");
     } else if (args != NULL && args->type != MSGPACK_OBJECT_NIL) {

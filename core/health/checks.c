@@ -1,6 +1,7 @@
 #include "core/health/checks.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 enum { MINUTE_MS = 60 * 1000, HOUR_MS = 60 * MINUTE_MS };
 
@@ -222,13 +223,21 @@ static void check_archive(struct findings *f, const struct server_facts *s)
 
 static void check_timers(struct findings *f, const struct server_facts *s)
 {
+    uint32_t named = s->timer_names[0] != '\0';
+    char more[40] = "";
+
     if (s->timers_failing == 0) return;
-    findings_add(f, FINDING_WARN, "timers",
-                 "`tidelock recipe log RECIPE` shows the error "
-                 "(" MANUAL "recipes/triggers.md#failing-timers)",
-                 "%" PRIu32 " timer%s failing%s%s", s->timers_failing,
-                 s->timers_failing > 1 ? "s are" : " is",
-                 s->timer_names[0] != '\0' ? ": " : "", s->timer_names);
+    for (const char *c = s->timer_names; *c != '\0'; c++) named += *c == ',';
+    if (named > 0 && named < s->timers_failing)
+        snprintf(more, sizeof more, ", and %" PRIu32 " more", s->timers_failing - named);
+    findings_add(
+        f, FINDING_WARN, "timers",
+        "`tidelock recipe log RECIPE` shows the message; if the server that ran the timer "
+        "has stopped, only after the timer's next run "
+        "(" MANUAL "recipes/triggers.md#failing-timers)",
+        "%" PRIu32 " timer%s failing%s%s%s", s->timers_failing,
+        s->timers_failing > 1 ? "s are" : " is", named > 0 ? ": " : "", s->timer_names,
+        more);
 }
 
 void check_cluster(struct findings *f, const struct cluster_facts *c)

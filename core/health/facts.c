@@ -1,5 +1,7 @@
 #include "core/health/facts.h"
 
+#include <stdio.h>
+
 /* In the order of the encoding. New fields go after the texts. */
 #define NUMBERS(F)                                                                         \
     F(node, uint32_t)                                                                      \
@@ -19,7 +21,8 @@
     F(archive_delay_ms, uint64_t)                                                          \
     F(timers_failing, uint32_t)
 
-void server_facts_name_timer(struct server_facts *s, struct bytes function)
+void server_facts_name_timer(struct server_facts *s, struct bytes function,
+                             struct bytes error)
 {
     size_t len = strlen(s->timer_names);
 
@@ -29,7 +32,11 @@ void server_facts_name_timer(struct server_facts *s, struct bytes function)
         s->timer_names[len++] = ' ';
     }
     memcpy(s->timer_names + len, function.ptr, function.len);
-    s->timer_names[len + function.len] = '\0';
+    len += function.len;
+    s->timer_names[len] = '\0';
+    if (error.len == 0 || len + 3 + error.len >= sizeof s->timer_names) return;
+    snprintf(s->timer_names + len, sizeof s->timer_names - len, " (%.*s)", (int) error.len,
+             (const char *) error.ptr);
 }
 
 void server_facts_put(struct buf *out, const struct server_facts *s)

@@ -36,8 +36,9 @@ struct server_facts {
     char timer_names[FACTS_TEXT_MAX]; /* of the first few, separated by commas */
 };
 
-/* Adds to timer_names, if the name fits. */
-void server_facts_name_timer(struct server_facts *s, struct bytes function);
+/* Adds to timer_names, if it fits. `error` is the name of the latest error, and may be empty. */
+void server_facts_name_timer(struct server_facts *s, struct bytes function,
+                             struct bytes error);
 
 void server_facts_put(struct buf *out, const struct server_facts *s);
 /* False: the bytes are malformed. Fields that a newer release appended are ignored. */

@@ -241,11 +241,12 @@ enum method_needs {
       "`stalls` count events during the request. `call` marks a recipe call, which may have " \
       "waited for other clients.") \
     M(RECIPE_STATS, "recipe.stats", NAME, , , \
-      "{functions: [{name, calls, runs, waits, errors, over_budget, fuel, fuel_max, time_us, rests, rests_until_ms, last_error}]}", \
+      "{functions: [{name, calls, runs, waits, errors, over_budget, fuel, fuel_max, time_us, rests, rests_until_ms, last_error}], skipped_triggers: [{recipe, function, owner}]}", \
       "Returns statistics for each recipe function since this server started. `rests_until_ms` " \
       "is the UTC time until which the function is throttled for exceeding its budget. " \
       "`last_error` is set for triggers and timers. Without `monitor` or `admin`, a user gets " \
-      "only the functions that it may call, and only the errors of its own recipes.") \
+      "only the functions that it may call, and only the errors of its own recipes. " \
+      "`skipped_triggers` lists the triggers whose owner may not read and write their path.") \
     M(RECIPE_WAITING, "recipe.waiting", OWNER, , , \
       "{calls: [{function, args, session, seq, since_ms, version, replaced, paths: [path]}]}", \
       "Lists the waiting calls. Only the leader has any. `since_ms` is the UTC time since which" \

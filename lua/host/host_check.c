@@ -201,7 +201,7 @@ static void put_bindings(lua_State *L, struct buf *out)
     if (!lua_istable(L, LIST)) raise_no_list(L);
     count = (lua_Integer)lua_rawlen(L, LIST);
     for (lua_pushnil(L); lua_next(L, LIST) != 0; lua_pop(L, 1)) members++;
-    if (count == 0 || members != count) raise_no_list(L);
+    if (members != count) raise_no_list(L);
     if (count > HOST_BINDINGS_MAX) {
         fault_raise(L, ERR_SCRIPT_FAILED, "on: more than %d entries", HOST_BINDINGS_MAX);
     }

@@ -109,7 +109,7 @@ static struct host_record *record_make(struct lua_host *h, const struct script_c
                                        const struct script_result *out)
 {
     struct host_record *r = record_find(h, call);
-    bool none = out->outcome == SCRIPT_ERROR && out->code == ERR_NO_FUNCTION;
+    bool none = call->event == NULL && out->outcome == SCRIPT_ERROR && out->code == ERR_NO_FUNCTION;
 
     if (r != NULL || none) return r;
     if (h->records_count == HOST_RECORDS_MAX) {

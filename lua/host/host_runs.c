@@ -272,6 +272,12 @@ static int run_protected(lua_State *L)
 
     recipe_state_push_module(L);
     if (!take_function(L, call->cancel ? BYTES_LIT("cancel") : call->function)) {
+        if (call->event != NULL) {
+            text_push(L, call->function);
+            fault_raise(L, ERR_NO_FUNCTION,
+                        "no such function: %s; deploy a version that has it, or discard its timers",
+                        lua_tostring(L, -1));
+        }
         if (!call->cancel) raise_no_function(L, call->function);
         lua_pushnil(L);
         take_result(L, c);

@@ -124,6 +124,7 @@ struct kept_request {
     char *abandoned_why;  /* that error's message, until the caller gets it */
     int verdict;        /* ends with this code at the next tick; 0 = none */
     int answer_last;    /* ERR_BUSY and the like, 0 = none */
+    char *answer_why;   /* the message of that response to a read, or NULL */
     client_done_fn done; /* NULL: nobody waits any more */
     void *ctx;
     uint32_t args_len, options_len;

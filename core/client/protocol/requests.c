@@ -86,6 +86,7 @@ static void request_free(struct client_core *c, struct kept_request *r)
     c->count--;
     c->kept_bytes -= request_size(r);
     free(r->abandoned_why);
+    free(r->answer_why);
     free(r);
 }
 
@@ -379,7 +380,13 @@ static void verdict_run(struct client_core *c, struct kept_request *r)
 
     c->end = (struct client_end){ .maybe_done = r->write && r->sends > 0 };
     if (r->verdict != ERR_PENDING || r->seq == 0) {
-        request_end(c, r, r->verdict, verdict_message(c, r), NULL);
+        char *why = r->answer_why;
+        const bool explains = why != NULL && r->verdict == ERR_BUSY && r->answer_last == ERR_BUSY &&
+                              c->ended != ERR_BUSY;
+
+        r->answer_why = NULL;
+        request_end(c, r, r->verdict, explains ? why : verdict_message(c, r), NULL);
+        free(why);
         return;
     }
     const char *message = verdict_message(c, r);
@@ -582,6 +589,8 @@ void request_answered(struct client_core *c, uint64_t now_ms, struct kept_reques
     /* Giving up the check of a grant would report a loss that has not happened. */
     if (!r->write && code_is_for_now(code) &&
         (!c->end.persistent || r->method == METHOD_GRANT_WATCH)) {
+        free(r->answer_why);
+        r->answer_why = message == NULL ? NULL : strcpy(mem_alloc(strlen(message) + 1), message);
         request_retry(c, now_ms, r, code);
         return;
     }

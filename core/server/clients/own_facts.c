@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "core/base/errors.h"
 #include "core/machine/resolver/timer_failures.h"
 #include "core/server/net/clock.h"
 #include "core/server/net/counters.h"
@@ -70,7 +71,8 @@ static void add_timers(const struct service *s, struct server_facts *f)
 
     f->timers_failing = (uint32_t) resolver_timers_failing(resolver);
     for (size_t i = 0; i < count; i++)
-        server_facts_name_timer(f, bytes_str(failing[i].function));
+        server_facts_name_timer(f, bytes_str(failing[i].function),
+                                bytes_str(error_name(failing[i].code)));
 }
 
 struct server_facts own_facts(const struct service *s)

@@ -177,10 +177,47 @@ def a_team_sees_its_migration_fail_and_aborts_it() -> None:
     assert code == 1 and "permission on /ads/m" in text, text
     says("pay", "set", "/tidelock/recipes/pay_m", source % "")
     wait_for(lambda: says("pay", "get", "/pay/m") == "new", "the migration begins")
+    for user in "pay", "ads":
+        report = cluster.cli("doctor", user=user)[1]
+        assert ("pay_m: migrating" in report) == (user == "pay"), report
+        assert "not checked" not in report, report
+    report = cluster.cli("call", "--read", "pay_m.f", "--timeout", "1500", user="pay")[1]
+    assert "pay_m: the recipe's data is being migrated" in report, report
     same(status("ads", "recipe", "rollback", "pay_m"), NOT_PERMITTED, "another team's rollback")
     assert "was aborted" in says("pay", "recipe", "rollback", "pay_m")
     same(says("pay", "call", "pay_m.f") + says("pay", "get", "/pay/m"), "restored\nold", "the end")
     says("pay", "recipe", "rm", "pay_m")
+
+
+@rule
+def a_team_diagnoses_and_discards_a_timer_whose_function_is_gone() -> None:
+    put("pay", "pay_gone", """return { f = function(tx) tx:later(0, "_gone") end,
+        _gone = function() error("retry") end }""")
+    says("pay", "call", "pay_gone.f")
+    wait_for(lambda: "retry" in says("pay", "recipe", "log", "pay_gone"), "the timer fails")
+    put("pay", "pay_gone", "return { f = function() end }")
+    for command in "log", "stats":
+        wait_for(lambda: "no such function: _gone" in says("pay", "recipe", command), command)
+    assert "for its time" not in says("pay", "recipe", "log")
+    assert "pay_gone._gone (no_function)" in cluster.cli("doctor", user="pay")[1]
+    discard = ("delete", "--recursive", "/tidelock/later/pay_gone.retry")
+    same(status("ads", *discard), NOT_PERMITTED, "another team's timers")
+    says("pay", *discard)
+    wait_for(lambda: "pay_gone" not in cluster.cli("doctor", user="pay")[1], "it is discarded")
+
+
+@rule
+def doctor_reports_a_validator_whose_owner_has_lost_access() -> None:
+    says("ann", "user", "allow", "pay", "read,write", "/shared")
+    put("pay", "pay_v", "return { on = { { path = '/shared/*', validate = '_v' } }, _v = type }")
+    assert "pay_v" not in cluster.cli("doctor", user="ann")[1]
+    says("ann", "user", "allow", "--remove", "pay", "read,write", "/shared")
+    says("ann", "user", "allow", "pay", "pay_v", "/shared")
+    same(status("ann", "user", "can", "pay", "pay_v", "/shared"), NOT_PERMITTED, "user can")
+    for user in "ann", "pay", "ads":
+        report = cluster.cli("doctor", user=user)[1]
+        assert ("pay_v._v (owner pay)" in report) == (user != "ads"), report
+    says("pay", "recipe", "rm", "pay_v")
 
 
 @rule

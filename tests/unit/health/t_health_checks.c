@@ -134,9 +134,14 @@ static void failing_timers_are_named_as_far_as_they_fit(void)
     make_healthy();
     servers[0].timers_failing = 100;
     for (int i = 0; i < 100; i++)
-        server_facts_name_timer(&servers[0], BYTES_LIT("a._tick"));
+        server_facts_name_timer(&servers[0], BYTES_LIT("a._tick"), BYTES_LIT(""));
     IS(level_of("timers"), FINDING_WARN);
     OK(says("100 timers are failing: a._tick, a._tick"));
+    make_healthy();
+    servers[0].timers_failing = 2;
+    server_facts_name_timer(&servers[0], BYTES_LIT("a._tick"), BYTES_LIT("no_node"));
+    IS(level_of("timers"), FINDING_WARN);
+    OK(says("2 timers are failing: a._tick (no_node), and 1 more"));
 }
 
 static void the_most_severe_finding_comes_first(void)

@@ -197,7 +197,7 @@ static void bindings_come_and_go_with_the_recipe(void)
 static void a_binding_that_makes_no_sense_is_refused(void)
 {
     static const char *const bad[] = {
-        "r.on = 5", "r.on = { 5 }", "r.on = { {} }", "r.on = {}",
+        "r.on = 5", "r.on = { 5 }", "r.on = { {} }",
         "r.on = { path = '/a', validate = 'f' }", /* a list is wanted */
         "r.on = { { path = '/a', validate = 'f' }, more = {} }",
         "r.on = { { path = '/a', validate = 'f', on = 'create' } }",
@@ -219,6 +219,7 @@ static void a_binding_that_makes_no_sense_is_refused(void)
         snprintf(body, sizeof body, "function r.f() end %s", bad[i]);
         IS(put("r", body), ERR_SCRIPT_FAILED);
     }
+    IS(put("r", "function r.f() end r.on = {}"), 0);
     IS(put("r", "function r.f() end r.on = { { path = '/*/b/**', react = 'f' } }"), 0);
     end();
 }

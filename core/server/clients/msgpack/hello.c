@@ -4,6 +4,9 @@
 #include <unistd.h>
 
 #include "core/base/check.h"
+#include "core/base/errors.h"
+#include "core/machine/query.h"
+#include "core/machine/recipe_owner.h"
 #include "core/machine/resolver/reachable_members.h"
 #include "core/machine/resolver/timer_failures.h"
 #include "core/machine/script.h"
@@ -217,6 +220,39 @@ static void put_function(const struct host_stats *f, struct buf *out)
     put_uint(out, "rests_until_ms", (uint64_t) f->rests_until_ms);
 }
 
+struct skipped_list {
+    const struct recipe_viewer *viewer;
+    struct list_out list;
+};
+
+static void put_skipped_trigger(void *ctx, const struct skipped_trigger *t)
+{
+    struct skipped_list *skipped = ctx;
+    struct buf *out = &skipped->list.items;
+
+    if (!viewer_sees_run(skipped->viewer, t->recipe, t->owner)) return;
+    pack_map(out, 3);
+    pack_cstr(out, "recipe");
+    pack_str(out, t->recipe);
+    pack_cstr(out, "function");
+    pack_str(out, t->function);
+    put_str(out, "owner", t->owner);
+    skipped->list.count++;
+}
+
+static void put_skipped_triggers(const struct conn *c, const struct recipe_viewer *viewer,
+                                 struct buf *out)
+{
+    struct queries *q = driver_queries(c->service->driver);
+    struct skipped_list skipped = { .viewer = viewer };
+
+    if (viewer->sees_all || (viewer->rules != NULL && rules_deploy_some(viewer->rules))) {
+        owner_each_skipped_trigger(&q->permissions, q->machine->tally.access_zxid,
+                                   put_skipped_trigger, &skipped);
+    }
+    put_list(out, "skipped_triggers", &skipped.list);
+}
+
 void greet_recipe_stats(const struct conn *c, uint32_t msgid, struct buf *out)
 {
     const struct recipe_viewer viewer = conn_recipe_viewer(c);
@@ -233,8 +269,9 @@ void greet_recipe_stats(const struct conn *c, uint32_t msgid, struct buf *out)
         list.count++;
     }
     rpc_response_begin(out, msgid);
-    pack_map(out, 1);
+    pack_map(out, 2);
     put_list(out, "functions", &list);
+    put_skipped_triggers(c, &viewer, out);
 }
 
 static void put_clocks(struct buf *out)
@@ -258,8 +295,9 @@ static void put_failing_timers(const struct conn *c, struct buf *out)
         const struct bytes recipe = bytes_cut(&function, '.');
 
         if (!viewer_sees_counters(&viewer, recipe, function)) continue;
-        pack_map(&list.items, 2);
+        pack_map(&list.items, 3);
         put_str(&list.items, "function", all[i].function);
+        put_str(&list.items, "error", error_name(all[i].code));
         put_uint(&list.items, "failures", all[i].failures);
         list.count++;
     }

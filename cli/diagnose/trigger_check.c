@@ -1,0 +1,51 @@
+#include "cli/diagnose/trigger_check.h"
+
+#include "core/base/errors.h"
+
+#define PRINTED(b) (int) (b).len, (const char *) (b).ptr
+
+enum { NAMED_MAX = 4 };
+
+static void on_stats(void *ctx, const msgpack_object *result)
+{
+    const msgpack_object *list = rpc_member(result, "skipped_triggers");
+    struct buf names = { 0 };
+
+    if (list == NULL || list->type != MSGPACK_OBJECT_ARRAY || list->via.array.size == 0)
+        return;
+    const uint32_t count = list->via.array.size;
+
+    for (uint32_t i = 0; i < count && i < NAMED_MAX; i++) {
+        const msgpack_object *t = &list->via.array.ptr[i];
+        const struct bytes recipe = rpc_bytes(rpc_member(t, "recipe")),
+                           function = rpc_bytes(rpc_member(t, "function")),
+                           owner = rpc_bytes(rpc_member(t, "owner"));
+
+        buf_printf(&names, "%s%.*s.%.*s (owner %.*s)", i > 0 ? ", " : "", PRINTED(recipe),
+                   PRINTED(function), PRINTED(owner));
+    }
+    if (count > NAMED_MAX)
+        buf_printf(&names, ", and %u more", (unsigned) (count - NAMED_MAX));
+    findings_add(
+        ctx, FINDING_WARN, "triggers",
+        "let the owner read and write the trigger's path, give the recipe another owner, "
+        "or remove it",
+        "writes bypass triggers whose owner has lost access to their path: %.*s",
+        PRINTED(names));
+    buf_fini(&names);
+}
+
+void trigger_check(struct findings *f, const struct server *leader, uint64_t limit_ms)
+{
+    struct client_request request = { .method = METHOD_RECIPE_STATS };
+    struct remote remote;
+
+    remote_open_one(&remote, leader, (uint32_t) limit_ms);
+    const int code = remote_ask(&remote, &request, limit_ms, on_stats, f);
+
+    remote_close(&remote);
+    if (code == 0) return;
+    findings_add(f, FINDING_SKIPPED, "triggers", NULL,
+                 "triggers were not checked: recipe.stats failed with %s",
+                 error_name(code));
+}

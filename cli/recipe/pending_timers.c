@@ -1,0 +1,195 @@
+#include "cli/recipe/pending_timers.h"
+
+#include <inttypes.h>
+
+#include "cli/common/ask.h"
+#include "cli/common/children.h"
+#include "cli/common/report.h"
+#include "core/base/escape.h"
+#include "core/base/errors.h"
+#include "core/machine/later.h"
+#include "core/tree/path.h"
+#include "lua/host/host.h"
+#include "lua/host/shipped.h"
+
+#define PRINTED(b) (int) (b).len, (const char *) (b).ptr
+
+enum { SOURCES_MAX = 17 }; /* a recipe and its libraries */
+
+struct timer_node {
+    struct buf data;
+    uint64_t children;
+};
+
+static void on_node(void *ctx, const msgpack_object *result)
+{
+    struct timer_node *n = ctx;
+
+    buf_put_bytes_raw(&n->data, rpc_bytes(rpc_member(result, "data")));
+    n->children = rpc_uint(rpc_member(rpc_member(result, "stat"), "numChildren"), 0);
+}
+
+static int fetch(const struct options *o, struct remote *remote, const struct buf *path,
+                 struct timer_node *n)
+{
+    struct ask a;
+
+    buf_clear(&n->data);
+    ask_init(&a, o, METHOD_GET, false);
+    pack_str(&a.params, buf_bytes(path));
+    a.args_count = 1;
+    const int code = ask_send(&a, remote, on_node, n);
+
+    ask_fini(&a);
+    return code;
+}
+
+/* --- the functions of the stored recipe --- */
+
+struct stored_sources {
+    const struct options *o;
+    struct remote *remote;
+    struct timer_node at[SOURCES_MAX];
+    size_t count;
+};
+
+static bool find_source(void *ctx, struct bytes name, struct bytes *source)
+{
+    const struct recipe_shipped *r = RECIPES_SHIPPED;
+    struct stored_sources *s = ctx;
+    struct buf path = { 0 };
+
+    if (s->count == SOURCES_MAX) return false;
+    struct timer_node *n = &s->at[s->count++];
+
+    path_join(&path, BYTES_LIT(SCRIPT_DIRECTORY), name);
+    const bool stored = fetch(s->o, s->remote, &path, n) == 0 && n->data.len > 0;
+
+    buf_fini(&path);
+    while (r->name != NULL && !bytes_equal(bytes_str(r->name), name)) r++;
+    *source = stored ? buf_bytes(&n->data) : bytes_of(r->source, r->len);
+    return stored || r->name != NULL;
+}
+
+static bool read_functions(const struct options *o, struct remote *remote,
+                           struct bytes name, struct buf *functions)
+{
+    struct stored_sources s = { .o = o, .remote = remote };
+    struct bytes source;
+    const bool loads = find_source(&s, name, &source) &&
+                       host_describe(name, source, (struct host_beside){ find_source, &s },
+                                     functions, NULL);
+
+    for (size_t i = 0; i < s.count; i++) buf_fini(&s.at[i].data);
+    return loads;
+}
+
+/* --- before the change --- */
+
+void pending_timers_read(const struct options *o, struct remote *remote, struct bytes name,
+                         struct pending_timers *p)
+{
+    struct timer_node n = { 0 };
+    struct buf path = { 0 };
+
+    *p = (struct pending_timers){ 0 };
+    for (int retries = 0; retries <= 1; retries++) {
+        later_directory(&path, name, retries);
+        if (fetch(o, remote, &path, &n) == 0) p->count += n.children;
+    }
+    if (p->count > 0) p->loads = read_functions(o, remote, name, &p->functions);
+    buf_fini(&n.data);
+    buf_fini(&path);
+}
+
+void pending_timers_fini(struct pending_timers *p)
+{
+    buf_fini(&p->functions);
+}
+
+/* --- after the change --- */
+
+void pending_timers_report_removal(const struct options *o, struct bytes name,
+                                   const struct pending_timers *p)
+{
+    if (p->count == 0) return;
+    report_note(o->command, "%.*s: discarded %" PRIu64 " pending one-shot timer%s",
+                PRINTED(name), p->count, p->count == 1 ? "" : "s");
+}
+
+/* Appends the `removed` functions that the timers in a directory call to `called`, each once. */
+static void find_called(const struct options *o, struct remote *remote,
+                        const struct buf *directory, const struct buf *removed,
+                        struct buf *called)
+{
+    struct buf names = { 0 }, path = { 0 };
+    struct timer_node n = { 0 };
+    int code = children_ask(o, remote, buf_bytes(directory), &names);
+
+    for (struct reader r = reader_of(buf_bytes(&names));
+         (code == 0 || code == ERR_NO_NODE) && reader_left(&r) > 0 &&
+         called->len < removed->len;) {
+        const struct bytes timer = read_bytes(&r, SIZE_MAX);
+        struct later l;
+        int64_t time_ms;
+
+        path_join(&path, buf_bytes(directory), timer);
+        code = fetch(o, remote, &path, &n);
+        if (code == 0 &&
+            later_decode(timer, &(struct node){ .data = buf_bytes(&n.data) }, &l,
+                         &time_ms) &&
+            script_names_have(buf_bytes(removed), l.function) &&
+            !script_names_have(buf_bytes(called), l.function)) {
+            buf_put_bytes(called, l.function);
+        }
+    }
+    buf_fini(&names);
+    buf_fini(&path);
+    buf_fini(&n.data);
+}
+
+static void report_called(const struct options *o, struct remote *remote, struct bytes name,
+                          const struct buf *removed)
+{
+    struct buf directory = { 0 }, called = { 0 };
+
+    for (int retries = 0; retries <= 1; retries++) {
+        later_directory(&directory, name, retries);
+        find_called(o, remote, &directory, removed, &called);
+    }
+    for (struct reader r = reader_of(buf_bytes(&called)); reader_left(&r) > 0;) {
+        report_note(
+            o->command,
+            "warning: pending timers call %.*s.%s, which no longer exists, and will fail; "
+            "deploy a version that has this function, or discard the failed timers with "
+            "`tidelock delete --recursive %.*s`",
+            PRINTED(name), escape_text(read_bytes(&r, SIZE_MAX)).text, PRINTED(directory));
+    }
+    buf_fini(&directory);
+    buf_fini(&called);
+}
+
+void pending_timers_report_orphans(const struct options *o, struct remote *remote,
+                                   struct bytes name, const struct pending_timers *p)
+{
+    struct buf functions = { 0 }, removed = { 0 };
+
+    if (p->count == 0) return;
+    if (p->loads && read_functions(o, remote, name, &functions)) {
+        for (struct reader r = reader_of(buf_bytes(&p->functions)); reader_left(&r) > 0;) {
+            const struct bytes function = read_bytes(&r, SIZE_MAX);
+
+            if (!script_names_have(buf_bytes(&functions), function))
+                buf_put_bytes(&removed, function);
+        }
+    } else {
+        report_note(
+            o->command,
+            "%.*s: the functions of its pending timers were not checked, because the "
+            "recipe or one of its libraries could not be read",
+            PRINTED(name));
+    }
+    if (removed.len > 0) report_called(o, remote, name, &removed);
+    buf_fini(&functions);
+    buf_fini(&removed);
+}
