@@ -9,9 +9,11 @@
 #include "cli/common/children.h"
 #include "cli/recipe/bundle_store.h"
 #include "cli/recipe/migration.h"
+#include "cli/recipe/pending_timers.h"
 #include "cli/common/report.h"
 #include "core/base/limits.h"
 #include "core/machine/script.h"
+#include "core/tree/path.h"
 #include "lua/host/shipped.h"
 
 struct path {
@@ -24,6 +26,8 @@ struct folder_standing {
     uint64_t version;
     uint64_t since; /* zxid that put it, or took it away; 0: it never was there */
     struct buf source;
+    struct pending_timers timers;
+    bool removed, kept; /* by a rollback, although it did not exist before */
 };
 
 struct folder_store {
@@ -149,6 +153,7 @@ static void put_op(struct folder_store *s, size_t i, const char *kind, uint32_t 
 static void put_source(struct folder_store *s, size_t i, struct bytes source)
 {
     if (s->stand[i].there) {
+        pending_timers_read(s->o, &s->remote, s->f->at[i].name, &s->stand[i].timers);
         put_op(s, i, "set", 4);
         pack_bin(&s->ops, source);
         pack_uint(&s->ops, s->stand[i].version);
@@ -163,8 +168,23 @@ static void put_source(struct folder_store *s, size_t i, struct bytes source)
 
 static void put_delete(struct folder_store *s, size_t i)
 {
+    pending_timers_read(s->o, &s->remote, s->f->at[i].name, &s->stand[i].timers);
+    s->stand[i].removed = true;
     put_op(s, i, "delete", 3);
     pack_uint(&s->ops, s->stand[i].version);
+}
+
+/* Makes the transaction fail if the recipe's migration has ended meanwhile. */
+static void put_migration_check(struct folder_store *s, size_t i)
+{
+    struct buf path = { 0 };
+
+    path_join(&path, BYTES_LIT(SCRIPT_MIGRATIONS), s->f->at[i].name);
+    s->ops_count++;
+    pack_array(&s->ops, 2);
+    pack_cstr(&s->ops, "check");
+    pack_str(&s->ops, buf_bytes(&path));
+    buf_fini(&path);
 }
 
 static void on_stored(void *ctx, const msgpack_object *result)
@@ -229,9 +249,26 @@ static int fail(const struct folder_store *s, int code)
 static void drop(struct folder_store *s)
 {
     remote_close(&s->remote);
-    for (size_t i = 0; i < s->f->count; i++) buf_fini(&s->stand[i].source);
+    for (size_t i = 0; i < s->f->count; i++) {
+        buf_fini(&s->stand[i].source);
+        pending_timers_fini(&s->stand[i].timers);
+    }
     buf_fini(&s->ops);
     free(s);
+}
+
+static void report_consequences(struct folder_store *s, size_t i)
+{
+    const struct folder_standing *at = &s->stand[i];
+    const struct bytes name = s->f->at[i].name;
+
+    if (at->removed) pending_timers_report_removal(s->o, name, &at->timers);
+    else pending_timers_report_orphans(s->o, &s->remote, name, &at->timers);
+    if (!at->kept) return;
+    report_note(s->o->command,
+                "%s has no earlier version and stays deployed; to remove it, run "
+                "`tidelock recipe rm %s`",
+                (const char *) name.ptr, (const char *) name.ptr);
 }
 
 static int finish(struct folder_store *s, int code)
@@ -244,6 +281,7 @@ static int finish(struct folder_store *s, int code)
         if (s->done[i] != NULL)
             status = migration_await(s->o, &s->remote, s->f->at[i].name, s->zxid, &aborted);
     }
+    for (size_t i = 0; i < s->f->count && status == 0; i++) report_consequences(s, i);
     if (status == 0) status = tell(s);
 
     drop(s);
@@ -307,13 +345,62 @@ int bundle_put(const struct options *o, const struct bundle *f)
 
 /* --- rollback --- */
 
-/* What stood there before the newest change of any of them, of all that changed then. */
-int bundle_rollback(const struct options *o, const struct bundle *f)
+/* Restores the version that the recipe had after the transaction `zxid`. */
+static int restore(struct folder_store *s, size_t i, uint64_t zxid)
+{
+    struct folder_standing before = { 0 };
+    struct path path = history_path(s->f, i);
+    bool migrates = false;
+    uint64_t kept;
+    int code = find_before(s, i, zxid + 1, &kept);
+
+    snprintf(path.text + strlen(path.text), 24, "/%020" PRIu64, kept);
+    if (code == 0) code = read_node(s, path.text, &before);
+    if (code == 0) code = migration_find(s->o, &s->remote, s->f->at[i].name, &migrates);
+    if (code == 0 && migrates) put_migration_check(s, i);
+    if (code == 0 && before.there) {
+        put_source(s, i, buf_bytes(&before.source));
+        s->done[i] = "put back";
+    } else if (code == 0 && s->stand[i].there) {
+        /* An abort undoes the whole put, so it also removes the recipes that the put added. */
+        s->stand[i].kept = !migrates && !options_given(s->o, FLAG_REMOVE_ADDED);
+        if (!s->stand[i].kept) put_delete(s, i);
+        s->done[i] = s->stand[i].kept ? NULL : "removed";
+    }
+    buf_fini(&before.source);
+    return code;
+}
+
+static int reject_late_abort(struct folder_store *s, uint64_t newest)
+{
+    const uint64_t advised = s->ops_count > 0 ? newest - 1 : 0;
+    int status = 0;
+
+    for (size_t i = 0; i < s->f->count && status == 0; i++)
+        status = migration_reject_late_abort(s->o, &s->remote, s->f->at[i].name, newest,
+                                             advised);
+    return status;
+}
+
+static int reject_only_removals(const struct folder_store *s)
+{
+    for (size_t i = 0; i < s->f->count && s->ops_count == 0; i++) {
+        if (!s->stand[i].kept) continue;
+        report_note(
+            s->o->command,
+            "nothing was changed: %s has no earlier version; pass --remove to remove "
+            "the recipes that were added",
+            (const char *) s->f->at[i].name.ptr);
+        return CLI_NOT_FOUND;
+    }
+    return 0;
+}
+
+int bundle_rollback(const struct options *o, const struct bundle *f, uint64_t zxid)
 {
     int status = 0, code;
     struct folder_store *s = begin(o, f, &status);
-    struct folder_standing before = { 0 };
-    uint64_t newest = 0, zxid;
+    uint64_t newest = 0;
 
     if (s == NULL) return status;
     code = read_all(s);
@@ -321,19 +408,14 @@ int bundle_rollback(const struct options *o, const struct bundle *f)
     for (size_t i = 0; i < f->count; i++) {
         if (s->stand[i].since > newest) newest = s->stand[i].since;
     }
-    for (size_t i = 0; i < f->count && code == 0; i++) {
-        if (s->stand[i].since != newest || newest == 0) continue;
-        code = find_before(s, i, newest, &zxid);
-        if (code != 0) break;
-        struct path path = history_path(f, i);
+    const uint64_t target = zxid != 0 || newest == 0 ? zxid : newest - 1;
 
-        snprintf(path.text + strlen(path.text), 24, "/%020" PRIu64, zxid);
-        code = read_node(s, path.text, &before);
-        if (code != 0) break;
-        if (before.there) put_source(s, i, buf_bytes(&before.source));
-        else if (s->stand[i].there) put_delete(s, i);
-        s->done[i] = before.there ? "put back" : "removed";
+    for (size_t i = 0; i < f->count && code == 0; i++) {
+        if (s->stand[i].since > target) code = restore(s, i, target);
     }
-    buf_fini(&before.source);
-    return finish(s, code);
+    if (code == 0 && zxid == 0) status = reject_late_abort(s, newest);
+    if (code == 0 && status == 0) status = reject_only_removals(s);
+    if (status == 0) return finish(s, code);
+    drop(s);
+    return status;
 }

@@ -33,8 +33,12 @@
     "ZXID identifies a version, as shown by `tidelock recipe history`. The default is the\n" \
     "most recently replaced version. The current version is added to the history. With\n"   \
     "DIR, such as ./recipes, one transaction restores the versions that were in place\n"    \
-    "before the recipes in that directory were stored together. During a data migration,\n" \
-    "a rollback aborts the migration and restores the previous sources and data.\n" WRITE_HELP
+    "before the latest put of that directory, or those that were in place at ZXID. Recipes\n" \
+    "that were added since then stay deployed unless you pass --remove.\n"                  \
+    "\n"                                                                                    \
+    "During a data migration, a rollback aborts the migration and restores the previous\n"  \
+    "sources and data. After a migration has failed, a rollback without ZXID changes\n"     \
+    "nothing.\n" WRITE_HELP
 
 #define RECIPE_STATS_HELP                                                                   \
     "The counts start when each server starts. A blocking call runs more than once. Fuel\n" \

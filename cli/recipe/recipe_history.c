@@ -231,6 +231,12 @@ static int find_newest(const struct options *o, struct remote *remote, uint64_t 
     return code;
 }
 
+static int reject_late_abort(const struct options *o, struct remote *remote, uint64_t zxid)
+{
+    if (o->words_count > 1) return 0;
+    return migration_reject_late_abort(o, remote, bytes_str(o->words[0]), 0, zxid);
+}
+
 static int rollback(const struct options *o, struct remote *remote, const char *path)
 {
     struct version v = { 0 };
@@ -239,6 +245,8 @@ static int rollback(const struct options *o, struct remote *remote, const char *
 
     if (status != 0) return status;
     if (zxid == 0) code = find_newest(o, remote, &zxid);
+    if (code == 0 || code == ERR_NO_NODE) status = reject_late_abort(o, remote, zxid);
+    if (status != 0) return status;
     if (code == 0 && zxid == 0) code = ERR_NO_NODE;
     if (code == 0) code = find_version(o, remote, path, zxid, &v);
     if (code == ERR_NO_NODE) {
@@ -255,9 +263,11 @@ static int rollback(const struct options *o, struct remote *remote, const char *
 static int rollback_folder(const struct options *o)
 {
     struct bundle *f = calloc(1, sizeof *f);
+    uint64_t zxid = 0;
     int status = f == NULL ? CLI_FAILED : bundle_open(o, o->words[0], f);
 
-    if (status == 0) status = bundle_rollback(o, f);
+    if (status == 0) status = read_zxid(o, &zxid);
+    if (status == 0) status = bundle_rollback(o, f, zxid);
     if (f != NULL) bundle_close(f);
     free(f);
     return status;
@@ -267,5 +277,7 @@ static int rollback_folder(const struct options *o)
 int command_recipe_rollback(const struct options *o)
 {
     if (strchr(o->words[0], '/') != NULL) return rollback_folder(o);
+    if (options_given(o, FLAG_REMOVE_ADDED))
+        return report_usage(o->command, "--remove requires a directory, such as ./recipes");
     return recipe_with(o, SESSION_TIMEOUT_DEFAULT_MS, rollback);
 }

@@ -3,13 +3,15 @@
 Method: one real server. Each recipe's function `f` returns a number that names its version.
 """
 import os
+import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from command import CONFLICT, FAILED, OK, USAGE, answers, cli, fails, prints  # noqa: E402
+from command import (CONFLICT, FAILED, NOT_FOUND, OK, USAGE, answers, cli,  # noqa: E402
+                     fails, prints)
 from scripted_cluster import ScriptedCluster  # noqa: E402
-from tidelock import (Connection, Server, begin, free_port, make_folder, refusal,  # noqa: E402
-                      rule, run, same)
+from tidelock import (TIDELOCK, Connection, Server, begin, free_port, make_folder,  # noqa: E402
+                      refusal, rule, run, same, wait_for)
 
 begin(60)
 address = os.environ["TIDELOCK_SERVERS"] = "127.0.0.1:%d" % free_port()
@@ -87,7 +89,8 @@ def a_rollback_reverts_exactly_the_last_put():
     same(stored, {"zxid": native.call("stat", "/tidelock/recipes/new")["stat"]["mzxid"],
                   "recipes": [{"name": name, "changed": name != "same"} for name in names]})
     prints("changed unchanged\nnew unchanged\nsame unchanged\n", "recipe", "put", folder)
-    prints("changed put back\nnew removed\nsame unchanged\n", "recipe", "rollback", folder)
+    prints("changed put back\nnew removed\nsame unchanged\n", "recipe", "rollback", folder,
+           "--remove")
     same([value_of(name) for name in names], [2, None, 1])
     prints("changed put back\nnew put back\nsame unchanged\n", "recipe", "rollback", folder)
     same([value_of(name) for name in names], [3, 3, 1])
@@ -99,8 +102,60 @@ def a_put_reports_the_failed_migration_of_any_recipe():
     cli("recipe", "put", bundle(m1=recipe(1), m2=recipe(1)))
     failing = ("return { on = { { version = 2, migrate = '_m' } }, f = function() return 2 end,"
                "_m = function() error('broken') end }")
-    fails(FAILED, "broken", "recipe", "put", bundle(m1=recipe(2), m2=failing))
-    same(value_of("m2"), 1)
+    folder = bundle(m1=recipe(2), m2=failing)
+    fails(FAILED, "put: m2: the recipe's data could not be migrated to the new version, so the "
+          "previous version was restored: version 2: m2:1: broken", "recipe", "put", folder)
+    for target in folder, "m1", "m2":
+        fails(CONFLICT, "nothing was changed", "recipe", "rollback", target)
+    same((value_of("m1"), value_of("m2")), (1, 1))
+
+
+@rule
+def an_abort_undoes_the_whole_put_including_added_recipes():
+    cli("recipe", "put", bundle(slow=recipe(1)))
+    folder = bundle(extra=recipe(2), slow="return { on = { { version = 2, migrate = '_m' } },"
+                    "_m = function(tx, event) return (event.at or 0) + 1 end }")
+    with subprocess.Popen([TIDELOCK, "recipe", "put", folder], stderr=subprocess.DEVNULL) as put:
+        try:
+            wait_for(lambda: cli("stat", "/tidelock/migrations/slow")[0] == OK, "it migrates")
+            same(cli("recipe", "rollback", folder)[:2], (OK, "extra removed\nslow put back\n"))
+            same(put.wait(30), FAILED)
+        finally:
+            put.kill()
+    same((value_of("extra"), value_of("slow")), (None, 1))
+
+
+@rule
+def a_rollback_removes_a_recipe_only_on_request():
+    first = bundle(old=recipe(1))
+    cli("recipe", "put", first)
+    fails(NOT_FOUND, "pass --remove", "recipe", "rollback", first)
+    second = bundle(old=recipe(2), added=recipe(2))
+    cli("recipe", "put", second)
+    status, out, err = cli("recipe", "rollback", second)
+    same((status, out), (OK, "added unchanged\nold put back\n"))
+    assert "added has no earlier version and stays deployed" in err, err
+    same((value_of("old"), value_of("added")), (1, 2))
+
+
+@rule
+def a_change_reports_the_timers_that_it_discards_or_breaks():
+    def timed(*functions):
+        return bundle(timed="return { f = function(tx) tx:later(600000, '_a') end, %s }"
+                      % ", ".join(name + " = type" for name in functions))
+
+    for removal in ("rollback", timed(), "--remove"), ("rm", "timed"):
+        cli("recipe", "put", timed("_a"))
+        for _ in range(2):
+            cli("call", "timed.f")
+        assert "timed: discarded 2 pending one-shot timers" in cli("recipe", *removal)[2]
+    cli("recipe", "put", timed("_a", "_b"))
+    cli("call", "timed.f")
+    prints("timed stored\n", "recipe", "put", timed("_a"))
+    for target in timed("_c"), timed("_c") + "/timed.lua":
+        status, _, err = cli("recipe", "put", target)
+        assert status == OK and "pending timers call timed._a, which no longer" in err, err
+        cli("recipe", "put", timed("_a"))
 
 
 @rule

@@ -88,8 +88,11 @@ def put_and_doctor_show_progress_and_a_rollback_aborts() -> None:
 
 
 @rule
-def a_rollback_after_a_failure_reverts_the_last_successful_put() -> None:
-    same(cli("recipe", "rollback", deployment(NEW, "halves"))[1],
+def a_rollback_after_a_failure_needs_a_zxid_to_revert_the_last_successful_put() -> None:
+    status, _, said = cli("recipe", "rollback", deployment(NEW, "halves"))
+    assert status != OK and "nothing was changed" in said, said
+    same(total(), "%d wholes" % ACCOUNTS)
+    same(cli("recipe", "rollback", deployment(NEW, "halves"), said.split()[-1].strip("`"))[1],
          "unit put back\nwallet unchanged\n")
     same(total(), "%d first" % ACCOUNTS)
 
