@@ -12,8 +12,8 @@
 #include "cli/recipe/pending_timers.h"
 #include "cli/common/report.h"
 #include "core/base/limits.h"
+#include "core/machine/migration_state.h"
 #include "core/machine/script.h"
-#include "core/tree/path.h"
 #include "lua/host/shipped.h"
 
 struct path {
@@ -179,7 +179,7 @@ static void put_migration_check(struct folder_store *s, size_t i)
 {
     struct buf path = { 0 };
 
-    path_join(&path, BYTES_LIT(SCRIPT_MIGRATIONS), s->f->at[i].name);
+    migration_path(&path, s->f->at[i].name, "");
     s->ops_count++;
     pack_array(&s->ops, 2);
     pack_cstr(&s->ops, "check");

@@ -8,7 +8,6 @@
 #include "core/base/escape.h"
 #include "core/base/errors.h"
 #include "core/machine/later.h"
-#include "core/tree/path.h"
 #include "lua/host/host.h"
 #include "lua/host/shipped.h"
 
@@ -62,7 +61,7 @@ static bool find_source(void *ctx, struct bytes name, struct bytes *source)
     if (s->count == SOURCES_MAX) return false;
     struct timer_node *n = &s->at[s->count++];
 
-    path_join(&path, BYTES_LIT(SCRIPT_DIRECTORY), name);
+    buf_printf(&path, SCRIPT_DIRECTORY "/%.*s", PRINTED(name));
     const bool stored = fetch(s->o, s->remote, &path, n) == 0 && n->data.len > 0;
 
     buf_fini(&path);
@@ -133,7 +132,8 @@ static void find_called(const struct options *o, struct remote *remote,
         struct later l;
         int64_t time_ms;
 
-        path_join(&path, buf_bytes(directory), timer);
+        buf_clear(&path);
+        buf_printf(&path, "%.*s/%.*s", PRINTED(*directory), PRINTED(timer));
         code = fetch(o, remote, &path, &n);
         if (code == 0 &&
             later_decode(timer, &(struct node){ .data = buf_bytes(&n.data) }, &l,
