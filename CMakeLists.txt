@@ -97,6 +97,7 @@ endif()
 
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv)
 pkg_check_modules(LUA REQUIRED IMPORTED_TARGET lua5.4)
+pkg_check_modules(GSASL REQUIRED IMPORTED_TARGET libgsasl>=2.0)
 find_library(ROCKSDB_LIB rocksdb REQUIRED)
 
 # Programs without tl_tls load it, when TLS is asked for.
@@ -118,9 +119,11 @@ tidelock_layer(log core/log tl_paxos Threads::Threads)
 tidelock_layer(state core/state tl_kv ${ROCKSDB_LIB})
 tidelock_layer(lua "lua/sandbox;lua/api;lua/host" tl_machine PkgConfig::LUA PkgConfig::TL_MSGPACK m)
 tidelock_layer(trial lua/trial tl_lua)
+tidelock_layer(sasl core/sasl tl_base)
+target_link_libraries(tl_sasl PRIVATE PkgConfig::GSASL)
 tidelock_layer(health core/health tl_base)
 tidelock_layer(server core/server tl_replica tl_watch tl_log tl_state tl_client tl_tls tl_lua PkgConfig::UV)
-target_link_libraries(tl_server PUBLIC tl_jute tl_backup tl_health)
+target_link_libraries(tl_server PUBLIC tl_jute tl_sasl tl_backup tl_health)
 add_custom_command(
   OUTPUT ${CMAKE_BINARY_DIR}/admin_page.c
   COMMAND sh ${CMAKE_SOURCE_DIR}/recipes/embed.sh ${CMAKE_BINARY_DIR}/admin_page.c
@@ -164,7 +167,7 @@ set_target_properties(tidelock-local PROPERTIES C_VISIBILITY_PRESET hidden
 file(GLOB cli_sources CONFIGURE_DEPENDS cli/*/*.c)
 list(FILTER cli_sources EXCLUDE REGEX "/tidelockd\\.c$")
 add_library(tl_cli STATIC ${cli_sources}) # all but main(), so that tests can link it
-target_link_libraries(tl_cli PUBLIC tl_client tl_tls tl_trial tl_jute tl_backup tl_health)
+target_link_libraries(tl_cli PUBLIC tl_client tl_tls tl_trial tl_jute tl_sasl tl_backup tl_health)
 add_executable(tidelock cli/main.c)
 target_link_libraries(tidelock tl_cli)
 
@@ -184,7 +187,7 @@ add_executable(tidelock-sim ${sim_sources} tests/lib/memory_store.c tests/lib/co
 # of the simulator in the place of libuv's: so of the archive only what is called.
 target_link_libraries(tidelock-sim $<TARGET_FILE:tl_server> tl_tls tl_replica tl_watch tl_log tl_lua
                                    tl_rpc tl_client)
-target_link_libraries(tidelock-sim tl_backup tl_health)
+target_link_libraries(tidelock-sim tl_sasl tl_backup tl_health)
 add_dependencies(tidelock-sim tl_server)
 
 # Random recipes against the sandbox: tests/fuzz/scripts.c.

@@ -13,6 +13,7 @@
 
 #include "core/base/check.h"
 #include "core/base/escape.h"
+#include "core/sasl/users.h"
 #include "core/server/net/keyring.h"
 #include "core/server/setup/identity.h"
 
@@ -232,6 +233,15 @@ static void check_security(struct check *k)
     tls_keys_drop(keys);
 }
 
+static void check_sasl_users(struct check *k)
+{
+    const char *path = k->config.zookeeper_sasl_users;
+    char why[SASL_WHY_MAX];
+
+    if (path[0] == '\0' || sasl_users_check(path, why)) return;
+    report(k, ERROR, "zookeeper-sasl-users: %s", why);
+}
+
 /* --- the command --- */
 
 bool check_config_is_requested(int argc, char **argv)
@@ -270,6 +280,7 @@ static void check_all(struct check *k)
     check_parent(k, WARNING, "admin", k->config.admin_path);
     check_addresses(k);
     check_security(k);
+    check_sasl_users(k);
 }
 
 static int print_result(const struct check *k)

@@ -7,6 +7,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/log.h"
+#include "core/sasl/users.h"
 #include "core/server/admin/admin.h"
 #include "core/server/archive.h"
 #include "core/server/clients/audit_log.h"
@@ -160,6 +161,16 @@ static void handles_start(struct serving *s)
     stopper_listen(s->host->stopper, &s->loop, on_asked, s);
 }
 
+static int check_sasl_users(const struct config *c, char *why)
+{
+    char cause[SASL_WHY_MAX];
+
+    if (c->zookeeper_sasl_users[0] == '\0') return 0;
+    if (sasl_users_check(c->zookeeper_sasl_users, cause)) return 0;
+    snprintf(why, CONFIG_WHY_MAX, "zookeeper-sasl-users: %s", cause);
+    return ERR_CONFIG;
+}
+
 static int listen_for_clients(struct serving *s, char *why)
 {
     int code = 0;
@@ -173,6 +184,7 @@ static int listen_for_clients(struct serving *s, char *why)
         code = service_open_path(&s->service, &MSGPACK_PROTOCOL, why, CONFIG_WHY_MAX);
     }
     if (code == 0) service_open_admin(&s->service, &MSGPACK_PROTOCOL, s->datadir.path);
+    if (code == 0) code = check_sasl_users(s->config, why);
     s->zookeeper = s->config->zookeeper;
     if (code != 0 || !address_given(&s->zookeeper)) return code;
     return service_open(&s->service, &ZOOKEEPER_PROTOCOL, &s->zookeeper, why,

@@ -13,7 +13,7 @@ allowed() {
     service="$machine $lua $loop core/watch core/tls core/state core/health core/server/clients"
     command="$client core/health cli cli/common"
     case "$1" in
-    core/base | core/paxos | core/kv | core/rpc | core/jute | core/tls | core/health) ;;
+    core/base | core/paxos | core/kv | core/rpc | core/jute | core/tls | core/sasl | core/health) ;;
     core/tree) echo "core/kv core/jute" ;;
     core/state) echo "core/kv" ;;
     core/session | core/access) echo "core/kv core/tree" ;;
@@ -35,9 +35,9 @@ allowed() {
     core/server/loop) echo "$machine $lua $loop core/replica core/log core/state core/server/peers" ;;
     core/server/clients) echo "$service" ;;
     core/server/clients/msgpack) echo "$service core/rpc core/backup" ;;
-    core/server/clients/zookeeper) echo "$service core/jute" ;;
+    core/server/clients/zookeeper) echo "$service core/sasl core/jute" ;;
     core/server/admin) echo "$machine $lua $loop core/tls core/health core/server/peers core/server/clients" ;;
-    core/server) echo "$service core/rpc core/jute core/backup core/replica core/log core/server/peers \
+    core/server) echo "$service core/rpc core/sasl core/jute core/backup core/replica core/log core/server/peers \
 core/server/admin core/server/clients/msgpack core/server/clients/zookeeper" ;;
     core/local) echo "core/client core/server/setup core/server" ;;
     cli/common) echo "$client core/health" ;;
@@ -48,7 +48,7 @@ core/server/admin core/server/clients/msgpack core/server/clients/zookeeper" ;;
     cli/auth) echo "$command core/access" ;;
     cli/dev) echo "$command cli/cluster cli/auth" ;;
     cli/backup) echo "$command core/backup" ;;
-    cli/import_export) echo "$command core/jute core/tree" ;;
+    cli/import_export) echo "$command core/sasl core/jute core/tree" ;;
     cli/recipe) echo "$command core/machine lua/host lua/trial" ;;
     cli/shell) echo "$command lua/host" ;;
     cli/tidelockd) echo "cli/common core/log core/machine core/rpc core/server core/server/admin core/server/setup" ;;

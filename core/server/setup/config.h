@@ -52,6 +52,7 @@ struct config {
     bool admin_data;                    /* the page shows what nodes hold */
     struct address zookeeper; /* listen here for ZooKeeper's clients; or not given */
     bool zookeeper_read_only;
+    char zookeeper_sasl_users[CONFIG_PATH_MAX]; /* a JAAS file; "": no SASL */
     uint32_t zookeeper_timeout_min_ms, zookeeper_timeout_max_ms; /* of sessions */
     uint32_t zookeeper_watches_max;                              /* of one connection */
     struct address advertise; /* what clients are told; `client` unless given */

@@ -150,6 +150,12 @@ static bool set_zookeeper(struct config *c, const char *value)
     return address_parse(value, &c->zookeeper) == 0;
 }
 
+static bool set_sasl_users(struct config *c, const char *value)
+{
+    return !is_unexpanded(value) &&
+           set_text(value, c->zookeeper_sasl_users, sizeof c->zookeeper_sasl_users);
+}
+
 static bool set_client_mode(struct config *c, const char *value)
 {
     char *end;
@@ -405,6 +411,11 @@ static const struct config_key keys[] = {
       "Address on which to listen for ZooKeeper clients, usually with port 2181. "
       "Default: disabled",
       .set = set_zookeeper, .expected = "host:port or [v6]:port" },
+    { "zookeeper-sasl-users", CONFIG_PARSED,
+      "JAAS file whose section Server lists the users who may log in to the ZooKeeper port "
+      "with SASL DIGEST-MD5. Changes apply without a restart. Default: disabled",
+      .set = set_sasl_users, .expected = "the path of a JAAS file",
+      .explain = explain_path },
     { "zookeeper-read-only", CONFIG_SWITCH,
       "While this server has no quorum, serve possibly stale reads to ZooKeeper clients "
       "that allow read-only mode. Default: no",

@@ -7,13 +7,14 @@ import os
 import re
 import socket
 import struct
+import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import Cluster, begin, rule, run, same, wait_for  # noqa: E402
+from tidelock import TIDELOCK, Cluster, begin, rule, run, same, wait_for  # noqa: E402
 import zk_client as zk  # noqa: E402
 
-READ_ONLY = -119
+READ_ONLY, DATA_CHANGED = -119, 3
 
 begin(120)
 cluster = Cluster(3, "--zookeeper", "127.0.0.1:0", "--zookeeper-read-only", "yes")
@@ -138,6 +139,22 @@ def read_only_clients_are_disconnected_when_the_quorum_returns():
     assert is_closed(reader)
     owner.connect()
     same(owner.do(zk.DELETE, zk.at("/mine"))[0], zk.OK)
+
+
+@rule
+def the_config_node_lists_the_members_and_reports_changes():
+    before = owner.get("/zookeeper/config", True).decode()
+    assert re.fullmatch(r"(server\.[123]=127\.0\.0\.1:\d+:0:participant\n){3}version=\w+", before)
+    seen = owner.zxid
+    subprocess.run([TIDELOCK, "member", "remove", str(others[1]), "--servers", cluster.servers],
+                   check=True, stdout=subprocess.DEVNULL)
+    after = wait_for(lambda: owner.get("/zookeeper/config").decode().replace(before, ""),
+                     "the node changes")
+    same(owner.events, [(DATA_CHANGED, "/zookeeper/config")])
+    same(re.findall(r"server\.(\d)", after), sorted(map(str, (survivor, others[0]))))
+    paths = struct.pack(">qi", seen, 1) + zk.text(b"/zookeeper/config") + struct.pack(">ii", 0, 0)
+    same(owner.do(zk.SET_WATCHES, paths)[0], zk.OK)
+    same(owner.events, [(DATA_CHANGED, "/zookeeper/config")] * 2, "after setWatches")
 
 
 run(cluster.log_tails)

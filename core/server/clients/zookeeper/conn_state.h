@@ -4,6 +4,7 @@
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_CONN_STATE_H
 
 #include "core/jute/ops.h"
+#include "core/sasl/sasl.h"
 #include "core/server/clients/conn.h"
 #include "core/tree/legacy_acls.h"
 
@@ -37,7 +38,8 @@ struct zk_conn {
     uint32_t ids_count;
     bool sends_identities; /* with every write from now on: writes.h */
     bool is_super;         /* may do everything */
-    bool asked_sasl;       /* and was informed that SASL is not supported */
+    bool asked_sasl;       /* and was informed that SASL is not configured */
+    struct sasl *login;    /* the SASL login in progress, or NULL */
     struct buf notes;      /* for replies to requests in flight: reply_context.h */
     /* Statistics for four_letter.h. One request at a time is timed. */
     uint64_t received, sent, since_ms, told_ms, timeout_ms;
@@ -49,6 +51,17 @@ struct zk_conn {
     bool has_read;          /* that read has completed */
 };
 
+struct zk_sasl { /* sasl_login.h */
+    struct sasl_users users;
+    uint64_t reload_ms, file_log_ms, login_log_ms; /* the earliest time for the next one */
+};
+
+struct zk_config_node { /* ensemble.h */
+    struct buf data;
+    uint32_t number; /* of the membership that `data` describes */
+    uint64_t zxid;   /* when this server saw it change; 0: it has not */
+};
+
 struct zk_all {
     uint64_t seed;       /* of the ids of watches */
     uint64_t refused_ms; /* when a client without TLS was last logged */
@@ -58,6 +71,8 @@ struct zk_all {
     struct legacy_acls legacy_acls; /* of the applied state */
     uint64_t old_leader_ms; /* when a write that an old leader rejected was last logged */
     struct buf identities;  /* the result of zk_identities() */
+    struct zk_sasl sasl;
+    struct zk_config_node config_node;
     struct buf scratch;
     uint64_t limit_logged_ms; /* zk_log_limit() */
     struct list counts;       /* descendant_count.h */

@@ -2,7 +2,9 @@
 
 #include <inttypes.h>
 
+#include "core/base/check.h"
 #include "core/machine/resolver/reachable_members.h"
+#include "core/server/clients/zookeeper/watches.h"
 
 enum { SYNCED_LAG_SLOTS_MAX = 10000 }; /* the threshold of the cluster's health report */
 
@@ -51,4 +53,40 @@ void zk_ensemble_put_metrics(struct buf *out, const struct service *s)
     put_count(out, "quorum_size", voters);
     if (leader != 0) buf_printf(out, "zk_leader_id\t%u\n", leader);
     if (leader == s->config->id) put_followers(out, s, voters);
+}
+
+/* --- /zookeeper/config --- */
+
+/* A line needs an election port that differs from the peer port, and there is none. It has no
+ * client address, because Curator would replace its connect string with these addresses. */
+static void put_config(struct buf *out, const struct roster *roster)
+{
+    if (roster->count <= 1) return;
+    for (uint32_t i = 0; i < roster->count; i++) {
+        const struct member *m = &roster->at[i];
+
+        if (m->peer[0] == '\0') continue;
+        buf_printf(out, "server.%u=%s:0:%s\n", m->id, m->peer,
+                   m->kind == MEMBER_VOTER ? "participant" : "observer");
+    }
+    buf_printf(out, "version=%x", roster->number);
+}
+
+void zk_config_node_refresh(struct service *s, struct zk_all *all)
+{
+    const struct roster *roster = driver_roster(s->driver);
+    struct zk_config_node *node = &all->config_node;
+
+    if (roster->number == node->number) return;
+    if (node->number != 0) node->zxid = driver_zxid(s->driver);
+    node->number = roster->number;
+    buf_clear(&node->data);
+    put_config(&node->data, roster);
+    LIST_EACH(at, &s->conns)
+    {
+        struct conn *c = CONTAINER_OF(at, struct conn, member);
+
+        if (c->all != all || !conn_hears(c)) continue;
+        zk_report_change(c, BYTES_LIT("/zookeeper/config"), driver_zxid(s->driver));
+    }
 }

@@ -9,4 +9,9 @@
  * leader reports followers. */
 void zk_ensemble_put_metrics(struct buf *out, const struct service *s);
 
+/* Call in every loop iteration. When the membership has changed, this rewrites the data of
+ * /zookeeper/config and fires its watches in one step, so no client reads the new data before
+ * its event. */
+void zk_config_node_refresh(struct service *s, struct zk_all *all);
+
 #endif

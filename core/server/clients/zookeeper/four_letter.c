@@ -69,7 +69,7 @@ static uint64_t average(const struct zk_times *t)
     return t->count == 0 ? 0 : t->sum_ms / t->count;
 }
 
-static const char *address_of(struct conn *c, char text[64])
+const char *zk_client_address(struct conn *c, char text[ZK_ADDRESS_TEXT_MAX])
 {
     struct sockaddr_storage name = { 0 };
     int len = sizeof name;
@@ -86,7 +86,7 @@ static const char *address_of(struct conn *c, char text[64])
         (void) uv_ip6_name((const struct sockaddr_in6 *) &name, host, sizeof host);
         port = ((const struct sockaddr_in6 *) &name)->sin6_port;
     }
-    snprintf(text, 64, "/%s:%u", host, ntohs(port));
+    snprintf(text, ZK_ADDRESS_TEXT_MAX, "/%s:%u", host, ntohs(port));
     return text;
 }
 
@@ -108,10 +108,11 @@ static void put_server(struct buf *out, const struct conn *c)
 static void put_conn(struct buf *out, struct conn *c)
 {
     const struct zk_conn *own = zk_conn_of(c);
-    char address[64];
+    char address[ZK_ADDRESS_TEXT_MAX];
 
     buf_printf(out, " %s[%d](queued=%u,recved=%" PRIu64 ",sent=%" PRIu64,
-               address_of(c, address), c->greeted, c->jobs, own->received, own->sent);
+               zk_client_address(c, address), c->greeted, c->jobs, own->received,
+               own->sent);
 }
 
 static void say_srvr(struct buf *out, struct conn *c)

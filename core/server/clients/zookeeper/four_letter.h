@@ -11,4 +11,8 @@
 /* Returns false if `four` is not a command. */
 bool zk_four_letter(struct conn *c, struct bytes four);
 
+enum { ZK_ADDRESS_TEXT_MAX = 64 };
+/* Formats the client's address as "/HOST:PORT", and returns `text`. */
+const char *zk_client_address(struct conn *c, char text[ZK_ADDRESS_TEXT_MAX]);
+
 #endif

@@ -6,12 +6,14 @@
 #include "core/server/clients/job_builders.h"
 #include "core/server/clients/dispatch.h"
 #include "core/server/clients/zookeeper/connect.h"
+#include "core/server/clients/zookeeper/ensemble.h"
 #include "core/server/clients/zookeeper/descendant_count.h"
 #include "core/server/clients/zookeeper/large_listing.h"
 #include "core/server/clients/zookeeper/watches.h"
 #include "core/server/clients/zookeeper/reply_context.h"
 #include "core/server/clients/zookeeper/read_only.h"
 #include "core/server/clients/zookeeper/reads.h"
+#include "core/server/clients/zookeeper/sasl_login.h"
 #include "core/server/clients/zookeeper/four_letter.h"
 #include "core/server/clients/zookeeper/writes.h"
 
@@ -21,7 +23,7 @@ static void open_all(struct service *s, void *own)
 {
     struct zk_all *all = own;
 
-    (void) s;
+    zk_sasl_reload(s, &all->sasl);
     all->seed = os_random();
     legacy_acls_init(&all->legacy_acls, all->seed);
     list_init(&all->listings);
@@ -32,12 +34,15 @@ static void close_all(void *own)
 {
     legacy_acls_clear(&((struct zk_all *) own)->legacy_acls);
     buf_fini(&((struct zk_all *) own)->identities);
+    sasl_users_fini(&((struct zk_all *) own)->sasl.users);
+    buf_fini(&((struct zk_all *) own)->config_node.data);
     buf_fini(&((struct zk_all *) own)->scratch);
 }
 
 static void close_conn(struct conn *c)
 {
     zk_listings_forget(c);
+    sasl_free(zk_conn_of(c)->login);
     zk_count_forget(c);
     buf_fini(&zk_conn_of(c)->logins);
     buf_fini(&zk_conn_of(c)->notes);
@@ -189,6 +194,12 @@ static void moved(struct conn *c, uint64_t session)
     conn_end(c);
 }
 
+static void turn(struct service *s, void *all)
+{
+    zk_config_node_refresh(s, all);
+    zk_look_after(s, all);
+}
+
 const struct client_protocol ZOOKEEPER_PROTOCOL = {
     .name = "zookeeper",
     .in_order = true,
@@ -199,7 +210,7 @@ const struct client_protocol ZOOKEEPER_PROTOCOL = {
     .open = open_all,
     .close = close_all,
     .conn_close = close_conn,
-    .turn = zk_look_after,
+    .turn = turn,
     .txn = follow_txn,
     .cut = cut,
     .must_wait = must_wait,

@@ -6,6 +6,7 @@
 #include "core/server/clients/zookeeper/large_listing.h"
 #include "core/server/clients/zookeeper/watches.h"
 #include "core/server/clients/zookeeper/reserved.h"
+#include "core/server/clients/zookeeper/sasl_login.h"
 #include "core/server/clients/zookeeper/acl_check.h"
 #include "core/tree/path.h"
 
@@ -264,19 +265,6 @@ static int read_many(struct buf *out, struct job *j)
     return JUTE_OK;
 }
 
-/* Java clients go on without it when they are told of no token. Others take that for a part
- * of the conversation, and would ask for ever. */
-static int refuse_sasl(struct buf *out, struct job *j)
-{
-    struct zk_conn *own = zk_conn_of(j->conn);
-
-    j->ends = own->asked_sasl;
-    own->asked_sasl = true;
-    if (j->ends) return JUTE_AUTH_FAILED;
-    jute_put_bytes(out, (struct bytes){ 0 });
-    return JUTE_OK;
-}
-
 /* --- the table --- */
 
 static int answer(struct buf *out, struct job *j, const struct jute_ask *ask)
@@ -303,7 +291,7 @@ static int answer(struct buf *out, struct job *j, const struct jute_ask *ask)
         j->ends = true;
         return JUTE_AUTH_FAILED;
     case JUTE_SASL:
-        return refuse_sasl(out, j);
+        return zk_sasl_step(out, j, ask->data);
     case JUTE_GET_EPHEMERALS:
         return ephemerals(out, j, ask);
     case JUTE_WHO_AM_I:
@@ -367,6 +355,8 @@ int zk_read(struct buf *out, struct job *j)
     if (error != JUTE_OK) {
         out->len = body;
         jute_set_int(out, body - 4, error);
+        /* Without a token, the Java client retries forever instead of reporting AuthFailed. */
+        if (j->method == JUTE_SASL) jute_put_bytes(out, (struct bytes){ 0 });
     }
     zk_reply_end(out, begun);
     return 0;

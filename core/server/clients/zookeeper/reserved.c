@@ -60,6 +60,16 @@ static bool is_given(struct bytes path)
     return path.len == 1 || zk_path_is_special(path);
 }
 
+/* Data that an operator has stored through the native port takes precedence. */
+static void fill_config(const struct zk_all *all, struct zk_node *n)
+{
+    n->stat.aversion = -1;
+    if (n->data.len > 0 || all->config_node.data.len == 0) return;
+    n->data = buf_bytes(&all->config_node.data);
+    n->stat.data_length = (uint32_t) n->data.len;
+    n->stat.mzxid = all->config_node.zxid; /* for setWatches */
+}
+
 bool zk_node_read(struct conn *c, struct bytes path, struct zk_node *n)
 {
     struct kv_view *v = driver_view(c->service->driver);
@@ -79,7 +89,7 @@ bool zk_node_read(struct conn *c, struct bytes path, struct zk_node *n)
     } else if (!zk_path_is_special(path)) {
         return false;
     }
-    if (zk_path_is_config(path)) n->stat.aversion = -1;
+    if (zk_path_is_config(path)) fill_config(c->all, n);
     n->stat.num_children += children_more(v, path);
     return true;
 }

@@ -197,6 +197,22 @@ void zk_events(struct conn *c, uint64_t zxid, const struct changes *changes,
     }
 }
 
+static bool is_armed(const struct conn *c, struct bytes path, enum zk_watch kind)
+{
+    return feed_armed(&c->service->feed, owner_of(c), zk_watch_id(c, path, kind));
+}
+
+void zk_report_change(struct conn *c, struct bytes path, uint64_t zxid)
+{
+    const bool once = is_armed(c, path, ZK_WATCH_DATA);
+
+    if (once) watches_unarm(c, zk_watch_id(c, path, ZK_WATCH_DATA));
+    if (once || is_armed(c, path, ZK_WATCH_PERSISTENT) ||
+        is_armed(c, path, ZK_WATCH_RECURSIVE)) {
+        put_event(conn_out(c), DATA_CHANGED, path, (int64_t) zxid);
+    }
+}
+
 /* --- watches of a connection before this one --- */
 
 enum { LIST_DATA, LIST_EXIST, LIST_CHILDREN, LIST_LASTING, LIST_RECURSIVE };

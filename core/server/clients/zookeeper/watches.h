@@ -33,5 +33,7 @@ bool zk_set_watches(struct buf *out, struct job *j, const struct jute_ask *ask);
 
 void zk_events(struct conn *c, uint64_t zxid, const struct changes *changes,
                const struct watch_firing *firings, size_t count);
+/* Fires the connection's watches on a node whose data has changed without a transaction. */
+void zk_report_change(struct conn *c, struct bytes path, uint64_t zxid);
 
 #endif
