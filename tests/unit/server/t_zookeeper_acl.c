@@ -159,6 +159,24 @@ static void a_deletion_is_reported_by_the_acl_of_the_deleted_node(void)
     end();
 }
 
+static void an_event_is_not_judged_by_a_later_node_at_the_same_path(void)
+{
+    begin();
+    zk_ask(&other, JUTE_ADD_WATCH, "si", "/", 1);
+    STR(zk_receive(&other, 1), "1:0");
+    /* Replaces an open node with one of hers. */
+    zk_ask(&one, JUTE_MULTI, "iwisdaiiwisiiwisdiissiiwi", JUTE_CREATE, 0, -1, "/a", "", 0,
+           JUTE_DELETE, 0, -1, "/a", -1, JUTE_CREATE, 0, -1, "/a", "", 1, 31, "digest", ANN,
+           0, -1, 1, -1);
+    /* Changes her node, and replaces it with an open one. */
+    zk_ask(&one, JUTE_MULTI, "iwisdiiwisiiwisdaiiwi", JUTE_SET_DATA, 0, -1, "/a", "", -1,
+           JUTE_DELETE, 0, -1, "/a", -1, JUTE_CREATE, 0, -1, "/a", "", 0, -1, 1, -1);
+    STR(zk_receive(&one, 2), "2:0 3:0");
+    zk_ask(&other, JUTE_SYNC, "s", "/");
+    STR(zk_receive(&other, 4), "1 /a 2 /a 1 /a 2:0");
+    end();
+}
+
 static void a_login_applies_to_the_writes_that_are_sent_behind_it(void)
 {
     begin();
@@ -188,6 +206,19 @@ static void an_acl_elsewhere_does_not_turn_a_race_into_a_disconnect(void)
     end();
 }
 
+static void a_digest_needs_one_name_and_one_hash(void)
+{
+    static const char *const ids[] = { "ann", "ann:", "ann::", "a:b:c", "", ":x", "a:b:" };
+
+    begin();
+    for (size_t i = 0; i < sizeof ids / sizeof ids[0]; i++) {
+        zk_ask(&other, JUTE_CREATE, "sdiissi", "/n", "", 1, 31, "digest", ids[i],
+               JUTE_SEQUENTIAL);
+    }
+    STR(zk_receive(&other, 7), "1:-114 2:-114 3:-114 4:-114 5:-114 6:0 7:0");
+    end();
+}
+
 int main(void)
 {
     TEST(a_list_is_kept_to);
@@ -198,7 +229,9 @@ int main(void)
     TEST(the_root_can_have_a_list);
     TEST(whoever_may_not_read_hears_nothing);
     TEST(a_deletion_is_reported_by_the_acl_of_the_deleted_node);
+    TEST(an_event_is_not_judged_by_a_later_node_at_the_same_path);
     TEST(a_login_applies_to_the_writes_that_are_sent_behind_it);
     TEST(an_acl_elsewhere_does_not_turn_a_race_into_a_disconnect);
+    TEST(a_digest_needs_one_name_and_one_hash);
     return tap_done();
 }

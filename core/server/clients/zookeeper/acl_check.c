@@ -113,9 +113,19 @@ bool zk_identify(struct conn *c, struct bytes scheme, struct bytes id)
 
 static struct bytes name_of(struct bytes digest)
 {
-    while (digest.len > 0 && digest.ptr[digest.len - 1] != ':') digest.len--;
-    if (digest.len > 0) digest.len--;
-    return digest;
+    size_t len = 0;
+
+    while (len < digest.len && digest.ptr[len] != ':') len++;
+    return bytes_of(digest.ptr, len);
+}
+
+/* NAME:HASH with a hash that is not empty. ZooKeeper ignores colons at the end. */
+static bool is_valid_digest(struct bytes id)
+{
+    while (id.len > 0 && id.ptr[id.len - 1] == ':') id.len--;
+    const size_t hash_at = name_of(id).len + 1;
+
+    return hash_at < id.len && memchr(id.ptr + hash_at, ':', id.len - hash_at) == NULL;
 }
 
 void zk_put_ids(struct buf *out, const struct conn *c)
@@ -178,10 +188,7 @@ static bool take_entry(const struct conn *c, const struct jute_acl *a, struct bu
     if (bytes_equal(a->scheme, WORLD)) {
         if (!bytes_equal(a->id, ANYONE)) return false;
     } else if (bytes_equal(a->scheme, DIGEST)) {
-        const uint8_t *colon = a->id.len == 0 ? NULL : memchr(a->id.ptr, ':', a->id.len);
-        const size_t rest =
-            colon == NULL ? 0 : (size_t) (a->id.ptr + a->id.len - colon) - 1;
-        if (colon == NULL || memchr(colon + 1, ':', rest) != NULL) return false;
+        if (!is_valid_digest(a->id)) return false;
     } else if (is_user_scheme(a->scheme)) {
         if (a->id.len == 0) return false;
     } else if (!bytes_equal(a->scheme, IP) || !acl_network_is_valid(a->id)) {

@@ -155,17 +155,20 @@ static enum event_type type_of(const struct event *e)
     return CHILDREN_CHANGED;
 }
 
-/* Finds the node that the event is about, which the transaction may have deleted. Returns false
- * if that node has certainly no ACL. */
-static bool find_subject(struct conn *c, const struct event *e, struct node *n)
+/* Finds the node that the event is about. The transaction may have deleted it, and may have created
+ * another node at its path. Returns false if the node has certainly no ACL. */
+static bool find_subject(struct conn *c, const struct event *e, uint64_t zxid,
+                         struct node *n)
 {
     struct driver *d = c->service->driver;
     const struct deletions *deletions = &driver_queries(d)->machine->deletions;
     const struct legacy_acls *legacy = &((struct zk_all *) c->all)->legacy_acls;
+    const bool exists = e->kind != EVENT_DELETED && node_read(driver_view(d), e->path, n);
 
-    if (e->kind != EVENT_DELETED && node_read(driver_view(d), e->path, n)) return true;
-    if (deletions->acls.len == 0 && list_empty(&legacy->all)) return false;
-    return deletions_find(deletions, e->path, n);
+    if (exists && n->czxid < zxid) return true;
+    if (deletions->acls.len == 0 && list_empty(&legacy->all) && !(exists && n->acl.len > 0))
+        return false;
+    return deletions_find(deletions, e->path, n) || exists;
 }
 
 /* A client receives events only for nodes that it may read. */
@@ -176,7 +179,7 @@ static bool may_hear(struct conn *c, const struct event *e, uint64_t zxid)
     if (zk_path_is_hidden(e->path)) return false;
     if (e->kind == EVENT_CREATED && zk_path_is_special(e->path))
         return false; /* it was there */
-    return !find_subject(c, e, &n) ||
+    return !find_subject(c, e, zxid, &n) ||
            zk_acl_allows(c, zk_acl_of(c, zxid, e->path, &n).list, ACL_READ);
 }
 
