@@ -17,7 +17,8 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from lua_process import Lua  # noqa: E402
 from tidelock import (TIDELOCK, Closed, Connection, Server, Skip, begin, free_port,  # noqa: E402
-                      make_folder, refusal, rule, run, same, wait_for)
+                      SECURITY, make_folder, refusal, rule, run, same, wait_for)
+import zk_client as zk  # noqa: E402
 
 ROUNDS = int(os.environ.get("ROUNDS", "3"))
 SEGMENT = 256 << 10
@@ -63,6 +64,7 @@ class Disks:
         self.ids = list(range(1, count + 1))
         self.folder = make_folder()
         self.clients = {i: "127.0.0.1:%d" % free_port() for i in self.ids}
+        self.zookeeper = {i: "127.0.0.1:%d" % free_port() for i in self.ids}
         self.members = ",".join("%d=127.0.0.1:%d" % (i, free_port()) for i in self.ids)
         self.servers: dict[int, Server] = {}
         for i in self.ids:
@@ -77,6 +79,7 @@ class Disks:
     def start(self, node: int) -> None:
         self.servers[node] = Server(
             "--id", str(node), "--client", self.clients[node], "--members", self.members,
+            "--zookeeper", self.zookeeper[node],
             "--data", os.path.join(self.disk(node), "data"), "--log-segment-bytes", str(SEGMENT),
             "--log-keep-bytes", str(4 * SEGMENT), log=os.path.join(self.folder, "log-%d" % node))
 
@@ -191,6 +194,32 @@ def on_full_disks_a_holder_gets_the_error_and_releases_while_a_call_waits() -> N
         same(c.answer(waiter)["value"]["path"], "/l/holder", "the waiter's grant")
         same(refusal(c, "session.end", session), "ok", "an administrator's session.end")
     holder.kill()
+    disks.end()
+
+
+@rule
+def on_full_disks_a_zookeeper_client_resumes_its_session_and_deletes() -> None:
+    need_root()
+    disks = Disks(3)
+    client = zk.Client(list(disks.zookeeper.values()), 40000,
+                       tls=SECURITY.context if SECURITY.enabled else None)
+    resumes = 30
+    same(client.do(zk.CREATE, zk.create("/mine", flags=zk.EPHEMERAL))[0], zk.OK, "a create")
+    with Connection(disks.clients[1]) as c:
+        create_many(c, 0, resumes)
+        for node in disks.ids:
+            disks.fill(node)
+        for node in disks.ids:
+            with Connection(disks.clients[node]) as other:
+                wait_refused(other)
+        for number in range(resumes):
+            client.connect()  # to the next server
+            same(client.do(zk.CREATE, zk.create("/more"))[0], zk.QUOTA_EXCEEDED, "a create")
+            same(client.do(zk.DELETE, zk.at(name_of(number)))[0], zk.OK, "a delete")
+            same(refusal(c, "get", name_of(number)), "no_node", "the deleted node")
+        same(refusal(c, "get", "/mine"), "ok", "the ephemeral node")
+        same(client.do(zk.CLOSE)[0], zk.OK, "closeSession")
+        same(refusal(c, "get", "/mine"), "no_node", "the ephemeral node")
     disks.end()
 
 
