@@ -238,12 +238,13 @@ static const struct command commands[] = {
     { TOPIC_BACKUP, "import json", "FILE|- [PATH]",
       "import a subtree from the output of `export json`", IMPORT_JSON_HELP,
       FLAG_BIT(MIRROR) | FLAG_BIT(DRY_RUN), 1, 2, false, command_import_json },
-    { TOPIC_BACKUP, "import zookeeper", "HOST:PORT,... [PATH]",
-      "copy a subtree from a ZooKeeper ensemble", MOVE_HELP, FLAG_BIT(MIRROR) |
-      FLAG_BIT(PROGRESS), 1, 2, false, command_import_zookeeper },
-    { TOPIC_BACKUP, "export zookeeper", "HOST:PORT,... [PATH]",
-      "copy a subtree to a ZooKeeper ensemble", MOVE_HELP, FLAG_BIT(MIRROR) |
-      FLAG_BIT(PROGRESS), 1, 2, false, command_export_zookeeper },
+    { TOPIC_BACKUP, "import zookeeper", "HOST:PORT,...[/CHROOT] [PATH]",
+      "copy a subtree from a ZooKeeper ensemble", IMPORT_ZOOKEEPER_HELP, FLAG_BIT(MIRROR) |
+      FLAG_BIT(FOLLOW) | FLAG_BIT(VERIFY) | FLAG_BIT(ZOOKEEPER_TLS) | FLAG_BIT(PROGRESS),
+      1, 2, false, command_import_zookeeper },
+    { TOPIC_BACKUP, "export zookeeper", "HOST:PORT,...[/CHROOT] [PATH]",
+      "copy a subtree to a ZooKeeper ensemble", EXPORT_ZOOKEEPER_HELP, FLAG_BIT(MIRROR) |
+      FLAG_BIT(ZOOKEEPER_TLS) | FLAG_BIT(PROGRESS), 1, 2, false, command_export_zookeeper },
     { TOPIC_BACKUP, "backup save", "[FILE|-]", "save a backup of a running cluster",
       BACKUP_SAVE_HELP, FLAG_BIT(ANY) | FLAG_BIT(BACKUP_DIR) | FLAG_BIT(BACKUP_KEEP) |
       FLAG_BIT(BACKUP_ARCHIVE), 0, 1, false, command_backup_save },

@@ -139,6 +139,11 @@
       "number of versions to keep from now on (initially 20)")                              \
     X(MIRROR, "mirror", NULL, SWITCH, 0, 0,                                                 \
       "delete destination nodes that are not in the source")                                \
+    X(FOLLOW, "follow", NULL, SWITCH, 0, 0,                                                 \
+      "keep copying changes; on INT or TERM, copy the last ones and exit")                  \
+    X(VERIFY, "verify", NULL, SWITCH, 0, 0, "only compare the source and the destination")  \
+    X(ZOOKEEPER_TLS, "zookeeper-tls", "FILE,...", TEXT, 0, 0,                               \
+      "use TLS to ZooKeeper; PEM files with its CA, and a client key if needed")            \
     X(BY, "by", "WHAT", TEXT, 0, 0,                                                         \
       "group by clients, watches, paths or recipes (default clients)")                      \
     X(MAN_DIR, "dir", "D", TEXT, 0, 0, "write all pages to this directory")                 \

@@ -1,227 +1,375 @@
 #include "cli/import_export/copy_cluster.h"
 
-#include <pthread.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "cli/common/ask.h"
+#include "cli/common/clock.h"
 #include "cli/common/report.h"
-#include "core/jute/stored_acl.h"
+#include "core/base/errors.h"
+#include "core/base/escape.h"
 
-enum { SESSION_MS = 30000 };
+enum { SESSION_MS = 60000 }; /* It is not renewed while the command waits for ZooKeeper. */
 
 static struct copy_cluster *self_of(struct copy_side *s)
 {
     return (struct copy_cluster *) (void *) s;
 }
 
-/* True: it went well. */
-static bool is_fine(struct copy_cluster *s, int code)
+static bool check(struct copy_cluster *s, int code)
 {
-    if (code == 0) return true;
-    if (s->side.status == 0)
-        s->side.status = report_error(s->o->command, code, tl_message());
-    return false;
+    if (code != 0) s->side.status = ask_fail(s->o, code, s->remote.message);
+    return code == 0;
+}
+
+static int send_once(struct copy_cluster *s, struct ask *a, remote_result_fn fn, void *ctx)
+{
+    const int code = ask_send(a, &s->remote, fn, ctx);
+
+    ask_fini(a);
+    return code;
+}
+
+static void begin_multi(struct copy_cluster *s, struct ask *a, size_t ops)
+{
+    ask_init(a, s->o, METHOD_MULTI, true);
+    a->args_count = 1;
+    pack_array(&a->params, (uint32_t) ops);
+}
+
+static void begin_op(struct buf *out, const char *kind, const char *path, uint32_t more)
+{
+    pack_array(out, 2 + more);
+    pack_cstr(out, kind);
+    pack_cstr(out, path);
 }
 
 /* --- reading --- */
 
-static bool names(struct copy_side *side, const char *folder, struct buf *all)
-{
-    struct copy_cluster *s = self_of(side);
-    char after[PATH_BYTES_MAX + 1] = "";
-    bool more = true;
-
-    while (more) {
-        char *page = NULL;
-        size_t count = 0, len = 0;
-        const int code = tl_children(s->client, folder, after, 0, &page, &count, &more);
-
-        if (code == TL_NO_NODE) return true; /* it went meanwhile */
-        if (!is_fine(s, code)) return false;
-        for (size_t i = 0; i < count; i++) {
-            snprintf(after, sizeof after, "%s", page + len);
-            len += strlen(page + len) + 1;
-        }
-        buf_put(all, page, len);
-        tl_free(page);
-    }
-    return true;
-}
-
-struct round { /* of reads that were asked for together */
-    pthread_mutex_t mutex;
-    pthread_cond_t over;
-    size_t open;
-    int code;
-    char message[256];
-};
-
-struct asked {
-    struct round *round;
+struct copy_read {
+    struct remote_question question;
     struct copy_node *node;
+    struct buf after; /* the last name so far, if further pages follow */
 };
 
-static void take(struct copy_node *n, const tl_result *r)
+static void take_node(void *ctx, const msgpack_object *result)
 {
-    const tl_stat *stat = r->stat;
+    struct copy_node *n = ((struct copy_read *) ctx)->node;
+    const msgpack_object *stat = rpc_member(result, "stat");
+    const struct bytes data = rpc_bytes(rpc_member(result, "data"));
 
     n->exists = true;
-    n->null = r->data == NULL;
-    if (r->data != NULL) buf_put(&n->data, r->data, r->len);
-    n->passes = stat->ephemeral_owner != 0 || stat->ttl != 0;
-    n->container = stat->container != 0;
-    n->has_children = stat->num_children > 0;
-    n->counted = ((uint64_t) (uint32_t) stat->cversion + stat->num_children) / 2;
-    n->czxid = stat->czxid;
+    n->null = data.ptr == NULL;
+    buf_put_bytes_raw(&n->data, data);
+    n->ephemeral = rpc_uint(rpc_member(stat, "ephemeralOwner"), 0) != 0;
+    n->has_ttl = rpc_uint(rpc_member(stat, "ttl"), 0) != 0;
+    n->container = rpc_uint(rpc_member(stat, "container"), 0) != 0;
+    n->version = (int32_t) rpc_int(rpc_member(stat, "version"), 0);
+    n->ctime = rpc_int(rpc_member(stat, "ctime"), 0);
+    n->mtime = rpc_int(rpc_member(stat, "mtime"), 0);
+    n->children = (uint32_t) rpc_uint(rpc_member(stat, "numChildren"), 0);
+    n->sequence =
+        copy_sequence_of((int32_t) rpc_int(rpc_member(stat, "cversion"), 0), n->children);
 }
 
-static void on_read(void *ctx, const tl_result *r)
+static void take_names(void *ctx, const msgpack_object *result)
 {
-    const struct asked *a = ctx;
-    struct round *round = a->round;
+    struct copy_read *r = ctx;
+    const msgpack_object *names = rpc_member(result, "children");
+    struct bytes name = { 0 };
 
-    pthread_mutex_lock(&round->mutex);
-    if (r->code == 0) {
-        take(a->node, r);
-    } else if (r->code != TL_NO_NODE && round->code == 0) {
-        round->code = r->code;
-        snprintf(round->message, sizeof round->message, "%s", r->message);
+    buf_clear(&r->after);
+    if (names == NULL || names->type != MSGPACK_OBJECT_ARRAY) return;
+    for (uint32_t i = 0; i < names->via.array.size; i++) {
+        name = rpc_bytes(&names->via.array.ptr[i]);
+        buf_put_bytes_raw(&r->node->names, name);
+        buf_put_u8(&r->node->names, '\0');
     }
-    if (--round->open == 0) pthread_cond_signal(&round->over);
-    pthread_mutex_unlock(&round->mutex);
+    if (rpc_is_true(rpc_member(result, "more"))) buf_put_bytes_raw(&r->after, name);
 }
 
-/* Lists are looked at behind the nodes, so that none seems open to all that has one. */
-static bool read_nodes(struct copy_side *side, struct copy_node *some, size_t count)
+static void begin_read(struct copy_cluster *s, struct copy_read *r, enum method method)
+{
+    struct buf path = { 0 }, options = { 0 };
+
+    pack_cstr(&path, r->node->path);
+    if (r->after.len > 0) {
+        pack_cstr(&options, "after");
+        pack_str(&options, buf_bytes(&r->after));
+    }
+    struct client_request request = { .method = method,
+                                      .params = buf_bytes(&path),
+                                      .options = buf_bytes(&options),
+                                      .args_count = 1,
+                                      .options_count = r->after.len > 0 };
+
+    r->question.fn = method == METHOD_GET ? take_node : take_names;
+    r->question.ctx = r;
+    remote_begin(&s->remote, &r->question, &request, s->o->timeout_ms);
+    buf_fini(&path);
+    buf_fini(&options);
+}
+
+static int await_read(struct copy_cluster *s, struct copy_read *r, enum method method)
+{
+    struct remote_question *q = &r->question;
+    struct pollfd fd;
+
+    for (;;) {
+        while (!remote_done(q)) {
+            remote_poll(&s->remote, &fd, 1,
+                        q->ready_by_ms > clock_now_ms() ? q->ready_by_ms : q->until_ms);
+        }
+        if (q->code != 0) return q->code == ERR_NO_NODE ? 0 : q->code;
+        if (r->after.len == 0) return 0;
+        begin_read(s, r, method);
+    }
+}
+
+/* Sends all requests before it waits for the first response. */
+static bool read_all(struct copy_cluster *s, struct copy_node *nodes, size_t count,
+                     enum method method)
+{
+    struct copy_read *all = mem_zalloc((count + 1) * sizeof *all);
+    size_t sent = 0;
+    int code = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        if (method == METHOD_CHILDREN && !nodes[i].wants_names) continue;
+        all[sent].node = &nodes[i];
+        begin_read(s, &all[sent++], method);
+    }
+    for (size_t i = 0; i < sent; i++) {
+        if (code == 0) code = await_read(s, &all[i], method);
+        else remote_withdraw(&all[i].question);
+        buf_fini(&all[i].after);
+    }
+    free(all);
+    return check(s, code);
+}
+
+struct acl_reading {
+    struct copy_node **nodes;
+    size_t count;
+};
+
+static void take_acls(void *ctx, const msgpack_object *result)
+{
+    const struct acl_reading *r = ctx;
+    const msgpack_object *parts = rpc_member(result, "results");
+    const size_t count =
+        parts != NULL && parts->type == MSGPACK_OBJECT_ARRAY ? parts->via.array.size : 0;
+
+    for (size_t i = 0; i < r->count; i++) {
+        const msgpack_object *part = i < count ? &parts->via.array.ptr[i] : NULL;
+        const msgpack_object *aversion = rpc_member(rpc_member(part, "stat"), "aversion");
+        struct copy_node *n = r->nodes[i];
+
+        n->exists =
+            aversion != NULL; /* A node that was deleted meanwhile must not look open. */
+        n->aversion = (int32_t) rpc_int(aversion, 0);
+        buf_put_bytes_raw(&n->acl, rpc_bytes(rpc_member(part, "data")));
+    }
+}
+
+/* The errors of a 0.2.0 server and of a 0.2.0 leader for an op that they lack. */
+static int explain_old_server(struct copy_cluster *s, int code)
+{
+    if (code != ERR_BAD_PARAMS && code != ERR_BAD_MESSAGE) return code;
+    snprintf(s->remote.message, sizeof s->remote.message,
+             "servers of release 0.2.0 cannot copy versions and ACLs: upgrade all servers, "
+             "and run `tidelock upgrade finish`");
+    return code;
+}
+
+static int read_acls(struct copy_cluster *s, struct copy_node **nodes, size_t count)
+{
+    struct acl_reading reading = { nodes, count };
+    struct ask a;
+
+    begin_multi(s, &a, count);
+    for (size_t i = 0; i < count; i++) begin_op(&a.params, "acl", nodes[i]->path, 0);
+    int code = send_once(s, &a, take_acls, &reading);
+
+    if (code != ERR_TOO_LARGE || count == 1) return explain_old_server(s, code);
+    code = read_acls(s, nodes, count / 2);
+    return code != 0 ? code : read_acls(s, nodes + count / 2, count - count / 2);
+}
+
+static bool read_nodes(struct copy_side *side, struct copy_node *nodes, size_t count)
 {
     struct copy_cluster *s = self_of(side);
-    struct round round = { .open = count };
-    struct asked *asked = mem_alloc(count * sizeof *asked);
+    struct copy_node *existing[COPY_BATCH_NODES];
+    size_t found = 0;
 
-    pthread_mutex_init(&round.mutex, NULL);
-    pthread_cond_init(&round.over, NULL);
+    if (!read_all(s, nodes, count, METHOD_GET)) return false;
     for (size_t i = 0; i < count; i++) {
-        asked[i] = (struct asked){ .round = &round, .node = &some[i] };
-        tl_get_async(s->client, some[i].path, on_read, &asked[i]);
+        if (nodes[i].exists) existing[found++] = &nodes[i];
     }
-    pthread_mutex_lock(&round.mutex);
-    while (round.open > 0) pthread_cond_wait(&round.over, &round.mutex);
-    pthread_mutex_unlock(&round.mutex);
-    pthread_cond_destroy(&round.over);
-    pthread_mutex_destroy(&round.mutex);
-    free(asked);
-    if (round.code != 0) {
-        side->status = report_error(s->o->command, round.code, round.message);
-        return false;
-    }
-    if (!is_fine(s, copy_acls_read(&s->lists, s->client))) return false;
-    for (size_t i = 0; i < count; i++) {
-        if (some[i].exists) copy_acls_look_up(&s->lists, &some[i]);
-    }
-    return true;
+    return found == 0 || check(s, read_acls(s, existing, found));
+}
+
+static bool list_nodes(struct copy_side *side, struct copy_node *nodes, size_t count)
+{
+    return read_all(self_of(side), nodes, count, METHOD_CHILDREN);
 }
 
 /* --- writing --- */
 
-static tl_op op_of(const struct copy_change *change)
+static void put_int(struct buf *out, const char *name, int64_t value)
 {
-    static const char empty[] = ""; /* data without a byte; null data have no pointer */
+    pack_cstr(out, name);
+    pack_int(out, value);
+}
+
+static void put_change(struct buf *out, const struct copy_change *change)
+{
     const struct copy_node *n = change->from;
-    const bool exists = change->to->exists;
 
-    return (tl_op){ .kind = exists ? TL_OP_SET : TL_OP_CREATE,
-                    .path = n->path,
-                    .data = n->null            ? NULL
-                            : n->data.len == 0 ? empty
-                                               : (const char *) n->data.ptr,
-                    .len = n->data.len,
-                    .version = -1 };
+    if (change->data) {
+        begin_op(out, change->to->exists ? "set" : "create", n->path, 1);
+        pack_bin(out, copy_node_data(n));
+    }
+    if (change->placeholder) return;
+    begin_op(out, "restore", n->path, 1);
+    pack_map(out, 6);
+    put_int(out, "version", n->version);
+    put_int(out, "aversion", n->aversion);
+    put_int(out, "ctime", n->ctime);
+    put_int(out, "mtime", n->mtime);
+    put_int(out, "sequence", change->sequence);
+    pack_cstr(out, "acl");
+    pack_bin(out, buf_bytes(&n->acl));
 }
 
-/* There is one once a client of the other port has come, which may not have been yet. */
-static bool make_mark(struct copy_cluster *s)
+/* A node and its ACL are written in one transaction, so the node is never open meanwhile. */
+static int send_changes(struct copy_cluster *s, const struct copy_change *changes,
+                        size_t count)
 {
-    if (s->is_marked) return true;
-    const int code =
-        tl_create(s->client, STORED_ACL_MARKER, NULL, 0, TL_PARENTS, NULL, NULL, NULL);
-    s->is_marked = code == TL_NODE_EXISTS || is_fine(s, code);
-    return s->is_marked;
+    size_t ops = 0;
+    struct ask a;
+
+    for (size_t i = 0; i < count; i++)
+        ops += (size_t) changes[i].data + !changes[i].placeholder;
+    begin_multi(s, &a, ops);
+    for (size_t i = 0; i < count; i++) put_change(&a.params, &changes[i]);
+    return explain_old_server(s, send_once(s, &a, NULL, NULL));
 }
 
+/* For data that fills a request by itself: the ACL first, then the data, then the versions. */
+static int send_in_steps(struct copy_cluster *s, const struct copy_change *change)
+{
+    struct copy_node empty = *change->from, existing = { .exists = true };
+    struct copy_change steps[] = { *change, *change, *change };
+    int code = 0;
+
+    empty.null = true;
+    steps[0].from = &empty;
+    steps[0].data = !change->to->exists;
+    steps[1].to = steps[2].to = &existing;
+    steps[1].placeholder = true;
+    steps[2].data = false;
+    for (size_t i = 0; i < 3 && code == 0; i++) code = send_changes(s, &steps[i], 1);
+    return code;
+}
+
+/* Halves a rejected batch until it fits, or until the node at fault is known. */
 static bool write_changes(struct copy_side *side, const struct copy_change *changes,
                           size_t count)
 {
     struct copy_cluster *s = self_of(side);
-    struct copy_ops ops;
-    int failed = -1;
+    int code = send_changes(s, changes, count);
+    const int status = code == 0 ? CLI_OK : (int) report_exit_of(code);
 
-    for (size_t i = 0; i < count; i++) {
-        if (changes[i].acl && !make_mark(s)) return false;
+    if (code == 0 || code == ERR_PENDING || status == CLI_UNREACHABLE ||
+        status == CLI_NO_QUORUM) {
+        return check(s, code);
     }
-    copy_ops_init(&ops);
-    for (size_t i = 0; i < count; i++) {
-        const tl_op op = op_of(&changes[i]);
-        if (changes[i].data) copy_ops_add(&ops, &op);
-        if (changes[i].acl) copy_acls_write(&s->lists, &changes[i], &ops);
+    if (count > 1) {
+        return write_changes(side, changes, count / 2) &&
+               write_changes(side, changes + count / 2, count - count / 2);
     }
-    const int code = tl_multi(s->client, ops.at, ops.count, NULL, NULL, &failed);
-    if (code != 0 && code != TL_NOT_PERMITTED && failed >= 0 && s->side.status == 0) {
-        s->side.status = report_error(s->o->command, code, ops.at[failed].path);
-    }
-    copy_ops_fini(&ops);
-    return is_fine(s, code);
+    if (code == ERR_TOO_LARGE && changes->data) code = send_in_steps(s, changes);
+    if (code == 0 || (code == ERR_NO_NODE && side->skips_orphans)) return true;
+    report_note(s->o->command, "cannot write %s",
+                escape_text(bytes_str(changes->from->path)).text);
+    return check(s, code);
 }
 
-static bool count_on(struct copy_side *side, const char *folder, size_t count)
-{
-    struct copy_cluster *s = self_of(side);
-    const size_t size = strlen(folder) + sizeof "/.import";
-    char *path = mem_alloc(size);
-    tl_op *pairs = mem_zalloc(2 * count * sizeof *pairs);
+struct deletion {
+    uint64_t count;
+    bool more;
+};
 
-    snprintf(path, size, "%s/.import", strcmp(folder, "/") == 0 ? "" : folder);
-    for (size_t i = 0; i < 2 * count; i++) {
-        pairs[i] = (tl_op){ .kind = i % 2 == 0 ? TL_OP_CREATE : TL_OP_DELETE,
-                            .path = path,
-                            .version = -1 };
-    }
-    const int code = tl_multi(s->client, pairs, 2 * count, NULL, NULL, NULL);
-    free(pairs);
-    free(path);
-    return is_fine(s, code);
+static void take_deletion(void *ctx, const msgpack_object *result)
+{
+    struct deletion *d = ctx;
+
+    d->count += rpc_uint(rpc_member(result, "deleted"), 0);
+    d->more = rpc_is_true(rpc_member(result, "more"));
 }
 
-static bool drop(struct copy_side *side, const char *path, uint64_t *deleted)
+static bool drop_tree(struct copy_cluster *s, const char *path, uint64_t *deleted)
+{
+    struct deletion d = { .more = true };
+    int code = 0;
+
+    while (code == 0 && d.more) {
+        struct ask a;
+
+        ask_init(&a, s->o, METHOD_DELETE_TREE, true);
+        a.args_count = 1;
+        pack_cstr(&a.params, path);
+        ask_option(&a, "partly");
+        pack_bool(&a.options, true);
+        code = send_once(s, &a, take_deletion, &d);
+    }
+    *deleted += d.count;
+    return code == ERR_NO_NODE || check(s, code);
+}
+
+/* Usually all nodes are leaves, and one transaction deletes them. */
+static bool drop(struct copy_side *side, const char *const *paths, size_t count,
+                 uint64_t *deleted)
 {
     struct copy_cluster *s = self_of(side);
-    uint64_t count = 0;
-    const int code = tl_delete_tree(s->client, path, NULL, &count);
+    struct ask a;
 
-    *deleted += count;
-    return code == TL_NO_NODE || is_fine(s, code);
+    begin_multi(s, &a, count);
+    for (size_t i = count; i-- > 0;) begin_op(&a.params, "delete", paths[i], 0);
+    const int code = send_once(s, &a, NULL, NULL);
+
+    if (code == 0) *deleted += count;
+    if (code != ERR_NOT_EMPTY && code != ERR_NO_NODE) return check(s, code);
+    if (count == 1) return drop_tree(s, paths[0], deleted);
+    return drop(side, paths + count / 2, count - count / 2, deleted) &&
+           drop(side, paths, count / 2, deleted);
 }
 
 /* --- the side --- */
 
 bool copy_cluster_open(struct copy_cluster *s, const struct options *o)
 {
-    const tl_options options = { .servers = o->servers,
-                                 .timeout_ms = o->timeout_ms,
-                                 .session_timeout_ms = SESSION_MS };
-
-    *s = (struct copy_cluster){ .side = { .names = names,
-                                          .read = read_nodes,
+    *s = (struct copy_cluster){ .side = { .read = read_nodes,
+                                          .list = list_nodes,
                                           .write = write_changes,
-                                          .count_on = count_on,
                                           .drop = drop,
-                                          .path_max = PATH_BYTES_MAX },
+                                          .path_max = PATH_BYTES_MAX,
+                                          .restores = true },
                                 .o = o };
-    copy_acls_init(&s->lists);
-    return is_fine(s, tl_connect(&options, &s->client));
+    return check(s, remote_open(&s->remote, o, SESSION_MS));
 }
 
 void copy_cluster_close(struct copy_cluster *s)
 {
-    tl_close(s->client);
-    copy_acls_fini(&s->lists);
+    remote_close(&s->remote);
+}
+
+void copy_cluster_wait(struct copy_cluster *s, uint64_t duration_ms)
+{
+    const uint64_t until_ms = clock_now_ms() + duration_ms;
+    struct pollfd fd;
+
+    while (clock_now_ms() < until_ms) remote_poll(&s->remote, &fd, 1, until_ms);
 }

@@ -2,18 +2,20 @@
 #ifndef CLI_IMPORT_EXPORT_COPY_CLUSTER_H
 #define CLI_IMPORT_EXPORT_COPY_CLUSTER_H
 
-#include "cli/import_export/copy_acls.h"
+#include "cli/common/remote.h"
+#include "cli/import_export/copy_side.h"
 
 struct copy_cluster {
     struct copy_side side; /* the first member */
     const struct options *o;
-    tl_client *client;
-    struct copy_acls lists;
-    bool is_marked;
+    struct remote remote;
 };
 
-/* On failure, returns false and sets s->side.status to the exit status. */
+/* On failure, returns false and sets s->side.status. Close the cluster only after success. */
 bool copy_cluster_open(struct copy_cluster *s, const struct options *o);
 void copy_cluster_close(struct copy_cluster *s);
+
+/* Sleeps, and keeps the session alive meanwhile. */
+void copy_cluster_wait(struct copy_cluster *s, uint64_t duration_ms);
 
 #endif

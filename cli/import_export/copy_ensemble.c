@@ -1,15 +1,20 @@
 #include "cli/import_export/copy_ensemble.h"
 
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "cli/common/report.h"
-#include "core/client/tidelock.h"
+#include "core/base/errors.h"
+#include "core/base/escape.h"
 
 enum {
     ALL_PERMISSIONS = 31,
-    REQUEST_BYTES =
-        0xfffff, /* that a server takes, unless jute.maxbuffer is raised there */
+    REQUEST_BYTES = 0xfffff, /* the default of jute.maxbuffer */
+    MULTI_OPS = 1000,        /* that advance a version or a counter together */
+    OP_BYTES = 64,           /* of one of them, without its path and data */
+    SLOW_COUNTER = 100000, /* Advancing a counter this far takes long enough to mention. */
+    WATCH_RECURSIVE = 1,
 };
 
 static struct copy_ensemble *self_of(struct copy_side *s)
@@ -20,13 +25,15 @@ static struct copy_ensemble *self_of(struct copy_side *s)
 static bool lost(struct copy_ensemble *s)
 {
     if (s->side.status == 0)
-        s->side.status = report_error(s->o->command, TL_UNREACHABLE, s->client.why);
+        s->side.status = report_error(
+            s->o->command, s->client.rejected ? ERR_NOT_PERMITTED : ERR_UNREACHABLE,
+            s->client.link.why);
     return false;
 }
 
 static bool refused(struct copy_ensemble *s, const char *path, int status, const char *why)
 {
-    report_note(s->o->command, "%s: %s", path, why);
+    report_note(s->o->command, "%s: %s", escape_text(bytes_str(path)).text, why);
     s->side.status = status;
     return false;
 }
@@ -63,37 +70,59 @@ static bool failed(struct copy_ensemble *s, const char *path, int error)
 
 /* --- reading --- */
 
-static bool names(struct copy_side *side, const char *folder, struct buf *all)
+static bool malformed(struct copy_ensemble *s, const char *path)
 {
-    struct copy_ensemble *s = self_of(side);
+    return refused(s, path, CLI_FAILED, "ZooKeeper's response is malformed");
+}
+
+static bool take_names(struct copy_ensemble *s, struct copy_node *n)
+{
     struct reader r;
     struct bytes name;
     int error;
 
-    zookeeper_client_send_path(&s->client, JUTE_GET_CHILDREN, bytes_str(folder));
     if (!zookeeper_client_receive(&s->client, &error, &r)) return lost(s);
-    if (error == JUTE_NO_NODE) return true; /* it went meanwhile */
-    if (error != JUTE_OK) return failed(s, folder, error);
+    if (error == JUTE_NO_NODE) return true; /* It was deleted meanwhile. */
+    if (error != JUTE_OK) return failed(s, n->path, error);
     struct jute_list list = jute_strings(&r);
+
+    if (r.bad) return malformed(s, n->path);
     while (jute_string_next(&list, &name)) {
-        buf_put_bytes_raw(all, name);
-        buf_put_u8(all, '\0');
+        if (name.len == 0 || memchr(name.ptr, '\0', name.len) != NULL)
+            return malformed(s, n->path);
+        buf_put_bytes_raw(&n->names, name);
+        buf_put_u8(&n->names, '\0');
+    }
+    return true;
+}
+
+static bool list_nodes(struct copy_side *side, struct copy_node *nodes, size_t count)
+{
+    struct copy_ensemble *s = self_of(side);
+
+    for (size_t i = 0; i < count; i++) {
+        if (!nodes[i].wants_names) continue;
+        zookeeper_client_send_path(&s->client, JUTE_GET_CHILDREN, bytes_str(nodes[i].path));
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (nodes[i].wants_names && !take_names(s, &nodes[i])) return false;
     }
     return true;
 }
 
 static void take_stat(struct copy_node *n, struct reader *r)
 {
-    n->czxid = (uint64_t) jute_long(r);
-    (void) read_raw(r, 24); /* mzxid, ctime, mtime */
-    (void) jute_int(r);
+    (void) read_raw(r, 16); /* czxid, mzxid */
+    n->ctime = jute_long(r);
+    n->mtime = jute_long(r);
+    n->version = jute_int(r);
     const int32_t cversion = jute_int(r);
+
     n->aversion = jute_int(r);
-    n->passes = jute_long(r) != 0;
-    (void) jute_int(r);
-    const int32_t children = jute_int(r);
-    n->has_children = children > 0;
-    n->counted = ((uint64_t) (uint32_t) cversion + (uint32_t) children) / 2;
+    n->ephemeral = jute_long(r) != 0;
+    (void) jute_int(r); /* dataLength */
+    n->children = (uint32_t) jute_int(r);
+    n->sequence = copy_sequence_of(cversion, n->children);
 }
 
 /* A list as it is kept: empty if it is open to all. Who has no right to administer a node
@@ -106,13 +135,13 @@ static void take_list(struct copy_node *n, struct reader *r)
     struct jute_acl a = { 0 };
 
     if (r->bad || list.count <= 0) {
-        n->closed = true;
+        n->unreadable = true;
         return;
     }
     buf_put(&n->acl, begin.at, (size_t) (r->at - begin.at));
     while (jute_acl_next(&list, &a)) {
-        n->closed |= bytes_equal(a.scheme, BYTES_LIT("digest")) && a.id.len > 2 &&
-                     memcmp(a.id.ptr + a.id.len - 2, ":x", 2) == 0;
+        n->unreadable |= bytes_equal(a.scheme, BYTES_LIT("digest")) && a.id.len > 2 &&
+                         memcmp(a.id.ptr + a.id.len - 2, ":x", 2) == 0;
     }
     if (alone && bytes_equal(a.scheme, BYTES_LIT("world")) &&
         a.permissions == ALL_PERMISSIONS)
@@ -125,17 +154,24 @@ static bool take_node(struct copy_ensemble *s, struct copy_node *n)
     int error;
 
     if (!zookeeper_client_receive(&s->client, &error, &r)) return lost(s);
-    n->closed = error == JUTE_NO_AUTH;
+    /* No other error may look like a missing node, which a mirror would delete. */
+    if (error != JUTE_OK && error != JUTE_NO_NODE && error != JUTE_NO_AUTH) {
+        return failed(s, n->path, error);
+    }
+    n->unreadable = error == JUTE_NO_AUTH;
     n->exists = error == JUTE_OK;
     if (n->exists) {
         const struct bytes data = jute_bytes(&r);
         n->null = data.ptr == NULL;
         buf_put_bytes_raw(&n->data, data);
         take_stat(n, &r);
+        if (r.bad) return malformed(s, n->path);
     }
     if (!zookeeper_client_receive(&s->client, &error, &r)) return lost(s);
     if (error == JUTE_OK) take_list(n, &r);
-    if (error == JUTE_NO_NODE) n->exists = false; /* it has just gone */
+    else if (error == JUTE_NO_NODE) n->exists = false; /* It was deleted meanwhile. */
+    else if (error == JUTE_NO_AUTH) n->unreadable = true;
+    else return failed(s, n->path, error);
     return true;
 }
 
@@ -167,15 +203,6 @@ static void put_list(struct buf *body, const struct copy_node *n)
     jute_put_bytes(body, BYTES_LIT("anyone"));
 }
 
-static void put_data(struct buf *body, const struct copy_node *n)
-{
-    struct bytes data = buf_bytes(&n->data);
-
-    if (data.len == 0) data = BYTES_LIT("");
-    if (n->null) data = (struct bytes){ 0 };
-    jute_put_bytes(body, data);
-}
-
 /* Flags or version, which stand last. */
 static int32_t number_of(int32_t op)
 {
@@ -183,14 +210,19 @@ static int32_t number_of(int32_t op)
     return op == JUTE_CREATE_CONTAINER ? JUTE_CONTAINER : -1;
 }
 
+static void put_request(struct buf *body, int32_t op, const struct copy_node *n)
+{
+    jute_put_bytes(body, bytes_str(n->path));
+    if (op != JUTE_SET_ACL && op != JUTE_DELETE) jute_put_bytes(body, copy_node_data(n));
+    if (op != JUTE_SET_DATA && op != JUTE_DELETE) put_list(body, n);
+    jute_put_int(body, number_of(op));
+}
+
 static bool ask(struct copy_ensemble *s, int32_t op, const struct copy_node *n)
 {
     struct buf body = { 0 };
 
-    jute_put_bytes(&body, bytes_str(n->path));
-    if (op != JUTE_SET_ACL) put_data(&body, n);
-    if (op != JUTE_SET_DATA) put_list(&body, n);
-    jute_put_int(&body, number_of(op));
+    put_request(&body, op, n);
     const bool fits = body.len + 8 <= REQUEST_BYTES;
     if (fits) zookeeper_client_send(&s->client, op, buf_bytes(&body));
     buf_fini(&body);
@@ -208,6 +240,104 @@ static bool ask_change(struct copy_ensemble *s, const struct copy_change *change
     }
     return (!change->data || ask(s, JUTE_SET_DATA, change->from)) &&
            (!change->acl || ask(s, JUTE_SET_ACL, change->from));
+}
+
+/* Some writes take longer than the timeout of the cluster's session. */
+static void keep_session(struct copy_ensemble *s)
+{
+    struct pollfd fd;
+
+    remote_poll(s->cluster, &fd, 1, 0);
+}
+
+static void put_op(struct buf *body, int32_t op, const struct copy_node *n)
+{
+    jute_put_head(body, op, false, -1);
+    put_request(body, op, n);
+}
+
+/* Sends the operations in `body`, which it frees. `error` is that of the one that failed. */
+static bool run_multi(struct copy_ensemble *s, struct buf *body, int *error)
+{
+    struct reader r;
+
+    jute_put_head(body, -1, true, -1);
+    zookeeper_client_send(&s->client, JUTE_MULTI, buf_bytes(body));
+    buf_fini(body);
+    if (!zookeeper_client_receive(&s->client, error, &r)) return lost(s);
+    while (*error == JUTE_OK) {
+        const struct jute_head head = jute_head_read(&r);
+
+        if (r.bad || head.done || head.type != -1) break;
+        *error = jute_int(&r);
+    }
+    return true;
+}
+
+/* How many of `wanted` operations on `path` fit into a multi that has `used` other bytes. */
+static uint32_t ops_that_fit(const char *path, size_t used, uint32_t wanted)
+{
+    const size_t each = strlen(path) + OP_BYTES;
+    const size_t fit = used + each < REQUEST_BYTES ? (REQUEST_BYTES - used) / each : 1;
+    const uint32_t most = fit < MULTI_OPS ? (uint32_t) fit : MULTI_OPS;
+
+    return wanted < most ? wanted : most;
+}
+
+/* Each multi ends with the real data, so no reader sees the null data before it. */
+static bool advance_version(struct copy_ensemble *s, const struct copy_change *change)
+{
+    const struct copy_node *n = change->from, empty = { .path = n->path, .null = true };
+    int error = JUTE_OK;
+
+    for (uint32_t left = change->extra_writes; left > 0 && error == JUTE_OK;) {
+        const uint32_t count = ops_that_fit(n->path, n->data.len, left);
+        struct buf body = { 0 };
+
+        for (uint32_t i = 1; i < count; i++) put_op(&body, JUTE_SET_DATA, &empty);
+        put_op(&body, JUTE_SET_DATA, n);
+        if (!run_multi(s, &body, &error)) return false;
+        keep_session(s);
+        left -= count;
+    }
+    if (error != JUTE_NO_AUTH) return error == JUTE_OK || failed(s, n->path, error);
+    report_note(s->o->command,
+                "%s: the version is not preserved, because the ACL denies writes",
+                escape_text(bytes_str(n->path)).text);
+    return true;
+}
+
+/* Creates and deletes a child for each missing number. */
+static bool advance_sequence(struct copy_ensemble *s, const struct copy_change *change)
+{
+    const char *parent = change->from->path;
+    uint32_t left = change->sequence - change->to->sequence;
+    struct buf path = { 0 };
+    int error = JUTE_OK;
+    bool ok = true;
+
+    if (left >= SLOW_COUNTER) {
+        report_note(s->o->command,
+                    "%s: advancing the sequence counter by %u, one number at a time",
+                    escape_text(bytes_str(parent)).text, (unsigned) left);
+    }
+    buf_printf(&path, "%s/.export%c", strcmp(parent, "/") == 0 ? "" : parent, '\0');
+    const struct copy_node child = { .path = (const char *) path.ptr, .null = true };
+
+    while (ok && left > 0 && error == JUTE_OK) {
+        const uint32_t count = (ops_that_fit(child.path, 2 * path.len, 2 * left) + 1) / 2;
+        struct buf body = { 0 };
+
+        for (uint32_t i = 0; i < count; i++) {
+            put_op(&body, JUTE_CREATE, &child);
+            put_op(&body, JUTE_DELETE, &child);
+        }
+        ok = run_multi(s, &body, &error);
+        keep_session(s);
+        left -= count;
+    }
+    buf_fini(&path);
+    return ok && (error == JUTE_OK || failed(s, parent, error));
 }
 
 static bool write_changes(struct copy_side *side, const struct copy_change *changes,
@@ -229,100 +359,95 @@ static bool write_changes(struct copy_side *side, const struct copy_change *chan
             if (error != JUTE_OK) return failed(s, c->from->path, error);
         }
     }
+    for (size_t i = 0; i < count; i++) {
+        if (!advance_version(s, &changes[i]) || !advance_sequence(s, &changes[i]))
+            return false;
+    }
     return true;
 }
 
-static void ask_delete(struct copy_ensemble *s, const char *path)
+static bool drop_tree(struct copy_ensemble *s, const char *path, uint64_t *deleted)
+{
+    struct copy_node n = { .path = path, .wants_names = true };
+    bool ok = list_nodes(&s->side, &n, 1);
+    struct reader r;
+    int error;
+
+    for (struct bytes rest = buf_bytes(&n.names); ok && rest.len > 0;) {
+        struct buf child = { 0 };
+
+        buf_printf(&child, "%s/%s%c", path, (const char *) bytes_cut(&rest, '\0').ptr,
+                   '\0');
+        ok = drop_tree(s, (const char *) child.ptr, deleted);
+        buf_fini(&child);
+    }
+    buf_fini(&n.names);
+    if (!ok || !ask(s, JUTE_DELETE, &n)) return false;
+    if (!zookeeper_client_receive(&s->client, &error, &r)) return lost(s);
+    keep_session(s);
+    *deleted += error == JUTE_OK;
+    return error == JUTE_OK || error == JUTE_NO_NODE || failed(s, path, error);
+}
+
+static bool drop(struct copy_side *side, const char *const *paths, size_t count,
+                 uint64_t *deleted)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (!drop_tree(self_of(side), paths[i], deleted)) return false;
+    }
+    return true;
+}
+
+/* --- following --- */
+
+bool copy_ensemble_watch(struct copy_ensemble *s, const char *top)
 {
     struct buf body = { 0 };
-
-    jute_put_bytes(&body, bytes_str(path));
-    jute_put_int(&body, -1);
-    zookeeper_client_send(&s->client, JUTE_DELETE, buf_bytes(&body));
-    buf_fini(&body);
-}
-
-static bool count_on(struct copy_side *side, const char *folder, size_t count)
-{
-    struct copy_ensemble *s = self_of(side);
-    const size_t size = strlen(folder) + sizeof "/.export";
-    struct copy_node n = { .path = mem_alloc(size), .null = true };
-    bool fine = true;
     struct reader r;
+    int error;
 
-    snprintf(n.path, size, "%s/.export", strcmp(folder, "/") == 0 ? "" : folder);
-    for (size_t i = 0; i < count; i++) {
-        (void) ask(s, JUTE_CREATE, &n);
-        ask_delete(s, n.path);
-    }
-    for (size_t i = 0; i < 2 * count && fine; i++) {
-        int error;
-        fine = zookeeper_client_receive(&s->client, &error, &r) || lost(s);
-        if (fine && error != JUTE_OK) fine = failed(s, n.path, error);
-    }
-    free(n.path);
-    return fine;
+    jute_put_bytes(&body, bytes_str(top));
+    jute_put_int(&body, WATCH_RECURSIVE);
+    zookeeper_client_send(&s->client, JUTE_ADD_WATCH, buf_bytes(&body));
+    buf_fini(&body);
+    if (!zookeeper_client_receive(&s->client, &error, &r)) return lost(s);
+    if (error != JUTE_UNIMPLEMENTED) return error == JUTE_OK || failed(s, top, error);
+    return refused(
+        s, top, CLI_FAILED,
+        "--follow requires ZooKeeper 3.6 or later; repeat the import without it");
 }
 
-/* Parents before their children; deleted from the end. */
-static bool list_all(struct copy_ensemble *s, const char *path, struct buf *all)
+bool copy_ensemble_changes_take(struct copy_ensemble *s, struct buf *paths)
 {
-    buf_put(all, path, strlen(path) + 1);
-    for (size_t at = 0; at < all->len;) {
-        char *folder = strdup((const char *) all->ptr + at);
-        struct buf below = { 0 };
-        const bool fine = names(&s->side, folder, &below);
-        const char *name = (const char *) below.ptr;
-
-        for (const char *end = name + below.len; name != end; name += strlen(name) + 1) {
-            buf_put(all, folder, strlen(folder));
-            buf_put_u8(all, '/');
-            buf_put(all, name, strlen(name) + 1);
-        }
-        at += strlen(folder) + 1;
-        free(folder);
-        buf_fini(&below);
-        if (!fine) return false;
-    }
+    if (!zookeeper_client_sync(&s->client)) return lost(s);
+    *paths = s->client.changed;
+    s->client.changed = (struct buf){ 0 };
     return true;
-}
-
-static bool drop(struct copy_side *side, const char *path, uint64_t *deleted)
-{
-    struct copy_ensemble *s = self_of(side);
-    struct buf all = { 0 };
-    bool fine = list_all(s, path, &all);
-
-    for (size_t end = all.len; fine && end > 0;) {
-        size_t begin = end - 1;
-        struct reader r;
-        int error;
-
-        while (begin > 0 && all.ptr[begin - 1] != '\0') begin--;
-        const char *one = (const char *) all.ptr + begin;
-        ask_delete(s, one);
-        fine = zookeeper_client_receive(&s->client, &error, &r) || lost(s);
-        if (fine && error != JUTE_OK && error != JUTE_NO_NODE) fine = failed(s, one, error);
-        *deleted += fine && error == JUTE_OK;
-        end = begin;
-    }
-    buf_fini(&all);
-    return fine;
 }
 
 /* --- the side --- */
 
 bool copy_ensemble_open(struct copy_ensemble *s, const struct options *o,
-                        const char *servers)
+                        const struct zookeeper_address *address)
 {
-    *s = (struct copy_ensemble){ .side = { .names = names,
-                                           .read = read_nodes,
+    *s = (struct copy_ensemble){ .side = { .read = read_nodes,
+                                           .list = list_nodes,
                                            .write = write_changes,
-                                           .count_on = count_on,
                                            .drop = drop,
-                                           .path_max = REQUEST_BYTES / 2 },
-                                 .o = o };
-    return zookeeper_client_open(&s->client, servers) || lost(s);
+                                           .path_max = REQUEST_BYTES / 4 },
+                                 .o = o,
+                                 .address = address };
+    return zookeeper_client_open(&s->client, address, 0) || lost(s);
+}
+
+bool copy_ensemble_reconnect(struct copy_ensemble *s)
+{
+    const int64_t zxid = s->client.zxid;
+
+    zookeeper_client_close(&s->client);
+    if (!zookeeper_client_open(&s->client, s->address, zxid)) return false;
+    s->side.status = 0;
+    return true;
 }
 
 void copy_ensemble_close(struct copy_ensemble *s)

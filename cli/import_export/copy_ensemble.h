@@ -1,20 +1,33 @@
-/* copy_ensemble.h -- a ZooKeeper ensemble as the source or destination of a copy. */
+/* copy_ensemble.h -- a ZooKeeper ensemble as the source or destination of a copy.
+ *
+ * Unless noted otherwise, a function that fails prints the error and sets s->side.status, which
+ * is CLI_UNREACHABLE if the connection was lost. */
 #ifndef CLI_IMPORT_EXPORT_COPY_ENSEMBLE_H
 #define CLI_IMPORT_EXPORT_COPY_ENSEMBLE_H
 
-#include "cli/import_export/copy_tree.h"
+#include "cli/common/remote.h"
+#include "cli/import_export/copy_side.h"
 #include "cli/import_export/zookeeper_client.h"
 
 struct copy_ensemble {
     struct copy_side side; /* the first member */
     const struct options *o;
+    const struct zookeeper_address *address;
     struct zookeeper_client client;
+    struct remote
+        *cluster; /* the other side; set it before writing, to keep its session alive */
 };
 
-/* `servers` is as for zookeeper_client_open(). On failure, returns false and sets
- * s->side.status to the exit status. */
 bool copy_ensemble_open(struct copy_ensemble *s, const struct options *o,
-                        const char *servers);
+                        const struct zookeeper_address *address);
+/* Opens a new session, without the watch. Clears s->side.status, or fails silently. */
+bool copy_ensemble_reconnect(struct copy_ensemble *s);
 void copy_ensemble_close(struct copy_ensemble *s);
+
+/* From now on, records the paths within `top` that are created, written or deleted. */
+bool copy_ensemble_watch(struct copy_ensemble *s, const char *top);
+/* Moves these paths into the empty `paths`, each terminated by NUL. They include every change that
+ * the ensemble had acknowledged before the call. */
+bool copy_ensemble_changes_take(struct copy_ensemble *s, struct buf *paths);
 
 #endif

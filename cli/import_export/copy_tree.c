@@ -1,349 +1,415 @@
 #include "cli/import_export/copy_tree.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "cli/common/clock.h"
 #include "cli/common/report.h"
-#include "core/client/tidelock.h"
+#include "cli/import_export/copy_compare.h"
+#include "core/base/errors.h"
+#include "core/base/escape.h"
 
 enum {
-    SOME = 100,             /* children that are asked about together */
-    SOME_BYTES = 256 << 10, /* of their data that are written together, or a single one */
-    DIGITS = 10,            /* of a sequence number */
-    NUMBERS = 500,          /* that are counted together */
+    WRITE_BYTES = 256 << 10, /* are written together, or a single larger node */
+    DIFFERENCES_PRINTED_MAX = 100,
+    PROGRESS_MS = 1000,
 };
 
-struct copy {
-    const struct options *o;
-    struct copy_side *from, *to;
-    struct buf folders; /* still to come, each ended by a zero byte */
-    size_t next;
-    struct copy_node some[SOME], there[SOME];
-    size_t count;
-    uint64_t created, changed, same, deleted, passing, listed, closed, too_long;
-    uint64_t told_ms;
-    bool failed; /* and told */
+struct copy_batch {
+    struct buf paths; /* which the nodes borrow */
+    struct copy_node from[COPY_BATCH_NODES], to[COPY_BATCH_NODES];
+    struct copy_change changes[COPY_BATCH_NODES];
+    const char *drops[COPY_BATCH_NODES];
+    size_t count, changes_count, drops_count;
 };
 
-static void tell_progress(struct copy *c)
+int copy_status(const struct copy *c)
+{
+    return c->from->status != 0 ? c->from->status : c->to->status;
+}
+
+static void print_progress(struct copy *c, const struct copy_counts *n)
 {
     const uint64_t now_ms = clock_now_ms();
 
-    if (now_ms - c->told_ms < 1000) return;
-    c->told_ms = now_ms;
+    if (now_ms - c->progress_ms < PROGRESS_MS) return;
+    c->progress_ms = now_ms;
     if (!options_given(c->o, FLAG_PROGRESS) && !isatty(STDERR_FILENO)) return;
-    report_note(c->o->command, "%llu created, %llu changed, %llu as they were",
-                (unsigned long long) c->created, (unsigned long long) c->changed,
-                (unsigned long long) c->same);
+    report_note(c->o->command, "%llu nodes %s",
+                (unsigned long long) (n->created + n->changed + n->same),
+                c->verifies ? "compared" : "copied or up to date");
 }
 
-/* --- names and paths --- */
+/* --- lists of paths --- */
 
-static char *path_of(const char *folder, const char *name)
-{
-    const char *parent = strcmp(folder, "/") == 0 ? "" : folder;
-    const size_t size = strlen(parent) + strlen(name) + 2;
-    char *path = mem_alloc(size);
-
-    snprintf(path, size, "%s/%s", parent, name);
-    return path;
-}
-
-/* Both services have nodes of their own. */
-static bool is_left_out(const char *folder, const char *name)
-{
-    return strcmp(folder, "/") == 0 &&
-           (strcmp(name, "zookeeper") == 0 || strcmp(name, "tidelock") == 0);
-}
-
-/* The number behind a name, if a server has counted it; -1: it has none. */
-static int64_t number_of(const char *name)
-{
-    const size_t len = strlen(name);
-    int64_t number = 0;
-
-    if (len < DIGITS) return -1;
-    for (const char *at = name + len - DIGITS; *at != '\0'; at++) {
-        if (*at < '0' || *at > '9') return -1;
-        number = 10 * number + (*at - '0');
-    }
-    return number;
-}
-
-/* --- some nodes --- */
-
-static void nodes_clear(struct copy_node *nodes, size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        buf_fini(&nodes[i].data);
-        buf_fini(&nodes[i].acl);
-        free(nodes[i].path);
-        nodes[i] = (struct copy_node){ 0 };
-    }
-}
-
-static void some_clear(struct copy *c)
-{
-    nodes_clear(c->some, c->count);
-    nodes_clear(c->there, c->count);
-    c->count = 0;
-}
-
-static bool is_taken(struct copy *c, const struct copy_node *n)
-{
-    c->closed += n->closed;
-    c->passing += n->exists && n->passes;
-    if (!n->exists || n->passes || n->closed) return false;
-    c->listed += n->acl.len > 0;
-    if (n->has_children) buf_put(&c->folders, n->path, strlen(n->path) + 1);
-    return true;
-}
-
-/* ZooKeeper's root has empty data, ours null, until somebody sets them. */
-static bool is_same_data(const struct copy_node *a, const struct copy_node *b)
-{
-    return bytes_equal(buf_bytes(&a->data), buf_bytes(&b->data)) &&
-           (a->null == b->null || strcmp(a->path, "/") == 0);
-}
-
-static struct copy_change change_of(const struct copy_node *from,
-                                    const struct copy_node *to)
-{
-    const bool data = !to->exists || !is_same_data(from, to);
-    const bool acl = to->exists ? !bytes_equal(buf_bytes(&from->acl), buf_bytes(&to->acl))
-                                : from->acl.len > 0;
-
-    return (struct copy_change){ .from = from, .to = to, .data = data, .acl = acl };
-}
-
-static void write_some(struct copy *c)
-{
-    struct copy_change changes[SOME];
-    size_t count = 0, bytes = 0;
-
-    for (size_t i = 0; i < c->count && !c->failed; i++) {
-        if (!is_taken(c, &c->some[i])) continue;
-        const struct copy_change change = change_of(&c->some[i], &c->there[i]);
-        if (!change.data && !change.acl) {
-            c->same++;
-            continue;
-        }
-        *(change.to->exists ? &c->changed : &c->created) += 1;
-        if (count > 0 && bytes + c->some[i].data.len > SOME_BYTES) {
-            c->failed = !c->to->write(c->to, changes, count);
-            count = bytes = 0;
-        }
-        changes[count++] = change;
-        bytes += c->some[i].data.len + c->some[i].acl.len;
-    }
-    if (count > 0 && !c->failed) c->failed = !c->to->write(c->to, changes, count);
-}
-
-static void take_some(struct copy *c)
-{
-    for (size_t i = 0; i < c->count; i++) c->there[i].path = strdup(c->some[i].path);
-    if (!c->failed && c->count > 0) {
-        c->failed = !c->from->read(c->from, c->some, c->count) ||
-                    !c->to->read(c->to, c->there, c->count);
-    }
-    write_some(c);
-    some_clear(c);
-    tell_progress(c);
-}
-
-static void add_node(struct copy *c, char *path)
-{
-    if (strlen(path) > c->to->path_max) {
-        c->too_long++;
-        free(path);
-        return;
-    }
-    c->some[c->count++].path = path;
-    if (c->count == SOME) take_some(c);
-}
-
-static struct copy_node read_one(struct copy *c, struct copy_side *s, const char *path)
-{
-    struct copy_node n = { .path = strdup(path) };
-
-    if (!c->failed) c->failed = !s->read(s, &n, 1);
-    return n;
-}
-
-/* --- a folder --- */
-
-/* Names that are counted from now on come behind those that were counted at the source,
- * up to `newest`. A name may end in digits that nobody has counted, such as a date. */
-static void count_on(struct copy *c, const char *folder, int64_t newest)
-{
-    while (!c->failed) {
-        struct copy_node from = read_one(c, c->from, folder);
-        struct copy_node to = read_one(c, c->to, folder);
-        const uint64_t last = (uint64_t) newest + 1;
-        const uint64_t wanted = from.counted < last ? from.counted : last;
-        const uint64_t missing = wanted > to.counted ? wanted - to.counted : 0;
-
-        nodes_clear(&from, 1);
-        nodes_clear(&to, 1);
-        if (missing == 0 || c->failed) return;
-        c->failed =
-            !c->to->count_on(c->to, folder, missing < NUMBERS ? (size_t) missing : NUMBERS);
-        tell_progress(c);
-    }
-}
-
-static int compare_names(const void *a, const void *b)
+static int compare_texts(const void *a, const void *b)
 {
     return strcmp(*(const char *const *) a, *(const char *const *) b);
 }
 
-static void drop_some(struct copy *c)
+/* Sorts NUL-terminated strings and removes duplicates. A path sorts before its descendants. */
+static void sort_unique(struct buf *texts)
 {
-    if (!c->failed && c->count > 0) c->failed = !c->to->read(c->to, c->some, c->count);
-    for (size_t i = 0; i < c->count && !c->failed; i++) {
-        if (!c->some[i].exists || c->some[i].passes) continue;
-        c->failed = !c->to->drop(c->to, c->some[i].path, &c->deleted);
-    }
-    some_clear(c);
-}
-
-/* Deletes the children that the source does not have. */
-static void delete_others(struct copy *c, const char *folder, const struct buf *names)
-{
-    const char *at = (const char *) names->ptr, *end = at + names->len;
-    struct buf there = { 0 };
+    struct buf sorted = { 0 };
     size_t count = 0;
 
-    for (size_t i = 0; i < names->len; i++) count += names->ptr[i] == '\0';
-    const char **sorted = mem_zalloc((count + 1) * sizeof *sorted);
-    for (size_t i = 0; at != end; at += strlen(at) + 1) sorted[i++] = at;
-    qsort(sorted, count, sizeof *sorted, compare_names);
-    c->failed = !c->to->names(c->to, folder, &there);
-    at = (const char *) there.ptr;
-    for (end = at + there.len; at != end && !c->failed; at += strlen(at) + 1) {
-        if (is_left_out(folder, at)) continue;
-        if (bsearch(&at, sorted, count, sizeof *sorted, compare_names) != NULL) continue;
-        c->some[c->count++].path = path_of(folder, at);
-        if (c->count == SOME) drop_some(c);
+    for (size_t i = 0; i < texts->len; i++) count += texts->ptr[i] == '\0';
+    const char **all = mem_alloc((count + 1) * sizeof *all);
+
+    for (size_t i = 0, at = 0; i < count; at += strlen(all[i++]) + 1) {
+        all[i] = (const char *) texts->ptr + at;
     }
-    drop_some(c);
-    buf_fini(&there);
-    free(sorted);
+    qsort(all, count, sizeof *all, compare_texts);
+    for (size_t i = 0; i < count; i++) {
+        if (i > 0 && strcmp(all[i - 1], all[i]) == 0) continue;
+        buf_put(&sorted, all[i], strlen(all[i]) + 1);
+    }
+    free(all);
+    buf_fini(texts);
+    *texts = sorted;
 }
 
-static void copy_folder(struct copy *c, const char *folder)
+static bool is_within(const char *path, const char *top)
 {
-    struct buf names = { 0 };
-    int64_t newest = -1;
+    const size_t len = strlen(top);
 
-    c->failed = !c->from->names(c->from, folder, &names);
-    const char *at = (const char *) names.ptr, *end = at + names.len;
-    for (; at != end && !c->failed; at += strlen(at) + 1) {
-        if (is_left_out(folder, at)) continue;
-        if (number_of(at) > newest) newest = number_of(at);
-        add_node(c, path_of(folder, at));
-    }
-    take_some(c);
-    if (!c->failed && newest >= 0) count_on(c, folder, newest);
-    if (!c->failed && options_given(c->o, FLAG_MIRROR)) delete_others(c, folder, &names);
-    buf_fini(&names);
+    if (len == 1) return path[0] == '/';
+    return strncmp(path, top, len) == 0 && (path[len] == '\0' || path[len] == '/');
 }
 
-/* --- the whole --- */
-
-/* Those above `top` that are missing: empty, and open to all. */
-static void make_parents(struct copy *c, const char *top)
+/* Both services have nodes of their own. */
+static bool is_copied(const struct copy *c, const char *path)
 {
-    for (const char *slash = strchr(top + 1, '/'); slash != NULL && !c->failed;
-         slash = strchr(slash + 1, '/')) {
-        char *path = strndup(top, (size_t) (slash - top));
-        struct copy_node to = read_one(c, c->to, path);
-        const struct copy_node from = { .path = path, .null = true };
-        const struct copy_change change = { .from = &from, .to = &to, .data = true };
+    if (strcmp(c->top, "/") != 0) return is_within(path, c->top);
+    return path[0] == '/' && !is_within(path, "/zookeeper") &&
+           !is_within(path, "/tidelock");
+}
 
-        if (!c->failed && !to.exists) c->failed = !c->to->write(c->to, &change, 1);
-        nodes_clear(&to, 1);
-        free(path);
+void copy_walk_add(struct copy_walk *w, const char *path)
+{
+    buf_put(&w->queue, path, strlen(path) + 1);
+}
+
+static void add_counter(struct copy_walk *w, struct bytes path)
+{
+    const size_t size = path.len + 1;
+
+    if (w->parents.len > size) { /* Siblings follow each other, and need one entry. */
+        const uint8_t *last = w->parents.ptr + w->parents.len - size;
+
+        if (last[-1] == '\0' && memcmp(last, path.ptr, path.len) == 0) return;
+    }
+    buf_put_bytes_raw(&w->parents, path);
+    buf_put_u8(&w->parents, '\0');
+}
+
+static void add_parent(const struct copy *c, struct copy_walk *w, const char *path)
+{
+    const size_t len = (size_t) (strrchr(path, '/') - path);
+
+    if (strcmp(path, c->top) != 0) add_counter(w, bytes_of(path, len == 0 ? 1 : len));
+}
+
+void copy_walk_add_changed(const struct copy *c, struct copy_walk *w, struct bytes paths)
+{
+    while (paths.len > 0) {
+        const char *path = (const char *) bytes_cut(&paths, '\0').ptr;
+
+        if (!is_copied(c, path)) continue;
+        copy_walk_add(w, path);
+        add_parent(c, w, path);
+    }
+    sort_unique(&w->queue);
+}
+
+/* Queues the children of either side. */
+static void add_children(const struct copy *c, struct copy_walk *w, struct copy_node *from,
+                         const struct copy_node *to)
+{
+    buf_put_bytes_raw(&from->names, buf_bytes(&to->names));
+    sort_unique(&from->names);
+    for (struct bytes rest = buf_bytes(&from->names); rest.len > 0;) {
+        const size_t begin = w->queue.len;
+
+        if (strcmp(from->path, "/") != 0) buf_put_text(&w->queue, from->path);
+        buf_put_u8(&w->queue, '/');
+        buf_put_bytes_raw(&w->queue, bytes_cut(&rest, '\0'));
+        buf_put_u8(&w->queue, '\0');
+        if (!is_copied(c, (const char *) w->queue.ptr + begin)) w->queue.len = begin;
     }
 }
 
-static bool is_there(struct copy *c, const char *top)
-{
-    struct copy_node n = read_one(c, c->from, top);
-    const bool there = n.exists || n.closed;
+/* --- one node --- */
 
-    nodes_clear(&n, 1);
-    if (!c->failed && !there) {
-        c->failed = true;
-        c->from->status = report_error(c->o->command, TL_NO_NODE,
-                                       "the path does not exist at the source");
-    }
-    return !c->failed;
+static bool is_temporary(const struct copy_node *n)
+{
+    return n->exists && (n->ephemeral || n->has_ttl);
 }
 
-static int summary(const struct copy *c)
+static void print_difference(const struct copy *c, const struct copy_counts *n,
+                             const char *path, const char *what)
 {
-    struct buf text = { 0 };
-
-    buf_printf(&text,
-               c->o->json ? "{\"created\":%llu,\"changed\":%llu,\"same\":%llu,"
-                            "\"deleted\":%llu,\"ephemeral\":%llu,\"restricted\":%llu,"
-                            "\"left_out\":%llu}\n"
-                          : "%llu created, %llu changed, %llu as they were, "
-                            "%llu deleted; left out: %llu ephemeral; "
-                            "%llu with access lists\n",
-               (unsigned long long) c->created, (unsigned long long) c->changed,
-               (unsigned long long) c->same, (unsigned long long) c->deleted,
-               (unsigned long long) c->passing, (unsigned long long) c->listed,
-               (unsigned long long) (c->closed + c->too_long));
-    const int status = report_write(c->o->command, buf_bytes(&text));
-    buf_fini(&text);
-    if (c->too_long > 0) {
-        report_note(c->o->command,
-                    "%llu paths were skipped because they are longer than %zu bytes",
-                    (unsigned long long) c->too_long, c->to->path_max);
-    }
-    if (c->closed > 0) {
-        report_note(c->o->command,
-                    "%llu nodes and their descendants were skipped because their ACLs "
-                    "cannot be read in full. Set TIDELOCK_ZOOKEEPER_AUTH to the "
-                    "NAME:PASSWORD of ZooKeeper's super user, or of a user with the "
-                    "ADMIN permission on these nodes, and run the command again",
-                    (unsigned long long) c->closed);
-        return CLI_NOT_PERMITTED;
-    }
-    return c->too_long > 0 ? CLI_FAILED : status;
+    if (n->created + n->changed + n->deleted > DIFFERENCES_PRINTED_MAX) return;
+    report_note(c->o->command, "%s: %s", escape_text(bytes_str(path)).text, what);
 }
 
-int copy_tree(const struct options *o, struct copy_side *from, struct copy_side *to,
-              const char *top)
+static void verify_node(const struct copy *c, struct copy_counts *n, struct copy_node *from,
+                        struct copy_node *to)
 {
-    struct copy *c = mem_zalloc(sizeof *c);
-    int status;
+    struct buf fields = { 0 };
 
-    c->o = o;
-    c->from = from;
-    c->to = to;
-    if (is_there(c, top)) {
-        make_parents(c, top);
-        add_node(c, strdup(top));
-        take_some(c);
-    }
-    while (!c->failed && c->next < c->folders.len) {
-        char *folder = strdup((const char *) c->folders.ptr + c->next);
-        c->next += strlen(folder) + 1;
-        copy_folder(c, folder);
-        free(folder);
-    }
-    if (c->failed) {
-        status = from->status != 0 ? from->status : to->status;
+    if (!to->exists) {
+        n->created++;
+        print_difference(c, n, from->path, "is missing in Tidelock");
+        from->wants_names = false;
+    } else if (copy_list_differences(from, to, &fields)) {
+        n->changed++;
+        print_difference(c, n, from->path, (const char *) fields.ptr);
     } else {
-        status = summary(c);
+        n->same++;
     }
-    some_clear(c);
-    buf_fini(&c->folders);
-    free(c);
-    return status;
+    buf_fini(&fields);
+}
+
+static void plan_node(const struct copy *c, struct copy_walk *w, struct copy_batch *b,
+                      const struct copy_node *from, const struct copy_node *to)
+{
+    struct copy_change change = copy_change_of(from, to, c->to->restores, c->mirrors);
+    const bool differs = copy_change_is_needed(&change, c->to->restores);
+
+    if (!w->writes_counters) {
+        *(!to->exists ? &w->counts.created
+          : differs   ? &w->counts.changed
+                      : &w->counts.same) += 1;
+        w->counts.other_version += !c->to->restores && !copy_change_keeps_versions(&change);
+        if (!to->exists) add_parent(c, w, from->path);
+        if (from->children > 0 && change.sequence != to->sequence) {
+            add_counter(w, bytes_str(from->path));
+            change.sequence = to->sequence;
+        }
+    }
+    if (copy_change_is_needed(&change, c->to->restores)) {
+        b->changes[b->changes_count++] = change;
+    }
+}
+
+/* The source has no persistent node at this path. */
+static void visit_absent(const struct copy *c, struct copy_walk *w, struct copy_batch *b,
+                         const struct copy_node *to)
+{
+    if (!c->mirrors || !to->exists || is_temporary(to)) return;
+    if (c->verifies) {
+        w->counts.deleted++;
+        print_difference(c, &w->counts, to->path, "exists only in Tidelock");
+    } else {
+        add_parent(c, w, to->path);
+        b->drops[b->drops_count++] = to->path;
+    }
+}
+
+static void visit(struct copy *c, struct copy_walk *w, struct copy_batch *b, size_t i)
+{
+    struct copy_node *from = &b->from[i], *to = &b->to[i];
+    struct copy_counts *n = &w->counts;
+
+    if (is_temporary(from)) {
+        *(from->ephemeral ? &n->ephemeral : &n->ttl) += 1;
+        visit_absent(c, w, b, to);
+    } else if (from->unreadable || to->unreadable) {
+        n->unreadable++;
+    } else if (!from->exists) {
+        visit_absent(c, w, b, to);
+    } else if (is_temporary(to)) {
+        n->occupied++;
+    } else {
+        n->with_acl += from->acl.len > 0;
+        from->wants_names = w->deep && from->children > 0;
+        to->wants_names = w->deep && c->mirrors && to->children > 0;
+        if (c->verifies) verify_node(c, n, from, to);
+        else plan_node(c, w, b, from, to);
+    }
+}
+
+/* A node that was created or deleted meanwhile is left to its event, or to the next copy. */
+static void visit_counter(struct copy *c, struct copy_walk *w, struct copy_batch *b,
+                          size_t i)
+{
+    const struct copy_node *from = &b->from[i], *to = &b->to[i];
+
+    if (!from->exists || from->unreadable || is_temporary(from)) return;
+    if (!to->exists || to->unreadable || is_temporary(to)) return;
+    plan_node(c, w, b, from, to);
+}
+
+/* --- one batch --- */
+
+static void node_fini(struct copy_node *n)
+{
+    buf_fini(&n->data);
+    buf_fini(&n->acl);
+    buf_fini(&n->names);
+}
+
+static void batch_free(struct copy_batch *b)
+{
+    for (size_t i = 0; i < b->count; i++) {
+        node_fini(&b->from[i]);
+        node_fini(&b->to[i]);
+    }
+    buf_fini(&b->paths);
+    free(b);
+}
+
+static struct copy_batch *batch_take(const struct copy *c, struct copy_walk *w)
+{
+    struct copy_batch *b = mem_zalloc(sizeof *b);
+
+    while (b->count < COPY_BATCH_NODES && w->next < w->queue.len) {
+        const char *path = (const char *) w->queue.ptr + w->next;
+        const size_t len = strlen(path);
+
+        w->next += len + 1;
+        if (len > c->to->path_max) {
+            w->counts.too_long += !w->writes_counters;
+        } else {
+            buf_put(&b->paths, path, len + 1);
+            b->count++;
+        }
+    }
+    for (size_t i = 0, at = 0; i < b->count; at += strlen(b->to[i++].path) + 1) {
+        b->from[i].path = b->to[i].path = (const char *) b->paths.ptr + at;
+    }
+    if (w->next > w->queue.len / 2) {
+        buf_drop(&w->queue, w->next);
+        w->next = 0;
+    }
+    return b;
+}
+
+static bool batch_write(struct copy *c, const struct copy_batch *b)
+{
+    size_t first = 0, bytes = 0;
+
+    for (size_t i = 0; i < b->changes_count; i++) {
+        const struct copy_node *n = b->changes[i].from;
+        const size_t size = n->data.len + n->acl.len + 2 * strlen(n->path);
+
+        if (i > first && bytes + size > WRITE_BYTES) {
+            if (!c->to->write(c->to, &b->changes[first], i - first)) return false;
+            first = i;
+            bytes = 0;
+        }
+        bytes += size;
+    }
+    return first == b->changes_count ||
+           c->to->write(c->to, &b->changes[first], b->changes_count - first);
+}
+
+static bool batch_run(struct copy *c, struct copy_walk *w, struct copy_batch *b)
+{
+    if (!c->from->read(c->from, b->from, b->count)) return false;
+    if (!c->to->read(c->to, b->to, b->count)) return false;
+    for (size_t i = 0; i < b->count; i++) {
+        if (w->writes_counters) visit_counter(c, w, b, i);
+        else visit(c, w, b, i);
+    }
+    if (b->drops_count > 0 &&
+        !c->to->drop(c->to, b->drops, b->drops_count, &w->counts.deleted)) {
+        return false;
+    }
+    if (!batch_write(c, b)) return false;
+    w->has_written |= b->changes_count + b->drops_count > 0;
+    if (!c->from->list(c->from, b->from, b->count)) return false;
+    if (!c->to->list(c->to, b->to, b->count)) return false;
+    for (size_t i = 0; i < b->count; i++) {
+        if (b->from[i].wants_names || b->to[i].wants_names) {
+            add_children(c, w, &b->from[i], &b->to[i]);
+        }
+    }
+    return true;
+}
+
+/* --- a walk --- */
+
+bool copy_walk_is_done(const struct copy_walk *w)
+{
+    return w->next == w->queue.len && w->parents.len == 0;
+}
+
+bool copy_walk_step(struct copy *c, struct copy_walk *w)
+{
+    if (w->next == w->queue.len) {
+        sort_unique(&w->parents);
+        buf_put_bytes_raw(&w->queue, buf_bytes(&w->parents));
+        buf_clear(&w->parents);
+        w->writes_counters = true;
+    }
+    struct copy_batch *b = batch_take(c, w);
+    const bool ok = batch_run(c, w, b);
+
+    batch_free(b);
+    return ok;
+}
+
+bool copy_walk_run(struct copy *c, struct copy_walk *w)
+{
+    c->progress_ms = clock_now_ms();
+    while (!copy_walk_is_done(w)) {
+        if (!copy_walk_step(c, w)) return false;
+        print_progress(c, &w->counts);
+    }
+    return true;
+}
+
+void copy_walk_fini(struct copy_walk *w)
+{
+    buf_fini(&w->queue);
+    buf_fini(&w->parents);
+    *w = (struct copy_walk){ 0 };
+}
+
+/* --- the top of the copy --- */
+
+static bool ensure_placeholder(struct copy *c, size_t len)
+{
+    char *path = strndup(c->top, len);
+    const struct copy_node from = { .path = path, .null = true };
+    struct copy_node to = { .path = path };
+    const struct copy_change change = {
+        .from = &from, .to = &to, .data = true, .placeholder = true
+    };
+    const bool ok = c->to->read(c->to, &to, 1) &&
+                    (to.exists || to.unreadable || c->to->write(c->to, &change, 1));
+
+    node_fini(&to);
+    free(path);
+    return ok;
+}
+
+static bool read_top(struct copy *c, struct copy_side *s, bool *exists)
+{
+    struct copy_node n = { .path = c->top };
+    const bool ok = s->read(s, &n, 1);
+
+    *exists = n.exists || n.unreadable;
+    node_fini(&n);
+    return ok;
+}
+
+bool copy_begin(struct copy *c)
+{
+    bool exists;
+
+    if (!read_top(c, c->from, &exists)) return false;
+    if (!exists) {
+        c->from->status = report_error(c->o->command, ERR_NO_NODE,
+                                       "the path does not exist at the source");
+        return false;
+    }
+    if (!read_top(c, c->to, &exists)) return false;
+    if (exists || c->verifies) return true;
+    for (const char *at = strchr(c->top + 1, '/'); at != NULL; at = strchr(at + 1, '/')) {
+        if (!ensure_placeholder(c, (size_t) (at - c->top))) return false;
+    }
+    return true;
 }

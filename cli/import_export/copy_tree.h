@@ -1,46 +1,53 @@
-/* copy_tree.h -- copies a tree from one service to another while both are in use. A
- * repeated copy transfers what has changed.
+/* copy_tree.h -- copies or compares a tree while both sides are in use.
  *
- * It works one directory at a time. It reads a group of children from both sides, and
- * writes the differences together. A copy can therefore be interrupted and restarted at
- * any time, and holds only one directory's names in memory. Ephemeral and TTL nodes are
- * not copied, and are left untouched in the destination. */
+ * A walk takes a batch of paths from its queue, reads them from both sides, and writes the
+ * differences. It can therefore be interrupted and repeated at any time. Ephemeral and TTL
+ * nodes are not copied, and are left untouched in the destination.
+ *
+ * Creating a child increments its parent's sequence counter, so the counters of parents are
+ * written last, when the queue is empty. */
 #ifndef CLI_IMPORT_EXPORT_COPY_TREE_H
 #define CLI_IMPORT_EXPORT_COPY_TREE_H
 
 #include "cli/common/options.h"
+#include "cli/import_export/copy_side.h"
 
-struct copy_node {
-    char *path;
-    struct buf data, acl; /* acl: as core/jute/stored_acl.h; empty: open to all */
-    bool exists, null, container, has_children;
-    bool passes;      /* it is an ephemeral or TTL node */
-    bool closed;      /* we may not read the node, or not all of its ACL */
-    uint64_t counted; /* children ever created: the next sequence number */
-    uint64_t czxid;
-    int32_t aversion;
+struct copy {
+    const struct options *o;
+    struct copy_side *from, *to;
+    const char *top;
+    bool mirrors;  /* deletes the nodes that the source lacks, and may lower counters */
+    bool verifies; /* prints the differences instead of writing them */
+    uint64_t progress_ms;
 };
 
-struct copy_change {                   /* at least one of them */
-    const struct copy_node *from, *to; /* if !to->exists, the whole node is new */
-    bool data, acl;
+struct copy_counts {
+    uint64_t created, changed, deleted; /* when verifying: missing, different, extra */
+    uint64_t same, with_acl, other_version;
+    uint64_t ephemeral, ttl, unreadable, too_long, occupied; /* skipped */
 };
 
-/* One service. On failure, each function prints the error and returns false. */
-struct copy_side {
-    bool (*names)(struct copy_side *s, const char *folder,
-                  struct buf *names); /* each name is NUL-terminated */
-    bool (*read)(struct copy_side *s, struct copy_node *some, size_t count); /* by path */
-    bool (*write)(struct copy_side *s, const struct copy_change *changes, size_t count);
-    /* Advances the directory's sequence number by `count`. */
-    bool (*count_on)(struct copy_side *s, const char *folder, size_t count);
-    bool (*drop)(struct copy_side *s, const char *path, uint64_t *deleted); /* recursive */
-    size_t path_max;
-    int status; /* the exit status after a failure */
+struct copy_walk { /* zeroed: empty */
+    bool deep;     /* also visits all descendants of the queued paths */
+    struct copy_counts counts;
+    struct buf queue, parents; /* paths, each terminated by NUL */
+    size_t next;               /* offset in `queue` */
+    bool has_written;          /* anything, even if only a counter */
+    bool writes_counters;      /* `queue` has the former `parents` */
 };
 
-/* Returns the exit status. */
-int copy_tree(const struct options *o, struct copy_side *from, struct copy_side *to,
-              const char *top);
+/* After a function has returned false, the error was printed and this is the exit status. */
+int copy_status(const struct copy *c);
+
+/* Checks that the source has `top`, and creates its missing ancestors in the destination. */
+bool copy_begin(struct copy *c);
+
+void copy_walk_add(struct copy_walk *w, const char *path);
+/* Queues the changed paths that belong to the copy, and the counters of their parents. */
+void copy_walk_add_changed(const struct copy *c, struct copy_walk *w, struct bytes paths);
+bool copy_walk_is_done(const struct copy_walk *w);
+bool copy_walk_step(struct copy *c, struct copy_walk *w); /* one batch */
+bool copy_walk_run(struct copy *c, struct copy_walk *w);  /* all of them */
+void copy_walk_fini(struct copy_walk *w);
 
 #endif

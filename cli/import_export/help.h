@@ -3,11 +3,22 @@
 #define CLI_IMPORT_EXPORT_HELP_H
 
 /* clang-format off */
-#define MOVE_HELP                                                                           \
-    "Both clusters can stay in use during the copy; run the command again to copy later\n"  \
-    "changes. Ephemeral nodes are skipped. ACLs are copied. To authenticate to ZooKeeper,\n" \
-    "set TIDELOCK_ZOOKEEPER_AUTH to NAME:PASSWORD, preferably of its super user. See\n"     \
-    "docs/clients/zookeeper.md."
+#define ZOOKEEPER_HELP                                                                      \
+    "The first argument is a ZooKeeper connect string. A chroot selects the subtree, PATH is\n" \
+    "relative to it, and nodes keep their full paths. Ephemeral nodes are skipped. To log\n" \
+    "in, set TIDELOCK_ZOOKEEPER_AUTH (digest) or TIDELOCK_ZOOKEEPER_SASL to NAME:PASSWORD,\n" \
+    "preferably of the super user. See docs/operations/migrate-from-zookeeper.md."
+
+#define IMPORT_ZOOKEEPER_HELP                                                               \
+    "Copies data, ACLs, versions, times and sequence counters while the ensemble is in use.\n" \
+    "Run the command again to copy later changes, or pass --mirror --follow to copy them\n" \
+    "as they happen. --verify exits with 5 if the two trees differ.\n\n"                    \
+    ZOOKEEPER_HELP
+
+#define EXPORT_ZOOKEEPER_HELP                                                               \
+    "Copies data, ACLs and sequence counters while the cluster is in use, and warns about\n" \
+    "versions and times that ZooKeeper cannot take. Run it again to copy later changes.\n\n" \
+    ZOOKEEPER_HELP
 
 #define EXPORT_JSON_HELP                                                                    \
     "Prints {\"path\", \"zxid\", \"nodes\": [{\"path\", \"data\" (or \"data_base64\")}]}\n" \

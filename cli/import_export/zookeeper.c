@@ -3,45 +3,134 @@
 #include <stdlib.h>
 
 #include "cli/commands.h"
-#include "cli/import_export/copy_cluster.h"
-#include "cli/import_export/copy_ensemble.h"
-#include "core/base/bytes.h"
+#include "cli/common/report.h"
+#include "cli/import_export/copy_follow.h"
+#include "cli/import_export/copy_summary.h"
+#include "core/base/errors.h"
+#include "core/tree/path.h"
 
-static int copy_with(const struct options *o, struct copy_side *ensemble, bool imports)
+struct copy_command {
+    const struct options *o;
+    bool imports;
+    struct zookeeper_address address;
+    struct buf top; /* terminated by NUL */
+    struct copy_ensemble ensemble;
+    struct copy_cluster cluster;
+};
+
+/* --- the arguments --- */
+
+static int check_flags(const struct options *o)
 {
-    struct copy_cluster *ours = mem_zalloc(sizeof *ours);
-    int status;
+    const bool follows = options_given(o, FLAG_FOLLOW);
 
-    if (copy_cluster_open(ours, o)) {
-        status =
-            copy_tree(o, imports ? ensemble : &ours->side, imports ? &ours->side : ensemble,
-                      o->words_count > 1 ? o->words[1] : "/");
-    } else {
-        status = ours->side.status;
+    if (follows && options_given(o, FLAG_VERIFY)) {
+        return report_usage(o->command, "--verify and --follow cannot be combined");
     }
-    copy_cluster_close(ours);
-    free(ours);
+    if (follows && !options_given(o, FLAG_MIRROR)) {
+        return report_usage(o->command, "--follow deletes the nodes that the source lacks: "
+                                        "pass --mirror as well");
+    }
+    return CLI_OK;
+}
+
+static int read_address(struct copy_command *t)
+{
+    const struct options *o = t->o;
+    const char *why = zookeeper_address_parse(o->words[0], &t->address);
+    const char *path = o->words_count > 1 ? o->words[1] : "/";
+
+    if (why != NULL) return report_usage(o->command, "invalid connect string: %s", why);
+    buf_put_bytes_raw(&t->top, t->address.chroot);
+    if (t->top.len == 0 || strcmp(path, "/") != 0) buf_put_text(&t->top, path);
+    if (path[0] != '/' || path_check(buf_bytes(&t->top)) != 0) {
+        return report_error(o->command, ERR_BAD_PATH, "check the chroot and PATH");
+    }
+    buf_put_u8(&t->top, '\0');
+    return CLI_OK;
+}
+
+static int read_tls(struct copy_command *t)
+{
+    const struct tls_source source = { .files =
+                                           options_text(t->o, FLAG_ZOOKEEPER_TLS, NULL),
+                                       .is_client = true };
+    char why[TLS_WHY_MAX];
+
+    if (source.files == NULL) return CLI_OK;
+    t->address.tls = tls_keys_read(&source, why);
+    return t->address.tls != NULL ? CLI_OK
+                                  : report_usage(t->o->command, "--zookeeper-tls: %s", why);
+}
+
+/* --- the copy --- */
+
+static int walk_once(struct copy *c)
+{
+    struct copy_walk walk = { .deep = true };
+
+    copy_walk_add(&walk, c->top);
+    const int status =
+        copy_walk_run(c, &walk) ? copy_summary(c, &walk.counts) : copy_status(c);
+
+    copy_walk_fini(&walk);
     return status;
 }
 
-static int copy(const struct options *o, bool imports)
+static int run_copy(struct copy_command *t)
 {
-    struct copy_ensemble *theirs = mem_zalloc(sizeof *theirs);
-    const int status = copy_ensemble_open(theirs, o, o->words[0])
-                           ? copy_with(o, &theirs->side, imports)
-                           : theirs->side.status;
+    const bool verifies = options_given(t->o, FLAG_VERIFY);
+    struct copy c = { .o = t->o,
+                      .from = t->imports ? &t->ensemble.side : &t->cluster.side,
+                      .to = t->imports ? &t->cluster.side : &t->ensemble.side,
+                      .top = (const char *) t->top.ptr,
+                      .mirrors = verifies || options_given(t->o, FLAG_MIRROR),
+                      .verifies = verifies };
 
-    copy_ensemble_close(theirs);
-    free(theirs);
+    t->ensemble.cluster = &t->cluster.remote;
+    if (!copy_begin(&c)) return copy_status(&c);
+    if (options_given(t->o, FLAG_FOLLOW)) return copy_follow(&c, &t->ensemble, &t->cluster);
+    return walk_once(&c);
+}
+
+static int connect_and_copy(struct copy_command *t)
+{
+    int status;
+
+    if (!copy_ensemble_open(&t->ensemble, t->o, &t->address)) {
+        status = t->ensemble.side.status;
+    } else if (!copy_cluster_open(&t->cluster, t->o)) {
+        status = t->cluster.side.status;
+    } else {
+        status = run_copy(t);
+        copy_cluster_close(&t->cluster);
+    }
+    copy_ensemble_close(&t->ensemble);
+    return status;
+}
+
+static int transfer(const struct options *o, bool imports)
+{
+    struct copy_command *t = mem_zalloc(sizeof *t);
+    int status = check_flags(o);
+
+    t->o = o;
+    t->imports = imports;
+    if (status == CLI_OK) status = read_address(t);
+    if (status == CLI_OK) status = read_tls(t);
+    if (status == CLI_OK) status = connect_and_copy(t);
+    tls_keys_drop(t->address.tls);
+    buf_fini(&t->top);
+    free(t);
     return status;
 }
 
 int command_import_zookeeper(const struct options *o)
 {
-    return copy(o, true);
+    return transfer(o, true);
 }
 
 int command_export_zookeeper(const struct options *o)
 {
-    return copy(o, false);
+    return transfer(o, false);
 }

@@ -8,7 +8,6 @@ import os
 import re
 import socket
 import ssl
-import struct
 import subprocess
 import sys
 import threading
@@ -33,10 +32,6 @@ def port_of(of: Cluster, node: int) -> str:
 
 def servers() -> List[str]:
     return [port_of(cluster, node) for node in sorted(cluster.nodes)]
-
-
-ensemble = Cluster(1, "--zookeeper", "127.0.0.1:0")  # its port does as ZooKeeper
-other = port_of(ensemble, 1)
 
 
 class Writer(threading.Thread):
@@ -106,63 +101,6 @@ def both_kinds_of_clients_see_one_tree() -> None:
         same(client.events, [(3, "/shared")])
         same(client.do(zk.DELETE, zk.at("/shared"))[0], zk.OK)
         same(native.call("children", "/")["children"].count("shared"), 0)
-
-
-def moves(way: str, address: str, path: str, who: str = "") -> str:
-    """`tidelock import` or `export`, and what it counted or complained of."""
-    done = subprocess.run([TIDELOCK, way, "zookeeper", address, path, "--mirror", "--servers",
-                           cluster.servers], capture_output=True, text=True, timeout=30,
-                          check=False, env=dict(os.environ, TIDELOCK_ZOOKEEPER_AUTH=who))
-    return done.stdout.split(";")[0] + done.stderr
-
-
-@rule
-def a_tree_moves_in_and_out_and_again_what_has_changed() -> None:
-    client, native = zk.Client([other]), cluster.connect(cluster.leader())
-    assert "no_node" in moves("import", other, "/in")
-    for path, data in ("/in", b""), ("/in/a", b"1"), ("/in/a/b", b"2"), ("/in/gone", b""):
-        same(client.do(zk.CREATE, zk.create(path, data))[0], zk.OK)
-    for _ in range(2):
-        last = client.do(zk.CREATE, zk.create("/in/n-", flags=zk.SEQUENTIAL))[1][4:].decode()
-    client.do(zk.CREATE, zk.create("/in/mine", flags=zk.EPHEMERAL))
-    client.do(zk.CREATE, zk.create("/in/of-1700000000"))  # which nobody has counted
-    same(moves("import", other, "/in"), "7 created, 0 changed, 0 as they were, 0 deleted")
-    same(native.call("get", "/in/a/b")["data"], b"2")
-    counted = native.call("create", "/in/n-", b"", {"sequential": True})["path"]
-    assert last < counted < "/in/n-0000000100", counted
-    client.do(zk.DELETE, zk.at("/in/gone"))
-    client.do(zk.SET, zk.text(b"/in/a") + zk.text(b"3") + b"\xff\xff\xff\xff")
-    same(moves("import", other, "/in"), "0 created, 1 changed, 5 as they were, 2 deleted")
-    same(native.call("get", "/in/a")["data"], b"3")
-    native.call("set", "/in/a/b", b"4")
-    native.call("create", "/in/ours", None)
-    native.call("delete", "/in/of-1700000000")
-    same(moves("export", other, "/in"), "1 created, 1 changed, 4 as they were, 1 deleted")
-    same(client.get("/in/a/b"), b"4")
-    same(client.get("/in/mine"), b"")  # its owner's, which lives
-    same(moves("export", other, "/in"), "0 created, 0 changed, 6 as they were, 0 deleted")
-
-
-@rule
-def access_lists_move_too() -> None:
-    def knows(client: zk.Client, who: bytes) -> None:
-        same(client.do(zk.AUTH, bytes(4) + zk.text(b"digest") + zk.text(who))[0], zk.OK)
-    ann, nobody = zk.Client([other]), zk.Client(servers())
-    knows(ann, b"ann:secret")
-    mine = zk.text(b"") + struct.pack(">ii", 1, 31) + zk.text(b"auth") + zk.text(b"") + bytes(4)
-    for path in b"/closed", b"/closed/below":
-        same(ann.do(zk.CREATE, zk.text(path) + mine)[0], zk.OK)
-    assert "TIDELOCK_ZOOKEEPER_AUTH" in moves("import", other, "/closed")
-    same(moves("import", other, "/closed", "ann:secret").split(",")[0], "2 created")
-    nobody.do(zk.SYNC, zk.text(b"/"))
-    same(nobody.do(zk.GET, zk.seen("/closed/below"))[0], zk.NO_AUTH)
-    knows(nobody, b"ann:secret")
-    same(nobody.get("/closed/below"), b"")
-    same(ann.do(zk.DELETE, zk.at("/closed/below"))[0], zk.OK)
-    same(moves("export", other, "/closed", "ann:secret").split(",")[0], "1 created")
-    same(zk.Client([other]).do(zk.GET, zk.seen("/closed/below"))[0], zk.NO_AUTH)
-    same(moves("export", other, "/closed", "ann:secret").split(",")[:2],
-         ["0 created", " 0 changed"])
 
 
 @rule

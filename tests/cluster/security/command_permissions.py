@@ -112,8 +112,8 @@ CASES = {
     "recipe stats": Case("recipe stats"),
     "cert show": Case("cert show"),
     "access refresh": Case("access refresh tester.access"),
-    "import zookeeper": Case("import zookeeper ENSEMBLE PATH"),
-    "export zookeeper": Case("export zookeeper ENSEMBLE PATH"),
+    "import zookeeper": Case("import zookeeper ENSEMBLE PATH", names="read"),
+    "export zookeeper": Case("export zookeeper ENSEMBLE PATH", names="read"),
 }
 FILES = {"one.lua": "return { f = function() return 1 end }\n",
          "two.lua": "return { f = function() return 2 end }\n",

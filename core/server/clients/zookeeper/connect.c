@@ -44,6 +44,26 @@ static bool is_too_plain(const struct conn *c)
     return true;
 }
 
+/* The client would go back in time here. The protocol has no error for this, so it is logged. */
+static bool is_ahead(const struct conn *c, uint64_t seen)
+{
+    struct zk_all *all = c->all;
+    const uint64_t now_ms = uv_now(c->service->loop),
+                   zxid = driver_zxid(c->service->driver);
+
+    if ((int64_t) seen <= 0 || seen <= zxid) return false;
+    if (all->ahead_ms == 0 || now_ms - all->ahead_ms >= REFUSED_LINE_MS) {
+        all->ahead_ms = now_ms;
+        log_line(
+            LOG_WARN, "clients",
+            "msg=\"rejected a ZooKeeper client that has seen a higher zxid than this "
+            "server. If it last used another ensemble, or this cluster was restored "
+            "from a backup, restart the client\" client_zxid=0x%llx server_zxid=0x%llx",
+            (unsigned long long) seen, (unsigned long long) zxid);
+    }
+    return true;
+}
+
 bool zk_connect_request(struct conn *c, struct bytes message)
 {
     struct zk_conn *own = zk_conn_of(c);
@@ -59,8 +79,7 @@ bool zk_connect_request(struct conn *c, struct bytes message)
     own->timeout_ms = timeout_of(c->service->config, timeout);
     own->tells_read_only = reader_left(&r) > 0; /* who did not ask cannot read it */
     const bool read_only = read_u8(&r) != 0 && zk_serves_read_only(c->service);
-    /* It would go back in time here. */
-    if ((int64_t) seen > 0 && seen > driver_zxid(c->service->driver)) return false;
+    if (is_ahead(c, seen)) return false;
     const char *why;
     if (auth_hello(c, (struct bytes){ 0 }, &why) != 0) return false;
     struct job *j = dispatch_job(c);

@@ -1,0 +1,23 @@
+/* copy_compare.h -- compares a node with its copy. `restores` is that of the destination
+ * (copy_side.h). Pure. */
+#ifndef CLI_IMPORT_EXPORT_COPY_COMPARE_H
+#define CLI_IMPORT_EXPORT_COPY_COMPARE_H
+
+#include "cli/import_export/copy_side.h"
+
+/* ZooKeeper increments a version only by a write, and this many take a few seconds. */
+enum { COPY_EXTRA_WRITES_MAX = 100000 };
+
+/* Only a mirror lowers a sequence counter. Otherwise the destination may have issued the higher
+ * numbers to its own clients. */
+struct copy_change copy_change_of(const struct copy_node *from, const struct copy_node *to,
+                                  bool restores, bool mirrors);
+bool copy_change_is_needed(const struct copy_change *change, bool restores);
+/* Without `restores`: whether version and aversion are equal after the change. */
+bool copy_change_keeps_versions(const struct copy_change *change);
+
+/* For two existing nodes: writes "differs in data, version" and a NUL, or returns false. */
+bool copy_list_differences(const struct copy_node *from, const struct copy_node *to,
+                           struct buf *out);
+
+#endif

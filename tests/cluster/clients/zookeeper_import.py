@@ -1,0 +1,343 @@
+"""zookeeper_import.py -- `tidelock import zookeeper` and `export zookeeper`.
+
+Method: the ZooKeeper port of a second server is the ensemble. Both trees are read through
+ZooKeeper's protocol and compared by the test itself. To use a real ZooKeeper instead, set
+TIDELOCK_TEST_ENSEMBLE to the address of an empty one.
+"""
+import json
+import os
+import random
+import signal
+import socket
+import struct
+import subprocess
+import sys
+import threading
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
+from tidelock import (TIDELOCK, Connection, Server, adopt, begin, free_port,  # noqa: E402
+                      make_folder, rule, run, same, wait_for)
+import zk_client as zk  # noqa: E402
+
+GET_ACL, SET_ACL = 6, 7
+ANY = struct.pack(">i", -1)
+CREATOR_ONLY = struct.pack(">ii", 1, 31) + zk.text(b"auth") + zk.text(b"")
+ANN = {"TIDELOCK_ZOOKEEPER_AUTH": "ann:secret"}
+
+begin(180)
+folder = make_folder()
+
+
+def start(*flags):
+    native, port = "127.0.0.1:%d" % free_port(), "127.0.0.1:%d" % free_port()
+    server = Server("--dev", "--client", native, "--admin", "off", "--zookeeper", port, *flags)
+    server.wait_serving(native)
+    return server, native, port
+
+
+target_server, target, target_port = start()
+ensemble = os.environ.get("TIDELOCK_TEST_ENSEMBLE") or start()[2]
+
+
+def connect(address, who=b"ann:secret"):
+    client = zk.Client([address], 40000)
+    if who:
+        must(client, zk.AUTH, bytes(4) + zk.text(b"digest") + zk.text(who))
+    return client
+
+
+def must(client, kind, body):
+    error, response = client.do(kind, body)
+    same(error, zk.OK)
+    return response
+
+
+def create(client, path, data=b"", flags=0):
+    return must(client, zk.CREATE, zk.create(path, data, flags))[4:].decode()
+
+
+def write(client, path, data):
+    must(client, zk.SET, zk.text(path.encode()) + zk.text(data) + ANY)
+
+
+def restrict(client, path):
+    must(client, SET_ACL, zk.text(path.encode()) + CREATOR_ONLY + ANY)
+
+
+def use_numbers(client, parent, count):
+    for _ in range(count):
+        must(client, zk.DELETE,
+             zk.at(create(client, parent + "/id-", flags=zk.EPHEMERAL | zk.SEQUENTIAL)))
+
+
+def tree(address, top, times=True):
+    """Everything that a client can see of a subtree, except zxids."""
+    client, nodes, paths = connect(address), {}, [top]
+    for path in paths:
+        node = must(client, zk.GET, zk.seen(path))
+        stat = struct.unpack(">qqqqiiiqiiq", node[-68:])
+        acl = must(client, GET_ACL, zk.text(path.encode()))[:-68]
+        nodes[path] = (node[:-68], acl, stat[2:10] if times else stat[4:6])
+        names = must(client, zk.CHILDREN, zk.seen(path))[4:] if stat[9] else b""
+        while names:
+            end = 4 + struct.unpack_from(">i", names)[0]
+            paths.append(path + "/" + names[4:end].decode())
+            names = names[end:]
+    return nodes
+
+
+def expect_equal(top, times=True):
+    theirs, ours = tree(ensemble, top, times), tree(target_port, top, times)
+    same([(path, theirs.get(path), ours.get(path)) for path in sorted({*theirs, *ours})
+          if theirs.get(path) != ours.get(path)][:3], [])
+
+
+def command(way, address, *words):
+    return [TIDELOCK, way, "zookeeper", address, *words, "--servers", target, "-o", "json"]
+
+
+def copy(way, address, *words, status=0, env=None):
+    """The counts that the command printed, with its standard error as "notes"."""
+    done = subprocess.run(command(way, address, *words), capture_output=True, text=True,
+                          timeout=90, env={**os.environ, **(ANN if env is None else env)})
+    same(done.returncode, status, done.stderr)
+    return dict(json.loads(done.stdout or "{}"), notes=done.stderr)
+
+
+@rule
+def an_import_preserves_data_versions_times_acls_and_sequence_counters():
+    source = connect(ensemble)
+    for path, data in ("/in", b""), ("/in/null", None), ("/in/ids", b"x"), ("/in/queue", b""):
+        create(source, path, data)
+    use_numbers(source, "/in/ids", 20)
+    create(source, "/in/queue/item-", flags=zk.SEQUENTIAL)
+    use_numbers(source, "/in/queue", 5)
+    for _ in range(7):
+        write(source, "/in/ids", b"y")
+    restrict(source, "/in/queue")
+    same(copy("import", ensemble, "/in")["created"], 5)
+    expect_equal("/in")
+    same(copy("import", ensemble, "/in")["same"], 5)
+    same(connect(target_port, None).do(zk.GET, zk.seen("/in/queue"))[0], zk.NO_AUTH)
+    same(create(connect(target_port), "/in/ids/n-", flags=zk.SEQUENTIAL), "/in/ids/n-0000000020")
+
+
+@rule
+def only_a_mirror_deletes_nodes_and_lowers_counters():
+    source, ours = connect(ensemble), connect(target_port)
+    must(source, zk.DELETE, zk.at("/in/queue/item-0000000000"))
+    write(source, "/in", b"")  # Only the version and the time change.
+    create(ours, "/in/ids/n-0000000020/below")
+    same(copy("import", ensemble, "/in")["deleted"], 0)
+    same(create(ours, "/in/ids/n-", flags=zk.SEQUENTIAL), "/in/ids/n-0000000021")
+    same(copy("import", ensemble, "/in", "--mirror")["deleted"], 4)
+    expect_equal("/in")
+
+
+@rule
+def verify_names_each_difference_and_changes_nothing():
+    source, ours = connect(ensemble), connect(target_port)
+    same(copy("import", ensemble, "/in", "--verify")["same"], 4)
+    write(source, "/in/null", b"")
+    use_numbers(source, "/in/ids", 1)
+    create(source, "/in/queue/new")
+    create(ours, "/in/extra")
+    restrict(source, "/in")
+    before = tree(target_port, "/in")
+    found = copy("import", ensemble, "/in", "--verify", status=5)
+    same([found[key] for key in ("different", "missing", "extra")], [4, 1, 1])
+    for line in ("/in: differs in ACL, aversion", "/in/null: differs in data, version",
+                 "/in/ids: differs in sequence counter", "/in/queue/new: is missing",
+                 "/in/extra: exists only"):
+        assert line in found["notes"], found["notes"]
+    same(tree(target_port, "/in"), before)
+
+
+@rule
+def skipped_nodes_are_counted_and_an_unreadable_one_is_never_deleted():
+    source = connect(ensemble)
+    denied = copy("import", ensemble, "/in", "--mirror", status=6, env={})
+    same((denied["left_out"], denied["deleted"]), (1, 0))
+    create(source, "/in/mine", flags=zk.EPHEMERAL)
+    same(copy("import", ensemble, "/in", "--mirror")["ephemeral"], 1)
+    must(source, zk.DELETE, zk.at("/in/mine"))
+    expect_equal("/in")
+    create(source, "/in/mine", b"persistent")
+    create(connect(target_port), "/in/mine", flags=zk.EPHEMERAL)
+    same(copy("import", ensemble, "/in", status=5)["left_out"], 1)
+    assert "no_node" in copy("import", ensemble, "/absent", "--mirror", status=4)["notes"]
+
+
+@rule
+def connect_strings_may_have_several_servers_and_a_chroot():
+    source = connect(ensemble)
+    for path in "/apps", "/apps/kafka", "/apps/kafka/a", "/apps/kafka/b", "/apps/kafka2":
+        create(source, path)
+    servers = "127.0.0.1:%d, %s" % (free_port(), ensemble)
+    same(copy("import", servers + "/apps/kafka", "/a")["created"], 1)
+    copy("import", servers + "/apps/kafka")
+    expect_equal("/apps/kafka")
+    same(connect(target_port).get("/apps/kafka2"), None)
+    for wrong in "/apps", "127.0.0.1:0", "127.0.0.1:x", "%s/a,%s/a" % (ensemble, ensemble):
+        assert "invalid connect string" in copy("import", wrong, status=2)["notes"]
+    assert "--mirror" in copy("import", ensemble, "--follow", status=2)["notes"]
+
+
+@rule
+def the_largest_node_and_a_directory_of_many_pages_are_imported():
+    source = connect(ensemble)
+    create(source, "/big")
+    write(source, "/big", b"x" * (0xfffff - 20 - len("/big")))
+    for xid in [source.ask(zk.CREATE, zk.create("/big/n%d" % n)) for n in range(1100)]:
+        same(source.answer(xid)[0], zk.OK)
+    same(copy("import", ensemble, "/big")["created"], 1101)
+    same(copy("import", ensemble, "/big", "--verify")["same"], 1101)
+
+
+class Relay:
+    """Forwards connections to the ensemble until they are cut."""
+
+    def __init__(self):
+        self.listener, self.sockets = socket.create_server(("127.0.0.1", 0)), []
+        self.address = "127.0.0.1:%d" % self.listener.getsockname()[1]
+        self.open = threading.Event()
+        self.open.set()
+        threading.Thread(target=self.accept, daemon=True).start()
+
+    def accept(self):
+        host, port = ensemble.rsplit(":", 1)
+        while True:
+            near = self.listener.accept()[0]
+            self.open.wait()
+            far = socket.create_connection((host, int(port)))
+            self.sockets += [near, far]
+            for ends in (near, far), (far, near):
+                threading.Thread(target=self.forward, args=ends, daemon=True).start()
+
+    @staticmethod
+    def forward(source, to):
+        try:
+            while data := source.recv(1 << 16):
+                to.sendall(data)
+        except OSError:
+            return
+
+    def cut(self):
+        self.open.clear()
+        while self.sockets:
+            self.sockets.pop().shutdown(socket.SHUT_RDWR)
+
+
+def change_at_random(source, rng, count):
+    for _ in range(count):
+        path = "/live" + "".join("/%d" % rng.randrange(3) for _ in range(rng.randint(1, 3)))
+        source.do(*rng.choice([
+            (zk.CREATE, zk.create(path, rng.randbytes(4))),
+            (zk.CREATE, zk.create(path, None)),
+            (zk.DELETE, zk.at(path)),
+            (zk.DELETE, zk.at(path)),
+            (zk.SET, zk.text(path.encode()) + zk.text(rng.randbytes(4)) + ANY)]))
+
+
+@rule
+def follow_copies_changes_as_they_happen_and_after_a_lost_connection():
+    seed = int(os.environ.get("SEED") or random.randrange(1 << 32))
+    print("# seed %d" % seed)
+    rng, relay, log = random.Random(seed), Relay(), os.path.join(folder, "follow.log")
+    source, ours = connect(ensemble), connect(target_port)
+
+    def is_following(times):
+        with open(log, encoding="utf-8") as file:
+            return file.read().count("following the source") >= times
+
+    def expect_caught_up(mark):
+        write(source, "/live", mark)
+        wait_for(lambda: ours.get("/live") == mark, "the change arrives")
+        wait_for(lambda: tree(ensemble, "/live") == tree(target_port, "/live"),
+                 "the trees are equal before the next walk", 8)
+
+    create(source, "/live")
+    with open(log, "wb") as out:
+        follower = subprocess.Popen(
+            command("import", relay.address + "/live", "--mirror", "--follow"),
+            stdout=out, stderr=out, env={**os.environ, **ANN})
+    adopt(follower.pid)
+    change_at_random(source, rng, 300)
+    wait_for(lambda: is_following(1), "the first copy is complete")
+    change_at_random(source, rng, 600)
+    expect_caught_up(b"1")
+    relay.cut()
+    change_at_random(source, rng, 100)
+    relay.open.set()
+    wait_for(lambda: is_following(2), "it has reconnected")
+    expect_caught_up(b"2")
+    create(source, "/live/last")
+    expect_caught_up(b"3")
+    use_numbers(source, "/live/last", 3)  # Only the children have events.
+    expect_caught_up(b"4")
+    restrict(source, "/live/last")  # This has no event.
+    follower.send_signal(signal.SIGTERM)
+    same(follower.wait(60), 0)
+    expect_equal("/live")
+
+
+@rule
+def an_export_preserves_counters_versions_and_acls_and_warns_about_the_rest():
+    ours = connect(target_port)
+    for path in "/out", "/out/ids", "/out/closed", "/out/gone", "/out/gone/below":
+        create(ours, path)
+    write(ours, "/out/ids", b"data")
+    restrict(ours, "/out/closed")
+    with Connection(target) as native:
+        native.call("multi", [["restore", "/out/ids", {"version": 1500, "sequence": 1200}]])
+        native.call("create", "/out/ttl", b"", ttl_ms=600000)
+        notes = copy("export", ensemble, "/out")["notes"]
+        native.call("delete", "/out/ttl")
+        native.call("delete_tree", "/out/gone")
+    for warning in "5 nodes have the time", "1 nodes have a different version", "1 TTL nodes":
+        assert warning in notes, notes
+    same(copy("export", ensemble, "/out", "--mirror")["deleted"], 2)
+    expect_equal("/out", times=False)
+    same(copy("export", ensemble, "/out")["same"], 3)
+
+
+@rule
+def the_importer_logs_in_with_tls_and_sasl():
+    def make_keys(name):
+        os.mkdir(os.path.join(folder, name))
+        subprocess.run([TIDELOCK, "cert", "new", name], cwd=os.path.join(folder, name),
+                       check=True, stdout=subprocess.DEVNULL)
+        return os.path.join(folder, name)
+
+    keys, other, jaas = make_keys("keys"), make_keys("other"), folder + "/jaas.conf"
+    with open(jaas, "w", encoding="utf-8") as file:
+        file.write('Server { DigestLoginModule required user_bob="a:b"; };\n')
+    server, _, address = start("--tls", keys + "/server.pem", "--access", "permissive",
+                               "--zookeeper-sasl-users", jaas)
+    bob_only = struct.pack(">ii", 1, 31) + zk.text(b"sasl") + zk.text(b"bob")
+    must(connect(address), zk.CREATE, zk.text(b"/bob") + zk.text(b"x") + bob_only + bytes(4))
+    words = ["import", address, "/bob", "--zookeeper-tls"]
+    login = {"TIDELOCK_ZOOKEEPER_SASL": "bob:a:b"}
+    assert "TLS" in copy(*words, other + "/ca.pem", status=3, env=login)["notes"]
+    words.append(keys + "/ca.pem")
+    same(copy(*words, status=6, env={})["left_out"], 1)
+    assert "SASL login" in copy(*words, status=6, env={"TIDELOCK_ZOOKEEPER_SASL": "bob:c"})["notes"]
+    same(copy(*words, env=login)["restricted"], 1)
+    server.end()
+
+
+@rule
+def the_rejection_of_a_client_of_the_old_ensemble_is_logged_with_its_remedy():
+    client = connect(target_port)
+    client.zxid = 0x500000123
+    for _ in range(3):
+        try:
+            client.greet(target_port)
+            raise AssertionError("the client was accepted")
+        except zk.Lost:
+            continue
+    wait_for(lambda: "restart the client" in target_server.text(), "the rejection is logged")
+    same(target_server.text().count("client_zxid=0x500000123"), 1)
+
+
+run()
