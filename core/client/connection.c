@@ -15,13 +15,12 @@ enum {
     READ_BYTES = 64 << 10,
     ROUNDS_MAX = 2,
     NO_QUORUM_MS_MAX = 1000, /* servers say it only when an election takes too long */
-    /* A server that thousands come to at once shakes hands with one after the other. Who
-     * goes elsewhere before its turn has to begin anew there. */
-    SHAKE_MS = 10000,
+    HANDSHAKE_MS_MAX = 10000,
+    HANDSHAKE_DOUBLINGS_MAX = 5, /* enough to reach that from the shortest limit */
 };
 
 static const char SILENT[] =
-    "the server did not respond with TLS: check that it has a certificate";
+    "no response to the TLS handshake: the server may be frozen or overloaded";
 
 static void on_members(void *ctx, const struct learnt *members)
 {
@@ -129,6 +128,20 @@ static void secure_with_access(struct connection *c, const struct server *server
     access_file_wipe(&f);
 }
 
+/* A silent handshake gets no more time than a silent hello, so that a frozen server is left
+ * quickly. But when thousands of clients connect at once, a server queues their handshakes,
+ * and a client that leaves loses its position. The limit therefore doubles with each timeout
+ * in a row, and a client without another address waits for as long as it may. */
+static void handshake_extend(struct connection *c, uint64_t now_ms)
+{
+    const uint64_t latest_ms = c->dial.at_ms + HANDSHAKE_MS_MAX;
+    const uint64_t until_ms =
+        now_ms + (client_core_handshake_ms(c->core) << c->handshake_timeouts);
+    const bool has_other = c->dial.servers.count > 1 || c->dial.found.count > 1;
+
+    c->shake_until_ms = has_other && until_ms < latest_ms ? until_ms : latest_ms;
+}
+
 /* The socket is connected. */
 static void connection_made(struct connection *c, uint64_t now_ms)
 {
@@ -141,12 +154,13 @@ static void connection_made(struct connection *c, uint64_t now_ms)
     } else if (!server_is_path(server)) {
         c->secure = client_tls_new(c->tls, server->host, why);
     }
-    c->shake_until_ms = now_ms + SHAKE_MS;
+    handshake_extend(c, now_ms);
+    c->next_ms = 0;
     if (why[0] != '\0') {
         connection_lost(c, now_ms, why);
     } else if (c->secure == NULL) {
         core_connected(c, now_ms);
-    } else { /* in case that whoever waits gives up before SHAKE_MS */
+    } else { /* in case the caller gives up before the handshake times out */
         char name[SERVER_TEXT_MAX];
 
         snprintf(c->dial.why, sizeof c->dial.why, "%s: %s", server_text(server, name),
@@ -187,7 +201,12 @@ static void open_encrypted(struct connection *c, uint64_t now_ms, struct bytes r
         connection_lost(c, now_ms, why);
         return;
     }
-    if (was_shaking && !is_shaking(c)) core_connected(c, now_ms);
+    if (is_shaking(c)) {
+        handshake_extend(c, now_ms); /* a slow link is not a silent one */
+    } else if (was_shaking) {
+        c->handshake_timeouts = 0;
+        core_connected(c, now_ms);
+    }
     if (is_up(c) && said.len > 0) core_input(c, now_ms, said);
 }
 
@@ -262,6 +281,7 @@ void connection_tick(struct connection *c, uint64_t now_ms)
         connection_lost(c, now_ms, "the server is temporarily unavailable");
     }
     if (is_shaking(c) && now_ms >= c->shake_until_ms) {
+        c->handshake_timeouts += c->handshake_timeouts < HANDSHAKE_DOUBLINGS_MAX;
         connection_lost(c, now_ms, SILENT);
     }
     if (client_core_ready(c->core) < 0) return; /* it has ended: no server will do */
@@ -271,6 +291,7 @@ void connection_tick(struct connection *c, uint64_t now_ms)
     next = dial_tick(&c->dial, now_ms);
     if (next < c->next_ms) c->next_ms = next;
     if (!was_up && is_up(c)) connection_made(c, now_ms);
+    if (is_shaking(c) && c->shake_until_ms < c->next_ms) c->next_ms = c->shake_until_ms;
 }
 
 /* Why it fails is told by reading, behind the server's last words. */

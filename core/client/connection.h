@@ -24,12 +24,13 @@
 struct connection {
     struct dial dial;
     struct client_core *core;
-    const char *tls;         /* as client_tls_new() takes it; borrowed */
-    const char *access;      /* an access file; NULL: none; borrowed */
-    struct secure *secure;   /* NULL: the connection is plain, or there is none */
-    uint64_t shake_until_ms; /* the handshake's limit */
-    unsigned shut_out;       /* so many servers, in a row, did not let the user in: */
-    int shut_out_code;       /* ERR_BAD_KEY, or ERR_BUSY at its limit of connections */
+    const char *tls;             /* as client_tls_new() takes it; borrowed */
+    const char *access;          /* an access file; NULL: none; borrowed */
+    struct secure *secure;       /* NULL: the connection is plain, or there is none */
+    uint64_t shake_until_ms;     /* the handshake's limit */
+    unsigned handshake_timeouts; /* in a row */
+    unsigned shut_out;           /* so many servers, in a row, did not let the user in: */
+    int shut_out_code;           /* ERR_BAD_KEY, or ERR_BUSY at its limit of connections */
     char shut_out_why[256];  /* that server's message, which outlasts the next attempt */
     bool alone;              /* asks none but the servers that it was given */
     uint64_t next_ms;        /* it wants its tick then; 0: at once */

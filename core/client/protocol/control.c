@@ -370,14 +370,24 @@ static uint64_t look_at_ms(const struct client_core *c)
     return due ? c->look_ms + LOOK_AFTER_MS : NEVER;
 }
 
-static uint64_t quiet_ms(const struct client_core *c)
+static uint64_t silence_ms(const struct client_core *c)
 {
     const uint64_t third = c->timeout_wanted_ms / 3;
 
-    /* A server looks at a key that it does not know a second time, a second later. */
-    if (c->key != NULL && c->stage == CLIENT_HELLO) return QUIET_MS_OF_KEY;
     if (c->timeout_wanted_ms == 0) return QUIET_MS_DEFAULT;
     return third > QUIET_MS_MIN ? third : QUIET_MS_MIN;
+}
+
+static uint64_t quiet_ms(const struct client_core *c)
+{
+    /* A server looks at a key that it does not know a second time, a second later. */
+    if (c->key != NULL && c->stage == CLIENT_HELLO) return QUIET_MS_OF_KEY;
+    return silence_ms(c);
+}
+
+uint64_t client_core_handshake_ms(const struct client_core *c)
+{
+    return silence_ms(c) < QUIET_MS_DEFAULT ? silence_ms(c) : QUIET_MS_DEFAULT;
 }
 
 /* When silence has to be acted upon: first by a ping, then by leaving. */

@@ -125,6 +125,8 @@ bool client_core_served(const struct client_core *c);
 uint64_t client_core_no_quorum_ms(const struct client_core *c, uint64_t now_ms);
 /* True: this server cannot serve us now, connect to another. */
 bool client_core_wants_other(const struct client_core *c);
+/* How long a server may stay silent in a TLS handshake: never longer than after a hello. */
+uint64_t client_core_handshake_ms(const struct client_core *c);
 
 /* What happens to a session's write that gets ERR_BUSY or ERR_DISK_FULL. */
 enum client_rejected {

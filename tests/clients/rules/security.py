@@ -6,7 +6,7 @@ import ssl
 from typing import Any, List
 
 from context import Context, rule
-from proxy import Listener
+from proxy import Listener, close, dial, start
 from servers import Files, SecuredServers, Servers
 from tidelock import same
 
@@ -66,6 +66,33 @@ def only_a_server_of_the_cluster_gets_the_key(s: Context) -> None:
     text = s.connect_fails("bad_key", servers=None, access=file)
     assert wrong.split(".")[2] not in text, "the error contains the key"
     direct(s, cluster.access)
+    s.disconnect()
+
+
+@rule
+def a_server_that_is_silent_in_the_tls_handshake_is_left(s: Context) -> None:
+    """A frozen server accepts connections. Limit the TLS handshake like the `hello` after it."""
+    def pump(source: socket.socket, target: socket.socket) -> None:
+        with contextlib.suppress(OSError):
+            while data := source.recv(65536):
+                target.sendall(data)
+        close(target)
+
+    def stall_first(client: socket.socket) -> None:
+        accepted.append(client)
+        if client is not accepted[0]:
+            server = dial(cluster.addresses[0])
+            start(pump, server, client)
+            pump(client, server)
+
+    cluster = s.enter_context(SecuredServers(1))
+    accepted: List[socket.socket] = []
+    listeners = [Listener(stall_first), Listener(stall_first)]
+    s.callback(lambda: [close(client) for client in accepted])
+    for listener in listeners:
+        s.callback(listener.close)
+    direct(s, cluster.access, servers=",".join(each.address for each in listeners), timeout_ms=9500)
+    assert len(accepted) > 1, "the client did not use the listeners"
     s.disconnect()
 
 

@@ -51,7 +51,7 @@ static void a_server_without_tls_is_never_spoken_to_plainly(void)
     tls_rig_ca_make(&ca, "prod");
     tls_rig_write("ca.pem", buf_bytes(&ca.certificate));
     IS(connect_with(tls_rig_path("ca.pem")), TL_UNREACHABLE);
-    OK(strstr(tl_message(), "did not respond with TLS") != NULL);
+    OK(strstr(tl_message(), "no response to the TLS handshake") != NULL);
     tls_rig_ca_free(&ca);
     tls_rig_wipe();
 }
