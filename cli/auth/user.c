@@ -247,6 +247,12 @@ int command_user_add(const struct options *o)
             o->command, "a user name must be 1 to %d letters, digits, _ and -, not '%s'",
             ACCESS_NAME_MAX, o->words[0]);
     }
+    if (options_given(o, FLAG_CERT) && options_given(o, FLAG_ACCESS_TO)) {
+        return report_usage(o->command,
+                            "--cert creates no key and no access file: omit --to, and put "
+                            "the user's certificate, its private key, the servers' CA and "
+                            "a `servers = ...` line into a file yourself");
+    }
     if (options_given(o, FLAG_CERT)) return add(o, NULL); /* there is no key */
     int status = user_access_file_make(o, o->words[0], &f);
 

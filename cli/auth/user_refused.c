@@ -18,6 +18,7 @@ struct refused_row {
     struct buf
         what; /* user, do, path and needs, each behind its length: the same request */
     uint64_t key, time_ms, count;
+    bool deny_rule; /* a deny rule blocks the request, so no allow rule would help */
 };
 
 struct refused_list {
@@ -61,6 +62,7 @@ static void take(struct refused_list *all, const msgpack_object *from)
 
     if (r != NULL && time_ms > r->time_ms) r->time_ms = time_ms;
     if (r != NULL && count > r->count) r->count = count;
+    if (r != NULL) r->deny_rule |= rpc_is_true(rpc_member(from, "deny_rule"));
     buf_fini(&what);
 }
 
@@ -86,6 +88,7 @@ static void put_json(struct buf *text, const struct refused_row *r,
                text->ptr[text->len - 1] == '[' ? "" : ",", (unsigned long long) r->time_ms,
                (unsigned long long) r->count);
     if (r->key != 0) buf_printf(text, ",\"key\":%llu", (unsigned long long) r->key);
+    if (r->deny_rule) buf_put_text(text, ",\"deny_rule\":true");
     for (int i = 0; i < PARTS; i++) {
         buf_printf(text, ",\"%s\":", parts[i]);
         json_put_string(text, part[i]);
@@ -106,6 +109,8 @@ static void put_plain(struct buf *text, const struct refused_row *r,
     escape_put(text, part[2]);
     if (part[3].len > 0) buf_put_text(text, "  requires: ");
     escape_put(text, part[3]);
+    if (r->deny_rule)
+        buf_put_text(text, "  blocked by a deny rule: see `tidelock user can`");
     buf_put_u8(text, '\n');
 }
 

@@ -10,7 +10,7 @@
 #include "cli/common/report.h"
 #include "core/access/key.h"
 #include "core/access/principal.h"
-#include "core/access/rules.h"
+#include "core/access/requirement.h"
 #include "core/base/errors.h"
 
 enum { TRIES = 10 };
@@ -144,6 +144,59 @@ static int report_failure(const struct options *o, int code, const char *message
     return CLI_NOT_FOUND;
 }
 
+struct role_reader {
+    const struct options *o;
+    struct remote *remote;
+    struct user_text role;
+};
+
+static bool read_role(void *ctx, struct bytes user, struct bytes *text)
+{
+    struct role_reader *r = ctx;
+
+    if (user_text_read(r->o, r->remote, user, &r->role) != 0) return false;
+    *text = buf_bytes(&r->role.text);
+    return true;
+}
+
+static void warn_about_words(const struct options *o, const struct rules *rules,
+                             const struct rule *allow)
+{
+    struct bytes words = allow->words, word;
+
+    while (rule_word(&words, &word) && !bytes_equal(word, BYTES_LIT("own"))) {
+        const struct bytes deny =
+            requirement_blocked_by(rules, word, buf_bytes(&allow->path));
+
+        if (deny.len == 0) continue;
+        report_note(o->command,
+                    "warning: the rule is stored, but `%.*s` still blocks `%.*s` on this "
+                    "path, because deny rules take precedence; see `tidelock user list %s`",
+                    (int) deny.len, (const char *) deny.ptr, (int) word.len,
+                    (const char *) word.ptr, o->words[0]);
+    }
+}
+
+/* Such a rule is not rejected, because it applies once the deny rule is removed. */
+static void warn_if_blocked(const struct options *o, struct remote *remote,
+                            const struct rule_change *c)
+{
+    const struct bytes user = bytes_str(o->words[0]);
+    struct role_reader roles = { .o = o, .remote = remote };
+    const struct rules_source source = { .ctx = &roles, .text_of = read_role };
+    struct rule_reader reader;
+
+    rule_reader_init(&reader, buf_bytes(&c->rule), user);
+    if (rule_next(&reader) && reader.rule.kind == RULE_ALLOW) {
+        struct rules *rules = rules_new(buf_bytes(&c->text), user, &source);
+
+        warn_about_words(o, rules, &reader.rule);
+        rules_free(rules);
+    }
+    rule_reader_fini(&reader);
+    buf_fini(&roles.role.text);
+}
+
 static int report_result(const struct options *o, const struct rule_change *c)
 {
     if (c->result == RULES_INVALID)
@@ -178,6 +231,7 @@ static int change(const struct options *o, struct rule_change *c)
     const int status =
         code == 0 ? report_result(o, c) : report_failure(o, code, remote.message);
 
+    if (status == CLI_OK && !options_given(o, FLAG_REMOVE)) warn_if_blocked(o, &remote, c);
     remote_close(&remote);
     return status;
 }

@@ -62,6 +62,9 @@ static void on_page(void *ctx, const msgpack_object *result)
     struct nodes_walk *w = ctx;
 
     if (w->zxid == 0) w->zxid = rpc_uint(rpc_member(result, "zxid"), 0);
+    /* A walk of the whole tree does not miss the nodes below /tidelock. */
+    w->partial |= rpc_is_true(
+        rpc_member(result, strcmp(w->path, "/") == 0 ? "partial_data" : "partial"));
     if (nodes == NULL || nodes->type != MSGPACK_OBJECT_ARRAY) return;
     /* An empty page ends a listing, whatever it says. */
     w->more = nodes->via.array.size > 0 && rpc_is_true(more);

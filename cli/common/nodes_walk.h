@@ -22,6 +22,7 @@ struct nodes_walk {
     void *ctx;
     /* Outputs: */
     bool more;
+    bool partial;  /* the server omitted nodes that the user may not read */
     uint64_t zxid; /* of the first page */
     struct buf last;
 };

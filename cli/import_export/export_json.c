@@ -126,6 +126,14 @@ int command_export_json(const struct options *o)
                     "it was read, from zxid %" PRIu64 " to %" PRIu64,
                     e.walk.zxid, e.newest);
     }
+    if (status == 0 && e.walk.partial) {
+        report_note(o->command,
+                    "not_permitted: the export is incomplete, because it omits the nodes "
+                    "that this user may not read; it requires the `read` permission on "
+                    "every node below %s",
+                    e.walk.path);
+        status = CLI_NOT_PERMITTED;
+    }
     remote_close(&remote);
     nodes_walk_fini(&e.walk);
     buf_fini(&e.text);

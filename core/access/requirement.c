@@ -18,6 +18,26 @@ struct requirement requirement_of(unsigned right, struct bytes path)
     return (struct requirement){ word, path, word };
 }
 
+/* For an action that is not allowed, the deciding rule can only be a deny rule. */
+struct bytes requirement_blocked_by(const struct rules *r, struct bytes word,
+                                    struct bytes path)
+{
+    struct bytes rule = { 0 };
+    enum cluster_permission cluster;
+
+    if (r == NULL) return rule;
+    if (path_is_root(path) && cluster_permission_of_word(word, &cluster))
+        return rules_grant(r, cluster) ? rule : rules_why_granted(r, cluster);
+    const unsigned rights = right_of(word) != 0 ? right_of(word) : PERMISSION_DATA;
+    const uint64_t recipe = right_of(word) != 0 ? 0 : rules_recipe(r, word);
+
+    for (unsigned right = 1; rule.len == 0 && right <= PERMISSION_ADMIN; right *= 2) {
+        if ((rights & right) != 0 && !rules_may(r, recipe, right, path))
+            rule = rules_why(r, recipe, right, path);
+    }
+    return rule;
+}
+
 void requirement_put(struct buf *out, struct requirement needed)
 {
     buf_printf(out, "requires the `%s` permission on ", needed.word);

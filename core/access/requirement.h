@@ -15,6 +15,11 @@ struct requirement {
 struct requirement requirement_of(unsigned right, struct bytes path);
 struct requirement requirement_of_cluster(enum cluster_permission permission);
 
+/* Returns the deny rule because of which `allow WORD PATH` would have no effect on the node
+ * `path`, or null bytes. `r` may be NULL. */
+struct bytes requirement_blocked_by(const struct rules *r, struct bytes word,
+                                    struct bytes path);
+
 /* Appends "requires the `read` permission on /apps". */
 void requirement_put(struct buf *out, struct requirement needed);
 

@@ -175,7 +175,8 @@ enum method_needs {
       "Returns one page of a subtree, with parents before their children and children in byte " \
       "order. `after` is the last path of the previous page. `depth` limits the number of " \
       "levels, `data` includes the nodes' data, and `limit` is at most 1000. A node whose " \
-      "sequence counter exceeds 31 bits has it in `sequence`.") \
+      "sequence counter exceeds 31 bits has it in `sequence`. `partial` is true if the page " \
+      "omits nodes that the user may not read, and `partial_data` if one is outside /tidelock.") \
     M(WATCH, "watch", NODES, V(path, p) V(watch, u), V(data, b) V(children, b) V(once, b) V(since, u) V(value, b) V(consistency, s) V(recursive, b) V(snapshot, b), \
       "{zxid, stat}", \
       "Sets a watch under a number that the client chooses. See Watches.") \
@@ -326,7 +327,8 @@ enum method_needs {
       "{node, refused: [{time_ms, user, key, do, path, count, needs}]}", \
       "Lists the requests that this server has denied since it started, newest first, including" \
       " those that it would deny with access = closed. Each server has its own list. `needs` is" \
-      " the rule that would allow the request.") \
+      " the rule that would allow the request. If a deny rule blocks it, `needs` is empty and " \
+      "`deny_rule` is true.") \
     M(CERTIFICATES, "certificates", NAME, , , \
       "{node, members, certificate, ca}", \
       "Returns this server's certificate and the CA certificates that it trusts, in PEM. Both " \

@@ -114,6 +114,37 @@ def the_sessions_of_a_removed_key_are_shown_and_can_be_ended() -> None:
 
 
 @rule
+def no_allow_rule_is_advised_or_silently_stored_where_a_deny_rule_blocks() -> None:
+    cluster.add_user("role")
+    cluster.add_user("blocked", "read /apps")
+    expect(0, "", "user", "deny", "role", "read", "/apps/b")
+    expect(0, "", "user", "like", "blocked", "role")
+    expect(6, "not_permitted", "get", "/apps/b/c", user="blocked")
+    expect(6, "not_permitted", "set", "/apps/b/c", "x", user="blocked")
+    expect(0, "read /apps/b/c  blocked by a deny rule", "user", "refused", "blocked")
+    same(sorted((row["needs"], row.get("deny_rule", False))
+                for row in parsed("user", "refused", "blocked")["refused"]),
+         [("", True), ("allow write /apps/b/c", False)])
+    for path in ("/apps/b/c", "/apps/b/c", "/apps/b/*/${user}"):
+        expect(0, "`deny read /apps/b` still blocks `read`",
+               "user", "allow", "blocked", "read", path)
+    for words in (("write", "/apps/b/c"), ("read", "/"), ("lock", "/locks")):
+        same(cluster.cli("user", "allow", "blocked", *words), (0, ""))
+
+
+@rule
+def export_and_copy_fail_if_the_user_may_not_read_a_part_of_the_tree() -> None:
+    cluster.add_user("exporter", "read,create /")
+    expect(0, "/apps/b/c/d", "export", "json", "/", user="exporter")
+    expect(0, "", "user", "deny", "exporter", "read", "/apps/b/c")
+    for path in ("/", "/apps"):
+        expect(6, "the export is incomplete", "export", "json", path, user="exporter")
+    expect(0, "/apps/a", "export", "json", "/apps/a", user="exporter")
+    expect(6, "`read` permission on /apps/b/c", "copy", "/apps", "/copied", user="exporter")
+    expect(4, "no_node", "get", "/copied")
+
+
+@rule
 def user_refused_names_a_removed_key() -> None:
     cluster.add_user("gone")
     expect(6, "not_permitted", "get", "/apps", user="gone")

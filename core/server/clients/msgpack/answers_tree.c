@@ -44,6 +44,7 @@ struct nodes_page {
     uint32_t count;
     bool more;
     struct hidden hidden;
+    bool hides_data; /* a hidden node is outside /tidelock */
 };
 
 static struct nodes_page tree_page(struct kv_view *view, const struct read_args *args,
@@ -61,7 +62,10 @@ static struct nodes_page tree_page(struct kv_view *view, const struct read_args 
     while (tree_walk_down(&w, level_of(buf_bytes(&w.path)) - top < args->depth, &n)) {
         page.more = page.count == limit || nodes->len >= PAGE_BYTES_AIM;
         if (page.more || page.hidden.count > HIDDEN_MAX) break;
-        if (hidden_is(&page.hidden, buf_bytes(&w.path), false)) continue;
+        if (hidden_is(&page.hidden, buf_bytes(&w.path), false)) {
+            page.hides_data |= !path_is_reserved(buf_bytes(&w.path));
+            continue;
+        }
         put_node(nodes, buf_bytes(&w.path), &n, args->data);
         page.count++;
     }
@@ -87,9 +91,10 @@ int answer_tree(struct buf *out, const struct job *j, struct kv_view *view, uint
 
     if (page.hidden.count > HIDDEN_MAX) return answer_too_hidden(out, j);
     rpc_response_begin(out, j->id);
-    pack_map(out, 3u + (j->class == JOB_LOCAL) + partial);
+    pack_map(out, 3u + (j->class == JOB_LOCAL) + partial + page.hides_data);
     answer_put_age(out, j);
     if (partial) put_bool(out, "partial", true);
+    if (page.hides_data) put_bool(out, "partial_data", true);
     pack_cstr(out, "nodes");
     pack_array(out, page.count);
     buf_put_bytes_raw(out, buf_bytes(page.nodes));

@@ -4,7 +4,7 @@
 #include <sys/random.h>
 
 #include "core/access/principal.h"
-#include "core/access/rules.h"
+#include "core/access/requirement.h"
 #include "core/base/check.h"
 #include "core/tls/digest.h"
 #include "core/server/clients/conn.h"
@@ -351,6 +351,16 @@ static void put_needed(struct buf *out, const struct denial_row *row, bool helps
     buf_fini(&rule);
 }
 
+static bool is_blocked(struct service *s, const char *user, const struct denial_row *row)
+{
+    struct queries *q = driver_queries(s->driver);
+    const struct rules *rules = permissions_of_user(
+        &q->permissions, q->machine->tally.access_zxid, bytes_str(user));
+
+    return requirement_blocked_by(rules, bytes_str(row->right), buf_bytes(&row->path)).len >
+           0;
+}
+
 void users_refused(struct conn *c, uint32_t msgid, const struct rpc_values *v,
                    struct buf *out)
 {
@@ -365,7 +375,10 @@ void users_refused(struct conn *c, uint32_t msgid, const struct rpc_values *v,
         const bool exists = principal_find(driver_view(s->driver), row->by, &who);
 
         if (only->given && !bytes_equal(only->bytes, bytes_str(who.name))) continue;
-        pack_map(&rows, 7);
+        const bool blocked = exists && is_blocked(s, who.name, row);
+
+        pack_map(&rows, 7u + blocked);
+        if (blocked) put_bool(&rows, "deny_rule", true);
         put_uint(&rows, "key", row->by >= PRINCIPAL_KEYS_FIRST ? row->by : 0);
         put_uint(&rows, "time_ms", (uint64_t) row->time_ms);
         put_str(&rows, "user", who.name);
@@ -373,7 +386,7 @@ void users_refused(struct conn *c, uint32_t msgid, const struct rpc_values *v,
         pack_cstr(&rows, "path");
         pack_str(&rows, buf_bytes(&row->path));
         put_uint(&rows, "count", row->count);
-        put_needed(&rows, row, exists);
+        put_needed(&rows, row, exists && !blocked);
         count++;
     }
     rpc_response_begin(out, msgid);
