@@ -194,8 +194,8 @@ static int keep_named(struct scheduled *s, struct backup_output *target, struct 
     choose_name(s, time, name);
     snprintf(s->note, PATH_ROOM,
              "{\"time_ms\":%" PRId64 ",\"bytes\":%" PRIu64
-             ",\"file\":\"%s\",\"slot\":%" PRIu64 "}",
-             time * 1000, target->bytes, name, s->head.slot);
+             ",\"file\":\"%s\",\"slot\":%" PRIu64 ",\"cluster_id\":\"%016" PRIx64 "\"}",
+             time * 1000, target->bytes, name, s->head.slot, s->head.founding);
     target->name = s->path;
     return backup_output_keep(target);
 }

@@ -1,7 +1,7 @@
 /* last_backup.h -- the node that records the newest scheduled backup.
  *
- * Its data is {"time_ms": N, "bytes": N, "file": NAME, "slot": N}. Release 0.2.0 omits
- * "slot". Pure. */
+ * Its data is {"time_ms": N, "bytes": N, "file": NAME, "slot": N, "cluster_id": HEX}.
+ * Release 0.2.0 omits the last two. Pure. */
 #ifndef CORE_BACKUP_LAST_BACKUP_H
 #define CORE_BACKUP_LAST_BACKUP_H
 

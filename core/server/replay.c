@@ -257,7 +257,8 @@ static int expect_reached(struct replaying *r)
     return refuse(
         r, ERR_BAD_OPTION,
         "the archive ends at zxid %" PRIu64 " (%s), before the target of %s: add "
-        "any newer archive files from the other servers, or restore up to that end "
+        "any newer archive files from the other servers; if there are none, for example "
+        "because the cluster was idle, restore up to that end "
         "with --archive %.500s and without %s",
         r->machine.zxid, end, flag, ask->archive, flag);
 }

@@ -26,11 +26,23 @@ static uint64_t number_after(struct bytes json, const char *key)
     return value;
 }
 
+/* A restored cluster inherits the record of the original, but has another ID. */
+static bool is_of_other_cluster(struct bytes json, uint64_t founding)
+{
+    static const char key[] = "\"cluster_id\":";
+    char own[sizeof key + 18];
+
+    if (json.len == 0 || memmem(json.ptr, json.len, key, strlen(key)) == NULL) return false;
+    snprintf(own, sizeof own, "%s\"%016llx\"", key, (unsigned long long) founding);
+    return memmem(json.ptr, json.len, own, strlen(own)) == NULL;
+}
+
 struct backup_record own_backup_record(const struct service *s)
 {
     struct node n;
 
-    if (!node_read(driver_view(s->driver), BYTES_LIT("/tidelock/backup/last"), &n))
+    if (!node_read(driver_view(s->driver), BYTES_LIT("/tidelock/backup/last"), &n) ||
+        is_of_other_cluster(n.data, driver_founding(s->driver)))
         return (struct backup_record){ 0 };
     return (struct backup_record){ .time_ms = number_after(n.data, "\"time_ms\":"),
                                    .bytes = number_after(n.data, "\"bytes\":") };

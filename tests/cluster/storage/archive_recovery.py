@@ -166,6 +166,27 @@ def a_restore_that_cannot_reach_its_target_fails():
 
 
 @rule
+def a_restored_cluster_does_not_report_the_backups_of_the_original():
+    def backup_time_ms():
+        with Connection(site.address) as c:
+            return c.call("status")["backup_time_ms"]
+
+    site = Site()
+    site.create("a")
+    site.save()
+    assert backup_time_ms() > 0
+    site.stop()
+    same(site.restore(), "a", "the restored nodes")
+    site.start(os.path.basename(glob.glob(site.folder + "/restored-*")[0]))
+    with Connection(site.address) as c:
+        c.call("stat", "/tidelock/backup/last")
+    same(backup_time_ms(), 0, "the time of the latest backup")
+    site.save()
+    assert backup_time_ms() > 0
+    site.stop()
+
+
+@rule
 def a_restore_warns_that_revoked_keys_work_again():
     site = Site()
     site.create("a")
