@@ -131,7 +131,7 @@ static void put_servers(struct cert_listing *l)
         report_note(
             l->o->command,
             "only %u of %u servers are listed: run `tidelock status` to see why the "
-            "others did not respond",
+            "others are missing",
             (unsigned) l->servers, (unsigned) l->members);
         l->status = CLI_FAILED;
     }

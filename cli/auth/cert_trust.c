@@ -58,8 +58,13 @@ int command_cert_trust(const struct options *o)
     for (size_t i = 1; status == CLI_OK && i < o->words_count; i++) {
         status = prepare(o, cas, o->words[i], &changes[i]);
     }
+    if (status != CLI_OK) report_note(o->command, "no file was changed");
     for (size_t i = 1; i < o->words_count; i++) {
-        if (status == CLI_OK) status = apply(o, o->words[i], &changes[i]);
+        if (status == CLI_OK) {
+            status = apply(o, o->words[i], &changes[i]);
+            if (status != CLI_OK && i + 1 < o->words_count)
+                report_note(o->command, "the files after %s were not changed", o->words[i]);
+        }
         tls_wipe(&changes[i].content);
     }
     tls_wipe(&content);

@@ -23,9 +23,11 @@
 enum {
     PROBE_MS = 2000,
     LOOK_MS = 200,
-    TURN_MS = 600000,   /* as long as others may take, unless --timeout says less */
-    BACK_MS = 120000,   /* to stop, to start and to catch up */
-    SESSION_MS = 150000 /* nobody renews it meanwhile */
+    TURN_MS = 600000, /* as long as others may take, unless --timeout says less */
+    BACK_MS = 120000, /* to stop, to start and to catch up */
+    NOTE_MS = 10000,  /* a longer wait for the server is announced */
+    COMMAND_LOOK_MS = 20,
+    SESSION_MS = 150000 /* it is not renewed while the restart command runs */
 };
 
 extern char **environ;
@@ -173,7 +175,13 @@ static int run_command(const struct restart *r)
         report_note(r->o->command, "%s cannot be run: %s", words[0], strerror(error));
         return CLI_FAILED;
     }
-    while (waitpid(pid, &status, 0) < 0) continue;
+    while (waitpid(pid, &status, WNOHANG) == 0) {
+        if (interrupt_came() != 0) {
+            report_note(r->o->command, "interrupted; %s is still running", words[0]);
+            return CLI_FAILED;
+        }
+        usleep(COMMAND_LOOK_MS * 1000);
+    }
     if (WIFEXITED(status) && WEXITSTATUS(status) == 0) return CLI_OK;
     report_note(r->o->command, "%s failed: the server may not have been restarted",
                 words[0]);
@@ -185,8 +193,11 @@ static int await_back(struct restart *r, uint64_t began_ms)
     const uint64_t until_ms = clock_now_ms() + BACK_MS;
     char name[SERVER_TEXT_MAX];
     struct probe p = { 0 };
+    uint64_t note_ms = clock_now_ms() + NOTE_MS;
 
-    while (clock_now_ms() < until_ms && interrupt_came() == 0) {
+    server_text(&r->here, name);
+    while (clock_now_ms() < until_ms && p.rejection != ERR_TLS_REQUIRED) {
+        if (interrupt_came() != 0) return CLI_FAILED;
         const bool answers = probe_ask(&p, &r->here, PROBE_MS) == 0;
 
         if (answers && p.uptime_ms <= clock_now_ms() - began_ms && p.leader != 0 &&
@@ -194,17 +205,31 @@ static int await_back(struct restart *r, uint64_t began_ms)
             printf("server %u is back and runs version %s\n", p.node, p.version);
             return CLI_OK;
         }
+        if (clock_now_ms() >= note_ms) {
+            report_note(r->o->command, "waiting up to %d s for %s to start and catch up",
+                        BACK_MS / 1000, name);
+            note_ms = UINT64_MAX;
+        }
         usleep(LOOK_MS * 1000);
     }
+    if (p.rejection != 0) {
+        report_note(r->o->command,
+                    "%s is running, but rejects this client (%s), so it is unknown whether "
+                    "it has caught up: " PROBE_CREDENTIALS_ADVICE,
+                    name, error_name(p.rejection));
+        return (int) report_exit_of(p.rejection);
+    }
     report_note(r->o->command,
-                "%s has not come back; check its log with `journalctl -u tidelockd`",
-                server_text(&r->here, name));
+                "%s has not come back; check its log with `journalctl -u tidelockd`", name);
     return CLI_FAILED;
 }
 
 static int restart_in_turn(struct restart *r)
 {
     if (!await_others(r)) {
+        if (interrupt_came() != 0) return CLI_FAILED;
+        if (accounts.leader < 0 && probe_find_rejecting_leader(probes, &servers) >= 0)
+            return probe_report_no_leader(r->o->command, probes, &servers);
         report_note(r->o->command,
                     "refused: restarting this server would leave the cluster without a "
                     "quorum; check `tidelock status`, or force the restart with "
@@ -217,23 +242,44 @@ static int restart_in_turn(struct restart *r)
     return status == CLI_OK ? await_back(r, began_ms) : status;
 }
 
+/* A server that rejects this client is running, so it must not be mistaken for one that is
+ * down. Returns the index of a server without which the restart cannot be checked, or -1. */
+static int find_rejecting(const struct restart *r, int here)
+{
+    if (probes[here].rejection != 0) return here;
+    for (size_t i = 0; r->node != 0 && r->others[0] == '\0' && i < servers.count; i++) {
+        if (probes[i].rejection != 0) return (int) i;
+    }
+    return -1;
+}
+
 /* A server that does not run is missed by nobody. */
 static int restart(struct restart *r)
 {
     const int at = (int) servers_find(&servers, &r->here);
 
     r->node = probes[at].node;
+    list_others(r);
+    const int rejecting = find_rejecting(r, at);
+
+    if (rejecting >= 0) {
+        const int status =
+            probe_report_rejection(r->o->command, probes, &servers, (size_t) rejecting);
+
+        report_note(r->o->command, "the server was not restarted");
+        return status;
+    }
     if (r->node == 0) {
         const uint64_t began_ms = clock_now_ms();
         const int status = run_command(r);
         return status == CLI_OK ? await_back(r, began_ms) : status;
     }
-    list_others(r);
     if (r->others[0] == '\0') return restart_in_turn(r); /* which refuses */
     struct options by_others = *r->o;
     by_others.servers = r->others;
     int code = remote_open(&r->remote, &by_others, SESSION_MS);
     if (code != 0) return ask_fail(r->o, code, r->remote.message);
+    remote_hold(&r->remote); /* a signal during a probe must close this session too */
     code = await_turn(r);
     const int status =
         code == 0 ? restart_in_turn(r) : ask_fail(r->o, code, r->remote.message);

@@ -79,7 +79,8 @@ static void put_json(struct buf *text)
         } else {
             buf_printf(text, "%u", id);
         }
-        buf_printf(text, ",\"role\":\"%s\",\"client\":", probe_role(p));
+        buf_printf(text, ",\"role\":\"%s\",\"client\":",
+                   p->rejection != 0 ? "unknown" : probe_role(p));
         json_put_string(text, bytes_str(server_text(&servers.at[i], name)));
         if (p->node != 0) {
             buf_printf(text, ",\"applied\":%llu,\"zxid\":%llu,\"version\":",
@@ -196,8 +197,7 @@ int command_status(const struct options *o)
     buf_fini(&text);
     if (status != CLI_OK) return status;
     warn_about_security(o->command);
-    if (accounts.leader < 0)
-        return report_error(o->command, ERR_NO_QUORUM, "the cluster has no leader");
+    if (accounts.leader < 0) return probe_report_no_leader(o->command, probes, &servers);
     status_checks_print(&accounts, o->command);
     const bool bears = !options_given(o, FLAG_CHECK) || bears_a_failure(o->command);
     const bool good = status_checks_are_complete(&accounts) && status_checks_are_consistent(&accounts);

@@ -117,6 +117,8 @@ int command_transfer(const struct options *o)
     int code = remote_servers(o->servers, &servers, t.message, sizeof t.message);
     if (code == 0) code = transfer_run(&t);
     if (t.none_answered) return probe_report_failure(o->command, probes, &servers);
+    if (code == ERR_NO_QUORUM && probe_find_rejecting_leader(probes, &servers) >= 0)
+        return probe_report_no_leader(o->command, probes, &servers);
     return code == 0 ? print_leader(o, t.leader)
                      : report_error(o->command, code, t.message);
 }

@@ -194,7 +194,7 @@ static int find_leader(const struct options *o, uint64_t until_ms, int *at)
                              &answered);
     if (*at >= 0) return CLI_OK;
     if (answered == 0) return probe_report_failure(o->command, probes, &servers);
-    return report_error(o->command, ERR_NO_QUORUM, "the cluster has no leader");
+    return probe_report_no_leader(o->command, probes, &servers);
 }
 
 static bool all_support(uint32_t level)

@@ -103,6 +103,22 @@ static int ask_all(struct cluster *c, const struct options *o, struct broadcast 
     return answered;
 }
 
+/* Only once, because some commands send several broadcasts. */
+static void warn_about_credentials(const struct options *o, const struct cluster *c)
+{
+    static bool warned;
+    size_t count = 0;
+
+    for (size_t i = 0; i < c->servers.count; i++)
+        count += c->probes[i].rejection == ERR_TLS_REQUIRED;
+    if (count == 0 || warned) return;
+    warned = true;
+    report_note(o->command,
+                "the result omits %zu of %zu servers, because this command has no "
+                "credentials for them: " PROBE_CREDENTIALS_ADVICE,
+                count, c->servers.count);
+}
+
 int broadcast_request(const struct options *o, enum method method, remote_result_fn fn,
                       void *ctx)
 {
@@ -113,6 +129,7 @@ int broadcast_request(const struct options *o, enum method method, remote_result
     if (status != 0) return status;
     const int answered = ask_all(&c, o, &b);
 
+    if (answered > 0) warn_about_credentials(o, &c);
     /* If only some servers deny the request, the result would silently be incomplete. */
     if (answered > 0 && b.code != ERR_NOT_PERMITTED) return 0;
     return b.code != 0 ? report_error(o->command, b.code, b.message)
@@ -141,7 +158,7 @@ int broadcast_open_leader(const struct options *o, struct remote *remote)
     if (status != 0) return status;
     leader = probe_await_leader(c.probes, &c.servers, o->timeout_ms, &answered);
     if (answered == 0) return probe_report_failure(o->command, c.probes, &c.servers);
-    if (leader < 0) return report_error(o->command, ERR_NO_QUORUM, o->servers);
+    if (leader < 0) return probe_report_no_leader(o->command, c.probes, &c.servers);
     remote_open_one(remote, &c.servers.at[leader], ASK_MS);
     return 0;
 }

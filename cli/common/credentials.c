@@ -80,18 +80,30 @@ static void take_certificate(void)
     setenv("TIDELOCK_TLS", tls, 0);
 }
 
-/* So that root is never locked out, and can make the first user. */
-static void take_socket(struct options *o)
+static bool names_file(const char *list, const struct stat *file)
+{
+    struct servers named;
+    struct stat s;
+
+    if (servers_parse(list, &named) != 0 || named.count != 1) return false;
+    return server_is_path(&named.at[0]) &&
+           stat(named.at[0].host + strlen("unix:"), &s) == 0 && s.st_dev == file->st_dev &&
+           s.st_ino == file->st_ino;
+}
+
+/* So that root is never locked out, and can make the first user. Naming the same socket has
+ * the same effect as naming no server. */
+static void take_socket(struct options *o, bool wants_servers)
 {
     char data[512] = DATA_USUAL;
     struct stat s;
 
-    if (geteuid() != 0) return;
+    if (geteuid() != 0 || (!wants_servers && strstr(o->servers, "unix:") == NULL)) return;
     (void) find_value("data", data, sizeof data);
     snprintf(servers, sizeof servers, "unix:%s/" ADMIN_SOCKET, data);
     if (stat(servers + strlen("unix:"), &s) != 0 || !S_ISSOCK(s.st_mode)) return;
-    o->servers = servers;
-    take_certificate();
+    if (wants_servers) o->servers = servers;
+    if (wants_servers || names_file(o->servers, &s)) take_certificate();
 }
 
 void credentials_take(struct options *o)
@@ -105,7 +117,7 @@ void credentials_take(struct options *o)
     const bool wants_servers = !options_given(o, FLAG_SERVERS) && !has_env;
 
     if (path != NULL) take_file(o, path, wants_servers);
-    else if (wants_servers) take_socket(o);
+    else take_socket(o, wants_servers);
 }
 
 bool credentials_check(char *why, size_t size)

@@ -3,7 +3,8 @@
  * --access names the access file, and otherwise $TIDELOCK_ACCESS does. The servers come
  * from the first of --servers, --access, $TIDELOCK_SERVERS and $TIDELOCK_ACCESS that is
  * set. If none is, root connects to the Unix socket of this machine's server, where it
- * is an administrator. */
+ * is an administrator. Whenever root uses that socket, it authenticates to the other
+ * servers with this server's certificate. */
 #ifndef CLI_COMMON_CREDENTIALS_H
 #define CLI_COMMON_CREDENTIALS_H
 

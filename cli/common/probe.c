@@ -101,6 +101,9 @@ int probe_ask(struct probe *p, const struct server *server, uint64_t limit_ms)
     remote_close(&remote);
     if (code == 0) return 0;
     if (is_rejection(code)) p->rejection = code;
+    /* The client keeps trying after this rejection, and finally reports only its text. */
+    if (strstr(remote.message, error_text(ERR_TLS_REQUIRED)) != NULL)
+        p->rejection = ERR_TLS_REQUIRED;
     take_failure(p, server_text(server, name),
                  remote.message[0] != '\0' ? remote.message : error_text(code));
     return ERR_UNREACHABLE;
@@ -134,6 +137,20 @@ static void add_members(const struct probe *p, struct servers *servers)
     }
 }
 
+/* A Unix socket needs no credentials, so the operator may not expect to need any. */
+static void explain_missing_credentials(struct probe *probes, const struct servers *servers)
+{
+    bool has_socket = false;
+
+    for (size_t i = 0; i < servers->count; i++)
+        has_socket |= probes[i].node != 0 && server_is_path(&servers->at[i]);
+    for (size_t i = 0; has_socket && i < servers->count; i++) {
+        if (probes[i].rejection != ERR_TLS_REQUIRED) continue;
+        snprintf(probes[i].why, sizeof probes[i].why,
+                 "this command has no credentials for it: " PROBE_CREDENTIALS_ADVICE);
+    }
+}
+
 size_t probe_all(struct probe *probes, struct servers *servers, uint64_t limit_ms)
 {
     const size_t given = servers->count;
@@ -153,6 +170,7 @@ size_t probe_all(struct probe *probes, struct servers *servers, uint64_t limit_m
         if (there) answered++;
         i++;
     }
+    explain_missing_credentials(probes, servers);
     return answered;
 }
 
@@ -167,9 +185,49 @@ int probe_report_failure(const char *command, const struct probe *probes,
     }
     snprintf(why, sizeof why, "%.100s: %s", server_text(&servers->at[at], name),
              probes[at].why);
+    /* report_error() recognizes ERR_TLS_REQUIRED by its text, and adds the next step. */
+    const int code = probes[at].rejection;
+
     return report_error(command,
-                        probes[at].rejection != 0 ? probes[at].rejection : ERR_UNREACHABLE,
-                        why);
+                        code == 0 || code == ERR_TLS_REQUIRED ? ERR_UNREACHABLE : code, why);
+}
+
+int probe_find_rejecting_leader(const struct probe *probes, const struct servers *servers)
+{
+    for (size_t i = 0; i < servers->count; i++) {
+        for (size_t m = 0; m < probes[i].members_count; m++) {
+            const struct probe_member *member = &probes[i].members[m];
+            struct server leader;
+
+            if (member->node != probes[i].leader ||
+                !server_parse(bytes_str(member->client), &leader))
+                continue;
+            const size_t at = servers_find(servers, &leader);
+
+            if (at < servers->count && probes[at].rejection != 0) return (int) at;
+        }
+    }
+    return -1;
+}
+
+int probe_report_rejection(const char *command, const struct probe *probes,
+                           const struct servers *servers, size_t at)
+{
+    char name[SERVER_TEXT_MAX];
+
+    report_note(command, "%s: %s is running, but rejects this client: %s",
+                error_name(probes[at].rejection), server_text(&servers->at[at], name),
+                probes[at].why);
+    return (int) report_exit_of(probes[at].rejection);
+}
+
+int probe_report_no_leader(const char *command, const struct probe *probes,
+                           const struct servers *servers)
+{
+    const int at = probe_find_rejecting_leader(probes, servers);
+
+    if (at >= 0) return probe_report_rejection(command, probes, servers, (size_t) at);
+    return report_error(command, ERR_NO_QUORUM, "the cluster has no leader");
 }
 
 /* An old leader that has not heard of the new one yet has the lower round. */
@@ -195,6 +253,9 @@ int probe_await_leader(struct probe *probes, struct servers *servers, uint64_t l
         *answered = probe_all(probes, servers, ANSWER_MS);
         const int leader = probe_find_leader(probes, servers->count);
         if (leader >= 0 || *answered == 0 || clock_now_ms() >= until) return leader;
+        const int rejecting = probe_find_rejecting_leader(probes, servers);
+
+        if (rejecting >= 0 && probes[rejecting].rejection == ERR_TLS_REQUIRED) return -1;
         usleep(LOOK_US);
     }
 }

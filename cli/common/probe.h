@@ -38,6 +38,9 @@ struct probe {
     int rejection;
 };
 
+#define PROBE_CREDENTIALS_ADVICE                                                           \
+    "pass --access FILE, or set TIDELOCK_TLS to the files in the server's `tls` setting"
+
 /* 0 or ERR_UNREACHABLE with `why`; waits for limit_ms at most. */
 int probe_ask(struct probe *p, const struct server *server, uint64_t limit_ms);
 
@@ -50,6 +53,17 @@ size_t probe_all(struct probe *probes, struct servers *servers, uint64_t limit_m
  * takes precedence over servers that were not reached. */
 int probe_report_failure(const char *command, const struct probe *probes,
                          const struct servers *servers);
+
+/* The index of the server that the others follow, if it rejects this client; or -1. */
+int probe_find_rejecting_leader(const struct probe *probes, const struct servers *servers);
+
+/* Prints that the server with this index rejects the client; returns the exit status. */
+int probe_report_rejection(const char *command, const struct probe *probes,
+                           const struct servers *servers, size_t at);
+
+/* For when servers answered, but no leader did: prints why and returns the exit status. */
+int probe_report_no_leader(const char *command, const struct probe *probes,
+                           const struct servers *servers);
 
 /* The index of the leader among probes, or -1. */
 int probe_find_leader(const struct probe *probes, size_t count);

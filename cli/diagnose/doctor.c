@@ -10,6 +10,7 @@
 #include "cli/common/clock.h"
 #include "cli/common/remote.h"
 #include "cli/common/report.h"
+#include "cli/diagnose/certificate_check.h"
 #include "cli/diagnose/migration_check.h"
 #include "cli/diagnose/trigger_check.h"
 #include "core/base/errors.h"
@@ -42,6 +43,11 @@ static void check_quorum(struct findings *f)
     if (has_quorum()) {
         check_fault_tolerance(f, __builtin_popcount(statuses.at[statuses.leader].voters),
                               status_checks_tolerates(&statuses));
+    } else if (statuses.leader < 0 && probe_find_rejecting_leader(probes, &servers) >= 0) {
+        findings_add(f, FINDING_WARN, "quorum", PROBE_CREDENTIALS_ADVICE,
+                     "the leader, server %u, rejects this client, so the quorum was not "
+                     "checked",
+                     (unsigned) followed_leader());
     } else if (statuses.leader < 0 && followed_leader() != 0) {
         findings_add(
             f, FINDING_BAD, "quorum",
@@ -312,6 +318,7 @@ int command_doctor(const struct options *o)
     check_quorum(&f);
     check_servers(&f, o);
     check_versions(&f);
+    certificate_check(&f, o);
     /* The check needs `admin` or an `own` rule, and a needless attempt would be recorded as a denial. */
     if (has_quorum() && statuses.at[statuses.leader].has_migrations) migration_check(&f, o);
     if (has_quorum() && statuses.facts[statuses.leader].enforcement == ENFORCEMENT_CLOSED)

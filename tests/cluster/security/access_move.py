@@ -130,6 +130,12 @@ def strangers_are_shut_out_from_then_on() -> None:
         assert error in done.stderr or "only TLS connections" in done.stderr, done
 
 
+@rule
+def root_reaches_every_server_also_when_it_names_the_local_socket() -> None:
+    done = servers[0].run("tidelock cert show --servers unix:/var/lib/tidelock/admin.sock")
+    same((done.returncode, done.stdout.count("root CA")), (0, 3), done.stdout)
+
+
 def show() -> None:
     for server in servers:
         print("# " + server.log()[-1500:].replace("\n", "\n# "))

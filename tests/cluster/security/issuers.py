@@ -124,6 +124,15 @@ def a_user_certificate_needs_only_the_ca_of_the_servers_in_its_file() -> None:
 
 
 @rule
+def doctor_warns_about_the_certificate_of_its_own_user() -> None:
+    issue("brief", "root", ["subjectAltName=URI:spiffe://prod/web"], days=11)
+    text = call(TIDELOCK, "doctor", "--access", user_file("brief", "root.crt"))[1]
+    assert "warn  this client's certificate in brief.access expires in 1" in text, text
+    text = call(TIDELOCK, "doctor", "--access", "ann.access")[1]
+    assert "run version" in text and "this client's certificate" not in text, text
+
+
+@rule
 def a_user_certificate_with_only_a_common_name_is_told_what_it_lacks() -> None:
     issue("billing", "third", [])
     must(TIDELOCK, "user", "add", "billing", "--admin", "--cert", "billing", **ROOT)
@@ -182,6 +191,7 @@ def the_ca_of_a_files_own_certificate_cannot_be_removed() -> None:
     before = read("web.access", "ann.access")
     status, text = call(TIDELOCK, "cert", "trust", "--only", "other.crt", "ann.access", "rsa.pem")
     assert status == 1 and "from a CA that would be removed" in text, text
+    assert "no file was changed" in text, text
     same(read("web.access", "ann.access"), before, "the other files")
 
 

@@ -59,7 +59,8 @@ def open_session(client: Client) -> int:
 
 
 def sessions() -> List[Any]:
-    return list(json.loads(cluster.cli("session", "list", "-o", "json", check=True)[1])["sessions"])
+    text = cluster.cli("session", "list", "-o", "json", check=True)[1]
+    return list(json.loads(text[text.index("{"):])["sessions"])  # after a note on other servers
 
 
 def end_sessions() -> None:
