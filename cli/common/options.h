@@ -159,8 +159,6 @@
       "apply the rule to the node only, not to its descendants")                            \
     X(CA_ONLY, "only", NULL, SWITCH, 0, 0, "also remove all other CAs")                     \
     X(REMOVE, "remove", NULL, SWITCH, 0, 0, "remove the rule")                              \
-    X(REMOVE_ADDED, "remove", NULL, SWITCH, 0, 0,                                           \
-      "with DIR, remove the recipes that have no earlier version")                          \
     X(SESSION_USER, "user", "NAME", TEXT, 0, 0, "all sessions of this user")                \
     X(SESSION_KEY, "key", "N", NUMBER, 3, INT64_MAX,                                        \
       "all sessions of this key, numbered as in `tidelock user list`")                      \

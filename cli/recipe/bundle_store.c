@@ -27,7 +27,7 @@ struct folder_standing {
     uint64_t since; /* zxid that put it, or took it away; 0: it never was there */
     struct buf source;
     struct pending_timers timers;
-    bool removed, kept; /* by a rollback, although it did not exist before */
+    bool removed;
 };
 
 struct folder_store {
@@ -264,11 +264,6 @@ static void report_consequences(struct folder_store *s, size_t i)
 
     if (at->removed) pending_timers_report_removal(s->o, name, &at->timers);
     else pending_timers_report_orphans(s->o, &s->remote, name, &at->timers);
-    if (!at->kept) return;
-    report_note(s->o->command,
-                "%s has no earlier version and stays deployed; to remove it, run "
-                "`tidelock recipe rm %s`",
-                (const char *) name.ptr, (const char *) name.ptr);
 }
 
 static int finish(struct folder_store *s, int code)
@@ -362,10 +357,8 @@ static int restore(struct folder_store *s, size_t i, uint64_t zxid)
         put_source(s, i, buf_bytes(&before.source));
         s->done[i] = "put back";
     } else if (code == 0 && s->stand[i].there) {
-        /* An abort undoes the whole put, so it also removes the recipes that the put added. */
-        s->stand[i].kept = !migrates && !options_given(s->o, FLAG_REMOVE_ADDED);
-        if (!s->stand[i].kept) put_delete(s, i);
-        s->done[i] = s->stand[i].kept ? NULL : "removed";
+        put_delete(s, i);
+        s->done[i] = "removed";
     }
     buf_fini(&before.source);
     return code;
@@ -380,20 +373,6 @@ static int reject_late_abort(struct folder_store *s, uint64_t newest)
         status = migration_reject_late_abort(s->o, &s->remote, s->f->at[i].name, newest,
                                              advised);
     return status;
-}
-
-static int reject_only_removals(const struct folder_store *s)
-{
-    for (size_t i = 0; i < s->f->count && s->ops_count == 0; i++) {
-        if (!s->stand[i].kept) continue;
-        report_note(
-            s->o->command,
-            "nothing was changed: %s has no earlier version; pass --remove to remove "
-            "the recipes that were added",
-            (const char *) s->f->at[i].name.ptr);
-        return CLI_NOT_FOUND;
-    }
-    return 0;
 }
 
 int bundle_rollback(const struct options *o, const struct bundle *f, uint64_t zxid)
@@ -414,7 +393,6 @@ int bundle_rollback(const struct options *o, const struct bundle *f, uint64_t zx
         if (s->stand[i].since > target) code = restore(s, i, target);
     }
     if (code == 0 && zxid == 0) status = reject_late_abort(s, newest);
-    if (code == 0 && status == 0) status = reject_only_removals(s);
     if (status == 0) return finish(s, code);
     drop(s);
     return status;

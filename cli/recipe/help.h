@@ -34,7 +34,7 @@
     "most recently replaced version. The current version is added to the history. With\n"   \
     "DIR, such as ./recipes, one transaction restores the versions that were in place\n"    \
     "before the latest put of that directory, or those that were in place at ZXID. Recipes\n" \
-    "that were added since then stay deployed unless you pass --remove.\n"                  \
+    "that were added since then are removed.\n"                                             \
     "\n"                                                                                    \
     "During a data migration, a rollback aborts the migration and restores the previous\n"  \
     "sources and data. After a migration has failed, a rollback without ZXID changes\n"     \

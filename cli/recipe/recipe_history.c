@@ -277,7 +277,5 @@ static int rollback_folder(const struct options *o)
 int command_recipe_rollback(const struct options *o)
 {
     if (strchr(o->words[0], '/') != NULL) return rollback_folder(o);
-    if (options_given(o, FLAG_REMOVE_ADDED))
-        return report_usage(o->command, "--remove requires a directory, such as ./recipes");
     return recipe_with(o, SESSION_TIMEOUT_DEFAULT_MS, rollback);
 }

@@ -7,8 +7,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from command import (CONFLICT, FAILED, NOT_FOUND, OK, USAGE, answers, cli,  # noqa: E402
-                     fails, prints)
+from command import CONFLICT, FAILED, OK, USAGE, answers, cli, fails, prints  # noqa: E402
 from scripted_cluster import ScriptedCluster  # noqa: E402
 from tidelock import (TIDELOCK, Connection, Server, begin, free_port, make_folder,  # noqa: E402
                       refusal, rule, run, same, wait_for)
@@ -89,8 +88,7 @@ def a_rollback_reverts_exactly_the_last_put():
     same(stored, {"zxid": native.call("stat", "/tidelock/recipes/new")["stat"]["mzxid"],
                   "recipes": [{"name": name, "changed": name != "same"} for name in names]})
     prints("changed unchanged\nnew unchanged\nsame unchanged\n", "recipe", "put", folder)
-    prints("changed put back\nnew removed\nsame unchanged\n", "recipe", "rollback", folder,
-           "--remove")
+    prints("changed put back\nnew removed\nsame unchanged\n", "recipe", "rollback", folder)
     same([value_of(name) for name in names], [2, None, 1])
     prints("changed put back\nnew put back\nsame unchanged\n", "recipe", "rollback", folder)
     same([value_of(name) for name in names], [3, 3, 1])
@@ -126,25 +124,12 @@ def an_abort_undoes_the_whole_put_including_added_recipes():
 
 
 @rule
-def a_rollback_removes_a_recipe_only_on_request():
-    first = bundle(old=recipe(1))
-    cli("recipe", "put", first)
-    fails(NOT_FOUND, "pass --remove", "recipe", "rollback", first)
-    second = bundle(old=recipe(2), added=recipe(2))
-    cli("recipe", "put", second)
-    status, out, err = cli("recipe", "rollback", second)
-    same((status, out), (OK, "added unchanged\nold put back\n"))
-    assert "added has no earlier version and stays deployed" in err, err
-    same((value_of("old"), value_of("added")), (1, 2))
-
-
-@rule
 def a_change_reports_the_timers_that_it_discards_or_breaks():
     def timed(*functions):
         return bundle(timed="return { f = function(tx) tx:later(600000, '_a') end, %s }"
                       % ", ".join(name + " = type" for name in functions))
 
-    for removal in ("rollback", timed(), "--remove"), ("rm", "timed"):
+    for removal in ("rollback", timed()), ("rm", "timed"):
         cli("recipe", "put", timed("_a"))
         for _ in range(2):
             cli("call", "timed.f")

@@ -75,7 +75,7 @@ def a_team_manages_its_recipes_and_sees_no_others() -> None:
     write("both/pay_lib", "return { f = function() return 3 end }")
     write("both/pay_a", "return { f = require('pay_lib').f }")
     says("pay", "recipe", "put", "./both")
-    says("pay", "recipe", "rollback", "./both", "--remove")
+    says("pay", "recipe", "rollback", "./both")
     listed = says("pay", "recipe", "list")
     assert "pay_a" in listed and "ads_a" not in listed, listed
     for words in (("show", "ads_a"), ("history", "ads_a"), ("rm", "ads_a"), ("put", "ads_a.lua")):
