@@ -131,7 +131,7 @@ static const struct command commands[] = {
       "Checks how many failures the cluster can tolerate, each server's connections, disk,\n"
       "clock, certificate and version, the backups, archives and timers, and whether\n"
       "permissions are enforced. The exit status is 0 if the cluster is healthy, 1 for\n"
-      "warnings, 2 for critical problems and 3 if no server responds.", 0, 0, 0, false, command_doctor },
+      "warnings, 2 for urgent problems and 3 if no server responds.", 0, 0, 0, false, command_doctor },
     { TOPIC_DIAGNOSTICS, "why", "PATH|slow",
       "show a node's lock holder, waiters and last change, or slow requests",
       "Recognizes the built-in recipes by their nodes. Clients appear as program@host:pid\n"

@@ -30,7 +30,8 @@ static void on_stats(void *ctx, const msgpack_object *result)
         ctx, FINDING_WARN, "triggers",
         "let the owner read and write the trigger's path, give the recipe another owner, "
         "or remove it",
-        "writes bypass triggers whose owner has lost access to their path: %.*s",
+        "these triggers do not run, because their owner lacks permission for the path: "
+        "%.*s",
         PRINTED(names));
     buf_fini(&names);
 }

@@ -232,8 +232,8 @@ static void check_timers(struct findings *f, const struct server_facts *s)
         snprintf(more, sizeof more, ", and %" PRIu32 " more", s->timers_failing - named);
     findings_add(
         f, FINDING_WARN, "timers",
-        "`tidelock recipe log RECIPE` shows the message; if the server that ran the timer "
-        "has stopped, only after the timer's next run "
+        "read the error with `tidelock recipe log RECIPE`; after a server failure, the log "
+        "may be empty until the timer runs again "
         "(" MANUAL "recipes/triggers.md#failing-timers)",
         "%" PRIu32 " timer%s failing%s%s%s", s->timers_failing,
         s->timers_failing > 1 ? "s are" : " is", named > 0 ? ": " : "", s->timer_names,

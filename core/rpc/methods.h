@@ -43,7 +43,7 @@ enum { STAT_FIELDS_COUNT = 13 };
     F("client_name", "client.name sets the client's name")                          \
     F("bin_text", "names, paths and other texts may be sent as bin")                       \
     F("hello_options", "hello ignores options that the server does not know")              \
-    F("session_ack", "session.ack acknowledges results that follow a waiting call")        \
+    F("session_ack", "session.ack acknowledges later results while a call still waits")    \
     F("abandon", "a write with the option abandon uses up its seq without taking effect")  \
     F("grant_watch", "grant.watch reports the deletion of a session's ephemeral nodes")    \
     F("session_ended", "the notification session_ended reports the end of a session")
@@ -271,8 +271,8 @@ enum method_needs {
     M(MEMBER_ADD, "member.add", ADMIN, V(peer, s), V(client, s) V(id, u) V(learner, b) V(number, u), \
       "{id, number, members, zxid}", \
       "Reserves an ID for the server that will join with this peer address. In every membership" \
-      " change, `number` is the number of the configuration to change. If another configuration" \
-      " is current, the request fails with bad_version, so a repeated request is not applied " \
+      " change, `number` identifies the member list that the caller has seen. If the list has" \
+      " changed, the request fails with bad_version, so a repeated request is not applied " \
       "twice.") \
     M(MEMBER_PROMOTE, "member.promote", ADMIN, V(id, u), V(number, u), \
       "{id, number, members, zxid}", \

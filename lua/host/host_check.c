@@ -82,8 +82,8 @@ static void check_members(lua_State *L)
             strcmp(name, "at") == 0 || strcmp(name, "run") == 0 ||
             strcmp(name, "version") == 0 || strcmp(name, "migrate") == 0) continue;
         fault_raise(L, ERR_SCRIPT_FAILED,
-                    "on: an entry takes path with validate or react, every with at and "
-                    "run, or version with migrate; unexpected key %s",
+                    "on: unexpected key %s; an entry has the form {path, validate, react}, "
+                    "{every, at, run} or {version, migrate}",
                     name);
     }
 }
