@@ -136,6 +136,7 @@ def a_healthy_cluster_reports_nothing() -> None:
         lambda m: value(m, "has_backup") == [1, 1, 1] and not any(value(m, "archive_gap"))))
     same(alerts(healthy), set())
     recovers()
+    wait_for(lambda: "archive" not in browser.text(), "the page has refreshed", 40)
     text = browser.wait_for("1 of 3 voting servers can fail", "latest scheduled backup is")
     assert "archive" not in text and "not respond" not in text, text
     browser.check_layouts("healthy")
