@@ -26,15 +26,15 @@ def require(condition, what, expected, actual):
         raise Difference("%s\n  ZooKeeper: %r\n  Tidelock:  %r" % (what, expected, actual))
 
 
-def is_invalid_delete(request):
-    return request[0] == "delete" and INVALID_PATH.search(request[1])
+def has_invalid_path(request, name):
+    return request[0] == name and INVALID_PATH.search(request[1])
 
 
 def reconcile_result(operation, expected, actual):
     """Like `reconcile`, for one operation of a multi."""
     if operation[0] == actual[0] == "create2" and expected[0] == "create":
         return ("create2", *expected[1:], None), (*actual[:3], None)
-    if is_invalid_delete(operation) and expected == ("error", NO_AUTH, NO_AUTH):
+    if has_invalid_path(operation, "delete") and expected == ("error", NO_AUTH, NO_AUTH):
         return ("error", NO_NODE, NO_NODE), actual
     return expected, actual
 
@@ -44,7 +44,9 @@ def reconcile(request, expected, actual):
     name, errors = request[0], (expected[1], actual[1])
     if name == "checkWatches" and errors == (0, NO_WATCHER):
         return actual, actual
-    if is_invalid_delete(request) and errors == (NO_AUTH, NO_NODE):
+    if has_invalid_path(request, "removeWatches") and errors == (0, NO_WATCHER):
+        return actual, actual
+    if has_invalid_path(request, "delete") and errors == (NO_AUTH, NO_NODE):
         return actual, actual
     if name == "getACL" and errors == (0, 0):
         entries = sorted(set(expected[2]))

@@ -27,12 +27,14 @@ if os.access("/dev/shm", os.W_OK) and shutil.disk_usage("/dev/shm").free > 4 << 
 
 
 def start_tidelock():
-    """Returns the addresses of the ZooKeeper ports."""
+    """Returns the addresses of the ZooKeeper ports. The long election timeout keeps a busy machine
+    from causing a leader change, which could disconnect the clients."""
     clients, peers, ports = (["127.0.0.1:%d" % free_port() for _ in range(3)] for _ in range(3))
     members = ",".join("%d=%s" % member for member in enumerate(peers, 1))
     for i in range(3):
         Server("--id", str(i + 1), "--data", make_folder() + "/data", "--members", members,
-               "--client", clients[i], "--zookeeper", ports[i], "--admin", "off")
+               "--client", clients[i], "--zookeeper", ports[i], "--admin", "off",
+               "--election-min-ms", "2000", "--election-max-ms", "3000")
     Session(clients).write("create", "/zookeeper/.super", digest(SUPERUSER).encode(), parents=True)
     return ports
 
