@@ -11,7 +11,7 @@ static inline bool rule_is_space(uint8_t c)
 
 static inline void rule_skip(struct bytes *s, size_t count)
 {
-    *s = bytes_of(s->ptr + count, s->len - count);
+    if (count > 0) *s = bytes_of(s->ptr + count, s->len - count);
 }
 
 /* Sets r->mistake, prefixed with the line number. Always returns false. */

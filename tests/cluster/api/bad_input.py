@@ -596,7 +596,7 @@ def the_largest_request_is_taken_and_a_larger_one_is_refused():
 UNSOUND = (
     (b"return {{{", "script_failed"), (b"\x1bLua\x54\x00", "script_failed"),
     (b"", "script_failed"), (b"return 5", "script_failed"), (b"return {}", "script_failed"),
-    (b"error('no')", "script_failed"), (b"return { f = 5 }", "script_failed"),
+    (b"error('no')", "script_failed"), (b"return { on = 5 }", "script_failed"),
     (b"while true do end", "over_budget"),
     (b"local s = {} while true do s[#s + 1] = ('x'):rep(1 << 16) .. #s end", "over_budget"),
 )

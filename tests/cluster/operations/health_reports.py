@@ -136,9 +136,12 @@ def a_healthy_cluster_reports_nothing() -> None:
         lambda m: value(m, "has_backup") == [1, 1, 1] and not any(value(m, "archive_gap"))))
     same(alerts(healthy), set())
     recovers()
-    wait_for(lambda: "archive" not in browser.text(), "the page has refreshed", 40)
-    text = browser.wait_for("1 of 3 voting servers can fail", "latest scheduled backup is")
-    assert "archive" not in text and "not respond" not in text, text
+
+    def is_healthy() -> bool:
+        text = browser.wait_for("1 of 3 voting servers can fail", "latest scheduled backup is")
+        return "archive" not in text and "not respond" not in text
+
+    wait_for(is_healthy, "the page shows no problem", 40)
     browser.check_layouts("healthy")
 
 

@@ -5,6 +5,7 @@ do.
 Method: three servers whose logs do not reach back to the beginning; the files of one that was
 stopped are damaged by hand. Every wait is for a condition.
 """
+import contextlib
 import glob
 import os
 import subprocess
@@ -161,7 +162,15 @@ def a_server_that_is_alone_says_what_to_do() -> None:
     same(server.end(), 0, "the status of the server")
     one_bit(os.path.join(data, "state"))
     server = Server(*words, log=os.path.join(folder, "log"))
-    wait_for(lambda: "restore a backup (tidelockd recover --from" in server.text(), "what to do")
+
+    def gives_advice() -> bool:
+        """The damage is found only when that block is read, which a start need not do."""
+        with contextlib.suppress(Closed, Refused), Connection(client) as c:
+            for i in range(COUNT):
+                c.call("get", "/large-%d" % i)
+        return "restore a backup (tidelockd recover --from" in server.text()
+
+    wait_for(gives_advice, "what to do")
     same(server.end(), 1, "the status of the server")
     done = subprocess.run([TIDELOCKD, *words], capture_output=True, text=True, timeout=20,
                           check=False)
