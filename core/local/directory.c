@@ -58,8 +58,8 @@ static int make_in(struct local_directory *r, const char *base)
     enum { TRIES_MAX = 10 };
 
     for (int tries = 0; tries < TRIES_MAX; tries++) {
-        if (snprintf(r->path, sizeof r->path, "%s/" ROOM_NAME "XXXXXX", base) >=
-            LOCAL_DIRECTORY_PATH_MAX) {
+        if (snprintf(r->path, sizeof r->path, "%s/" ROOM_NAME "%d-XXXXXX", base,
+                     (int) getpid()) >= LOCAL_DIRECTORY_PATH_MAX) {
             errno = ENAMETOOLONG;
             return -1;
         }

@@ -23,6 +23,27 @@ enum { CHILD_SECONDS = 30 };
         if (!(fact)) _exit(__LINE__ % 251 + 1);                                            \
     } while (0)
 
+/* This process and its children. Other programs may use `local:` at the same time. */
+static pid_t family[256];
+static size_t family_count;
+
+static pid_t fork_noted(void)
+{
+    const pid_t child = fork();
+
+    if (child > 0 && family_count < sizeof family / sizeof *family)
+        family[family_count++] = child;
+    return child;
+}
+
+static bool is_of_family(pid_t pid)
+{
+    for (size_t i = 0; i < family_count; i++) {
+        if (family[i] == pid) return true;
+    }
+    return pid == getpid();
+}
+
 static char folder[128], in_folder[sizeof folder + 8];
 
 static int open_at(const char *servers, tl_client **c)
@@ -46,7 +67,7 @@ static bool holds(tl_client *c, const char *path, const char *want)
 static int child(void (*work)(void *arg), void *arg)
 {
     int status = 0;
-    const pid_t pid = fork();
+    const pid_t pid = fork_noted();
 
     if (pid == 0) {
         alarm(CHILD_SECONDS);
@@ -65,7 +86,8 @@ static unsigned rooms(void)
 
     if (dir == NULL) return 0;
     for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
-        count += strncmp(e->d_name, "tidelock-local-", 15) == 0;
+        count += strncmp(e->d_name, "tidelock-local-", 15) == 0 &&
+                 is_of_family(atoi(e->d_name + 15));
     }
     closedir(dir);
     return count;
