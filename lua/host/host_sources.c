@@ -96,7 +96,7 @@ bool source_find(struct tx *t, const struct script_call *call, struct buf *scrat
     const struct tx_unasked unasked = tx_unasked_begin(t);
     bool track_reads = t->track_reads, found;
 
-    source->text = (struct bytes){ 0 };
+    *source = (struct recipe_source){ 0 };
     t->track_reads = false;
     found = find_in_tree(t, call->recipe, call->began, scratch, source);
     t->track_reads = track_reads;
