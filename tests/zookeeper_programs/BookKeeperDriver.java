@@ -10,7 +10,7 @@ import org.apache.bookkeeper.conf.ServerConfiguration;
 /** The client of bookkeeper.py. Answers each command with one line, and exits on any error. */
 public final class BookKeeperDriver {
     private static final byte[] PASSWORD = {};
-    private static final ConcurrentSkipListSet<Long> ledgers = new ConcurrentSkipListSet<>();
+    private static final ConcurrentSkipListSet<Long> LEDGERS = new ConcurrentSkipListSet<>();
     private static BookKeeper client;
     private static FutureTask<Void> writer;
     private static volatile boolean writing;
@@ -33,7 +33,7 @@ public final class BookKeeperDriver {
                     new ClientConfiguration().setZkTimeout(10_000).setMetadataServiceUri(words[1]));
             case "bookies" -> new BookKeeperAdmin(client).getAvailableBookies().size();
             case "start" -> start();
-            case "progress" -> writer.isDone() ? stop() : ledgers.size();
+            case "progress" -> writer.isDone() ? stop() : LEDGERS.size();
             case "stop" -> stop();
             default -> throw new IllegalArgumentException(words[0]);
         };
@@ -54,11 +54,11 @@ public final class BookKeeperDriver {
 
     private static void writeLedger() throws Exception {
         try (var ledger = client.createLedger(1, 1, DigestType.CRC32, PASSWORD)) {
-            if (!ledgers.isEmpty() && ledger.getId() <= ledgers.last()) {
-                throw new IllegalStateException("ledger ID " + ledger.getId() + " follows " + ledgers.last());
+            if (!LEDGERS.isEmpty() && ledger.getId() <= LEDGERS.last()) {
+                throw new IllegalStateException("ledger ID " + ledger.getId() + " follows " + LEDGERS.last());
             }
             ledger.addEntry(Long.toString(ledger.getId()).getBytes());
-            ledgers.add(ledger.getId());
+            LEDGERS.add(ledger.getId());
         }
     }
 
@@ -66,7 +66,7 @@ public final class BookKeeperDriver {
     private static int stop() throws Exception {
         writing = false;
         writer.get();
-        for (long id : ledgers) {
+        for (long id : LEDGERS) {
             try (var ledger = client.openLedger(id, DigestType.CRC32, PASSWORD)) {
                 if (!new String(ledger.readEntries(0, 0).nextElement().getEntry()).equals(Long.toString(id))) {
                     throw new IllegalStateException("ledger " + id + " has the wrong entry");
@@ -74,6 +74,6 @@ public final class BookKeeperDriver {
             }
         }
         client.close();
-        return ledgers.size();
+        return LEDGERS.size();
     }
 }

@@ -42,15 +42,15 @@ import org.apache.zookeeper.ZooDefs;
 public final class CuratorDriver {
     private static final int CLIENTS = 3;
     private static final int QUEUED = 20;
-    private static final Map<String, AtomicInteger> steps = new ConcurrentSkipListMap<>();
-    private static final Map<String, AtomicInteger> holders = new ConcurrentHashMap<>();
-    private static final Set<Long> counted = ConcurrentHashMap.newKeySet();
-    private static final AtomicInteger suspensions = new AtomicInteger();
-    private static final List<Thread> threads = new ArrayList<>();
-    private static final List<GroupMember> members = new ArrayList<>();
-    private static final List<CuratorCache> caches = new ArrayList<>();
-    private static final List<SharedCount> sharedCounts = new ArrayList<>();
-    private static final Deque<Closeable> open = new ArrayDeque<>();
+    private static final Map<String, AtomicInteger> STEPS = new ConcurrentSkipListMap<>();
+    private static final Map<String, AtomicInteger> HOLDERS = new ConcurrentHashMap<>();
+    private static final Set<Long> COUNTED = ConcurrentHashMap.newKeySet();
+    private static final AtomicInteger SUSPENSIONS = new AtomicInteger();
+    private static final List<Thread> THREADS = new ArrayList<>();
+    private static final List<GroupMember> MEMBERS = new ArrayList<>();
+    private static final List<CuratorCache> CACHES = new ArrayList<>();
+    private static final List<SharedCount> SHARED_COUNTS = new ArrayList<>();
+    private static final Deque<Closeable> OPEN = new ArrayDeque<>();
     private static int savedVersion;
     private static volatile boolean running;
 
@@ -74,7 +74,7 @@ public final class CuratorDriver {
     private static Object execute(String[] words) throws Exception {
         return switch (words[0]) {
             case "start" -> start(words[1]);
-            case "progress" -> steps.values().stream().mapToInt(AtomicInteger::get).min().orElse(0);
+            case "progress" -> STEPS.values().stream().mapToInt(AtomicInteger::get).min().orElse(0);
             case "stop" -> stop();
             case "save" -> save(words[1]);
             case "check-saved" -> checkSaved(words[1]);
@@ -113,13 +113,13 @@ public final class CuratorDriver {
     }
 
     private static <T extends Closeable> T closeOnStop(T item) {
-        open.push(item);
+        OPEN.push(item);
         return item;
     }
 
     /** Repeats a step until "stop". Progress counts the steps of the slowest load. */
     private static void repeat(String name, Step step) {
-        AtomicInteger count = steps.computeIfAbsent(name, key -> new AtomicInteger());
+        AtomicInteger count = STEPS.computeIfAbsent(name, key -> new AtomicInteger());
         Thread thread = new Thread(() -> {
             try {
                 while (running) {
@@ -131,13 +131,13 @@ public final class CuratorDriver {
                 fail(e);
             }
         }, name);
-        threads.add(thread);
+        THREADS.add(thread);
         thread.start();
     }
 
     /** Occupies some of a resource's capacity for a moment. */
     private static void hold(String resource, int weight, int capacity) throws InterruptedException {
-        AtomicInteger used = holders.computeIfAbsent(resource, key -> new AtomicInteger());
+        AtomicInteger used = HOLDERS.computeIfAbsent(resource, key -> new AtomicInteger());
         try {
             check(used.addAndGet(weight) <= capacity, resource + " stays within its capacity");
             Thread.sleep(20);
@@ -154,13 +154,13 @@ public final class CuratorDriver {
 
     private static String start(String servers) throws Exception {
         running = true;
-        steps.clear();
-        suspensions.set(0);
+        STEPS.clear();
+        SUSPENSIONS.set(0);
         for (int i = 0; i < CLIENTS; i++) {
             CuratorFramework client = closeOnStop(connect(servers, 40_000));
             client.getConnectionStateListenable().addListener((source, state) -> {
                 check(state != ConnectionState.LOST, "sessions survive a failover");
-                suspensions.addAndGet(state == ConnectionState.SUSPENDED ? 1 : 0);
+                SUSPENSIONS.addAndGet(state == ConnectionState.SUSPENDED ? 1 : 0);
             });
             startLocks(client);
             startElections(client);
@@ -212,11 +212,11 @@ public final class CuratorDriver {
         var counter = new DistributedAtomicLong(client, "/state/counter", new RetryNTimes(20, 10));
         repeat("counter", () -> {
             var result = counter.increment();
-            check(!result.succeeded() || counted.add(result.postValue()), "no count is returned twice");
+            check(!result.succeeded() || COUNTED.add(result.postValue()), "no count is returned twice");
         });
         var shared = closeOnStop(new SharedCount(client, "/state/shared", 0));
         shared.start();
-        sharedCounts.add(shared);
+        SHARED_COUNTS.add(shared);
         repeat("shared count", () -> {
             var current = shared.getVersionedValue();
             shared.trySetCount(current, current.getValue() + 1);
@@ -228,34 +228,34 @@ public final class CuratorDriver {
             barrier.removeBarrier();
             check(barrier.waitOnBarrier(120, SECONDS), "the barrier opens");
         });
-        members.add(closeOnStop(new GroupMember(client, "/group", name)));
-        members.get(members.size() - 1).start();
-        caches.add(closeOnStop(CuratorCache.build(client, "/state")));
-        caches.get(caches.size() - 1).start();
+        MEMBERS.add(closeOnStop(new GroupMember(client, "/group", name)));
+        MEMBERS.get(MEMBERS.size() - 1).start();
+        CACHES.add(closeOnStop(CuratorCache.build(client, "/state")));
+        CACHES.get(CACHES.size() - 1).start();
     }
 
     /** Stops the load, checks that all views have caught up, and closes the clients. */
     private static String stop() throws Exception {
         running = false;
-        for (Thread thread : threads) {
+        for (Thread thread : THREADS) {
             thread.join();
         }
-        CuratorFramework client = (CuratorFramework) open.getLast();
+        CuratorFramework client = (CuratorFramework) OPEN.getLast();
         for (int i = 0; i < CLIENTS; i++) {
-            var cache = caches.get(i);
-            var shared = sharedCounts.get(i);
-            var member = members.get(i);
+            var cache = CACHES.get(i);
+            var shared = SHARED_COUNTS.get(i);
+            var member = MEMBERS.get(i);
             await(() -> Arrays.equals(cache.get("/state/counter").orElseThrow().getData(),
                     client.getData().forPath("/state/counter")), "the cache has the last value");
             await(() -> shared.getCount() == client.checkExists().forPath("/state/shared").getVersion(),
                     "the shared count equals the number of its updates");
             await(() -> member.getCurrentMembers().size() == CLIENTS, "the group is complete");
         }
-        while (!open.isEmpty()) {
-            open.pop().close();
+        while (!OPEN.isEmpty()) {
+            OPEN.pop().close();
         }
-        List.of(threads, caches, sharedCounts, members).forEach(List::clear);
-        return steps + ", " + suspensions + " suspensions";
+        List.of(THREADS, CACHES, SHARED_COUNTS, MEMBERS).forEach(List::clear);
+        return STEPS + ", " + SUSPENSIONS + " suspensions";
     }
 
     private static String nextSequential(CuratorFramework client) throws Exception {

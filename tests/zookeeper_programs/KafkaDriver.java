@@ -22,7 +22,7 @@ import org.apache.kafka.common.serialization.IntegerSerializer;
 public final class KafkaDriver {
     private static final String TOPIC = "numbers";
     private static final int PARTITIONS = 3;
-    private static final BitSet consumed = new BitSet();
+    private static final BitSet CONSUMED = new BitSet();
     private static String brokers;
     private static Admin admin;
     private static FutureTask<Void> producer;
@@ -125,19 +125,19 @@ public final class KafkaDriver {
         long deadline = System.nanoTime() + Duration.ofMinutes(3).toNanos();
         try (var client = new KafkaConsumer<>(settings, new IntegerDeserializer(), new IntegerDeserializer())) {
             client.subscribe(List.of(TOPIC));
-            while (consumed.nextClearBit(0) < acknowledged) {
+            while (CONSUMED.nextClearBit(0) < acknowledged) {
                 if (System.nanoTime() > deadline) {
-                    throw new IllegalStateException("record " + consumed.nextClearBit(0) + " is lost");
+                    throw new IllegalStateException("record " + CONSUMED.nextClearBit(0) + " is lost");
                 }
                 for (var record : client.poll(Duration.ofSeconds(1))) {
-                    if (consumed.get(record.value())) {
+                    if (CONSUMED.get(record.value())) {
                         throw new IllegalStateException("record " + record.value() + " was consumed twice");
                     }
-                    consumed.set(record.value());
+                    CONSUMED.set(record.value());
                 }
             }
             client.commitSync();
         }
-        return consumed.cardinality();
+        return CONSUMED.cardinality();
     }
 }
