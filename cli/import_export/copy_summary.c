@@ -72,11 +72,12 @@ int copy_summary(const struct copy *c, const struct copy_counts *n)
         "nodes and their descendants were skipped because the destination has "
         "ephemeral or TTL nodes at their paths; stop the clients of the destination, "
         "and run the command again");
-    note_count(c, n->unreadable,
-               "nodes and their descendants were skipped because their ACLs cannot be read "
-               "in full. Set TIDELOCK_ZOOKEEPER_AUTH or TIDELOCK_ZOOKEEPER_SASL to the "
-               "NAME:PASSWORD of ZooKeeper's super user, or of a user with the ADMIN "
-               "permission on these nodes, and run the command again");
+    note_count(
+        c, n->unreadable,
+        "nodes and their descendants were skipped because their ACLs cannot be read "
+        "in full. Check that TIDELOCK_ZOOKEEPER_AUTH or TIDELOCK_ZOOKEEPER_SASL has the "
+        "NAME:PASSWORD of ZooKeeper's super user, or of a user with the ADMIN "
+        "permission on these nodes, and run the command again");
     if (n->unreadable > 0) return CLI_NOT_PERMITTED;
     if (n->too_long > 0) return CLI_FAILED;
     if (n->occupied > 0) return CLI_CONFLICT;

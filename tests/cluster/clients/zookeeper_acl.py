@@ -14,7 +14,7 @@ from typing import List
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (TIDELOCK, Cluster, Connection, begin, make_folder,  # noqa: E402
-                      refusal, rule, run, same)
+                      refusal, rule, run, same, wait_for)
 import zk_client as zk  # noqa: E402
 
 begin(60)
@@ -65,6 +65,12 @@ def nobody_without_rights_is_served() -> None:
         assert False, "it has a session"
     except zk.Lost:
         pass
+
+    def is_logged() -> bool:
+        with open(os.path.join(cluster.dir, "node-1.log"), encoding="utf-8") as file:
+            return "tidelock user allow anybody" in file.read()
+
+    wait_for(is_logged, "the log names the remedy")
 
 
 def word(four: bytes) -> bytes:

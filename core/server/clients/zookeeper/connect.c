@@ -64,6 +64,21 @@ static bool is_ahead(const struct conn *c, uint64_t seen)
     return true;
 }
 
+/* Such a client gets no session, and the protocol has no error that says why. */
+static void log_if_unauthenticated(const struct conn *c)
+{
+    struct zk_all *all = c->all;
+    const uint64_t now_ms = uv_now(c->service->loop);
+
+    if (!auth_is_unauthenticated(c)) return;
+    if (all->anonymous_ms != 0 && now_ms - all->anonymous_ms < REFUSED_LINE_MS) return;
+    all->anonymous_ms = now_ms;
+    log_line(
+        LOG_WARN, "clients",
+        "msg=\"rejected a ZooKeeper client that has no user's certificate. Give it one, or "
+        "admit such clients with `tidelock user allow anybody PERMISSIONS PATH`\"");
+}
+
 bool zk_connect_request(struct conn *c, struct bytes message)
 {
     struct zk_conn *own = zk_conn_of(c);
@@ -82,6 +97,7 @@ bool zk_connect_request(struct conn *c, struct bytes message)
     if (is_ahead(c, seen)) return false;
     const char *why;
     if (auth_hello(c, (struct bytes){ 0 }, &why) != 0) return false;
+    log_if_unauthenticated(c);
     struct job *j = dispatch_job(c);
     if (j == NULL) return false;
     j->method = ZK_CONNECT;
