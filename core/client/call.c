@@ -552,6 +552,8 @@ int call_wait(struct client_call *call, const struct call_out *out)
         call_fini(call);
         return client_fail(ERR_FORKED, NULL);
     }
+    /* Before the lock, because an interrupt also ends a call that is waiting for the lock. */
+    w.interrupts = atomic_load(&c->interrupts);
     client_lock(c);
     const char *why = call_cannot_wait(c);
 
@@ -561,10 +563,10 @@ int call_wait(struct client_call *call, const struct call_out *out)
         return client_fail(ERR_CONFIG, why);
     }
     os_cond_init(&w.ended_signal);
-    w.interrupts = atomic_load(&c->interrupts);
     list_push(&c->waiting, &w.link);
     w.handle = call_ask(call, waiting_ended, &w);
     w.ended = w.handle == 0;
+    if (w.interrupts != atomic_load(&c->interrupts)) turn_wake(c);
     while (!w.ended) client_wait(c, &w.ended_signal, NEVER_MS);
     list_remove(&w.link);
     const bool is_stale = w.result.code == 0 && out->lock != NULL &&
