@@ -170,9 +170,9 @@ def invalid_paths_get_the_errors_of_zookeeper():
 @rule
 def an_acl_entry_must_be_valid_for_its_scheme():
     valid = ["ip 10.0.0.1", "ip 10.0.0.0/32", "ip 0.0.0.0/0", "ip 10.0.0.0/9", "digest a:b",
-             "digest a:", "x509 ann", "sasl ann"]
+             "digest a:b:", "x509 ann", "sasl ann"]
     invalid = ["ip ", "ip 10.0.0.0/33", "ip 10.0.0.0/", "ip 10.0.0.0/+8", "ip 10.0.0.0/8x",
-               "ip 10.0.0", "ip 10.0.0.0/" + "0" * 23, "digest a", "digest ", "digest a:b:",
+               "ip 10.0.0", "ip 10.0.0.0/" + "0" * 23, "digest a", "digest ", "digest a:",
                "digest a::b", "x509 ", "world ann", "other 10.0.0.1", "auth "]
     for entry in valid + invalid:
         same(create("/entry-", OPEN + [(ALL, *entry.split(" "))], zk.SEQUENTIAL),
