@@ -11,10 +11,11 @@ import sys
 import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import (AGAIN, Closed, Cluster, Connection, Refused, Session, begin, pack, rule,
-                      run, same)
+from tidelock import (AGAIN, SECURITY, Closed, Cluster, Connection, Refused, Session, begin, pack,
+                      rule, run, same)
 
-PAIRS, WORKERS = int(os.environ.get("CUTS", "10000")), 4
+# With TLS, every cut costs a handshake.
+PAIRS, WORKERS = int(os.environ.get("CUTS", 1000 if SECURITY.enabled else 10000)), 4
 HELLO, ATTACH = 1, 2  # msgids; those of writes are their seq and BEHIND
 BEHIND = 10
 
