@@ -34,7 +34,8 @@ static bool has(struct scripts *s, struct tx *tx, uint32_t level, struct bytes n
 struct scripts *cpu_time_scripts(struct server *n, struct scripts *counted)
 {
     n->work =
-        (struct cpu_time_clock){ .scripts = { run, check, has, NULL }, .counted = counted };
+        (struct cpu_time_clock){ .scripts = { .run = run, .check = check, .has = has },
+                                 .counted = counted };
     return &n->work.scripts;
 }
 
