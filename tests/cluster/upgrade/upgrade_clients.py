@@ -73,6 +73,30 @@ def check_programs(clients: str, servers: str) -> None:
     cluster.close()
 
 
+@functools.cache
+def released_tests() -> str:
+    """A copy of the released tests and clients, without a race in one rule.
+
+    That rule starts to write before its watch is armed. The first writes may then be part of the
+    snapshot, and it waits for their events in vain.
+    """
+    top = make_folder()
+    for name in "tests", "examples":
+        shutil.copytree(os.path.join(OLD_SOURCE, name), os.path.join(top, name), symlinks=True)
+    path = os.path.join(top, "tests/clients/story.py")
+    with open(path, encoding="utf-8") as file:
+        text = file.read()
+    read = '[s.driver.do("next", s.at("one"), ANSWER_S * 1000)[0] for _ in range(%s)]'
+    writes = "    versions: List[int] = []\n    waves = after = 0\n"
+    for old, new in ((writes, "    seen = " + read % 2 + "\n" + writes),
+                     ("seen = " + read % "count + 2", "seen += " + read % "count")):
+        same(text.count(old), 1, "the occurrences of " + old)
+        text = text.replace(old, new)
+    with open(path, "w", encoding="utf-8") as file:
+        file.write(text)
+    return os.path.join(top, "tests")
+
+
 def build_with_server(programs: str) -> str:
     """A build directory with the released `tidelock`, whose `dev start` runs another server."""
     build = make_folder()
@@ -100,7 +124,7 @@ def the_released_one_file_clients_work_with_new_servers() -> None:
     os.makedirs(go_cache, exist_ok=True)
     os.mkdir(os.path.join(build, "clients"))
     os.symlink(go_cache, os.path.join(build, "clients/cache"))
-    output = check("sh", os.path.join(OLD_SOURCE, "tests/cluster/clients.sh"), TIDELOCK_BUILD=build)
+    output = check("sh", os.path.join(released_tests(), "cluster/clients.sh"), TIDELOCK_BUILD=build)
     print("".join(line for line in output.splitlines(True) if "left out" in line), end="")
 
 
@@ -129,7 +153,7 @@ def ported_drivers() -> list[str]:
 
 
 def check_ported_drivers(servers: str) -> None:
-    check("python3", "-B", os.path.join(OLD_SOURCE, "tests/clients/conformance.py"),
+    check("python3", "-B", os.path.join(released_tests(), "clients/conformance.py"),
           *ported_drivers(), TIDELOCK_BUILD=build_with_server(servers))
 
 
