@@ -256,8 +256,9 @@ def what_may_not_be_stopped_keeps_the_lock_and_is_named() -> None:
         os.chmod(folder, 0o755)
         shutil.copy(os.path.realpath("/usr/bin/python3"), python)
         os.chmod(python, 0o4755)
-    user = ["setpriv", "--reuid", NOBODY, "--clear-groups"]
-    user += ["env", *("%s=%s" % item for item in SECURITY.as_other_user(int(NOBODY)).items())]
+    # setpriv must start the program itself: the other user may be unable to read the build.
+    user = ["env", *("%s=%s" % item for item in SECURITY.as_other_user(int(NOBODY)).items()),
+            "setpriv", "--reuid", NOBODY, "--clear-groups"]
     become = "import os, time; os.setuid(0); print('up', flush=True); "
     if subprocess.run([*user, python, "-c", become], check=False, capture_output=True).returncode:
         raise Skip("needs root, and a file system with set-uid programs")
