@@ -70,5 +70,11 @@ for file in $files; do
     *) set -- "$@" "$file" ;;
     esac
 done
+# The failed rules are repeated at the end, where the reader of a long log looks first.
+export TIDELOCK_TEST_FAILURES="$TIDELOCK_BUILD/failures.log"
+: >"$TIDELOCK_TEST_FAILURES"
 # Tests of real processes mostly wait, so three of them fit on two cores.
-exec prove --jobs "${TIDELOCK_TEST_JOBS:-3}" --timer --exec tests/lib/exec.sh "$@"
+prove --jobs "${TIDELOCK_TEST_JOBS:-3}" --timer --exec tests/lib/exec.sh "$@" || {
+    cat "$TIDELOCK_TEST_FAILURES" >&2
+    exit 1
+}

@@ -24,5 +24,9 @@ if grep -E '^(ok |1\.\.0).*# SKIP' "$out" | sed "s|^|$test: |" | grep . >&2 && [
     echo "$test: failed, because TIDELOCK_TEST_NO_SKIP is set" >&2
     status=1
 fi
+if [ "$status" != 0 ] && [ -n "${TIDELOCK_TEST_FAILURES:-}" ]; then
+    { grep -E -m 3 -A 12 '^not ok|# SKIP' "$out" || tail -n 12 "$out"; } | grep -v '^ok [^#]*$' |
+        cut -c 1-300 | sed "s|^|$test: |" >>"$TIDELOCK_TEST_FAILURES"
+fi
 cat "$out"
 exit "$status"
