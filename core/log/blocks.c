@@ -63,10 +63,16 @@ static void keep_last(struct log_blocks *b, size_t group_len)
     memmove(b->ptr, b->ptr + len - b->kept, b->kept);
 }
 
+int log_blocks_write_unsynced(struct log_blocks *b, const struct log_segment *s,
+                              struct bytes group, uint64_t at)
+{
+    return b->fd >= 0 ? write_blocks(b, group, at) : log_fd_write(s->fd, group, at);
+}
+
 int log_blocks_write(struct log_blocks *b, const struct log_segment *s, struct bytes group,
                      uint64_t at)
 {
-    int err = b->fd >= 0 ? write_blocks(b, group, at) : log_fd_write(s->fd, group, at);
+    int err = log_blocks_write_unsynced(b, s, group, at);
 
     if (err == 0 && fdatasync(s->fd) != 0) err = log_files_error(errno);
     if (err == 0 && b->fd >= 0) keep_last(b, group.len);

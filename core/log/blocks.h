@@ -28,6 +28,9 @@ int log_blocks_begin(struct log_blocks *b, const struct log_files *f,
  */
 int log_blocks_write(struct log_blocks *b, const struct log_segment *s, struct bytes group,
                      uint64_t at);
+/* The same without the sync. The next write starts at `at` again, and replaces `group`. */
+int log_blocks_write_unsynced(struct log_blocks *b, const struct log_segment *s,
+                              struct bytes group, uint64_t at);
 void log_blocks_fini(struct log_blocks *b);
 
 #endif

@@ -21,7 +21,7 @@ enum {
     LOG_BLOCK =
         4096, /* files are whole blocks: what the disks that have the largest take */
     LOG_SLICE_BYTES = 256 << 10, /* zero-filled and synced at a time while the log is in
-                                    use: a queued group waits no longer than for this */
+                                    use, so that the disk is never busy with it for long */
 };
 
 struct log_files {

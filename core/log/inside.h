@@ -20,12 +20,14 @@
 enum {
     /* A group takes no more records at this size; the next group takes them. */
     LOG_GROUP_BYTES_AIM = 4 << 20,
-    /* A mark follows an idle log's last group after this; the header promises 10. */
+    /* A mark follows an idle log's last group after LOG_MARK_SHARE times as long as the last
+     * mark took to write, within these limits. */
     LOG_MARK_MS = 5,
+    LOG_MARK_MS_MAX = 200,
+    LOG_MARK_SHARE = 20,
+    LOG_MARK_BYTES = LOG_GROUP_HEADER + LOG_ALIGN,
     LOG_FULL_RETRY_MS = 200,
     LOG_LEFT_SHARE = 8, /* one part of so many of a segment is for promises when there is no next */
-    /* While groups keep coming, so many of them go before each slice of the next spare. */
-    LOG_GROUPS_PER_CHORE = 4,
     /* Any record's bytes without its batch: ten numbers and a kind at most. */
     LOG_RECORD_OVERHEAD = 112,
 };
@@ -48,6 +50,7 @@ struct log_tail {
     uint64_t at, number, sum; /* number and sum of the last group written */
     struct log_base base;     /* after all that is written */
     bool marked;              /* nothing but a mark was written last */
+    bool mark_is_provisional; /* an unsynced mark may be at `at` */
     struct buf group;
     struct log_blocks blocks;
 };
@@ -69,7 +72,7 @@ struct log {
 
     /* Shared, under `lock`. */
     pthread_mutex_t lock;
-    pthread_cond_t wake;
+    pthread_cond_t wake, spare_wake; /* for the writer, and for the spare's thread */
     struct log_queue submitted, done;
     struct log_segment **segments; /* oldest first; the last one is written to */
     size_t segments_count;
@@ -82,11 +85,16 @@ struct log {
 
     /* The writer's. */
     struct log_tail tail;
-    struct log_spare spare;
-    unsigned groups_since_chore;
-    struct timespec mark_due, chore_due;
+    struct timespec mark_due;
+    uint64_t mark_delay_ms;
 
-    pthread_t thread;
+    /* Shared by both threads, under `spare_lock`, which is taken before `lock`. */
+    pthread_mutex_t spare_lock;
+    struct log_spare spare;
+
+    pthread_t thread, spare_thread;
+    atomic_bool spare_ready;   /* as of the last log_spare_unlock(); changes under `lock` */
+    _Atomic uint64_t retry_ms; /* on a full disk, the time of the next attempt at a spare */
     _Atomic uint64_t durable;
     _Atomic uint64_t bytes;
     atomic_bool nearly_full;    /* there is no room for the next segment */
@@ -103,8 +111,13 @@ struct log_item *log_item_new(const struct log_record *r, uint64_t seq);
 int log_tail_write(struct log *l, struct log_queue *q);
 /* An upper bound of what an item adds to a group. */
 size_t log_item_bytes_max(const struct log_item *item);
+bool log_tail_has_room(const struct log_tail *t, uint64_t bytes);
+/* Both need room for LOG_MARK_BYTES. The first mark is durable on return. The second is not
+ * synced, and the next group overwrites it. */
 int log_tail_mark(struct log *l);
-/* Makes the ready spare the segment that is written to. */
+int log_tail_mark_provisionally(struct log *l);
+/* The next three need `spare_lock` once the threads run.
+ * Makes the ready spare the segment that is written to. */
 int log_tail_switch(struct log *l);
 /* Prepares one first, if it must. */
 int log_tail_begin_segment(struct log *l);
@@ -117,6 +130,17 @@ void log_segments_add(struct log *l, struct log_segment *s); /* under `lock` or 
 
 /* writer.c: the thread. */
 void *log_writer_run(void *l);
+_Noreturn void log_stop_process(const struct log *l, const char *what, int err);
+void log_block_file_size_signal(void); /* for the calling thread */
+
+/* spare.c: the other thread. */
+void *log_spare_run(void *l);
+void log_spare_lock(struct log *l);
+void log_spare_unlock(struct log *l); /* wakes the thread that can continue now */
+/* Under `spare_lock`. Recycles the oldest truncated segment, and returns false if there is none.
+ * Without `all`, the last one is kept while a spare is ready. */
+bool log_recycle_one(struct log *l, bool all);
+void log_set_nearly_full(struct log *l, bool nearly_full);
 
 /* recover.c: fills the index, the segments and the tail from what is on disk. */
 int log_recover(struct log *l, struct log_recovered *recovered, char *why, size_t why_size);

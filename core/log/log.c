@@ -53,7 +53,9 @@ static struct log *log_new(const struct log_config *config)
     l->tail.blocks.fd = -1;
     l->serial_first = 1;
     CHECK(pthread_mutex_init(&l->lock, NULL) == 0);
+    CHECK(pthread_mutex_init(&l->spare_lock, NULL) == 0);
     os_cond_init(&l->wake);
+    os_cond_init(&l->spare_wake);
     return l;
 }
 
@@ -82,7 +84,9 @@ static void log_free(struct log *l)
     buf_fini(&l->tail.group);
     log_blocks_fini(&l->tail.blocks);
     pthread_cond_destroy(&l->wake);
+    pthread_cond_destroy(&l->spare_wake);
     pthread_mutex_destroy(&l->lock);
+    pthread_mutex_destroy(&l->spare_lock);
     free(l);
 }
 
@@ -124,7 +128,9 @@ int log_open(const struct log_config *config, struct log **log,
     }
     l->chosen_settled = recovered->chosen;
     l->promised = recovered->promised;
+    l->spare_ready = l->spare.ready;
     CHECK(pthread_create(&l->thread, NULL, log_writer_run, l) == 0);
+    CHECK(pthread_create(&l->spare_thread, NULL, log_spare_run, l) == 0);
     *log = l;
     return 0;
 }
@@ -135,8 +141,10 @@ void log_close(struct log *l)
     pthread_mutex_lock(&l->lock);
     l->stopping = true;
     pthread_cond_signal(&l->wake);
+    pthread_cond_signal(&l->spare_wake);
     pthread_mutex_unlock(&l->lock);
     CHECK(pthread_join(l->thread, NULL) == 0);
+    CHECK(pthread_join(l->spare_thread, NULL) == 0);
     log_free(l);
 }
 
@@ -247,7 +255,7 @@ void log_trim(struct log *l, uint64_t slot)
     pthread_mutex_lock(&l->lock);
     while (l->segments_count > 1 && l->segments[0]->slot_max < slot)
         retire_oldest(l);
-    if (l->retired != NULL) pthread_cond_signal(&l->wake);
+    if (l->retired != NULL) pthread_cond_signal(&l->spare_wake);
     pthread_mutex_unlock(&l->lock);
     if (l->serial_first != serial_before) log_index_drop(&l->index, l->serial_first);
 }

@@ -3,7 +3,7 @@
  * Not a general log: it holds promises, votes and chosen slots (record.h), because a server
  * that forgets one of those can let two values be chosen. All calls come from one thread
  * (the loop); the log's own thread writes and syncs: everything queued becomes one write and
- * one fdatasync, and the next group builds up meanwhile.
+ * one fdatasync, and the next group builds up meanwhile. A second thread prepares the next file.
  *
  * THE CALLER'S DUTY  log_submit() once per turn after log_append(); release what waits for
  * seq n only when log_durable() >= n. Any write or sync error ends the process at once with

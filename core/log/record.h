@@ -36,7 +36,8 @@
  *                members.number(0 = no change, and nothing follows) voters learners
  *
  * A group is written only when the one before it is synced, so group n + 1 proves that group
- * n was on disk. When idle, a MARK follows within 10 ms. Hence the judgement of a bad group:
+ * n was on disk. When idle, a MARK follows soon; it is not synced, and the next group takes
+ * its place. Hence the judgement of a bad group:
  * it is a TEAR (never promised to anybody; cut it) iff no good group of this generation
  * follows it anywhere; else, and for anything bad before it, it is DAMAGE and never cut.
  * What damage costs is judged by the groups behind it: see walk.h.

@@ -222,6 +222,10 @@ int log_recover(struct log *l, struct log_recovered *recovered, char *why, size_
     if (end.damage.places > 0) skip_damage(&rec, &end.damage, recovered);
     set_tail(&rec, &end);
     err = read_votes(&rec, recovered);
+    /* L1: a process that was killed may have left its last group or mark unsynced. */
+    if (err == 0 && l->tail.segment != NULL && fdatasync(l->tail.segment->fd) != 0) {
+        err = log_files_error(errno);
+    }
     if (err == 0 && end.torn_bytes > 0) err = cut_tear(l, &end);
     if (err == 0 && l->tail.segment != NULL) {
         err = log_blocks_begin(&l->tail.blocks, &l->files, l->tail.segment, l->tail.at);

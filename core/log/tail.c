@@ -74,6 +74,11 @@ void log_segments_add(struct log *l, struct log_segment *s)
 int log_tail_switch(struct log *l)
 {
     struct log_tail *t = &l->tail;
+
+    /* No group will overwrite this mark, so the next segment must continue after it. */
+    int err = t->mark_is_provisional ? log_tail_mark(l) : 0;
+    if (err != 0) return err;
+
     uint64_t generation = t->segment == NULL ? 0 : t->segment->generation;
     struct log_segment_header h = { .generation = log_generation_after(generation),
                                     .cluster = l->config.cluster,
@@ -84,7 +89,7 @@ int log_tail_switch(struct log *l)
                                     .base = t->base };
     struct log_segment *s = mem_alloc(sizeof *s);
 
-    int err = log_spare_take(&l->spare, &l->files, &h, s);
+    err = log_spare_take(&l->spare, &l->files, &h, s);
     if (err != 0) {
         free(s);
         return err;
@@ -117,12 +122,16 @@ static int make_spare(struct log *l, uint64_t bytes)
     return err;
 }
 
+bool log_tail_has_room(const struct log_tail *t, uint64_t bytes)
+{
+    return t->segment != NULL && t->segment->bytes - t->at >= bytes;
+}
+
 int log_tail_make_room(struct log *l, uint64_t bytes)
 {
-    const struct log_tail *t = &l->tail;
     uint64_t needed = log_whole_blocks(LOG_SEGMENT_HEADER + bytes);
 
-    if (t->segment != NULL && t->segment->bytes - t->at >= bytes) return 0;
+    if (log_tail_has_room(&l->tail, bytes)) return 0;
     if (needed < l->config.segment_bytes) needed = l->config.segment_bytes;
     int err = make_spare(l, needed);
     return err != 0 ? err : log_tail_switch(l);
@@ -153,16 +162,22 @@ static void put_item(struct log_tail *t, struct log_group *g, struct log_item *i
         log_place_of(bytes_of(t->group.ptr + start, len), t->serial, (size_t)t->at + start);
 }
 
+static void group_begin(struct log_tail *t, struct log_group *g)
+{
+    *g = (struct log_group){ .generation = t->segment->generation,
+                             .number = t->number + 1,
+                             .sum_before = t->sum };
+    buf_clear(&t->group);
+    log_group_begin(g, &t->group);
+}
+
 int log_tail_write(struct log *l, struct log_queue *q)
 {
     struct log_tail *t = &l->tail;
     uint64_t slot_max = 0;
+    struct log_group g;
 
-    struct log_group g = { .generation = t->segment->generation,
-                           .number = t->number + 1,
-                           .sum_before = t->sum };
-    buf_clear(&t->group);
-    log_group_begin(&g, &t->group);
+    group_begin(t, &g);
     for (struct log_item *item = q->first; item != NULL; item = item->next) {
         put_item(t, &g, item);
         base_advance(&t->base, &item->record);
@@ -177,6 +192,7 @@ int log_tail_write(struct log *l, struct log_queue *q)
     atomic_store(&l->left, t->segment->bytes - t->at);
     t->number = g.number;
     t->sum = sum;
+    t->mark_is_provisional = false;
     t->marked =
         q->first != NULL && q->first == q->last && q->first->record.kind == LOG_MARK;
     if (slot_max > t->segment->slot_max) t->segment->slot_max = slot_max;
@@ -190,6 +206,20 @@ int log_tail_mark(struct log *l)
     struct log_item mark = { .record = { .kind = LOG_MARK } };
 
     log_queue_push(&q, &mark);
-    int err = log_tail_make_room(l, LOG_GROUP_HEADER + LOG_ALIGN);
-    return err != 0 ? err : log_tail_write(l, &q);
+    return log_tail_write(l, &q);
+}
+
+/* The tail does not advance. A group that followed the mark could reach the disk without it,
+ * and recovery would take the gap for damage (L1). No group is smaller than a mark. */
+int log_tail_mark_provisionally(struct log *l)
+{
+    struct log_tail *t = &l->tail;
+    struct log_group g;
+
+    group_begin(t, &g);
+    log_group_put(&g, &(struct log_record){ .kind = LOG_MARK });
+    (void)log_group_end(&g);
+    CHECK(log_tail_has_room(t, t->group.len));
+    t->mark_is_provisional = true; /* even a failed write may have reached the file */
+    return log_blocks_write_unsynced(&t->blocks, t->segment, buf_bytes(&t->group), t->at);
 }

@@ -20,10 +20,24 @@
 
 /* Stands before the system's own in this program: a sync can be held up or made to fail. */
 static atomic_bool sync_held, sync_fails, write_fails, disk_full, dies_recycling;
-static atomic_uint files_made;
+static atomic_bool spare_sync_held, spare_sync_waits;
+static atomic_uint files_made, segment_syncs;
+
+static bool is_named(int fd, const char *part)
+{
+    char link[64], name[4096] = "";
+
+    snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+    return readlink(link, name, sizeof name - 1) > 0 && strstr(name, part) != NULL;
+}
 
 int fdatasync(int fd)
 {
+    segment_syncs += !is_named(fd, "/spare.");
+    while (atomic_load(&spare_sync_held) && is_named(fd, "/spare.tmp")) {
+        atomic_store(&spare_sync_waits, true);
+        usleep(100);
+    }
     while (atomic_load(&sync_held))
         usleep(100);
     if (atomic_load(&sync_fails)) {
@@ -64,6 +78,94 @@ static void nothing_is_durable_before_its_sync_returns(void)
     atomic_store(&sync_held, false);
     log_rig_settle();
     IS(log_durable(rig.log), 3);
+    log_close(rig.log);
+}
+
+/* Returns the groups of the first segment, once the last of them is a mark. */
+static struct rig_groups wait_for_mark(void)
+{
+    struct rig_groups g;
+
+    do {
+        usleep(1000);
+        log_rig_groups_of(0, &g);
+    } while (g.count == 0 || g.kind[g.count - 1] != LOG_MARK);
+    return g;
+}
+
+/* L1: a group behind an unsynced mark could reach the disk without it. */
+static void an_idle_mark_is_not_synced_and_the_next_group_replaces_it(void)
+{
+    log_rig_fresh();
+    const unsigned syncs = atomic_load(&segment_syncs);
+
+    for (uint64_t slot = 1; slot <= 3; slot++) {
+        const struct rig_groups before = wait_for_mark();
+
+        log_rig_vote(slot, 10);
+        log_rig_settle();
+        const struct rig_groups after = wait_for_mark();
+
+        IS(after.count, before.count + 1);
+        IS(after.kind[before.count - 1], LOG_VOTE);
+        IS(atomic_load(&segment_syncs) - syncs, slot);
+    }
+    log_close(rig.log);
+    IS(atomic_load(&segment_syncs) - syncs, 4);
+}
+
+static void a_mark_at_the_end_of_a_segment_is_synced_and_stays_in_the_chain(void)
+{
+    log_rig_fresh();
+    log_rig_vote(1, 40000);
+    log_rig_settle();
+    (void)wait_for_mark();
+    const unsigned syncs = atomic_load(&segment_syncs);
+
+    log_rig_vote(2, 40000);
+    log_rig_settle();
+    IS(atomic_load(&segment_syncs) - syncs, 2);
+    log_close(rig.log);
+    log_rig_reopen();
+    IS(rig.got.skipped[0], 0);
+    OK(log_rig_reads_as(1, 40000));
+    log_close(rig.log);
+}
+
+/* A killed process may have left a mark that is not on disk yet. */
+static void a_start_is_written_only_after_the_end_of_the_log_is_synced(void)
+{
+    log_rig_fresh();
+    log_close(rig.log);
+    const unsigned syncs = atomic_load(&segment_syncs);
+
+    log_rig_reopen();
+    IS(atomic_load(&segment_syncs) - syncs, 2);
+    log_close(rig.log);
+}
+
+static void a_vote_does_not_wait_for_a_sync_of_the_spare(void)
+{
+    char names[RIG_SEGMENTS_MAX][32], spare[400];
+
+    log_rig_fresh();
+    snprintf(spare, sizeof spare, "%s/spare.seg", rig.dir);
+    while (access(spare, F_OK) != 0)
+        usleep(100);
+    atomic_store(&spare_sync_held, true);
+    for (uint64_t slot = 1; slot <= 2; slot++) {
+        log_rig_vote(slot, 40000);
+        log_rig_settle();
+    }
+    IS(log_rig_segments(names), 2);
+    while (!atomic_load(&spare_sync_waits))
+        usleep(100);
+    log_rig_vote(3, 10);
+    log_submit(rig.log);
+    for (int ms = 0; ms < 20000 && log_durable(rig.log) < rig.seq; ms++)
+        usleep(1000);
+    IS(log_durable(rig.log), rig.seq);
+    atomic_store(&spare_sync_held, false);
     log_close(rig.log);
 }
 
@@ -254,6 +356,10 @@ int main(void)
 {
     if (!log_rig_begin(20260303)) return 1;
     TEST(nothing_is_durable_before_its_sync_returns);
+    TEST(an_idle_mark_is_not_synced_and_the_next_group_replaces_it);
+    TEST(a_mark_at_the_end_of_a_segment_is_synced_and_stays_in_the_chain);
+    TEST(a_start_is_written_only_after_the_end_of_the_log_is_synced);
+    TEST(a_vote_does_not_wait_for_a_sync_of_the_spare);
     TEST(a_log_in_steady_use_seldom_makes_files);
     TEST(a_full_disk_is_told_and_left_again);
     TEST(a_log_that_waits_for_space_can_be_closed);
