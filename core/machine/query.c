@@ -47,15 +47,29 @@ struct permission_request *queries_ask(struct queries *q, uint64_t by, struct by
     return permissions_check(&q->permissions, q->machine->tally.access_zxid, by, recipe);
 }
 
+/* FUNCTION._about is authorized like FUNCTION, so that every caller can read its declaration. */
+static void take_about(struct script_call *call)
+{
+    struct bytes rest = call->function;
+
+    if (rest.len < strlen(SCRIPT_ABOUT)) return;
+    const struct bytes first = bytes_cut(&rest, '.');
+
+    call->describes = bytes_equal(call->function, BYTES_LIT(SCRIPT_ABOUT)) ||
+                      bytes_equal(rest, BYTES_LIT(SCRIPT_ABOUT));
+    if (call->describes) call->function = first;
+}
+
 static void run_script(struct queries *q, const struct query *query)
 {
     const struct machine *m = q->machine;
     struct permission_request *who = queries_ask(q, query->by, query->recipe); /* NULL: it may read all */
-    const struct script_call call = { .recipe = query->recipe,
-                                      .function = query->function,
-                                      .args = query->args,
-                                      .level = m->level.number };
+    struct script_call call = { .recipe = query->recipe,
+                                .function = query->function,
+                                .args = query->args,
+                                .level = m->level.number };
 
+    take_about(&call);
     q->io_budget = io_budget_of(&m->applied->view, query->tries);
     tx_reset(&q->tx);
     q->tx.read_only = true;

@@ -117,6 +117,9 @@ struct script_steps {
     const struct buf *lines; /* of struct script_line; the host's, until somebody asks again */
 };
 
+/* A query of RECIPE._about or RECIPE.FUNCTION._about returns declarations. */
+#define SCRIPT_ABOUT "_about"
+
 struct script_call {
     struct bytes recipe, function; /* "lock", "acquire" */
     struct bytes args;             /* one MessagePack value */
@@ -130,6 +133,7 @@ struct script_call {
     struct bytes migration; /* the lead of the migration that this run is part of; else null */
     struct buf *sources; /* gets the names of the other recipes that it uses, each once and as
                           * buf_put_bytes(); may be NULL */
+    bool describes; /* return the declaration of `function`, or all for SCRIPT_ABOUT, instead */
     bool cancel; /* run the module's cancel(tx, args, function) instead, if it has one */
 };
 

@@ -27,7 +27,7 @@ bool host_name_is_legal(struct bytes name)
     return true;
 }
 
-static bool function_is_open(struct bytes function)
+bool host_function_is_public(struct bytes function)
 {
     return host_name_is_legal(function) && function.ptr[0] != '_' &&
            !bytes_equal(function, BYTES_LIT("cancel"));
@@ -132,7 +132,9 @@ static void host_run(struct scripts *scripts, const struct script_call *call, st
     if (!host_name_is_legal(call->recipe) ||
         !host_find_source(h, tx, call, &run->name, &source)) {
         end_with_name(out, ERR_NO_RECIPE, call->recipe);
-    } else if (call->event == NULL && !function_is_open(call->function)) {
+    } else if (call->describes) {
+        host_run_describe(h, call, tx, source.text, out);
+    } else if (call->event == NULL && !host_function_is_public(call->function)) {
         end_with_name(out, ERR_NO_FUNCTION, call->function);
     } else {
         run_source(h, &source, call, out);
@@ -186,7 +188,7 @@ static bool host_has(struct scripts *scripts, struct tx *tx, uint32_t level, str
     h->from.tx = tx;
     h->from.began = 0;
     h->from.level = level;
-    return function_is_open(call.function) && source_has_function(h, &call, source.text);
+    return host_function_is_public(call.function) && source_has_function(h, &call, source.text);
 }
 
 static bool host_is_built_in(struct bytes name)

@@ -123,6 +123,16 @@ void host_look_beside(struct lua_host *h, struct host_beside beside);
 bool host_describe(struct bytes name, struct bytes source, struct host_beside beside,
                    struct buf *functions, struct buf *libraries);
 
+/* Loads a source without a tree, and appends what a query of RECIPE._about would return
+ * (docs/recipes/declarations.md). Returns false if the source does not load, and appends the
+ * reason to `why`, which may be NULL. */
+bool host_about(struct bytes name, struct bytes source, struct host_beside beside,
+                struct buf *about, struct buf *why);
+
+/* For tests: from now on, a run fails with ERR_SCRIPT_FAILED if its result, its error code or its
+ * waiting contradicts the function's declaration. Arguments are always checked. */
+void host_check_outcomes(struct lua_host *h);
+
 /* SCRIPT_MEMORY_MAX and SCRIPT_FUEL_MAX are the normal budget of a run. */
 struct lua_host *host_new(struct sandbox_budget budget);
 void host_free(struct lua_host *h);

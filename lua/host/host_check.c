@@ -212,7 +212,7 @@ static void put_bindings(lua_State *L, struct buf *out)
     }
 }
 
-/* `about` is kept for what a recipe tells of itself. Nobody reads it yet: any members go. */
+/* Declarations were validated when the recipe was loaded. Any other table of plain values passes. */
 static void check_about(lua_State *L)
 {
     struct buf *room = &sandbox_of(L)->scratch;
@@ -256,7 +256,7 @@ void host_check(struct scripts *scripts, struct tx *tx, struct bytes name,
                 struct bytes source, struct script_result *out)
 {
     struct lua_host *h = CONTAINER_OF(scripts, struct lua_host, scripts);
-    struct recipe_state s = { 0 };
+    struct recipe_state s = { .keeps_about = true };
 
     if (!host_name_is_legal(name)) {
         end_with(out, ERR_BAD_PATH,

@@ -6,6 +6,7 @@
  *     host_states.c   loaded recipes, each in a Lua state
  *     host_runs.c     one run, its outcome, and runs inside of runs
  *     host_check.c    before a source is stored: it loads, and what it is bound to
+ *     host_about.c    checks runs against the declarations in `about`
  *     host_migrations.c  calls wait while their recipe's tree goes to a new version
  *     host_owners.c   runs act as their recipe's owner
  *     host_log.c      what they say: tx:log(), errors with their stack, steps
@@ -17,6 +18,7 @@
 #include "core/machine/recipe_owner.h"
 #include "lua/host/host.h"
 #include "lua/sandbox/profile.h"
+#include "lua/api/schema.h"
 #include "lua/api/tx.h"
 
 enum {
@@ -41,6 +43,10 @@ struct recipe_state {
     struct buf source; /* H3 */
     struct buf libraries; /* what it required: name, source, each as buf_put_bytes() */
     struct lua_host *host;
+    struct schema schema;         /* its declarations, and those of its libraries */
+    struct schema_range declared; /* its own functions in `schema` */
+    bool declares;
+    bool keeps_about; /* set before loading, by code that reads the table */
     bool has_cancel;
     bool loading;
     uint64_t load_fuel; /* what loading it took, and no run has paid yet */
@@ -95,6 +101,7 @@ struct lua_host {
         struct buf scratch;
     } from;
     struct host_beside beside;
+    bool checks_outcomes;
     struct host_record *records; /* NULL until there is one */
     size_t records_count;
     uint16_t records_at[HOST_PLACES]; /* by the hash of the name: index + 1 */
@@ -111,6 +118,7 @@ struct lua_host {
 
 /* host.c */
 bool host_name_is_legal(struct bytes name);
+bool host_function_is_public(struct bytes function);
 bool host_split(struct bytes name, struct bytes *recipe, struct bytes *function);
 
 /* host_migrations.c: a recipe's calls wait while its tree is brought to a new version. */
@@ -164,6 +172,20 @@ void recipe_state_settle(struct recipe_state *s); /* after a run: H2 */
 bool recipe_state_is_ready(struct lua_host *h, struct bytes name, struct bytes source);
 /* Pushes the recipe's table of functions. */
 void recipe_state_push_module(lua_State *L);
+
+/* host_about.c */
+/* Compiles the declarations of the module on top of the stack, and removes them from it. */
+void about_load(lua_State *L);
+/* The same for a library, which it replaces by one whose functions check their arguments. */
+void about_load_library(lua_State *L);
+void about_check_args(lua_State *L, const struct script_call *call, int index);
+/* Call after a run. Replaces an outcome that the function has not declared by an error. */
+void about_check_outcome(struct recipe_state *s, const struct script_call *call,
+                         struct script_result *out);
+
+/* host_describe.c: answers a call that has `describes`. */
+void host_run_describe(struct lua_host *h, const struct script_call *call, struct tx *tx,
+                       struct bytes source, struct script_result *out);
 
 /* host_require.c */
 /* What the state required is what it would get now. */

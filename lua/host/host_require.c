@@ -70,9 +70,11 @@ static void load(lua_State *L, struct recipe_state *s, struct bytes source)
     host_push_environment(L);
     lua_setupvalue(L, -2, 1);
     lua_call(L, 0, 1);
-    if (lua_istable(L, -1)) return;
-    fault_raise(L, ERR_SCRIPT_FAILED, "require: %s does not return a table",
-                lua_tostring(L, 1));
+    if (!lua_istable(L, -1)) {
+        fault_raise(L, ERR_SCRIPT_FAILED, "require: %s does not return a table",
+                    lua_tostring(L, 1));
+    }
+    about_load_library(L);
 }
 
 /* The libraries that are still loading form the chain that leads back to the name at 1. */

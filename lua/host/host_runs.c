@@ -285,6 +285,7 @@ static int run_protected(lua_State *L)
     }
     tx_object_push(L, c->run);
     push_arguments(L, c);
+    about_check_args(L, call, lua_gettop(L) - 1);
     lua_call(L, 3, 1);
     take_result(L, c);
     return 0;
@@ -378,6 +379,7 @@ enum sandbox_over run_frame(struct host_frame *f, struct script_result *out,
             end_with_error_value(f->state, out);
         }
     }
+    if (f->run.host->checks_outcomes) about_check_outcome(f->state, c.call, out);
     out->fuel = fuel_spent(b, fuel_first) + f->state->load_fuel + pages_fuel(f->state);
     f->state->load_fuel = 0;
     f->state->running = false;

@@ -23,6 +23,7 @@ void recipe_state_close(struct recipe_state *s)
     sandbox_close(&s->sandbox);
     buf_fini(&s->source);
     buf_fini(&s->libraries);
+    schema_fini(&s->schema);
     s->used = 0;
 }
 
@@ -105,7 +106,7 @@ static void cache_add(struct lua_host *h, struct recipe_state *s)
     const struct bytes name = bytes_str(s->name);
 
     cache_trim_versions(h, name);
-    s->bytes = sizeof *s + s->source.cap + s->libraries.cap;
+    s->bytes = sizeof *s + s->source.cap + s->libraries.cap + s->schema.types.cap;
     if (s->sandbox.is_kept) s->bytes += heap_kept_bytes(&s->sandbox.heap);
     h->states_bytes += s->bytes;
     LIST_EACH_SAFE(at, after, &h->states_by_use)
@@ -146,6 +147,7 @@ static int run_chunk(lua_State *L)
                     "%s: a recipe must return a table of functions, not %s", s->name,
                     lua_typename(L, lua_type(L, -1)));
     }
+    about_load(L);
     lua_rawsetp(L, LUA_REGISTRYINDEX, &MODULE);
     s->has_cancel = run_has_function(L, BYTES_LIT("cancel"));
     lua_settop(L, 0);
@@ -173,6 +175,7 @@ static bool recipe_state_load(struct lua_host *h, struct recipe_state *s, struct
     buf_clear(&s->source);
     buf_put_bytes_raw(&s->source, source);
     buf_clear(&s->libraries);
+    schema_clear(&s->schema);
     buf_clear(&h->required);
     s->host = h;
     s->loading = true;

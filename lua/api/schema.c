@@ -1,0 +1,482 @@
+/* schema.c -- validates an `about` table and compiles it. */
+#include "lua/api/schema.h"
+
+#include <lauxlib.h>
+#include <string.h>
+
+#include "core/base/utf8.h"
+#include "lua/sandbox/fault.h"
+#include "lua/sandbox/keys.h"
+#include "lua/sandbox/sandbox.h"
+#include "lua/sandbox/text.h"
+#include "lua/sandbox/value.h"
+
+#define OTHERS "..."
+
+enum {
+    TYPE_FUEL = 20,
+    TYPES_MAX =
+        20000, /* of a recipe and its libraries; a shared table counts each time it is used */
+};
+
+static const char *const KIND_NAMES[SCHEMA_KINDS] = {
+    [SCHEMA_ANY] = "any",         [SCHEMA_NIL] = "nil",
+    [SCHEMA_BOOLEAN] = "boolean", [SCHEMA_INTEGER] = "integer",
+    [SCHEMA_NATURAL] = "natural", [SCHEMA_NUMBER] = "number",
+    [SCHEMA_STRING] = "string",   [SCHEMA_BYTES] = "bytes",
+    [SCHEMA_PATH] = "path",       [SCHEMA_NAME] = "name",
+    [SCHEMA_TABLE] = "table",     [SCHEMA_LIST] = "list",
+    [SCHEMA_MAP] = "map",         [SCHEMA_RECORD] = "record",
+};
+
+/* The position of the value on top of the stack within `about`. */
+struct about_place {
+    const struct about_place *outer;
+    const char *key;
+};
+
+/* --- errors --- */
+
+static const char *push_place(lua_State *L, const struct about_place *at)
+{
+    if (at == NULL) return lua_pushliteral(L, "about");
+    lua_pushfstring(L, "%s.%s", push_place(L, at->outer), at->key);
+    lua_remove(L, -2);
+    return lua_tostring(L, -1);
+}
+
+static _Noreturn void reject(lua_State *L, const struct about_place *at, const char *format,
+                             const char *detail)
+{
+    luaL_checkstack(L, 8, NULL);
+    const char *place = push_place(L, at);
+
+    fault_raise(L, ERR_SCRIPT_FAILED, "%s: %s", place, lua_pushfstring(L, format, detail));
+}
+
+/* --- storage --- */
+
+static uint32_t add_name(lua_State *L, struct schema *s, const struct about_place *at,
+                         struct bytes name)
+{
+    const uint32_t offset = (uint32_t) s->names.len;
+
+    if (name.len == 0 || name.len > SCHEMA_NAME_BYTES_MAX || !utf8_is_text(name) ||
+        memchr(name.ptr, 0, name.len) != NULL) {
+        reject(L, at, "a name must be 1 to 64 bytes of UTF-8 text without a zero byte",
+               NULL);
+    }
+    buf_put_bytes_raw(&s->names, name);
+    buf_put_u8(&s->names, 0);
+    return offset;
+}
+
+static struct schema_range add_types(lua_State *L, struct schema *s,
+                                     const struct about_place *at, size_t count)
+{
+    const size_t first = s->types.len / sizeof(struct schema_type);
+    const struct schema_type any = { .kind = SCHEMA_ANY, .optional = true };
+
+    if (first + count > TYPES_MAX)
+        reject(L, at, "the recipe declares more than 20000 types", NULL);
+    sandbox_charge(L, count * TYPE_FUEL);
+    for (size_t i = 0; i < count; i++) buf_put(&s->types, &any, sizeof any);
+    return (struct schema_range){ (uint32_t) first, (uint32_t) count };
+}
+
+/* --- the table on top of the stack --- */
+
+/* Pushes one value, as keys_gather() does. */
+static void gather_names(lua_State *L, const struct about_place *at, struct keys *k)
+{
+    if (!lua_istable(L, -1))
+        reject(L, at, "expected a table, not a %s", luaL_typename(L, -1));
+    keys_gather(L, lua_gettop(L), k);
+    if (k->count > 0 && (k->sequence || k->at[0].str == NULL)) {
+        reject(L, at, "expected a table whose keys are names", NULL);
+    }
+}
+
+static bool is_listed(const char *list, const char *word)
+{
+    const size_t len = strlen(word);
+
+    for (const char *at = list; at != NULL; at = strchr(at, ' ')) {
+        at += *at == ' ';
+        if (len > 0 && strncmp(at, word, len) == 0 && (at[len] == ',' || at[len] == 0))
+            return true;
+    }
+    return false;
+}
+
+/* A misspelled key would silently disable a check. */
+static void allow_keys(lua_State *L, const struct about_place *at, const char *list,
+                       bool has_kind)
+{
+    for (lua_pushnil(L); lua_next(L, -2) != 0; lua_pop(L, 1)) {
+        if (has_kind && lua_isinteger(L, -2) && lua_tointeger(L, -2) == 1) continue;
+        if (lua_type(L, -2) == LUA_TSTRING && is_listed(list, lua_tostring(L, -2)))
+            continue;
+        const struct about_place key = { at, lua_type(L, -2) == LUA_TSTRING
+                                                 ? lua_tostring(L, -2)
+                                                 : "?" };
+
+        reject(L, &key, "unknown key; expected one of %s", list);
+    }
+}
+
+static void expect_text(lua_State *L, const struct about_place *at)
+{
+    if (lua_type(L, -1) != LUA_TSTRING) reject(L, at, "expected a string", NULL);
+    sandbox_charge(L, lua_rawlen(L, -1) / SANDBOX_FUEL_BYTES);
+    if (!utf8_is_text(text_at(L, -1))) reject(L, at, "expected UTF-8 text", NULL);
+}
+
+static void check_text_member(lua_State *L, const struct about_place *at, const char *key)
+{
+    if (lua_getfield(L, -1, key) != LUA_TNIL)
+        expect_text(L, &(struct about_place){ at, key });
+    lua_pop(L, 1);
+}
+
+static bool read_flag(lua_State *L, const struct about_place *at, const char *key,
+                      bool otherwise)
+{
+    const int type = lua_getfield(L, -1, key);
+    const bool flag = type == LUA_TNIL ? otherwise : lua_toboolean(L, -1);
+
+    if (type != LUA_TNIL && type != LUA_TBOOLEAN)
+        reject(L, at, "%s must be true or false", key);
+    lua_pop(L, 1);
+    return flag;
+}
+
+static bool read_bound(lua_State *L, const struct about_place *at, const char *key,
+                       int64_t *bound)
+{
+    const bool given = lua_getfield(L, -1, key) != LUA_TNIL;
+
+    if (given && !lua_isinteger(L, -1)) reject(L, at, "%s must be an integer", key);
+    *bound = lua_tointeger(L, -1);
+    lua_pop(L, 1);
+    return given;
+}
+
+/* --- types --- */
+
+static void read_type(lua_State *L, struct schema *s, const struct about_place *at,
+                      uint32_t index);
+
+static void read_kind(lua_State *L, const struct about_place *at, struct schema_type *t)
+{
+    if (lua_type(L, -1) != LUA_TSTRING)
+        reject(L, at, "expected a type, such as \"string\"", NULL);
+    struct bytes name = text_at(L, -1);
+
+    t->optional = name.len > 0 && name.ptr[name.len - 1] == '?';
+    name.len -= t->optional;
+    for (t->kind = 0; t->kind < SCHEMA_KINDS; t->kind++) {
+        if (bytes_equal(name, bytes_str(KIND_NAMES[t->kind]))) return;
+    }
+    reject(
+        L, at,
+        "unknown type \"%s\"; the types are path, name, string, bytes, integer, natural, "
+        "number, boolean, list, map, record, table, any and nil",
+        lua_tostring(L, -1));
+}
+
+static void read_fields(lua_State *L, struct schema *s, const struct about_place *at,
+                        struct schema_type *t)
+{
+    struct keys k;
+
+    gather_names(L, at, &k);
+    t->open = lua_getfield(L, -2, OTHERS) != LUA_TNIL;
+    if (t->open &&
+        (lua_type(L, -1) != LUA_TSTRING || strcmp(lua_tostring(L, -1), "any") != 0)) {
+        reject(L, at, "the entry [\"...\"] must be \"any\"", NULL);
+    }
+    lua_pop(L, 1);
+    t->parts = add_types(L, s, at, k.count - t->open);
+    for (uint32_t i = 0, index = t->parts.first; i < k.count; i++) {
+        const struct about_place field = { at, k.at[i].str };
+        const struct bytes name = bytes_of(k.at[i].str, k.at[i].len);
+
+        if (bytes_equal(name, BYTES_LIT(OTHERS))) continue;
+        schema_type_at(s, index)->name = add_name(L, s, &field, name);
+        lua_getfield(L, -2, field.key);
+        read_type(L, s, &field, index++);
+        lua_pop(L, 1);
+    }
+    lua_pop(L, 1);
+}
+
+static void read_choices(lua_State *L, struct schema *s, const struct about_place *at,
+                         struct schema_type *t)
+{
+    struct keys k = { .count = 0 };
+
+    if (lua_istable(L, -1)) keys_gather(L, lua_gettop(L), &k);
+    if (k.count == 0 || !k.sequence) reject(L, at, "expected a list of strings", NULL);
+    lua_pop(L, 1);
+    t->parts = add_types(L, s, at, k.count);
+    for (uint32_t i = 0; i < k.count; i++) {
+        lua_rawgeti(L, -1, i + 1);
+        expect_text(L, at);
+        schema_type_at(s, t->parts.first + i)->name = add_name(L, s, at, text_at(L, -1));
+        lua_pop(L, 1);
+    }
+}
+
+static void read_parts(lua_State *L, struct schema *s, const struct about_place *at,
+                       struct schema_type *t)
+{
+    const bool has_elements = t->kind == SCHEMA_LIST || t->kind == SCHEMA_MAP;
+    const struct about_place part = { at, has_elements               ? "of"
+                                          : t->kind == SCHEMA_RECORD ? "fields"
+                                                                     : "one_of" };
+    const bool given = lua_getfield(L, -1, part.key) != LUA_TNIL;
+
+    if (has_elements) {
+        t->parts = add_types(L, s, at, 1);
+        read_type(L, s, &part, t->parts.first);
+    } else if (t->kind == SCHEMA_RECORD) {
+        read_fields(L, s, &part, t);
+    } else if (given) {
+        read_choices(L, s, &part, t);
+    }
+    lua_pop(L, 1);
+}
+
+static const char *keys_of(enum schema_kind kind)
+{
+    static const char *const keys[SCHEMA_KINDS] = {
+        [SCHEMA_INTEGER] = "doc, check, min, max",
+        [SCHEMA_NATURAL] = "doc, check, min, max",
+        [SCHEMA_NUMBER] = "doc, check, min, max",
+        [SCHEMA_BYTES] = "doc, check, min, max",
+        [SCHEMA_LIST] = "doc, check, min, max, of",
+        [SCHEMA_MAP] = "doc, check, of",
+        [SCHEMA_RECORD] = "doc, check, fields",
+        [SCHEMA_STRING] = "doc, check, min, max, one_of",
+    };
+
+    return keys[kind] != NULL ? keys[kind] : "doc, check";
+}
+
+/* { "kind", option = ... } */
+static void read_options(lua_State *L, struct schema *s, const struct about_place *at,
+                         struct schema_type *t)
+{
+    lua_rawgeti(L, -1, 1);
+    read_kind(L, at, t);
+    lua_pop(L, 1);
+    allow_keys(L, at, keys_of(t->kind), true);
+    check_text_member(L, at, "doc");
+    t->unchecked = !read_flag(L, at, "check", true);
+    t->has_min = read_bound(L, at, "min", &t->min);
+    t->has_max = read_bound(L, at, "max", &t->max);
+    if (t->has_min && t->has_max && t->min > t->max)
+        reject(L, at, "min is above max", NULL);
+    read_parts(L, s, at, t);
+}
+
+/* `about` must remain a value that can be encoded. This also ends a cycle. */
+static void check_depth(lua_State *L, const struct about_place *at)
+{
+    int depth = 1;
+
+    for (const struct about_place *p = at; p != NULL; p = p->outer) depth++;
+    if (depth > VALUE_DEPTH_MAX)
+        reject(L, at, "tables are nested more than 12 levels deep", NULL);
+    luaL_checkstack(L, 8, NULL);
+}
+
+static void read_type(lua_State *L, struct schema *s, const struct about_place *at,
+                      uint32_t index)
+{
+    struct schema_type t = { .kind = SCHEMA_RECORD,
+                             .name = schema_type_at(s, index)->name };
+
+    if (lua_istable(L, -1)) {
+        check_depth(L, at);
+        if (lua_rawlen(L, -1) > 0) read_options(L, s, at, &t);
+        else read_fields(L, s, at, &t);
+    } else {
+        read_kind(L, at, &t);
+        if (t.kind == SCHEMA_LIST || t.kind == SCHEMA_MAP) {
+            reject(L, at, "write { \"%s\", of = TYPE }", lua_tostring(L, -1));
+        }
+        if (t.kind == SCHEMA_RECORD) {
+            reject(L, at, "write { \"%s\", fields = { NAME = TYPE } }",
+                   lua_tostring(L, -1));
+        }
+    }
+    *schema_type_at(s, index) = t;
+}
+
+/* --- functions --- */
+
+/* A text, or { doc = text, fields = {...} }. */
+static void read_error(lua_State *L, struct schema *s, const struct about_place *at,
+                       uint32_t index)
+{
+    struct schema_type t = { .kind = SCHEMA_RECORD,
+                             .name = add_name(L, s, at, bytes_str(at->key)) };
+
+    if (strspn(at->key, "abcdefghijklmnopqrstuvwxyz0123456789_") != strlen(at->key)) {
+        reject(L, at, "an error code must consist of a-z, 0-9 and _", NULL);
+    }
+    if (lua_istable(L, -1)) {
+        allow_keys(L, at, "doc, fields", false);
+        check_text_member(L, at, "doc");
+        if (lua_getfield(L, -1, "fields") != LUA_TNIL) {
+            read_fields(L, s, &(struct about_place){ at, "fields" }, &t);
+        }
+        lua_pop(L, 1);
+    } else {
+        expect_text(L, at);
+    }
+    t.open = true;
+    *schema_type_at(s, index) = t;
+}
+
+static struct schema_range read_errors(lua_State *L, struct schema *s,
+                                       const struct about_place *at)
+{
+    struct keys k;
+
+    gather_names(L, at, &k);
+    const struct schema_range errors = add_types(L, s, at, k.count);
+
+    for (uint32_t i = 0; i < k.count; i++) {
+        lua_getfield(L, -2, k.at[i].str);
+        read_error(L, s, &(struct about_place){ at, k.at[i].str }, errors.first + i);
+        lua_pop(L, 1);
+    }
+    lua_pop(L, 1);
+    return errors;
+}
+
+static void read_args(lua_State *L, struct schema *s, const struct about_place *at,
+                      uint32_t index)
+{
+    struct schema_type t = { .kind = SCHEMA_RECORD };
+
+    read_fields(L, s, at, &t);
+    *schema_type_at(s, index) = t;
+}
+
+static void read_function(lua_State *L, struct schema *s, const struct about_place *at)
+{
+    struct schema_function f = { .name = add_name(L, s, at, bytes_str(at->key)) };
+
+    if (!lua_istable(L, -1))
+        reject(L, at, "expected a table, not a %s", luaL_typename(L, -1));
+    allow_keys(L, at, "doc, role, waits, args, result, errors", false);
+    check_text_member(L, at, "doc");
+    check_text_member(L, at, "role");
+    f.waits = read_flag(L, at, "waits", false);
+    f.args = add_types(L, s, at, 2).first;
+    f.result = f.args + 1;
+    f.has_args = lua_getfield(L, -1, "args") != LUA_TNIL;
+    if (f.has_args) read_args(L, s, &(struct about_place){ at, "args" }, f.args);
+    if (lua_getfield(L, -2, "result") != LUA_TNIL) {
+        read_type(L, s, &(struct about_place){ at, "result" }, f.result);
+    }
+    if (lua_getfield(L, -3, "errors") != LUA_TNIL) {
+        f.errors = read_errors(L, s, &(struct about_place){ at, "errors" });
+    }
+    lua_pop(L, 3);
+    buf_put(&s->functions, &f, sizeof f);
+}
+
+static bool can_be_called(const struct key *name)
+{
+    static const char allowed[] =
+        "0123456789-_abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
+
+    return name->str[0] >= 'A' && strspn(name->str, allowed) == name->len &&
+           strcmp(name->str, "cancel") != 0;
+}
+
+/* `about` is below the top of the stack. */
+static void read_entry(lua_State *L, struct schema *s, int module, const struct key *name)
+{
+    const struct about_place at = { NULL, name->str };
+
+    if (name->str[0] == '_') return; /* settings, and the author's own notes */
+    if (lua_getfield(L, module, name->str) != LUA_TFUNCTION || !can_be_called(name)) {
+        reject(L, &at,
+               "the recipe has no public function with this name; start other keys with _",
+               NULL);
+    }
+    lua_getfield(L, -3, name->str);
+    read_function(L, s, &at);
+    lua_pop(L, 2);
+}
+
+/* Pushes `about`. */
+static bool push_declarations(lua_State *L, int module)
+{
+    if (lua_getfield(L, module, "about") != LUA_TTABLE) return false;
+    lua_getfield(L, -1, SCHEMA_MARKER);
+    const bool declares = lua_isinteger(L, -1);
+
+    if (declares && lua_tointeger(L, -1) != SCHEMA_FORMAT) {
+        reject(L, NULL, "this release supports only " SCHEMA_MARKER " = 1", NULL);
+    }
+    lua_pop(L, 1);
+    return declares;
+}
+
+static uint32_t functions_count(const struct schema *s)
+{
+    return (uint32_t) (s->functions.len / sizeof(struct schema_function));
+}
+
+bool schema_add(lua_State *L, struct schema *s, int module, struct schema_range *added)
+{
+    const int top = lua_gettop(L);
+    struct keys k;
+
+    luaL_checkstack(L, 16, NULL);
+    *added = (struct schema_range){ .first = functions_count(s) };
+    const bool declares = push_declarations(L, module);
+
+    if (declares) {
+        check_text_member(L, NULL, "_doc");
+        gather_names(L, NULL, &k);
+        for (size_t i = 0; i < k.count; i++) read_entry(L, s, module, &k.at[i]);
+        added->count = functions_count(s) - added->first;
+    }
+    lua_settop(L, top);
+    return declares;
+}
+
+const struct schema_function *schema_find(const struct schema *s, struct schema_range among,
+                                          struct bytes name)
+{
+    for (uint32_t i = 0; i < among.count && name.len > 0; i++) {
+        const struct schema_function *f = schema_function_at(s, among.first + i);
+        const char *declared = schema_name(s, f->name);
+
+        if (declared[0] == (char) name.ptr[0] && bytes_equal(bytes_str(declared), name))
+            return f;
+    }
+    return NULL;
+}
+
+void schema_clear(struct schema *s)
+{
+    buf_clear(&s->functions);
+    buf_clear(&s->types);
+    buf_clear(&s->names);
+}
+
+void schema_fini(struct schema *s)
+{
+    buf_fini(&s->functions);
+    buf_fini(&s->types);
+    buf_fini(&s->names);
+}

@@ -1,0 +1,150 @@
+/* host_about.c -- applies a recipe's declarations (lua/api/schema.h) to its runs. */
+#include <lauxlib.h>
+
+#include "core/base/check.h"
+#include "core/base/errors.h"
+#include "lua/host/host_inside.h"
+#include "lua/sandbox/fault.h"
+#include "lua/sandbox/text.h"
+#include "lua/sandbox/value.h"
+
+static struct recipe_state *state_of(lua_State *L)
+{
+    return CONTAINER_OF(sandbox_of(L), struct recipe_state, sandbox);
+}
+
+/* --- loading --- */
+
+static void drop_about(lua_State *L, int module)
+{
+    lua_pushnil(L);
+    lua_setfield(L, module, "about");
+}
+
+void about_load(lua_State *L)
+{
+    struct recipe_state *s = state_of(L);
+    const int module = lua_gettop(L);
+
+    s->declares = schema_add(L, &s->schema, module, &s->declared);
+    if (s->declares && !s->keeps_about) drop_about(L, module);
+}
+
+/* The upvalues are a library's function and the index of its declaration. */
+static int call_checked(lua_State *L)
+{
+    const struct schema *schema = &state_of(L)->schema;
+    const uint32_t index = (uint32_t) lua_tointeger(L, lua_upvalueindex(2));
+
+    if (lua_gettop(L) < 2) lua_settop(L, 2);
+    schema_check_args(L, schema, schema_function_at(schema, index), 2);
+    lua_pushvalue(L, lua_upvalueindex(1));
+    lua_insert(L, 1);
+    lua_call(L, lua_gettop(L) - 1, LUA_MULTRET);
+    return lua_gettop(L);
+}
+
+static void push_copy(lua_State *L, int table)
+{
+    lua_newtable(L);
+    for (lua_pushnil(L); lua_next(L, table) != 0;) {
+        lua_pushvalue(L, -2);
+        lua_insert(L, -2);
+        lua_rawset(L, -4);
+    }
+}
+
+/* The dependent gets a copy, so that calls between the library's own functions stay unchecked,
+ * as they are when the library runs as a recipe. */
+void about_load_library(lua_State *L)
+{
+    struct schema *schema = &state_of(L)->schema;
+    const int library = lua_gettop(L);
+    struct schema_range added;
+
+    if (!schema_add(L, schema, library, &added)) return;
+    drop_about(L, library);
+    push_copy(L, library);
+    for (uint32_t i = added.first; i < added.first + added.count; i++) {
+        const char *name = schema_name(schema, schema_function_at(schema, i)->name);
+
+        lua_getfield(L, library, name);
+        lua_pushinteger(L, i);
+        lua_pushcclosure(L, call_checked, 2);
+        lua_setfield(L, -2, name);
+    }
+    lua_replace(L, library);
+}
+
+/* --- runs --- */
+
+void about_check_args(lua_State *L, const struct script_call *call, int index)
+{
+    const struct recipe_state *s = state_of(L);
+
+    if (call->event != NULL && call->event->cause != SCRIPT_LATER) return;
+    const struct schema_function *f = schema_find(&s->schema, s->declared, call->function);
+
+    if (f != NULL) schema_check_args(L, &s->schema, f, index);
+}
+
+struct outcome_check {
+    const struct schema_function *function;
+    const struct script_result *out;
+};
+
+static int check_outcome(lua_State *L)
+{
+    const struct outcome_check *c = lua_touserdata(L, 1);
+    const struct schema *schema = &state_of(L)->schema;
+
+    if (c->out->outcome == SCRIPT_WAIT) {
+        if (c->function->waits) return 0;
+        fault_raise(L, ERR_SCRIPT_FAILED, "the function waits, so it needs `waits = true`");
+    }
+    if (c->out->value.len == 0) return 0;
+    value_push(L, buf_bytes(&c->out->value));
+    if (c->out->outcome == SCRIPT_DONE) schema_check_result(L, schema, c->function);
+    else schema_check_error(L, schema, c->function);
+    return 0;
+}
+
+static void end_with_mismatch(struct recipe_state *s, const struct script_call *call,
+                              struct script_result *out)
+{
+    struct buf message = { 0 };
+
+    end_with_error_value(s, out);
+    buf_printf(&message, "%s.%.*s does not match its declaration: ", s->name,
+               (int) call->function.len, (const char *) call->function.ptr);
+    buf_put_bytes_raw(&message, buf_bytes(&out->message));
+    end_with(out, ERR_SCRIPT_FAILED, buf_bytes(&message));
+    buf_fini(&message);
+}
+
+/* The check has a budget of its own, so that a test measures the same fuel as a server. A value
+ * that is too large for this budget passes. */
+void about_check_outcome(struct recipe_state *s, const struct script_call *call,
+                         struct script_result *out)
+{
+    struct outcome_check c = { schema_find(&s->schema, s->declared, call->function), out };
+    struct sandbox *b = &s->sandbox;
+    const uint64_t fuel = b->fuel;
+
+    if (c.function == NULL || call->cancel || call->event != NULL ||
+        b->over != SANDBOX_WITHIN ||
+        (out->outcome == SCRIPT_ERROR && out->code != ERR_REFUSED))
+        return;
+    lua_settop(b->lua, 0);
+    b->fuel = 4 * b->budget.fuel_max;
+    if (sandbox_call(b, check_outcome, &c) != LUA_OK && b->over == SANDBOX_WITHIN) {
+        end_with_mismatch(s, call, out);
+    }
+    b->fuel = fuel;
+    b->over = SANDBOX_WITHIN;
+}
+
+void host_check_outcomes(struct lua_host *h)
+{
+    h->checks_outcomes = true;
+}
