@@ -7,6 +7,8 @@
 -- The lock delay follows every end of a grant except a release or close by the holder. Another
 -- session that releases with the holder's token counts as the holder, unless acquire was given
 -- a delay explicitly.
+--
+-- acquire_all takes several locks in one transaction. Each of them is an ordinary grant.
 -- @module lock
 
 -- Tree      <path>/holder            ephemeral; its czxid is the token of the one who holds
@@ -24,6 +26,10 @@
 --           L3  A place and its entry in calls come and go in one transaction.
 --           L4  Nobody is granted the lock while an earlier place is in the queue.
 --           L5  Nobody is granted the lock during the delay of the previous grant.
+--           L6  A grant with max_hold expires only after every `remaining` that was returned for
+--               it has passed, counted from the sending of that call.
+--           L7  acquire_all has a place in a queue only while it is first in the queues of all its
+--               locks with smaller paths, and those are free. Such calls never wait in a cycle.
 -- Liveness  A dead session's nodes go with it. Each waiter waits until the place just before
 --           its own is gone, and then the holder: so a release runs one waiter, however many
 --           there are.
@@ -32,6 +38,10 @@ local lock <const> = {}
 
 local DELAY_MS <const>, DELAY_MS_MAX <const> = 5000, 60000
 local NO_DELAY <const> = { no_delay = true }
+local MAX_HOLD_MS_MIN <const>, MAX_HOLD_MS_MAX <const> = 100, 30 * 24 * 3600000
+local PATHS_MAX <const> = 64
+-- L6: the holder's timer may fire this late, and its clock may be slow by one part in DRIFT.
+local GRACE_MS <const>, DRIFT <const> = 250, 500
 
 -- The session that holds the lock; nil: none does, also when the holder's node lingers.
 local function held_by(tx, holder)
@@ -39,12 +49,21 @@ local function held_by(tx, holder)
   return stat and stat.ephemeralOwner ~= 0 and stat.ephemeralOwner or nil
 end
 
+-- How long the holder may rely on its grant; nil if it has no maximum hold time.
+local function remaining(tx, holder)
+  local lease <const> = tx:lease(holder)
+  return lease and math.max(0, (lease - GRACE_MS) * DRIFT // (DRIFT + 1))
+end
+
 local function grant(tx, args, holder)
-  local delay <const> = args.delay or DELAY_MS
-  tx:create(holder, args.delay and delay > 0 and "+1" or "1",
-            { ephemeral = true, parents = true, transient = true,
-              linger = delay > 0 and delay or nil })
-  return { path = holder, token = tx.zxid }
+  local delay <const>, max_hold <const> = args.delay or DELAY_MS, args.max_hold
+  local options <const> = { ephemeral = true, parents = true, transient = true,
+                            linger = delay > 0 and delay or nil }
+  if max_hold then options.lease = max_hold + (max_hold + DRIFT - 1) // DRIFT + GRACE_MS end
+  tx:create(holder, args.delay and delay > 0 and "+1" or "1", options)
+  local granted <const> = { path = holder, token = tx.zxid }
+  if max_hold then granted.remaining = remaining(tx, holder) end
+  return granted
 end
 
 -- Keeps the "+" of an explicit delay.
@@ -53,18 +72,43 @@ local function add_holds(tx, holder, data, more)
 end
 
 -- One more hold of the session that holds already.
-local function hold_again(tx, holder)
+local function hold_again(tx, args, holder)
+  local left <const> = remaining(tx, holder)
+  if args.max_hold and not left then
+    tx:fail("this session holds the lock without max_hold: pass max_hold to the first acquisition",
+            { code = "conflict" })
+  end
   add_holds(tx, holder, tx:get(holder), 1)
-  return { path = holder, token = tx:stat(holder).czxid }
+  return { path = holder, token = tx:stat(holder).czxid, remaining = left }
 end
 
 -- The holder's node of a grant, given by the lock's path or by its own. Below the lock's there may
 -- be any number of other locks.
-local function find_grant(tx, args)
-  for _, path in ipairs { args.path, args.path .. "/holder" } do
+local function find_grant(tx, given, token)
+  for _, path in ipairs { given, given .. "/holder" } do
     local stat <const> = tx:stat(path)
-    if stat and stat.czxid == args.token and stat.ephemeralOwner ~= 0 then return path end
+    if stat and stat.czxid == token and stat.ephemeralOwner ~= 0 then return path end
   end
+end
+
+local function check_times(tx, args)
+  if args.delay and args.delay > DELAY_MS_MAX then
+    tx:fail("delay must be 0 to " .. DELAY_MS_MAX .. " milliseconds",
+            { code = "bad_argument", argument = "delay" })
+  end
+  if not args.max_hold then return end
+  if args.max_hold < MAX_HOLD_MS_MIN or args.max_hold > MAX_HOLD_MS_MAX then
+    tx:fail("max_hold must be " .. MAX_HOLD_MS_MIN .. " to " .. MAX_HOLD_MS_MAX,
+            { code = "bad_argument", argument = "max_hold" })
+  end
+  tx:require_level(3, "max_hold")
+end
+
+local function check_paths(tx, paths)
+  if #paths < 1 or #paths > PATHS_MAX then
+    tx:fail("paths must have 1 to " .. PATHS_MAX .. " entries", { code = "bad_argument", argument = "paths" })
+  end
+  for _, path in ipairs(paths) do tx:check({ paths = path }, { paths = "path" }) end
 end
 
 --- Take the lock, waiting for it if need be. The same call asking again changes nothing.
@@ -81,18 +125,15 @@ end
 -- @return {path = string, token = integer}  what to put into a guard, and into release
 function lock.acquire(tx, args)
   tx:check(args, { path = "path", try = "boolean?", reentrant = "boolean?",
-                   delay = "natural?" })
-  if args.delay and args.delay > DELAY_MS_MAX then
-    tx:fail("delay must be 0 to " .. DELAY_MS_MAX .. " milliseconds",
-            { code = "bad_argument", argument = "delay" })
-  end
+                   delay = "natural?", max_hold = "natural?" })
+  check_times(tx, args)
   tx:check_kind(args.path, "lock")
   tx:reserve(args.path, "holder")
   local holder <const> = args.path .. "/holder"
 
   if args.reentrant and held_by(tx, holder) == tx.session then
     tx:leave(args.path)
-    return hold_again(tx, holder)
+    return hold_again(tx, args, holder)
   end
 
   local mine <const>, ahead <const> = tx:place(args.path)
@@ -113,9 +154,87 @@ function lock.acquire(tx, args)
   return tx:wait_gone(ahead, holder) -- run me again when nobody is before me
 end
 
+local function sorted_set(paths)
+  local set <const>, seen <const> = {}, {}
+  for _, path in ipairs(paths) do
+    if not seen[path] then seen[path], set[#set + 1] = true, path end
+  end
+  table.sort(set)
+  return set
+end
+
+-- The position of the first lock that this call cannot have yet, and the place ahead of it there.
+local function first_unavailable(tx, paths)
+  for i, path in ipairs(paths) do
+    local holder <const>, ahead <const> = path .. "/holder", select(2, tx:place(path))
+    if ahead or tx:exists(holder) or tx:delay(holder) then return i, ahead end
+  end
+end
+
+-- L7. The first place in a queue reserves that lock, so later callers cannot starve this one.
+local function wait_in_order(tx, paths, blocked, ahead)
+  for i, path in ipairs(paths) do
+    if i <= blocked then tx:enter(path, tx.id) else tx:leave(path) end
+  end
+  local holder <const> = paths[blocked] .. "/holder"
+  if ahead or tx:exists(holder) then return tx:wait_gone(ahead, holder) end
+  local delay <const>, delay_record <const> = tx:delay(holder)
+  return tx:wait(holder, delay_record, { within = delay })
+end
+
+local function grant_all(tx, args, paths)
+  local holders <const>, first = array {}, nil
+  for i, path in ipairs(paths) do
+    tx:leave(path)
+    tx:reserve(path, "holder") -- the path may run through a node that this call has just created
+    local granted <const> = grant(tx, args, path .. "/holder")
+    holders[i], first = granted.path, first or granted
+  end
+  first.paths = holders
+  return first
+end
+
+--- Take several locks in one transaction.
+-- @param tx
+-- @param args
+function lock.acquire_all(tx, args)
+  tx:check(args, { paths = "table", try = "boolean?", delay = "natural?", max_hold = "natural?" })
+  check_paths(tx, args.paths)
+  check_times(tx, args)
+  tx:require_level(3, "lock.acquire_all")
+  local paths <const> = sorted_set(args.paths)
+  for _, path in ipairs(paths) do
+    tx:check_kind(path, "lock")
+    tx:reserve(path, "holder")
+  end
+  local blocked <const>, ahead <const> = first_unavailable(tx, paths)
+  if not blocked then return grant_all(tx, args, paths) end
+  if args.try then return nil end
+  return wait_in_order(tx, paths, blocked, ahead)
+end
+
 -- The call timed out or was withdrawn before it was granted: leave the queue.
 function lock.cancel(tx, args)
-  tx:leave(args.path)
+  if args.path then return tx:leave(args.path) end
+  for _, path in ipairs(args.paths) do tx:leave(path) end
+end
+
+local function release(tx, path, token)
+  tx:check_kind(path, "lock", token)
+  local holder <const> = find_grant(tx, path, token)
+  if not holder then return false end
+
+  local data <const> = tx:get(holder)
+  if not (data or ""):find("^%+?%d+$") then
+    tx:fail(holder .. " was not created by lock.acquire: delete it instead", { code = "wrong_kind" })
+  end
+  -- With an explicit delay, another session takes the whole grant away, not one of its holds.
+  if tonumber(data) > 1 and (data:sub(1, 1) ~= "+" or held_by(tx, holder) == tx.session) then
+    add_holds(tx, holder, data, -1)
+  else
+    tx:delete(holder, data == "1" and NO_DELAY or nil)
+  end
+  return true
 end
 
 --- Give the lock back. Giving it back twice is no error.
@@ -126,21 +245,23 @@ end
 -- @return {released = boolean}  false: it was not held under this token (any more)
 function lock.release(tx, args)
   tx:check(args, { path = "path", token = "integer", ["..."] = "any" })
-  tx:check_kind(args.path, "lock", args.token)
-  local grant <const> = find_grant(tx, args)
-  if not grant then return { released = false } end
+  if not args.paths then return { released = release(tx, args.path, args.token) } end
+  tx:check(args, { paths = "table", ["..."] = "any" })
+  check_paths(tx, args.paths)
+  local all = true
+  for _, path in ipairs(sorted_set(args.paths)) do all = release(tx, path, args.token) and all end
+  return { released = all }
+end
 
-  local data <const> = tx:get(grant)
-  if not (data or ""):find("^%+?%d+$") then
-    tx:fail(grant .. " was not created by lock.acquire: delete it instead", { code = "wrong_kind" })
-  end
-  -- With an explicit delay, another session takes the whole grant away, not one of its holds.
-  if tonumber(data) > 1 and (data:sub(1, 1) ~= "+" or held_by(tx, grant) == tx.session) then
-    add_holds(tx, grant, data, -1)
-  else
-    tx:delete(grant, data == "1" and NO_DELAY or nil)
-  end
-  return { released = true }
+--- The time for which the holder may still rely on a grant.
+-- @param tx
+-- @param args
+function lock.remaining(tx, args)
+  tx:check(args, { path = "path", token = "integer", ["..."] = "any" })
+  tx:check_kind(args.path, "lock", args.token)
+  local holder <const> = find_grant(tx, args.path, args.token)
+  if not holder then return { remaining = 0 } end
+  return { remaining = remaining(tx, holder) }
 end
 
 --- Who holds the lock.

@@ -1,4 +1,4 @@
---- Items for whoever comes first, in order; with priorities, bounds and claims.
+--- Items for whoever comes first, in order; with priorities, bounds, claims, delays and dead letters.
 -- @module queue
 
 -- Tree      <path>/items/500-0000000042  an item: its priority, then its number
@@ -11,17 +11,28 @@
 --                                        taken again
 --           <path>/look                  the claimed item from which on to look for one that
 --                                        is abandoned: the last one that was found
+--           An item is TRACKED once it has an ID, a delay, max_attempts, a lease or a retry. Only
+--           then does the queue have these nodes, which require format level 3:
+--           <path>/.meta/ids/<id>        its record: {attempts, max, priority, node, error, unused}
+--           <path>/.meta/names/<item>    its ID. The item gets a new name each time it is queued
+--           <path>/.meta/delayed/<time>-0000000042  an item that is not due before <time>
+--           <path>/.meta/dead/<id>       a dead letter: an item that has used up its attempts
 -- Invariant U1  An item that was added is taken once, or is there.
 --           U2  Items of one priority are taken in the order in which they were added,
 --               lower priorities first. An abandoned item comes before all others, as soon
 --               as it is found.
 --           U3  Takers are served in the order in which they came.
 --           U4  A place and its entry in calls come and go in one transaction.
+--           U5  A tracked item is at the node that its record names, and its ID is unique.
+--           U6  A tracked item whose attempt has failed goes behind the items of its priority,
+--               despite U2. After max_attempts attempts it is a dead letter instead.
+--           U7  A delayed item is not delivered before its time.
 -- Liveness  The first taker waits for items and for claims that end, each other one for the
 --           place before its own: an item wakes one taker, however many wait. When there are
 --           more claimed items than claims, each call looks through some, until one is found.
 --           It goes on where the last one ended, so that the items of many who died cost as
---           much as new ones.
+--           much as new ones. The first taker also moves the delayed items that are due, and
+--           waits no longer than until the next one is, so the queue needs no timers.
 
 local queue <const> = {}
 
@@ -29,6 +40,12 @@ local PRIORITY <const>, PRIORITY_MAX <const> = 500, 999
 local VALUE_BYTES_MAX <const> = 1000000 -- so that an answer with a value fits a message
 local LOOKS_MAX <const> = 1000 -- claimed items that one call looks at
 local LOOK_AGAIN_MS <const> = 10
+local ID_BYTES_MAX <const>, ERROR_BYTES_MAX <const> = 255, 1024
+local LEASE_MS_MIN <const>, TIME_MS_MAX <const> = 100, 366 * 24 * 3600000
+local MOVES_MAX <const> = 50 -- due items, and failed items, that one call moves
+local MOVED_BYTES_BESIDE_MAX <const> = 300000 -- in a transaction that also claims the largest value
+local WAIT_MS_MAX <const> = 60000 -- the wall clock may be set forward meanwhile
+local PAGE_MAX <const>, DUE_COUNTED_MAX <const> = 200, 1000
 local PARENTS <const> = { parents = true }
 local EPHEMERAL <const> = { ephemeral = true, parents = true }
 local ITEM <const> = { parents = true, sequential = true }
@@ -40,13 +57,14 @@ end
 
 -- A claimed item that nobody works on any more, or nil; and from which on to look next: nil
 -- when there is none to be found.
-local function find_abandoned(tx, path)
+local function find_abandoned(tx, path, looks)
   local claimed <const>, claims <const> = path .. "/claimed", path .. "/claims"
-  if tx:count(claimed) <= tx:count(claims) then return nil end
+  local count <const> = tx:count(claimed)
+  if count == 0 or count <= tx:count(claims) then return nil end
   local item = tx:get(path .. "/look")
   if item and not tx:exists(item) then item = tx:next(item) end
   item = item or tx:first(claimed)
-  for _ = 1, LOOKS_MAX do
+  for _ = 1, looks or LOOKS_MAX do
     if not tx:exists(claims .. item:sub(#claimed + 1)) then return item, item end
     item = tx:next(item) or tx:first(claimed)
   end
@@ -59,9 +77,185 @@ local function find_item(tx, path)
   return item or tx:first(path .. "/items"), look
 end
 
+-- --- tracked items ---
+
+local function has_tracked(tx, path)
+  return tx:exists(path .. "/.meta")
+end
+
+local function name_of(node)
+  return node:match("^.*/(.*)$")
+end
+
+local function put(tx, node, data)
+  if tx:exists(node) then tx:set(node, data) else tx:create(node, data, PARENTS) end
+end
+
+local function record_by_id(tx, path, id)
+  local stored <const> = id and tx:get(path .. "/.meta/ids/" .. id)
+  local record <const> = stored and msgpack.decode(stored)
+  if record then record.id = id end
+  return record
+end
+
+-- Nil if the item is not tracked.
+local function record_of(tx, path, name)
+  return record_by_id(tx, path, tx:get(path .. "/.meta/names/" .. name))
+end
+
+local function save(tx, path, record)
+  put(tx, path .. "/.meta/ids/" .. record.id, msgpack.encode {
+    attempts = record.attempts, max = record.max, priority = record.priority, node = record.node,
+    error = record.error, unused = record.unused })
+end
+
+-- A generated ID starts with "#", which a given one may not.
+local function new_record(tx, path, id, priority)
+  id = id or name_of(tx:create(path .. "/.meta/ids/#", nil, ITEM))
+  return { id = id, attempts = 0, priority = priority or PRIORITY }
+end
+
+-- Starts to track a claimed item. The caller saves the record.
+local function track(tx, path, name)
+  local record <const> = new_record(tx, path, nil, tonumber(name:match("^(%d%d%d)%-")))
+  record.node = "/claimed/" .. name
+  put(tx, path .. "/.meta/names/" .. name, record.id)
+  return record
+end
+
+local function drop_name(tx, path, record)
+  local node <const> = path .. "/.meta/names/" .. name_of(record.node)
+  if tx:get(node) == record.id then tx:delete(node) end
+end
+
+local function forget(tx, path, record)
+  drop_name(tx, path, record)
+  tx:delete(path .. "/.meta/ids/" .. record.id)
+end
+
+-- Deletes the node of an item that is about to be stored elsewhere, and returns its value.
+local function lift(tx, path, record)
+  local value <const> = tx:get(path .. record.node)
+  tx:delete(path .. record.node)
+  drop_name(tx, path, record)
+  return value or ""
+end
+
+-- Stores a tracked item behind the others of its priority, or among the delayed items.
+local function enqueue(tx, path, record, value, delay)
+  local prefix <const> = delay and delay > 0 and string.format("/.meta/delayed/%016d-", tx:now() + delay)
+                         or string.format("/items/%03d-", record.priority)
+  record.node = tx:create(path .. prefix, value, ITEM):sub(#path + 1)
+  put(tx, path .. "/.meta/names/" .. name_of(record.node), record.id)
+  save(tx, path, record)
+end
+
+local function is_exhausted(record)
+  return record.max ~= nil and record.attempts >= record.max
+end
+
+-- U6.
+local function fail_attempt(tx, path, record, reason, delay)
+  local value <const> = lift(tx, path, record)
+  record.error = reason
+  if is_exhausted(record) then
+    record.node = "/.meta/dead/" .. record.id
+    put(tx, path .. record.node, value)
+    save(tx, path, record)
+  else
+    enqueue(tx, path, record, value, delay)
+  end
+end
+
+-- Adds the cost of moving an item to `bytes`. Returns nil if that is too much for one call.
+-- One item always fits.
+local function plus_move(tx, bytes, node)
+  local sum <const> = bytes + tx:stat(node).dataLength + 8 * (#node + ID_BYTES_MAX)
+  return (bytes == 0 or sum <= VALUE_BYTES_MAX) and sum or nil
+end
+
+-- The milliseconds until a delayed item is due; 0 or less if it is.
+local function due_in(tx, node)
+  return (tonumber(name_of(node):match("^%d+")) or 0) - tx:now()
+end
+
+-- Queues the delayed items that are due. Returns the bytes that it moved, and how long the caller
+-- may wait before the next item is due.
+local function move_due(tx, path)
+  local bytes, moves, node = 0, 0, tx:first(path .. "/.meta/delayed")
+  while node and due_in(tx, node) <= 0 and moves < MOVES_MAX do
+    local sum <const> = plus_move(tx, bytes, node)
+    if not sum then break end
+    local record <const> = record_of(tx, path, name_of(node)) or new_record(tx, path)
+    record.node = node:sub(#path + 1)
+    enqueue(tx, path, record, lift(tx, path, record))
+    bytes, moves, node = sum, moves + 1, tx:next(node)
+  end
+  return bytes, node and math.max(1, math.min(due_in(tx, node), WAIT_MS_MAX))
+end
+
+-- The record of an abandoned item whose attempt has failed. Nil if it is simply delivered next.
+local function failed_record(tx, path, item)
+  local record <const> = item and record_of(tx, path, name_of(item))
+  return record and not record.unused and record.node == item:sub(#path + 1) and record or nil
+end
+
+-- Like find_item, for a queue with tracked items. The third result limits the caller's wait.
+-- The fourth is true if the call must commit its moves and run again.
+local function find_tracked(tx, path)
+  local bytes, within = move_due(tx, path)
+  local item, look = find_abandoned(tx, path)
+  for moves = 0, MOVES_MAX do
+    local record <const> = failed_record(tx, path, item)
+    if not record then break end
+    local sum <const> = moves < MOVES_MAX and plus_move(tx, bytes, item)
+    if not sum then
+      item = nil
+      break
+    end
+    bytes = sum
+    fail_attempt(tx, path, record, "its lease ran out or its worker's session ended")
+    look_from(tx, path, item)
+    item, look = find_abandoned(tx, path, LOOKS_MAX // MOVES_MAX)
+  end
+  if bytes > MOVED_BYTES_BESIDE_MAX and tx.session ~= 0 then return nil, look, nil, true end
+  return item or tx:first(path .. "/items"), look, within
+end
+
+local function add_tracked(tx, args)
+  local record <const> = new_record(tx, args.path, args.id, args.priority)
+  record.max = args.max_attempts
+  enqueue(tx, args.path, record, args.value, args.delay)
+  return { item = name_of(record.node), id = record.id, added = true }
+end
+
+-- The record of the item with this ID. If its node was deleted by hand, the ID is freed.
+local function find_by_id(tx, path, id)
+  local record <const> = record_by_id(tx, path, id)
+  if not record or tx:exists(path .. record.node) then return record end
+  forget(tx, path, record)
+end
+
+-- --- adding and taking ---
+
+local function check_range(tx, args, name, min, max)
+  if args[name] and (args[name] < min or args[name] > max) then
+    tx:fail(name .. " must be " .. min .. " to " .. max, { code = "bad_argument", argument = name })
+  end
+end
+
+local function check_id(tx, id)
+  if id == "" or #id > ID_BYTES_MAX or id:find("/") then
+    tx:fail("id must be a name without / of up to 255 bytes", { code = "bad_argument", argument = "id" })
+  end
+end
+
 local function check_add(tx, args)
   tx:check(args, { path = "path", value = "string", priority = "natural?",
-                   max = "natural?" })
+                   max = "natural?", id = "string?", delay = "natural?", max_attempts = "natural?" })
+  check_range(tx, args, "delay", 0, TIME_MS_MAX)
+  check_range(tx, args, "max_attempts", 1, math.maxinteger)
+  if args.id then check_id(tx, args.id) end
   tx:check_kind(args.path, "queue")
   tx:reserve(args.path)
   if #args.value > VALUE_BYTES_MAX then
@@ -71,6 +265,14 @@ local function check_add(tx, args)
   if args.priority and args.priority > PRIORITY_MAX then
     tx:fail("priority must be 0 to " .. PRIORITY_MAX,
             { code = "bad_argument", argument = "priority" })
+  end
+end
+
+local function check_room(tx, args)
+  local count = tx:count(args.path .. "/items")
+  if has_tracked(tx, args.path) then count = count + tx:count(args.path .. "/.meta/delayed") end
+  if count >= args.max then
+    tx:fail("the queue is full: " .. count .. " items", { code = "full", size = count })
   end
 end
 
@@ -85,11 +287,18 @@ end
 -- @return {item = string}  its name
 function queue.add(tx, args)
   check_add(tx, args)
-  local items <const> = args.path .. "/items"
-  local count <const> = tx:count(items)
-  if args.max and count >= args.max then
-    tx:fail("the queue is full: " .. count .. " items", { code = "full", size = count })
+  local is_tracked <const> = args.id or args.max_attempts or args.delay and args.delay > 0
+  if is_tracked then tx:require_level(3, "an item with id, delay or max_attempts") end
+  if args.id then
+    if args.id:sub(1, 1) == "#" then
+      tx:fail("id must not start with #, which marks generated IDs", { code = "bad_argument", argument = "id" })
+    end
+    local record <const> = find_by_id(tx, args.path, args.id)
+    if record then return { item = name_of(record.node), id = args.id, added = false } end
   end
+  if args.max then check_room(tx, args) end
+  if is_tracked then return add_tracked(tx, args) end
+  local items <const> = args.path .. "/items"
   local prefix <const> = string.format("%s/%03d-", items, args.priority or PRIORITY)
   return { item = tx:create(prefix, args.value, ITEM):sub(#items + 2) }
 end
@@ -99,20 +308,22 @@ end
 local function serve(tx, args, give)
   local path <const> = args.path
   local mine <const>, ahead <const> = tx:place(path)
-  local item, look = nil, nil
-  if not ahead then item, look = find_item(tx, path) end
+  local tracked <const> = not ahead and has_tracked(tx, path)
+  local item, look, within, unfinished = nil, nil, nil, nil
+  if not ahead then item, look, within, unfinished = (tracked and find_tracked or find_item)(tx, path) end
   if look then look_from(tx, path, look) end
 
   if item then
     if mine then tx:leave(path) end
-    return give(tx, path, item)
+    return give(tx, path, item, tracked and record_of(tx, path, name_of(item)), args.lease)
   end
-  local again <const> = { within = look and LOOK_AGAIN_MS }
-  if args.try and (not look or tx.session == 0) then return nil end
+  unfinished = unfinished or look
+  local again <const> = { within = unfinished and LOOK_AGAIN_MS or within }
+  if args.try and (not unfinished or tx.session == 0) then return nil end
   if args.try then return tx:wait(path .. "/items", again) end
   if not mine then tx:enter(path, "queue") end
   if ahead then return tx:wait(ahead) end
-  return tx:wait(path .. "/items", path .. "/claims", again)
+  return tx:wait(path .. "/items", path .. "/claims", path .. "/.meta/delayed", again)
 end
 
 local function item_name(path, item)
@@ -131,6 +342,14 @@ local function take_out(tx, path, item)
   return { item = item_name(path, item), value = value }
 end
 
+local function take_it(tx, path, item, record)
+  local found <const> = take_out(tx, path, item)
+  if not record then return found end
+  forget(tx, path, record)
+  found.id, found.attempts = record.id, record.attempts + 1
+  return found
+end
+
 --- Take the next item, waiting for one if need be. It is gone then: see claim for items
 -- that must not be lost with the one who works on them.
 -- @param tx
@@ -144,15 +363,21 @@ function queue.take(tx, args)
   tx:check(args, { path = "path", try = "boolean?" })
   tx:check_kind(args.path, "queue")
   tx:reserve(args.path)
-  return serve(tx, args, take_out)
+  return serve(tx, args, take_it)
 end
 
-local function claim_it(tx, path, item)
+local function claim_it(tx, path, item, record, lease)
   local found <const> = take_out(tx, path, item)
   local claim <const> = path .. "/claims/" .. found.item
   tx:create(path .. "/claimed/" .. found.item, found.value, PARENTS)
-  tx:create(claim, nil, EPHEMERAL)
+  tx:create(claim, nil, lease and { ephemeral = true, parents = true, lease = lease } or EPHEMERAL)
   found.path, found.token = claim, tx.zxid
+  record = record or lease and track(tx, path, found.item)
+  if record then
+    record.attempts, record.node, record.unused = record.attempts + 1, "/claimed/" .. found.item, nil
+    save(tx, path, record)
+    found.id, found.attempts = record.id, record.attempts
+  end
   return found
 end
 
@@ -166,7 +391,9 @@ end
 --         to put into a guard, so that a worker of the past changes nothing; all of it, or
 --         these two, into done and give_back
 function queue.claim(tx, args)
-  tx:check(args, { path = "path", try = "boolean?" })
+  tx:check(args, { path = "path", try = "boolean?", lease = "natural?" })
+  check_range(tx, args, "lease", LEASE_MS_MIN, TIME_MS_MAX)
+  if args.lease then tx:require_level(3, "a claim with a lease") end
   tx:check_kind(args.path, "queue")
   tx:reserve(args.path)
   return serve(tx, args, claim_it)
@@ -181,7 +408,8 @@ local function find_claim(tx, args)
   return stat and stat.czxid == args.token and stat.ephemeralOwner ~= 0 and claim or nil
 end
 
--- Ends a claim. Returns the claimed item, and the queue; nil when the claim had ended.
+-- Ends a claim. Returns the claimed item, the queue and the record of a tracked item; nil when the
+-- claim had ended.
 local function end_claim(tx, args)
   tx:check(args, { path = "path", item = "string?", token = "integer", ["..."] = "any" })
   tx:check_kind(args.path, "queue", args.token)
@@ -190,7 +418,7 @@ local function end_claim(tx, args)
   local path <const>, item <const> = claim:match("^(.+)/claims/([^/]+)$")
   if not path then return nil end
   tx:delete(claim)
-  return path .. "/claimed/" .. item, path
+  return path .. "/claimed/" .. item, path, has_tracked(tx, path) and record_of(tx, path, item)
 end
 
 --- A claimed item is worked off: it is gone for good. Doing it twice is no error.
@@ -201,8 +429,9 @@ end
 -- @param args.token  as claim answered it
 -- @return {done = boolean}  false: the claim had ended
 function queue.done(tx, args)
-  local item <const> = end_claim(tx, args)
+  local item <const>, path <const>, record <const> = end_claim(tx, args)
   if item then tx:delete(item) end
+  if record then forget(tx, path, record) end
   return { done = item ~= nil }
 end
 
@@ -214,14 +443,124 @@ end
 -- @param args.token  as claim answered it
 -- @return {returned = boolean}  false: the claim had ended
 function queue.give_back(tx, args)
-  local item <const>, path <const> = end_claim(tx, args)
-  if item then look_from(tx, path, item) end
+  local item <const>, path <const>, record <const> = end_claim(tx, args)
+  if record and not args.unused then
+    fail_attempt(tx, path, record, "it was given back")
+  elseif item then
+    look_from(tx, path, item)
+  end
+  if record and args.unused then
+    record.attempts, record.unused = record.attempts - 1, true
+    save(tx, path, record)
+  end
   return { returned = item ~= nil }
+end
+
+--- Report that the work on a claimed item has failed.
+-- @param tx
+-- @param args
+function queue.retry(tx, args)
+  tx:check(args, { delay = "natural?", error = "string?", ["..."] = "any" })
+  check_range(tx, args, "delay", 0, TIME_MS_MAX)
+  tx:require_level(3, "queue.retry")
+  local item <const>, path <const>, record = end_claim(tx, args)
+  if not item then return { returned = false, dead = false } end
+  if not record then
+    record = track(tx, path, name_of(item))
+    record.attempts = 1
+  end
+  fail_attempt(tx, path, record, args.error and args.error:sub(1, ERROR_BYTES_MAX), args.delay)
+  return { returned = true, dead = is_exhausted(record) }
+end
+
+--- Restart the lease of a claim.
+-- @param tx
+-- @param args
+function queue.extend(tx, args)
+  tx:check(args, { path = "path", item = "string?", token = "integer", ["..."] = "any" })
+  tx:check_kind(args.path, "queue", args.token)
+  local claim <const> = find_claim(tx, args)
+  if claim and tx:lease(claim) then tx:touch(claim) end
+  return { extended = claim ~= nil }
+end
+
+-- --- dead letters ---
+
+--- A page of dead letters.
+-- @param tx
+-- @param args
+function queue.dead(tx, args)
+  tx:check(args, { path = "path", after = "string?", limit = "natural?" })
+  check_range(tx, args, "limit", 1, PAGE_MAX)
+  tx:check_kind(args.path, "queue")
+  local items <const>, bytes = array {}, 0
+  for id, value in tx:each(args.path .. "/.meta/dead", args.after) do
+    bytes = bytes + #(value or "") + ID_BYTES_MAX + ERROR_BYTES_MAX
+    if #items == (args.limit or PAGE_MAX) or #items > 0 and bytes > VALUE_BYTES_MAX then
+      return { items = items, more = true, after = items[#items].id }
+    end
+    local record <const> = record_by_id(tx, args.path, id) or { attempts = 0 }
+    items[#items + 1] = { id = id, value = value or "", attempts = record.attempts, error = record.error }
+  end
+  return { items = items, more = false }
+end
+
+local function find_named(tx, args)
+  tx:check(args, { path = "path", id = "string" })
+  check_id(tx, args.id)
+  tx:check_kind(args.path, "queue")
+  return find_by_id(tx, args.path, args.id)
+end
+
+--- Queue a dead letter again.
+-- @param tx
+-- @param args
+function queue.requeue(tx, args)
+  local record <const> = find_named(tx, args)
+  if not record or record.node ~= "/.meta/dead/" .. args.id then return { requeued = false } end
+  record.attempts, record.error = 0, nil
+  enqueue(tx, args.path, record, lift(tx, args.path, record))
+  return { requeued = true }
+end
+
+--- Delete an item by its ID.
+-- @param tx
+-- @param args
+function queue.remove(tx, args)
+  local record <const> = find_named(tx, args)
+  if not record then return { removed = false } end
+  local claimed <const> = record.node:match("^/claimed/(.*)")
+  if claimed and tx:exists(args.path .. "/claims/" .. claimed) then
+    tx:fail(args.id .. " is claimed by a worker: retry when the claim has ended", { code = "claimed" })
+  end
+  tx:delete(args.path .. record.node)
+  forget(tx, args.path, record)
+  return { removed = true }
 end
 
 -- The call timed out or was withdrawn before it was served: leave the line.
 function queue.cancel(tx, args)
   tx:leave(args.path)
+end
+
+-- --- summaries ---
+
+-- Items that are due count as queued, although only a taker moves them.
+local function add_tracked_counts(tx, path, summary)
+  local due, node = 0, tx:first(path .. "/.meta/delayed")
+  while node and due < DUE_COUNTED_MAX and due_in(tx, node) <= 0 do due, node = due + 1, tx:next(node) end
+  summary.size, summary.delayed = summary.size + due, tx:count(path .. "/.meta/delayed") - due
+  summary.dead = tx:count(path .. "/.meta/dead")
+  return summary
+end
+
+-- Approximates find_tracked without writing.
+local function preview_tracked(tx, path, item)
+  local record <const> = failed_record(tx, path, item)
+  if item and not record then return item end
+  local delayed <const> = tx:first(path .. "/.meta/delayed")
+  return tx:first(path .. "/items") or delayed and due_in(tx, delayed) <= 0 and delayed or
+         record and not is_exhausted(record) and item or nil
 end
 
 --- What there is.
@@ -233,9 +572,15 @@ end
 function queue.peek(tx, args)
   tx:check(args, { path = "path" })
   tx:check_kind(args.path, "queue")
-  local path <const>, item <const> = args.path, find_item(tx, args.path)
-  return { size = tx:count(path .. "/items"), claimed = tx:count(path .. "/claimed"),
-           waiting = tx:waiting(path), next = item and tx:get(item) }
+  local path <const>, item = args.path, find_item(tx, args.path)
+  local summary <const> = { size = tx:count(path .. "/items"), claimed = tx:count(path .. "/claimed"),
+                            waiting = tx:waiting(path) }
+  if has_tracked(tx, path) then
+    item = preview_tracked(tx, path, item)
+    add_tracked_counts(tx, path, summary)
+  end
+  summary.next = item and tx:get(item)
+  return summary
 end
 
 --- How much there is, without a value.
@@ -250,9 +595,10 @@ function queue.state(tx, args)
   local path <const> = args.path
   if not tx:exists(path) then return nil end
   local claimed <const> = tx:count(path .. "/claimed")
-  return { size = tx:count(path .. "/items"), claimed = claimed,
-           abandoned = claimed - tx:count(path .. "/claims"),
-           waiting = tx:waiting(path) }
+  local summary <const> = { size = tx:count(path .. "/items"), claimed = claimed,
+                            abandoned = claimed - tx:count(path .. "/claims"),
+                            waiting = tx:waiting(path) }
+  return has_tracked(tx, path) and add_tracked_counts(tx, path, summary) or summary
 end
 
 return queue

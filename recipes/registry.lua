@@ -12,6 +12,10 @@
 --                                whose going is not: how many, and who: "2/web-1/web-7/"
 --           <path>/.known/<share>/<id>
 --                                ephemeral; it goes with the member
+--           <path>/.health       when the group's timer is due, by tx:clock()
+--           <path>/.health/<id>  ephemeral; of a member with a health timeout: the timeout and its
+--                                deadline, "5000 81234". After the deadline, the timeout and the
+--                                state that the next heartbeat restores: "5000 up"
 --           A group without members is deleted with its changes, unless a user created <path>.
 -- Invariant G1  A member is there while its session lives and it has not left.
 --           G2  Of an id there is one member. Who comes with an id that another session has
@@ -20,6 +24,8 @@
 --           G4  Each change is recorded once, and those of a member in their order. When a
 --               session ends nobody records that; the next call that joins, leaves or asks
 --               for changes does. It finds who went by the shares that miss somebody.
+--           G5  A member is marked down only after its deadline. While a member has a deadline, the
+--               group has a timer that is due by then, or within CHECK_GAP_MS of it.
 -- Liveness  Who follows the group waits for <path>/members and <path>/.changes only,
 --           however many members there are.
 
@@ -32,6 +38,11 @@ local LOOKED_MAX <const> = 1000 -- members that one call looks at
 local CHANGES_MAX <const> = 1000 -- that are kept
 local GONE_MAX <const> = 100 -- members whose going one call records
 local SHARES <const> = 64
+local TIMEOUT_MS_MIN <const>, TIMEOUT_MS_MAX <const> = 100, 24 * 3600000
+local CHECK_GAP_MS <const> = 50 -- between two checks of a group
+local TIMER_MS_MAX <const> = 60000 -- so that the timer of a group that is gone does not stay long
+local CHECKED_MAX <const>, MARKED_MAX <const> = 500, 50 -- members, in one step of a check
+local SHARED <const> = { shared = true }
 -- A restore advances the zxid by more than this. Without a restore, such a gap after a version
 -- that is not among the changes is rare, and costs its follower one needless list.
 local RESTORE_GAP <const> = 1 << 20
@@ -145,6 +156,40 @@ local function settle(tx, path)
   if not share and gone < GONE_MAX then put(tx, path .. "/.known") end
 end
 
+-- --- health timeouts ---
+
+local function health_of(path, id)
+  return path .. "/.health/" .. id
+end
+
+-- The timeout and the deadline. For a member that has timed out: the timeout, nil and its state.
+local function read_health(text)
+  local timeout <const>, rest <const> = (text or ""):match("^(%d+) (%w+)$")
+  if not timeout then return nil end
+  return tonumber(timeout), tonumber(rest), STATES[rest] and rest or nil
+end
+
+-- G5. A group has one valid timer, however many heartbeats arrive. A timer that is long overdue has
+-- been deleted by an administrator.
+local function check_by(tx, path, deadline)
+  local now <const>, pending <const> = tx:clock(), tonumber(tx:get(path .. "/.health") or "")
+  local due <const> = math.min(math.max(deadline, now + CHECK_GAP_MS), now + TIMER_MS_MAX)
+  if pending and pending <= due and pending > now - TIMER_MS_MAX then return end
+  tx:set(path .. "/.health", tostring(due), TRANSIENT)
+  tx:later(due - now, "_check_health", { path = path, due = due })
+end
+
+local function set_deadline(tx, path, id, timeout, options)
+  local node <const>, deadline <const> = health_of(path, id), tx:clock() + timeout
+  local text <const> = timeout .. " " .. deadline
+  if tx:exists(node) then tx:set(node, text, options) else tx:create(node, text, EPHEMERAL) end
+  check_by(tx, path, deadline)
+end
+
+local function drop_health(tx, path, id)
+  if tx:exists(health_of(path, id)) then tx:delete(health_of(path, id)) end
+end
+
 -- --- members ---
 
 local function add(tx, path, id, text)
@@ -163,6 +208,7 @@ end
 local function remove(tx, path, id)
   local share <const> = share_of(path, id)
   tx:delete(member_of(path, id))
+  drop_health(tx, path, id)
   if not tx:exists(share .. "/" .. id) then return end -- it was made by hand
   tx:delete(share .. "/" .. id)
   record_gone(tx, path, share, GONE_MAX)
@@ -203,7 +249,13 @@ end
 --         guard: it holds while this member is there
 function registry.join(tx, args)
   tx:check(args, { path = "path", id = "string", data = "string?", state = "string?",
-                   take_over = "boolean?" })
+                   take_over = "boolean?", health_timeout = "natural?" })
+  local timeout <const> = args.health_timeout
+  if timeout and (timeout < TIMEOUT_MS_MIN or timeout > TIMEOUT_MS_MAX) then
+    tx:fail("health_timeout must be " .. TIMEOUT_MS_MIN .. " to " .. TIMEOUT_MS_MAX,
+            { code = "bad_argument", argument = "health_timeout" })
+  end
+  if timeout then tx:require_level(3, "health_timeout") end
   tx:check_kind(args.path, "registry")
   check_member(tx, args)
   if tx.session == 0 then tx:fail("a member needs a session", { code = "no_session" }) end
@@ -223,6 +275,8 @@ function registry.join(tx, args)
   end
   local keep <const> = stat and change or add
   keep(tx, args.path, args.id, text)
+  drop_health(tx, args.path, args.id)
+  if timeout then set_deadline(tx, args.path, args.id, timeout) end
   return { path = node, token = stat and stat.czxid or tx.zxid, version = tx.zxid }
 end
 
@@ -243,6 +297,9 @@ function registry.update(tx, args)
   if not text then tx:fail("there is no member " .. args.id, { code = "not_found" }) end
   local state <const>, data <const> = read(text)
   change(tx, args.path, args.id, write(args.state or state, args.data or data))
+  -- An explicit state replaces the state that the next heartbeat would restore.
+  local timeout <const>, _, before <const> = read_health(tx:get(health_of(args.path, args.id)))
+  if args.state and before then set_deadline(tx, args.path, args.id, timeout, SHARED) end
   return { version = tx.zxid }
 end
 
@@ -283,6 +340,58 @@ function registry.leave(tx, args)
     remove(tx, path, id)
   end
   return { left = path ~= nil }
+end
+
+local function set_state(tx, path, id, state)
+  local old <const>, data <const> = read(tx:get(member_of(path, id)))
+  if old ~= state then change(tx, path, id, write(state, data)) end
+  return old
+end
+
+--- Report that a member is healthy.
+-- @param tx
+-- @param args
+function registry.heartbeat(tx, args)
+  local find <const> = type(args) == "table" and args.token and find_granted or find_named
+  local path <const>, id <const> = find(tx, args)
+  if not path then return { member = false } end
+  local timeout <const>, _, before <const> = read_health(tx:get(health_of(path, id)))
+  if timeout then set_deadline(tx, path, id, timeout) end
+  if before then set_state(tx, path, id, before) end
+  return { member = true }
+end
+
+local function mark_down(tx, path, id, timeout)
+  local node <const>, member <const> = health_of(path, id), tx:stat(member_of(path, id))
+  -- The member's node may have been deleted without registry.leave.
+  if not member or member.ephemeralOwner ~= tx:stat(node).ephemeralOwner then return tx:delete(node) end
+  local before <const> = set_state(tx, path, id, "down")
+  tx:set(node, timeout .. " " .. before)
+end
+
+-- The group's timer. A large group takes several steps, each of which continues `after` a member.
+function registry._check_health(tx, args)
+  local directory <const> = args.path .. "/.health"
+  if not args.after then
+    if tx:get(directory) ~= tostring(args.due) then return end -- an earlier timer has replaced it
+    tx:set(directory, nil, TRANSIENT)
+  end
+  local now <const>, checked, marked, earliest = tx:clock(), 0, 0, nil
+  for id, text in tx:each(directory, args.after) do
+    local timeout <const>, deadline <const> = read_health(text)
+    if deadline and deadline <= now then
+      mark_down(tx, args.path, id, timeout)
+      marked = marked + 1
+    elseif deadline then
+      earliest = math.min(earliest or deadline, deadline)
+    end
+    checked = checked + 1
+    if checked == CHECKED_MAX or marked == MARKED_MAX then
+      tx:later(0, "_check_health", { path = args.path, after = id })
+      break
+    end
+  end
+  if earliest then check_by(tx, args.path, earliest) end
 end
 
 --- One member.

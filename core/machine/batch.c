@@ -9,6 +9,7 @@
 #include "core/machine/result.h"
 #include "core/machine/roster.h"
 #include "core/session/session.h"
+#include "core/tree/node_lease.h"
 #include "core/tree/op.h"
 
 enum { BATCH_VERSION_FIRST = 1, BATCH_VERSION_LEVEL_1 = 2 };
@@ -215,6 +216,10 @@ static void text_life(struct text *t, const struct op *op)
         break;
     case NODE_LINGERS:
         text_number(t, " linger_ms=", op->life_ms);
+        break;
+    case NODE_LEASED:
+        text_number(t, " lease_ms=", node_lease_ms(op->life, op->life_ms));
+        text_number(t, " linger_ms=", node_linger_ms(op->life, op->life_ms));
         break;
     case NODE_TRANSIENT:
         text_put(t, " transient");

@@ -4,6 +4,7 @@
 #include "core/base/errors.h"
 #include "core/base/level.h"
 #include "core/session/session_cell.h"
+#include "core/tree/node_lease.h"
 #include "core/tree/node.h"
 #include "core/tree/walk.h"
 
@@ -194,14 +195,8 @@ static uint64_t end_ephemeral(struct tx *t, struct bytes path, bool expired)
 
     CHECK(node_read(&t->over.view, path, &n)); /* T2 */
     const uint64_t work = 1 + n.data.len / WALK_WORK_BYTES;
-    const bool lingers = expired && n.life == NODE_LINGERS;
     tx_append_delete(t, path);
-    if (lingers) {
-        tx_append(t, &(struct op){ .kind = OP_CREATE,
-                                   .path = path,
-                                   .life = NODE_TTL,
-                                   .life_ms = n.life_ms });
-    }
+    if (expired) tx_append_placeholder(t, path, node_linger_ms(n.life, n.life_ms));
     return work;
 }
 

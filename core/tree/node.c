@@ -2,6 +2,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/tree/node_lease.h"
 #include "core/tree/path.h"
 
 enum {
@@ -179,6 +180,8 @@ static bool life_is_legal(const struct node *n)
         return n->owner == 0 && n->life_ms > 0 && (n->expires != 0) == (n->children == 0);
     case NODE_LINGERS:
         return n->owner != 0 && n->life_ms > 0 && n->expires == 0;
+    case NODE_LEASED:
+        return n->owner != 0 && node_lease_ms(n->life, n->life_ms) > 0 && n->expires != 0;
     case NODE_TRANSIENT:
         return n->owner == 0 && (n->expires != 0 || n->children > 0);
     case NODE_ATTACHED:
@@ -192,7 +195,7 @@ static bool life_is_legal(const struct node *n)
 
 static int decode_life(const uint8_t *head, struct node *n)
 {
-    if (head[2] > NODE_GRACE_CONTAINER) return ERR_DAMAGED;
+    if (head[2] > NODE_LEASED) return ERR_DAMAGED;
     n->life = (enum node_life) head[2];
     n->life_ms = get_u64(head + 80);
     n->expires = get_u64(head + 88);

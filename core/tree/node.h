@@ -25,9 +25,11 @@
  *     80     8    life_ms      TTL: how long it stays unchanged; LINGERS: how long after its
  *                              owner has expired
  *                              TRANSIENT: when it was last in use, by the service's clock
+ *                              LEASED: the lease and the lock delay (node_lease.h)
  *     88     8    expires      TTL: when it goes, by the service's clock; 0: it has children
  *                              TRANSIENT: when the leader checks whether it is still in use
  *                              GRACE_CONTAINER: when it is deleted; 0: it has or never had children
+ *                              LEASED: when its lease runs out
  *
  * Format 3 exists from LEVEL_0_3 on. It is format 1, or format 2 if the life is not zero, with the
  * ZooKeeper ACL (acl.h) directly before the data.
@@ -50,6 +52,7 @@ enum node_life {
     NODE_TRANSIENT, /* from LEVEL_0_3: a recipe's directory, deleted when unused (transient.h) */
     NODE_ATTACHED,  /* from LEVEL_0_3: a recipe's state, deleted with its transient parent */
     NODE_GRACE_CONTAINER, /* from LEVEL_0_3: deleted CONTAINER_GRACE_MS after its last child */
+    NODE_LEASED, /* from LEVEL_0_3: ephemeral, with a deadline (node_lease.h) */
 };
 
 /* ZooKeeper looks for empty containers once a minute, and its clients rely on that delay. Replicas
@@ -65,7 +68,7 @@ struct node {
     uint64_t created;
     enum node_life life;
     union {
-        uint64_t life_ms; /* TTL, LINGERS */
+        uint64_t life_ms; /* TTL, LINGERS, LEASED */
         uint64_t used_ms; /* TRANSIENT */
     };
     uint64_t expires; /* the time in its 't' cell, by the service's clock; 0: it has none */

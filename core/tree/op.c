@@ -3,6 +3,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/limits.h"
+#include "core/tree/node_lease.h"
 #include "core/tree/path.h"
 
 /* On the wire only: a create that says more, and the special kinds of touch. */
@@ -115,9 +116,10 @@ static void read_life(struct reader *r, struct op *op)
     uint8_t life = read_u8(r);
 
     op->life_ms = read_uint(r);
-    if (life == NODE_STAYS || life > NODE_GRACE_CONTAINER) r->bad = true;
-    if ((life == NODE_LINGERS) != (op->owner != 0)) r->bad = true;
-    if ((life == NODE_TTL || life == NODE_LINGERS) != (op->life_ms > 0)) r->bad = true;
+    if (life == NODE_STAYS || life > NODE_LEASED) r->bad = true;
+    if ((life == NODE_LINGERS || life == NODE_LEASED) != (op->owner != 0)) r->bad = true;
+    if ((life == NODE_TTL || op->owner != 0) != (op->life_ms > 0)) r->bad = true;
+    if (life == NODE_LEASED && node_lease_ms(NODE_LEASED, op->life_ms) == 0) r->bad = true;
     op->life = (enum node_life) life;
 }
 

@@ -2,6 +2,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/tree/node_lease.h"
 #include "core/tree/path.h"
 #include "core/tree/tx_inside.h"
 #include "core/tree/walk.h"
@@ -90,6 +91,7 @@ void tx_expire(struct tx *t, struct bytes path)
         return;
     }
     tx_append_delete(t, path);
+    tx_append_placeholder(t, path, node_linger_ms(n.life, n.life_ms)); /* E2 */
     if (n.life == NODE_TRANSIENT) delete_attached(t, path_parent(path));
 }
 

@@ -2,6 +2,7 @@
 
 #include "core/base/check.h"
 #include "core/tree/node.h"
+#include "core/tree/node_lease.h"
 #include "core/tree/path.h"
 #include "core/tree/quota.h"
 #include "core/tree/transient.h"
@@ -85,7 +86,7 @@ static void expiry_set(struct change *c, struct bytes path, struct node *n, uint
 }
 
 /* A node was changed. Without children, a TTL begins anew and a transient node needs a check.
- * A grace period is not extended. */
+ * A grace period or a lease is not extended. */
 static void expiry_begin(struct change *c, struct bytes path, struct node *n)
 {
     if (n->children > 0) return;
@@ -95,6 +96,8 @@ static void expiry_begin(struct change *c, struct bytes path, struct node *n)
         expiry_set(c, path, n, n->used_ms + TRANSIENT_CHECK_MS);
     } else if (n->life == NODE_GRACE_CONTAINER && n->expires == 0 && n->created > 0) {
         expiry_set(c, path, n, c->context->clock_ms + CONTAINER_GRACE_MS);
+    } else if (n->life == NODE_LEASED && n->expires == 0) {
+        expiry_set(c, path, n, c->context->clock_ms + node_lease_ms(n->life, n->life_ms));
     }
 }
 
@@ -213,6 +216,7 @@ static void apply_touch(struct change *c, const struct op *op)
     }
     if (node_is_transient(&n)) expiry_forget(c, op->path, &n);
     else n.mtime = c->context->time_ms;
+    if (n.life == NODE_LEASED) expiry_forget(c, op->path, &n);
     if (op->keeps) {
         n.life = NODE_STAYS;
         n.used_ms = 0;

@@ -5,8 +5,8 @@
  * has an 'e' cell, has no children, and its owner is a live session. T3 every node but the
  * root has a parent. T4 czxid <= mzxid. T5 a TTL node has a 't' cell, at the time that it
  * names, if and only if it has no children. A transient node has one at least when it has no
- * children. A grace container has one if and only if it had children and has none now. No other
- * node has one.
+ * children. A grace container has one if and only if it had children and has none now. A leased
+ * node always has one. No other node has one.
  * T6 the counts of a quota are those of its subtree, and the
  * tally is that of the tree. */
 #ifndef CORE_TREE_TREE_H

@@ -9,6 +9,7 @@
 #include "core/base/level.h"
 #include "core/base/limits.h"
 #include "core/tree/lock_delay.h"
+#include "core/tree/node_lease.h"
 #include "core/tree/path.h"
 #include "core/tree/quota.h"
 #include "core/tree/transient.h"
@@ -44,7 +45,7 @@ void tx_reset(struct tx *t)
     buf_clear(&t->judged);
     buf_clear(&t->unasked);
     t->ops_count = t->ops_max = t->subtree_ops = t->level = 0;
-    t->zxid = t->session = t->clock_ms = 0;
+    t->zxid = t->session = t->clock_ms = t->clock_lag_ms = 0;
     t->time_ms = 0;
     t->tally = (struct tree_tally){ 0 };
     t->limits = (struct tx_limits){ 0 };
@@ -392,6 +393,21 @@ static enum node_life parents_life(const struct tx *t, unsigned flags)
     return transient && t->level >= LEVEL_0_3 ? NODE_TRANSIENT : NODE_STAYS;
 }
 
+static int resolve_lease(struct tx *t, const struct tx_creation *how, struct op *op)
+{
+    if ((how->flags & TX_EPHEMERAL) == 0 || how->lease_ms > TTL_MS_MAX) {
+        tx_why(t, "only ephemeral nodes can have a lease, of up to 100 years");
+        return ERR_BAD_OPTION;
+    }
+    if (t->level < LEVEL_0_3) {
+        tx_why(t, "leases require format level 3: run `tidelock upgrade finish`");
+        return ERR_NOT_ALL_READY;
+    }
+    op->life = NODE_LEASED;
+    op->life_ms = node_lease_pack(how->lease_ms, how->linger_ms);
+    return 0;
+}
+
 /* What `how` asks for, into the op; ERR_BAD_OPTION when it does not fit together. */
 static int resolve_life(struct tx *t, const struct tx_creation *how, struct op *op)
 {
@@ -422,7 +438,7 @@ static int resolve_life(struct tx *t, const struct tx_creation *how, struct op *
     if (container && (how->flags & TX_GRACE) != 0 && t->level >= LEVEL_0_3) {
         op->life = NODE_GRACE_CONTAINER;
     }
-    return 0;
+    return how->lease_ms > 0 ? resolve_lease(t, how, op) : 0;
 }
 
 static int check_create(struct tx *t, const struct op *op, unsigned flags,
@@ -560,8 +576,19 @@ int tx_delete_without_delay(struct tx *t, struct bytes path, int64_t version)
 
 void tx_remove(struct tx *t, struct bytes path, const struct node *n)
 {
-    if (n->life == NODE_LINGERS && n->owner != t->session) lock_delay_start(t, path, n->life_ms);
+    const uint64_t linger_ms = node_linger_ms(n->life, n->life_ms);
+
+    if (linger_ms > 0 && n->owner != t->session) lock_delay_start(t, path, linger_ms);
     tx_append_delete(t, path);
+}
+
+void tx_append_placeholder(struct tx *t, struct bytes path, uint64_t linger_ms)
+{
+    if (linger_ms == 0) return;
+    tx_append(t, &(struct op){ .kind = OP_CREATE,
+                               .path = path,
+                               .life = NODE_TTL,
+                               .life_ms = linger_ms });
 }
 
 void tx_append_delete(struct tx *t, struct bytes path)

@@ -42,6 +42,7 @@ struct tx_creation {
     unsigned flags;
     uint64_t ttl_ms;    /* 0: none. Gone when not changed for so long, without children */
     uint64_t linger_ms; /* with TX_EPHEMERAL: NODE_LINGERS of node.h; 0: not */
+    uint64_t lease_ms;  /* with TX_EPHEMERAL: see node_lease.h; 0: none */
 };
 
 /* Of the whole tree, from the leader's configuration; 0 = none. */
@@ -56,6 +57,7 @@ struct tx {
     uint64_t zxid;    /* what this transaction will be known as */
     int64_t time_ms;  /* the batch's time, UTC */
     uint64_t clock_ms; /* the service's clock, by which nodes expire: see machine.h */
+    uint64_t clock_lag_ms; /* how far that clock has advanced since the batch was opened */
     uint32_t level;    /* that the state stands at */
     struct tree_tally tally; /* of the tree as the transaction leaves it */
     struct tx_limits limits;
@@ -91,6 +93,9 @@ struct tx_unasked {
 };
 struct tx_unasked tx_unasked_begin(struct tx *t);
 void tx_unasked_end(struct tx *t, struct tx_unasked u);
+
+/* Creates the empty TTL node that keeps the path of an expired node taken, unless linger_ms is 0. */
+void tx_append_placeholder(struct tx *t, struct bytes path, uint64_t linger_ms);
 
 /* 0 or ERR_NOT_PERMITTED. What was denied stays noted in t->who: a function that goes on all the
  * same does not get anything committed. */

@@ -19,6 +19,7 @@ void tx_begin_inside(struct tx *t, struct tx *around)
     t->zxid = around->zxid;
     t->time_ms = around->time_ms;
     t->clock_ms = around->clock_ms;
+    t->clock_lag_ms = around->clock_lag_ms;
     t->level = around->level;
     t->tally = around->tally;
     t->limits = around->limits;

@@ -61,6 +61,7 @@ static const struct reserved_name {
     { "items", QUEUE, STATE },
     { "claimed", QUEUE, STATE },
     { "claims", QUEUE, GRANT_DIRECTORY },
+    { ".meta", QUEUE, STATE },
     { "members", BARRIER, GRANT_DIRECTORY },
     { "leavers", BARRIER, STATE },
     { "full", BARRIER, STATE },
@@ -69,6 +70,7 @@ static const struct reserved_name {
     { "members", REGISTRY, GRANT_DIRECTORY },
     { ".changes", REGISTRY, STATE },
     { ".known", REGISTRY, STATE },
+    { ".health", REGISTRY, STATE },
 };
 #define RESERVED_NAMES_END (RESERVED_NAMES + sizeof RESERVED_NAMES / sizeof *RESERVED_NAMES)
 
@@ -181,6 +183,7 @@ static bool is_queue(const struct subject *s)
 
     return find_numbered(s, "items", "#-#", false, &item) ||
            find_numbered(s, "claimed", "#-#", false, &item) ||
+           (read_child(s, ".meta/ids", &item) && item.children > 0) ||
            (first_waiter_has(s, "queue") && !has_child(s, "leader"));
 }
 

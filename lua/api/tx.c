@@ -457,11 +457,13 @@ static uint64_t ms_at(lua_State *L, int index, const char *name)
     return (uint64_t) ms;
 }
 
-struct tx_creation tx_creation_at(lua_State *L, int index)
+/* Only a recipe can pass the first one. */
+static const char *const CREATE_OPTIONS[] = { "lease",     "ephemeral", "sequential", "parents",
+                                              "container", "ttl",       "linger",     "transient",
+                                              "attached",  NULL };
+
+static struct tx_creation creation_at(lua_State *L, int index, const char *const names[])
 {
-    static const char *const names[] = { "ephemeral", "sequential", "parents",
-                                         "container", "ttl", "linger",
-                                         "transient", "attached", NULL };
     struct tx_creation how = { 0 };
 
     check_options(L, index, names);
@@ -473,14 +475,20 @@ struct tx_creation tx_creation_at(lua_State *L, int index)
                 flag_at(L, index, "attached", TX_ATTACHED);
     how.ttl_ms = ms_at(L, index, "ttl");
     how.linger_ms = ms_at(L, index, "linger");
+    how.lease_ms = ms_at(L, index, "lease");
     return how;
+}
+
+struct tx_creation tx_creation_at(lua_State *L, int index)
+{
+    return creation_at(L, index, CREATE_OPTIONS + 1);
 }
 
 static int tx_object_create(lua_State *L)
 {
     struct tx_run *run = tx_run_of(L);
     struct bytes path = text_strictly_at(L, 2), data = tx_data_at(L, 3);
-    const struct tx_creation how = tx_creation_at(L, 4);
+    const struct tx_creation how = creation_at(L, 4, CREATE_OPTIONS);
     int err;
 
     tx_charge_writes(L, run, 1);
@@ -754,6 +762,7 @@ static const luaL_Reg METHODS[] = {
     { "page", tx_object_page },           { "reserve", tx_object_reserve },
     { "waiters", tx_object_waiters },     { "waiting", tx_object_waiting },
     { "check_kind", tx_object_check_kind },
+    { "lease", tx_object_lease },         { "require_level", tx_object_require_level },
     { "delay", tx_object_delay },         { NULL, NULL },
 };
 

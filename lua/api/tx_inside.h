@@ -35,6 +35,8 @@ int tx_object_delay(lua_State *L);   /* in tx_granted.c */
 int tx_object_granted(lua_State *L); /* in tx_granted.c */
 int tx_object_fuel(lua_State *L);    /* in tx_timers.c */
 int tx_object_later(lua_State *L);   /* in tx_timers.c */
+int tx_object_lease(lua_State *L);   /* in tx_lease.c */
+int tx_object_require_level(lua_State *L); /* in tx_lease.c */
 int tx_object_page(lua_State *L);    /* in tx_page.c */
 
 #endif

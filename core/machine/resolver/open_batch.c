@@ -4,14 +4,18 @@
 #include "core/machine/resolver/rejected_request.h"
 
 /* See machine.h. A clock that stood still, as for a stall, is not set back. */
+static uint64_t clock_now_ms(const struct resolver *r)
+{
+    if (r->now_ms <= r->clock_from_ms) return r->clock_ms;
+    const uint64_t clock_ms = r->clock_base_ms + (r->now_ms - r->clock_from_ms);
+
+    return clock_ms > r->clock_ms ? clock_ms : r->clock_ms;
+}
+
 void batch_times_set(struct resolver *r)
 {
     if (r->wall_ms > r->time_ms) r->time_ms = r->wall_ms;
-    if (r->now_ms > r->clock_from_ms) {
-        const uint64_t clock_ms = r->clock_base_ms + (r->now_ms - r->clock_from_ms);
-
-        if (clock_ms > r->clock_ms) r->clock_ms = clock_ms;
-    }
+    r->clock_ms = clock_now_ms(r);
 }
 
 void txn_begin(struct resolver *r, uint64_t session, uint32_t ops_max)
@@ -21,6 +25,7 @@ void txn_begin(struct resolver *r, uint64_t session, uint32_t ops_max)
     r->tx.zxid = r->zxid + 1;
     r->tx.time_ms = r->time_ms;
     r->tx.clock_ms = r->clock_ms;
+    r->tx.clock_lag_ms = clock_now_ms(r) - r->clock_ms;
     r->tx.level = r->level.number;
     r->tx.tally = r->tally;
     r->tx.limits = r->limits;

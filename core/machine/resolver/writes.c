@@ -102,7 +102,9 @@ static struct bytes refusal_of(struct resolver *r, const struct want *w, int cod
 
 static int create_resolve(struct resolver *r, const struct want *w, struct done *done)
 {
-    const struct tx_creation how = { w->flags, w->ttl_ms, w->linger_ms };
+    const struct tx_creation how = { .flags = w->flags,
+                                     .ttl_ms = w->ttl_ms,
+                                     .linger_ms = w->linger_ms };
     int code = tx_create_as(&r->tx, w->path, w->data, &how, &r->created);
 
     done->stat_of = buf_bytes(&r->created);

@@ -1,13 +1,14 @@
 /* t_tx_life.c -- what ends a node beside a delete: containers, TTLs, nodes that linger; and
  * what counts: quotas. Method: hand-made changes for each rule. */
 #include "core/base/errors.h"
+#include "core/base/level.h"
 #include "core/session/session.h"
 #include "core/tree/quota.h"
 #include "tests/lib/tx_rig.h"
 
 static int create_as(const char *path, unsigned flags, uint64_t ttl_ms, uint64_t linger_ms)
 {
-    const struct tx_creation how = { flags, ttl_ms, linger_ms };
+    const struct tx_creation how = { .flags = flags, .ttl_ms = ttl_ms, .linger_ms = linger_ms };
 
     return tx_create_as(&t, bytes_str(path), BYTES_LIT("data"), &how, &created);
 }
@@ -23,6 +24,23 @@ static uint64_t expires(const char *path)
 
     OK(tx_read(&t, bytes_str(path), &n));
     return n.expires;
+}
+
+/* -- Leases --------------------------------------------------------------------------- */
+
+static void a_lease_needs_an_ephemeral_node_and_level_3(void)
+{
+    struct tx_creation how = { .lease_ms = 1000 };
+
+    fresh();
+    t.level = LEVEL_0_3;
+    IS(tx_create_as(&t, BYTES_LIT("/l"), BYTES_LIT(""), &how, &created), ERR_BAD_OPTION);
+    how.flags = TX_EPHEMERAL;
+    how.lease_ms = TTL_MS_MAX + 1;
+    IS(tx_create_as(&t, BYTES_LIT("/l"), BYTES_LIT(""), &how, &created), ERR_BAD_OPTION);
+    how.lease_ms = TTL_MS_MAX;
+    t.level = LEVEL_0_3 - 1;
+    IS(tx_create_as(&t, BYTES_LIT("/l"), BYTES_LIT(""), &how, &created), ERR_NOT_ALL_READY);
 }
 
 /* -- Containers ----------------------------------------------------------------------- */
@@ -364,6 +382,7 @@ int main(void)
 {
     seed = tap_seed(1);
     begin();
+    TEST(a_lease_needs_an_ephemeral_node_and_level_3);
     TEST(a_container_goes_with_its_last_child);
     TEST(a_container_that_never_had_a_child_stays);
     TEST(containers_go_upwards_as_far_as_they_are_left_empty);

@@ -1,0 +1,2 @@
+-- lock_max_hold_test.lua tests a built-in recipe and needs no functions of its own.
+return { nothing = function() end }

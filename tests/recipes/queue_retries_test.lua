@@ -1,0 +1,209 @@
+-- Tracked items of a queue: IDs, delays, attempts, leases and dead letters.
+
+local function add(t, value, args)
+  args = args or {}
+  args.path, args.value = "/q", value
+  return t:call("queue.add", args)
+end
+
+local function claim(session, lease)
+  return session:call("queue.claim", { path = "/q", try = true, lease = lease })
+end
+
+local function retry(session, claimed, delay, reason)
+  return session:call("queue.retry", { path = claimed.path, token = claimed.token, delay = delay, error = reason })
+end
+
+local function state(t) return t:query("queue.state", { path = "/q" }).value end
+local function dead(t, after) return t:query("queue.dead", { path = "/q", after = after }).value end
+
+local function assert_empty(t)
+  for _, name in ipairs { "items", "claimed", "claims", ".meta/ids", ".meta/names", ".meta/delayed", ".meta/dead" } do
+    t:equal(t:exists("/q/" .. name) and t:children("/q/" .. name) or {}, {}, name)
+  end
+  t:equal(t:exists("/tidelock/later"), false)
+end
+
+test("plain items store and return nothing new", function(t)
+  local ann <const> = t:session()
+  t:equal(add(t, "a", { delay = 0 }), { item = "500-0000000000" })
+  ann:call("queue.give_back", claim(ann))
+  t:equal(claim(ann).attempts, nil)
+  t:equal(t:exists("/q/.meta"), false)
+end)
+
+test("an ID is in the queue once, until its item is done", function(t)
+  local ann <const> = t:session()
+  t:equal(add(t, "a", { id = "job" }), { item = "500-0000000000", id = "job", added = true })
+  t:equal(add(t, "b", { id = "job", max = 1 }).added, false)
+  local claimed <const> = claim(ann)
+  t:equal({ claimed.id, claimed.value, claimed.attempts }, { "job", "a", 1 })
+  t:equal(add(t, "b", { id = "job" }).added, false)
+  ann:call("queue.done", claimed)
+  t:equal(add(t, "c", { id = "job" }).added, true)
+  t:equal(t:call("queue.take", { path = "/q" }), { item = "500-0000000001", value = "c", id = "job", attempts = 1 })
+  assert_empty(t)
+end)
+
+test("delayed items wake waiting takers on time, in the order of their times", function(t)
+  local first <const> = t:session():start("queue.take", { path = "/q" })
+  local second <const> = t:session():start("queue.take", { path = "/q" })
+  add(t, "late", { delay = 200000 })
+  add(t, "soon", { delay = 1000 })
+  t:equal({ state(t).size, state(t).delayed }, { 0, 2 })
+  t:advance(990)
+  t:new_leader()
+  t:ok(first:waits() and second:waits())
+  t:advance(30)
+  t:equal(first:value().value, "soon")
+  t:advance(198900)
+  t:ok(second:waits())
+  t:advance(200)
+  t:equal(second:value().value, "late")
+  assert_empty(t)
+end)
+
+test("a delayed item counts toward max, keeps its priority and marks the path as a queue", function(t)
+  add(t, "urgent", { delay = 100, priority = 1 })
+  t:refused(t:start("queue.add", { path = "/q", value = "", max = 1 }), "full")
+  t:equal(t:session():start("lock.acquire", { path = "/q" }):error().details.code, "wrong_kind")
+  t:advance(100)
+  t:equal({ state(t).size, state(t).delayed, t:query("queue.peek", { path = "/q" }).value.next }, { 1, 0, "urgent" })
+  add(t, "plain")
+  t:equal(claim(t:session()).value, "urgent")
+end)
+
+for name, fail in pairs {
+  ["is retried"] = function(_, session, claimed) retry(session, claimed) end,
+  ["is given back"] = function(_, session, claimed) session:call("queue.give_back", claimed) end,
+  ["kills its worker"] = function(_, session) session:close() end,
+  ["outlasts its lease"] = function(t) t:advance(1100) end,
+} do
+  test("an item that " .. name .. " lets others pass, and ends as a dead letter", function(t)
+    add(t, "poison", { id = "p", max_attempts = 2 })
+    add(t, "valid")
+    local ann <const>, bob <const> = t:session(), t:session()
+    fail(t, ann, claim(ann, 1000))
+    t:equal(t:call("queue.take", { path = "/q" }).value, "valid")
+    local again <const> = claim(bob, 1000)
+    t:equal({ again.id, again.attempts }, { "p", 2 })
+    fail(t, bob, again)
+    t:equal(claim(t:session()), nil)
+    local letter <const> = dead(t).items[1]
+    t:equal({ letter.id, letter.value, letter.attempts, state(t).dead }, { "p", "poison", 2, 1 })
+  end)
+end
+
+test("retry delays a plain item and counts its attempts from then on", function(t)
+  local ann <const> = t:session()
+  add(t, "a", { priority = 7 })
+  local claimed <const> = claim(ann)
+  t:equal(retry(ann, claimed, 500), { returned = true, dead = false })
+  t:equal(retry(ann, claimed), { returned = false, dead = false })
+  t:equal(claim(ann), nil)
+  t:advance(500)
+  local again <const> = claim(ann)
+  t:equal({ again.item:sub(1, 3), again.attempts }, { "007", 2 })
+  ann:call("queue.done", again)
+  assert_empty(t)
+end)
+
+test("an unused claim costs no attempt and keeps its position", function(t)
+  local ann <const> = t:session()
+  add(t, "a", { max_attempts = 1 })
+  add(t, "b")
+  local claimed <const> = claim(ann)
+  claimed.unused = true
+  ann:call("queue.give_back", claimed)
+  local again <const> = claim(ann)
+  t:equal({ again.value, again.attempts }, { "a", 1 })
+end)
+
+test("a lease can be extended, and a stale claimer can change nothing", function(t)
+  local ann <const>, bob <const> = t:session(), t:session()
+  add(t, "a")
+  local stale <const> = claim(ann, 1000)
+  local next_one <const> = bob:start("queue.claim", { path = "/q" })
+  for _ = 1, 3 do
+    t:advance(800)
+    t:equal(ann:call("queue.extend", stale), { extended = true })
+  end
+  t:new_leader()
+  t:advance(900)
+  t:ok(next_one:waits())
+  t:advance(200)
+  t:equal({ next_one:value().id, next_one:value().attempts }, { stale.id, 2 })
+  t:equal({ ann:call("queue.extend", stale).extended, ann:call("queue.done", stale).done,
+            ann:call("queue.give_back", stale).returned, retry(ann, stale).returned }, { false, false, false, false })
+  t:equal(bob:call("queue.done", next_one:value()), { done = true })
+  assert_empty(t)
+end)
+
+test("a dead letter keeps its error, and can be requeued or removed", function(t)
+  local ann <const> = t:session()
+  add(t, "a", { id = "job", max_attempts = 1 })
+  t:equal(t:call("queue.requeue", { path = "/q", id = "job" }), { requeued = false })
+  t:equal(retry(ann, claim(ann), 5000, "disk full"), { returned = true, dead = true })
+  t:equal(dead(t), { items = { { id = "job", value = "a", attempts = 1, error = "disk full" } }, more = false })
+  local waiter <const> = ann:start("queue.claim", { path = "/q" })
+  t:equal(t:call("queue.requeue", { path = "/q", id = "job" }), { requeued = true })
+  t:equal(waiter:value().attempts, 1)
+  t:equal(t:start("queue.remove", { path = "/q", id = "job" }):error().details.code, "claimed")
+  retry(ann, waiter:value())
+  add(t, "b", { id = "later", delay = 1000 })
+  for _, id in ipairs { "job", "later" } do t:equal(t:call("queue.remove", { path = "/q", id = id }).removed, true) end
+  t:equal(t:call("queue.remove", { path = "/q", id = "job" }), { removed = false })
+  assert_empty(t)
+end)
+
+test("the largest values pass through delays and dead letters", function(t)
+  local ann <const>, value <const> = t:session(), ("x"):rep(1000000)
+  for i = 1, 4 do add(t, value, { id = ("i"):rep(254) .. i, delay = 10, max_attempts = 1 }) end
+  t:advance(10)
+  local claims <const> = {}
+  for i = 1, 4 do claims[i] = ann:start("queue.claim", { path = "/q" }) end
+  t:advance(200)
+  for i = 1, 4 do t:equal(#claims[i]:value().value, #value) end
+  retry(ann, claims[4]:value(), nil, ("e"):rep(5000))
+  ann:close()
+  t:session():start("queue.claim", { path = "/q" })
+  t:advance(100)
+  local pages, page = 0, {}
+  repeat pages, page = pages + 1, dead(t, page.after) until not page.more
+  t:equal(pages, 4)
+end)
+
+test("a backlog of due and abandoned items is worked off in steps", function(t)
+  local ann <const>, count <const> = t:session(), 230
+  for _ = 1, count do add(t, "x", { delay = 10, max_attempts = 1 }) end
+  t:advance(10)
+  for _ = 1, count do t:ok(claim(ann)) end
+  ann:close()
+  local waiter <const> = t:session():start("queue.claim", { path = "/q" })
+  t:advance(200)
+  t:equal({ waiter:waits(), state(t).dead, #dead(t).items, #dead(t, dead(t).after).items }, { true, count, 200, 30 })
+end)
+
+test("an item that was deleted by hand frees its ID", function(t)
+  t:delete("/q/items/" .. add(t, "a", { id = "job" }).item)
+  t:equal(add(t, "b", { id = "job" }).added, true)
+  t:call("queue.take", { path = "/q" })
+  assert_empty(t)
+end)
+
+test("a worker needs no permission for another user's expired claim", function(t)
+  local ann <const> = t:session { user = "ann", rules = "allow queue /q" }
+  local bob <const> = t:session { user = "bob", rules = "allow queue /q" }
+  ann:call("queue.add", { path = "/q", value = "a", id = "job" })
+  t:refused(bob:start("queue.extend", claim(ann, 100)), "not_permitted")
+  t:advance(200)
+  t:equal(claim(bob).attempts, 2)
+end)
+
+test("invalid IDs, times and counts are rejected", function(t)
+  for _, bad in ipairs { { "id", "" }, { "id", "a/b" }, { "id", "#1" }, { "id", ("i"):rep(256) }, { "max_attempts", 0 },
+                         { "delay", math.maxinteger } } do
+    t:equal(t:start("queue.add", { path = "/q", value = "", [bad[1]] = bad[2] }):error().details.argument, bad[1])
+  end
+  t:refused(t:session():start("queue.claim", { path = "/q", lease = 99 }), "lease")
+end)

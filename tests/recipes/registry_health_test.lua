@@ -1,0 +1,101 @@
+-- Health timeouts of registry members.
+
+local function join(session, id, timeout, state)
+  return session:call("registry.join", { path = "/g", id = id, data = "here", health_timeout = timeout, state = state })
+end
+
+local function state(t, id) return t:call("registry.get", { path = "/g", id = id }).state end
+local function timers(t)
+  return t:exists("/tidelock/later/registry") and #t:children("/tidelock/later/registry") or 0
+end
+
+test("a member that stops reporting is marked down, and followers see that and its recovery", function(t)
+  local ann <const> = t:session()
+  local member <const> = join(ann, "a", 1000, "draining")
+  local news <const> = t:session():start("registry.changes", { path = "/g", after = member.version })
+  for _ = 1, 5 do
+    t:advance(900)
+    t:equal(ann:call("registry.heartbeat", member), { member = true })
+  end
+  t:new_leader()
+  t:advance(950)
+  t:ok(news:waits())
+  t:advance(200)
+  local change <const> = news:value().changes[1]
+  t:equal({ change.kind, change.id, change.state, change.data }, { "changed", "a", "down", "here" })
+  t:equal(timers(t), 0)
+  ann:call("registry.heartbeat", { path = "/g", id = "a" })
+  t:equal(t:call("registry.changes", { path = "/g", after = news:value().version }).changes[1].state, "draining")
+  t:advance(1200)
+  t:equal(state(t, "a"), "down")
+end)
+
+test("heartbeats and rejoins do not pile up timers", function(t)
+  local ann <const> = t:session()
+  for _ = 1, 50 do
+    local member <const> = join(ann, "a", 30000)
+    t:advance(10)
+    ann:call("registry.heartbeat", member)
+    ann:call("registry.leave", member)
+    t:equal(ann:call("registry.heartbeat", member), { member = false })
+  end
+  t:equal(timers(t), 1)
+  t:advance(200000)
+  t:equal({ timers(t), t:exists("/g") }, { 0, false })
+end)
+
+test("each member has its own timeout, or none", function(t)
+  local ann <const> = t:session()
+  join(ann, "slow", 200000)
+  join(ann, "fast", 500)
+  join(ann, "plain", 500)
+  join(ann, "plain")
+  t:leap(3600000)
+  t:advance(400)
+  t:equal(state(t, "fast"), "up")
+  t:advance(300)
+  t:equal({ state(t, "slow"), state(t, "fast") }, { "up", "down" })
+  t:advance(200000)
+  t:equal({ state(t, "slow"), state(t, "plain") }, { "down", "up" })
+end)
+
+test("a heartbeat does not undo a state that another user has set", function(t)
+  local ann <const> = t:session { user = "ann", rules = "allow registry /g" }
+  local bob <const> = t:session { user = "bob", rules = "allow registry /g" }
+  local member <const> = join(ann, "a", 500)
+  t:refused(bob:start("registry.heartbeat", member), "not_permitted")
+  t:advance(700)
+  t:equal(state(t, "a"), "down")
+  bob:call("registry.update", { path = "/g", id = "a", state = "down" })
+  ann:call("registry.heartbeat", member)
+  t:equal(state(t, "a"), "down")
+end)
+
+test("a successor does not inherit the deadline of a member with its ID", function(t)
+  local ann <const>, bob <const> = t:session(), t:session()
+  local old <const> = join(ann, "a", 500)
+  join(ann, "b", 500)
+  bob:call("registry.join", { path = "/g", id = "a", take_over = true })
+  t:delete("/g/members/b")
+  t:advance(1000)
+  t:equal({ state(t, "a"), ann:call("registry.heartbeat", old).member, t:children("/g/.health") }, { "up", false, {} })
+end)
+
+test("a large group is checked in steps", function(t)
+  local ann <const> = t:session()
+  for i = 1, 600 do join(ann, "m" .. i, i == 99 and 5000 or 1000) end
+  t:advance(1500)
+  t:equal({ state(t, "m98"), state(t, "m600"), state(t, "m99") }, { "down", "down", "up" })
+  t:advance(4000)
+  t:equal(state(t, "m99"), "down")
+end)
+
+test("health_timeout ranges from 100 ms to one day", function(t)
+  local ann <const> = t:session()
+  for _, ms in ipairs { 99, 86400001 } do
+    t:refused(ann:start("registry.join", { path = "/g", id = "a", health_timeout = ms }), "health_timeout")
+  end
+  join(ann, "a", 100)
+  join(ann, "b", 86400000)
+  t:refused(ann:start("registry._check_health", { path = "/g", after = "" }), "no_function")
+end)
