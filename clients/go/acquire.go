@@ -9,6 +9,9 @@ import (
 // response may have waited in a buffer while the grant was taken away.
 const confirmAfter = 100 * time.Millisecond
 
+// checkDelay postpones the first check of any other grant, so that a brief hold needs no check.
+const checkDelay = 10 * time.Millisecond
+
 // acquire calls a function that returns a grant. It returns no grant if the function returns nil.
 // If the grant was deleted before the caller could get it, acquire fails with ErrLockLost.
 func (c *Client) acquire(ctx context.Context, function string, args Map, with []Option) (*Grant, Map, error) {
@@ -55,12 +58,26 @@ func (s *Session) newGrant(value Map, releaseFunction string) (*Grant, error) {
 	g.ctx, g.cancel = context.WithCancel(context.WithValue(context.Background(), ownContext{g}, true))
 	key := grantKey{g.Path, g.Token}
 	s.grants[key] = append(s.grants[key], g)
-	g.check()
+	if s.unchecked = append(s.unchecked, g); len(s.unchecked) == 1 {
+		c.after(checkDelay, s.checkNewGrants)
+	}
 	return g, nil
+}
+
+func (s *Session) checkNewGrants() {
+	for _, g := range s.unchecked {
+		if !g.ended && g.nodeWatch == 0 { // a new connection may have set the watch already
+			g.check()
+		}
+	}
+	s.unchecked = nil
 }
 
 // confirm waits for the grant's first check, within the limits of the call that acquired it.
 func (g *Grant) confirm(ctx context.Context, acquisition *request) error {
+	g.session.client.mu.Lock()
+	g.session.checkNewGrants()
+	g.session.client.mu.Unlock()
 	overdue, stop := acquisition.overdue()
 	defer stop()
 	select {

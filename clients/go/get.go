@@ -73,28 +73,45 @@ func (c *Client) get(ctx context.Context, path string) (nodeFields, Map, error) 
 	if err := ctx.Err(); err != nil {
 		return nodeFields{}, nil, err
 	}
+	g, err := c.newGet(path)
+	if err != nil {
+		return nodeFields{}, nil, err
+	}
+	c.mu.Lock()
+	err = c.submitGet(g)
+	c.mu.Unlock()
+	if err != nil {
+		return nodeFields{}, nil, err
+	}
+	return c.awaitGet(ctx, g)
+}
+
+func (c *Client) newGet(path string) (*getRequest, error) {
 	g, _ := c.spareGets.Get().(*getRequest)
 	if g == nil {
 		g = &getRequest{request: request{done: make(chan struct{}, 1)}, encoder: newEncoder(requestBytesMax)}
 	}
 	g.encoder.buffer.Reset()
 	if err := g.encoder.reserve(len(path)); err != nil {
-		return nodeFields{}, nil, err
+		return nil, err
 	}
-	g.encoder.EncodeString(path)
-	c.mu.Lock() // the reader may not have returned from finishing the previous request yet
+	return g, g.encoder.EncodeString(path)
+}
+
+// submitGet resets the request only now, with the mutex held, because the reader may not have
+// returned from finishing its previous use before.
+func (c *Client) submitGet(g *getRequest) error {
 	g.request = request{method: "get", args: g.encoder.buffer.Bytes(), argCount: 1, done: g.done, fields: &g.fields}
-	err := c.submit(&g.request)
-	c.mu.Unlock()
-	if err != nil {
-		return nodeFields{}, nil, err
-	}
+	return c.submit(&g.request)
+}
+
+func (c *Client) awaitGet(ctx context.Context, g *getRequest) (nodeFields, Map, error) {
 	result, err := c.await(ctx, &g.request)
 	if err != nil {
 		return nodeFields{}, nil, err // a link or a timer may still refer to the request
 	}
 	fields := g.fields
-	g.fields = nodeFields{}
+	g.fields.data = nil
 	select {
 	case <-g.done: // await returned the result together with a cancellation
 	default:

@@ -29,6 +29,7 @@ type link struct {
 	session  *Session // nil if no session is attached
 
 	wake      *sync.Cond
+	awaited   int // the number of requests for which the writer waits in gather
 	err       error
 	lastID    uint32
 	pending   map[uint32]*request
@@ -168,7 +169,13 @@ func (l *link) send(r *request) {
 }
 
 func (l *link) wakeWriter() {
-	if l != nil {
+	if l == nil {
+		return
+	}
+	if l.awaited > 0 {
+		l.awaited--
+	}
+	if l.awaited == 0 {
 		l.wake.Signal()
 	}
 }

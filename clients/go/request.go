@@ -209,6 +209,11 @@ func (c *Client) await(ctx context.Context, r *request) (Map, error) {
 		<-r.done // much cheaper than a select
 		return r.result, r.err
 	}
+	select {
+	case <-r.done: // locks neither the context's channel, which many callers may share, nor a timer
+		return r.result, r.err
+	default:
+	}
 	overdue, stop := r.overdue()
 	defer stop()
 	var cause error

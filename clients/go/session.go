@@ -29,6 +29,7 @@ type Session struct {
 	lastSeq   int64
 	acks      acknowledgements
 	grants    map[grantKey][]*Grant
+	unchecked []*Grant // wait for checkDelay
 }
 
 func newSession(c *Client) *Session {

@@ -10,6 +10,10 @@ import (
 const (
 	batchBytes = 64 << 10
 
+	// batchRequests are worth a system call: the server starts on them while the application
+	// prepares more.
+	batchRequests = 32
+
 	// openWritesMax keeps a burst below the server's limit of 16,384 unacknowledged results. It is
 	// also the maximum number of exceptions in session.ack.
 	openWritesMax = 8192
@@ -22,16 +26,14 @@ func (c *Client) write(l *link) {
 	defer c.mu.Unlock()
 	for l.err == nil {
 		e.buffer.Reset()
+		lastID := l.lastID
 		c.fillBatch(l, e)
 		if e.buffer.Len() == 0 {
 			l.wake.Wait()
 			continue
 		}
 		if len(l.pending) > 1 && e.buffer.Len() < batchBytes {
-			// A system call costs more than a request, so the runnable callers first add theirs.
-			c.mu.Unlock()
-			runtime.Gosched()
-			c.mu.Lock()
+			c.gather(l, batchRequests-int(l.lastID-lastID))
 			c.fillBatch(l, e)
 		}
 		c.mu.Unlock()
@@ -41,6 +43,25 @@ func (c *Client) write(l *link) {
 			return // the reader fails too, after it has received the server's reason
 		}
 	}
+}
+
+// gather waits for count more requests, or until every goroutine that is runnable now has had its
+// turn to add one. A system call costs more than a request.
+func (c *Client) gather(l *link, count int) {
+	if count <= 0 {
+		return
+	}
+	l.awaited = count
+	go func() {
+		runtime.Gosched()
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if l.awaited > 0 {
+			l.awaited = 0
+			l.wake.Signal()
+		}
+	}()
+	l.wake.Wait()
 }
 
 // fillBatch takes from the three queues in turn, so that none can starve the others.
