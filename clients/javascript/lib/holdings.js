@@ -2,6 +2,9 @@
 'use strict'
 
 const { createError, endsSession, isRefusal } = require('./errors')
+const { after } = require('./time')
+
+const CHECK_DELAY_MS = 10 // a grant that is held more briefly needs no request for its check
 
 const deletedError = path => createError('no_node', `the grant ${path} was deleted`)
 
@@ -47,12 +50,13 @@ class Holding {
 class Holdings {
   #core
   #byKey = new Map()
+  #unchecked = []
 
   /** @param {import('./core').Core} core */
   constructor (core) { this.#core = core }
 
   add (path, token) {
-    const { session, link, isClosed } = this.#core
+    const { session, isClosed } = this.#core
     const holding = new Holding(session, path, token)
     if (isClosed || !session) {
       holding.end(this.#core.writeError ?? createError('session_expired', 'the session has ended'))
@@ -60,7 +64,7 @@ class Holdings {
     }
     if (!this.#byKey.has(holding.key)) this.#byKey.set(holding.key, new Set())
     this.#byKey.get(holding.key).add(holding)
-    if (link) this.#watch(holding, link)
+    if (this.#unchecked.push(holding) === 1) after(CHECK_DELAY_MS, () => this.#checkNew())
     return holding
   }
 
@@ -86,6 +90,13 @@ class Holdings {
   connected (link) { this.#all().forEach(holding => this.#watch(holding, link)) }
 
   #all () { return [...this.#byKey.values()].flatMap(sharers => [...sharers]) }
+
+  #checkNew () {
+    const { link } = this.#core
+    for (const holding of this.#unchecked.splice(0)) {
+      if (link && !holding.isOver) this.#watch(holding, link)
+    }
+  }
 
   #watch (holding, link) {
     if (!link.features.has('grant_watch')) return this.#watchNode(holding)
