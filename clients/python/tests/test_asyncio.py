@@ -84,8 +84,7 @@ async def test_a_result_that_races_with_a_cancellation_is_given_back(client, ser
         task = asyncio.create_task(acquire())
         await asyncio.sleep(0)
         write, = client._driver.engine.session.open.values()
-        wake = write.callback
-        write.callback = lambda request: (wake(request), task.cancel())
+        write.callback = lambda _: task.cancel()  # runs after the task's future has its result
         await asyncio.wait([task])
         assert task.cancelled() and write.result
         assert await acquire()

@@ -64,8 +64,7 @@ class LoopDriver(Inheritable):
         """Returns the result of one request. Every call passes here, so `start` is inlined."""
         if asyncio.get_running_loop() is not self.loop:
             self.require_loop()
-        finished = self.loop.create_future()
-        request.callback = lambda _: None if finished.done() else finished.set_result(None)
+        finished = request.future = self.loop.create_future()
         self.engine.submit(request)
         if not self.scheduled:
             self._schedule_turn()
@@ -84,8 +83,7 @@ class LoopDriver(Inheritable):
               *args: Any) -> asyncio.Future[None]:
         """Runs a command, and returns a future that is done when the request has finished."""
         self.require_loop()
-        finished: asyncio.Future[None] = self.loop.create_future()
-        request.callback = lambda _: None if finished.done() else finished.set_result(None)
+        finished = request.future = self.loop.create_future()
         self.post(command, *args)
         return finished
 

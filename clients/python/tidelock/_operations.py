@@ -6,12 +6,12 @@ and the asyncio client run the same operations. Arguments are checked and encode
 from __future__ import annotations
 
 import math
-from typing import (Any, Dict, Generator, List, Optional, Protocol, Sequence, Tuple, TypeVar,
-                    Union)
+from typing import (Any, Dict, Generator, Iterable, List, Optional, Protocol, Sequence, Tuple,
+                    TypeVar, Union)
 
 from ._core.engine import Options
 from ._core.grants import Hold
-from ._core.request import Control, Request, Write
+from ._core.request import Batch, Control, Request, Write
 from ._core.timers import clock
 from .errors import Error, copy_error, make_error
 from .values import Data, Leader, Member, Node, Version
@@ -154,12 +154,26 @@ def connect(timeout: float) -> Operation[None]:
 
 def get_request(path: str, options: Dict[str, Any], timeout: Optional[float]) -> Request:
     """`get` is not an operation, because a generator would cost a tenth of its throughput."""
-    return read_request("get", (path,), options, None if timeout is None else deadline(timeout))
+    request = Request("get", (path,), options)
+    request.reports_expiry = True
+    if timeout is not None:
+        request.deadline = deadline(timeout)
+    return request
 
 
 def as_node(got: Dict[str, Any]) -> Node:
     stat = got["stat"]
     return tuple.__new__(Node, (got["data"], stat["version"], stat["czxid"], stat))
+
+
+def get_many(paths: Iterable[str], options: Dict[str, Any],
+             timeout: Optional[float]) -> Operation[List[Optional[Node]]]:
+    if isinstance(paths, (str, bytes)):
+        raise make_error("bad_params", "paths must be a list of paths: use get() for one path")
+    batch = Batch([get_request(path, options, None) for path in paths])
+    batch.deadline = deadline(timeout)
+    results = (yield batch) if batch.parts else []
+    return [got and as_node(got) for got in results]
 
 
 def exists(path: str, timeout: Optional[float]) -> Operation[bool]:

@@ -2,7 +2,8 @@
 from __future__ import annotations
 
 import inspect
-from typing import Any, AsyncIterator, Awaitable, Callable, Coroutine, List, Optional, TypeVar
+from typing import (Any, AsyncIterator, Awaitable, Callable, Coroutine, Iterable, List, Optional,
+                    TypeVar)
 
 from . import _operations as ops
 from ._access import File, Servers
@@ -92,6 +93,14 @@ class AsyncClient(BaseClient):
     async def get(self, path: str, *, timeout: Optional[float] = None, **options: Any) -> Node:
         """Returns a node, or raises `NoNode`. The read is linearizable by default."""
         return ops.as_node(await self._current().perform(ops.get_request(path, options, timeout)))
+
+    async def get_many(self, paths: Iterable[str], *, timeout: Optional[float] = None,
+                       **options: Any) -> List[Optional[Node]]:
+        """Reads several nodes with pipelined requests. A missing node is returned as None.
+
+        Each read is like `get`, but together they are not an atomic snapshot.
+        """
+        return await self._run(ops.get_many(paths, options, timeout))
 
     async def exists(self, path: str, *, timeout: Optional[float] = None) -> bool:
         """Returns whether the node exists."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 import inspect
 import math
 import os
-from typing import Any, Callable, Dict, Iterator, List, Optional, TypeVar
+from typing import Any, Callable, Dict, Iterable, Iterator, List, Optional, TypeVar
 
 from . import _operations as ops
 from ._access import File, Servers
@@ -105,6 +105,14 @@ class Client(BaseClient):
     def get(self, path: str, *, timeout: Optional[float] = None, **options: Any) -> Node:
         """Returns a node, or raises `NoNode`. The read is linearizable by default."""
         return ops.as_node(self._perform(ops.get_request(path, options, timeout)))
+
+    def get_many(self, paths: Iterable[str], *, timeout: Optional[float] = None,
+                 **options: Any) -> List[Optional[Node]]:
+        """Reads several nodes with pipelined requests. A missing node is returned as None.
+
+        Each read is like `get`, but together they are not an atomic snapshot.
+        """
+        return self._run(ops.get_many(paths, options, timeout))
 
     def exists(self, path: str, *, timeout: Optional[float] = None) -> bool:
         """Returns whether the node exists."""

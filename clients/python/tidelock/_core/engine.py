@@ -16,7 +16,8 @@ from .backlog import Backlog
 from .connection import Connection
 from .grants import Grants, Hold
 from .link import Link
-from .request import RETRY_HERE, Control, Request, Write, cleanup_call, is_temporary, retry_delay
+from .request import (RETRY_HERE, Batch, Control, Request, Write, cleanup_call, is_temporary,
+                      retry_delay)
 from .session import Session
 from .timers import Timers, clock
 from .watches import Subscription, Watches
@@ -92,20 +93,23 @@ class Engine:
     def submit(self, request: Request) -> None:
         if request.finished:
             return
-        if self.closing or not self.session or not self.session.is_alive():
+        # A read needs no look at the clock here: the session is checked before the next I/O.
+        is_read, session = type(request) is Request, self.session
+        if self.closing or not session or not (is_read or session.is_alive()):
             error = self._obstacle(request)
             if error:
                 request.finish(None, error)
                 return
         if request.deadline is None:
             limit = self.options.request_timeout
-            if limit is None:
-                limit = math.inf if self.session else self.options.timeout
-            request.deadline = clock() + limit
+            if limit is None and self.session:
+                request.deadline = math.inf
+            else:
+                request.deadline = clock() + (self.options.timeout if limit is None else limit)
         if request.deadline != math.inf:
-            request.timer = self.timers.at(request.deadline, lambda: self._time_out(request))
+            self._start_timer(request, request.deadline)
         connection = self.link.ready
-        if type(request) is Request and connection and not self.reads and self.session \
+        if is_read and connection and not self.reads and self.session \
                 and connection.reads < READS_MAX:  # nothing else can have become sendable
             connection.reads += 1
             connection.send(request, request.body)
@@ -117,6 +121,8 @@ class Engine:
         elif isinstance(request, Control):
             self.waiters.append(request)
             self._report()
+        elif isinstance(request, Batch):
+            self._add_parts(request)
         else:
             self.reads.append(request)
         if self.link.ready:
@@ -365,7 +371,22 @@ class Engine:
 
     def _limit(self, read: Request) -> None:
         read.deadline = clock() + self.options.timeout
-        read.timer = self.timers.at(read.deadline, lambda: self._time_out(read))
+        self._start_timer(read, read.deadline)
+
+    def _start_timer(self, request: Request, deadline: float) -> None:
+        request.timer = self.timers.at(deadline, lambda: self._time_out(request))
+
+    def _add_parts(self, batch: Batch) -> None:
+        def answered(part: Request) -> None:
+            batch.unanswered -= 1
+            if part.error and part.error.name != "no_node":
+                self.finish(batch, None, part.error)
+            elif not batch.unanswered:
+                self.finish(batch, [part.result for part in batch.parts])
+
+        for part in batch.parts:
+            part.deadline, part.callback = batch.deadline, answered
+        self.reads.extend(batch.parts)
 
     def _time_out(self, request: Request) -> None:
         if isinstance(request, Control):

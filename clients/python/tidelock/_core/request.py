@@ -4,12 +4,14 @@ from __future__ import annotations
 import math
 import random
 import struct
-from typing import TYPE_CHECKING, Any, Callable, Dict, Optional, Sequence, Tuple
+from typing import TYPE_CHECKING, Any, Callable, Dict, List, Optional, Sequence, Tuple
 
 from ..errors import Error, make_error
-from .codec import encode, pack, unpack
+from .codec import encode, encode_get, pack, unpack
 
 if TYPE_CHECKING:
+    import asyncio
+
     from .grants import Hold
     from .timers import Timer
 
@@ -40,6 +42,7 @@ class Request:
     deadline: Optional[float] = None  # None selects the client's default
     timer: Optional[Timer] = None
     callback: Optional[Callable[[Request], None]] = None
+    future: Optional[asyncio.Future[None]] = None  # of a waiting task
     finished = False
     result: Any = None
     error: Optional[Error] = None
@@ -51,14 +54,37 @@ class Request:
     def __init__(self, method: str, args: Sequence[Any],
                  options: Optional[Dict[str, Any]] = None) -> None:
         self.method = method
-        self.body = encode(method, [*args, options] if options else args)
+        if options:
+            self.body = encode(method, [*args, options])
+        elif method == "get" and len(args) == 1:
+            self.body = encode_get(args[0])
+        else:
+            self.body = encode(method, args)
 
     def finish(self, result: Any, error: Optional[Error] = None) -> None:
         if self.finished:
             return
         self.result, self.error, self.finished = result, error, True
+        future = self.future
+        if future is not None and not future.done():
+            future.set_result(None)
         if self.callback:
             self.callback(self)
+
+
+class Batch(Request):
+    """Several reads with one deadline. The result lists their results, or None for `no_node`."""
+
+    reports_expiry = True
+
+    def __init__(self, parts: List[Request]) -> None:
+        self.method, self.parts, self.unanswered = "", parts, len(parts)
+
+    def finish(self, result: Any, error: Optional[Error] = None) -> None:
+        parts, self.parts = self.parts, []
+        for part in parts:
+            part.finished, part.callback = True, None
+        super().finish(result, error)
 
 
 class Upkeep(Request):

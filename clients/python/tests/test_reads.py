@@ -1,0 +1,48 @@
+import asyncio
+from concurrent.futures import ThreadPoolExecutor
+
+import msgpack
+import pytest
+
+import tidelock
+from tidelock._core.codec import encode_get
+from tidelock.testing import Server
+
+
+def test_the_encoder_for_get_agrees_with_msgpack():
+    for path in [*("/" * size for size in range(300)), "/\u00e9", b"/bytes"]:
+        assert msgpack.unpackb(b"\x92" + encode_get(path)) == ["get", [path]]
+
+
+def test_get_many_returns_a_node_or_none_for_each_path(client, server, path):
+    client.create(path, "data")
+    paths, nodes = [path, path + "/missing"] * 300, [client.get(path), None] * 300
+    assert client.get_many(iter(paths)) == nodes
+    assert client.get_many([]) == []
+
+    async def with_asyncio():
+        async with server.async_client(session=None) as reader:
+            return await reader.get_many(paths)
+
+    assert asyncio.run(with_asyncio()) == nodes
+
+
+def test_get_many_fails_as_a_whole(client, path):
+    for paths, name in [(path, "bad_params"), ([path, object()], "bad_params"),
+                        ([path, "no/slash", path], "bad_path")]:
+        with pytest.raises(tidelock.Error) as raised:
+            client.get_many(paths)
+        assert raised.value.name == name
+
+
+def test_get_many_times_out_and_continues_after_a_restart():
+    with Server() as server:
+        client = server.client(session=60)
+        server.pause()
+        with pytest.raises(tidelock.Timeout):
+            client.get_many(["/"] * 300, timeout=0.02)
+        server.stop()
+        with ThreadPoolExecutor() as pool:
+            reading = pool.submit(client.get_many, ["/"] * 300)
+            server.start()
+            assert reading.result() == [client.get("/")] * 300
