@@ -1,0 +1,140 @@
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
+import java.util.function.Function;
+import java.util.stream.IntStream;
+import tidelock.Tidelock;
+
+/** The Java load program of ../bench.py, which describes its input and output. */
+public final class Load {
+    private static final int DEPTH = 64;
+    private static final int KEYS = 1024; // `tidelock bench` creates them
+    private static final String[] PATHS =
+            IntStream.range(0, KEYS).mapToObj(key -> "/bench/k-" + key).toArray(String[]::new);
+    private static final List<Tidelock> CLIENTS = new ArrayList<>();
+    private static final List<Object> CURATORS = new ArrayList<>();
+    private static volatile boolean running;
+
+    private Load() { }
+
+    /** Returns an action with which the client with this number acquires and releases a lock. */
+    private interface Locker {
+        Callable<?> of(int client, String path) throws Exception;
+    }
+
+    /**
+     * Runs the commands on the standard input.
+     *
+     * @param args unused
+     * @throws Exception if an operation fails
+     */
+    public static void main(String[] args) throws Exception {
+        var in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.US_ASCII));
+        byte[] value = new byte[100];
+        var async = client(0).async();
+        try {
+            for (String line = in.readLine(); line != null; line = in.readLine()) {
+                List<String> words = List.of(line.split(" "));
+                List<String> paths = words.subList(2, words.size());
+                long start = System.nanoTime();
+                running = true;
+                var counts = switch (words.get(0)) {
+                    case "set" -> pipelined(path -> async.set(path, value));
+                    case "get" -> pipelined(async::get);
+                    case "lock" -> locking(paths, Load::tidelockLock);
+                    default -> locking(paths, Load::curatorLock);
+                };
+                Thread.sleep((long) (Double.parseDouble(words.get(1)) * 1000));
+                running = false;
+                long total = 0;
+                for (var count : counts) {
+                    total += count.get();
+                }
+                System.out.println(total + " " + (System.nanoTime() - start) / 1e9);
+            }
+        } finally {
+            running = false;
+        }
+    }
+
+    private static Tidelock client(int number) {
+        if (number == CLIENTS.size()) {
+            CLIENTS.add(Tidelock.builder().connect());
+        }
+        return CLIENTS.get(number);
+    }
+
+    private static Callable<?> tidelockLock(int number, String path) {
+        Tidelock client = client(number);
+        return () -> {
+            client.lock(path).close();
+            return null;
+        };
+    }
+
+    /** Uses reflection, so that only the benchmark needs Curator, and the linter does not. */
+    private static Callable<?> curatorLock(int number, String path) throws ReflectiveOperationException {
+        Class<?> framework = Class.forName("org.apache.curator.framework.CuratorFramework");
+        if (number == CURATORS.size()) {
+            Object retry = Class.forName("org.apache.curator.retry.RetryNTimes").getConstructor(int.class, int.class)
+                    .newInstance(10, 100);
+            CURATORS.add(Class.forName("org.apache.curator.framework.CuratorFrameworkFactory")
+                    .getMethod("newClient", String.class, Class.forName("org.apache.curator.RetryPolicy"))
+                    .invoke(null, System.getenv("ZOOKEEPER"), retry));
+            framework.getMethod("start").invoke(CURATORS.get(number));
+        }
+        Class<?> mutex = Class.forName("org.apache.curator.framework.recipes.locks.InterProcessMutex");
+        Object lock = mutex.getConstructor(framework, String.class).newInstance(CURATORS.get(number), path);
+        var acquire = mutex.getMethod("acquire");
+        var release = mutex.getMethod("release");
+        return () -> {
+            acquire.invoke(lock);
+            return release.invoke(lock);
+        };
+    }
+
+    private static List<FutureTask<Long>> locking(List<String> paths, Locker locker) throws Exception {
+        var counts = new ArrayList<FutureTask<Long>>();
+        for (String path : paths) {
+            Callable<?> action = locker.of(counts.size(), path);
+            var task = new FutureTask<>(() -> {
+                long count = 0;
+                for (; running; count++) {
+                    action.call();
+                }
+                return count;
+            });
+            counts.add(task);
+            new Thread(task).start();
+        }
+        return counts;
+    }
+
+    /** Like `tidelock bench`, starts the next operation when one completes. */
+    private static List<CompletableFuture<Long>> pipelined(Function<String, CompletableFuture<?>> operation) {
+        var counts = new ArrayList<CompletableFuture<Long>>();
+        for (int i = 0; i < DEPTH; i++) {
+            counts.add(new CompletableFuture<>());
+            chain(operation, i * KEYS / DEPTH, 1, counts.get(i));
+        }
+        return counts;
+    }
+
+    private static void chain(Function<String, CompletableFuture<?>> operation, int key, long count,
+            CompletableFuture<Long> done) {
+        operation.apply(PATHS[key]).whenComplete((result, error) -> {
+            if (error != null) {
+                done.completeExceptionally(error);
+            } else if (running) {
+                chain(operation, (key + 1) % KEYS, count + 1, done);
+            } else {
+                done.complete(count);
+            }
+        });
+    }
+}

@@ -1,0 +1,32 @@
+/** The JavaScript load program of ../bench.py, which describes its input and output. */
+'use strict'
+
+const { createInterface } = require('node:readline')
+const { connect } = require('tidelock')
+
+const DEPTH = 64
+const KEYS = Array.from({ length: 1024 }, (_, i) => `/bench/k-${i}`) // `tidelock bench` creates them
+const VALUE = Buffer.alloc(100, 'x')
+
+async function measure (operation, seconds) {
+  let count = 0
+  const start = performance.now()
+  let isRunning = true
+  setTimeout(() => { isRunning = false }, seconds * 1000)
+  await Promise.all(Array.from({ length: DEPTH }, async () => {
+    while (isRunning) await operation(KEYS[count++ % KEYS.length])
+  }))
+  console.log(`${count} ${(performance.now() - start) / 1000}`)
+}
+
+async function main () {
+  const client = await connect()
+  const operations = { set: key => client.set(key, VALUE), get: key => client.get(key) }
+  for await (const line of createInterface({ input: process.stdin })) {
+    const [api, seconds] = line.split(' ')
+    await measure(operations[api], Number(seconds))
+  }
+  await client.close()
+}
+
+main()

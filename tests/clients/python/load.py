@@ -1,0 +1,105 @@
+"""The Python load program of ../bench.py, which describes its input and output."""
+import asyncio
+import collections
+import functools
+import os
+import sys
+import time
+
+from kazoo.client import KazooClient
+
+import tidelock
+
+DEPTH, KEYS, VALUE = 64, 1024, bytes(100)
+PATHS = [f"/bench/k-{i}" for i in range(KEYS)]  # `tidelock bench` creates them
+
+
+def with_tasks(method, args, end):
+    async def work(call, first):
+        count = 0
+        while time.monotonic() < end:
+            path = PATHS[(first + count) % KEYS]
+            await (call(path, *args) if args else call(path))
+            count += 1
+        return count
+
+    async def main():
+        async with tidelock.AsyncClient() as client:
+            call = getattr(client, method)
+            return sum(await asyncio.gather(*(work(call, i * 16) for i in range(DEPTH))))
+
+    return asyncio.run(main())
+
+
+def with_async_batches(end):
+    async def work(client, size):
+        count = 0
+        while time.monotonic() < end:
+            first = count % KEYS
+            count += len(await client.get_many(PATHS[first:first + size]))
+        return count
+
+    async def main():
+        async with tidelock.AsyncClient() as client:
+            return sum(await asyncio.gather(work(client, DEPTH // 2), work(client, DEPTH // 2)))
+
+    return asyncio.run(main())
+
+
+def with_batches(end):
+    count = 0
+    while time.monotonic() < end:
+        first = count % KEYS
+        count += len(client.get_many(PATHS[first:first + DEPTH]))
+    return count
+
+
+def with_pending(start, end):
+    pending, count = collections.deque(), 0
+    while time.monotonic() < end:
+        pending.append(start(PATHS[count % KEYS]))
+        if len(pending) == DEPTH:
+            pending.popleft().result()
+        count += 1
+    for request in pending:
+        request.result()
+    return count
+
+
+def lock_and_release(lock, end):
+    count = 0
+    while time.monotonic() < end:
+        with lock():
+            count += 1
+    return count
+
+
+@functools.lru_cache(None)
+def kazoo():
+    zookeeper = KazooClient(os.environ["ZOOKEEPER"])
+    zookeeper.start()
+    return zookeeper
+
+
+@functools.lru_cache(None)
+def kazoo_lock(path):
+    """Reusing the object is kazoo's fastest form."""
+    return kazoo().Lock(path)
+
+
+APIS = {
+    "async_get": lambda end: with_tasks("get", (), end),
+    "async_set": lambda end: with_tasks("set", (VALUE,), end),
+    "async_get_many": with_async_batches,
+    "get_many": with_batches,
+    "start_get": lambda end: with_pending(lambda path: client.start_read("get", path), end),
+    "start_set": lambda end: with_pending(lambda path: client.start_write("set", path, VALUE), end),
+    "lock": lambda end, path: lock_and_release(lambda: client.lock(path), end),
+    "zookeeper_lock": lambda end, path: lock_and_release(lambda: kazoo_lock(path), end),
+}
+
+with tidelock.Client() as client:
+    for line in sys.stdin:
+        api, seconds, *paths = line.split()
+        began = time.monotonic()
+        print(APIS[api](began + float(seconds), *paths), time.monotonic() - began, flush=True)
