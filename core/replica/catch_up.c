@@ -38,6 +38,15 @@ static uint64_t stream_last_slot(const struct replica *r, const struct learn_ser
     return slot_next > s->first + WINDOW_MAX ? slot_next - 1 : paxos_chosen(r->paxos);
 }
 
+static void offer_snapshot(struct replica *r, uint32_t node)
+{
+    struct learn_series *s = &r->catch_up.to[node - 1];
+
+    s->offered_at = paxos_ballot(r->paxos);
+    r->catch_up.offered |= node_bit(node);
+    install_offer(r, node, s->first);
+}
+
 static void send_some(struct replica *r, uint32_t node)
 {
     struct learn_series *s = &r->catch_up.to[node - 1];
@@ -49,7 +58,7 @@ static void send_some(struct replica *r, uint32_t node)
     for (bool more = true; more && s->next <= chosen; s->next++) {
         if (r->io.read_log(r->io.ctx, s->next, &p) != 0) {
             r->catch_up.active &= ~node_bit(node);
-            if (s->next == s->first) install_offer(r, node, s->first);
+            if (s->next == s->first) offer_snapshot(r, node);
             return;
         }
         bytes += blob_bytes(p.batch).len;
@@ -73,12 +82,14 @@ void catch_up_request(struct replica *r, uint32_t node, uint64_t slot_first)
     if (was_sent && links_in_flight(r, node, s->sent_ms)) return;
     *s = (struct learn_series){ .first = slot_first, .next = slot_first };
     r->catch_up.active |= node_bit(node);
+    r->catch_up.offered &= ~node_bit(node);
     send_some(r, node);
 }
 
 void catch_up_peer_down(struct replica *r, uint32_t node)
 {
     r->catch_up.active &= ~node_bit(node);
+    r->catch_up.offered &= ~node_bit(node);
     r->catch_up.to[node - 1] = (struct learn_series){ 0 };
 }
 
@@ -105,13 +116,25 @@ bool catch_up_again(const struct replica *r)
     return ready(r) != 0;
 }
 
+/* Only the leader of the term that made the offer sees the server's chosen prefix advance. */
+static bool awaits_snapshot(const struct replica *r, uint32_t node)
+{
+    const struct learn_series *s = &r->catch_up.to[node - 1];
+
+    return paxos_role(r->paxos) == PAXOS_LEADING &&
+           ballot_cmp(s->offered_at, paxos_ballot(r->paxos)) == 0 &&
+           paxos_peer_chosen(r->paxos, node) < s->first;
+}
+
 nodes_set catch_up_too_far_behind(const struct replica *r, uint64_t slot)
 {
     nodes_set behind = 0;
 
-    for (nodes_set set = r->catch_up.active; set != 0; set &= set - 1) {
+    for (nodes_set set = r->catch_up.active | r->catch_up.offered; set != 0;
+         set &= set - 1) {
         const uint32_t id = (uint32_t) __builtin_ctz(set) + 1;
 
+        if (nodes_has(r->catch_up.offered, id) && !awaits_snapshot(r, id)) continue;
         if (slot >= r->catch_up.to[id - 1].next + WINDOW_MAX) behind |= node_bit(id);
     }
     return behind;

@@ -14,10 +14,12 @@ struct replica;
 
 struct catch_up {
     nodes_set active;
+    nodes_set offered; /* their last request was answered with the offer of a snapshot */
     struct learn_series {
         uint64_t first, next;
         uint64_t last; /* 0: not decided yet */
         uint64_t sent_ms;
+        struct ballot offered_at;
     } to[NODES_MAX]; /* by id - 1 */
 };
 
@@ -28,7 +30,8 @@ void catch_up_turn(struct replica *r);
 /* True if the next iteration has something to send. */
 bool catch_up_again(const struct replica *r);
 /* The servers that would discard an ACCEPT for `slot`, because it is more than a window
- * ahead of their series. The series delivers that slot later. */
+ * ahead of their series, or because they wait for a snapshot. A series delivers that slot
+ * later. */
 nodes_set catch_up_too_far_behind(const struct replica *r, uint64_t slot);
 
 #endif

@@ -148,6 +148,7 @@ void install_turn(struct replica *r)
     uint64_t slot;
 
     repair_when_wrong(r, others);
+    r->snapshots.congested = snapshots_sending(&r->snapshots) != 0 ? links_congested(r) : 0;
     snapshots_turn(&r->snapshots, r->time.now_ms, has_up_to(r), others);
     slot = snapshots_ready(&r->snapshots);
     if (slot == 0 || r->reign.round != 0) return;

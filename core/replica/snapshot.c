@@ -148,8 +148,11 @@ void snapshots_asked(struct snapshots *s, uint64_t now_ms, uint32_t from,
                                                       : f->number + SNAPSHOT_WINDOW; /* T2 */
 }
 
-static bool wants_chunk(const struct snapshot_pull *p)
+static bool wants_chunk(const struct snapshots *s, uint32_t node)
 {
+    const struct snapshot_pull *p = &s->pulls[node - 1];
+
+    if ((s->congested & node_bit(node)) != 0) return false;
     return p->asked_ms != 0 && !p->ended && p->number < p->limit;
 }
 
@@ -186,10 +189,10 @@ static void send_some(struct snapshots *s, uint64_t now_ms)
         struct snapshot_pull *p = &s->pulls[s->next];
         uint32_t node = s->next + 1;
 
-        s->waits = wants_chunk(p) && !is_ready(s, p);
+        s->waits = wants_chunk(s, node) && !is_ready(s, p);
         if (s->waits) return;
         s->next = (s->next + 1) % NODES_MAX;
-        if (!wants_chunk(p)) continue;
+        if (!wants_chunk(s, node)) continue;
         send_chunk(s, node, p);
         p->sent_ms = now_ms;
         return;
@@ -450,7 +453,7 @@ bool snapshots_again(const struct snapshots *s)
 {
     if (s->waits) return false;
     for (uint32_t i = 0; i < NODES_MAX; i++) {
-        if (wants_chunk(&s->pulls[i])) return true;
+        if (wants_chunk(s, i + 1)) return true;
     }
     return false;
 }

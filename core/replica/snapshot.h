@@ -37,7 +37,7 @@
 #include "core/replica/frame.h"
 
 enum {
-    SNAPSHOT_WINDOW = 4,
+    SNAPSHOT_WINDOW = 32, /* 8 MiB per round trip; the side with the smaller window decides */
     SNAPSHOT_CHUNK_BYTES = 256 << 10, /* a store's chunks, one cell at least */
     SNAPSHOT_AGAIN_MS = 300,      /* nothing came: ask again */
     SNAPSHOT_SILENT_MS = 2000,    /* nothing came: ask others too */
@@ -106,6 +106,7 @@ struct snapshots {
     uint64_t slot_open; /* 0: the store is not open */
     uint32_t next;      /* whose turn it is, from 0 */
     bool waits;         /* the next chunk is being read */
+    nodes_set congested; /* set by the owner before a turn: these receivers get no chunk now */
     struct snapshot_pull pulls[NODES_MAX];
 
     /* Receiving. */

@@ -20,6 +20,9 @@ enum {
      * Forwards arrive in order, so a user who filled it would delay all others of that origin. */
     INBOX_COUNT_MAX = LIMIT(PENDING_COUNT_MAX * 3 / 4, PENDING_COUNT_MAX / NODES_MAX),
     INBOX_BYTES_MAX = PENDING_BYTES_MAX * 3 / 4,
+    /* Replaces FORWARDS_MAX on a paced link, which limits the bytes in flight by itself. A
+     * leader that does not pace has a smaller queue, and would drop most of these. */
+    FORWARDS_PACED_MAX = LIMIT(INBOX_COUNT_MAX / 2, FORWARDS_MAX),
 };
 
 static_assert(PENDING_COUNT_MAX <= 1u << SLOT_BITS, "a wire tag has room for the slot");
@@ -314,12 +317,12 @@ static size_t first_len(const struct writes *w)
 }
 
 /* What is new comes behind what is to be sent again, while the leader keeps up. */
-static void take_turns(struct writes *w)
+static void take_turns(struct writes *w, uint64_t count_max)
 {
     size_t bytes = 0;
 
     while (w->queue.count > 0 && bytes < FORWARD_BYTES_AIM &&
-           w->number_next - w->acked < FORWARDS_MAX) {
+           w->number_next - w->acked < count_max) {
         struct pending *p = number_next(w, 1 + first_len(w) / BYTES_OF_A_REQUEST);
 
         bytes += p->len;
@@ -392,6 +395,14 @@ static bool is_silent(const struct replica *r, uint32_t leader)
     return delay.backlog_ms == 0 && age_ms >= RESEND_MS + 2 * (uint64_t) delay.rtt_ms;
 }
 
+static uint64_t forwards_max(const struct replica *r, uint32_t leader)
+{
+    const struct writes *w = &r->writes;
+
+    if (w->number_next - w->acked + w->queue.count <= FORWARDS_MAX) return FORWARDS_MAX;
+    return links_delay(r, leader).is_paced ? FORWARDS_PACED_MAX : FORWARDS_MAX;
+}
+
 /* A leader that is silent may have no room, or has heard nothing: one frame finds out. */
 static void forward(struct replica *r, uint32_t leader)
 {
@@ -406,7 +417,9 @@ static void forward(struct replica *r, uint32_t leader)
     do {
         skip_acknowledged(w);
         /* While the link is congested, requests wait where their flows take turns. */
-        if (!w->probing && (links_congested(r) & node_bit(leader)) == 0) take_turns(w);
+        if (!w->probing && (links_congested(r) & node_bit(leader)) == 0) {
+            take_turns(w, forwards_max(r, leader));
+        }
         if (w->unsent == &w->sent) return;
         forward_some(r, leader);
     } while (!w->probing);

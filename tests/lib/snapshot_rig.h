@@ -15,7 +15,7 @@
 #include "tests/lib/memory_store.h"
 #include "tests/lib/tap.h"
 
-enum { NODES = 3, FRAMES_MAX = 256, CELLS = 40, CHUNK_BYTES = 100 };
+enum { NODES = 3, FRAMES_MAX = 2048, CELLS = 10 * SNAPSHOT_WINDOW, CHUNK_BYTES = 100 };
 
 struct side {
     uint32_t id;

@@ -265,8 +265,9 @@ void admin_begin(struct world *w, enum member_action action, const struct server
 bool admin_busy(struct world *w)
 {
     struct admin *a = w->admin;
+    const uint64_t patience_us = 1000 * ASK_AGAIN_MS + 10 * (uint64_t) w->options.distance_us;
 
-    if (a->action != 0 && w->now_us - a->asked_us > 1000 * ASK_AGAIN_MS) ask(w);
+    if (a->action != 0 && w->now_us - a->asked_us > patience_us) ask(w);
     return a->action != 0;
 }
 

@@ -87,6 +87,12 @@ static bool has_late(const struct client *c)
     return false;
 }
 
+/* A client that waits in vain must still give each server the time of some round trips. */
+static uint32_t move_permille(const struct world *w)
+{
+    return 60 * 5000 / (5000 + w->options.distance_us);
+}
+
 static void live_awake(struct client *c)
 {
     struct world *w = c->world;
@@ -95,7 +101,7 @@ static void live_awake(struct client *c)
         ask_new(c, KEY_GET);
         return;
     }
-    if (!w->nodes[c->server].up || c->cut_off || (has_late(c) && chance(w, 60)) ||
+    if (!w->nodes[c->server].up || c->cut_off || (has_late(c) && chance(w, move_permille(w))) ||
         chance(w, 3)) {
         move(c, world_some_server(w));
     }

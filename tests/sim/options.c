@@ -125,7 +125,7 @@ static void draw_bandwidth(uint64_t seed, struct options *o)
     if (rng_below(&rng, 8) != 0 || o->upgrade_gap_ms > 0) return;
     o->link_kbit = between(&rng, 10000, 50000);
     o->own_bytes = between(&rng, 1000, 300000);
-    o->distance_us = maybe(&rng, 40000);
+    o->distance_us = maybe(&rng, rng_below(&rng, 4) == 0 ? 150000 : 40000);
 }
 
 struct options options_draw(uint64_t seed)

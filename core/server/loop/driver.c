@@ -215,8 +215,16 @@ static void tell_durable(struct driver *d)
 
     if (durable == d->durable) return;
     d->durable = durable;
+    log_backlog_durable(&d->backlog, durable);
     peers_durable(d->peers, durable);
     replica_durable(d->replica, clock_now(), durable);
+}
+
+/* A leader's receipts confirm forwarded requests, which must not fall behind its own. */
+static void limit_log_backlog(struct driver *d)
+{
+    peers_withhold_receipts(d->peers, log_backlog_is_large(&d->backlog) &&
+                                          replica_status(d->replica).role != PAXOS_LEADING);
 }
 
 static void log_role(struct driver *d)
@@ -289,6 +297,7 @@ static void on_prepare(uv_prepare_t *prepare)
 
     state_ahead_turn(d->state);
     tell_durable(d);
+    limit_log_backlog(d);
     queries_turn(driver_queries(d));
     if (d->is_long) peers_flush(d->peers); /* heartbeats do not wait until the work is done */
     rounds(d);

@@ -8,6 +8,7 @@
 #include "core/server/loop/gather.h"
 #include "core/server/loop/held.h"
 #include "core/server/loop/leader_history.h"
+#include "core/server/loop/log_backlog.h"
 #include "core/server/loop/store.h"
 #include "core/server/loop/sync_latency.h"
 #include "core/server/net/waker.h"
@@ -39,6 +40,7 @@ struct driver {
     bool level_changed;   /* of what is stored here */
     uint64_t parted_slot; /* up to there the log was told to let go: downgrade.c */
     struct sync_latency syncs; /* of the log */
+    struct log_backlog backlog;
     uint64_t appended; /* the last record since the last log_submit(); 0: there is none */
     struct leader_history leaders;
     bool role_changed;      /* since the last line about it */

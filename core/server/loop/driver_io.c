@@ -40,6 +40,7 @@ static void io_write(void *ctx, const struct paxos_write *w)
 
     CHECK(log_append(d->log, &record) == w->seq);
     d->appended = w->seq;
+    log_backlog_add(&d->backlog, w->seq, blob_bytes(w->vote.proposal.batch).len);
 }
 
 static int io_read_log(void *ctx, uint64_t slot, struct proposal *p)

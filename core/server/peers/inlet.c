@@ -135,14 +135,20 @@ bool inlet_is_transferring(const struct inlet *i)
     return i->peer.node != 0 && (i->in.len > 0 || reassembly_is_partial(&i->reassembly));
 }
 
+void inlet_send_receipt(struct inlet *i)
+{
+    if (i->closing || i->context->withholds_receipts) return;
+    if (reassembly_owes_receipt(&i->reassembly))
+        reassembly_put_receipt(&i->reassembly, out_buf(&i->out));
+}
+
 static void report_progress(struct inlet *i)
 {
     if (out_queued(&i->out) > RECEIPTS_BYTES_MAX) {
         refuse(i, ERR_BAD_MESSAGE);
         return;
     }
-    if (reassembly_owes_receipt(&i->reassembly))
-        reassembly_put_receipt(&i->reassembly, out_buf(&i->out));
+    inlet_send_receipt(i);
     if (inlet_is_transferring(i)) i->context->active(i->context->peers, i->peer);
 }
 

@@ -31,6 +31,8 @@ struct inlet {
 /* Takes the next connection off the listener; it frees itself when it ends. */
 void inlet_accept(uv_stream_t *listener, struct peer_context *context, struct list *all);
 void inlet_close(struct inlet *i);
+/* Does nothing if no receipt is due, or while receipts are withheld. */
+void inlet_send_receipt(struct inlet *i);
 /* True while only a part of a member's frame has arrived. */
 bool inlet_is_transferring(const struct inlet *i);
 

@@ -7,7 +7,7 @@
 #include "core/server/peers/pieces.h"
 #include "core/server/peers/wire.h"
 
-enum { SETTLE_MS_MAX = 1000 };
+enum { SETTLE_MS_MAX = 1000, GROWTH_MAX = 4 };
 
 struct queued_frame {
     struct list member;
@@ -76,7 +76,7 @@ static void adapt_window(struct pacer *p, uint64_t took_ms)
 {
     const uint64_t goal_ms = target_ms(p);
     const uint64_t bytes =
-        p->timed.unconfirmed_bytes * goal_ms / greater(took_ms, goal_ms / 2);
+        p->timed.unconfirmed_bytes * goal_ms / greater(took_ms, goal_ms / GROWTH_MAX);
 
     p->window_bytes = took_ms > goal_ms ? bytes : greater(p->window_bytes, bytes);
 }

@@ -10,8 +10,8 @@
  *
  * The pacer times one piece per round trip, and sets the window so that the next one takes
  * the target time: twice the round trip of the idle link, plus PACER_QUEUE_MS. The window
- * at most doubles per round trip. It depends on whole round trips and not on the spacing of
- * receipts, because receipts arrive in bursts when the opposite direction is busy.
+ * grows at most fourfold per round trip. It depends on whole round trips and not on the
+ * spacing of receipts, because receipts arrive in bursts when the opposite direction is busy.
  *
  * Functions that take `out` append wire frames (wire.h) to it.
  *

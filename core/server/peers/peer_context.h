@@ -29,6 +29,7 @@ struct peer_context {
     uint32_t self;
     uint64_t cluster;
     struct witness_claim claim;
+    bool withholds_receipts;
     char client[ADDRESS_TEXT_MAX];
     struct rng rng;
     struct list dirties;  /* outs with something to flush */

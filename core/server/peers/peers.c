@@ -87,6 +87,13 @@ void peers_durable(struct peers *p, uint64_t seq)
     }
 }
 
+void peers_withhold_receipts(struct peers *p, bool withhold)
+{
+    if (p->context.withholds_receipts == withhold) return;
+    p->context.withholds_receipts = withhold;
+    LIST_EACH(at, &p->inlets) inlet_send_receipt(CONTAINER_OF(at, struct inlet, member));
+}
+
 /* A failed write is followed by the end of the stream, which closes the connection. */
 static void on_flushed(struct out *o, int code)
 {

@@ -67,6 +67,8 @@ void peers_free(struct peers *p);
 /* `frame` is borrowed. It leaves with the turn's flush once `after` is durable. */
 void peers_send(struct peers *p, nodes_set to, uint64_t after, struct bytes frame);
 void peers_durable(struct peers *p, uint64_t seq);
+/* While `withhold` is true, paced peers stop sending values after one window. */
+void peers_withhold_receipts(struct peers *p, bool withhold);
 void peers_flush(struct peers *p); /* once per turn */
 /* For struct replica_io. */
 struct link_delay peers_delay(struct peers *p, uint32_t node);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "core/base/errors.h"
+#include "core/server/peers/pacer.h"
 #include "tests/sim/client.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/scenario_requests.h"
@@ -18,6 +19,7 @@ enum {
     VALUE_BYTES = 950000, /* three of them fill the largest transaction */
     VALUE_MS = VALUE_BYTES * 8 / SLOW_KBIT,
     DISTANT_US = 150000,
+    REGION_US = 20000, /* one way, in the scenarios that count round trips */
 };
 
 /* What must not change, and the traffic so far. */
@@ -331,6 +333,117 @@ static void distant_follower_catches_up_under_load(struct world *w)
         broken(w, "node %u is still %" PRIu64 " slots behind", follower, lag);
 }
 
+static void place_in_regions(struct world *w)
+{
+    w->options.flight_us = 200;
+    w->options.link_kbit = FAST_KBIT;
+    w->options.distance_us = REGION_US;
+}
+
+static void expect_within_trips(struct world *w, uint64_t since_us, uint32_t trips,
+                                const char *what)
+{
+    if (w->now_us - since_us > (uint64_t) trips * 2 * REGION_US)
+        broken(w, "%s takes more than %u round trips", what, trips);
+}
+
+static void restart_and_catch_up(struct world *w, uint32_t follower, uint32_t trips_max)
+{
+    const uint64_t slot = status_of(w, scene_leader(w)).chosen, since_us = w->now_us;
+
+    scene_start(w, follower);
+    while (status_of(w, follower).applied < slot) {
+        expect_within_trips(w, since_us, trips_max, "catching up");
+        scene_run(w, 1);
+    }
+}
+
+/* The connection is new, so the pacer starts with its smallest window. */
+static void large_values_are_streamed_to_a_distant_follower(struct world *w)
+{
+    const uint32_t follower = scene_follower(w), leader = scene_leader(w);
+
+    w->options.log_slots = 0;
+    scene_crash(w, follower);
+    for (uint32_t i = 0; i < 8; i++) await(w, NULL, send_value(w, leader, i));
+    place_in_regions(w);
+    restart_and_catch_up(w, follower, 8);
+}
+
+/* Leaves a follower down, and so far behind that it needs a snapshot of `chunks` chunks. */
+static uint32_t leave_behind_the_log(struct world *w, uint32_t chunks, size_t chunk_bytes)
+{
+    const uint32_t follower = scene_follower(w), leader = scene_leader(w);
+
+    w->options.log_slots = 1;
+    scene_crash(w, follower);
+    for (uint32_t i = 0; i < chunks; i++)
+        (void) scenario_request_await(w, send_create(w, leader, i, chunk_bytes));
+    scene_run(w, 3500);
+    w->options.log_slots = 0;
+    scene_node(w, leader)->store.chunk_bytes = chunk_bytes;
+    return follower;
+}
+
+static void snapshot_is_streamed_to_a_distant_follower(struct world *w)
+{
+    const uint32_t follower = leave_behind_the_log(w, 160, 4000);
+
+    place_in_regions(w);
+    restart_and_catch_up(w, follower, 20);
+}
+
+/* The follower would discard the ACCEPT, and fetch the value again after the snapshot. */
+static void value_written_during_a_snapshot_is_sent_once(struct world *w)
+{
+    const uint32_t follower = leave_behind_the_log(w, 95, VALUE_BYTES / 95);
+    const struct baseline b = limit_links(w, SLOW_KBIT);
+
+    scene_start(w, follower);
+    while (!status_of(w, follower).installing) scene_run(w, 1);
+    await(w, &b, send_value(w, b.leader, 1000));
+    const uint64_t slot = status_of(w, b.leader).chosen;
+
+    while (status_of(w, follower).applied < slot) scene_run(w, 10);
+    expect_carried(w, &b, b.leader, follower, 2);
+    expect_same_leader(w, &b);
+}
+
+static void server_joins_over_a_slow_distant_link(struct world *w)
+{
+    const uint32_t follower = leave_behind_the_log(w, 2, VALUE_BYTES);
+
+    w->options.link_kbit = SLOW_KBIT;
+    for (; w->options.distance_us < DISTANT_US; w->options.distance_us += DISTANT_US / 3)
+        scene_run(w, 2 * PACER_PROBE_MS);
+    scene_run(w, 3 * PACER_PROBE_MS);
+    const struct baseline b = baseline_now(w);
+
+    scene_replace(w, follower, MEMBER_JOIN);
+    /* Each of the two changes of the membership starts a new term at the same leader. */
+    if (scene_leader(w) != b.leader ||
+        status_of(w, b.leader).ballot.round > b.ballot.round + 2)
+        broken(w, "a joining server caused an election");
+    w->options.distance_us = 0;
+}
+
+static void follower_forwards_many_writes_per_round_trip(struct world *w)
+{
+    enum { COUNT = 10000 };
+    const uint32_t follower = scene_follower(w);
+    uint64_t last = 0;
+
+    place_in_regions(w);
+    scene_run(w, 3 * PACER_PROBE_MS);
+    const uint64_t since_us = w->now_us;
+
+    for (uint32_t i = 0; i < COUNT; i++) last = send_create(w, follower, 0, 1);
+    while (scenario_request_of(w, last).code == SCENARIO_REQUEST_OPEN) {
+        expect_within_trips(w, since_us, 7, "forwarding");
+        scene_run(w, 1);
+    }
+}
+
 const struct scenario scenarios_bandwidth[] = {
     { "54-large-write-at-the-leader", 3, large_write_at_the_leader },
     { "54-large-writes-at-a-follower", 3, large_writes_at_a_follower },
@@ -344,5 +457,11 @@ const struct scenario scenarios_bandwidth[] = {
     { "55-distant-servers-keep-their-leader", 3, distant_servers_keep_their_leader },
     { "55-distant-follower-catches-up-under-load", 3,
       distant_follower_catches_up_under_load },
+    { "55-large-values-are-streamed", 3, large_values_are_streamed_to_a_distant_follower },
+    { "55-snapshot-is-streamed", 3, snapshot_is_streamed_to_a_distant_follower },
+    { "55-value-written-during-a-snapshot", 3,
+      value_written_during_a_snapshot_is_sent_once },
+    { "55-server-joins-over-a-slow-link", 3, server_joins_over_a_slow_distant_link },
+    { "55-follower-forwards-many-writes", 3, follower_forwards_many_writes_per_round_trip },
     { NULL, 0, NULL },
 };

@@ -29,6 +29,19 @@ static void no_more_than_a_window_is_under_way(void)
     end();
 }
 
+static void a_congested_link_gets_no_chunk(void)
+{
+    begin();
+    nodes[2].snapshots.congested = node_bit(1);
+    begin_pulling(2);
+    IS(sent[FRAME_SNAPSHOT_CHUNK], 0);
+    OK(!snapshots_again(&nodes[2].snapshots));
+    nodes[2].snapshots.congested = node_bit(3);
+    run(2000);
+    got_the_state_of(2);
+    end();
+}
+
 static void one_chunk_is_sent_a_turn(void)
 {
     begin();
@@ -509,6 +522,7 @@ int main(void)
     rng_init(&rng, tap_seed(1));
     TEST(a_state_comes_over_whole);
     TEST(no_more_than_a_window_is_under_way);
+    TEST(a_congested_link_gets_no_chunk);
     TEST(one_chunk_is_sent_a_turn);
     TEST(a_slow_disk_bounds_what_lies_in_memory);
     TEST(a_lost_chunk_comes_again);

@@ -153,7 +153,7 @@ static void the_window_opens_on_a_fast_distant_link(void)
     begin();
     probe(100);
     send_accept(1, BATCH_BYTES_MAX);
-    OK(round_trips_until_idle(100) <= 5);
+    OK(round_trips_until_idle(100) <= 4);
     send_accept(2, LARGE);
     IS(round_trips_until_idle(100), 1);
 }

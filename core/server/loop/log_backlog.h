@@ -1,0 +1,46 @@
+/* log_backlog.h -- counts the bytes that were given to the log and are not on disk yet.
+ *
+ * A follower applies chosen slots without waiting for its own disk. If its link is faster
+ * than its disk, the log's queue would grow for as long as a catch-up or a burst lasts. While
+ * the backlog is too large, the follower therefore sends no receipts, and the sender's pacer
+ * stops after one window. The count is an upper bound that needs no memory per record. Pure.
+ */
+#ifndef CORE_SERVER_LOOP_LOG_BACKLOG_H
+#define CORE_SERVER_LOOP_LOG_BACKLOG_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+enum {
+    LOG_BACKLOG_BYTES_MAX = 32 << 20,
+    LOG_BACKLOG_RECORD_BYTES = 256, /* the memory of a queued record without its batch */
+};
+
+struct log_backlog {
+    struct log_backlog_part {
+        uint64_t seq; /* of its last record */
+        uint64_t bytes;
+    } older, newer;
+};
+
+static inline void log_backlog_add(struct log_backlog *b, uint64_t seq, size_t batch_bytes)
+{
+    b->newer.seq = seq;
+    b->newer.bytes += LOG_BACKLOG_RECORD_BYTES + batch_bytes;
+}
+
+/* All records up to `seq` are on disk. */
+static inline void log_backlog_durable(struct log_backlog *b, uint64_t seq)
+{
+    if (seq < b->older.seq) return;
+    b->older = seq < b->newer.seq ? b->newer : (struct log_backlog_part){ 0 };
+    b->newer.bytes = 0;
+}
+
+static inline bool log_backlog_is_large(const struct log_backlog *b)
+{
+    return b->older.bytes + b->newer.bytes > LOG_BACKLOG_BYTES_MAX;
+}
+
+#endif
