@@ -77,13 +77,17 @@ record Calls(Engine engine, long timeoutNanos, boolean limitsWaiting) {
 
     /** Starts a request. Completing the future from outside, as by cancel or orTimeout, withdraws the request. */
     <T> CompletableFuture<T> start(Supplier<Request> encode, Function<Request.Reply, T> convert) {
-        Request request;
         try {
-            request = encode.get();
+            Request request = encode.get();
+            var future = futureOf(request, convert);
             engine.requests.submit(request, limitOf(request));
+            return future;
         } catch (TidelockException e) {
             return CompletableFuture.failedFuture(e);
         }
+    }
+
+    private <T> CompletableFuture<T> futureOf(Request request, Function<Request.Reply, T> convert) {
         var future = new CompletableFuture<T>();
         request.outcome.whenComplete((reply, error) -> engine.threads.complete(() -> {
             try {

@@ -21,17 +21,29 @@ import java.util.Map;
 import java.util.function.Consumer;
 import org.msgpack.core.MessageInsufficientBufferException;
 import org.msgpack.core.MessagePack;
+import org.msgpack.core.MessagePacker;
 import org.msgpack.core.buffer.MessageBuffer;
 import org.msgpack.core.buffer.MessageBufferInput;
 
 /**
- * One connection to a server. Sending never blocks: one thread writes the queued requests in order, and one thread
- * reads. Callers of {@link #send} and {@link #dispatch} hold the engine's lock.
+ * One connection to a server. Callers of {@link #send} and {@link #dispatch} hold the engine's lock.
+ *
+ * <p>Sending never blocks: one thread writes the queued requests in order, and one thread reads. Waking the writing
+ * thread costs more than a request, so a sender writes the queue itself if the socket certainly has room for it and
+ * no further request is about to follow.
  */
 final class Connection {
     private static final int BUFFER_BYTES = 64 << 10;
     /** So many messages in one read show that the application pipelines its requests. */
     private static final int PIPELINED_MIN = 8;
+    /** The server starts on so many requests while the application prepares more. */
+    private static final int BATCH_MAX = 32;
+    /** A socket's send buffer takes this much on every operating system. */
+    private static final int DIRECT_BYTES_MAX = 4096;
+    private static final int HEADER_BYTES_MAX = 7;
+    private static final int STAMP_BYTES_MAX = 96;
+    /** If the application blocks in the middle of a batch, its requests are sent after at most twice this time. */
+    private static final long BATCH_POLL_MS = 1;
 
     final Address address;
     List<?> features = List.of();
@@ -42,7 +54,7 @@ final class Connection {
     volatile long receivedAt = System.nanoTime();
 
     private final Closeable transport;
-    private final Map<Integer, Handler> handlers = new HashMap<>();
+    private final Map<Integer, Frame> unanswered = new HashMap<>();
     private final ArrayDeque<Frame> outgoing = new ArrayDeque<>(); // guarded by its own monitor
     private final List<Received> incoming = new ArrayList<>(); // used only by the reading thread
     private Consumer<List<Received>> receiver;
@@ -51,7 +63,17 @@ final class Connection {
     private volatile boolean pipelined;
     private Input source;
     private Decoder in;
-    private OutputStream out;
+    /** An upper limit for the bytes in the queue and in the socket's send buffer. */
+    private long unansweredBytes;
+
+    // The monitor of outgoing guards these fields. While isWriting is set, the packer belongs to the writing thread.
+    private MessagePacker packer;
+    private boolean isWriting;
+    private boolean socketHasRoom;
+    /** The thread that is between beginBatch and endBatch, or null. */
+    private Thread batcher;
+    private boolean batchedSincePoll;
+    private boolean isPolling;
 
     /** Receives the response to a request. Exactly one argument is null. It is not called if the connection fails. */
     interface Handler {
@@ -60,7 +82,11 @@ final class Connection {
 
     record Received(List<?> message, int bytes) { }
 
-    private record Frame(int id, Message message, Message.Stamp stamp) { }
+    private record Frame(int id, Message message, Message.Stamp stamp, Handler handler) {
+        int bytesMax() {
+            return HEADER_BYTES_MAX + message.size() + (stamp == null ? 0 : STAMP_BYTES_MAX);
+        }
+    }
 
     Connection(Address address) throws IOException {
         this.address = address;
@@ -71,6 +97,7 @@ final class Connection {
     /** Blocks until the connection is established or another thread closes it. */
     void open(Tls tls, int round) throws IOException {
         InputStream input;
+        OutputStream out;
         if (transport instanceof Socket plain) {
             var resolved = InetAddress.getAllByName(address.host());
             plain.connect(new InetSocketAddress(resolved[Math.floorMod(round, resolved.length)], address.port()));
@@ -84,6 +111,8 @@ final class Connection {
             input = new ChannelInput(channel);
             out = new ChannelOutput(channel);
         }
+        packer = new MessagePack.PackerConfig().withBufferSize(BUFFER_BYTES).withBufferFlushThreshold(BUFFER_BYTES)
+                .newPacker(out);
         source = new Input(input);
         in = new Decoder(MessagePack.newDefaultUnpacker(source));
     }
@@ -94,30 +123,83 @@ final class Connection {
 
     /** Queues a request. An urgent request overtakes those that have not been written yet. */
     void send(Message message, Message.Stamp stamp, Handler handler, boolean urgent) {
-        var frame = new Frame(++lastId, message, stamp);
-        handlers.put(frame.id, handler);
+        var frame = new Frame(++lastId, message, stamp, handler);
+        unanswered.put(frame.id, frame);
+        unansweredBytes += frame.bytesMax();
         synchronized (outgoing) {
+            // An interrupt of the sender would close a channel.
+            socketHasRoom = unansweredBytes <= DIRECT_BYTES_MAX && transport instanceof Socket;
             if (urgent) {
                 outgoing.addFirst(frame);
             } else {
                 outgoing.addLast(frame);
             }
-            if (outgoing.size() == 1) { // the writing thread waits only while the queue is empty
+            if (Thread.currentThread() == batcher) {
+                if (outgoing.size() >= BATCH_MAX) {
+                    flush();
+                }
+            } else if (unanswered.size() == 1 && !pipelined) {
+                flush();
+            } else {
+                wakeWriter();
+            }
+        }
+    }
+
+    /** Collects the requests of the calling thread until {@link #endBatch}, to write them together. */
+    void beginBatch() {
+        synchronized (outgoing) {
+            batcher = Thread.currentThread();
+            batchedSincePoll = true;
+            if (!isPolling) {
                 outgoing.notifyAll();
             }
         }
     }
 
+    void endBatch() {
+        synchronized (outgoing) {
+            batcher = null;
+            flush();
+        }
+    }
+
+    private void flush() {
+        if (isWriting || outgoing.isEmpty() || isClosed()) {
+            return;
+        }
+        if (!socketHasRoom) {
+            wakeWriter();
+            return;
+        }
+        try {
+            write(outgoing);
+        } catch (IOException e) {
+            return; // the reading thread sees the failure too, after the server's last message
+        } finally {
+            outgoing.clear();
+        }
+    }
+
+    private void wakeWriter() {
+        if (!isWriting) {
+            isWriting = true;
+            outgoing.notifyAll();
+        }
+    }
+
+    private void write(Iterable<Frame> frames) throws IOException {
+        for (Frame frame : frames) {
+            frame.message.writeTo(packer, frame.id, frame.stamp);
+        }
+        packer.flush();
+    }
+
     /** The body of the writing thread. */
     void writeUntilClosed() {
-        var packer = new MessagePack.PackerConfig().withBufferSize(BUFFER_BYTES)
-                .withBufferFlushThreshold(BUFFER_BYTES).newPacker(out);
         try {
             for (var batch = nextBatch(); !batch.isEmpty(); batch = nextBatch()) {
-                for (Frame frame : batch) {
-                    frame.message.writeTo(packer, frame.id, frame.stamp);
-                }
-                packer.flush();
+                write(batch);
             }
         } catch (IOException e) {
             return; // the reading thread sees the failure too, after the server's last message
@@ -126,13 +208,28 @@ final class Connection {
         }
     }
 
-    private List<Frame> nextBatch() throws InterruptedException {
-        var batch = new ArrayList<Frame>();
+    /** Returns when the queue belongs to the writing thread, which also takes it from a batch that has stalled. */
+    private void awaitRequests() throws InterruptedException {
         synchronized (outgoing) {
-            while (outgoing.isEmpty() && !isClosed()) {
-                outgoing.wait();
+            isWriting = !outgoing.isEmpty();
+            while (!isWriting && !isClosed()) {
+                isPolling = batchedSincePoll;
+                batchedSincePoll = false;
+                if (!isPolling) {
+                    batcher = null;
+                }
+                if (isPolling || outgoing.isEmpty()) {
+                    outgoing.wait(isPolling ? BATCH_POLL_MS : 0);
+                } else {
+                    isWriting = true;
+                }
             }
         }
+    }
+
+    private List<Frame> nextBatch() throws InterruptedException {
+        var batch = new ArrayList<Frame>();
+        awaitRequests();
         if (pipelined) {
             Thread.yield(); // a system call costs more than a request, so the runnable callers first add theirs
         }
@@ -188,13 +285,17 @@ final class Connection {
 
     /** Passes a response to its handler. */
     void dispatch(List<?> response) {
-        Handler handler = handlers.remove(((Long) response.get(1)).intValue());
+        Frame frame = unanswered.remove(((Long) response.get(1)).intValue());
+        if (frame == null) {
+            return;
+        }
+        unansweredBytes -= frame.bytesMax();
         Object error = response.get(2);
-        if (handler != null && error != null) {
-            handler.handle(null, TidelockException.of(Values.text(error, "name"), Values.text(error, "message"),
+        if (error != null) {
+            frame.handler.handle(null, TidelockException.of(Values.text(error, "name"), Values.text(error, "message"),
                     Values.map(error).get("details")));
-        } else if (handler != null) {
-            handler.handle(response.get(3) instanceof Map ? Values.map(response.get(3)) : Map.of(), null);
+        } else {
+            frame.handler.handle(response.get(3) instanceof Map ? Values.map(response.get(3)) : Map.of(), null);
         }
     }
 

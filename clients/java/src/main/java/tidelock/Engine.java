@@ -179,7 +179,7 @@ final class Engine {
                 connection.send("hello", (hello, error) -> greeted(connection, hello, error), 2,
                         endpoints.helloOptions(target));
             }
-            connection.readUntilClosed(batch -> receive(connection, batch));
+            connection.readUntilClosed(batch -> threads.completeAfter(() -> receive(connection, batch), connection));
         } catch (IOException | RuntimeException e) {
             failed(connection, e);
         }

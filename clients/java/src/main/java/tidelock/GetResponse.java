@@ -11,9 +11,7 @@ import org.msgpack.core.MessagePack.Code;
  * servers' disks. A message that is incomplete or has any other form is left to the {@link Decoder}.
  */
 final class GetResponse {
-    private static final String[] STAT_NAMES = {"czxid", "mzxid", "pzxid", "ctime", "mtime", "version", "cversion",
-        "aversion", "ephemeralOwner", "dataLength", "numChildren", "ttl", "container"};
-    private static final byte[][] STAT_KEYS = Arrays.stream(STAT_NAMES)
+    private static final byte[][] STAT_KEYS = Stat.NAMES.stream()
             .map(name -> latin1((char) (0xa0 + name.length()) + name)).toArray(byte[][]::new);
     private static final byte[] RESPONSE = latin1("\u0094\u0001");
     private static final byte[] DATA = latin1("\u00c0\u0083\u00a4data");
@@ -53,24 +51,26 @@ final class GetResponse {
             return null;
         }
         position--; // that was the first byte of the first key
-        var stat = new HashMap<String, Object>(2 * STAT_NAMES.length);
-        for (int i = 0; i < STAT_NAMES.length; i++) {
-            stat.put(STAT_NAMES[i], integerAfter(STAT_KEYS[i]));
+        long[] stat = new long[STAT_KEYS.length];
+        for (int i = 0; i < stat.length; i++) {
+            stat[i] = integerAfter(STAT_KEYS[i]);
         }
         var result = new HashMap<String, Object>(4);
         result.put("data", Arrays.copyOfRange(input, start, start + size));
-        result.put("stat", stat);
+        result.put("stat", new Stat(stat));
         result.put("zxid", integerAfter(ZXID));
         return failed ? null : Arrays.asList(1L, id, null, result);
     }
 
     /** Consumes the expected bytes and the byte after them, which it returns. */
     private byte typeAfter(byte[] expected) {
-        failed |= position + expected.length >= limit;
-        for (int i = 0; i < expected.length && !failed; i++) {
-            failed = input[position++] != expected[i];
+        int end = position + expected.length;
+        if (failed || end >= limit || !Arrays.equals(input, position, end, expected, 0, expected.length)) {
+            failed = true;
+            return 0;
         }
-        return failed ? 0 : input[position++];
+        position = end + 1;
+        return input[end];
     }
 
     private long integerAfter(byte[] expected) {

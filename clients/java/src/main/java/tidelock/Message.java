@@ -1,9 +1,11 @@
 package tidelock;
 
 import java.io.IOException;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.msgpack.core.MessagePack.Code;
 import org.msgpack.core.MessagePacker;
 
 /**
@@ -18,6 +20,8 @@ record Message(byte[] head, byte[] options, int optionCount, byte[] guard) {
     private static final int BYTES_MAX = (1 << 20) + 3072; // leaves room for the session's options
     private static final int ARGUMENT_LEVELS = 14; // the message and its parameters use two of 16 levels
     private static final byte[] NO_OPTIONS = {};
+    private static final byte[] GET_START =
+            {Code.FIXSTR_PREFIX | 3, 'g', 'e', 't', Code.FIXARRAY_PREFIX | 1, Code.STR8};
     private static final Set<String> SET_PER_COPY = Set.of("session", "seq", "ack", "guard");
     private static final byte[] FAILING_GUARD =
             Values.encode(BYTES_MAX, out -> out.value(List.of(List.of("/", Long.MAX_VALUE)), 2));
@@ -31,6 +35,18 @@ record Message(byte[] head, byte[] options, int optionCount, byte[] guard) {
     /** Encodes a request that is sent without session options. */
     static Message read(String method, List<?> params) {
         return new Message(head(method, params, 0), NO_OPTIONS, 0, null);
+    }
+
+    /** Encodes a get. A packer would cost several times as much as the request's few bytes. */
+    static Message get(String path) {
+        byte[] text = Values.utf8(path);
+        if (text.length > 0xff) {
+            return read("get", List.of(path));
+        }
+        byte[] head = Arrays.copyOf(GET_START, GET_START.length + 1 + text.length);
+        head[GET_START.length] = (byte) text.length;
+        System.arraycopy(text, 0, head, GET_START.length + 1, text.length);
+        return new Message(head, NO_OPTIONS, 0, null);
     }
 
     /** Encodes a request that is sent with a {@link Stamp}. */

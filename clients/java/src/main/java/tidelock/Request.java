@@ -86,7 +86,9 @@ final class Request {
     }
 
     static Request read(String method, Object... params) {
-        return new Request(method, Message.read(method, Arrays.asList(params)), null, Map.of());
+        Message message = "get".equals(method) && params.length == 1 && params[0] instanceof String path
+                ? Message.get(path) : Message.read(method, Arrays.asList(params));
+        return new Request(method, message, null, Map.of());
     }
 
     static Request write(String method, List<?> args, Map<String, Object> options) {

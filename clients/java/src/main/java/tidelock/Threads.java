@@ -1,5 +1,7 @@
 package tidelock;
 
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
@@ -26,6 +28,8 @@ final class Threads {
         thread.setContextClassLoader(Thread.currentThread().getContextClassLoader());
         return thread;
     }, null, true);
+    private volatile Thread collector;
+    private final List<Runnable> collected = new ArrayList<>(); // used only by the collector
 
     Threads() {
         timer.setRemoveOnCancelPolicy(true);
@@ -57,10 +61,33 @@ final class Threads {
 
     /** Completes an application's future, which runs its continuations. */
     void complete(Runnable task) {
+        if (Thread.currentThread() == collector) {
+            collected.add(task);
+            return;
+        }
         try {
             completions.execute(task);
         } catch (RejectedExecutionException closed) {
             callback(task);
+        }
+    }
+
+    /**
+     * Runs an action of the reading thread, and only then starts the completions that it has caused. Continuations
+     * usually send requests, so before that they would wait for the engine's lock. Their requests form a batch.
+     */
+    void completeAfter(Runnable action, Connection connection) {
+        collector = Thread.currentThread();
+        try {
+            action.run();
+        } finally {
+            collector = null;
+            if (collected.size() > 1) {
+                collected.add(0, connection::beginBatch);
+                collected.add(connection::endBatch);
+            }
+            collected.forEach(this::complete);
+            collected.clear();
         }
     }
 

@@ -5,10 +5,15 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertNull;
 
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.ObjectInputStream;
+import java.io.ObjectOutputStream;
 import java.net.Socket;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -61,6 +66,23 @@ class GetResponseTest {
                 }
             }
         }
+    }
+
+    @Test
+    void theMetadataBehavesLikeAnyOtherMap(Tidelock client) throws IOException, ClassNotFoundException {
+        String path = client.create("/" + "\u00e9".repeat(127), "data"); // the longest path for Message.get
+        Map<String, Object> want = Values.map(client.read("stat", path).get("stat"));
+        var stat = client.get(path).stat();
+        assertEquals(4L, stat.get("dataLength"));
+        assertNull(stat.get("unknown"));
+        var bytes = new ByteArrayOutputStream();
+        new ObjectOutputStream(bytes).writeObject(stat);
+        assertEquals(want, new ObjectInputStream(new ByteArrayInputStream(bytes.toByteArray())).readObject());
+        stat.put("version", "changed");
+        stat.remove("ttl");
+        assertEquals("changed", stat.get("version"));
+        assertNull(stat.get("ttl"));
+        assertEquals(0, client.get(client.create(path + "x", "")).data().length);
     }
 
     @Test
