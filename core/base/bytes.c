@@ -72,11 +72,6 @@ void buf_fini(struct buf *b)
     *b = (struct buf){ 0 };
 }
 
-void buf_clear(struct buf *b)
-{
-    b->len = 0;
-}
-
 void buf_grow(struct buf *b, size_t more)
 {
     size_t cap = b->cap == 0 ? 64 : b->cap;
@@ -115,41 +110,6 @@ void buf_printf(struct buf *b, const char *format, ...)
     }
 }
 
-void buf_put_u32(struct buf *b, uint32_t v)
-{
-    buf_reserve(b, 4);
-    put_u32(b->ptr + b->len, v);
-    b->len += 4;
-}
-
-void buf_put_u64(struct buf *b, uint64_t v)
-{
-    buf_reserve(b, 8);
-    put_u64(b->ptr + b->len, v);
-    b->len += 8;
-}
-
-void buf_put_uint(struct buf *b, uint64_t v)
-{
-    buf_reserve(b, 10);
-    while (v >= 0x80) {
-        b->ptr[b->len++] = (uint8_t) (v | 0x80);
-        v >>= 7;
-    }
-    b->ptr[b->len++] = (uint8_t) v;
-}
-
-void buf_put_bytes(struct buf *b, struct bytes s)
-{
-    if (s.ptr == NULL) {
-        CHECK(s.len == 0);
-        buf_put_uint(b, 0);
-        return;
-    }
-    buf_put_uint(b, (uint64_t) s.len + 1);
-    buf_put(b, s.ptr, s.len);
-}
-
 void buf_set_u32(struct buf *b, size_t at, uint32_t v)
 {
     CHECK(b->len >= 4);
@@ -157,71 +117,20 @@ void buf_set_u32(struct buf *b, size_t at, uint32_t v)
     put_u32(b->ptr + at, v);
 }
 
-/* The next `len` bytes, or NULL and `bad`.  An empty read of an empty reader is fine. */
-static const uint8_t *take(struct reader *r, size_t len)
-{
-    static const uint8_t nothing[1];
-    const uint8_t *at = r->at;
-
-    if (r->bad || len > reader_left(r)) {
-        r->bad = true;
-        return NULL;
-    }
-    if (len == 0) return at == NULL ? nothing : at;
-    r->at += len;
-    return at;
-}
-
-uint32_t read_u32(struct reader *r)
-{
-    const uint8_t *at = take(r, 4);
-
-    return at == NULL ? 0 : get_u32(at);
-}
-
-uint64_t read_u64(struct reader *r)
-{
-    const uint8_t *at = take(r, 8);
-
-    return at == NULL ? 0 : get_u64(at);
-}
-
+/* The position is a local variable, which the compiler can keep in a register. */
 uint64_t read_uint_long(struct reader *r)
 {
+    const uint8_t *at = r->at;
+    const size_t left = reader_left(r), len_max = left < UINT_BYTES_MAX ? left : UINT_BYTES_MAX;
     uint64_t v = 0;
 
-    for (unsigned shift = 0; shift < 64; shift += 7) {
-        uint8_t byte = read_u8(r);
-
-        if (r->bad) return 0;
-        if (shift == 63 && byte > 1) break; /* would not fit in 64 bits */
-        v |= (uint64_t) (byte & 0x7f) << shift;
-        if (byte < 0x80) return v;
+    for (size_t i = 0; i < len_max; i++) {
+        v |= (uint64_t) (at[i] & 0x7f) << (7 * i);
+        if (at[i] >= 0x80) continue;
+        if (i == UINT_BYTES_MAX - 1 && at[i] > 1) break; /* would not fit in 64 bits */
+        r->at = at + i + 1;
+        return v;
     }
     r->bad = true;
     return 0;
-}
-
-struct bytes read_bytes(struct reader *r, size_t len_max)
-{
-    uint64_t len = read_uint(r);
-
-    if (r->bad || len == 0) return (struct bytes){ 0 };
-    if (len - 1 > len_max) {
-        r->bad = true;
-        return (struct bytes){ 0 };
-    }
-    return read_raw(r, (size_t) (len - 1));
-}
-
-struct bytes read_raw(struct reader *r, size_t len)
-{
-    const uint8_t *at = take(r, len);
-
-    return at == NULL ? (struct bytes){ 0 } : bytes_of(at, len);
-}
-
-bool reader_done(const struct reader *r)
-{
-    return !r->bad && r->at == r->end;
 }

@@ -17,6 +17,8 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "core/base/check.h"
+
 /* malloc, calloc and realloc that never return NULL; free with free(). */
 void *mem_alloc(size_t size);
 void *mem_zalloc(size_t size);
@@ -67,9 +69,14 @@ struct buf {
 };
 
 void buf_fini(struct buf *b); /* frees; the buf is empty and usable again */
-void buf_clear(struct buf *b); /* forgets the content, keeps the memory */
 void buf_grow(struct buf *b, size_t more); /* for buf_reserve() */
 void buf_drop(struct buf *b, size_t count); /* removes the first `count` bytes */
+
+/* Forgets the content and keeps the memory. */
+static inline void buf_clear(struct buf *b)
+{
+    b->len = 0;
+}
 
 /* Room for `more` bytes beyond len. */
 static inline void buf_reserve(struct buf *b, size_t more)
@@ -105,10 +112,27 @@ static inline void buf_put_u8(struct buf *b, uint8_t v)
     b->ptr[b->len++] = v;
 }
 
-void buf_put_u32(struct buf *b, uint32_t v); /* fixed, little-endian */
-void buf_put_u64(struct buf *b, uint64_t v); /* fixed, little-endian */
-void buf_put_uint(struct buf *b, uint64_t v); /* 1..10 bytes, LEB128 */
-void buf_put_bytes(struct buf *b, struct bytes s); /* LEB128 of len + 1 (0 = null), content */
+enum { UINT_BYTES_MAX = 10 };
+
+/* LEB128: 1 to UINT_BYTES_MAX bytes. */
+static inline void buf_put_uint(struct buf *b, uint64_t v)
+{
+    buf_reserve(b, UINT_BYTES_MAX);
+    uint8_t *ptr = b->ptr;
+    size_t len = b->len;
+
+    for (; v >= 0x80; v >>= 7) ptr[len++] = (uint8_t) (v | 0x80);
+    ptr[len] = (uint8_t) v;
+    b->len = len + 1;
+}
+
+/* LEB128 of len + 1 (0 = null), then the content. */
+static inline void buf_put_bytes(struct buf *b, struct bytes s)
+{
+    CHECK(s.ptr != NULL || s.len == 0);
+    buf_put_uint(b, s.ptr == NULL ? 0 : (uint64_t) s.len + 1);
+    buf_put(b, s.ptr, s.len);
+}
 
 void buf_set_u32(struct buf *b, size_t at, uint32_t v); /* overwrites 4 bytes at `at` */
 
@@ -154,6 +178,21 @@ static inline uint64_t get_u64_be(const uint8_t *at)
     return __builtin_bswap64(get_u64(at));
 }
 
+/* Fixed width, little-endian. */
+static inline void buf_put_u32(struct buf *b, uint32_t v)
+{
+    buf_reserve(b, 4);
+    put_u32(b->ptr + b->len, v);
+    b->len += 4;
+}
+
+static inline void buf_put_u64(struct buf *b, uint64_t v)
+{
+    buf_reserve(b, 8);
+    put_u64(b->ptr + b->len, v);
+    b->len += 8;
+}
+
 struct reader {
     const uint8_t *at;
     const uint8_t *end;
@@ -177,8 +216,34 @@ static inline uint8_t read_u8(struct reader *r)
     return 0;
 }
 
-uint32_t read_u32(struct reader *r);
-uint64_t read_u64(struct reader *r);
+/* The next `len` bytes, or null bytes and `bad`. An empty read of an empty reader is fine. */
+static inline struct bytes read_raw(struct reader *r, size_t len)
+{
+    const uint8_t *at = r->at;
+
+    if (r->bad || len > (size_t) (r->end - at)) {
+        r->bad = true;
+        return (struct bytes){ 0 };
+    }
+    if (len == 0) return at == NULL ? BYTES_LIT("") : bytes_of(at, 0);
+    r->at = at + len;
+    return bytes_of(at, len);
+}
+
+static inline uint32_t read_u32(struct reader *r)
+{
+    const struct bytes raw = read_raw(r, 4);
+
+    return raw.len == 0 ? 0 : get_u32(raw.ptr);
+}
+
+static inline uint64_t read_u64(struct reader *r)
+{
+    const struct bytes raw = read_raw(r, 8);
+
+    return raw.len == 0 ? 0 : get_u64(raw.ptr);
+}
+
 uint64_t read_uint_long(struct reader *r); /* for read_uint() */
 
 static inline uint64_t read_uint(struct reader *r)
@@ -189,10 +254,19 @@ static inline uint64_t read_uint(struct reader *r)
 
 /* What buf_put_bytes() wrote; borrowed from the reader's bytes.  A length past the end or
  * over `len_max` is bad. */
-struct bytes read_bytes(struct reader *r, size_t len_max);
-struct bytes read_raw(struct reader *r, size_t len);
+static inline struct bytes read_bytes(struct reader *r, size_t len_max)
+{
+    const uint64_t len = read_uint(r);
+
+    if (len == 0) return (struct bytes){ 0 };
+    if (len - 1 > len_max) r->bad = true;
+    return read_raw(r, (size_t) (len - 1));
+}
 
 /* True when nothing was bad and nothing is left over. */
-bool reader_done(const struct reader *r);
+static inline bool reader_done(const struct reader *r)
+{
+    return !r->bad && r->at == r->end;
+}
 
 #endif

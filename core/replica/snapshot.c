@@ -162,7 +162,7 @@ static void send_chunk(struct snapshots *s, uint32_t to, struct snapshot_pull *p
                        .slot = s->slot_open,
                        .number = ++p->number,
                        .sum_before = p->sum };
-    struct bytes key, value;
+    struct bytes key = { 0 }, value;
 
     buf_clear(&s->cells);
     p->ended = f.last = s->store.read(s->store.ctx, buf_bytes(&p->cursor), &s->cells);
