@@ -22,6 +22,12 @@ if(PROJECT_IS_TOP_LEVEL)
   endif()
   # Assertions are ours (CHECK) and stay on; -O2 keeps stack traces readable.
   set(CMAKE_C_FLAGS_RELEASE "-O2 -g")
+  if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64"
+     AND NOT CMAKE_C_FLAGS MATCHES "-m(arch|tune)=")
+    # GCC's generic tuning clears and copies small structs with `rep` instructions, which start
+    # slowly. These flags select vector moves, and add no requirement on the processor.
+    string(APPEND CMAKE_C_FLAGS_RELEASE " -mtune=skylake -mstringop-strategy=libcall")
+  endif()
   add_compile_options(-Wall -Wextra -Wconversion -Wshadow -Wswitch-enum -Wstrict-prototypes)
   if(TIDELOCK_TESTS) # who only installs it may have another compiler
     add_compile_options(-Werror)
