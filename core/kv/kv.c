@@ -204,7 +204,7 @@ struct kv_place {
 
 static struct kv_place place_of(const struct kv_overlay *o, struct bytes key)
 {
-    uint64_t hash = hash_bytes(key, o->view.seed);
+    uint64_t hash = kv_hash(key, o->view.seed);
 
     return (struct kv_place){ key, hash, kv_table_find(&o->table, key, hash) };
 }
@@ -363,7 +363,7 @@ static void move_entry(void *ctx, struct kv_entry *e)
     struct kv_entry *old;
 
     digest_change(to, entry_key(e), value);
-    if (m->rehash) e->hash = hash_bytes(entry_key(e), to->view.seed);
+    if (m->rehash) e->hash = kv_hash(entry_key(e), to->view.seed);
     old = kv_table_find(&to->table, entry_key(e), e->hash);
     seek_note(to, entry_key(e), !e->deleted);
     if (e->deleted && !needs_mark(to, old)) {
@@ -545,7 +545,7 @@ static void check_entries(const struct kv_overlay *o)
     LIST_EACH(at, &o->by_stamp) {
         const struct kv_entry *e = entry_of_stamp(at);
 
-        CHECK(e->hash == hash_bytes(entry_key(e), o->view.seed));
+        CHECK(e->hash == kv_hash(entry_key(e), o->view.seed));
         CHECK(IMPLIES(e->deleted, needs_mark(o, e)));
         CHECK(IMPLIES(o->settled && e->is_new, !is_below(o, entry_key(e)))); /* K4 */
         if (kv_pool_is_large(entry_room(e->key_len, e->value_room))) large++;

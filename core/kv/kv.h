@@ -66,9 +66,18 @@ static inline uint64_t kv_waited_us(const struct kv_view *v)
     return v->far == NULL ? 0 : v->far->waited_us;
 }
 
+/* The hash of a key that a view expects. The kind byte goes into the seed: most keys were just
+ * written as that byte and whole words, and a load that spans two recent stores stalls the
+ * processor. */
+static inline uint64_t kv_hash(struct bytes key, uint64_t seed)
+{
+    if (key.len == 0) return hash_bytes(key, seed);
+    return hash_bytes(bytes_of(key.ptr + 1, key.len - 1), seed + key.ptr[0]);
+}
+
 static inline bool kv_get(struct kv_view *v, struct bytes key, struct bytes *value)
 {
-    return v->get(v, key, hash_bytes(key, v->seed), value);
+    return v->get(v, key, kv_hash(key, v->seed), value);
 }
 
 static inline bool kv_seek(struct kv_view *v, struct bytes prefix, struct bytes from,

@@ -69,6 +69,7 @@ void kv_pool_free(struct kv_pool *p, void *block, size_t room)
 
     ((struct idle *) block)->next = *idle;
     *idle = block;
+    p->has_idle = true;
 }
 
 void kv_pool_pass(struct kv_pool *from, struct kv_pool *to)
@@ -91,7 +92,8 @@ static void free_chunks(struct kv_chunk *c)
 void kv_pool_clear(struct kv_pool *p)
 {
     CHECK(p->large == 0);
-    memset(p->idle, 0, sizeof p->idle);
+    if (p->has_idle) memset(p->idle, 0, sizeof p->idle);
+    p->has_idle = false;
     if (p->chunks == NULL) return;
     free_chunks(p->chunks->next);
     p->chunks->next = NULL;

@@ -27,6 +27,7 @@ struct kv_pool {
     struct kv_chunk *chunks; /* the one in use first */
     uint8_t *next, *end;     /* what is left of that */
     void *idle[KV_POOL_SIZES];
+    bool has_idle; /* false: all lists are empty, as after most transactions */
     size_t large;
 };
 

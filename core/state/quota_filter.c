@@ -1,6 +1,6 @@
 #include "core/state/quota_filter.h"
 
-#include "core/base/hash.h"
+#include "core/kv/kv.h"
 
 static bool is_rare(struct bytes key)
 {
@@ -19,7 +19,7 @@ static void load(struct quota_filter *r, struct rocks *rocks, uint64_t seed)
 
     buf_put_bytes_raw(&at, prefix);
     while (rocks_seek(rocks, prefix, buf_bytes(&at), KV_FORWARD, &next)) {
-        mark(r, hash_bytes(buf_bytes(&next), seed));
+        mark(r, kv_hash(buf_bytes(&next), seed));
         buf_clear(&at);
         buf_put_bytes_raw(&at, buf_bytes(&next));
     }

@@ -328,7 +328,7 @@ static void put_cells(struct buf *cells, uint64_t count, size_t prefix_len, stru
 
 void state_ahead_get(struct state *s, struct buf *cells, struct bytes key)
 {
-    const uint64_t hash = hash_bytes(key, s->config.seed);
+    const uint64_t hash = kv_hash(key, s->config.seed);
     struct bytes value;
 
     if (kv_overlay_changes(&s->dirty, key, hash)) return;
