@@ -111,7 +111,19 @@ void pack_int(struct buf *b, int64_t v);
 void pack_str(struct buf *b, struct bytes s);
 static inline void pack_cstr(struct buf *b, const char *s) /* the length of a literal is known */
 {
-    pack_str(b, bytes_str(s));
+    enum { FIXSTR = 0xa0, FIXSTR_BYTES_MAX = 31 };
+    const size_t len = strlen(s);
+
+    if (len > FIXSTR_BYTES_MAX) {
+        pack_str(b, bytes_of(s, len));
+        return;
+    }
+    buf_reserve(b, 1 + len);
+    uint8_t *at = b->ptr + b->len;
+
+    b->len += 1 + len;
+    at[0] = (uint8_t) (FIXSTR | len);
+    memcpy(at + 1, s, len);
 }
 /* Text for a person, which may show what somebody gave: bytes that are not UTF-8 are spelt out, as
  * `\xff`, since many languages refuse to read a str that holds them. */

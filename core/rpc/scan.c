@@ -99,6 +99,34 @@ static void place_advance(struct rpc_scan *s, const struct header *h)
     while (s->depth > 0 && s->left[s->depth] == 0) s->depth--;
 }
 
+/* The whole length of an integer, a short string, nil or a boolean; 0 for other formats. */
+static size_t scalar_len(uint8_t format)
+{
+    if (format < 0x80 || format >= 0xe0) return 1;
+    if (format >= 0xa0 && format < 0xc0) return 1u + (format & 0x1f);
+    if (format >= 0xcc && format <= 0xd3) return 1u + (1u << (format - 0xcc) % 4);
+    return format == 0xc0 || format == 0xc2 || format == 0xc3;
+}
+
+/* A shortcut for most values: skips scalars that have arrived, fit and end no container. */
+static void scalars_skip(struct rpc_scan *s, struct bytes bytes, size_t size_max)
+{
+    const size_t end = bytes.len < size_max ? bytes.len : size_max;
+    uint64_t left = s->left[s->depth];
+    size_t at = s->at, last = s->last;
+
+    for (; left > 1 && at < end; left--) {
+        const size_t len = scalar_len(bytes.ptr[at]);
+
+        if (len == 0 || len > end - at) break;
+        last = at;
+        at += len;
+    }
+    s->left[s->depth] = left;
+    s->at = at;
+    s->last = last;
+}
+
 void rpc_scan_init(struct rpc_scan *s)
 {
     *s = (struct rpc_scan){ .left = { 1 } };
@@ -110,6 +138,7 @@ enum rpc_scan_verdict rpc_scan(struct rpc_scan *s, struct bytes bytes, size_t si
     struct header h;
 
     while (s->left[0] > 0 || s->depth > 0) {
+        scalars_skip(s, bytes, size_max);
         /* `at` may stand beyond what has come: content is skipped unseen. */
         if (s->at >= bytes.len) return RPC_SCAN_MORE;
 
