@@ -65,7 +65,7 @@ static int read_place(struct machine *m, struct bytes cell)
     if (!reader_done(&r) || node > NODES_MAX || valid > 1 || time_ms > INT64_MAX) {
         return ERR_DAMAGED;
     }
-    m->tally.access_zxid = m->zxid;
+    m->tally.access_zxid = m->tally.internal_zxid = m->zxid;
     m->run.reign.node = (uint32_t)node;
     m->run.valid = valid == 1;
     m->time_ms = (int64_t)time_ms;
@@ -197,7 +197,7 @@ static void apply_ops(struct machine *m, struct tree_context *c, struct bytes op
     struct op op;
 
     while (reader_left(&r) > 0) {
-        CHECK(op_decode(&r, &op) == 0); /* batch_decode() has seen them all */
+        CHECK(op_decode_valid(&r, &op) == 0); /* batch_decode() has seen them all */
         switch (op.kind) {
         case OP_CREATE:
         case OP_SET:

@@ -3,6 +3,7 @@
 #include "core/base/errors.h"
 #include "core/base/limits.h"
 #include "core/session/session.h"
+#include "core/tree/path.h"
 #include "core/tree/tx.h"
 
 enum { REQUEST_VERSION_FIRST = 1, REQUEST_VERSION = 2, REQUEST_VERSION_NAMED = 3 };
@@ -278,7 +279,8 @@ static int read_wants(struct reader *reader, struct request *r, uint32_t *others
         int code = want_next(reader, &w);
 
         if (code != 0) return code;
-        if (!want_is_guard(w.kind)) *others += 1;
+        if (!want_is_guard(w.kind) && (*others)++ == 0) r->first_path = w.path;
+        r->names_reserved |= path_is_reserved(w.kind == WANT_COPY ? w.to : w.path);
     }
     r->wants_count = (uint32_t)count;
     r->wants = bytes_of(first, (size_t)(reader->at - first));

@@ -38,7 +38,7 @@ void legacy_acls_init(struct legacy_acls *l, uint64_t seed);
 /* Forgets all entries and frees their memory. The index remains usable. */
 void legacy_acls_clear(struct legacy_acls *l);
 
-/* Indexes the new records in the state, whose newest transaction is `zxid`. */
+/* Indexes the new records in the state, whose records are as they were after transaction `zxid`. */
 void legacy_acls_refresh(struct legacy_acls *l, struct kv_view *v, uint64_t zxid);
 /* Returns the newest indexed record of the node, or NULL. */
 const struct legacy_acl *legacy_acls_find(const struct legacy_acls *l, struct bytes path,

@@ -63,11 +63,22 @@ static void key_put(struct buf *out, struct bytes parent, struct bytes name)
 /* Some dozen times for every write. */
 void node_key(struct buf *out, struct bytes path)
 {
-    const struct bytes name = path_is_root(path) ? BYTES_LIT("") : path_name(path);
-    const size_t slash = path.len - name.len - 1;
+    const uint8_t *last = memrchr(path.ptr, '/', path.len);
+
+    CHECK(last != NULL);
+    const size_t slash = (size_t) (last - path.ptr);
+    /* A zero replaces the last slash. The root, as a parent, keeps its slash too. */
+    const size_t start = slash == 0 && path.len > 1 ? 2 : 1;
 
     buf_clear(out);
-    key_put(out, bytes_of(path.ptr, slash == 0 && name.len > 0 ? 1 : slash), name);
+    buf_reserve(out, start + path.len);
+    uint8_t *key = out->ptr;
+
+    out->len = start + path.len;
+    key[0] = 'n';
+    key[1] = '/';
+    memcpy(key + start, path.ptr, path.len);
+    key[start + slash] = 0;
 }
 
 void node_children_prefix(struct buf *out, struct bytes parent)

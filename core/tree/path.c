@@ -153,11 +153,6 @@ const char *path_mistake(struct bytes path)
     return "it has a . or .. component";
 }
 
-bool path_is_root(struct bytes path)
-{
-    return path.len == 1 && path.ptr[0] == '/';
-}
-
 /* Where the last part's slash stands. */
 static size_t last_slash(struct bytes path)
 {
@@ -180,18 +175,6 @@ struct bytes path_name(struct bytes path)
     size_t start = last_slash(path) + 1;
 
     return bytes_of(path.ptr + start, path.len - start);
-}
-
-bool path_is_within(struct bytes path, struct bytes top)
-{
-    if (path_is_root(top)) return true;
-    if (!bytes_begin_with(path, top)) return false;
-    return path.len == top.len || path.ptr[top.len] == '/';
-}
-
-bool path_is_reserved(struct bytes path)
-{
-    return path_is_within(path, BYTES_LIT("/tidelock"));
 }
 
 void path_join(struct buf *out, struct bytes parent, struct bytes name)

@@ -17,15 +17,27 @@ const char *path_mistake(struct bytes path);
 /* "/a/b" -> "/a" and "b"; "/a" -> "/" and "a". Not for the root. Borrowed from `path`. */
 struct bytes path_parent(struct bytes path);
 struct bytes path_name(struct bytes path);
-bool path_is_root(struct bytes path);
+
+static inline bool path_is_root(struct bytes path)
+{
+    return path.len == 1 && path.ptr[0] == '/';
+}
 
 /* True when `path` is `top` or lies below it. */
-bool path_is_within(struct bytes path, struct bytes top);
+static inline bool path_is_within(struct bytes path, struct bytes top)
+{
+    if (path_is_root(top)) return true;
+    if (!bytes_begin_with(path, top)) return false;
+    return path.len == top.len || path.ptr[top.len] == '/';
+}
 
 /* The paths below /tidelock are the server's own: recipes and later configuration. Clients may
  * create others there, which mean nothing: a later version may use any such name for its own
  * nodes. */
-bool path_is_reserved(struct bytes path);
+static inline bool path_is_reserved(struct bytes path)
+{
+    return path_is_within(path, BYTES_LIT("/tidelock"));
+}
 
 /* parent + "/" + name into `out` (cleared first), without doubling the root's slash. */
 void path_join(struct buf *out, struct bytes parent, struct bytes name);

@@ -246,14 +246,20 @@ static void apply_delete(struct change *c, const struct op *op)
     kv_delete(c->o, buf_bytes(&c->key), c->context->zxid);
 }
 
+/* Lets those who cache parts of the tree see at a glance that they are still current. */
+static void note_change(struct tree_tally *tally, struct bytes path, uint64_t zxid)
+{
+    if (!path_is_reserved(path) && !path_is_within(path, BYTES_LIT("/zookeeper"))) return;
+    tally->internal_zxid = zxid;
+    if (path_is_within(path, BYTES_LIT(TREE_ACCESS))) tally->access_zxid = zxid;
+}
+
 void tree_apply(struct kv_overlay *o, const struct tree_context *c, const struct op *op)
 {
     uint8_t room[ROOM_BYTES];
     struct change change = change_begin(o, c, room);
 
-    if (c->tally != NULL && path_is_within(op->path, BYTES_LIT(TREE_ACCESS))) {
-        c->tally->access_zxid = c->zxid;
-    }
+    if (c->tally != NULL) note_change(c->tally, op->path, c->zxid);
     CHECK(op_is_of_tree(op->kind)); /* session_apply() and roster_apply() have the others */
     switch (op->kind) {
     case OP_CREATE:

@@ -26,6 +26,7 @@ struct tree_tally {
     /* No part of the state: */
     uint64_t expires_first; /* no node expires before. 0: not known */
     uint64_t access_zxid;   /* nothing below TREE_ACCESS changed since */
+    uint64_t internal_zxid; /* nothing in /tidelock or /zookeeper changed since */
 };
 
 struct deleted_ephemeral {

@@ -32,7 +32,10 @@ static bool find_new_record(struct tx *t, struct bytes path, const struct node *
 /* The index follows the state below the outermost transaction. */
 static void refresh(struct tx *t)
 {
-    legacy_acls_refresh(t->legacy_acls, t->legacy_view, t->zxid - 1);
+    const uint64_t changed = t->tally.internal_zxid;
+
+    legacy_acls_refresh(t->legacy_acls, t->legacy_view,
+                        changed < t->zxid ? changed : t->zxid - 1);
 }
 
 static void drop_record(struct tx *t, struct bytes path, const struct node *n)

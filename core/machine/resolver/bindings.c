@@ -212,8 +212,7 @@ void bindings_follow(struct resolver *r, struct bytes ops)
     struct reader reader = reader_of(ops);
     struct op op;
 
-    /* The search is cheaper than decoding, and almost every transaction ends here. */
-    if (ops.len == 0 || memmem(ops.ptr, ops.len, reserved.ptr, reserved.len) == NULL) return;
+    if (r->tally.internal_zxid != r->zxid) return; /* almost every transaction ends here */
     while (reader_left(&reader) > 0 && op_decode(&reader, &op) == 0) {
         const bool writes = op.kind == OP_CREATE || op.kind == OP_SET || op.kind == OP_DELETE;
 

@@ -89,23 +89,11 @@ static int deploy(struct resolver *r, const struct request *q, struct deployment
     return code;
 }
 
-static bool names_reserved_path(const struct request *q)
-{
-    struct reader wants = reader_of(q->wants);
-    struct want w;
-
-    while (reader_left(&wants) > 0 && want_next(&wants, &w) == 0) {
-        if (path_is_reserved(w.kind == WANT_COPY ? w.to : w.path)) return true;
-    }
-    return false;
-}
-
 bool deployment_finish(struct resolver *r, const struct asker *a, const struct request *q)
 {
     struct deployment d = { 0 };
 
-    if (r->scripts == NULL || r->scripts->check == NULL || !names_reserved_path(q))
-        return true;
+    if (r->scripts == NULL || r->scripts->check == NULL || !q->names_reserved) return true;
     const struct tx_unasked unasked = tx_unasked_begin(&r->tx);
     const int code = deploy(r, q, &d);
 

@@ -155,17 +155,6 @@ uint64_t resolver_fuel(const struct resolver *r)
     return r->fuel + r->work * ENDING_FUEL;
 }
 
-static struct bytes first_path(const struct request *q)
-{
-    struct reader wants = reader_of(q->wants);
-    struct want w;
-
-    while (reader_left(&wants) > 0 && want_next(&wants, &w) == 0) {
-        if (!want_is_guard(w.kind)) return w.path;
-    }
-    return (struct bytes){ 0 };
-}
-
 struct guarded_work request_work(const struct asker *a, const struct request *q, const char *stage)
 {
     const bool is_call = q->kind == REQUEST_CALL;
@@ -174,7 +163,7 @@ struct guarded_work request_work(const struct asker *a, const struct request *q,
                           .recipe = q->recipe,
                           .operation = q->function,
                           .content = is_call ? q->args : q->wants,
-                          .path = first_path(q),
+                          .path = q->first_path,
                           .session = a->session,
                           .seq = a->seq,
                           .by = a->by };

@@ -53,7 +53,7 @@ static void put_part(struct resolver *r, const struct want *w, const struct done
     if (part.kind == WANT_CREATE) part.path = stat_of;
     if (stat_of.ptr != NULL) {
         /* It was just written or checked, by a right of its own. */
-        part.has_stat = node_read(&r->tx.over.view, stat_of, &n);
+        part.has_stat = node_find(&r->tx.over.view, stat_of, &n);
         CHECK(part.has_stat || reads);
         if (part.has_stat) part.stat = node_stat(&n);
         if (part.has_stat && w->kind == WANT_GET) part.data = n.data;

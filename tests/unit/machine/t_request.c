@@ -149,6 +149,26 @@ static void a_request_of_the_first_version_is_read(void)
     IS(request_decode(buf_bytes(&encoded), &got), 0);
 }
 
+static void decoding_finds_the_first_path_and_reserved_targets(void)
+{
+    struct request r = guarded_call();
+
+    IS(round_trip(&r), 0);
+    OK(got.first_path.ptr == NULL);
+    put_want((struct want){ .kind = WANT_TOUCH, .path = BYTES_LIT("/tidelocks") });
+    put_want((struct want){
+        .kind = WANT_COPY, .path = BYTES_LIT("/tidelock/a"), .to = BYTES_LIT("/b") });
+    r = (struct request){ .kind = REQUEST_WRITE, .wants_count = 3, .wants = buf_bytes(&wants) };
+    IS(round_trip(&r), 0);
+    OK(bytes_equal(got.first_path, BYTES_LIT("/tidelocks")));
+    OK(!got.names_reserved);
+    put_want((struct want){
+        .kind = WANT_COPY, .path = BYTES_LIT("/b"), .to = BYTES_LIT("/tidelock/a") });
+    r = (struct request){ .kind = REQUEST_WRITE, .wants_count = 4, .wants = buf_bytes(&wants) };
+    IS(round_trip(&r), 0);
+    OK(got.names_reserved);
+}
+
 static void a_call_and_its_guards_come_back(void)
 {
     struct request r = guarded_call();
@@ -379,6 +399,7 @@ int main(void)
     TEST(every_want_comes_back_as_it_was);
     TEST(wants_of_the_second_version_come_back);
     TEST(a_request_of_the_first_version_is_read);
+    TEST(decoding_finds_the_first_path_and_reserved_targets);
     TEST(a_call_and_its_guards_come_back);
     TEST(a_session_opens_with_a_whole_secret_only);
     TEST(what_a_session_writes_needs_a_seq);
