@@ -113,8 +113,14 @@ struct slow_request {
     uint8_t about[JOB_ABOUT_BYTES];
 };
 
+struct slow_slots {
+    struct slow_request at[SLOW_LOG_SLOTS];
+    /* At `floor_ms`, every slot took at least `floor_us`. Under load this spares most searches. */
+    uint64_t floor_us, floor_ms;
+};
+
 struct slow_log {
-    struct slow_request others[SLOW_LOG_SLOTS], calls[SLOW_LOG_SLOTS];
+    struct slow_slots others, calls;
 };
 
 /* --- owned by user_load.h --- */

@@ -12,15 +12,18 @@ static bool is_old(const struct slow_request *r, uint64_t now_ms)
 }
 
 /* NULL: all places are taken by slower ones. */
-static struct slow_request *place_for(struct slow_request *places, uint64_t took_us,
+static struct slow_request *place_for(struct slow_slots *slots, uint64_t took_us,
                                       uint64_t now_ms)
 {
-    struct slow_request *fastest = &places[0];
+    struct slow_request *places = slots->at, *fastest = &places[0];
 
+    if (now_ms == slots->floor_ms && took_us <= slots->floor_us) return NULL;
     for (size_t i = 0; i < SLOW_LOG_SLOTS; i++) {
         if (is_old(&places[i], now_ms)) return &places[i];
         if (places[i].took_us < fastest->took_us) fastest = &places[i];
     }
+    slots->floor_us = fastest->took_us;
+    slots->floor_ms = now_ms;
     return fastest->took_us < took_us ? fastest : NULL;
 }
 
@@ -32,7 +35,7 @@ void slow_log_note(struct slow_log *s, const struct job *j)
 
     if (took_us < SLOW_LOG_THRESHOLD_US) return;
     struct slow_request *r =
-        place_for(j->class == JOB_CALL ? s->calls : s->others, took_us, now_ms);
+        place_for(j->class == JOB_CALL ? &s->calls : &s->others, took_us, now_ms);
     if (r == NULL) return;
     *r = (struct slow_request){
         .ended_ms = now_ms,
@@ -63,6 +66,6 @@ static void each(const struct slow_request *places, uint64_t now_ms, slow_log_fn
 
 void slow_log_each(const struct slow_log *s, uint64_t now_ms, slow_log_fn fn, void *ctx)
 {
-    each(s->others, now_ms, fn, ctx, false);
-    each(s->calls, now_ms, fn, ctx, true);
+    each(s->others.at, now_ms, fn, ctx, false);
+    each(s->calls.at, now_ms, fn, ctx, true);
 }

@@ -193,6 +193,7 @@ bool zk_wants_send(struct job *j, const struct zk_write_ops *ops)
     const uint32_t wants_max = zk_is_fenced(j->conn) ? REQUEST_WANTS_MAX : MULTI_OPS_MAX;
     struct buf all = { 0 };
 
+    buf_reserve(&all, ENVELOPE_BYTES_MAX + ops->wants.len); /* mostly the only allocation */
     j->guards = put_guards(&all, j->conn, ops);
     buf_put_bytes_raw(&all, buf_bytes(&ops->wants));
     struct request r = { .kind = REQUEST_WRITE,
@@ -232,6 +233,7 @@ void zk_write_ask(struct job *j, int32_t type, struct bytes body)
         zk_refuse_ask(j, JUTE_BAD_BYTES);
         return;
     }
+    buf_reserve(&ops.wants, body.len + UINT_BYTES_MAX); /* mostly the only allocation */
     int error = zk_want_take(j->conn, &ask, &ops);
 
     j->method = (uint32_t) type;
