@@ -10,7 +10,8 @@ import time
 from dataclasses import dataclass
 from typing import Any, Callable, Tuple
 
-READ_BYTES = 8192
+READ_BYTES = 8192  # at a time on a limited link, which delivers them together
+UNLIMITED_READ_BYTES = 1 << 18
 
 
 @dataclass
@@ -57,8 +58,9 @@ class SlowRelay:
               is_counted: bool) -> None:
         free = 0.0
         while True:
+            is_limited = self._shape.bytes_per_second != float("inf")
             try:
-                data = source.recv(READ_BYTES)
+                data = source.recv(READ_BYTES if is_limited else UNLIMITED_READ_BYTES)
             except OSError:
                 data = b""
             with self._lock:

@@ -69,6 +69,7 @@ class System:
         self.dir = tempfile.mkdtemp(prefix="bench-%s-" % self.name, dir=folder)
         self.ports = [wire.free_port() for _ in range(self.ports_each * SERVERS)]
         self.processes = [None] * SERVERS
+        self.detours = {}  # (server, kind) -> the address that the other servers dial instead
         atexit.register(self.stop)
 
     ports_each = 2
@@ -78,6 +79,10 @@ class System:
 
     def address(self, server):
         return "127.0.0.1:%d" % self.port(server)
+
+    def dialed(self, server, kind=1):
+        """The address at which the other servers reach that port."""
+        return self.detours.get((server, kind), "127.0.0.1:%d" % self.port(server, kind))
 
     @property
     def addresses(self):
@@ -149,11 +154,11 @@ class Tidelock(System):
     name = "tidelock"
 
     def command(self, server):
-        members = ",".join("%d=127.0.0.1:%d" % (i + 1, self.port(i, 1))
-                           for i in range(SERVERS))
+        members = ",".join("%d=%s" % (i + 1, self.dialed(i)) for i in range(SERVERS))
         return [wire.TIDELOCKD, "--id", str(server + 1), "--cluster", "bench", "--data",
                 os.path.join(self.folder(server), "data"), "--client", self.address(server),
-                "--peer", "127.0.0.1:%d" % self.port(server, 1), "--members", members]
+                "--peer", "127.0.0.1:%d" % self.port(server, 1), "--members", members,
+                "--advertise-peer", self.dialed(server)]
 
     def leads(self, server):
         with wire.Connection(self.address(server), timeout=2) as c:
@@ -194,8 +199,10 @@ class ZooKeeper(System):
                   "clientPort=%d" % self.port(server),
                   "clientPortAddress=127.0.0.1", "admin.enableServer=false",
                   "4lw.commands.whitelist=srvr", "maxClientCnxns=0"]
-        config += ["server.%d=127.0.0.1:%d:%d" % (i + 1, self.port(i, 1), self.port(i, 2))
-                   for i in range(SERVERS)]
+        config += ["server.%d=%s:%s" % (i + 1, self.dialed(i), self.dialed(i, 2).split(":")[1])
+                   for i in range(SERVERS) if i != server]
+        config += ["server.%d=127.0.0.1:%d:%d" % (server + 1, self.port(server, 1),
+                                                  self.port(server, 2))]
         os.makedirs(os.path.join(self.folder(server), "data"), exist_ok=True)
         with open(os.path.join(self.folder(server), "data/myid"), "w") as file:
             file.write("%d\n" % (server + 1))
@@ -231,15 +238,14 @@ class Etcd(System):
         return done.stdout.splitlines()[0].replace("Version: ", "")
 
     def command(self, server):
-        peers = ",".join("e%d=http://127.0.0.1:%d" % (i + 1, self.port(i, 1))
-                         for i in range(SERVERS))
+        peers = ",".join("e%d=http://%s" % (i + 1, self.dialed(i)) for i in range(SERVERS))
         client = "http://" + self.address(server)
         peer = "http://127.0.0.1:%d" % self.port(server, 1)
         return [self.program(), "--name", "e%d" % (server + 1), "--data-dir",
                 os.path.join(self.folder(server), "data"), "--initial-cluster", peers,
                 "--initial-cluster-state", "new", "--listen-client-urls", client,
                 "--advertise-client-urls", client, "--listen-peer-urls", peer,
-                "--initial-advertise-peer-urls", peer,
+                "--initial-advertise-peer-urls", "http://" + self.dialed(server),
                 # Its default of 2 GiB ends in an alarm that only a person can lift.
                 "--quota-backend-bytes", "8589934592", "--logger", "zap", "--log-outputs",
                 os.path.join(self.folder(server), "log")]
