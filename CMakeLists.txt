@@ -148,12 +148,14 @@ add_custom_command(
   DEPENDS ${recipes} recipes/embed.sh VERBATIM)
 target_sources(tl_lua PRIVATE ${CMAKE_BINARY_DIR}/recipes_shipped.c)
 # ... and what their tests are written with.
+set(trial_library trial exploration checks signatures generated) # in the order of loading
+list(TRANSFORM trial_library REPLACE ".+" "lua/trial/\\0.lua")
 add_custom_command(
   OUTPUT ${CMAKE_BINARY_DIR}/trial_shipped.c
   COMMAND sh ${CMAKE_SOURCE_DIR}/recipes/embed.sh ${CMAKE_BINARY_DIR}/trial_shipped.c
-          TRIAL_SHIPPED lua/trial/trial.lua
+          TRIAL_SHIPPED ${trial_library}
   WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}
-  DEPENDS lua/trial/trial.lua recipes/embed.sh VERBATIM)
+  DEPENDS ${trial_library} recipes/embed.sh VERBATIM)
 target_sources(tl_trial PRIVATE ${CMAKE_BINARY_DIR}/trial_shipped.c)
 
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)

@@ -27,6 +27,7 @@ int command_config_watch(const struct options *o);
 int command_recipe_put(const struct options *o);
 int command_recipe_list(const struct options *o);
 int command_recipe_show(const struct options *o);
+int command_recipe_explore(const struct options *o);
 int command_recipe_test(const struct options *o);
 int command_recipe_new(const struct options *o);
 int command_recipe_check(const struct options *o);

@@ -99,6 +99,11 @@ static const struct command commands[] = {
     { TOPIC_RECIPES, "recipe test", "FILE|DIR [TESTS]",
       "run a recipe's tests in memory, without a server", RECIPE_TEST_HELP, FLAG_BIT(SEED) |
       FLAG_BIT(ONLY), 1, 2, false, command_recipe_test },
+    { TOPIC_RECIPES, "recipe explore", "FILE|DIR [TESTS]",
+      "search a recipe's interleavings for concurrency bugs", RECIPE_EXPLORE_HELP,
+      FLAG_BIT(STEPS) | FLAG_BIT(SEEDS) | FLAG_BIT(SEARCH_SECONDS) | FLAG_BIT(FROM) |
+      FLAG_BIT(COVERAGE) | FLAG_BIT(SEED) | FLAG_BIT(ONLY) | FLAG_BIT(PROGRESS), 1, 2, false,
+      command_recipe_explore },
     { TOPIC_RECIPES, "recipe history", "NAME", "list the stored versions",
       RECIPE_HISTORY_HELP, 0, 1, 1, false, command_recipe_history },
     { TOPIC_RECIPES, "recipe rollback", "NAME|DIR [ZXID]",

@@ -123,6 +123,15 @@
       "read from the connected server without a quorum; the data may be stale")             \
     X(SEED, "seed", "N", NUMBER, 0, UINT32_MAX, "random seed for the tests (default 1)")    \
     X(ONLY, "only", "NAME", TEXT, 0, 0, "run only the test with this name")                 \
+    X(STEPS, "depth", "N", NUMBER, 0, 64,                                                   \
+      "run all interleavings of up to N steps (default: the first 50000)")                  \
+    X(SEEDS, "seeds", "N", NUMBER, 0, 1000000000,                                           \
+      "number of longer, random interleavings (default 2000)")                              \
+    X(SEARCH_SECONDS, "seconds", "S", NUMBER, 1, 86400,                                     \
+      "search for S seconds in each exploration")                                           \
+    X(FROM, "from", "FILE|DIR", TEXT, 0, 0,                                                 \
+      "start with this old version, and make the upgrade a step")                           \
+    X(COVERAGE, "coverage", NULL, SWITCH, 0, 0, "print the source lines that never ran")    \
     X(CONTAINER, "container", NULL, SWITCH, 0, 0,                                           \
       "delete the node when its last child is deleted")                                     \
     X(TTL, "ttl", "MS", NUMBER, 1, TTL_MS_MAX,                                              \

@@ -61,6 +61,18 @@
     "cluster and controls its sessions, time and leader changes. The output is TAP. With\n" \
     "DIR, runs all tests in the directory, with all of its recipes loaded."
 
+#define RECIPE_EXPLORE_HELP                                                                 \
+    "Runs calls, cancellations, timeouts, session ends, leader changes and the passage of\n" \
+    "time in every order, and then in longer random orders, on an in-memory cluster. Finds\n" \
+    "lost wake-ups, script errors, leftover nodes, endless work and violated invariants.\n" \
+    "Prints the shortest failing sequence as a test to paste, and the line coverage.\n"     \
+    "\n"                                                                                    \
+    "The steps come from the explore() blocks in TESTS, which defaults to NAME_test.lua next\n" \
+    "to NAME.lua. If there are none, they are generated from the recipe's functions. With\n" \
+    "DIR, explores each recipe in the directory, with all of its recipes loaded.\n"         \
+    "\n"                                                                                    \
+    "Exits with 1 if it finds a failure, and with 2 if an exploration is invalid."
+
 #define RECIPE_PROFILE_HELP                                                                 \
     "Runs the function against the current tree without writing anything. For each source\n" \
     "line, prints how often it ran and the fuel and time that it used, including the\n"     \

@@ -34,6 +34,9 @@ int recipe_store(const struct options *o, struct remote *remote, const char *pat
 int recipe_own_check(const struct options *o, const char *file, struct bytes name,
                      struct bytes source);
 
+/* recipes/lock.lua has its tests in recipes/lock_test.lua. False: the name is too long. */
+bool recipe_tests_name(const char *file, char *out, size_t size);
+
 /* Runs the tests beside `file`, if there are any. Returns 0, or the exit status, and what
  * failed was told. */
 int recipe_own_tests(const struct options *o, const char *file, struct bytes name,

@@ -14,8 +14,7 @@
 #include "core/base/limits.h"
 #include "lua/trial/tests.h"
 
-/* recipes/lock.lua has its tests in recipes/lock_test.lua. False: the name is too long. */
-static bool name_beside(const char *file, char *out, size_t size)
+bool recipe_tests_name(const char *file, char *out, size_t size)
 {
     const size_t len = strlen(file);
     const bool is_lua = len > 4 && strcmp(file + len - 4, ".lua") == 0;
@@ -32,7 +31,7 @@ static int name_tests(const struct options *o, char *out, size_t size)
     if (o->words_count > 1) {
         written = snprintf(out, size, "%s", o->words[1]);
         if (written > 0 && (size_t) written < size) return 0;
-    } else if (name_beside(o->words[0], out, size)) {
+    } else if (recipe_tests_name(o->words[0], out, size)) {
         return 0;
     }
     return report_usage(o->command, "the file name is too long");
@@ -95,7 +94,7 @@ int recipe_own_tests(const struct options *o, const char *file, struct bytes nam
     char tests_name[4096];
     int status;
 
-    if (strcmp(file, "-") == 0 || !name_beside(file, tests_name, sizeof tests_name)) return 0;
+    if (strcmp(file, "-") == 0 || !recipe_tests_name(file, tests_name, sizeof tests_name)) return 0;
     if (access(tests_name, R_OK) != 0) return 0;
     status = input_read(o, tests_name, &tests);
     what.tests_name = bytes_str(tests_name);

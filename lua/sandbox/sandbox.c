@@ -16,6 +16,8 @@ static int line_of(lua_State *L);
 
 static char the_end; /* its address is the error value that no pcall keeps */
 
+static _Thread_local struct line_observer *observer;
+
 /* Full fuel while the state is set up: what we do there is bounded by us. */
 static const uint64_t FUEL_UNBOUNDED = UINT64_MAX;
 
@@ -126,6 +128,8 @@ static void hook(lua_State *L, lua_Debug *activation)
         sandbox_profile_end(s);
         lua_sethook(L, hook, LUA_MASKCOUNT, SANDBOX_HOOK_COUNT);
     }
+    if (activation->event == LUA_HOOKLINE && observer != NULL)
+        observer->line(observer, L, activation);
     if (!counts) return;
     if (s->over == SANDBOX_WITHIN && cpu_spent(s)) end_run(L, SANDBOX_TIME);
     sandbox_charge(L, SANDBOX_HOOK_FUEL);
@@ -164,7 +168,13 @@ void sandbox_refill(struct sandbox *s)
     s->cpu_first_ns = 0;
     s->over_line = 0;
     s->profile = NULL;
-    lua_sethook(s->lua, hook, LUA_MASKCOUNT, SANDBOX_HOOK_COUNT);
+    lua_sethook(s->lua, hook, LUA_MASKCOUNT | (observer != NULL ? LUA_MASKLINE : 0),
+                SANDBOX_HOOK_COUNT);
+}
+
+void sandbox_observe_lines(struct line_observer *o)
+{
+    observer = o;
 }
 
 void sandbox_profile(struct sandbox *s, struct profile *profile)

@@ -78,6 +78,13 @@ void sandbox_restore(struct sandbox *s);
 /* Gives a full budget; before each run. */
 void sandbox_refill(struct sandbox *s);
 
+/* Reports each line that this thread executes in runs that begin from now on, for coverage. NULL
+ * ends it. `activation` has only its current line. */
+struct line_observer {
+    void (*line)(struct line_observer *o, lua_State *L, lua_Debug *activation);
+};
+void sandbox_observe_lines(struct line_observer *o);
+
 /* Less fuel for this run; 0: no less. */
 void sandbox_limit(struct sandbox *s, uint64_t fuel_max);
 

@@ -12,7 +12,7 @@ struct trial_bindings {
     struct buf *said; /* lines of the test at hand */
     struct trial *trial;
     struct host_beside beside; /* the recipes of the directory that are not in the tree */
-    struct buf args, wants, name, next, message;
+    struct buf args, wants, name, next;
 };
 
 /* Pushes the table of functions; `b` must outlive the state. */

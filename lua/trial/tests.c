@@ -1,34 +1,17 @@
 #include "lua/trial/tests.h"
 
 #include <inttypes.h>
-#include <lauxlib.h>
 #include <stdio.h>
 
-#include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/base/limits.h"
-#include "lua/sandbox/fault.h"
-#include "lua/sandbox/sandbox.h"
-#include "lua/host/shipped.h"
-#include "lua/trial/bindings.h"
-
-#define TESTS "tidelock.tests" /* the registry's name for what trial.lua returns */
-
-enum {
-    MEMORY_MAX = 256 << 20,
-    FUEL_MAX = 500000000, /* of one test: a few seconds; what recipes spend is not counted */
-    SESSION_NONE = 0,
-};
+#include "lua/trial/test_file.h"
 
 /* One file of tests on its way through the protected functions. */
 struct running {
-    const struct trial_tests *tests;
+    struct test_file file;
     struct trial_report *report;
-    struct sandbox sandbox;
-    struct trial_bindings bindings;
-    struct trial trial;
     lua_Integer at; /* the test at hand */
-    struct buf name, said;
+    struct buf name;
 };
 
 /* --- report --- */
@@ -72,45 +55,6 @@ static void put_outcome(struct trial_report *report, bool good, struct bytes nam
 
 /* --- inside the sandbox --- */
 
-/* Leaves what trial.lua returns, made with the functions of bindings.c, in the registry. */
-static void load_world(lua_State *L, struct running *r)
-{
-    const struct recipe_shipped *world = &TRIAL_SHIPPED[0];
-
-    sandbox_push_compiled(L, world->name, bytes_of(world->source, world->len));
-    sandbox_push_environment(L);
-    lua_setupvalue(L, -2, 1);
-    trial_bindings_push(L, &r->bindings);
-    lua_call(L, 1, 1);
-    lua_setfield(L, LUA_REGISTRYINDEX, TESTS);
-}
-
-static void push_of_world(lua_State *L, const char *name)
-{
-    lua_getfield(L, LUA_REGISTRYINDEX, TESTS);
-    lua_getfield(L, -1, name);
-    lua_remove(L, -2);
-}
-
-static int load(lua_State *L)
-{
-    struct running *r = lua_touserdata(L, 1);
-    char name[80];
-
-    load_world(L, r);
-    snprintf(name, sizeof name, "%.*s", (int) r->tests->tests_name.len,
-             (const char *) r->tests->tests_name.ptr);
-    sandbox_push_compiled(L, name, r->tests->tests);
-    sandbox_push_environment(L);
-    push_of_world(L, "test");
-    lua_setfield(L, -2, "test");
-    push_of_world(L, "print");
-    lua_setfield(L, -2, "print");
-    lua_setupvalue(L, -2, 1);
-    lua_call(L, 0, 0);
-    return 0;
-}
-
 /* The name of the test at hand; empty: there is none. */
 static int find(lua_State *L)
 {
@@ -118,7 +62,7 @@ static int find(lua_State *L)
     size_t len = 0;
     const char *name;
 
-    push_of_world(L, "name");
+    test_file_push(L, "name");
     lua_pushinteger(L, r->at);
     lua_call(L, 1, 1);
     buf_clear(&r->name);
@@ -131,133 +75,49 @@ static int run(lua_State *L)
 {
     const struct running *r = lua_touserdata(L, 1);
 
-    push_of_world(L, "run");
+    test_file_push(L, "run");
     lua_pushinteger(L, r->at);
-    lua_pushinteger(L, (lua_Integer) r->tests->seed);
+    lua_pushinteger(L, (lua_Integer) r->file.tests->seed);
     lua_call(L, 2, 0);
     return 0;
 }
 
-static int describe(lua_State *L)
-{
-    struct running *r = lua_touserdata(L, 1);
-    size_t len;
-    const char *text;
-
-    fault_push_text(L, 2);
-    text = lua_tolstring(L, -1, &len);
-    buf_clear(&r->bindings.message);
-    buf_put(&r->bindings.message, text, len);
-    return 0;
-}
-
-/* Calls `function`; false: the message says why it failed. */
-static bool protect(struct running *r, lua_CFunction function)
-{
-    struct buf *message = &r->bindings.message;
-
-    buf_clear(message);
-    if (r->sandbox.over == SANDBOX_WITHIN) {
-        sandbox_refill(&r->sandbox);
-        if (sandbox_call(&r->sandbox, function, r) == LUA_OK) return true;
-        if (r->sandbox.over == SANDBOX_WITHIN) {
-            sandbox_refill(&r->sandbox);
-            if (sandbox_call(&r->sandbox, describe, r) == LUA_OK) return false;
-        }
-        lua_settop(r->sandbox.lua, 0);
-    }
-    buf_clear(message);
-    put(message, BYTES_LIT("the tests exceeded their budget of "));
-    if (r->sandbox.over != SANDBOX_WITHIN) sandbox_describe_over(&r->sandbox, message);
-    return false;
-}
-
 /* --- one test --- */
-
-/* As any client stores it; false: the message says why it does not load. */
-static bool put_one(struct running *r, struct bytes name, struct bytes source)
-{
-    struct trial_bindings *b = &r->bindings;
-    struct request q = { .kind = REQUEST_WRITE, .single = true, .wants_count = 1 };
-    struct result result;
-    struct want w = { .kind = WANT_CREATE, .data = source, .flags = TX_PARENTS };
-
-    buf_clear(&b->name);
-    put(&b->name, BYTES_LIT(SCRIPT_DIRECTORY "/"));
-    put(&b->name, name);
-    w.path = buf_bytes(&b->name);
-    buf_clear(&b->wants);
-    want_encode(&b->wants, &w);
-    q.wants = buf_bytes(&b->wants);
-    CHECK(trial_answer(&r->trial, trial_send(&r->trial, SESSION_NONE, &q), &result));
-    buf_clear(&b->message);
-    put(&b->message, result.message);
-    return result.code == 0;
-}
-
-static bool put_recipes(struct running *r)
-{
-    const struct trial_tests *t = r->tests;
-
-    for (size_t i = 0; i < t->others_count; i++) {
-        if (!put_one(r, t->others[i].name, t->others[i].source)) return false;
-    }
-    return t->others != NULL || put_one(r, t->recipe_name, t->recipe);
-}
 
 static void run_one(struct running *r)
 {
+    struct test_file *f = &r->file;
     bool good;
 
-    buf_clear(&r->said);
-    trial_init(&r->trial);
-    host_look_beside(r->trial.host, r->tests->beside);
-    good = put_recipes(r) && protect(r, run);
-    if (r->trial.endless.len > 0) {
+    buf_clear(&f->said);
+    test_file_new_trial(f, trial_init);
+    good = test_file_put_recipes(f) && test_file_call(f, run, r);
+    if (f->trial.endless.len > 0) {
         good = false;
-        buf_clear(&r->bindings.message);
-        put(&r->bindings.message, buf_bytes(&r->trial.endless));
+        buf_clear(&f->message);
+        put(&f->message, buf_bytes(&f->trial.endless));
     }
-    trial_fini(&r->trial);
-    if (r->said.len > 0) put_comment(&r->report->text, bytes_of(r->said.ptr, r->said.len - 1));
-    put_outcome(r->report, good, buf_bytes(&r->name), buf_bytes(&r->bindings.message));
+    if (f->said.len > 0) put_comment(&r->report->text, bytes_of(f->said.ptr, f->said.len - 1));
+    put_outcome(r->report, good, buf_bytes(&r->name), buf_bytes(&f->message));
 }
 
 static void run_all(struct running *r)
 {
-    const struct bytes only = r->tests->only;
+    const struct bytes only = r->file.tests->only;
 
-    for (r->at = 1; r->sandbox.over == SANDBOX_WITHIN; r->at++) {
-        if (!protect(r, find) || r->name.len == 0) return;
+    for (r->at = 1; r->file.sandbox.over == SANDBOX_WITHIN; r->at++) {
+        if (!test_file_call(&r->file, find, r) || r->name.len == 0) return;
         if (only.ptr == NULL || bytes_equal(only, buf_bytes(&r->name))) run_one(r);
     }
 }
 
-static void running_fini(struct running *r)
-{
-    sandbox_close(&r->sandbox);
-    buf_fini(&r->bindings.args);
-    buf_fini(&r->bindings.wants);
-    buf_fini(&r->bindings.name);
-    buf_fini(&r->bindings.next);
-    buf_fini(&r->bindings.message);
-    buf_fini(&r->name);
-    buf_fini(&r->said);
-}
-
 int trial_tests_run(const struct trial_tests *tests, struct trial_report *report)
 {
-    const struct sandbox_budget budget = { .memory_max = MEMORY_MAX,
-                                           .fuel_max = FUEL_MAX };
-    struct running r = { .tests = tests, .report = report };
+    struct running r = { .report = report };
     int code = 0;
 
-    r.bindings.trial = &r.trial;
-    r.bindings.said = &r.said;
-    r.bindings.beside = tests->beside;
-    CHECK(sandbox_open(&r.sandbox, budget) == 0);
-    if (!protect(&r, load)) {
-        put_outcome(report, false, tests->tests_name, buf_bytes(&r.bindings.message));
+    if (!test_file_open(&r.file, tests)) {
+        put_outcome(report, false, tests->tests_name, buf_bytes(&r.file.message));
         code = ERR_SCRIPT_FAILED;
     } else {
         run_all(&r);
@@ -267,6 +127,7 @@ int trial_tests_run(const struct trial_tests *tests, struct trial_report *report
         put_number(&report->text, report->run);
         put(&report->text, BYTES_LIT("\n"));
     }
-    running_fini(&r);
+    test_file_close(&r.file);
+    buf_fini(&r.name);
     return code;
 }

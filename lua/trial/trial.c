@@ -3,9 +3,12 @@
 #include "core/base/check.h"
 #include "core/base/limits.h"
 #include "core/machine/batch.h"
+#include "core/machine/resolver/wait_probe.h"
+#include "core/session/session.h"
 
 enum {
     STEP_MS = 50,
+    EXPIRY_STEP_MS = 250, /* of a frozen trial, while a session is about to expire */
     /* Work counts as endless when one request or step of time leads to either of these. Both are
      * several times what a job over 100,000 nodes needs. */
     SETTLE_ROUNDS_MAX = 3000,
@@ -144,34 +147,114 @@ static void reign_begin(struct trial *t)
     buf_fini(&batch);
 }
 
-void trial_init(struct trial *t)
+static void open_resolver(struct trial *t, struct scripts *scripts)
+{
+    t->resolver =
+        resolver_new(&(struct resolver_config){ .scripts = scripts, .seed = 1 }, &t->machine);
+    queries_init(&t->queries, scripts, &t->machine, 1);
+}
+
+static void close_resolver(struct trial *t)
+{
+    queries_fini(&t->queries);
+    resolver_free(t->resolver);
+}
+
+static void forget_requests(struct trial *t)
+{
+    for (size_t i = 0; i < calls_count(t); i++) {
+        buf_fini(&call_at(t, i)->request);
+        buf_fini(&call_at(t, i)->answer);
+    }
+    buf_clear(&t->endless);
+    buf_clear(&t->calls);
+    buf_clear(&t->sessions);
+}
+
+static void init_at(struct trial *t, uint64_t zxid)
 {
     *t = (struct trial){ .now = { 1000, 1700000000000 } };
     kv_overlay_init(&t->store, NULL, 1);
     format_version_preset(&t->store, LEVEL_NEWEST);
     CHECK(machine_init(&t->machine, &t->store) == 0);
+    t->machine.zxid = zxid;
     t->host = host_new((struct sandbox_budget){ .memory_max = SCRIPT_MEMORY_MAX,
                                                 .fuel_max = SCRIPT_FUEL_MAX });
-    t->resolver = resolver_new(
-        &(struct resolver_config){ .scripts = host_scripts(t->host), .seed = 1 }, &t->machine);
-    queries_init(&t->queries, host_scripts(t->host), &t->machine, 1);
+    host_check_outcomes(t->host);
+    open_resolver(t, host_scripts(t->host));
     reign_begin(t);
+}
+
+void trial_init(struct trial *t)
+{
+    init_at(t, 0);
+}
+
+void trial_init_high(struct trial *t)
+{
+    init_at(t, TRIAL_ZXID_HIGH);
 }
 
 void trial_fini(struct trial *t)
 {
-    queries_fini(&t->queries);
-    resolver_free(t->resolver);
+    close_resolver(t);
     host_free(t->host);
     machine_fini(&t->machine);
     kv_overlay_fini(&t->store);
-    for (size_t i = 0; i < calls_count(t); i++) {
-        buf_fini(&call_at(t, i)->request);
-        buf_fini(&call_at(t, i)->answer);
-    }
+    if (t->base.is_frozen) kv_overlay_fini(&t->base.store);
+    forget_requests(t);
     buf_fini(&t->endless);
     buf_fini(&t->calls);
     buf_fini(&t->sessions);
+}
+
+void trial_freeze(struct trial *t, struct scripts *scripts)
+{
+    CHECK(!t->base.is_frozen && sessions_count(t) == 0);
+    close_resolver(t);
+    t->base =
+        (struct trial_base){ .is_frozen = true, .now = t->now, .round = t->round, .slot = t->slot };
+    kv_overlay_init(&t->base.store, NULL, 1);
+    kv_overlay_hand(&t->store, &t->base.store);
+    kv_overlay_fini(&t->store);
+    kv_overlay_init(&t->store, &t->base.store.view, 1);
+    open_resolver(t, scripts);
+    trial_reset(t);
+}
+
+/* The resolver and the overlays keep their memory: allocating it costs more than a short run. */
+void trial_reset(struct trial *t)
+{
+    CHECK(t->base.is_frozen);
+    wait_probe_rewind(t->resolver);
+    forget_requests(t);
+    machine_fini(&t->machine);
+    kv_overlay_clear(&t->store);
+    CHECK(machine_init(&t->machine, &t->store) == 0);
+    permissions_forget(&t->queries.permissions);
+    t->queries.permissions.mode = ACCESS_OPEN;
+    t->now = t->base.now;
+    t->round = t->base.round;
+    t->slot = t->base.slot;
+    t->by = 0;
+    t->rounds_max = 0;
+    reign_begin(t);
+}
+
+size_t trial_calls_count(const struct trial *t)
+{
+    return calls_count(t);
+}
+
+const struct trial_call *trial_call_at(const struct trial *t, size_t call)
+{
+    return call_at(t, call);
+}
+
+void trial_settle(struct trial *t)
+{
+    t->rounds_max = 0;
+    settle(t);
 }
 
 /* --- requests --- */
@@ -244,6 +327,12 @@ void trial_cancel(struct trial *t, size_t call)
                         &(struct request){ .kind = REQUEST_CANCEL,
                                            .session = c->session,
                                            .target_seq = c->seq });
+}
+
+void trial_time_out(struct trial *t, size_t call)
+{
+    wait_probe_time_out(t->resolver, call_at(t, call)->session, call_at(t, call)->seq);
+    settle(t);
 }
 
 void trial_query(struct trial *t, const struct query *query, struct result *result)
@@ -332,8 +421,42 @@ void trial_leap(struct trial *t, int64_t ms)
     t->now.wall_ms += ms;
 }
 
+static bool has_expiring_session(struct trial *t)
+{
+    struct session s;
+
+    for (size_t i = 0; i < sessions_count(t); i++) {
+        if (session_at(t, i)->vanished && session_read(trial_view(t), session_at(t, i)->id, &s))
+            return true;
+    }
+    return false;
+}
+
+/* Moves from one deadline to the next. The service clock would take such a step for a stall. */
+static void advance_by_deadlines(struct trial *t, uint64_t ms)
+{
+    while (ms > 0 && t->endless.len == 0) {
+        uint64_t step = wait_probe_idle_ms(t->resolver);
+
+        if (step > EXPIRY_STEP_MS && has_expiring_session(t)) step = EXPIRY_STEP_MS;
+        if (step > ms) step = ms;
+        tell_time(t);
+        t->now.now_ms += step;
+        t->now.wall_ms += (int64_t) step;
+        t->machine.clock.at_ms += step;
+        t->machine.clock.passed_ms += step;
+        ms -= step;
+        renew_all(t);
+        settle(t);
+    }
+}
+
 void trial_advance(struct trial *t, uint64_t ms)
 {
+    if (t->base.is_frozen) {
+        advance_by_deadlines(t, ms);
+        return;
+    }
     while (ms > 0 && t->endless.len == 0) {
         const uint64_t step = ms < STEP_MS ? ms : STEP_MS;
 
@@ -349,6 +472,7 @@ void trial_new_leader(struct trial *t)
 {
     resolver_stop(t->resolver);
     reign_begin(t);
+    if (t->base.is_frozen) renew_all(t); /* the sessions of an exploration have the shortest timeout */
     for (size_t i = 0; i < calls_count(t); i++) {
         if (!call_at(t, i)->answered) submit(t, i);
     }

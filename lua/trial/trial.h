@@ -29,7 +29,13 @@ struct trial_session {
 };
 
 struct trial {
-    struct kv_overlay store;
+    struct kv_overlay store; /* after trial_freeze(): the changes since then */
+    struct trial_base {
+        bool is_frozen;
+        struct kv_overlay store;
+        struct resolver_time now;
+        uint64_t round, slot;
+    } base;
     struct machine machine;
     struct resolver *resolver;
     struct queries queries;
@@ -46,6 +52,20 @@ struct trial {
 
 void trial_init(struct trial *t);
 void trial_fini(struct trial *t);
+
+/* A trial whose first zxid is above this number, so that zxids, session IDs and tokens can be told
+ * from the small numbers that recipes store. */
+enum { TRIAL_ZXID_HIGH = 7000000 };
+void trial_init_high(struct trial *t);
+
+/* Makes the current tree the one to which trial_reset() returns. There must be no session. From now
+ * on, recipes run through `scripts`, and trial_advance() skips the time in which nothing is due. */
+void trial_freeze(struct trial *t, struct scripts *scripts);
+/* Starts again from the frozen tree, without compiling any recipe. */
+void trial_reset(struct trial *t);
+
+size_t trial_calls_count(const struct trial *t);
+const struct trial_call *trial_call_at(const struct trial *t, size_t call);
 
 /* Adds a key for this user, who is created if necessary, and returns its number; 0 if the name
  * is invalid or reserved. From now on, the cluster has access = closed. */
@@ -65,10 +85,13 @@ size_t trial_send(struct trial *t, uint64_t session, struct request *request);
 /* False: it waits. The result is borrowed until the next call of this module. */
 bool trial_answer(struct trial *t, size_t call, struct result *result);
 void trial_cancel(struct trial *t, size_t call);
+void trial_time_out(struct trial *t, size_t call); /* as if its time limit ended now */
 void trial_query(struct trial *t, const struct query *query, struct result *result);
 
 /* In steps, so that what is due in between happens in its order. */
 void trial_advance(struct trial *t, uint64_t ms);
+/* Runs the work that rounds_max has left. */
+void trial_settle(struct trial *t);
 /* The wall clock is set, forward or back; nothing else moves. */
 void trial_leap(struct trial *t, int64_t ms);
 

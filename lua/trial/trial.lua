@@ -51,6 +51,7 @@ end
 function call_methods:value()
   local state <const>, value <const>, message <const> = host.state(self.handle)
   if state == "done" then return value end
+  if state == "waits" and host.finish_upgrade() then return self:value() end
   if state == "waits" then error(self.name .. " waits", 2) end
   error(self.name .. ": " .. message, 2)
 end
@@ -72,8 +73,10 @@ local function with(methods, object)
   return object
 end
 
+local call_class <const> = { __index = call_methods }
+
 local function call_of(name, handle)
-  return with(call_methods, { name = name, handle = handle })
+  return host.object(call_class, { name = name, handle = handle })
 end
 
 -- --- what a client can do, with a session or without ---
@@ -289,6 +292,10 @@ return {
   --- For the test file.
   print = say,
   test = function(name, run) tests[#tests + 1] = { name = name, run = run } end,
+
+  --- For exploration.lua.
+  world = world, call_class = call_class, same = same, show = show,
+  session_methods = with(session_methods, with(client_methods, {})),
 
   --- For the runner: the name of test i, or nil; and running it.
   name = function(i) return tests[i] and tests[i].name end,

@@ -1,0 +1,247 @@
+-- generated.lua -- steps for an exploration that has none: one for each public function.
+--
+-- The parameters (signatures.lua) get a few values each, so that clients collide on the same nodes.
+-- Tokens and IDs are taken from earlier results. The exhaustive search uses fewer values than the
+-- random search (`run.is_random`), and at most one optional argument in a call.
+
+local host <const>, lib <const> = ...
+
+local NONE <const> = {}
+local POOL_MAX <const> = 3 -- values that are remembered for each field name
+
+local function set_of(words)
+  local set <const> = {}
+  for word in words:gmatch("%S+") do set[word] = true end
+  return set
+end
+
+local IDENTIFIER <const> = set_of [[token id ticket job task claim lease receipt handle fence epoch grant
+  member place item key request reservation booking hold permit after since seq]]
+local DURATION <const> = set_of [[ms ttl timeout delay lease duration hold period interval every per
+  linger window wait grace]]
+local INSTANT <const> = set_of "at deadline until due expires when"
+local PAYLOAD <const> = set_of "data payload body message text note reason"
+local CURSOR <const> = set_of "after since version revision generation"
+local PAIRED_PATH <const> = set_of "from to source target src dst destination other first second a b"
+local RELEASE <const> = set_of "release leave unlock done ack finish complete free back renew resign extend exit"
+
+local function last_word(name)
+  return name:match("([^_]*)$")
+end
+
+-- --- values ---
+
+local function number_values(name, parameter, is_random)
+  local word <const> = last_word(name)
+  local all = is_random and { 1, 2, 3, 0, parameter.kind == "integer" and -1 or nil } or { 1, 2 }
+  if DURATION[word] then
+    all = is_random and { 5000, 100, 30000 } or { 5000 }
+  elseif word == "seconds" or word == "s" then
+    all = { 5 }
+  elseif INSTANT[word] then
+    all = { host.now() + 5000, host.now() }
+  elseif CURSOR[word] and not is_random then
+    all = { 0, 1 }
+  end
+  local values <const>, seen <const> = {}, {}
+  for _, value in ipairs(all) do
+    value = math.max(parameter.min or value, math.min(parameter.max or value, value))
+    if not seen[value] then values[#values + 1], seen[value] = value, true end
+  end
+  return values
+end
+
+local values_of
+
+local function container_values(plan, name, parameter, is_random)
+  if parameter.fields then
+    local first <const>, last <const> = {}, {}
+    for key, field in pairs(parameter.fields) do
+      local values <const> = values_of(plan, key, field, is_random)
+      first[key], last[key] = not field.optional and values[1] or nil, values[#values]
+    end
+    return { first, last }
+  end
+  local element <const> = parameter.of or { kind = name:find("paths$") and "path" or "string" }
+  local values <const> = element.kind == "path" and { "/x", "/y" } or values_of(plan, "", element, is_random)
+  local one <const>, other <const> = values[1], values[#values]
+  if parameter.kind == "map" then return { { a = one }, { a = other, b = one } } end
+  local lists <const> = { { one }, { other }, { one, other }, { other, one } }
+  if is_random and not parameter.of then lists[5], lists[6] = { a = 1 }, { a = 2, b = 1 } end
+  return lists
+end
+
+function values_of(plan, name, parameter, is_random)
+  local kind <const> = parameter.kind
+  if plan.args[name] or parameter.one_of then return plan.args[name] or parameter.one_of end
+  if kind == "path" then return plan.paths[name] or { "/x" } end
+  if kind == "boolean" then return parameter.optional and not is_random and { true } or { true, false } end
+  if kind == "integer" or kind == "natural" or kind == "number" then
+    return number_values(name, parameter, is_random)
+  end
+  if kind == "list" or kind == "map" or kind == "record" or kind == "table" then
+    return container_values(plan, name, parameter, is_random)
+  end
+  if kind == "any" then return is_random and { "a", "b", 1, 2 } or { "a", 1 } end
+  if parameter.min and parameter.min > 1 then return { ("a"):rep(parameter.min), ("b"):rep(parameter.min) } end
+  if is_random then return { "a", "b", "c" } end
+  return PAYLOAD[last_word(name)] and { "a" } or { "a", "b" }
+end
+
+-- The path parameters of different functions name the same node. A function's further paths get
+-- nodes of their own, unless their names suggest that they are interchangeable, as in from and to.
+local function plan_paths(functions)
+  local uses <const>, paths <const> = {}, {}
+  local has_pairs = false
+  for _, f in ipairs(functions) do
+    for _, p in ipairs(f.parameters) do
+      if p.kind == "path" then uses[p.name] = (uses[p.name] or 0) + (p.name == "path" and 2 or 1) end
+      has_pairs = has_pairs or p.kind == "path" and PAIRED_PATH[p.name] or p.of and p.of.kind == "path"
+    end
+  end
+  for _, f in ipairs(functions) do
+    local main
+    for _, p in ipairs(f.parameters) do
+      if p.kind == "path" and not PAIRED_PATH[p.name] then
+        local less_used = p.name
+        if not main or uses[p.name] > uses[main] then main, less_used = p.name, main end
+        if less_used then paths[less_used] = { "/" .. less_used } end
+      end
+    end
+  end
+  for name in pairs(uses) do paths[name] = paths[name] or has_pairs and { "/x", "/y" } or { "/x" } end
+  return paths
+end
+
+-- --- values from earlier results ---
+
+local function is_opaque(value)
+  if type(value) == "string" then return #value > 2 and value:find("[%d/]") ~= nil end
+  return math.type(value) == "integer" and value > host.ZXID_HIGH and value < 2 * host.ZXID_HIGH
+end
+
+local function contains(list, value)
+  for i = 1, #list do
+    if list[i] == value then return true end
+  end
+  return false
+end
+
+-- `origin` is the Lua expression with which a pasted test gets the value.
+local function remember(plan, run, name, value, origin)
+  if type(value) == "table" then
+    if #origin > 40 then return end
+    for key, field in pairs(value) do
+      if key == 1 or key == 2 then remember(plan, run, name, field, origin .. "[" .. key .. "]") end
+      if type(key) == "string" and key:find("^[%a_][%w_]*$") then
+        remember(plan, run, key, field, origin .. "." .. key)
+      end
+    end
+    return
+  end
+  local is_identifier <const> = plan.names[name] and IDENTIFIER[last_word(name)] and math.type(value)
+  if name == "session" or not (is_identifier or is_opaque(value)) then return end
+  if not plan.names[name] then
+    if not plan.has_identifiers or run.origins[value] then return end
+    name = ""
+  end
+  local pool <const> = run.pool[name] or {}
+  run.pool[name] = pool
+  if contains(pool, value) then return end
+  pool[#pool + 1] = value
+  if #pool > POOL_MAX then table.remove(pool, 1) end
+  if is_opaque(value) then run.origins[value] = run.origins[value] or origin end
+end
+
+local function collect_results(plan, run)
+  for i = run.collected + 1, #run.calls do
+    local state <const>, value <const> = host.state(run.calls[i].handle)
+    if state == "done" and not run.calls[i].is_collected then
+      remember(plan, run, "", value, "run:result(" .. i .. ")")
+      run.calls[i].is_collected = true
+    end
+    if state ~= "waits" and run.collected == i - 1 then run.collected = i end
+  end
+end
+
+local function fits(parameter, value)
+  local kind <const> = parameter.kind
+  if kind == "any" then return true end
+  if type(value) == "number" then return kind == "integer" or kind == "natural" or kind == "number" end
+  return kind == "string" or kind == "bytes" or kind == (value:find("/") and "path" or "name")
+end
+
+-- A path from a result, such as that of a holder's node, goes only to a function that ends or
+-- uses a grant. Any other function would nest a second instance inside the first.
+local function choices_of(plan, run, f, parameter)
+  local name <const> = parameter.name
+  local defaults <const> = values_of(plan, name, parameter, run.is_random)
+  if plan.args[name] or parameter.one_of or parameter.kind == "path" and not f.takes_grant then return defaults end
+  local choices <const> = {}
+  local is_identifier <const> = IDENTIFIER[last_word(name)] or parameter.kind == "path"
+  for _, value in ipairs(run.pool[name] or is_identifier and run.pool[""] or NONE) do
+    if fits(parameter, value) then choices[#choices + 1] = value end
+  end
+  if #choices > 0 and last_word(name) == "token" then return choices end
+  for _, value in ipairs(defaults) do
+    if not contains(choices, value) then choices[#choices + 1] = value end
+  end
+  return choices
+end
+
+-- --- steps ---
+
+local function make_step(plan, f)
+  local optionals <const> = {}
+  for _, parameter in ipairs(f.parameters) do
+    if parameter.optional then optionals[#optionals + 1] = parameter end
+  end
+  return function(client, _, _, run)
+    local args = {}
+    local chosen <const> = not run.is_random and #optionals > 0 and optionals[host.choose(#optionals + 1) - 1]
+    local picks = 1
+    for _, parameter in ipairs(f.parameters) do
+      local can_pick <const> = picks < 28
+      if not parameter.optional or parameter == chosen or run.is_random and can_pick and host.choose(3) == 3 then
+        local choices <const> = choices_of(plan, run, f, parameter)
+        args[parameter.name] = choices[can_pick and host.choose(#choices) or 1]
+      end
+      picks = picks + (parameter.optional and not run.is_random and 1 or 2)
+    end
+    if f.is_scalar then args = args[f.parameters[1].name] end
+    run.calls[#run.calls + 1] = client:start(f.name, args)
+    if run.lines then
+      run.line = ("run:call(%d, %s, %s)"):format(client.number, lib.literal(f.name), lib.literal(args, run.origins))
+    end
+  end
+end
+
+local function is_lua_mistake(message)
+  return message:find("attempt to ", 1, true) or message:find("bad argument #", 1, true)
+end
+
+--- Gives the exploration its steps, `after_step` and `may_be_bad_argument`.
+function lib.generate(spec, recipe, source)
+  local functions <const> = lib.signatures(recipe, source)
+  local plan <const> = { args = spec.args or NONE, paths = plan_paths(functions), names = {} }
+  local is_guessed <const> = {}
+  spec.steps = {}
+  for _, f in ipairs(functions) do
+    f.takes_grant = RELEASE[last_word(f.name:match("%.(.*)"))]
+    for _, parameter in ipairs(f.parameters) do
+      local is_identifier <const> = IDENTIFIER[last_word(parameter.name)]
+      plan.names[parameter.name] = true
+      plan.has_identifiers = plan.has_identifiers or is_identifier
+      f.takes_grant = f.takes_grant or not parameter.optional and last_word(parameter.name) == "token"
+      if parameter.kind == "any" or parameter.kind == "table" then is_guessed[f.name] = true end
+    end
+    plan.has_identifiers = plan.has_identifiers or f.takes_grant
+    is_guessed[f.name] = is_guessed[f.name] or f.is_guessed
+    spec.steps[f.name] = make_step(plan, f)
+  end
+  spec.after_step = function(run) collect_results(plan, run) end
+  -- error() and assert() are common ways to reject an argument.
+  spec.may_be_bad_argument = function(message)
+    return is_guessed[message:match("^%S+")] or not is_lua_mistake(message)
+  end
+end
