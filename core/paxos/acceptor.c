@@ -15,6 +15,14 @@ const struct vote *acceptor_vote_at(const struct acceptor *a, uint64_t slot)
     return slot != 0 && v->slot == slot ? v : NULL;
 }
 
+bool acceptor_has_durable_vote(const struct acceptor *a, uint64_t slot, struct ballot b)
+{
+    const struct vote *v = acceptor_vote_at(a, slot);
+
+    if (v == NULL || ballot_cmp(v->ballot, b) != 0) return false;
+    return a->vote_seqs[slot % WINDOW_MAX] <= a->durable_seq;
+}
+
 static void bury(struct acceptor *a, struct vote *v)
 {
     if (v->proposal.batch != NULL) {
@@ -65,6 +73,7 @@ void acceptor_vote(struct acceptor *a, const struct vote *v, struct paxos_output
     a->promised = v->ballot; /* an accept carries the promise of its ballot */
     put_vote(a, v);
     write_record(a, PAXOS_WRITE_VOTE, v, out);
+    a->vote_seqs[v->slot % WINDOW_MAX] = a->write_seq;
 }
 
 void acceptor_refuse(const struct acceptor *a, const struct paxos_message *m,

@@ -29,6 +29,8 @@ struct acceptor {
     uint64_t write_seq;            /* of the newest write handed out */
     struct vote votes[WINDOW_MAX]; /* slot s lives at s % WINDOW_MAX, and is within
                                       (chosen, chosen + WINDOW_MAX] */
+    uint64_t vote_seqs[WINDOW_MAX]; /* the write of each vote; 0 = restored from the log */
+    uint64_t durable_seq;           /* every write up to this one is on disk */
     struct blob *grave[ACCEPTOR_GRAVE_MAX];
     uint32_t grave_count;
 };
@@ -60,6 +62,9 @@ void acceptor_vote(struct acceptor *a, const struct vote *v, struct paxos_output
 
 /* The vote in a slot, or NULL.  Borrowed until the next change. */
 const struct vote *acceptor_vote_at(const struct acceptor *a, uint64_t slot);
+
+/* True if the slot has a vote at ballot `b`, and that vote is on disk. */
+bool acceptor_has_durable_vote(const struct acceptor *a, uint64_t slot, struct ballot b);
 
 /* Slot chosen + 1 is chosen: with what was voted for there, or with `p`. */
 void acceptor_advance(struct acceptor *a, struct paxos_output *out);

@@ -3,6 +3,7 @@
 #define CORE_PAXOS_INSIDE_H
 
 #include "core/paxos/acceptor.h"
+#include "core/paxos/announce.h"
 #include "core/paxos/disk.h"
 #include "core/paxos/election.h"
 #include "core/paxos/learner.h"
@@ -20,6 +21,7 @@ struct paxos {
     struct acceptor acceptor;
     struct learner learner;
     struct proposer proposer;
+    struct announce announce;
     struct election election;
     struct paxos_peers peers;
     struct transfer transfer;

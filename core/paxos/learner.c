@@ -62,6 +62,22 @@ static bool leader_says_chosen(const struct learner *l, const struct acceptor *a
     return ballot_cmp(v->ballot, l->leader) == 0;
 }
 
+void learner_take_voted(struct learner *l, const struct paxos_message *m)
+{
+    const int newer = ballot_cmp(m->ballot, l->voted.ballot);
+
+    if (newer < 0 || (newer == 0 && m->slot <= l->voted.slot)) return;
+    l->voted = (struct leader_votes){ m->ballot, m->slot, m->configuration };
+}
+
+/* P13. A change that a later leader got chosen may have ended the configuration since. */
+static bool quorum_has_voted(const struct learner *l, const struct acceptor *a)
+{
+    if (a->chosen >= l->voted.slot) return false;
+    if (l->voted.configuration != a->members.number) return false;
+    return acceptor_has_durable_vote(a, a->chosen + 1, l->voted.ballot);
+}
+
 /* What others told of slots that the prefix has passed since. */
 static void forget_old(struct learner *l, uint64_t chosen)
 {
@@ -75,7 +91,7 @@ void learner_advance(struct learner *l, struct acceptor *a, struct paxos_output 
     while (out->chosen_count < WINDOW_MAX) {
         const struct learned *kept = place_of(l, a->chosen + 1);
 
-        if (leader_says_chosen(l, a)) {
+        if (leader_says_chosen(l, a) || quorum_has_voted(l, a)) {
             acceptor_advance(a, out);
         } else if (kept->slot == a->chosen + 1) {
             acceptor_learn(a, &kept->proposal, out);

@@ -1,8 +1,9 @@
 /* learner.h -- how a server that does not lead moves its chosen prefix, and whom it asks
  * when it cannot.
  *
- * Two ways (P8): a leader's word "chosen up to c, at ballot b" covers own votes at that
- * very ballot; a LEARN covers itself.  A vote at an older ballot proves nothing, although
+ * Three ways (P8): a leader's word "chosen up to c, at ballot b" covers own votes at that
+ * very ballot; its VOTED covers those of them that are durable, if the two servers are a
+ * quorum (P13); a LEARN covers itself.  A vote at an older ballot proves nothing, although
  * it is mostly the right one, so after a change of leaders the open slots are asked for.
  *
  * LEARNs may come in any order: those within a window above the prefix are kept until it
@@ -27,6 +28,11 @@ struct learner {
     uint64_t wait_ms;       /* pause after the next request */
     uint64_t due_ms;        /* no request before */
     uint64_t series_end;    /* the last slot of the answer that is arriving; 0 = not known */
+    struct leader_votes {   /* the newest VOTED of a leader that is a quorum with us */
+        struct ballot ballot;
+        uint64_t slot;
+        uint32_t configuration;
+    } voted;
     uint32_t ahead_count;
     struct learned { /* slot s lives at s % WINDOW_MAX; holds a reference */
         uint64_t slot; /* 0 = nothing is kept here */
@@ -42,6 +48,9 @@ void learner_hear(struct learner *l, uint32_t node, uint64_t chosen);
 
 /* The leader of `m`, whose ballot is not below what is promised, says the same. */
 void learner_obey(struct learner *l, const struct paxos_message *m);
+
+/* A VOTED, whose sender and this server are a quorum of the configuration that it names. */
+void learner_take_voted(struct learner *l, const struct paxos_message *m);
 
 /* Moves the chosen prefix as far as the leader's word for own votes, and LEARNs, reach. */
 void learner_advance(struct learner *l, struct acceptor *a, struct paxos_output *out);

@@ -45,6 +45,18 @@ uint64_t paxos_chosen(const struct paxos *p)
     return p->acceptor.chosen;
 }
 
+uint64_t paxos_read_index(const struct paxos *p)
+{
+    CHECK(p->role == PAXOS_LEADING);
+    return p->announce.slot > p->acceptor.chosen ? p->announce.slot : p->acceptor.chosen;
+}
+
+bool paxos_peer_confirms(const struct paxos *p, uint32_t node, struct ballot promised)
+{
+    if (p->role != PAXOS_LEADING || ballot_cmp(promised, p->proposer.ballot) != 0) return false;
+    return nodes_has(nodes_quorum_partners(p->config.self, p->acceptor.members.voters), node);
+}
+
 uint64_t paxos_slot_next(const struct paxos *p)
 {
     return p->role == PAXOS_LEADING ? p->proposer.slot_next : 0;
@@ -135,6 +147,7 @@ void paxos_check(const struct paxos *p)
     CHECK(IMPLIES(!paxos_reigns(p), p->lease.until_ms == 0));
     CHECK(IMPLIES(p->leave.slot != 0, p->alien && p->role == PAXOS_FOLLOWER)); /* P12 */
     if (paxos_reigns(p)) proposer_check(&p->proposer, &p->acceptor);
+    CHECK(IMPLIES(paxos_reigns(p), p->announce.slot < p->proposer.slot_next)); /* P13 */
     CHECK(IMPLIES(p->role == PAXOS_LEADING,
                   proposer_has_recovered(&p->proposer, &p->acceptor)));
 }

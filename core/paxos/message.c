@@ -21,6 +21,7 @@ enum field {
     FIELD_RELEASED, /* promised, or none */
     FIELD_LEASE,
     FIELD_DISK,
+    FIELD_CONFIGURATION,
     FIELD_REPORT, /* count, index, the vote if there is one */
     FIELD_VALUE,  /* the proposal of ACCEPT and LEARN, for `slot` */
 };
@@ -47,6 +48,7 @@ static const struct layout {
     [PAXOS_LEARN_REQUEST] = { false, { FIELD_SLOT } },
     [PAXOS_LEARN]         = { false, { FIELD_SLOT, FIELD_CHOSEN, FIELD_YES, FIELD_VALUE } },
     [PAXOS_TAKE_OVER]     = { true,  { FIELD_PREFIX } },
+    [PAXOS_VOTED]         = { true,  { FIELD_SLOT, FIELD_CHOSEN, FIELD_CONFIGURATION } },
 };
 /* clang-format on */
 
@@ -117,6 +119,9 @@ static void put_field(struct buf *out, const struct paxos_message *m, enum field
         return;
     case FIELD_DISK:
         buf_put_uint(out, m->disk_us);
+        return;
+    case FIELD_CONFIGURATION:
+        buf_put_uint(out, m->configuration);
         return;
     case FIELD_REPORT:
         put_report(out, m);
@@ -244,6 +249,9 @@ static void take_field(struct decoder *d, enum field field)
         return;
     case FIELD_DISK:
         m->disk_us = (uint32_t)take_number(d, 0, UINT32_MAX);
+        return;
+    case FIELD_CONFIGURATION:
+        m->configuration = (uint32_t)take_number(d, 1, UINT32_MAX);
         return;
     case FIELD_REPORT:
         take_report(d);

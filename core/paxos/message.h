@@ -24,6 +24,7 @@
  *   LEARN_REQUEST    slot(first slot wanted)
  *   LEARN            slot chosen(sender's prefix) yes(the last of this answer) proposal
  *   TAKE_OVER        slot(chosen prefix of the leader)
+ *   VOTED            slot(the leader's votes are durable up to here) chosen configuration
  *   proposal         reign.round reign.node reign_first batch(length + 1, bytes; 0 = none)
  *                    members.number(0 = no change, and nothing follows) voters learners */
 #ifndef CORE_PAXOS_MESSAGE_H
@@ -45,14 +46,15 @@
     X(HEARTBEAT_OK, 10)                                                                   \
     X(LEARN_REQUEST,11)  /* send me chosen slots from here on */                          \
     X(LEARN,        12)  /* one chosen slot */                                            \
-    X(TAKE_OVER,    13)  /* the leader hands over: prepare at once, without asking */
+    X(TAKE_OVER,    13)  /* the leader hands over: prepare at once, without asking */     \
+    X(VOTED,        14)  /* the leader's own phase 2b; from format level 3 on */
 /* clang-format on */
 
 enum paxos_message_kind {
 #define X(name, number) PAXOS_##name = number,
     PAXOS_MESSAGES(X)
 #undef X
-        PAXOS_MESSAGE_KINDS_END = 14
+        PAXOS_MESSAGE_KINDS_END = 15
 };
 
 struct paxos_message {
@@ -65,6 +67,7 @@ struct paxos_message {
     struct ballot promised; /* NACK; PREPARE: whose leader told the sender to TAKE_OVER */
     uint32_t lease;         /* HEARTBEAT */
     uint32_t disk_us;       /* HEARTBEAT_OK */
+    uint32_t configuration; /* VOTED: the number of the one that the ballot acts under */
     bool yes;               /* WOULD; HEARTBEAT: answer me; HEARTBEAT_OK: clients listen
                                here; LEARN: last of this answer */
     bool overtook;          /* set by the transport: ACCEPTs that were sent earlier are still

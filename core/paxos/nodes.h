@@ -21,4 +21,13 @@ static inline bool nodes_has(nodes_set set, uint32_t id)
     return id >= 1 && id <= NODES_MAX && (set & node_bit(id)) != 0;
 }
 
+/* The voters of which each one forms a quorum together with the voter `id`. There are none
+ * with more than three voters. */
+static inline nodes_set nodes_quorum_partners(uint32_t id, nodes_set voters)
+{
+    const nodes_set others = voters & ~node_bit(id), first = others & -others;
+
+    return nodes_has(voters, id) && nodes_quorum(node_bit(id) | first, voters) ? others : 0;
+}
+
 #endif

@@ -109,14 +109,22 @@ static void on_tick(struct paxos *p, const struct link_delay *delays,
 
 /* The other inputs. */
 
-static void on_durable(struct paxos *p, uint64_t seq, struct paxos_output *out)
+static void on_durable(struct paxos *p, uint64_t seq, nodes_set early,
+                       struct paxos_output *out)
 {
     CHECK(seq <= p->acceptor.write_seq);
     disk_durable(&p->disk, seq, p->now_ms);
-    if (p->role == PAXOS_FOLLOWER || p->role == PAXOS_ASKING) return;
+    if (seq > p->acceptor.durable_seq) p->acceptor.durable_seq = seq;
+    if (p->role == PAXOS_FOLLOWER || p->role == PAXOS_ASKING) {
+        if (paxos_votes(p)) learner_advance(&p->learner, &p->acceptor, out);
+        return;
+    }
     proposer_durable(&p->proposer, &p->acceptor, seq);
     reign_recover_if_promised(p, out);
     reign_advance(p, out);
+    if (!paxos_reigns(p)) return;
+    announce_votes(&p->announce, &p->proposer, &p->acceptor, early,
+                   peers_listening(&p->peers), out);
 }
 
 static void on_read(struct paxos *p, struct paxos_output *out)
@@ -124,6 +132,17 @@ static void on_read(struct paxos *p, struct paxos_output *out)
     if (p->role != PAXOS_LEADING) return;
     out->round = peers_read(&p->peers, p->acceptor.members.voters);
     reign_beat_all(p);
+}
+
+/* No read round will tell the follower how far the log is chosen. */
+static void on_peer_reads(struct paxos *p, uint32_t node, struct paxos_output *out)
+{
+    CHECK(paxos_peer_confirms(p, node, p->proposer.ballot));
+    if (p->announce.slot > p->acceptor.chosen) {
+        announce_to_reader(&p->announce, &p->proposer, &p->acceptor, node, out);
+    } else if (p->told < p->acceptor.chosen) {
+        p->beat_to |= node_bit(node);
+    }
 }
 
 static void on_peer_down(struct paxos *p, uint32_t node)
@@ -182,7 +201,7 @@ static void on_input(struct paxos *p, const struct paxos_input *in,
         paxos_receive(p, in->message, in->strange, out);
         return;
     case PAXOS_IN_DURABLE:
-        on_durable(p, in->seq, out);
+        on_durable(p, in->seq, in->early, out);
         return;
     case PAXOS_IN_PROPOSE:
         CHECK(in->members.number == 0 ? paxos_can_propose(p) : paxos_can_change(p));
@@ -191,6 +210,9 @@ static void on_input(struct paxos *p, const struct paxos_input *in,
         return;
     case PAXOS_IN_READ:
         on_read(p, out);
+        return;
+    case PAXOS_IN_PEER_READS:
+        on_peer_reads(p, in->node, out);
         return;
     case PAXOS_IN_PEER_DOWN:
         on_peer_down(p, in->node);

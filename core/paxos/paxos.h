@@ -30,7 +30,7 @@
  *   P6  `chosen` only grows and is contiguous: every slot up to it is known and in the log.
  *   P7  An acceptor refuses a PREPARE for slots that it knows as chosen and has given up.
  *   P8  Only a leader counts: others move `chosen` on the word of a leader's ballot for
- *       their own vote at that very ballot, or on a LEARN.
+ *       their own vote at that very ballot, on a LEARN, or by P13.
  *   P9  A read round is confirmed only by answers, from a quorum, that left after it began.
  *   P10 A leader that hands over proposes nothing.  Nobody prepares unasked but who knows
  *       all that the leader it follows had chosen, and on that leader's word.
@@ -40,6 +40,11 @@
  *   P12 Quorums are counted over the voters of the configuration in force behind the
  *       chosen prefix.  Who does not vote in it neither asks nor prepares; who does not
  *       belong to it only learns, and is heard only as one who may know more.
+ *   P13 A follower learns a slot early only from two durable votes at one ballot, its own
+ *       and the leader's, if the two are a quorum of the configuration that applies to both
+ *       the slot and the ballot.  paxos_read_index() covers every slot that was announced.
+ *   P14 A follower's read needs no round if the follower had promised the leader's ballot
+ *       when it asked, and the two are a quorum.
  *
  * STATES
  *   FOLLOWER   -> ASKING     nothing heard of a leader in time, or its connection closed
@@ -90,7 +95,7 @@ struct paxos_config {
 enum paxos_input_kind {
     PAXOS_IN_TICK = 1,
     PAXOS_IN_MESSAGE,   /* message */
-    PAXOS_IN_DURABLE,   /* seq: every write up to it is on disk */
+    PAXOS_IN_DURABLE,   /* seq: every write up to it is on disk.  early: see there */
     PAXOS_IN_PROPOSE,   /* batch, urgent: the leader's next batch; see paxos_can_propose().
                            members: it changes the configuration, see paxos_can_change() */
     PAXOS_IN_READ,      /* start a read round now; the output says which (`round`) */
@@ -101,6 +106,8 @@ enum paxos_input_kind {
                            does not lead or hands over, and for who is no other voter */
     PAXOS_IN_PEER_ACTIVE, /* node: a long transfer from or to it made progress, so the messages
                              that are expected from it may only be delayed */
+    PAXOS_IN_PEER_READS,  /* node: a read there now waits for paxos_read_index(), without a
+                             round; requires paxos_peer_confirms() */
 };
 
 struct paxos_input {
@@ -121,6 +128,7 @@ struct paxos_input {
     const struct link_delay *delays; /* TICK: NODES_MAX of them, by id - 1; NULL: not known */
     nodes_set urgent;   /* PROPOSE: nodes to tell at once when this is chosen, since a
                            client waits there; the others hear with the next message */
+    nodes_set early;    /* DURABLE: the followers that a leader may send VOTED (announce.h) */
 };
 
 /* Records for the log, in the order of seq. `chosen` rides on each: at that point of the
@@ -212,6 +220,10 @@ uint32_t paxos_leader(const struct paxos *p);       /* 0 = not known */
 struct ballot paxos_ballot(const struct paxos *p);  /* of the leader followed, or own */
 struct ballot paxos_promised(const struct paxos *p);
 uint64_t paxos_chosen(const struct paxos *p);       /* the chosen prefix */
+/* LEADING: the highest slot that any server can have applied, unless a higher ballot leads. */
+uint64_t paxos_read_index(const struct paxos *p);
+/* True if this server leads, and `node` has proved that by having `promised` (P14). */
+bool paxos_peer_confirms(const struct paxos *p, uint32_t node, struct ballot promised);
 uint64_t paxos_slot_next(const struct paxos *p);    /* LEADING: where a batch would go */
 /* When a tick would do anything: 0 = the next one. Any other input may make it sooner. */
 uint64_t paxos_due_ms(const struct paxos *p);

@@ -50,6 +50,17 @@ static void on_heartbeat(struct paxos *p, const struct paxos_message *m,
                 });
 }
 
+static void on_voted(struct paxos *p, const struct paxos_message *m,
+                     struct paxos_output *out)
+{
+    const struct members *members = &p->acceptor.members;
+
+    if (!obey(p, m, out) || m->configuration != members->number) return;
+    if (!nodes_has(nodes_quorum_partners(m->from, members->voters), p->config.self)) return;
+    learner_take_voted(&p->learner, m);
+    learner_advance(&p->learner, &p->acceptor, out);
+}
+
 static void on_prepare(struct paxos *p, const struct paxos_message *m,
                        struct paxos_output *out)
 {
@@ -205,6 +216,7 @@ static uint64_t prefix_told(const struct paxos_message *m)
     case PAXOS_HEARTBEAT:
     case PAXOS_HEARTBEAT_OK:
     case PAXOS_LEARN:
+    case PAXOS_VOTED:
         return m->chosen;
     case PAXOS_PROMISE:
     case PAXOS_ACCEPTED:
@@ -260,6 +272,9 @@ static void receive_known(struct paxos *p, const struct paxos_message *m,
         return;
     case PAXOS_TAKE_OVER:
         on_take_over(p, m, out);
+        return;
+    case PAXOS_VOTED:
+        on_voted(p, m, out);
         return;
     case PAXOS_MESSAGE_KINDS_END:
         return;

@@ -78,6 +78,7 @@ void reign_recover_if_promised(struct paxos *p, struct paxos_output *out)
     role_move(p, PAXOS_RECOVERING);
     peers_begin(&p->peers, p->proposer.promised, p->now_ms);
     disk_lead(&p->disk);
+    p->announce = (struct announce){ 0 };
     proposer_recover(&p->proposer, &p->acceptor, p->now_ms, out);
     p->beat_due_ms = p->now_ms + p->config.heartbeat_ms;
     reign_beat_all(p);
@@ -140,9 +141,11 @@ void reign_advance(struct paxos *p, struct paxos_output *out)
 
     if (!paxos_reigns(p)) return;
     /* Those servers are told at once where a client waits for it, or for any change. */
-    p->beat_to |= proposer_advance(&p->proposer, &p->acceptor, out);
+    nodes_set waiting = proposer_advance(&p->proposer, &p->acceptor, out);
+
     if (p->acceptor.chosen > chosen) {
-        p->beat_to |= peers_listening(&p->peers) & paxos_others(p);
+        waiting |= peers_listening(&p->peers) & paxos_others(p);
+        p->beat_to |= waiting & ~announce_learned(&p->announce, &p->proposer, &p->acceptor);
     }
     if (proposer_is_done(&p->proposer, &p->acceptor)) {
         begin_anew(p, before, out);

@@ -20,6 +20,12 @@ void frame_put_session(struct buf *out, uint64_t session)
     buf_put_uint(out, session);
 }
 
+void frame_put_promise(struct buf *out, struct ballot promised)
+{
+    buf_put_uint(out, promised.round);
+    buf_put_uint(out, promised.node);
+}
+
 static void put_reign(struct buf *out, const struct frame *f)
 {
     buf_put_uint(out, f->reign.round);
@@ -119,7 +125,7 @@ uint64_t frame_next_session(struct reader *items)
     return session;
 }
 
-static void read_reign(struct reader *r, struct frame *f)
+static void read_ballot(struct reader *r, struct frame *f)
 {
     uint64_t node;
 
@@ -127,12 +133,17 @@ static void read_reign(struct reader *r, struct frame *f)
     node = read_uint(r);
     if (f->reign.round == 0 || node == 0 || node > NODES_MAX) r->bad = true;
     f->reign.node = (uint32_t) node;
+}
+
+static void read_reign(struct reader *r, struct frame *f)
+{
+    read_ballot(r, f);
     f->boot = read_uint(r);
     f->number = read_uint(r);
     if (f->boot == 0 || f->number == 0) r->bad = true;
 }
 
-/* Takes the rest of `r` as items and walks them once, so that whoever reads them later need
+/* Takes the items from `r` and walks them once, so that whoever reads them later need
  * not look for errors. */
 static void read_items(struct reader *r, struct frame *f)
 {
@@ -150,6 +161,7 @@ static void read_items(struct reader *r, struct frame *f)
             frame_next_session(r);
         }
     }
+    f->items.len -= reader_left(r);
 }
 
 static bool read_bool(struct reader *r)
@@ -210,6 +222,7 @@ int frame_decode(struct bytes bytes, struct frame *f)
         f->boot = read_uint(&r);
         f->id = read_uint(&r);
         read_items(&r, f);
+        if (!r.bad && reader_left(&r) > 0) read_ballot(&r, f);
         break;
     case FRAME_READ_OK:
         f->boot = read_uint(&r);

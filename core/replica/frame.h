@@ -6,7 +6,8 @@
  *                   request bytes (requests number, number + 1, ... of this origin in this reign)
  *     FORWARD_NEXT  reign.round reign.node channel number again u8  (the leader's next expected
  *                   number; 1: what was sent from there on is missing)
- *     READ_ASK      boot id count, count times: session to renew
+ *     READ_ASK      boot id count, count times: session to renew; from format level 3 on,
+ *                   then reign.round reign.node  (the ballot that the sender has promised)
  *     READ_OK       boot id index    (read when this slot is applied; answers id)
  *     DIGEST        slot again u8 sum u64  (the sender's digest after the slot; 1: and yours?)
  *     FULL          again u8    (1: the sender's disk is full; 0: it is not any more)
@@ -49,7 +50,7 @@ enum frame_kind {
 struct frame {
     enum frame_kind kind;
     struct paxos_message paxos; /* PAXOS: see paxos_message_decode() on its blob */
-    struct ballot reign;
+    struct ballot reign; /* READ_ASK: round 0 if the frame has none */
     uint64_t boot, number, id, index; /* boot: FORWARD, FORWARD_NEXT: the channel */
     uint32_t count;
     struct bytes items; /* FORWARD, READ_ASK: encoded; see the two readers. SNAPSHOT_CHUNK:
@@ -63,6 +64,7 @@ struct frame {
 void frame_encode(struct buf *out, const struct frame *f);
 void frame_put_request(struct buf *out, uint64_t tag, uint64_t flow, struct bytes request);
 void frame_put_session(struct buf *out, uint64_t session);
+void frame_put_promise(struct buf *out, struct ballot promised); /* after the sessions */
 
 /* 0 or ERR_BAD_MESSAGE; borrowed from `bytes`. Items are checked too. */
 int frame_decode(struct bytes bytes, struct frame *f);

@@ -26,7 +26,7 @@ static bool is_short(const struct replica *r)
     return r->full.self || r->full.nearly_full;
 }
 
-static nodes_set full_nodes(const struct replica *r)
+nodes_set full_nodes(const struct replica *r)
 {
     nodes_set full = is_short(r) ? node_bit(r->self) : 0;
 

@@ -127,6 +127,8 @@ struct reads {
     uint32_t groups_count;
     uint64_t id_next, count;
     uint64_t leased; /* how often a lease took a round's place */
+    uint64_t leased_ms; /* when it last did so for a read other than a renewal; 0 = never */
+    uint64_t peer_confirmed; /* how often the asking follower's promise did */
     struct read_asked *asks;
     uint32_t asks_count;
     uint64_t fresh_ms;        /* see replica_fresh_ms() */
@@ -246,9 +248,11 @@ void levels_use(struct replica *r, uint64_t slot, uint32_t level); /* before it 
 void levels_use_batch(struct replica *r, uint64_t slot, const struct proposal *p);
 bool levels_is_deaf(const struct replica *r, uint32_t id);
 nodes_set levels_deaf(const struct replica *r);
+uint32_t levels_in_effect(const struct replica *r); /* every peer that is heard supports it */
 struct format_version levels_initial(const struct replica *r); /* of a new cluster */
 void levels_turn(struct replica *r); /* leader */
 
+nodes_set full_nodes(const struct replica *r); /* full or nearly full, as far as known */
 bool full_refuses(const struct replica *r, struct bytes request); /* it could not be taken */
 bool full_drops(const struct replica *r, const struct frame *f); /* this one needs room */
 void full_frame_came(struct replica *r, uint32_t from, const struct frame *f);

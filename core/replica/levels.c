@@ -57,6 +57,12 @@ nodes_set levels_deaf(const struct replica *r)
     return deaf;
 }
 
+uint32_t levels_in_effect(const struct replica *r)
+{
+    return r->machine.level.number < r->levels.used ? r->machine.level.number
+                                                    : r->levels.used;
+}
+
 bool replica_speaks(struct replica *r, uint32_t node, uint32_t newest)
 {
     CHECK(node >= 1 && node <= NODES_MAX);

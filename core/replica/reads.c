@@ -1,10 +1,13 @@
 /* reads.c -- strong reads by read index: all reads at hand share one round.
  *
  * A group of reads asks the leader; the leader begins one Paxos read round for all groups at
- * hand, its own and the others'; when a quorum has answered it names the slot that was chosen
- * when the round began; each replica releases its group once it has applied that slot. A
+ * hand, its own and the others'; when a quorum has answered it names its read index from the
+ * start of the round; each replica releases its group once it has applied that slot. A
  * renewal of a session rides on a read: the leader moves the deadline before the round
  * begins, so the round confirms that it was a leader when it did.
+ *
+ * A follower that forms a quorum with the leader sends its promise along, and the leader
+ * responds without a round (P14).
  *
  * A leader that holds a lease sends no round: it was the only leader when the clock was read
  * for this turn, and that was after every read at hand had come. What was chosen by then is
@@ -130,6 +133,7 @@ static void ask(struct replica *r, struct read_group *g, uint32_t leader)
     for (uint32_t i = 0; i < g->count; i++) {
         if (g->reads[i].session != 0) frame_put_session(&r->frame, g->reads[i].session);
     }
+    if (levels_in_effect(r) >= LEVEL_0_3) frame_put_promise(&r->frame, paxos_promised(r->paxos));
     replica_send(r, node_bit(leader), 0);
 }
 
@@ -153,18 +157,46 @@ static void close_open_group(struct reads *s)
 
 /* --- the leader's side --- */
 
+static void answer_ask(struct replica *r, const struct read_asked *a)
+{
+    struct frame f = {
+        .kind = FRAME_READ_OK, .boot = a->boot, .id = a->id, .index = a->index
+    };
+
+    buf_clear(&r->frame);
+    frame_encode(&r->frame, &f);
+    replica_send(r, node_bit(a->from), 0);
+}
+
+/* The follower and this leader are a quorum, and both still followed this ballot after the
+ * reads had arrived (P14). */
+static void answer_without_round(struct replica *r, struct read_asked *a)
+{
+    a->index = paxos_read_index(r->paxos);
+    r->reads.peer_confirmed++;
+    replica_step(r, &(struct paxos_input){ .kind = PAXOS_IN_PEER_READS, .node = a->from });
+    answer_ask(r, a);
+}
+
 void reads_ask_came(struct replica *r, uint32_t from, const struct frame *f)
 {
     struct reads *s = &r->reads;
     struct reader items = reader_of(f->items);
+    struct read_asked asked = { .from = from, .boot = f->boot, .id = f->id };
+    bool renewal_waits = false;
 
     if (replica_serving(r) != r->self || s->asks_count == ASKS_MAX) return; /* asks again */
     for (uint32_t i = 0; i < f->count; i++) {
         uint64_t session = frame_next_session(&items);
 
-        if (!resolver_renew(r->resolver, session, r->time.now_ms)) s->renewal_waits = true;
+        if (!resolver_renew(r->resolver, session, r->time.now_ms)) renewal_waits = true;
     }
-    s->asks[s->asks_count++] = (struct read_asked){ .from = from, .boot = f->boot, .id = f->id };
+    if (!renewal_waits && paxos_peer_confirms(r->paxos, from, f->reign)) {
+        answer_without_round(r, &asked);
+        return;
+    }
+    s->renewal_waits |= renewal_waits;
+    s->asks[s->asks_count++] = asked;
 }
 
 static bool want_round(const struct replica *r)
@@ -187,7 +219,7 @@ static uint64_t round_index(const struct replica *r)
 {
     uint64_t proposed = paxos_slot_next(r->paxos) - 1;
 
-    return r->reads.renewal_waits ? proposed : paxos_chosen(r->paxos);
+    return r->reads.renewal_waits ? proposed : paxos_read_index(r->paxos);
 }
 
 /* All that waits goes with this round. */
@@ -227,6 +259,19 @@ static bool has_lease(const struct replica *r)
     return r->time.now_ms < paxos_lease_until_ms(r->paxos);
 }
 
+static bool has_reads_besides_renewals(const struct reads *s)
+{
+    LIST_EACH(at, &s->groups)
+    {
+        const struct read_group *g = group_of(at);
+
+        for (uint32_t i = 0; i < g->count && !g->confirmed; i++) {
+            if (g->reads[i].session == 0) return true;
+        }
+    }
+    return false;
+}
+
 /* Who is the only leader now also was when the rounds that are on their way began: they are
  * confirmed as well. */
 static void confirm_by_lease(struct replica *r)
@@ -235,18 +280,8 @@ static void confirm_by_lease(struct replica *r)
 
     take_up(r, round);
     r->reads.leased++;
+    if (has_reads_besides_renewals(&r->reads)) r->reads.leased_ms = r->time.now_ms;
     reads_confirmed(r, round);
-}
-
-static void answer_ask(struct replica *r, const struct read_asked *a)
-{
-    struct frame f = {
-        .kind = FRAME_READ_OK, .boot = a->boot, .id = a->id, .index = a->index
-    };
-
-    buf_clear(&r->frame);
-    frame_encode(&r->frame, &f);
-    replica_send(r, node_bit(a->from), 0);
 }
 
 void reads_confirmed(struct replica *r, uint64_t round)

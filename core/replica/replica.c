@@ -5,6 +5,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/paxos/members.h"
+#include "core/replica/early_learning.h"
 #include "core/replica/internal.h"
 
 static bool ballot_is(struct ballot a, struct ballot b)
@@ -322,7 +323,9 @@ void replica_attached(struct replica *r, struct replica_time time, uint64_t sess
 void replica_durable(struct replica *r, struct replica_time time, uint64_t seq)
 {
     if (!enter(r, time)) return;
-    replica_step(r, &(struct paxos_input){ .kind = PAXOS_IN_DURABLE, .seq = seq });
+    replica_step(r, &(struct paxos_input){ .kind = PAXOS_IN_DURABLE,
+                                           .seq = seq,
+                                           .early = early_learning_allowed(r) });
 }
 
 void replica_listens(struct replica *r, bool listens)
@@ -606,6 +609,7 @@ struct replica_status replica_status(const struct replica *r)
         .pending_reads = r->reads.count,
         .sessions_leased = stats.leased,
         .rounds_spared = r->reads.leased,
+        .peer_confirmed = r->reads.peer_confirmed,
         .waiting_calls = stats.waiting,
         .installing = snapshots_receiving(&r->snapshots),
         .level = r->machine.level,

@@ -255,6 +255,7 @@ struct replica_status {
     uint32_t disk_us;       /* how long own log writes take, smoothed */
     uint64_t pending_writes, pending_reads, sessions_leased, waiting_calls;
     uint64_t rounds_spared; /* read rounds whose place a lease took */
+    uint64_t peer_confirmed; /* requests for a read index that needed no round (P14) */
     struct format_version level;     /* that the cluster stands at, by what is applied here */
     uint32_t level_newest, level_used; /* as the configuration has them, by now */
 };

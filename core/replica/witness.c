@@ -25,7 +25,9 @@ static void raise(struct witness_claim *known, struct ballot promised, uint64_t 
 /* Only messages that wait for the disk count. */
 void witness_hears(struct witness *w, uint64_t incarnation, const struct paxos_message *m)
 {
-    if (m->kind != PAXOS_ACCEPTED && m->kind != PAXOS_PROMISE) return;
+    const bool is_vote = m->kind == PAXOS_ACCEPTED || m->kind == PAXOS_VOTED;
+
+    if (!is_vote && m->kind != PAXOS_PROMISE) return;
     turn_to(w, incarnation);
-    raise(&w->known, m->ballot, m->kind == PAXOS_ACCEPTED ? m->slot : m->vote.slot);
+    raise(&w->known, m->ballot, is_vote ? m->slot : m->vote.slot);
 }

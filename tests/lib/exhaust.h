@@ -17,7 +17,8 @@
  * chosen.
  *
  * Judged in every state: no slot has two values voted for by quorums, at any ballots, since
- * the beginning; no slot two values at one ballot; who says chosen says that value; and
+ * the beginning; no slot two values at one ballot; who says chosen says that value; the
+ * read index of a leader that a quorum still follows covers every server's chosen prefix; and
  * every CHECK of core/paxos.  A breach prints the actions that led to it. */
 #ifndef TESTS_LIB_EXHAUST_H
 #define TESTS_LIB_EXHAUST_H
@@ -30,6 +31,7 @@ enum { EXHAUST_SERVERS = 3 };
 struct exhaust_bounds {
     uint32_t slots, victim; /* victim: who may crash; 0: nobody */
     bool quiet;             /* what is chosen is told by ACCEPTs only */
+    bool early;             /* and by the leader's VOTED to both followers (P13) */
 };
 
 struct exhaust_found {

@@ -8,6 +8,8 @@
 
 struct exhaust_world exhaust_world;
 
+enum { EVERYBODY = (1 << SERVERS) - 1 };
+
 static struct paxos_output out;
 static struct blob *batches[SERVERS + 1][SLOTS_MAX + 1]; /* by proposer and slot */
 
@@ -45,6 +47,24 @@ static void durable(struct server *n, uint32_t count)
     }
 }
 
+/* A leader can get a read confirmed while some follower has promised no higher ballot. */
+static void judge_read_index(const struct paxos *leader)
+{
+    uint32_t following = 0;
+    uint64_t chosen = 0;
+
+    if (leader->role != PAXOS_LEADING) return;
+    for (uint32_t i = 0; i < SERVERS; i++) {
+        const struct acceptor *a = &world->servers[i].paxos.acceptor;
+
+        following += ballot_cmp(a->promised, leader->proposer.ballot) <= 0;
+        if (a->chosen > chosen) chosen = a->chosen;
+    }
+    if (following > SERVERS / 2 && paxos_read_index(leader) < chosen) {
+        exhaust_breach("a read would miss what another server has learned", chosen);
+    }
+}
+
 /* --- a step, and what it sends --- */
 
 static void network_add(uint32_t to, const struct paxos_message *m)
@@ -64,7 +84,7 @@ static bool matters(const struct paxos_message *m)
 {
     return m->kind == PAXOS_PREPARE || m->kind == PAXOS_PROMISE ||
            m->kind == PAXOS_ACCEPT || m->kind == PAXOS_ACCEPTED ||
-           m->kind == PAXOS_HEARTBEAT || m->kind == PAXOS_TOO_OLD;
+           m->kind == PAXOS_HEARTBEAT || m->kind == PAXOS_TOO_OLD || m->kind == PAXOS_VOTED;
 }
 
 static void leave(const struct paxos_send *s)
@@ -153,6 +173,8 @@ static void step_once(struct server *n, struct paxos_input *in)
     take_output(n);
     still(&n->paxos);
     release(n);
+    for (uint32_t i = 0; i < CANDIDATES; i++)
+        judge_read_index(&world->servers[i].paxos);
 }
 
 static bool sync_all(struct server *n)
@@ -160,7 +182,8 @@ static bool sync_all(struct server *n)
     if (n->log_durable == n->log_count) return false;
     durable(n, n->log_count);
     step_once(n, &(struct paxos_input){ .kind = PAXOS_IN_DURABLE,
-                                        .seq = n->log_durable - n->log_boot });
+                                        .seq = n->log_durable - n->log_boot,
+                                        .early = bounds->early ? EVERYBODY : 0 });
     return true;
 }
 
@@ -208,7 +231,8 @@ static bool act_propose(struct server *n)
     slot = paxos_slot_next(&n->paxos);
     if (slot > bounds->slots) return false;
     step(n, &(struct paxos_input){ .kind = PAXOS_IN_PROPOSE,
-                                   .batch = batches[n->paxos.config.self][slot] });
+                                   .batch = batches[n->paxos.config.self][slot],
+                                   .urgent = bounds->early ? EVERYBODY : 0 });
     return true;
 }
 

@@ -69,6 +69,9 @@ uint64_t exhaust_hash_server(const struct server *n)
         h = mix_vote(h, &p->acceptor.votes[s]);
     if (p->role == PAXOS_PREPARING || paxos_reigns(p)) h = mix_proposer(h, &p->proposer);
     h = mix_ballot(hash_u64(p->learner.leader_chosen, h), p->learner.leader);
+    if (p->learner.voted.slot > p->acceptor.chosen)
+        h = mix_ballot(hash_u64(p->learner.voted.slot, h), p->learner.voted.ballot);
+    if (paxos_reigns(p)) h = hash_u64(p->announce.slot, h);
     for (uint32_t i = 0; i < n->held_count; i++) {
         held += hash_u64(n->held[i].after,
                          exhaust_hash_message(n->held[i].to, &n->held[i].message));
@@ -92,6 +95,10 @@ static bool dead_to_follower(const struct server *n, const struct paxos_message 
     if (may_crash(n)) return false; /* what else it knows, it may forget */
     if (m->kind == PAXOS_HEARTBEAT) return told;
     if (m->kind == PAXOS_PREPARE) return false;
+    if (m->kind == PAXOS_VOTED) {
+        return told && ballot_cmp(p->learner.voted.ballot, m->ballot) == 0 &&
+               p->learner.voted.slot >= m->slot;
+    }
     return told && ((v != NULL && ballot_cmp(v->ballot, m->ballot) == 0) ||
                     m->slot <= p->acceptor.chosen);
 }
@@ -115,7 +122,8 @@ bool exhaust_is_dead(const struct sent *s)
     const struct server *n = &world->servers[s->to - 1];
     const struct paxos_message *m = &s->message;
 
-    if (m->kind == PAXOS_PREPARE || m->kind == PAXOS_ACCEPT || m->kind == PAXOS_HEARTBEAT) {
+    if (m->kind == PAXOS_PREPARE || m->kind == PAXOS_ACCEPT || m->kind == PAXOS_HEARTBEAT ||
+        m->kind == PAXOS_VOTED) {
         return dead_to_follower(n, m);
     }
     return dead_to_proposer(&n->paxos, m);

@@ -188,6 +188,7 @@ static void run_disk(struct net *n, uint32_t id)
              (struct paxos_input){
                  .kind = PAXOS_IN_DURABLE,
                  .seq = s->log_durable - s->log_boot,
+                 .early = n->early,
              });
     }
     if (s->log_syncing == 0 && s->log_durable < s->log_count) {
@@ -272,7 +273,7 @@ static void read_round(struct net *n, uint32_t id)
 
     if (s->reads_count == NET_READS_MAX || paxos_role(s->paxos) != PAXOS_LEADING) return;
     s->reads[s->reads_count].need = n->canon_last;
-    s->reads[s->reads_count].have = paxos_chosen(s->paxos);
+    s->reads[s->reads_count].have = paxos_read_index(s->paxos);
     s->reads[s->reads_count].round = UINT64_MAX;
     s->reads_count++;
     step(n, id, (struct paxos_input){ .kind = PAXOS_IN_READ });

@@ -15,7 +15,7 @@
  *   - all servers know the same configuration behind the same slot, and a ballot proposes
  *     under the one alone that it asked;
  *
- *   - who holds a lease knows every slot that anybody knows as chosen.
+ *   - the read index of a lease holder covers every slot that anybody knows as chosen.
  *
  * A breach is printed as a TAP comment and counted in `breaches`. */
 #ifndef TESTS_LIB_PAXOS_NET_H
@@ -64,6 +64,8 @@ struct net_packet {
     struct blob *body;
 };
 
+enum { NET_TERMS_MAX = 64 };
+
 struct net {
     uint32_t nodes; /* ids 1..nodes */
     uint32_t lease_ms; /* from the next start on; 0 = none */
@@ -87,6 +89,12 @@ struct net {
                                few know yet that it is chosen */
     uint64_t fall_ms;       /* when they will; 0 = no such time */
     nodes_set urgent;
+    struct net_term {
+        struct ballot ballot;
+        uint32_t number; /* of the configuration under which its phase 1 succeeded */
+    } terms[NET_TERMS_MAX]; /* the latest ones, as a ring */
+    uint32_t terms_count;
+    nodes_set early; /* who may learn slots from its own votes, if it is urgent too */
 
     /* History. */
     struct proposal *canon; /* by slot: what the first to know it said; holds references */

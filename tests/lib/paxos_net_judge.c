@@ -83,7 +83,19 @@ static bool voted(const struct net_server *s, uint64_t slot, struct ballot ballo
     return false;
 }
 
-/* Who first knows a slot as chosen counted the votes at its own ballot. */
+/* 0: phase 1 of this ballot did not succeed. */
+static uint32_t configuration_of(const struct net *n, struct ballot ballot)
+{
+    for (uint32_t age = 1; age <= NET_TERMS_MAX && age <= n->terms_count; age++) {
+        const struct net_term *term = &n->terms[(n->terms_count - age) % NET_TERMS_MAX];
+
+        if (ballot_cmp(term->ballot, ballot) == 0) return term->number;
+    }
+    return 0;
+}
+
+/* The first server to learn a slot counted the votes at the ballot of its own vote. It is
+ * that ballot's leader, unless it may learn early. */
 static void judge_quorum(struct net *n, uint32_t id, uint64_t slot)
 {
     const struct net_server *s = server(n, id);
@@ -97,7 +109,10 @@ static void judge_quorum(struct net *n, uint32_t id, uint64_t slot)
     if (!nodes_quorum(voters, in_force->voters)) {
         net_breach(n, id, "a slot is chosen without a quorum of those who vote", slot);
     }
-    if (ballot_cmp(ballot, s->asked) != 0 || s->asked_number != in_force->number) {
+    if (ballot_cmp(ballot, s->asked) != 0 && !nodes_has(n->early, id)) {
+        net_breach(n, id, "counts the votes of another server's ballot", slot);
+    }
+    if (configuration_of(n, ballot) != in_force->number) {
         net_breach(n, id, "counts under another configuration than it asked", slot);
     }
 }
@@ -123,6 +138,7 @@ static void judge_asked(struct net *n, uint32_t id)
 
     s->asked = paxos_ballot(s->paxos);
     s->asked_number = paxos_members(s->paxos)->number;
+    n->terms[n->terms_count++ % NET_TERMS_MAX] = (struct net_term){ s->asked, s->asked_number };
     for (uint32_t node = 1; node <= n->nodes; node++) {
         const struct net_server *other = server(n, node);
 
@@ -211,7 +227,7 @@ void net_judge_leases(struct net *n)
 
         if (p == NULL || net_clock(n, id) >= paxos_lease_until_ms(p)) continue;
         held = true;
-        if (paxos_chosen(p) < n->canon_last) {
+        if (paxos_read_index(p) < n->canon_last) {
             net_breach(n, id, "holds a lease and misses a chosen slot", n->canon_last);
         }
     }

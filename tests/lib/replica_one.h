@@ -14,6 +14,7 @@ enum { /* frames, for hold() and the rig */
     HEARTBEAT_OK = TRIO_PAXOS + PAXOS_HEARTBEAT_OK,
     LEARN = TRIO_PAXOS + PAXOS_LEARN,
     TAKE_OVER = TRIO_PAXOS + PAXOS_TAKE_OVER,
+    VOTED = TRIO_PAXOS + PAXOS_VOTED,
 };
 
 static struct trio *t;

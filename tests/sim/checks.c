@@ -9,10 +9,13 @@
  *     S7  an acknowledged write is in the history, under the zxid that was told
  *     S8  a request takes effect at most once
  *     S9  what a replica says at its start that a slot gave is what it gave
- *     S10 a server that knows its disk to be full takes no new batch from others */
+ *     S10 a server that knows its disk to be full takes no new batch from others
+ *     S11 a strong read sees every slot that any server had applied when the read began
+ *     S12 no message of format level 3 is sent before the cluster is at that level */
 #include <stdlib.h>
 
 #include "core/base/check.h"
+#include "core/base/errors.h"
 #include "core/base/hash.h"
 #include "core/machine/batch.h"
 #include "core/replica/frame.h"
@@ -28,7 +31,7 @@
 #include "tests/sim/zookeeper_clients.h"
 
 enum { BALLOTS_MAX = 8, CREATED_MAX = 1 << 14, ZXIDS_MAX = 1 << 15, ACKS_MAX = 256,
-       REQUESTS_MAX = 1 << 16 };
+       REQUESTS_MAX = 1 << 16, READS_MAX = 1 << 10 };
 
 struct slot_votes { /* one (slot, ballot): who has it on the platter */
     struct ballot ballot;
@@ -59,6 +62,12 @@ struct told {
 
 struct ack {
     uint64_t zxid, session, seq;
+    uint64_t slot; /* is judged once a healthy server has applied this slot; 0 = at once */
+};
+
+struct open_read {
+    uint64_t key; /* of the server and the tag; 0 = none */
+    uint64_t slot; /* the newest that was applied anywhere when it began */
 };
 
 struct checks {
@@ -71,6 +80,8 @@ struct checks {
     uint32_t acks_count;
     struct ballot promised[SIM_NODES_MAX]; /* the highest each node ever told */
     struct roster roster; /* behind the newest slot that was applied */
+    uint64_t slot_applied, slot_applied_by_leader; /* the newest, by any server or leader */
+    struct open_read reads[READS_MAX]; /* by key; a collision leaves one read unchecked */
 };
 
 void checks_init(struct world *w)
@@ -339,22 +350,57 @@ void checks_acknowledged(struct world *w, uint64_t zxid, uint64_t session, uint6
     struct checks *c = w->checks;
 
     CHECK(c->acks_count < ACKS_MAX);
-    c->acks[c->acks_count++] = (struct ack){ zxid, session, seq };
+    c->acks[c->acks_count++] = (struct ack){ zxid, session, seq, 0 };
+}
+
+/* A server whose state differs adds nothing to the history, but may learn a slot first. */
+static void defer_acks(struct checks *c, uint64_t slot)
+{
+    for (uint32_t i = 0; i < c->acks_count; i++) {
+        if (c->acks[i].slot == 0) c->acks[i].slot = slot;
+    }
 }
 
 static void judge_acks(struct world *w)
 {
     struct checks *c = w->checks;
+    uint32_t kept = 0;
 
     for (uint32_t i = 0; i < c->acks_count; i++) {
         const struct ack *a = &c->acks[i];
         const struct told *t = &c->zxids[a->zxid % ZXIDS_MAX];
 
-        if (t->zxid != a->zxid || t->session != a->session || t->seq != a->seq) {
+        if (a->slot != 0 && !truth(w, a->slot)->applied) {
+            c->acks[kept++] = *a;
+        } else if (t->zxid != a->zxid || t->session != a->session || t->seq != a->seq) {
             broken(w, "zxid %" PRIu64 " was acknowledged and is not in the history", a->zxid);
         }
     }
-    c->acks_count = 0;
+    c->acks_count = kept;
+}
+
+static bool leads(const struct server *n)
+{
+    const enum paxos_role role = replica_status(n->replica).role;
+
+    return role == PAXOS_RECOVERING || role == PAXOS_LEADING;
+}
+
+/* A server that replays its log has no replica yet. */
+static void note_applied(struct world *w, const struct server *n, uint64_t slot,
+                         const struct proposal *p)
+{
+    struct checks *c = w->checks;
+
+    if (n->replica != NULL && slot > c->slot_applied_by_leader) {
+        /* A membership change ends the term before the leader applies it. */
+        if (p->members.number != 0 || leads(n)) {
+            c->slot_applied_by_leader = slot;
+        } else if (slot > c->slot_applied) {
+            w->stats.applied_early++;
+        }
+    }
+    if (slot > c->slot_applied) c->slot_applied = slot;
 }
 
 void checks_applied(struct world *w, struct server *n, uint64_t slot, const struct proposal *p,
@@ -363,6 +409,7 @@ void checks_applied(struct world *w, struct server *n, uint64_t slot, const stru
     struct slot_truth *t = truth(w, slot);
     uint64_t digest = n->applied.digest;
 
+    if (n->differs) defer_acks(w->checks, slot);
     if (n->differs || is_of_the_past(w, n->id)) return; /* it is to stop, or to do nothing */
     if (!t->chosen || t->value != value_of(p)) {
         broken(w, "node %u applies in slot %" PRIu64 " what was not chosen there", n->id,
@@ -380,8 +427,41 @@ void checks_applied(struct world *w, struct server *n, uint64_t slot, const stru
         broken(w, "node %u has another state after slot %" PRIu64, n->id, slot);
     }
     n->history = t->history;
+    note_applied(w, n, slot, p);
     judge_acks(w);
     trace(w, "node %u applies slot %" PRIu64 "%s", n->id, slot, counted ? "" : " (void)");
+}
+
+/* --- S11 --- */
+
+static uint64_t read_key(const struct server *n, uint64_t tag)
+{
+    return hash_u64(tag, n->id) | UINT64_C(1) << 63;
+}
+
+/* If a tag is used twice, the first read's lower bound is valid for both. */
+void checks_read_begins(struct world *w, const struct server *n, uint64_t tag)
+{
+    struct checks *c = w->checks;
+    const uint64_t key = read_key(n, tag);
+
+    if (c->reads[key % READS_MAX].key == key) return;
+    c->reads[key % READS_MAX] = (struct open_read){ key, c->slot_applied };
+    w->stats.reads_behind_early += c->slot_applied > c->slot_applied_by_leader;
+}
+
+void checks_read_ends(struct world *w, const struct server *n, uint64_t tag, int code)
+{
+    const uint64_t key = read_key(n, tag);
+    struct open_read *read = &w->checks->reads[key % READS_MAX];
+
+    if (read->key != key) return;
+    read->key = 0;
+    if ((code != 0 && code != ERR_SESSION_EXPIRED) || is_of_the_past(w, n->id)) return;
+    if (replica_status(n->replica).applied < read->slot) {
+        broken(w, "node %u releases a strong read before it has applied slot %" PRIu64, n->id,
+               read->slot);
+    }
 }
 
 /* --- S10 --- */
@@ -417,6 +497,8 @@ void checks_refounded(struct world *w, const struct roster *m, uint64_t slot)
     c->slots[slot].history = hash_u64(m->number, slot);
     memset(c->requests, 0, REQUESTS_MAX * sizeof c->requests[0]);
     c->roster = *m;
+    c->slot_applied = c->slot_applied_by_leader = slot;
+    memset(c->reads, 0, sizeof c->reads);
 }
 
 void checks_restored(struct world *w, uint32_t node, const struct disk_restored *r)
@@ -444,6 +526,17 @@ static bool has_durable_vote(struct world *w, uint32_t node, uint64_t slot, stru
     return false;
 }
 
+/* S12 */
+static void judge_level(struct world *w, const struct server *from, const struct frame *f)
+{
+    const bool is_voted = f->kind == FRAME_PAXOS && f->paxos.kind == PAXOS_VOTED;
+
+    if (!is_voted && (f->kind != FRAME_READ_ASK || f->reign.round == 0)) return;
+    if (replica_status(from->replica).level.number < LEVEL_0_3) {
+        broken(w, "node %u sends %s in a format above its level", from->id, frame_name(f));
+    }
+}
+
 void checks_leaves(struct world *w, struct server *from, struct bytes bytes)
 {
     struct frame f;
@@ -457,6 +550,7 @@ void checks_leaves(struct world *w, struct server *from, struct bytes bytes)
         trace(w, "node %u sends %s number %" PRIu64 " count %u", from->id, frame_name(&f),
               f.number, f.count);
     }
+    judge_level(w, from, &f);
     if (f.kind != FRAME_PAXOS) return;
     if (m->kind == PAXOS_PROMISE || m->kind == PAXOS_PREPARE || m->kind == PAXOS_ACCEPTED) {
         if (ballot_cmp(from->disk.promised_durable, m->ballot) < 0) {
@@ -470,7 +564,8 @@ void checks_leaves(struct world *w, struct server *from, struct bytes bytes)
         ballot_cmp(m->ballot, w->checks->promised[from->id - 1]) < 0) {
         broken(w, "node %u says yes to a ballot below the one that it promised", from->id);
     }
-    if (m->kind == PAXOS_ACCEPTED && !has_durable_vote(w, from->id, m->slot, m->ballot)) {
+    if ((m->kind == PAXOS_ACCEPTED || m->kind == PAXOS_VOTED) &&
+        !has_durable_vote(w, from->id, m->slot, m->ballot)) {
         broken(w, "node %u tells a vote that is not on its disk", from->id);
     }
     blob_unref(m->vote.proposal.batch);

@@ -1,4 +1,4 @@
-/* checks.h -- what must hold after every event, judged by who sees everything (S1 to S8 of
+/* checks.h -- what must hold after every event, judged by who sees everything (S1 to S12 of
  * checks.c). Rooms tell here what happens. */
 #ifndef TESTS_SIM_CHECKS_H
 #define TESTS_SIM_CHECKS_H
@@ -19,6 +19,9 @@ void checks_takes(struct world *w, const struct server *n, const struct paxos_wr
 void checks_leaves(struct world *w, struct server *from, struct bytes frame);
 void checks_applied(struct world *w, struct server *n, uint64_t slot,
                     const struct proposal *p, bool counted);
+/* A strong read was passed to the replica, and the replica has released it. */
+void checks_read_begins(struct world *w, const struct server *n, uint64_t tag);
+void checks_read_ends(struct world *w, const struct server *n, uint64_t tag, int code);
 void checks_wiped(struct world *w, uint32_t node);
 void checks_refounded(struct world *w, const struct roster *m, uint64_t slot);
 void checks_recalled(struct world *w, struct server *n, uint64_t slot, uint64_t zxid_first,

@@ -137,7 +137,10 @@ static void io_txn(void *ctx, const struct txn *t, uint64_t zxid)
 
 static void io_ready(void *ctx, uint64_t tag, int code)
 {
-    if (node_dies_here(ctx)) return;
+    struct server *n = ctx;
+
+    if (node_dies_here(n)) return;
+    checks_read_ends(n->world, n, tag, code);
     if (front_owns(tag)) {
         front_ready(ctx, tag, code);
     } else {

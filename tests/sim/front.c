@@ -197,9 +197,7 @@ struct quarantine *driver_quarantine(struct driver *d)
 
 int driver_read(struct driver *d, uint64_t tag, uint64_t session)
 {
-    struct server *n = d->server;
-
-    return replica_read(n->replica, node_time(n), tag_ours(tag), session);
+    return node_strong_read(d->server, tag_ours(tag), session);
 }
 
 void driver_attached(struct driver *d, uint64_t session, uint64_t zxid)

@@ -176,6 +176,7 @@ void life_end(struct world *w)
     for (uint32_t i = 0; i < w->options.nodes; i++) {
         if (!w->nodes[i].up) continue;
         w->stats.spared += replica_status(w->nodes[i].replica).rounds_spared;
+        w->stats.peer_confirmed += replica_status(w->nodes[i].replica).peer_confirmed;
     }
     w->stats.virtual_ms = w->now_us / 1000;
 }

@@ -88,6 +88,10 @@ static void print_sum(const struct stats *s, double took)
            ", thefts tried %" PRIu64 "\n",
            s->guest_ops, s->events_told, s->attached, s->rearmed, s->lagged,
            s->snapshots_told, s->taken_over, s->moved, s->thefts);
+    printf("slots applied by a follower before the leader %" PRIu64
+           ", strong reads begun meanwhile %" PRIu64
+           ", read rounds spared by a follower's promise %" PRIu64 "\n",
+           s->applied_early, s->reads_behind_early, s->peer_confirmed);
     printf("ZooKeeper clients: writes %" PRIu64 ", sessions resumed %" PRIu64 "\n",
            s->zookeeper_writes, s->zookeeper_resumes);
     printf("recipes used %" PRIu64 " times, calls withdrawn %" PRIu64

@@ -116,6 +116,14 @@ void node_soon(struct server *n)
     world_at(w, chance(w, 700) ? 0 : rng_below(&w->rng, 1000), turn, node_event(n));
 }
 
+int node_strong_read(struct server *n, uint64_t tag, uint64_t session)
+{
+    const int code = replica_read(n->replica, node_time(n), tag, session);
+
+    if (code == 0) checks_read_begins(n->world, n, tag);
+    return code;
+}
+
 void node_durable(struct server *n)
 {
     replica_durable(n->replica, node_time(n), n->disk.seq_durable);
@@ -300,6 +308,7 @@ void node_crash(struct server *n)
     CHECK(n->up);
     trace(w, "node %u crashes", n->id);
     w->stats.spared += replica_status(n->replica).rounds_spared;
+    w->stats.peer_confirmed += replica_status(n->replica).peer_confirmed;
     node_thaw(n);
     n->up = n->dying = n->told_full = false;
     n->effects_left = 0;

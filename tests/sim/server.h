@@ -110,6 +110,7 @@ void node_chill(struct server *n, uint32_t read_us);
 
 void node_soon(struct server *n);    /* a turn, soon */
 void node_durable(struct server *n); /* more of its log is */
+int node_strong_read(struct server *n, uint64_t tag, uint64_t session);
 void node_peer_down(struct server *n, uint32_t peer);
 void node_peer_up(struct server *n, uint32_t peer);
 

@@ -241,6 +241,8 @@ static void op_chosen(struct world *w, const struct op *op)
     }
     if ((op->kind != OP_SET && op->kind != OP_CREATE) || op->data.len == 0) return;
     memcpy(text, op->data.ptr, op->data.len < sizeof text ? op->data.len : sizeof text - 1);
+    if (is_recipe)
+        trace(w, "the timed recipe is stored at %" PRId64 ": %.14s", m->time_ms, text);
     if (is_recipe) recipe_stored(m, text);
     if (bytes_equal(op->path, BYTES_LIT(LOG_PATH))) line_written(w, text);
 }

@@ -327,10 +327,11 @@ static void distant_follower_catches_up_under_load(struct world *w)
         (void) send_create(w, leader, number++, 1);
         scene_run(w, 1);
     }
-    const uint64_t lag = status_of(w, leader).chosen - status_of(w, follower).applied;
+    const uint64_t chosen = status_of(w, leader).chosen,
+                   applied = status_of(w, follower).applied;
 
-    if (lag > WINDOW_MAX)
-        broken(w, "node %u is still %" PRIu64 " slots behind", follower, lag);
+    if (chosen > applied + WINDOW_MAX)
+        broken(w, "node %u is still %" PRIu64 " slots behind", follower, chosen - applied);
 }
 
 static void place_in_regions(struct world *w)

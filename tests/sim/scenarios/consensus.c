@@ -204,7 +204,6 @@ static void who_knows_most_falls_silent(struct world *w)
     clients_move(w, leader);
     scene_isolate(w, lags);
     while (chosen_at(w, leader) <= chosen_at(w, lags) + 2 * WINDOW_MAX) world_step(w);
-    scene_cut(w, leader, third);
     while (chosen_at(w, leader) <= chosen_at(w, third)) world_step(w);
     scene_mend(w);
     scene_cut(w, leader, third);

@@ -134,13 +134,14 @@ static void change_leader(struct world *w, uint32_t spared, uint64_t then_ms)
     scene_run(w, then_ms / 2);
 }
 
-static uint64_t number_at(struct world *w, const char *path)
+/* At the server that acknowledged the write, because the leader may apply it later. */
+static uint64_t number_at(struct world *w, uint32_t at, const char *path)
 {
-    struct replica *leader = scene_node(w, scene_leader(w))->replica;
+    struct replica *replica = scene_node(w, at)->replica;
     struct node n = { 0 };
     uint64_t number = 0;
 
-    (void) node_read(&replica_machine(leader)->applied->view, bytes_str(path), &n);
+    (void) node_read(&replica_machine(replica)->applied->view, bytes_str(path), &n);
     for (size_t i = 0; i < n.data.len; i++) number = 10 * number + (n.data.ptr[i] - '0');
     return number;
 }
@@ -188,7 +189,7 @@ static void large_trees_on_cold_disks(struct world *w)
                                      .flags = TX_EPHEMERAL });
         }
         if (way == 3) close_session(w, &o);
-        if (number_at(w, "/counted") != TREE)
+        if (number_at(w, o.at, "/counted") != TREE)
             broken(w, "by way %d a function miscounts", way);
     }
     const struct want whole[] = {

@@ -3,16 +3,20 @@
 #include "tests/lib/exhaust.h"
 #include "tests/lib/tap.h"
 
-static void search_all(uint32_t slots, uint32_t victim, bool quiet)
+static void search_within(struct exhaust_bounds bounds)
 {
-    const struct exhaust_found f =
-        exhaust_search((struct exhaust_bounds){ slots, victim, quiet });
+    const struct exhaust_found f = exhaust_search(bounds);
 
     printf("# %u slots, server %u crashes: %" PRIu64 " states, %" PRIu64
            " steps, %u deep\n",
-           slots, victim, f.states, f.steps, f.deepest);
+           bounds.slots, bounds.victim, f.states, f.steps, f.deepest);
     IS(f.breaches, 0);
     OK(f.states > 1000);
+}
+
+static void search_all(uint32_t slots, uint32_t victim, bool quiet)
+{
+    search_within((struct exhaust_bounds){ .slots = slots, .victim = victim, .quiet = quiet });
 }
 
 static void one_slot_has_one_value(void)
@@ -31,6 +35,19 @@ static void two_slots_have_one_value_each(void)
     search_all(2, 0, true);
 }
 
+static void a_slot_that_is_learned_early_is_chosen_whoever_crashes(void)
+{
+    for (uint32_t id = 1; id <= EXHAUST_SERVERS; id++) {
+        search_within(
+            (struct exhaust_bounds){ .slots = 1, .victim = id, .quiet = true, .early = true });
+    }
+}
+
+static void two_slots_that_are_learned_early_are_chosen(void)
+{
+    search_within((struct exhaust_bounds){ .slots = 2, .quiet = true, .early = true });
+}
+
 /* Under the address sanitizer it takes minutes, and finds nothing more. */
 #ifndef __SANITIZE_ADDRESS__
 static void two_slots_have_one_value_each_whoever_crashes(void)
@@ -46,6 +63,8 @@ int main(void)
     TEST(one_slot_has_one_value);
     TEST(one_slot_has_one_value_whoever_crashes);
     TEST(two_slots_have_one_value_each);
+    TEST(a_slot_that_is_learned_early_is_chosen_whoever_crashes);
+    TEST(two_slots_that_are_learned_early_are_chosen);
 #ifndef __SANITIZE_ADDRESS__
     TEST(two_slots_have_one_value_each_whoever_crashes);
 #endif

@@ -69,6 +69,11 @@ static struct paxos_message sample(enum paxos_message_kind kind)
         m.yes = true;
         m.vote.proposal = proposal;
         break;
+    case PAXOS_VOTED:
+        m.slot = 79;
+        m.chosen = 77;
+        m.configuration = 4;
+        break;
     case PAXOS_MESSAGE_KINDS_END:
         break;
     }
@@ -118,6 +123,7 @@ static void same_message(const struct paxos_message *a, const struct paxos_messa
     same_ballot(a->promised, b->promised);
     IS(a->lease, b->lease);
     IS(a->disk_us, b->disk_us);
+    IS(a->configuration, b->configuration);
     IS(a->yes, b->yes);
     IS(a->count, b->count);
     IS(a->index, b->index);

@@ -77,6 +77,7 @@ static void storm(struct net *n, uint64_t storm_seed)
     n->propose_permille = 20 + (uint32_t)rng_below(&n->rng, 400);
     n->read_permille = 20;
     n->urgent = (nodes_set)rng_below(&n->rng, node_bit(n->nodes + 1));
+    n->early = storm_seed % 4 == 0 ? 0 : ~(nodes_set)0;
     const uint64_t gust_ms = 20 + rng_below(&n->rng, 400);
     for (int i = 0; i < GUSTS; i++) {
         blow(n);

@@ -322,6 +322,19 @@ static void an_ask_that_renews_nothing_is_fine(void)
     IS(got.count, 0);
 }
 
+static void an_ask_may_end_with_a_promise(void)
+{
+    struct frame f = sample(FRAME_READ_ASK), got;
+
+    encode(&f);
+    IS(decode(bytes.len, &got), 0);
+    IS(got.reign.round, 0);
+    frame_put_promise(&bytes, (struct ballot){ 7, 3 });
+    IS(decode(bytes.len, &got), 0);
+    IS(ballot_cmp(got.reign, (struct ballot){ 7, 3 }), 0);
+    IS(decode(bytes.len - 1, &got), ERR_BAD_MESSAGE);
+}
+
 /* What is not refused is walked, as its reader would. */
 static void walk(const struct frame *f)
 {
@@ -400,6 +413,7 @@ int main(void)
     TEST(a_count_that_does_not_fit_its_field_is_refused);
     TEST(a_null_request_and_session_0_are_refused);
     TEST(an_ask_that_renews_nothing_is_fine);
+    TEST(an_ask_may_end_with_a_promise);
     TEST(random_bytes_are_refused_or_whole);
     TEST(damaged_samples_are_refused_or_whole);
     buf_fini(&bytes);

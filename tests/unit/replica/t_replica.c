@@ -283,6 +283,7 @@ static void an_answer_between_the_next_number_and_the_turn_is_no_gap(void)
     hold(2, FRAME_FORWARD);
     hold(1, FRAME_FORWARD_NEXT);
     hold(1, HEARTBEAT);
+    hold(1, VOTED);
     first = trio_call(t, 2, session, 1, "/later");
     trio_turn(t, 2);
     middle = trio_mark(t, 2);
@@ -297,7 +298,7 @@ static void an_answer_between_the_next_number_and_the_turn_is_no_gap(void)
     IS(trio_lying(t, 1, 2, FRAME_FORWARD_NEXT), 2);
     OK(trio_deliver(t, 1, 2, FRAME_FORWARD_NEXT)); /* 1, late */
     IS(count(middle), 0);
-    while (trio_deliver(t, 1, 2, HEARTBEAT)) continue;
+    while (trio_deliver(t, 1, 2, VOTED)) continue;
     IS(count(middle), 1);
     release();
     trio_pass(t, 3 * RESEND_MS);
@@ -376,6 +377,7 @@ static void what_the_next_leader_recovers_is_answered_and_not_sent_again(void)
     begin(3);
     hold(2, ACCEPTED);
     hold(3, ACCEPTED);
+    hold(1, VOTED);
     tag = trio_mark(t, 3);
     trio_settle(t);
     IS(count(tag), 0);

@@ -70,6 +70,7 @@ static void who_waits_has_every_tick(void)
     pass(1000);
     OK(replica_tick_within_ms(trio_replica(t, 2)) > TICK_MS);
     hold_all(ACCEPTED);
+    hold_all(VOTED);
     const uint64_t mark = trio_mark(t, 2);
     trio_settle(t);
     IS(count(mark), 0);

@@ -61,6 +61,7 @@ static void a_renewal_after_an_expiry_in_the_open_batch_waits_for_it(void)
     begin(3);
     session = trio_open(t, 3, 1000);
     hold_all(ACCEPTED);
+    hold_all(VOTED);
     trio_pass(t, 990);
     forwarded = trio_read(t, 3, session);
     trio_turn(t, 3);
