@@ -180,6 +180,7 @@ add_executable(tidelock cli/main.c)
 target_link_libraries(tidelock tl_cli)
 
 include(lua/client/module.cmake)
+include(lua/tools/tools.cmake)
 include(cli/shell/shell.cmake)
 
 if(TIDELOCK_INSTALL)

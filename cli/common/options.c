@@ -103,6 +103,15 @@ static void print_command_help(const struct command *c)
     print_flags(GLOBAL_FLAGS);
 }
 
+void options_print_help(const struct options *o)
+{
+    for (size_t i = 0; i < o->table->count; i++) {
+        const struct command *c = &o->table->commands[i];
+
+        if (strcmp(c->name, o->command) == 0) print_command_help(c);
+    }
+}
+
 static bool is_in_group(const struct command *c, const char *group)
 {
     const size_t len = group == NULL ? 0 : strlen(group);
@@ -430,6 +439,12 @@ static int fill_defaults(const struct command *c, struct options *o)
     return -1;
 }
 
+static bool names_a_function(const struct parser *p)
+{
+    return p->o->words_count > 0 &&
+           bytes_begin_with(bytes_str(p->command->arguments), BYTES_LIT("RECIPE.FUNCTION"));
+}
+
 int options_parse(const struct command_table *table, char **argv, struct options *o,
                   const struct command **command)
 {
@@ -441,7 +456,7 @@ int options_parse(const struct command_table *table, char **argv, struct options
     status = parse_words(&p, argv + 1);
     if (status >= 0) return status;
     *command = p.command;
-    if (options_given(o, FLAG_HELP)) {
+    if (options_given(o, FLAG_HELP) && !names_a_function(&p)) {
         if (p.command != NULL) {
             print_command_help(p.command);
         } else {

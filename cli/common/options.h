@@ -144,6 +144,11 @@
     X(UNTESTED, "untested", NULL, SWITCH, 0, 0,                                             \
       "store the recipe even if its check or its tests fail")\
     X(SHIPPED, "shipped", NULL, SWITCH, 0, 0, "allow overriding a built-in recipe")         \
+    X(COMPATIBLE, "compatible", NULL, SWITCH, 0, 0,                                         \
+      "fail instead of warning if the change can break callers")                            \
+    X(MARKDOWN, "markdown", NULL, SWITCH, 0, 0, "print Markdown instead of plain text")     \
+    X(LANG, "lang", "python|ts|go|java", TEXT, 0, 0, "the language of the client")          \
+    X(PACKAGE, "package", "PACKAGE", TEXT, 0, 0, "the Go or Java package of the client")    \
     X(KEEP, "keep", "N", NUMBER, 1, 400,                                                    \
       "number of versions to keep from now on (initially 20)")                              \
     X(MIRROR, "mirror", NULL, SWITCH, 0, 0,                                                 \
@@ -242,6 +247,10 @@ struct command_table {
  * process's exit status: help was printed (0), or a mistake was named on stderr (2). */
 int options_parse(const struct command_table *table, char **argv, struct options *o,
                   const struct command **command);
+
+/* Prints the help of the command that is running. A command that takes RECIPE.FUNCTION runs
+ * despite --help if it has this word, so that it can describe the function. */
+void options_print_help(const struct options *o);
 
 /* What help says of a flag. */
 struct options_flag_text {

@@ -8,6 +8,7 @@
 #include "cli/common/ask.h"
 #include "cli/common/children.h"
 #include "cli/recipe/bundle_store.h"
+#include "cli/recipe/declarations.h"
 #include "cli/recipe/migration.h"
 #include "cli/recipe/pending_timers.h"
 #include "cli/common/report.h"
@@ -332,10 +333,17 @@ int bundle_put(const struct options *o, const struct bundle *f)
             return CLI_CONFLICT;
         }
         if (at->there && bytes_equal(buf_bytes(&at->source), f->at[i].source)) continue;
+        /* Libraries are looked up in the directory of any of the files. */
+        const int review = declarations_review(o, &s->remote, f->read[0].file,
+                                               f->at[i].name, f->at[i].source);
+
+        if (status == 0) status = review;
         put_source(s, i, f->at[i].source);
         s->done[i] = "stored";
     }
-    return finish(s, code);
+    if (status == 0) return finish(s, code);
+    drop(s);
+    return status;
 }
 
 /* --- rollback --- */

@@ -95,6 +95,7 @@ int command_call(const struct options *o)
     struct ask a;
     int status;
 
+    if (options_given(o, FLAG_HELP)) return command_call_help(o);
     ask_init(&a, o, query ? METHOD_QUERY : METHOD_CALL, !query);
     pack_cstr(&a.params, o->words[0]);
     explain_pack_arguments(&a);

@@ -15,10 +15,28 @@
     "because other clients may rely on it. With DIR, all recipes in the directory are\n"    \
     "stored in one transaction; if any test fails, none is stored.\n"                       \
     "\n"                                                                                    \
+    "The command warns if the new declarations (`about`) can break callers of the stored\n" \
+    "version. With --compatible, it then stores nothing and exits with status 5.\n"         \
+    "\n"                                                                                    \
     "A library is rejected if a stored recipe would no longer load with it. If the put\n"   \
     "starts a data migration, the command waits for it and prints its progress.\n"          \
     "\n"                                                                                    \
     WRITE_HELP
+
+#define RECIPE_NEW_HELP                                                                     \
+    "Existing recipes and tests are never overwritten. The command also sets up the Lua\n"  \
+    "language server: it writes the annotations of this release to .tidelock/, and creates\n"\
+    ".luarc.json if that file does not exist."
+
+#define RECIPE_DOC_HELP                                                                     \
+    "Prints the arguments, results and errors that the recipe declares in its `about` table.\n"\
+    "NAME is a deployed or built-in recipe, or RECIPE.FUNCTION for one function. FILE must\n"\
+    "end with .lua or contain a slash, and needs no server. -o json prints the declarations."
+
+#define RECIPE_CLIENT_HELP                                                                  \
+    "Prints one source file with a typed method for each function of the recipe. The code\n"\
+    "uses the client library of its language. NAME and FILE are the same as for\n"          \
+    "`tidelock recipe doc`. Save the Java client of the recipe my_mail as MyMailClient.java."
 
 #define RECIPE_CHECK_HELP                                                                   \
     "Checks that the recipe loads, as the servers require. Reports names that are\n"        \
@@ -83,6 +101,8 @@
     "ARGS is one JSON value (default null). Pass - to read it from standard input, or\n"    \
     "--file F to read a file. The result is printed as JSON, except that a string is\n"     \
     "printed without quotes. -o json prints {\"value\", \"zxid\"}.\n"                       \
+    "\n"                                                                                    \
+    "`tidelock call RECIPE.FUNCTION --help` describes the function and its arguments.\n"    \
     "\n"                                                                                    \
     "The call's session closes when this command exits, which releases any lock that the\n" \
     "call acquired; use `tidelock lock` to hold a lock. Unless you pass --timeout, a call\n" \

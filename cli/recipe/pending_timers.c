@@ -5,15 +5,12 @@
 #include "cli/common/ask.h"
 #include "cli/common/children.h"
 #include "cli/common/report.h"
+#include "cli/recipe/stored_sources.h"
 #include "core/base/escape.h"
 #include "core/base/errors.h"
 #include "core/machine/later.h"
-#include "lua/host/host.h"
-#include "lua/host/shipped.h"
 
 #define PRINTED(b) (int) (b).len, (const char *) (b).ptr
-
-enum { SOURCES_MAX = 17 }; /* a recipe and its libraries */
 
 struct timer_node {
     struct buf data;
@@ -45,41 +42,17 @@ static int fetch(const struct options *o, struct remote *remote, const struct bu
 
 /* --- the functions of the stored recipe --- */
 
-struct stored_sources {
-    const struct options *o;
-    struct remote *remote;
-    struct timer_node at[SOURCES_MAX];
-    size_t count;
-};
-
-static bool find_source(void *ctx, struct bytes name, struct bytes *source)
-{
-    const struct recipe_shipped *r = RECIPES_SHIPPED;
-    struct stored_sources *s = ctx;
-    struct buf path = { 0 };
-
-    if (s->count == SOURCES_MAX) return false;
-    struct timer_node *n = &s->at[s->count++];
-
-    buf_printf(&path, SCRIPT_DIRECTORY "/%.*s", PRINTED(name));
-    const bool stored = fetch(s->o, s->remote, &path, n) == 0 && n->data.len > 0;
-
-    buf_fini(&path);
-    while (r->name != NULL && !bytes_equal(bytes_str(r->name), name)) r++;
-    *source = stored ? buf_bytes(&n->data) : bytes_of(r->source, r->len);
-    return stored || r->name != NULL;
-}
-
 static bool read_functions(const struct options *o, struct remote *remote,
                            struct bytes name, struct buf *functions)
 {
     struct stored_sources s = { .o = o, .remote = remote };
     struct bytes source;
-    const bool loads = find_source(&s, name, &source) &&
-                       host_describe(name, source, (struct host_beside){ find_source, &s },
-                                     functions, NULL);
+    const bool loads =
+        stored_sources_find(&s, name, &source) &&
+        host_describe(name, source, (struct host_beside){ stored_sources_find, &s },
+                      functions, NULL);
 
-    for (size_t i = 0; i < s.count; i++) buf_fini(&s.at[i].data);
+    stored_sources_fini(&s);
     return loads;
 }
 

@@ -6,6 +6,7 @@
 #include "cli/common/ask.h"
 #include "cli/commands.h"
 #include "cli/recipe/bundle_store.h"
+#include "cli/recipe/declarations.h"
 #include "cli/common/input.h"
 #include "cli/common/json.h"
 #include "cli/recipe/migration.h"
@@ -169,8 +170,9 @@ static int put_source(const struct options *o, struct bytes name, const char *pa
     const int code = remote_open(&remote, o, SESSION_TIMEOUT_DEFAULT_MS);
 
     if (code != 0) return ask_fail(o, code, remote.message);
-    const int status = store_and_await(o, &remote, name, path, source);
+    int status = declarations_review(o, &remote, o->words[0], name, source);
 
+    if (status == 0) status = store_and_await(o, &remote, name, path, source);
     remote_close(&remote);
     return status;
 }

@@ -8,6 +8,7 @@
 
 #include "cli/commands.h"
 #include "cli/recipe/bundle.h"
+#include "cli/recipe/editor_files.h"
 #include "cli/common/input.h"
 #include "cli/recipe/requires.h"
 #include "cli/recipe/recipe.h"
@@ -18,20 +19,23 @@
 
 /* Every NAME is replaced by the recipe's name. */
 static const char RECIPE[] =
-    "--- A one-line description of the recipe.\n"
-    "-- @module NAME\n"
-    "\n"
     "-- Tree      <path>   a description of this node\n"
     "\n"
+    "---@type tidelock.Recipe\n"
     "local NAME <const> = {}\n"
     "\n"
-    "--- Counts its calls.\n"
-    "-- @param tx\n"
-    "-- @param args\n"
-    "-- @param args.path  the counter's node, created on first use\n"
-    "-- @return {count = integer}\n"
+    "NAME.about = {\n"
+    "  _declarations = 1,\n"
+    "  _doc = \"A one-line description of the recipe.\",\n"
+    "  hello = {\n"
+    "    doc = \"Counts its calls.\",\n"
+    "    args = { path = { \"path\", doc = \"The counter's node, created on first use.\" } },\n"
+    "    result = { count = \"integer\" },\n"
+    "  },\n"
+    "}\n"
+    "\n"
+    "---@param tx tidelock.Tx\n"
     "function NAME.hello(tx, args)\n"
-    "  tx:check(args, { path = \"path\" })\n"
     "  local count <const> = tonumber(tx:get(args.path) or \"0\") + 1\n"
     "  if tx:exists(args.path) then\n"
     "    tx:set(args.path, tostring(count))\n"
@@ -95,6 +99,7 @@ int command_recipe_new(const struct options *o)
     }
     status = write_new(o, ".lua", RECIPE);
     if (status == CLI_OK) status = write_new(o, "_test.lua", TESTS);
+    if (status == CLI_OK) status = editor_files_write(o);
     return status;
 }
 

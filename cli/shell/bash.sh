@@ -32,7 +32,9 @@ _tidelock() {
     programs) mapfile -t COMPREPLY < <(compgen -c -- "$part") ;;
     *)
         for line in "${lines[@]:1}"; do
-            printf -v line %q "${line%%$'\t'*}"
+            line=${line%%$'\t'*}
+            # After an opening quote, bash inserts the text as it is.
+            [[ ${words[-1]} == \'* ]] || printf -v line %q "$line"
             COMPREPLY+=("${line#"$front"}")
         done
         ;;

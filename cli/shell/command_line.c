@@ -21,6 +21,7 @@ static const struct {
     { "TESTS", COMMAND_LINE_FILE },
     { "RECIPE.FUNCTION", COMMAND_LINE_FUNCTION },
     { "NAME.FUNCTION", COMMAND_LINE_FUNCTION },
+    { "ARGS", COMMAND_LINE_ARGS },
 };
 
 bool command_line_choice(struct bytes *names, struct bytes *choice)
@@ -176,6 +177,7 @@ void command_line_take(struct command_line_state *l, const char *word)
         const bool skips = l->position == 1 && strcmp(word, "own") != 0 &&
                            strstr(l->command->arguments, "] PATH") != NULL;
 
+        if (l->position == 0) l->first = word;
         l->position += skips ? 2 : 1;
     }
 }

@@ -18,6 +18,7 @@ enum command_line_kind {
     COMMAND_LINE_FILE,     /* a local file or directory */
     COMMAND_LINE_RECIPE,   /* a recipe's name */
     COMMAND_LINE_FUNCTION, /* RECIPE.FUNCTION */
+    COMMAND_LINE_ARGS,     /* the JSON arguments of that function */
     COMMAND_LINE_CHOICE, /* one of the words in lower case that `name` lists: "json|plain" */
     COMMAND_LINE_PROGRAM, /* a local program, after -- */
 };
@@ -32,6 +33,7 @@ struct command_line_state {
     const struct command_table *table;
     const struct command *command; /* NULL: not named yet */
     const char *group;             /* the first half of a command's name */
+    const char *first;             /* the command's first word; NULL: not given yet */
     size_t position;               /* words of the command so far */
     bool flags_end;                /* "--" was seen */
     int behind; /* words after the "--" of a command that accepts them; -1: none */

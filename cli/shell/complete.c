@@ -107,7 +107,7 @@ static bool read_options(const struct complete *c, char *const *words, struct op
 }
 
 static void ask_cluster(struct complete *c, char *const *words, enum command_line_kind kind,
-                        struct bytes front, struct bytes given)
+                        const char *first, struct bytes front, struct bytes given)
 {
     struct options o;
 
@@ -121,6 +121,7 @@ static void ask_cluster(struct complete *c, char *const *words, enum command_lin
     if (kind == COMMAND_LINE_PATH) complete_path(c, &o, front, given);
     if (kind == COMMAND_LINE_RECIPE) complete_recipe(c, &o, given);
     if (kind == COMMAND_LINE_FUNCTION) complete_function(c, &o, given);
+    if (kind == COMMAND_LINE_ARGS) complete_arguments(c, &o, bytes_str(first), given);
 }
 
 void complete_line(struct complete *c, char *const *words)
@@ -156,7 +157,8 @@ void complete_line(struct complete *c, char *const *words)
     case COMMAND_LINE_PATH:
     case COMMAND_LINE_RECIPE:
     case COMMAND_LINE_FUNCTION:
-        ask_cluster(c, words, w.kind, front, bytes_str(*last + w.front));
+    case COMMAND_LINE_ARGS:
+        ask_cluster(c, words, w.kind, l.first, front, bytes_str(*last + w.front));
         return;
     }
 }

@@ -41,5 +41,8 @@ void complete_path(struct complete *c, const struct options *o, struct bytes fro
                    struct bytes given);
 void complete_recipe(struct complete *c, const struct options *o, struct bytes given);
 void complete_function(struct complete *c, const struct options *o, struct bytes given);
+/* Continues the JSON text `given` with the declared arguments of RECIPE.FUNCTION. */
+void complete_arguments(struct complete *c, const struct options *o, struct bytes function,
+                        struct bytes given);
 
 #endif

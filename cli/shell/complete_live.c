@@ -7,7 +7,11 @@
 #include "cli/shell/complete.h"
 #include "cli/shell/path.h"
 #include "cli/common/shipped.h"
-#include "lua/host/shipped.h"
+#include "core/base/utf8.h"
+#include "lua/host/host.h"
+#include "lua/tools/tools.h"
+
+enum { DESCRIPTION_BYTES_MAX = 100 };
 
 /* As ask_send(), but COMPLETE_MS is the end, whatever the servers do. */
 static bool ask(struct remote *r, struct ask *a, remote_result_fn fn, void *ctx)
@@ -194,23 +198,23 @@ static void on_source(void *ctx, const msgpack_object *result)
     if (data != NULL) buf_put_bytes_raw(ctx, rpc_bytes(data));
 }
 
-/* What stands in the tree counts, then what is shipped. */
-static void source_of(const struct options *o, struct bytes name, struct buf *source)
+/* A stored source comes before a built-in one. `r` is NULL if no server responds. */
+static void source_of(struct remote *r, const struct options *o, struct bytes name,
+                      struct buf *source)
 {
     struct buf path = { 0 };
-    struct remote r;
     struct ask a;
 
-    if (remote_open(&r, o, 0) != 0) return;
-    buf_put_bytes_raw(&path, BYTES_LIT(RECIPES_DIRECTORY "/"));
-    buf_put_bytes_raw(&path, name);
-    ask_init(&a, o, METHOD_GET, false);
-    pack_str(&a.params, buf_bytes(&path));
-    a.args_count = 1;
-    ask_level(&a);
-    (void) ask(&r, &a, on_source, source);
-    remote_close(&r);
-    buf_fini(&path);
+    if (r != NULL) {
+        buf_put_bytes_raw(&path, BYTES_LIT(RECIPES_DIRECTORY "/"));
+        buf_put_bytes_raw(&path, name);
+        ask_init(&a, o, METHOD_GET, false);
+        pack_str(&a.params, buf_bytes(&path));
+        a.args_count = 1;
+        ask_level(&a);
+        (void) ask(r, &a, on_source, source);
+        buf_fini(&path);
+    }
     for (const struct recipe_shipped *s = RECIPES_SHIPPED;
          s->name != NULL && source->len == 0; s++) {
         if (bytes_equal(name, bytes_str(s->name))) {
@@ -219,42 +223,92 @@ static void source_of(const struct options *o, struct bytes name, struct buf *so
     }
 }
 
-/* Functions are written as `function lock.acquire(tx, args)` at the start of a line,
- * whatever the table is called within the file. */
-static void add_functions(struct complete *c, struct bytes given, struct bytes name,
-                          struct bytes source)
+static void on_about(void *ctx, const msgpack_object *result)
 {
-    static const char start[] = "\nfunction ";
-    const uint8_t *at = source.ptr, *end = source.ptr + source.len;
+    const msgpack_object *value = rpc_member(result, "value");
 
-    while ((at = memmem(at, (size_t) (end - at), start, sizeof start - 1)) != NULL) {
-        const uint8_t *dot, *open = memchr(at, '(', (size_t) (end - at));
+    if (value != NULL) pack_object(ctx, value);
+}
 
-        at += sizeof start - 1;
-        dot = open == NULL ? NULL : memchr(at, '.', (size_t) (open - at));
-        if (dot == NULL) continue;
-        struct buf word = { 0 };
+/* `name` is RECIPE or RECIPE.FUNCTION. */
+static bool query_about(struct remote *r, const struct options *o, struct bytes name,
+                        struct buf *about)
+{
+    struct buf target = { 0 };
+    struct ask a;
 
-        buf_put_bytes_raw(&word, name);
-        buf_put_bytes_raw(&word, bytes_of(dot, (size_t) (open - dot)));
-        complete_add(c, given, buf_bytes(&word), "");
-        buf_fini(&word);
+    buf_put_bytes_raw(&target, name);
+    buf_put_text(&target, "." SCRIPT_ABOUT);
+    ask_init(&a, o, METHOD_QUERY, false);
+    pack_str(&a.params, buf_bytes(&target));
+    pack_nil(&a.params);
+    a.args_count = 2;
+    ask_level(&a);
+    buf_fini(&target);
+    return ask(r, &a, on_about, about);
+}
+
+/* Without a server, or with one of release 0.2.0, the source is loaded here. */
+static bool find_about(const struct options *o, struct bytes recipe, struct bytes name,
+                       struct buf *about)
+{
+    struct buf source = { 0 };
+    struct remote r;
+
+    if (remote_open(&r, o, 0) != 0) return false;
+    bool found = query_about(&r, o, name, about);
+
+    if (!found) {
+        source_of(strstr(r.message, SCRIPT_ABOUT) != NULL ? &r : NULL, o, recipe, &source);
+        found = source.len > 0 && host_about(recipe, buf_bytes(&source),
+                                             (struct host_beside){ 0 }, about, NULL);
     }
+    remote_close(&r);
+    buf_fini(&source);
+    return found;
+}
+
+/* `name` is RECIPE for its functions, or RECIPE.FUNCTION for its arguments. */
+static void add_declared(struct complete *c, const struct options *o, struct bytes name,
+                         struct bytes given)
+{
+    struct buf about = { 0 }, lines = { 0 };
+    struct bytes function = name;
+    struct tool_input input = { .recipe = bytes_cut(&function, '.'), .text = given };
+    const bool found = find_about(o, input.recipe, name, &about);
+
+    input.about = buf_bytes(&about);
+    if (function.len > 0) input.only = function;
+    if (!found || !tool_run("completion", &input, &lines)) buf_clear(&lines);
+    for (struct bytes rest = buf_bytes(&lines); rest.len > 0;) {
+        struct bytes line = bytes_cut(&rest, '\n');
+        const struct bytes word = bytes_cut(&line, '\t');
+        const struct bytes head = utf8_head(line, DESCRIPTION_BYTES_MAX);
+        char what[DESCRIPTION_BYTES_MAX + 1] = "";
+
+        if (head.len > 0) memcpy(what, head.ptr, head.len);
+        complete_add(c, given, word, what);
+    }
+    buf_fini(&about);
+    buf_fini(&lines);
 }
 
 void complete_function(struct complete *c, const struct options *o, struct bytes given)
 {
     const uint8_t *dot = given.len == 0 ? NULL : memchr(given.ptr, '.', given.len);
-    struct buf source = { 0 };
 
     if (dot == NULL) {
         c->mode = COMPLETE_GOES_ON;
         add_recipes(c, o, given, ".");
         return;
     }
-    const struct bytes name = bytes_of(given.ptr, (size_t) (dot - given.ptr));
+    add_declared(c, o, bytes_of(given.ptr, (size_t) (dot - given.ptr)), given);
+}
 
-    source_of(o, name, &source);
-    if (source.len > 0) add_functions(c, given, name, buf_bytes(&source));
-    buf_fini(&source);
+void complete_arguments(struct complete *c, const struct options *o, struct bytes function,
+                        struct bytes given)
+{
+    c->mode = COMPLETE_GOES_ON;
+    if (memchr(function.ptr, '.', function.len) != NULL)
+        add_declared(c, o, function, given);
 }

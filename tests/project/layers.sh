@@ -28,6 +28,7 @@ allowed() {
     lua/api) echo "$state core/machine lua/sandbox" ;;
     lua/host) echo "$machine $lua" ;;
     lua/trial) echo "$machine $lua core/paxos" ;;
+    lua/tools) echo "lua/sandbox lua/host" ;;
     lua/client) echo "$client lua/host" ;;
     core/server/net) echo "core/replica core/tls" ;;
     core/server/setup) echo "$client core/access core/machine core/paxos core/server/net" ;;
@@ -49,8 +50,8 @@ core/server/admin core/server/clients/msgpack core/server/clients/zookeeper" ;;
     cli/dev) echo "$command cli/cluster cli/auth" ;;
     cli/backup) echo "$command core/backup" ;;
     cli/import_export) echo "$command core/sasl core/jute core/tree" ;;
-    cli/recipe) echo "$command core/machine lua/host lua/trial" ;;
-    cli/shell) echo "$command lua/host" ;;
+    cli/recipe) echo "$command core/machine lua/host lua/trial lua/tools" ;;
+    cli/shell) echo "$command lua/host lua/tools" ;;
     cli/tidelockd) echo "cli/common core/log core/machine core/rpc core/server core/server/admin core/server/setup" ;;
     cli) echo cli/* ;;
     *) return 1 ;;

@@ -1,0 +1,205 @@
+#include "cli/recipe/declarations.h"
+
+#include <stdio.h>
+
+#include "cli/common/ask.h"
+#include "cli/common/report.h"
+#include "cli/recipe/requires.h"
+#include "cli/recipe/stored_sources.h"
+#include "core/base/errors.h"
+#include "lua/tools/tools.h"
+
+#define PRINTED(b) (int) (b).len, (const char *) (b).ptr
+
+enum {
+    LEVEL_OF_DECLARATIONS = 3
+}; /* from this format level on, every server checks them */
+
+/* --- from a cluster --- */
+
+static void on_about(void *ctx, const msgpack_object *result)
+{
+    const msgpack_object *value = rpc_member(result, "value");
+
+    if (value != NULL) pack_object(ctx, value);
+}
+
+static int query_about(const struct options *o, struct remote *remote, struct bytes name,
+                       struct bytes function, struct buf *about)
+{
+    struct buf target = { 0 };
+    struct ask a;
+
+    buf_printf(&target, "%.*s.", PRINTED(name));
+    if (function.ptr != NULL) buf_printf(&target, "%.*s.", PRINTED(function));
+    buf_put_text(&target, SCRIPT_ABOUT);
+    ask_init(&a, o, METHOD_QUERY, false);
+    pack_str(&a.params, buf_bytes(&target));
+    pack_nil(&a.params);
+    a.args_count = 2;
+    const int code = ask_send(&a, remote, on_about, about);
+
+    ask_fini(&a);
+    buf_fini(&target);
+    return code;
+}
+
+static bool load_stored(struct stored_sources *s, struct bytes name, struct buf *about)
+{
+    struct bytes source;
+    const bool loads =
+        stored_sources_find(s, name, &source) &&
+        host_about(name, source, (struct host_beside){ stored_sources_find, s }, about,
+                   NULL);
+
+    stored_sources_fini(s);
+    return loads;
+}
+
+/* A server of release 0.2.0 answers no_function and names the query, so the source is loaded here.
+ * A newer server names only a function that does not exist. */
+int declarations_ask(const struct options *o, struct remote *remote, struct bytes name,
+                     struct bytes function, struct buf *about)
+{
+    struct stored_sources s = { .o = o, .remote = remote };
+
+    if (remote == NULL) return load_stored(&s, name, about) ? 0 : ERR_NO_RECIPE;
+    const int code = query_about(o, remote, name, function, about);
+
+    if (code != ERR_NO_FUNCTION || strstr(remote->message, SCRIPT_ABOUT) == NULL)
+        return code;
+    if (load_stored(&s, name, about)) return 0;
+    if (s.code != 0) return s.code;
+    snprintf(remote->message, sizeof remote->message, "%.*s does not load", PRINTED(name));
+    return ERR_SCRIPT_FAILED;
+}
+
+/* --- before a put --- */
+
+static bool has_member(struct bytes about, const char *name)
+{
+    msgpack_unpacked map;
+
+    msgpack_unpacked_init(&map);
+    const bool found =
+        msgpack_unpack_next(&map, (const char *) about.ptr, about.len, NULL) > 0 &&
+        rpc_member(&map.data, name) != NULL;
+
+    msgpack_unpacked_destroy(&map);
+    return found;
+}
+
+static void on_status(void *ctx, const msgpack_object *result)
+{
+    *(uint64_t *) ctx = rpc_uint(rpc_member(result, "level"), 1);
+}
+
+static void warn_if_unchecked(const struct options *o, struct remote *remote,
+                              struct bytes name, struct bytes about)
+{
+    uint64_t level = LEVEL_OF_DECLARATIONS;
+    struct ask a;
+
+    if (has_member(about, "_unmarked")) {
+        report_note(
+            o->command,
+            "warning: %.*s: arguments are not checked against `about`, because it has no "
+            "`_declarations = 1`",
+            PRINTED(name));
+    }
+    if (!has_member(about, "_declarations")) return;
+    ask_init(&a, o, METHOD_STATUS, false);
+    (void) ask_send(&a, remote, on_status, &level);
+    ask_fini(&a);
+    if (level >= LEVEL_OF_DECLARATIONS) return;
+    report_note(
+        o->command,
+        "warning: %.*s: the cluster's upgrade is not finished, and servers of release 0.2 "
+        "ignore declarations; keep the recipe's tx:check calls until `tidelock upgrade "
+        "finish`",
+        PRINTED(name));
+}
+
+/* A library is found next to the file or, if it is not deployed together with it, in the cluster. */
+struct put_libraries {
+    struct host_beside files;
+    struct stored_sources stored;
+};
+
+static bool find_library(void *ctx, struct bytes name, struct bytes *source)
+{
+    struct put_libraries *l = ctx;
+
+    return (l->files.find != NULL && l->files.find(l->files.ctx, name, source)) ||
+           stored_sources_find(&l->stored, name, source);
+}
+
+static bool load_new(const struct options *o, struct remote *remote, const char *file,
+                     struct tool_input *input, struct bytes source, struct buf *about)
+{
+    struct libraries files;
+    struct put_libraries l = { libraries_begin(&files, file),
+                               { .o = o, .remote = remote } };
+    const bool loads = host_about(input->recipe, source,
+                                  (struct host_beside){ find_library, &l }, about, NULL);
+
+    input->about = buf_bytes(about);
+    stored_sources_fini(&l.stored);
+    libraries_fini(&files);
+    return loads;
+}
+
+/* Returns true if there is no breaking change. */
+static bool report_breaks(const struct options *o, const struct tool_input *input)
+{
+    struct buf lines = { 0 };
+
+    (void) tool_run("breaking", input, &lines);
+    for (struct bytes rest = buf_bytes(&lines); rest.len > 0;) {
+        const struct bytes line = bytes_cut(&rest, '\n');
+
+        report_note(o->command, "warning: this can break callers of %.*s", PRINTED(line));
+    }
+    const bool compatible = lines.len == 0;
+
+    buf_fini(&lines);
+    return compatible;
+}
+
+/* A stored version that does not load has no callers to break. */
+static int compare_with_stored(const struct options *o, struct remote *remote,
+                               struct tool_input *input)
+{
+    struct buf before = { 0 };
+    const int code =
+        declarations_ask(o, remote, input->recipe, (struct bytes){ 0 }, &before);
+
+    input->before = buf_bytes(&before);
+    const bool compatible = code != 0 || report_breaks(o, input);
+
+    buf_fini(&before);
+    if (!options_given(o, FLAG_COMPATIBLE)) return 0;
+    if (code != 0 && code != ERR_NO_RECIPE && code != ERR_SCRIPT_FAILED) {
+        return ask_fail(o, code, remote->message);
+    }
+    if (compatible) return 0;
+    report_note(o->command,
+                "nothing was stored; omit --compatible to store the change anyway");
+    return CLI_CONFLICT;
+}
+
+/* The servers reject a source that does not load, and report the reason. */
+int declarations_review(const struct options *o, struct remote *remote, const char *file,
+                        struct bytes name, struct bytes source)
+{
+    struct tool_input input = { .recipe = name };
+    struct buf about = { 0 };
+    int status = 0;
+
+    if (load_new(o, remote, file, &input, source, &about)) {
+        warn_if_unchecked(o, remote, name, input.about);
+        status = compare_with_stored(o, remote, &input);
+    }
+    buf_fini(&about);
+    return status;
+}
