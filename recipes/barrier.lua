@@ -17,6 +17,7 @@
 --           after as many runs as it has members.
 
 local barrier <const> = {}
+barrier.about = { _declarations = 1, _doc = "A reusable barrier that a group enters and leaves together." }
 
 local EPHEMERAL <const> = { ephemeral = true, parents = true, transient = true }
 local TRANSIENT <const> = { transient = true }
@@ -71,18 +72,19 @@ local function find_obstacle(tx, path)
   return ahead or member
 end
 
---- Enter, and wait until all are there.
--- @param tx
--- @param args
--- @param args.path   the barrier's directory, created on first use
--- @param args.count  how many it takes: 1 to 1000
--- @return {path = string, member = string, round = integer}  to hand to leave as it is
+barrier.about.enter = {
+  doc = "Waits until `count` callers have entered.",
+  waits = true,
+  args = {
+    path = "path",
+    count = { "natural", min = 1, max = 1000,
+              doc = "The size of the group. All callers must pass the same number." },
+  },
+  result = { path = "path", member = "string", round = "natural" },
+  errors = { conflict = { doc = "The barrier has a different count.", fields = { count = "natural" } } },
+}
 function barrier.enter(tx, args)
-  tx:check(args, { path = "path", count = "natural" })
   tx:check_kind(args.path, "barrier")
-  if args.count < 1 or args.count > 1000 then
-    tx:fail("count must be 1 to 1000", { code = "bad_argument", argument = "count" })
-  end
   local round, path <const> = open(tx, args), args.path
   local member <const> = path .. "/members/" .. tx.id
   local mine <const> = math.tointeger(tonumber(tx:get(member) or "")) -- an earlier run's
@@ -106,15 +108,14 @@ function barrier.enter(tx, args)
   return tx:wait(path .. "/full")
 end
 
---- Leave, and wait until all have left. Hand over what enter answered.
--- @param tx
--- @param args
--- @param args.path    as enter answered it
--- @param args.member  as enter answered it
--- @param args.round   as enter answered it
--- @return {round = integer}  the one that is over
+barrier.about.leave = {
+  doc = "Waits until all members have left. Pass the result of `barrier.enter`.",
+  waits = true,
+  args = { path = "path", member = "string", round = "natural", ["..."] = "any" },
+  result = { round = { "natural", doc = "The round that has ended." } },
+  errors = { not_found = "The barrier does not exist." },
+}
 function barrier.leave(tx, args)
-  tx:check(args, { path = "path", member = "string", round = "natural", ["..."] = "any" })
   tx:check_kind(args.path, "barrier")
   local path <const> = args.path
   local members <const>, leaver <const> = path .. "/members", path .. "/leavers/" .. tx.id
@@ -141,14 +142,14 @@ function barrier.cancel(tx, args, name)
   tx:leave(args.path)
 end
 
---- Who is where.
--- @param tx
--- @param args
--- @param args.path  the barrier's directory
--- @return {count = integer, round = integer, members = integer, leavers = integer,
---         full = boolean}, or nil
+barrier.about.state = {
+  doc = "Returns a summary of the barrier.",
+  args = { path = "path" },
+  result = { "record?", doc = "Nil if the path is unused.", fields = {
+    count = "natural", round = "natural", members = "natural", leavers = "natural", full = "boolean",
+  } },
+}
 function barrier.state(tx, args)
-  tx:check(args, { path = "path" })
   tx:check_kind(args.path, "barrier")
   local count <const>, round <const> = read(tx, args.path)
   if not count then return nil end

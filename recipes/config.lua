@@ -23,6 +23,7 @@
 --           so it gets each version while it is not more than `keep` of them behind.
 
 local config <const> = {}
+config.about = { _declarations = 1, _doc = "Versioned configuration values with history and rollback." }
 
 local KEEP_DEFAULT <const>, KEEP_MAX <const> = 20, 400 -- all of them can go in one call
 local DATA_BYTES_MAX <const> = 1000000 -- so that an answer with a value fits a message
@@ -35,6 +36,38 @@ local DIFF_MAX <const> = 150 -- lines that differ: the work grows with their squ
 local ANSWER_BYTES <const> = 1040000 -- of lines
 local PARENTS <const> = { parents = true }
 
+-- The fields that describe a version, and others. `session` is missing if the author is unknown.
+local function version_with(fields)
+  fields.version, fields.zxid, fields.time = "natural", "integer", "integer"
+  fields.size, fields.session = fields.size or "natural", "integer?"
+  return fields
+end
+
+local VALUE <const> = version_with { data = "bytes?" }
+local STORED <const> = { version = "natural", zxid = "integer" }
+local GET_ARGS <const> = { path = "path", version = { "natural?", doc = "Default: the latest version." } }
+local PUT_ARGS <const> = {
+  path = "path",
+  data = { "bytes", max = DATA_BYTES_MAX },
+  version = { "natural?", doc = "The call fails unless this is the latest version. Pass 0 to write only if nothing " ..
+                                "is stored yet." },
+  keep = { "natural?", min = 1, max = KEEP_MAX, doc = "How many versions are retained from now on (initially 20)." },
+}
+local FOLLOW_ARGS <const> = {
+  path = "path",
+  after = { "natural", doc = "The `version` of the previous result, or 0." },
+  zxid = { "natural?", doc = "The `zxid` of the previous result." },
+}
+-- check_group() checks these lists, so that an error can identify the item.
+local PUT_ALL_ARGS <const> = { items = { "list", of = PUT_ARGS, min = 1, max = GROUP_MAX, check = false } }
+local GET_ALL_ARGS <const> = { items = { "list", of = GET_ARGS, min = 1, max = GROUP_MAX, check = false } }
+local VALUES <const> = { "list", of = { "record?", fields = VALUE } }
+local CONFLICT <const> = { doc = "`version` is not the latest version.", fields = { version = "natural" } }
+local NOT_FOUND <const> = "No value was ever stored at the path."
+local NOT_KEPT <const> = { doc = "The requested version is not retained.",
+                           fields = { oldest = "natural", newest = "natural" } }
+
+-- An item of a group, which the declaration does not check.
 local function check_put(tx, args)
   tx:check(args, { path = "path", data = "string", version = "natural?",
                    keep = "natural?" })
@@ -160,17 +193,15 @@ local function read(tx, path, version, newest)
   return found
 end
 
---- Store a value as a new version.
--- @param tx
--- @param args
--- @param args.path     the node of the value, created on first use
--- @param args.data     the value, any bytes, at most 1000000
--- @param args.version  refuse with a conflict unless this is the newest version (0: unless
---                      there is none); the details then hold the newest one's number
--- @param args.keep     how many versions to keep from now on: 1 to 400, at first 20
--- @return {version = integer, zxid = integer}
+config.about.put = {
+  doc = "Stores a new version.",
+  args = PUT_ARGS,
+  result = STORED,
+  errors = { conflict = CONFLICT },
+}
 function config.put(tx, args)
-  check_put(tx, args)
+  tx:check_kind(args.path, "config")
+  tx:reserve(args.path)
   local newest <const> = newest_of(tx, args.path)
   if args.version and args.version ~= newest then
     tx:fail("conflict: the version is " .. newest .. ", not " .. args.version,
@@ -179,16 +210,13 @@ function config.put(tx, args)
   return store(tx, args.path, newest + 1, args.data, args.keep)
 end
 
---- A version and its value.
--- @param tx
--- @param args
--- @param args.path     the node of the value
--- @param args.version  which one; left out: the newest
--- @return {version = integer, data = string, zxid = integer, time = milliseconds,
---         size = bytes, session = integer}, or nil when nothing was ever stored; session is
---         missing when nobody knows who stored it
+config.about.get = {
+  doc = "Returns the latest or the specified version. `session` is missing if the author is unknown.",
+  args = GET_ARGS,
+  result = { "record?", fields = VALUE, doc = "Nil if nothing is stored." },
+  errors = { not_found = NOT_FOUND, not_kept = NOT_KEPT },
+}
 function config.get(tx, args)
-  tx:check(args, { path = "path", version = "natural?" })
   tx:check_kind(args.path, "config")
   local newest <const> = newest_of(tx, args.path)
   if newest == 0 and not args.version then return nil end
@@ -202,14 +230,13 @@ local function describe_briefly(tx, path, version)
                       session = tonumber(tx:get(author_of(path, version))) }
 end
 
---- The kept versions without their values, the oldest first: all at once. See list for pages.
--- @param tx
--- @param args
--- @param args.path  the node of the value
--- @return array of {version, zxid, time, size, session} as in get; of those behind which
---         there are more than 4000000 bytes of newer ones size is missing
+config.about.versions = {
+  doc = "Returns all retained versions, the oldest first. Only the newest versions, up to a total of 4 MB of " ..
+        "data, include `size`. Use `config.list` to get the size of every version.",
+  args = { path = "path" },
+  result = { "list", of = version_with { size = "natural?" } },
+}
 function config.versions(tx, args)
-  tx:check(args, { path = "path" })
   tx:check_kind(args.path, "config")
   local path <const>, found <const>, bytes = args.path, array {}, 0
   local newest <const> = newest_of(tx, path)
@@ -224,14 +251,12 @@ function config.versions(tx, args)
   return found
 end
 
---- The same in pages, each with all that is known.
--- @param tx
--- @param args
--- @param args.path   the node of the value
--- @param args.after  only versions after this one: for the next page, the last of this one
--- @return {versions = array of {version, zxid, time, size, session}, more = boolean}
+config.about.list = {
+  doc = "Returns a page of the retained versions, the oldest first.",
+  args = { path = "path", after = { "natural?", doc = "For the next page, pass the last version number." } },
+  result = { versions = { "list", of = version_with {} }, more = "boolean" },
+}
 function config.list(tx, args)
-  tx:check(args, { path = "path", after = "natural?" })
   tx:check_kind(args.path, "config")
   local path <const>, found <const>, bytes = args.path, array {}, 0
   local node = find_next(tx, path, args.after or 0, newest_of(tx, path))
@@ -242,14 +267,13 @@ function config.list(tx, args)
   return { versions = found, more = node ~= nil }
 end
 
---- The newest version without its value, and how many there are.
--- @param tx
--- @param args
--- @param args.path  the node of the value
--- @return {version, zxid, time, size, session} as in get, with oldest = integer and keep =
---         integer; or nil when nothing was ever stored
+config.about.state = {
+  doc = "Describes the latest version, without its data.",
+  args = { path = "path" },
+  result = { "record?", fields = version_with { oldest = "natural", keep = "natural" },
+             doc = "Nil if nothing is stored." },
+}
 function config.state(tx, args)
-  tx:check(args, { path = "path" })
   tx:check_kind(args.path, "config")
   local newest <const> = newest_of(tx, args.path)
   local found <const> = newest > 0 and describe(tx, args.path, newest) or nil
@@ -258,14 +282,13 @@ function config.state(tx, args)
   return found
 end
 
---- Store the value of a kept version once more, as a new version.
--- @param tx
--- @param args
--- @param args.path     the node of the value
--- @param args.version  the version to go back to
--- @return {version = integer, zxid = integer}  the new one
+config.about.rollback = {
+  doc = "Stores an old version's data as a new version.",
+  args = { path = "path", version = "natural" },
+  result = STORED,
+  errors = { not_found = NOT_FOUND, not_kept = NOT_KEPT },
+}
 function config.rollback(tx, args)
-  tx:check(args, { path = "path", version = "natural" })
   tx:check_kind(args.path, "config")
   tx:reserve(args.path)
   local newest <const> = newest_of(tx, args.path)
@@ -287,20 +310,13 @@ local function reached(tx, args, newest)
   return undone and newest - 1 or args.after, undone
 end
 
---- The version after the one that you have, waiting for it if need be. Begin with get (0
--- when it says nil), then hand each answer's version and zxid to the next call.
--- @param tx
--- @param args
--- @param args.path   the node of the value
--- @param args.after  the version that you have
--- @param args.zxid   its zxid, by which it is known when the configuration was deleted and
---                    made again, and its versions count from 1 once more
--- @return as get; with skipped = true when the version after yours is not kept any more
---         and this is the newest; with anew = true when yours was deleted with all others,
---         and this is one of those that were stored since, or when a restore took yours back,
---         and this is the newest
+config.about.watch = {
+  doc = "Waits for the version that follows `after`.",
+  waits = true,
+  args = FOLLOW_ARGS,
+  result = version_with { data = "bytes?", skipped = "boolean?", anew = "boolean?" },
+}
 function config.watch(tx, args)
-  tx:check(args, { path = "path", after = "natural", zxid = "natural?" })
   tx:check_kind(args.path, "config")
   local newest <const> = newest_of(tx, args.path)
   local after <const>, anew <const> = reached(tx, args, newest)
@@ -313,16 +329,14 @@ function config.watch(tx, args)
   return found
 end
 
---- The same without the value, which a query of get then reads from any server: with many
--- followers of a large value that costs far less than watch.
--- @param tx
--- @param args
--- @param args.path   as for watch
--- @param args.after  as for watch
--- @param args.zxid   as for watch
--- @return as watch, without data
+config.about.await = {
+  doc = "Waits like `config.watch`, but returns no data. Use it if many clients follow a large value. Each " ..
+        "client then reads the data from any server with a `config.get` query.",
+  waits = true,
+  args = FOLLOW_ARGS,
+  result = version_with { skipped = "boolean?", anew = "boolean?" },
+}
 function config.await(tx, args)
-  tx:check(args, { path = "path", after = "natural", zxid = "natural?" })
   tx:check_kind(args.path, "config")
   local newest <const> = newest_of(tx, args.path)
   local after <const>, anew <const> = reached(tx, args, newest)
@@ -335,17 +349,13 @@ function config.await(tx, args)
   return found
 end
 
---- All kept versions after the one that you have, the oldest first, without waiting.
--- @param tx
--- @param args
--- @param args.path   the node of the value
--- @param args.after  the version that you have; 0: all
--- @param args.zxid   its zxid, as for watch
--- @return {versions = array as of get, skipped = boolean, anew = boolean, more = boolean}
---         skipped: some after yours are not kept any more; anew: as of watch; more: ask
---         again after the last of these
+config.about.history = {
+  doc = "Returns the versions that follow `after`, without waiting. If `more` is true, call it again after " ..
+        "the last of them.",
+  args = FOLLOW_ARGS,
+  result = { versions = { "list", of = VALUE }, skipped = "boolean", anew = "boolean?", more = "boolean" },
+}
 function config.history(tx, args)
-  tx:check(args, { path = "path", after = "natural", zxid = "natural?" })
   tx:check_kind(args.path, "config")
   local path <const>, newest <const> = args.path, newest_of(tx, args.path)
   local after <const>, anew <const> = reached(tx, args, newest)
@@ -386,29 +396,32 @@ local function check_group(tx, args, name, check)
   end
 end
 
---- Store several values, all or none.
--- @param tx
--- @param args
--- @param args.items  as of put_all
--- @return {items = array as put_all answers it}
+config.about.put_many = {
+  doc = "Like `config.put_all`, but wraps the array in a map.",
+  args = PUT_ALL_ARGS,
+  result = { items = { "list", of = STORED } },
+  errors = { conflict = CONFLICT },
+}
 function config.put_many(tx, args)
   return { items = config.put_all(tx, args) }
 end
 
---- Several values as of one moment.
--- @param tx
--- @param args
--- @param args.items  as of get_all
--- @return {items = array as get_all answers it}
+config.about.get_many = {
+  doc = "Like `config.get_all`, but wraps the array in a map.",
+  args = GET_ALL_ARGS,
+  result = { items = VALUES },
+  errors = { not_found = NOT_FOUND, not_kept = NOT_KEPT },
+}
 function config.get_many(tx, args)
   return { items = config.get_all(tx, args) }
 end
 
---- Store several values, all or none.
--- @param tx
--- @param args
--- @param args.items  array of {path, data, version, keep} as of put; 1 to 50
--- @return array of {version = integer, zxid = integer}, in the same order
+config.about.put_all = {
+  doc = "Stores several values atomically. Each item has the arguments of `config.put`.",
+  args = PUT_ALL_ARGS,
+  result = { "list", of = STORED },
+  errors = { conflict = CONFLICT },
+}
 function config.put_all(tx, args)
   tx:check(args, { items = "table" })
   check_group(tx, args, "items", check_put)
@@ -417,12 +430,12 @@ function config.put_all(tx, args)
   return found
 end
 
---- Several values as of one moment.
--- @param tx
--- @param args
--- @param args.items  array of {path, version} as of get; 1 to 50
--- @return array of answers as of get, in the same order; null for a value that was never
---         stored. Together they must fit an answer
+config.about.get_all = {
+  doc = "Reads several values atomically. Each item has the arguments of `config.get`.",
+  args = GET_ALL_ARGS,
+  result = VALUES,
+  errors = { not_found = NOT_FOUND, not_kept = NOT_KEPT },
+}
 function config.get_all(tx, args)
   tx:check(args, { items = "table" })
   check_group(tx, args, "items", function(_, item)
@@ -551,24 +564,31 @@ local function check_size(tx, lines)
   end
 end
 
---- What changed from one version to another, line by line. Refused when more than 150 lines
--- differ (a changed one counts twice), or one has more than 6000.
--- @param tx
--- @param args
--- @param args.path     the node of the value
--- @param args.from     the older version, or any other; left out: the one before `to`
--- @param args.to       left out: the newest
--- @param args.context  how many common lines to tell around each change, 0 to 100; left
---                      out: all
--- @return {from = integer, to = integer, lines = array of strings}  each begins with "- "
---         (was there), "+ " (is there now) or "  " (both), or is "...": some are left out
+config.about.diff = {
+  doc = "Compares two versions line by line (default: the latest two).",
+  args = {
+    path = "path",
+    from = { "natural?", doc = "Default: the version before `to`." },
+    to = { "natural?", doc = "Default: the latest version." },
+    context = { "natural?", max = 100, doc = "The number of unchanged lines around each change (default: all)." },
+  },
+  result = {
+    from = "natural",
+    to = "natural",
+    lines = { "list", of = "bytes",
+              doc = "Each line starts with `-` (removed), `+` (added) or a space (unchanged), and then a " ..
+                    "space. `...` stands for omitted lines." },
+  },
+  errors = {
+    not_found = NOT_FOUND,
+    not_kept = NOT_KEPT,
+    too_large = { doc = "A version has more than 6,000 lines, more than 150 lines differ (a changed line " ..
+                        "counts twice), or the result is too large.",
+                  fields = { lines = "natural?", differences = "natural?", bytes = "natural?" } },
+  },
+}
 function config.diff(tx, args)
-  tx:check(args, { path = "path", from = "natural?", to = "natural?",
-                   context = "natural?" })
   tx:check_kind(args.path, "config")
-  if args.context and args.context > 100 then
-    tx:fail("context must be 0 to 100", { code = "bad_argument", argument = "context" })
-  end
   local newest <const> = newest_of(tx, args.path)
   local to <const> = args.to or newest
   local from <const> = args.from or to - 1

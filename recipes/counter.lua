@@ -6,6 +6,7 @@
 --           N2  Within the bounds that a call gives, or it is refused and adds nothing.
 
 local counter <const> = {}
+counter.about = { _declarations = 1, _doc = "An atomic counter." }
 
 local function read(tx, path)
   local text <const> = tx:get(path)
@@ -31,16 +32,21 @@ local function add(tx, value, by)
   return sum
 end
 
---- Add to the number.
--- @param tx
--- @param args
--- @param args.path  the node of the number, created on first use
--- @param args.by    what to add, also below 0; 1 if left out
--- @param args.min   refuse if the sum would be below; the details then hold the value
--- @param args.max   refuse if the sum would be above; the same
--- @return {value = integer}  the sum
+counter.about.add = {
+  doc = "Adds to the value and returns the sum.",
+  args = {
+    path = "path",
+    by = { "integer?", doc = "The amount, which may be negative (default 1)." },
+    min = { "integer?", doc = "The lowest allowed result." },
+    max = { "integer?", doc = "The highest allowed result." },
+  },
+  result = { value = "integer" },
+  errors = {
+    out_of_bounds = { doc = "The result would be below `min` or above `max`.", fields = { value = "integer" } },
+    overflow = { doc = "The result does not fit into 64 bits.", fields = { value = "integer" } },
+  },
+}
 function counter.add(tx, args)
-  tx:check(args, { path = "path", by = "integer?", min = "integer?", max = "integer?" })
   tx:check_kind(args.path, "counter")
   tx:reserve(args.path)
   local value <const> = read(tx, args.path)
@@ -56,37 +62,37 @@ function counter.add(tx, args)
   return { value = sum }
 end
 
---- The number; 0 when nobody ever added.
--- @param tx
--- @param args
--- @param args.path  the node of the number
--- @return {value = integer}
+counter.about.get = {
+  doc = "Returns the value, or 0 if the counter does not exist.",
+  args = { path = "path" },
+  result = { value = "integer" },
+}
 function counter.get(tx, args)
-  tx:check(args, { path = "path" })
   tx:check_kind(args.path, "counter")
   return { value = read(tx, args.path) }
 end
 
---- The number, if there is one.
--- @param tx
--- @param args
--- @param args.path  the node of the number
--- @return {value = integer}, or nil when nobody ever added
+counter.about.state = {
+  doc = "Returns the value.",
+  args = { path = "path" },
+  result = { "record?", doc = "Nil if the counter does not exist.", fields = { value = "integer" } },
+}
 function counter.state(tx, args)
-  tx:check(args, { path = "path" })
   tx:check_kind(args.path, "counter")
   return tx:get(args.path) and { value = read(tx, args.path) } or nil
 end
 
---- Give it a value, whatever it was.
--- @param tx
--- @param args
--- @param args.path   the node of the number, created on first use
--- @param args.value  the number
--- @param args.if_is  refuse unless it is this now; the details then hold the value
--- @return {value = integer, before = integer}
+counter.about.set = {
+  doc = "Sets the value.",
+  args = {
+    path = "path",
+    value = "integer",
+    if_is = { "integer?", doc = "Makes the call a compare-and-set: it fails unless this is the current value." },
+  },
+  result = { value = "integer", before = "integer" },
+  errors = { conflict = { doc = "The current value differs from `if_is`.", fields = { value = "integer" } } },
+}
 function counter.set(tx, args)
-  tx:check(args, { path = "path", value = "integer", if_is = "integer?" })
   tx:check_kind(args.path, "counter")
   tx:reserve(args.path)
   local before <const> = read(tx, args.path)
@@ -98,14 +104,13 @@ function counter.set(tx, args)
   return { value = args.value, before = before }
 end
 
---- Wait until the number is at least so high.
--- @param tx
--- @param args
--- @param args.path      the node of the number
--- @param args.at_least  the number to wait for
--- @return {value = integer}
+counter.about.wait = {
+  doc = "Waits until the value reaches `at_least`.",
+  waits = true,
+  args = { path = "path", at_least = "integer" },
+  result = { value = "integer" },
+}
 function counter.wait(tx, args)
-  tx:check(args, { path = "path", at_least = "integer" })
   tx:check_kind(args.path, "counter")
   local value <const> = read(tx, args.path)
   if value >= args.at_least then return { value = value } end

@@ -26,17 +26,24 @@
 --           own place too, through which a transfer calls it.
 
 local election <const> = {}
+election.about = { _declarations = 1, _doc = "Leader election with observers." }
 
 local VALUE_BYTES_MAX <const> = 4096 -- so that a page of candidates fits an answer
 local PAGE_MAX <const> = 200
 local EPHEMERAL <const> = { ephemeral = true, parents = true, transient = true }
 
-local function check_value(tx, value)
-  if value and #value > VALUE_BYTES_MAX then
-    tx:fail("value is longer than " .. VALUE_BYTES_MAX .. " bytes",
-            { code = "bad_argument", argument = "value" })
-  end
-end
+local NOT_LEADER <const> = {
+  doc = "The token does not belong to the current leader. The fields are those of `election.observe`.",
+  fields = { path = "path?", session = "integer?", token = "integer?", value = "bytes?", since = "integer?",
+             after = "integer?" },
+}
+local PAGE_ARGS <const> = {
+  path = "path",
+  after = { "bytes?", doc = "For the next page, pass the last `place` of the previous page." },
+  limit = { "integer?", min = 1, max = PAGE_MAX, doc = "The size of the page (default 200)." },
+}
+local CANDIDATES <const> = { "list", of = { place = "string", session = "integer", value = "bytes?",
+                                            since = "integer" } }
 
 local function read_heir(tx, path)
   local heir <const>, queue <const> = tx:get(path .. "/heir"), path .. "/queue/"
@@ -92,17 +99,19 @@ local function check_term(tx, args)
   return path
 end
 
---- Stand for election and wait to be elected. The same call asking again changes nothing.
--- @param tx
--- @param args
--- @param args.path   the election's directory, created on first use
--- @param args.value  what others shall see of you, such as an address; at most 4096 bytes
--- @param args.try    true: do not wait; the answer is nil when somebody leads or is to lead
--- @return {path = string, token = integer, value = string}  path and token to put into a
---         guard, and into proclaim, resign and transfer
+election.about.campaign = {
+  doc = "Waits to be elected.",
+  waits = true,
+  args = {
+    path = "path",
+    value = { "bytes?", max = VALUE_BYTES_MAX, doc = "Published to observers, for example an address." },
+    try = { "boolean?", doc = "If true, the result is nil instead of waiting for another leader or candidate." },
+  },
+  result = { "record?", doc = "Nil only with `try`.", fields = {
+    path = "path", token = "integer", value = "bytes?",
+  } },
+}
 function election.campaign(tx, args)
-  tx:check(args, { path = "path", value = "string?", try = "boolean?" })
-  check_value(tx, args.value)
   tx:check_kind(args.path, "election")
   tx:reserve(args.path, "leader")
   local mine <const>, before <const> = tx:place(args.path)
@@ -122,36 +131,39 @@ function election.cancel(tx, args)
   tx:leave(args.path)
 end
 
---- Show another value. Refused with the present leader as details when the token does not
--- lead any more.
--- @param tx
--- @param args
--- @param args.path   of the election or of its leader, as campaign answered it
--- @param args.token  as campaign answered it
--- @param args.value  the new value
--- @return {path = string, token = integer, value = string}
+election.about.proclaim = {
+  doc = "Changes the leader's published value.",
+  args = { path = "path", token = "integer", value = { "bytes", max = VALUE_BYTES_MAX }, ["..."] = "any" },
+  result = { path = "path", token = "integer", value = "bytes" },
+  errors = { not_leader = NOT_LEADER },
+}
 function election.proclaim(tx, args)
-  tx:check(args, { path = "path", token = "integer", value = "string", ["..."] = "any" })
   tx:check_kind(args.path, "election", args.token)
-  check_value(tx, args.value)
   local leader <const> = check_term(tx, args) .. "/leader"
   tx:set(leader, args.value)
   return { path = leader, token = args.token, value = args.value }
 end
 
---- Who leads: at once, or when there is something new. To follow an election, hand each
--- answer's `after` to the next call: what came and went between two calls is left out, what
--- is true now never is.
--- @param tx
--- @param args
--- @param args.path   the election's directory
--- @param args.after  left out: do not wait. Else wait until the leader or its value is
---                    another than in the answer that bore this number; 0: until one leads
--- @return {path = string, session = integer, token = integer, value = string,
---         since = milliseconds, after = integer}; when nobody leads {after = 0}, or nil if
---         `after` was left out
+election.about.observe = {
+  doc = "Returns the current leader. If there is no leader, the result is nil, or `{after = 0}` if you passed " ..
+        "`after`. Leaders that come and go between two calls are not reported.",
+  waits = true,
+  args = {
+    path = "path",
+    after = { "integer?",
+              doc = "To wait for another leader or value, pass `after` from the previous result. With 0, the " ..
+                    "call waits until there is a leader." },
+  },
+  result = { "record?", doc = "`since` is the time of the election.", fields = {
+    path = "path?",
+    session = "integer?",
+    token = "integer?",
+    value = "bytes?",
+    since = "integer?",
+    after = "integer",
+  } },
+}
 function election.observe(tx, args)
-  tx:check(args, { path = "path", after = "integer?" })
   tx:check_kind(args.path, "election")
   local current <const> = describe(tx, args.path)
   if not args.after then return current end
@@ -161,14 +173,12 @@ function election.observe(tx, args)
   return tx:wait(args.path .. "/leader")
 end
 
---- Step down: the first in the queue is elected. Doing it twice is no error.
--- @param tx
--- @param args
--- @param args.path   of the election or of its leader, as campaign answered it
--- @param args.token  as campaign answered it
--- @return {resigned = boolean}  false: this token did not lead (any more)
+election.about.resign = {
+  doc = "Resigns, so that the next candidate is elected.",
+  args = { path = "path", token = "integer", ["..."] = "any" },
+  result = { resigned = { "boolean", doc = "False if the token did not lead." } },
+}
 function election.resign(tx, args)
-  tx:check(args, { path = "path", token = "integer", ["..."] = "any" })
   tx:check_kind(args.path, "election", args.token)
   local current <const> = describe(tx, directory(tx, args.path))
   local resigned <const> = current ~= nil and current.token == args.token
@@ -176,16 +186,19 @@ function election.resign(tx, args)
   return { resigned = resigned }
 end
 
---- Step down in favour of one candidate, whoever stands before it. If that one is gone
--- before it is elected, the first in the queue is.
--- @param tx
--- @param args
--- @param args.path   of the election or of its leader, as campaign answered it
--- @param args.token  as campaign answered it
--- @param args.to     the candidate's place, as candidates answers it
--- @return {to = string}  the place
+election.about.transfer = {
+  doc = "Resigns in favor of a specific candidate. If that candidate leaves before it is elected, the first " ..
+        "in the queue is elected.",
+  args = {
+    path = "path",
+    token = "integer",
+    to = { "string", doc = "The `place` that `election.list` returns for the candidate." },
+    ["..."] = "any",
+  },
+  result = { to = "string" },
+  errors = { not_leader = NOT_LEADER, not_found = "The candidate does not exist." },
+}
 function election.transfer(tx, args)
-  tx:check(args, { path = "path", token = "integer", to = "string", ["..."] = "any" })
   tx:check_kind(args.path, "election", args.token)
   local path <const> = check_term(tx, args)
   local place <const> = path .. "/queue/" .. args.to
@@ -200,15 +213,21 @@ function election.transfer(tx, args)
   return { to = args.to }
 end
 
---- How it stands.
--- @param tx
--- @param args
--- @param args.path  the election's directory
--- @return {led = boolean, waiting = integer, path = string, session = integer, token =
---         integer, value = string, since = milliseconds, after = integer}, without the last
---         six while nobody leads; or nil when nobody has stood recently
+election.about.state = {
+  doc = "Returns a summary of the election. The optional fields describe the leader.",
+  args = { path = "path" },
+  result = { "record?", doc = "Nil if the path is unused.", fields = {
+    led = "boolean",
+    waiting = "natural",
+    path = "path?",
+    session = "integer?",
+    token = "integer?",
+    value = "bytes?",
+    since = "integer?",
+    after = "integer?",
+  } },
+}
 function election.state(tx, args)
-  tx:check(args, { path = "path" })
   tx:check_kind(args.path, "election")
   if not tx:exists(args.path) then return nil end
   local found <const> = describe(tx, args.path) or {}
@@ -216,22 +235,14 @@ function election.state(tx, args)
   return found
 end
 
---- Who waits to be elected, the next one first. Page by page: hand the last one's place to
--- the next call as `after`.
--- @param tx
--- @param args
--- @param args.path   the election's directory
--- @param args.after  the place behind which to begin
--- @param args.limit  how many at most: 1 to 200, which is the default
--- @return array of {place = string, session = integer, value = string,
---         since = milliseconds}
+election.about.candidates = {
+  doc = "Like `election.list`, but returns only the array.",
+  args = PAGE_ARGS,
+  result = CANDIDATES,
+}
 function election.candidates(tx, args)
-  tx:check(args, { path = "path", after = "string?", limit = "integer?" })
   tx:check_kind(args.path, "election")
   local limit <const> = args.limit or PAGE_MAX
-  if limit < 1 or limit > PAGE_MAX then
-    tx:fail("limit must be 1 to " .. PAGE_MAX, { code = "bad_argument", argument = "limit" })
-  end
   local queue <const>, found <const> = args.path .. "/queue", array {}
   for i, name in ipairs(tx:waiters(args.path, args.after, limit)) do
     local place <const> = queue .. "/" .. name
@@ -242,13 +253,11 @@ function election.candidates(tx, args)
   return found
 end
 
---- The same as a map, which tells whether there are more.
--- @param tx
--- @param args
--- @param args.path   as for candidates
--- @param args.after  as for candidates
--- @param args.limit  as for candidates
--- @return {candidates = array as of candidates, more = boolean}
+election.about.list = {
+  doc = "Returns a page of the waiting candidates, in order.",
+  args = PAGE_ARGS,
+  result = { candidates = CANDIDATES, more = "boolean" },
+}
 function election.list(tx, args)
   local found <const> = election.candidates(tx, args)
   local last <const> = found[#found]

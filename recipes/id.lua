@@ -12,6 +12,7 @@
 --           before its own.
 
 local id <const> = {}
+id.about = { _declarations = 1, _doc = "Unique IDs, either permanent or leased to a session." }
 
 local COUNT_MAX <const> = 1000000000
 local SIZE_MAX <const> = 1024 -- of a pool: the lowest free number is looked for one by one
@@ -25,21 +26,19 @@ local function highest(tx, path)
                  { code = "wrong_kind" })
 end
 
---- Numbers for good: `count` of them in a row.
--- @param tx
--- @param args
--- @param args.path   the node of the sequence, created on first use
--- @param args.count  how many; 1 if left out. A client that needs many takes a few hundred
---                    at a time
--- @return {first = integer, last = integer}  from 1 on
+id.about.next = {
+  doc = "Allocates consecutive numbers that are never reused. The first number is 1.",
+  args = {
+    path = "path",
+    count = { "natural?", min = 1, max = COUNT_MAX, doc = "How many numbers (default 1)." },
+  },
+  result = { first = "natural", last = "natural" },
+  errors = { overflow = { doc = "The sequence has run out of numbers.", fields = { last = "natural" } } },
+}
 function id.next(tx, args)
-  tx:check(args, { path = "path", count = "natural?" })
   tx:check_kind(args.path, "id")
   tx:reserve(args.path)
   local count <const>, before <const> = args.count or 1, highest(tx, args.path)
-  if count < 1 or count > COUNT_MAX then
-    tx:fail("count must be 1 to " .. COUNT_MAX, { code = "bad_argument", argument = "count" })
-  end
   if before > math.maxinteger - count then
     tx:fail("the sequence is exhausted", { code = "overflow", last = before })
   end
@@ -63,22 +62,22 @@ local function find_free(tx, path, size)
   return number < size and number or nil
 end
 
---- A number of 0 .. size - 1 while this session lives, waiting for one if need be: for
--- shards, worker numbers, ports.
--- @param tx
--- @param args
--- @param args.path  the pool's directory, created on first use
--- @param args.size  how many numbers there are: 1 to 1024
--- @param args.try   true: do not wait; the answer is nil when none is free
--- @return {number = integer, path = string, token = integer}  path and token to put into a
---         guard, and into release
+id.about.lease = {
+  doc = "Assigns the session the lowest free number between 0 and `size` - 1. Use it for shards, worker " ..
+        "numbers or ports.",
+  waits = true,
+  args = {
+    path = "path",
+    size = { "natural", min = 1, max = SIZE_MAX },
+    try = { "boolean?", doc = "If true, the result is nil instead of waiting for a free number." },
+  },
+  result = { "record?", doc = "Nil only with `try`.", fields = {
+    number = "natural", path = "path", token = "integer",
+  } },
+}
 function id.lease(tx, args)
-  tx:check(args, { path = "path", size = "natural", try = "boolean?" })
   tx:check_kind(args.path, "id")
   tx:reserve(args.path)
-  if args.size < 1 or args.size > SIZE_MAX then
-    tx:fail("size must be 1 to " .. SIZE_MAX, { code = "bad_argument", argument = "size" })
-  end
   local mine <const>, ahead <const> = tx:place(args.path)
   local number <const> = not ahead and find_free(tx, args.path, args.size) or nil
   if number then
@@ -96,27 +95,26 @@ function id.cancel(tx, args)
   tx:leave(args.path)
 end
 
---- Give a leased number back. Doing it twice is no error.
--- @param tx
--- @param args
--- @param args.path   as lease answered it, or the pool's directory
--- @param args.token  as lease answered it
--- @return {released = boolean}  false: it was not held under this token (any more)
+id.about.release = {
+  doc = "Releases a leased number.",
+  args = { path = "path", token = "integer", ["..."] = "any" },
+  result = { released = { "boolean", doc = "False if the token did not hold a grant." } },
+}
 function id.release(tx, args)
-  tx:check(args, { path = "path", token = "integer", ["..."] = "any" })
   tx:check_kind(args.path, "id", args.token)
   local lease <const> = tx:granted(args.path, args.token, "leases")
   if lease then tx:delete(lease) end
   return { released = lease ~= nil }
 end
 
---- How it stands: a sequence has given `last`, of a pool `leased` numbers are taken.
--- @param tx
--- @param args
--- @param args.path  the node of the sequence, or the pool's directory
--- @return {last = integer, leased = integer, waiting = integer}, or nil
+id.about.state = {
+  doc = "Returns a summary of the allocated and leased numbers.",
+  args = { path = "path" },
+  result = { "record?", doc = "Nil if the path is unused.", fields = {
+    last = "natural", leased = "natural", waiting = "natural",
+  } },
+}
 function id.state(tx, args)
-  tx:check(args, { path = "path" })
   tx:check_kind(args.path, "id")
   if not tx:exists(args.path) then return nil end
   return { last = highest(tx, args.path), leased = tx:count(args.path .. "/leases"),

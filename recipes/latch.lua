@@ -9,8 +9,12 @@
 --           however often it counts.
 
 local latch <const> = {}
+latch.about = { _declarations = 1, _doc = "A countdown latch." }
 
 local PARENTS <const> = { parents = true }
+
+local PROGRESS <const> = { left = "natural", open = "boolean" }
+local NOT_FOUND <const> = "The latch does not exist."
 
 -- Two numbers; nothing where there is no latch.
 local function find(tx, path)
@@ -35,20 +39,15 @@ local function open(tx, path, count)
   return count
 end
 
---- Make a latch. The same again is no error, also when it has counted since; another count
--- is refused.
--- @param tx
--- @param args
--- @param args.path   its node; parents are created
--- @param args.count  how many things are to be done: 1 or more
--- @return {left = integer, open = boolean}
+latch.about.create = {
+  doc = "Creates the latch. If it already exists with the same `count`, the call succeeds.",
+  args = { path = "path", count = { "natural", min = 1 } },
+  result = PROGRESS,
+  errors = { conflict = { doc = "The latch exists with a different count.", fields = { count = "natural" } } },
+}
 function latch.create(tx, args)
-  tx:check(args, { path = "path", count = "natural" })
   tx:check_kind(args.path, "latch")
   tx:reserve(args.path)
-  if args.count < 1 then
-    tx:fail("count must be 1 or more", { code = "bad_argument", argument = "count" })
-  end
   local found <const>, count <const> = find(tx, args.path)
   if found and count ~= args.count then
     tx:fail("the latch's count is " .. count .. ", not " .. args.count,
@@ -58,15 +57,13 @@ function latch.create(tx, args)
   return { left = left, open = left == 0 }
 end
 
---- Something is done.
--- @param tx
--- @param args
--- @param args.path  the latch
--- @param args.by    how many things; 1 if left out. More than are left is as many as are
---         left
--- @return {left = integer, open = boolean}
+latch.about.count_down = {
+  doc = "Decrements the count, but not below zero.",
+  args = { path = "path", by = { "natural?", doc = "The amount (default 1)." } },
+  result = PROGRESS,
+  errors = { not_found = NOT_FOUND },
+}
 function latch.count_down(tx, args)
-  tx:check(args, { path = "path", by = "natural?" })
   tx:check_kind(args.path, "latch")
   local before <const>, count <const> = read(tx, args.path)
   local left <const> = math.max(0, before - (args.by or 1))
@@ -80,13 +77,14 @@ function latch.count_down(tx, args)
   return { left = left, open = left == 0 }
 end
 
---- Wait until all is done.
--- @param tx
--- @param args
--- @param args.path  the latch
--- @return {left = 0, open = true}
+latch.about.wait = {
+  doc = "Waits until the count reaches zero. The latch then stays open.",
+  waits = true,
+  args = { path = "path" },
+  result = PROGRESS,
+  errors = { not_found = NOT_FOUND },
+}
 function latch.wait(tx, args)
-  tx:check(args, { path = "path" })
   tx:check_kind(args.path, "latch")
   if read(tx, args.path) > 0 then
     return tx:wait(args.path .. "/open", { deleted = args.path })
@@ -94,25 +92,26 @@ function latch.wait(tx, args)
   return { left = 0, open = true }
 end
 
---- How it stands.
--- @param tx
--- @param args
--- @param args.path  the latch
--- @return {left = integer, open = boolean}
+latch.about.get = {
+  doc = "Returns the remaining count.",
+  args = { path = "path" },
+  result = PROGRESS,
+  errors = { not_found = NOT_FOUND },
+}
 function latch.get(tx, args)
-  tx:check(args, { path = "path" })
   tx:check_kind(args.path, "latch")
   local left <const> = read(tx, args.path)
   return { left = left, open = left == 0 }
 end
 
---- The same, and how many things there were; nil when there is no latch.
--- @param tx
--- @param args
--- @param args.path  the latch
--- @return {left = integer, count = integer, open = boolean}, or nil
+latch.about.state = {
+  doc = "Returns a summary of the latch.",
+  args = { path = "path" },
+  result = { "record?", doc = "Nil if the latch does not exist.", fields = {
+    left = "natural", count = "natural", open = "boolean",
+  } },
+}
 function latch.state(tx, args)
-  tx:check(args, { path = "path" })
   tx:check_kind(args.path, "latch")
   local left <const>, count <const> = find(tx, args.path)
   return left and { left = left, count = count, open = left == 0 } or nil

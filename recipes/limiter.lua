@@ -18,22 +18,15 @@
 --           other one when the one before it has gone.
 
 local limiter <const> = {}
+limiter.about = { _declarations = 1, _doc = "A rate limiter that all clients share." }
 
 local TOKEN <const> = 1000 -- a token in the parts in which it is counted
 local LATE_MS <const> = 50 -- that a waiting call runs after its time
 local NUMBER_MAX <const> = 1000000000 -- so that no product below is too large
 
 local function check(tx, args)
-  tx:check(args, { path = "path", rate = "natural", per = "natural?", burst = "natural?",
-                   cost = "natural?", wait = "boolean?" })
   tx:check_kind(args.path, "limiter")
   tx:reserve(args.path)
-  for _, name in ipairs { "rate", "per", "burst", "cost" } do
-    if args[name] and (args[name] < 1 or args[name] > NUMBER_MAX) then
-      tx:fail(name .. " must be 1 to " .. NUMBER_MAX,
-              { code = "bad_argument", argument = name })
-    end
-  end
   local burst <const> = args.burst or args.rate
   if (args.cost or 1) > burst then
     tx:fail("cost " .. args.cost .. " exceeds the bucket's capacity of " .. burst,
@@ -89,18 +82,29 @@ local function time_for(parts, rate, per)
   return math.max(1, math.ceil(1.0 * parts * per / (rate * TOKEN)))
 end
 
---- Take tokens, if there are enough and nobody waits for them.
--- @param tx
--- @param args
--- @param args.path   the bucket's node, created full on first use
--- @param args.rate   so many tokens flow in ...
--- @param args.per    ... in so many milliseconds; 1000 if left out
--- @param args.burst  so many it holds; as many as `rate` if left out
--- @param args.cost   so many are wanted; 1 if left out
--- @param args.wait   true: wait until they are given, in the order of the calls
--- @return {allowed = boolean, left = integer, wait_ms = integer}  not allowed: nothing was
---         taken, and there will be enough in wait_ms, after all who wait now, if nobody else
---         takes any
+limiter.about.take = {
+  doc = "Takes tokens from the bucket, if it has enough and no other call waits for them. A new bucket is " ..
+        "full.",
+  waits = true,
+  args = {
+    path = "path",
+    rate = { "natural", min = 1, max = NUMBER_MAX,
+             doc = "The tokens that the bucket gains every `per` milliseconds." },
+    per = { "natural?", min = 1, max = NUMBER_MAX, doc = "Milliseconds (default 1000)." },
+    burst = { "natural?", min = 1, max = NUMBER_MAX, doc = "The capacity (default: `rate`)." },
+    cost = { "natural?", min = 1, max = NUMBER_MAX, doc = "The tokens to take (default 1)." },
+    wait = { "boolean?",
+             doc = "If true, the call waits for its tokens. Waiting calls are served in order of arrival." },
+  },
+  result = {
+    allowed = "boolean",
+    left = "integer",
+    wait_ms = { "natural",
+                doc = "If the call is not allowed, the time until enough tokens will be available, taking the " ..
+                      "waiting calls into account." },
+  },
+  errors = { too_heavy = { doc = "`cost` exceeds the size of the bucket.", fields = { burst = "natural" } } },
+}
 function limiter.take(tx, args)
   local per <const>, burst <const>, cost <const> = check(tx, args)
   local parts, since <const> = read(tx, args.path, burst)
@@ -135,14 +139,16 @@ function limiter.cancel(tx, args)
   tx:leave(args.path)
 end
 
---- How a bucket was left.
--- @param tx
--- @param args
--- @param args.path  the bucket's node
--- @return {left = integer, idle_ms = integer, waiting = integer}, or nil when there is none;
---         left: the tokens as of the last time that some were taken, idle_ms ago
+limiter.about.state = {
+  doc = "Returns a summary of the bucket.",
+  args = { path = "path" },
+  result = { "record?", doc = "Nil if the path is unused.", fields = {
+    left = { "integer", doc = "The tokens that remained after the last take." },
+    idle_ms = { "integer", doc = "The time since that take." },
+    waiting = "natural",
+  } },
+}
 function limiter.state(tx, args)
-  tx:check(args, { path = "path" })
   tx:check_kind(args.path, "limiter")
   if not tx:get(args.path) then return nil end
   local parts <const>, since <const> = read(tx, args.path)

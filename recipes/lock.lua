@@ -35,6 +35,7 @@
 --           there are.
 
 local lock <const> = {}
+lock.about = { _declarations = 1, _doc = "An exclusive lock on one or several resources, with fencing tokens." }
 
 local DELAY_MS <const>, DELAY_MS_MAX <const> = 5000, 60000
 local NO_DELAY <const> = { no_delay = true }
@@ -42,6 +43,12 @@ local MAX_HOLD_MS_MIN <const>, MAX_HOLD_MS_MAX <const> = 100, 30 * 24 * 3600000
 local PATHS_MAX <const> = 64
 -- L6: the holder's timer may fire this late, and its clock may be slow by one part in DRIFT.
 local GRACE_MS <const>, DRIFT <const> = 250, 500
+
+local TRY <const> = { "boolean?", doc = "If true, the result is nil instead of waiting." }
+local DELAY <const> = { "natural?", max = DELAY_MS_MAX, doc = "The lock delay in milliseconds (default 5000)." }
+local MAX_HOLD <const> = { "natural?", min = MAX_HOLD_MS_MIN, max = MAX_HOLD_MS_MAX,
+                           doc = "The maximum hold time in milliseconds." }
+local REMAINING <const> = { "natural?", doc = "What is left of the maximum hold time, if the grant has one." }
 
 -- The session that holds the lock; nil: none does, also when the holder's node lingers.
 local function held_by(tx, holder)
@@ -91,42 +98,25 @@ local function find_grant(tx, given, token)
   end
 end
 
-local function check_times(tx, args)
-  if args.delay and args.delay > DELAY_MS_MAX then
-    tx:fail("delay must be 0 to " .. DELAY_MS_MAX .. " milliseconds",
-            { code = "bad_argument", argument = "delay" })
-  end
-  if not args.max_hold then return end
-  if args.max_hold < MAX_HOLD_MS_MIN or args.max_hold > MAX_HOLD_MS_MAX then
-    tx:fail("max_hold must be " .. MAX_HOLD_MS_MIN .. " to " .. MAX_HOLD_MS_MAX,
-            { code = "bad_argument", argument = "max_hold" })
-  end
-  tx:require_level(3, "max_hold")
-end
-
-local function check_paths(tx, paths)
-  if #paths < 1 or #paths > PATHS_MAX then
-    tx:fail("paths must have 1 to " .. PATHS_MAX .. " entries", { code = "bad_argument", argument = "paths" })
-  end
-  for _, path in ipairs(paths) do tx:check({ paths = path }, { paths = "path" }) end
-end
-
---- Take the lock, waiting for it if need be. The same call asking again changes nothing.
--- @param tx
--- @param args
--- @param args.path       the lock's directory, created on first use
--- @param args.try        true: do not wait; the answer is nil when the lock is not free
--- @param args.reentrant  true: the session that holds the lock gets it once more
--- @param args.delay      milliseconds for which nobody gets the lock after this holder's
---                        session has expired: 0 to 60000; 5000 if left out. A release, and
---                        a close by the holder's session free it at once. If anyone else
---                        ends the grant or the session, the delay applies; to a release from
---                        another session it applies only if it is given here
--- @return {path = string, token = integer}  what to put into a guard, and into release
+lock.about.acquire = {
+  doc = "Waits for the lock.",
+  waits = true,
+  args = {
+    path = "path",
+    try = TRY,
+    reentrant = { "boolean?",
+                  doc = "If true and the session already holds the lock, the call returns the same grant " ..
+                        "immediately. The session must then release the lock once for each acquisition." },
+    delay = DELAY,
+    max_hold = MAX_HOLD,
+  },
+  result = { "record?", doc = "Nil only with `try`.", fields = {
+    path = "path", token = "integer", remaining = REMAINING,
+  } },
+  errors = { conflict = "A reentrant acquisition passed `max_hold`, but the session holds the lock without it." },
+}
 function lock.acquire(tx, args)
-  tx:check(args, { path = "path", try = "boolean?", reentrant = "boolean?",
-                   delay = "natural?", max_hold = "natural?" })
-  check_times(tx, args)
+  if args.max_hold then tx:require_level(3, "max_hold") end
   tx:check_kind(args.path, "lock")
   tx:reserve(args.path, "holder")
   local holder <const> = args.path .. "/holder"
@@ -194,13 +184,20 @@ local function grant_all(tx, args, paths)
   return first
 end
 
---- Take several locks in one transaction.
--- @param tx
--- @param args
+lock.about.acquire_all = {
+  doc = "Waits for several locks, and grants them in one transaction.",
+  waits = true,
+  args = {
+    paths = { "list", of = "path", min = 1, max = PATHS_MAX },
+    try = TRY,
+    delay = DELAY,
+    max_hold = MAX_HOLD,
+  },
+  result = { "record?", doc = "Nil only with `try`.", fields = {
+    path = "path", paths = { "list", of = "path" }, token = "integer", remaining = REMAINING,
+  } },
+}
 function lock.acquire_all(tx, args)
-  tx:check(args, { paths = "table", try = "boolean?", delay = "natural?", max_hold = "natural?" })
-  check_paths(tx, args.paths)
-  check_times(tx, args)
   tx:require_level(3, "lock.acquire_all")
   local paths <const> = sorted_set(args.paths)
   for _, path in ipairs(paths) do
@@ -237,40 +234,47 @@ local function release(tx, path, token)
   return true
 end
 
---- Give the lock back. Giving it back twice is no error.
--- @param tx
--- @param args
--- @param args.path   of the lock or of its holder, as acquire answered it
--- @param args.token  as acquire answered it
--- @return {released = boolean}  false: it was not held under this token (any more)
+lock.about.release = {
+  doc = "Releases the lock, or all locks in `paths`.",
+  args = {
+    path = "path",
+    token = "integer",
+    paths = { "list?", of = "path", min = 1, max = PATHS_MAX },
+    ["..."] = "any",
+  },
+  result = { released = { "boolean", doc = "False unless the token held every lock." } },
+}
 function lock.release(tx, args)
-  tx:check(args, { path = "path", token = "integer", ["..."] = "any" })
   if not args.paths then return { released = release(tx, args.path, args.token) } end
-  tx:check(args, { paths = "table", ["..."] = "any" })
-  check_paths(tx, args.paths)
   local all = true
   for _, path in ipairs(sorted_set(args.paths)) do all = release(tx, path, args.token) and all end
   return { released = all }
 end
 
---- The time for which the holder may still rely on a grant.
--- @param tx
--- @param args
+lock.about.remaining = {
+  doc = "Returns what is left of the maximum hold time.",
+  args = { path = "path", token = "integer", ["..."] = "any" },
+  result = {
+    remaining = { "natural?",
+                  doc = "Milliseconds. It is 0 if the token does not hold the lock, and missing without " ..
+                        "`max_hold`." },
+  },
+}
 function lock.remaining(tx, args)
-  tx:check(args, { path = "path", token = "integer", ["..."] = "any" })
   tx:check_kind(args.path, "lock", args.token)
   local holder <const> = find_grant(tx, args.path, args.token)
   if not holder then return { remaining = 0 } end
   return { remaining = remaining(tx, holder) }
 end
 
---- Who holds the lock.
--- @param tx
--- @param args
--- @param args.path  the lock's directory
--- @return {path = string, session = integer, token = integer, since = milliseconds}, or nil
+lock.about.holder = {
+  doc = "Returns the current holder.",
+  args = { path = "path" },
+  result = { "record?", doc = "Nil if the lock is not held.", fields = {
+    path = "path", session = "integer", token = "integer", since = "integer",
+  } },
+}
 function lock.holder(tx, args)
-  tx:check(args, { path = "path" })
   tx:check_kind(args.path, "lock")
   local path <const> = args.path .. "/holder"
   local stat <const> = tx:stat(path)
@@ -279,13 +283,19 @@ function lock.holder(tx, args)
            since = stat.ctime }
 end
 
---- How it stands. A lock is resting during its lock delay: see delay of acquire.
--- @param tx
--- @param args
--- @param args.path  the lock's directory
--- @return {held = boolean, resting = boolean, waiting = integer, path = string, session =
---         integer, token = integer, since = milliseconds}, without the last four while
---         nobody holds it; or nil when nobody has used it recently
+lock.about.state = {
+  doc = "Returns a summary of the lock. The optional fields describe the holder.",
+  args = { path = "path" },
+  result = { "record?", doc = "Nil if the path is unused.", fields = {
+    held = "boolean",
+    resting = { "boolean", doc = "True during the lock delay." },
+    waiting = "natural",
+    path = "path?",
+    session = "integer?",
+    token = "integer?",
+    since = "integer?",
+  } },
+}
 function lock.state(tx, args)
   local found <const> = lock.holder(tx, args) or {}
   local holder <const> = args.path .. "/holder"

@@ -35,6 +35,7 @@
 --           waits no longer than until the next one is, so the queue needs no timers.
 
 local queue <const> = {}
+queue.about = { _declarations = 1, _doc = "A priority queue with redelivery, delays, claim leases and dead letters." }
 
 local PRIORITY <const>, PRIORITY_MAX <const> = 500, 999
 local VALUE_BYTES_MAX <const> = 1000000 -- so that an answer with a value fits a message
@@ -49,6 +50,10 @@ local PAGE_MAX <const>, DUE_COUNTED_MAX <const> = 200, 1000
 local PARENTS <const> = { parents = true }
 local EPHEMERAL <const> = { ephemeral = true, parents = true }
 local ITEM <const> = { parents = true, sequential = true }
+
+local TRY <const> = { "boolean?", doc = "If true, the result is nil instead of waiting for an item." }
+local CLAIM_ARGS <const> = { path = "path", token = "integer", item = "string?", ["..."] = "any" }
+local ID_ARGS <const> = { path = "path", id = "string" }
 
 local function look_from(tx, path, item)
   local look <const> = path .. "/look"
@@ -238,33 +243,9 @@ end
 
 -- --- adding and taking ---
 
-local function check_range(tx, args, name, min, max)
-  if args[name] and (args[name] < min or args[name] > max) then
-    tx:fail(name .. " must be " .. min .. " to " .. max, { code = "bad_argument", argument = name })
-  end
-end
-
 local function check_id(tx, id)
   if id == "" or #id > ID_BYTES_MAX or id:find("/") then
     tx:fail("id must be a name without / of up to 255 bytes", { code = "bad_argument", argument = "id" })
-  end
-end
-
-local function check_add(tx, args)
-  tx:check(args, { path = "path", value = "string", priority = "natural?",
-                   max = "natural?", id = "string?", delay = "natural?", max_attempts = "natural?" })
-  check_range(tx, args, "delay", 0, TIME_MS_MAX)
-  check_range(tx, args, "max_attempts", 1, math.maxinteger)
-  if args.id then check_id(tx, args.id) end
-  tx:check_kind(args.path, "queue")
-  tx:reserve(args.path)
-  if #args.value > VALUE_BYTES_MAX then
-    tx:fail("value is longer than " .. VALUE_BYTES_MAX .. " bytes",
-            { code = "bad_argument", argument = "value" })
-  end
-  if args.priority and args.priority > PRIORITY_MAX then
-    tx:fail("priority must be 0 to " .. PRIORITY_MAX,
-            { code = "bad_argument", argument = "priority" })
   end
 end
 
@@ -276,17 +257,29 @@ local function check_room(tx, args)
   end
 end
 
---- Add an item.
--- @param tx
--- @param args
--- @param args.path      the queue's directory, created on first use
--- @param args.value     any bytes, at most 1000000
--- @param args.priority  0 to 999, lower ones are taken first; 500 if left out
--- @param args.max       refuse if so many items wait already; the details then hold how
---         many
--- @return {item = string}  its name
+queue.about.add = {
+  doc = "Adds an item.",
+  args = {
+    path = "path",
+    value = { "bytes", max = VALUE_BYTES_MAX },
+    priority = { "natural?", max = PRIORITY_MAX,
+                 doc = "Items with lower numbers are delivered first (default 500)." },
+    max = { "natural?", doc = "The call fails if the queue already has this many items." },
+    id = { "string?", doc = "A name of up to 255 bytes that contains no `/` and does not start with `#`." },
+    delay = { "natural?", max = TIME_MS_MAX, doc = "Milliseconds before the item can be delivered." },
+    max_attempts = { "natural?", min = 1, doc = "The item becomes a dead letter when this attempt fails." },
+  },
+  result = {
+    item = "string",
+    id = "string?",
+    added = { "boolean?", doc = "Present for a tracked item. False if the queue already has this `id`." },
+  },
+  errors = { full = { doc = "The queue already has `max` items.", fields = { size = "natural" } } },
+}
 function queue.add(tx, args)
-  check_add(tx, args)
+  if args.id then check_id(tx, args.id) end
+  tx:check_kind(args.path, "queue")
+  tx:reserve(args.path)
   local is_tracked <const> = args.id or args.max_attempts or args.delay and args.delay > 0
   if is_tracked then tx:require_level(3, "an item with id, delay or max_attempts") end
   if args.id then
@@ -350,17 +343,15 @@ local function take_it(tx, path, item, record)
   return found
 end
 
---- Take the next item, waiting for one if need be. It is gone then: see claim for items
--- that must not be lost with the one who works on them.
--- @param tx
--- @param args
--- @param args.path  the queue's directory
--- @param args.try   true: do not wait; the answer is nil when there is no item, or others
---         wait. While thousands are claimed, and some of them by workers that are gone, it may
---         take some 10 ms to find those; without a session the answer is nil meanwhile
--- @return {item = string, value = string}
+queue.about.take = {
+  doc = "Waits for the next item and removes it.",
+  waits = true,
+  args = { path = "path", try = TRY },
+  result = { "record?", doc = "Nil only with `try`.", fields = {
+    item = "string", value = "bytes", id = "string?", attempts = "natural?",
+  } },
+}
 function queue.take(tx, args)
-  tx:check(args, { path = "path", try = "boolean?" })
   tx:check_kind(args.path, "queue")
   tx:reserve(args.path)
   return serve(tx, args, take_it)
@@ -381,18 +372,26 @@ local function claim_it(tx, path, item, record, lease)
   return found
 end
 
---- Take the next item to work on it: it is gone once it is done, and comes back if the
--- session ends before.
--- @param tx
--- @param args
--- @param args.path  as in take
--- @param args.try   as in take
--- @return {item = string, value = string, path = string, token = integer}  path and token
---         to put into a guard, so that a worker of the past changes nothing; all of it, or
---         these two, into done and give_back
+queue.about.claim = {
+  doc = "Waits for the next item and claims it. The item is redelivered if the session closes or expires " ..
+        "before `queue.done`. Thousands of items can be claimed at the same time.",
+  waits = true,
+  args = {
+    path = "path",
+    try = TRY,
+    lease = { "natural?", min = LEASE_MS_MIN, max = TIME_MS_MAX,
+              doc = "Milliseconds after which the claim ends." },
+  },
+  result = { "record?", doc = "Nil only with `try`.", fields = {
+    item = "string",
+    value = "bytes",
+    path = "path",
+    token = "integer",
+    id = "string?",
+    attempts = "natural?",
+  } },
+}
 function queue.claim(tx, args)
-  tx:check(args, { path = "path", try = "boolean?", lease = "natural?" })
-  check_range(tx, args, "lease", LEASE_MS_MIN, TIME_MS_MAX)
   if args.lease then tx:require_level(3, "a claim with a lease") end
   tx:check_kind(args.path, "queue")
   tx:reserve(args.path)
@@ -411,7 +410,6 @@ end
 -- Ends a claim. Returns the claimed item, the queue and the record of a tracked item; nil when the
 -- claim had ended.
 local function end_claim(tx, args)
-  tx:check(args, { path = "path", item = "string?", token = "integer", ["..."] = "any" })
   tx:check_kind(args.path, "queue", args.token)
   local claim <const> = find_claim(tx, args)
   if not claim then return nil end
@@ -421,13 +419,11 @@ local function end_claim(tx, args)
   return path .. "/claimed/" .. item, path, has_tracked(tx, path) and record_of(tx, path, item)
 end
 
---- A claimed item is worked off: it is gone for good. Doing it twice is no error.
--- @param tx
--- @param args
--- @param args.path   as claim answered it, or the queue's directory
--- @param args.item   as claim answered it; may be left out
--- @param args.token  as claim answered it
--- @return {done = boolean}  false: the claim had ended
+queue.about.done = {
+  doc = "Removes a claimed item permanently. Pass the result of `queue.claim`.",
+  args = CLAIM_ARGS,
+  result = { done = { "boolean", doc = "False if the claim had already ended." } },
+}
 function queue.done(tx, args)
   local item <const>, path <const>, record <const> = end_claim(tx, args)
   if item then tx:delete(item) end
@@ -435,13 +431,20 @@ function queue.done(tx, args)
   return { done = item ~= nil }
 end
 
---- Give a claimed item back: it is the next one to be taken.
--- @param tx
--- @param args
--- @param args.path   as claim answered it, or the queue's directory
--- @param args.item   as claim answered it; may be left out
--- @param args.token  as claim answered it
--- @return {returned = boolean}  false: the claim had ended
+queue.about.give_back = {
+  doc = "Releases a claimed item, which becomes the next item to be delivered. For a tracked item, the call " ..
+        "counts as a failed attempt instead.",
+  args = {
+    path = "path",
+    token = "integer",
+    item = "string?",
+    unused = { "boolean?", check = false,
+               doc = "If true, a tracked item keeps its position, and the attempt does not count. The client " ..
+                     "libraries pass it for a claim that the application never saw." },
+    ["..."] = "any",
+  },
+  result = { returned = { "boolean", doc = "False if the claim had already ended." } },
+}
 function queue.give_back(tx, args)
   local item <const>, path <const>, record <const> = end_claim(tx, args)
   if record and not args.unused then
@@ -456,12 +459,22 @@ function queue.give_back(tx, args)
   return { returned = item ~= nil }
 end
 
---- Report that the work on a claimed item has failed.
--- @param tx
--- @param args
+queue.about.retry = {
+  doc = "Ends a claim as a failed attempt.",
+  args = {
+    path = "path",
+    token = "integer",
+    item = "string?",
+    delay = { "natural?", max = TIME_MS_MAX, doc = "Milliseconds before the next attempt." },
+    error = { "bytes?", doc = "The reason, of which the first 1,024 bytes are kept." },
+    ["..."] = "any",
+  },
+  result = {
+    returned = { "boolean", doc = "False if the claim had already ended." },
+    dead = { "boolean", doc = "True if the item has become a dead letter." },
+  },
+}
 function queue.retry(tx, args)
-  tx:check(args, { delay = "natural?", error = "string?", ["..."] = "any" })
-  check_range(tx, args, "delay", 0, TIME_MS_MAX)
   tx:require_level(3, "queue.retry")
   local item <const>, path <const>, record = end_claim(tx, args)
   if not item then return { returned = false, dead = false } end
@@ -473,11 +486,12 @@ function queue.retry(tx, args)
   return { returned = true, dead = is_exhausted(record) }
 end
 
---- Restart the lease of a claim.
--- @param tx
--- @param args
+queue.about.extend = {
+  doc = "Restarts the lease of a claim.",
+  args = CLAIM_ARGS,
+  result = { extended = { "boolean", doc = "False if the claim had already ended." } },
+}
 function queue.extend(tx, args)
-  tx:check(args, { path = "path", item = "string?", token = "integer", ["..."] = "any" })
   tx:check_kind(args.path, "queue", args.token)
   local claim <const> = find_claim(tx, args)
   if claim and tx:lease(claim) then tx:touch(claim) end
@@ -486,12 +500,20 @@ end
 
 -- --- dead letters ---
 
---- A page of dead letters.
--- @param tx
--- @param args
+queue.about.dead = {
+  doc = "Returns a page of dead letters.",
+  args = {
+    path = "path",
+    after = { "string?", doc = "For the next page, pass `after` from the previous result." },
+    limit = { "natural?", min = 1, max = PAGE_MAX, doc = "The size of the page (default 200)." },
+  },
+  result = {
+    items = { "list", of = { id = "string", value = "bytes", attempts = "natural", error = "bytes?" } },
+    more = "boolean",
+    after = "string?",
+  },
+}
 function queue.dead(tx, args)
-  tx:check(args, { path = "path", after = "string?", limit = "natural?" })
-  check_range(tx, args, "limit", 1, PAGE_MAX)
   tx:check_kind(args.path, "queue")
   local items <const>, bytes = array {}, 0
   for id, value in tx:each(args.path .. "/.meta/dead", args.after) do
@@ -506,15 +528,16 @@ function queue.dead(tx, args)
 end
 
 local function find_named(tx, args)
-  tx:check(args, { path = "path", id = "string" })
   check_id(tx, args.id)
   tx:check_kind(args.path, "queue")
   return find_by_id(tx, args.path, args.id)
 end
 
---- Queue a dead letter again.
--- @param tx
--- @param args
+queue.about.requeue = {
+  doc = "Queues a dead letter again.",
+  args = ID_ARGS,
+  result = { requeued = "boolean" },
+}
 function queue.requeue(tx, args)
   local record <const> = find_named(tx, args)
   if not record or record.node ~= "/.meta/dead/" .. args.id then return { requeued = false } end
@@ -523,9 +546,12 @@ function queue.requeue(tx, args)
   return { requeued = true }
 end
 
---- Delete an item by its ID.
--- @param tx
--- @param args
+queue.about.remove = {
+  doc = "Deletes an item by its ID.",
+  args = ID_ARGS,
+  result = { removed = "boolean" },
+  errors = { claimed = "A worker has claimed the item." },
+}
 function queue.remove(tx, args)
   local record <const> = find_named(tx, args)
   if not record then return { removed = false } end
@@ -563,14 +589,19 @@ local function preview_tracked(tx, path, item)
          record and not is_exhausted(record) and item or nil
 end
 
---- What there is.
--- @param tx
--- @param args
--- @param args.path  the queue's directory
--- @return {size = integer, claimed = integer, waiting = integer, next = string}  items,
---         items that are worked on, calls that wait, the value of the next item (nil: none)
+queue.about.peek = {
+  doc = "Returns the counts of `queue.state`, and the next item without removing it.",
+  args = { path = "path" },
+  result = {
+    size = "natural",
+    claimed = "natural",
+    waiting = "natural",
+    next = { "bytes?", doc = "The value of the next item." },
+    delayed = "natural?",
+    dead = "natural?",
+  },
+}
 function queue.peek(tx, args)
-  tx:check(args, { path = "path" })
   tx:check_kind(args.path, "queue")
   local path <const>, item = args.path, find_item(tx, args.path)
   local summary <const> = { size = tx:count(path .. "/items"), claimed = tx:count(path .. "/claimed"),
@@ -583,14 +614,22 @@ function queue.peek(tx, args)
   return summary
 end
 
---- How much there is, without a value.
--- @param tx
--- @param args
--- @param args.path  the queue's directory
--- @return {size = integer, claimed = integer, abandoned = integer, waiting = integer}, or nil
---         when nobody has used it; abandoned: those of the claimed ones that nobody works on
+queue.about.state = {
+  doc = "Returns a summary of the queue. `delayed` and `dead` are present once the queue has tracked an item, " ..
+        "and `size` then includes up to 1,000 delayed items that are due.",
+  args = { path = "path" },
+  result = { "record?", doc = "Nil if the path is unused.", fields = {
+    size = "natural",
+    claimed = "natural",
+    abandoned = { "integer",
+                  doc = "The number of items that await redelivery because the worker that claimed them has " ..
+                        "died." },
+    waiting = "natural",
+    delayed = "natural?",
+    dead = "natural?",
+  } },
+}
 function queue.state(tx, args)
-  tx:check(args, { path = "path" })
   tx:check_kind(args.path, "queue")
   local path <const> = args.path
   if not tx:exists(path) then return nil end

@@ -30,6 +30,7 @@
 --           however many members there are.
 
 local registry <const> = {}
+registry.about = { _declarations = 1, _doc = "Service discovery and group membership, with health timeouts." }
 
 local STATES <const> = { up = true, draining = true, down = true }
 local DATA_BYTES_MAX <const> = 4096 -- so that a page of members fits an answer
@@ -50,29 +51,24 @@ local ATTACHED <const> = { parents = true, attached = true }
 local TRANSIENT <const> = { transient = true }
 local EPHEMERAL <const> = { ephemeral = true, parents = true, transient = true }
 
+local STATE_NAMES <const> = { "up", "draining", "down" }
+local MEMBER <const> = { id = "string", state = "string", data = "bytes", session = "integer", token = "integer",
+                         since = "integer" }
+-- find_named() requires `id` and rejects other arguments if there is no token.
+local MEMBER_ARGS <const> = {
+  path = "path",
+  id = { "string?", doc = "Required unless `token` is given." },
+  token = { "integer?", doc = "Selects only the member that `registry.join` returned with this token." },
+  ["..."] = "any",
+}
+
 local function member_of(path, id)
   return path .. "/members/" .. id
-end
-
-local function check_state(tx, state)
-  if state and not STATES[state] then
-    tx:fail("state must be up, draining or down",
-            { code = "bad_argument", argument = "state" })
-  end
 end
 
 local function check_id(tx, id)
   if id == "" or id:find("/") then
     tx:fail("id must be a name without /", { code = "bad_argument", argument = "id" })
-  end
-end
-
-local function check_member(tx, args)
-  check_state(tx, args.state)
-  check_id(tx, args.id)
-  if args.data and #args.data > DATA_BYTES_MAX then
-    tx:fail("data is longer than " .. DATA_BYTES_MAX .. " bytes",
-            { code = "bad_argument", argument = "data" })
   end
 end
 
@@ -237,27 +233,32 @@ local function version_of(tx, path)
   return math.max(last_turnover(tx, path), changes and changes.mzxid or 0)
 end
 
---- Be a member while this session lives. The same session again changes state and data.
--- @param tx
--- @param args
--- @param args.path   the group's directory, created on first use
--- @param args.id     the member's name in the group
--- @param args.data   what others shall know, such as an address; at most 4096 bytes
--- @param args.state  up (if left out), draining or down
--- @param args.take_over  true: put another session's member of this id out
--- @return {path = string, token = integer, version = integer}  path and token to put into a
---         guard: it holds while this member is there
+registry.about.join = {
+  doc = "Registers a member for the lifetime of the session. A repeated call by the same session changes its " ..
+        "state and data.",
+  args = {
+    path = "path",
+    id = "string",
+    data = { "bytes?", max = DATA_BYTES_MAX, doc = "For example, an address." },
+    state = { "string?", one_of = STATE_NAMES, doc = "Default: `up`." },
+    take_over = { "boolean?",
+                  doc = "If true, the call replaces a member that another session has registered with the " ..
+                        "same ID." },
+    health_timeout = { "natural?", min = TIMEOUT_MS_MIN, max = TIMEOUT_MS_MAX,
+                       doc = "The member is marked as `down` after this many milliseconds without a " ..
+                             "heartbeat." },
+  },
+  result = { path = "path", token = "integer", version = "natural" },
+  errors = {
+    taken = { doc = "Another session has registered this ID.", fields = { session = "integer" } },
+    no_session = "The caller has no session.",
+  },
+}
 function registry.join(tx, args)
-  tx:check(args, { path = "path", id = "string", data = "string?", state = "string?",
-                   take_over = "boolean?", health_timeout = "natural?" })
   local timeout <const> = args.health_timeout
-  if timeout and (timeout < TIMEOUT_MS_MIN or timeout > TIMEOUT_MS_MAX) then
-    tx:fail("health_timeout must be " .. TIMEOUT_MS_MIN .. " to " .. TIMEOUT_MS_MAX,
-            { code = "bad_argument", argument = "health_timeout" })
-  end
   if timeout then tx:require_level(3, "health_timeout") end
   tx:check_kind(args.path, "registry")
-  check_member(tx, args)
+  check_id(tx, args.id)
   if tx.session == 0 then tx:fail("a member needs a session", { code = "no_session" }) end
   tx:reserve(args.path)
   settle(tx, args.path)
@@ -280,19 +281,20 @@ function registry.join(tx, args)
   return { path = node, token = stat and stat.czxid or tx.zxid, version = tx.zxid }
 end
 
---- Change a member's state or data: its own session may, and any other (health checks). On a
--- secured cluster another user may change the state only.
--- @param tx
--- @param args
--- @param args.path   the group's directory
--- @param args.id     the member
--- @param args.state  left out: it stays as it is
--- @param args.data   left out: it stays as it is
--- @return {version = integer}
+registry.about.update = {
+  doc = "Changes a member's state or data.",
+  args = {
+    path = "path",
+    id = "string",
+    data = { "bytes?", max = DATA_BYTES_MAX },
+    state = { "string?", one_of = STATE_NAMES },
+  },
+  result = { version = "natural" },
+  errors = { not_found = "The member does not exist." },
+}
 function registry.update(tx, args)
-  tx:check(args, { path = "path", id = "string", data = "string?", state = "string?" })
   tx:check_kind(args.path, "registry")
-  check_member(tx, args)
+  check_id(tx, args.id)
   local text <const> = tx:get(member_of(args.path, args.id))
   if not text then tx:fail("there is no member " .. args.id, { code = "not_found" }) end
   local state <const>, data <const> = read(text)
@@ -306,7 +308,6 @@ end
 -- The group and the id of a member whose token is given: by its own path, or by the group's
 -- and, if given, its id. nil: it is none (any more).
 local function find_granted(tx, args)
-  tx:check(args, { path = "path", id = "string?", token = "integer", ["..."] = "any" })
   tx:check_kind(args.path, "registry", args.token)
   if args.id then check_id(tx, args.id) end
   local name <const> = member_of("", args.id or "")
@@ -325,15 +326,13 @@ local function find_named(tx, args)
   if tx:exists(member_of(args.path, args.id)) then return args.path, args.id end
 end
 
---- Leave the group, or put a member out. Doing it twice is no error.
--- @param tx
--- @param args
--- @param args.path   the group's directory; with a token also the path that join answered
--- @param args.id     the member; may be left out when there is a token
--- @param args.token  put out this one only, as join answered it
--- @return {left = boolean}  false: there was no such member
+registry.about.leave = {
+  doc = "Removes a member.",
+  args = MEMBER_ARGS,
+  result = { left = { "boolean", doc = "False if there was no such member." } },
+}
 function registry.leave(tx, args)
-  local find <const> = type(args) == "table" and args.token and find_granted or find_named
+  local find <const> = args.token and find_granted or find_named
   local path <const>, id <const> = find(tx, args)
   if path then
     settle(tx, path)
@@ -348,11 +347,13 @@ local function set_state(tx, path, id, state)
   return old
 end
 
---- Report that a member is healthy.
--- @param tx
--- @param args
+registry.about.heartbeat = {
+  doc = "Reports that a member is healthy.",
+  args = MEMBER_ARGS,
+  result = { member = { "boolean", doc = "False if there is no such member." } },
+}
 function registry.heartbeat(tx, args)
-  local find <const> = type(args) == "table" and args.token and find_granted or find_named
+  local find <const> = args.token and find_granted or find_named
   local path <const>, id <const> = find(tx, args)
   if not path then return { member = false } end
   local timeout <const>, _, before <const> = read_health(tx:get(health_of(path, id)))
@@ -394,55 +395,48 @@ function registry._check_health(tx, args)
   if earliest then check_by(tx, args.path, earliest) end
 end
 
---- One member.
--- @param tx
--- @param args
--- @param args.path  the group's directory
--- @param args.id    the member
--- @return {id = string, state = string, data = string, session = integer, token = integer,
---         since = milliseconds}, or nil
+registry.about.get = {
+  doc = "Returns one member.",
+  args = { path = "path", id = "string" },
+  result = { "record?", fields = MEMBER, doc = "Nil if there is no such member." },
+}
 function registry.get(tx, args)
-  tx:check(args, { path = "path", id = "string" })
   tx:check_kind(args.path, "registry")
-  check_member(tx, args)
+  check_id(tx, args.id)
   if not tx:exists(member_of(args.path, args.id)) then return nil end
   return describe(tx, args.path, args.id)
 end
 
---- How large the group is.
--- @param tx
--- @param args
--- @param args.path  the group's directory
--- @return {members = integer, version = integer}, or nil when nobody has joined recently
+registry.about.state = {
+  doc = "Returns a summary of the registry.",
+  args = { path = "path" },
+  result = { "record?", doc = "Nil if the path is unused.", fields = {
+    members = "natural", version = "natural",
+  } },
+}
 function registry.state(tx, args)
-  tx:check(args, { path = "path" })
   tx:check_kind(args.path, "registry")
   if not tx:exists(args.path) then return nil end
   return { members = tx:count(args.path .. "/members"), version = version_of(tx, args.path) }
 end
 
---- The members, in the order of their ids, a page at a time: at most `limit` of them, and
--- at most 1000 are looked at, so that a page with `state` may have few or none and yet not
--- be the last. To hear of a change, hand an answer's version to the next call: it waits
--- until there is something new.
--- @param tx
--- @param args
--- @param args.path     the group's directory
--- @param args.version  left out: do not wait. Else wait until the version is another one
--- @param args.state    members in this state only
--- @param args.after    members behind this id only: for the next page, `after` of this one
--- @param args.limit    how many at most: 1 to 200, which is the default
--- @return {members = array as of get, version = integer, more = boolean, after = string}
---         after: when there is more, where to go on
+registry.about.list = {
+  doc = "Returns a page of members.",
+  waits = true,
+  args = {
+    path = "path",
+    version = { "natural?", doc = "To wait for a change, pass `version` from the previous result." },
+    state = { "string?", one_of = STATE_NAMES,
+              doc = "Returns only the members in this state. A page may then be short or empty even though " ..
+                    "more pages follow." },
+    after = { "string?", doc = "If `more` is true, pass the result's `after` to get the next page." },
+    limit = { "natural?", min = 1, max = PAGE_MAX, doc = "The size of the page (default 200)." },
+  },
+  result = { members = { "list", of = MEMBER }, version = "natural", more = "boolean", after = "string?" },
+}
 function registry.list(tx, args)
-  tx:check(args, { path = "path", version = "natural?", state = "string?",
-                   after = "string?", limit = "natural?" })
   tx:check_kind(args.path, "registry")
   local limit <const>, path <const> = args.limit or PAGE_MAX, args.path
-  if limit < 1 or limit > PAGE_MAX then
-    tx:fail("limit must be 1 to " .. PAGE_MAX, { code = "bad_argument", argument = "limit" })
-  end
-  check_state(tx, args.state)
   local version <const> = version_of(tx, path)
   if args.version == version then return tx:wait(path .. "/members", path .. "/.changes") end
 
@@ -487,21 +481,18 @@ local function describe_change(tx, node)
   return change
 end
 
---- What has changed since a version, in order, waiting for it if need be. Begin with a list
--- (of several pages, the version of the first), then hand each answer's version to the next
--- call: no coming, change or going is left out, however short it was. What the list knew
--- already may be told once more.
--- @param tx
--- @param args
--- @param args.path   the group's directory
--- @param args.after  the version that you have; 0: none, the group was not there
--- @return {changes = array of {kind = "joined", "changed" or "left", id = string, state =
---         string, data = string, zxid = integer}, version = integer, lost = boolean}
---         lost: more changed since yours than is kept (1000), or the group was deleted or
---         restored from a backup: list the members anew, and go on behind that.
---         One that left has no state and data
+registry.about.changes = {
+  doc = "Waits for changes that are newer than the version `after`, and returns them in order.",
+  waits = true,
+  args = { path = "path", after = "natural" },
+  result = {
+    changes = { "list", of = { kind = { "string", one_of = { "joined", "changed", "left" } }, id = "string",
+                               state = "string?", data = "bytes?", zxid = "integer" } },
+    version = "natural",
+    lost = "boolean",
+  },
+}
 function registry.changes(tx, args)
-  tx:check(args, { path = "path", after = "natural" })
   tx:check_kind(args.path, "registry")
   local directory <const>, found <const> = args.path .. "/.changes", array {}
   if is_open(tx, args.path) then settle(tx, args.path) end

@@ -11,8 +11,11 @@
 -- Liveness  Who follows waits for <path> and <path>/.rollout only.
 
 local rollout <const> = {}
+rollout.about = { _declarations = 1, _doc = "Gradual rollout of a configuration value." }
 
 local DATA_BYTES_MAX <const> = 1000000 -- as of a version, which it is to become
+
+local PERCENT <const> = { "natural", max = 100, doc = "The percentage of members that get the new value." }
 
 -- FNV-1a of 32 bits; its low bits depend on all bytes once the high ones are folded in.
 local function hash(text)
@@ -38,12 +41,6 @@ local function read(tx, path)
   return tonumber(text:sub(1, blank - 1)), text:sub(blank + 1)
 end
 
-local function check_percent(tx, percent)
-  if percent > 100 then
-    tx:fail("percent must be 0 to 100", { code = "bad_argument", argument = "percent" })
-  end
-end
-
 local function read_open(tx, path)
   local percent <const>, data <const> = read(tx, path)
   if not percent then
@@ -52,22 +49,19 @@ local function read_open(tx, path)
   return percent, data
 end
 
---- Begin to roll a value out. Refused while another is rolled out, and when the functions
--- that watch over the configuration would refuse the value.
--- @param tx
--- @param args
--- @param args.path     the configuration's node, which has a value already
--- @param args.data     the new value, at most 1000000 bytes
--- @param args.percent  how many of a hundred members get it: 0 to 100
--- @return {percent = integer}
+rollout.about.start = {
+  doc = "Gives a new value to a percentage of the members. The configuration must already have a value, and " ..
+        "the new value must pass its [validating " ..
+        "triggers](../recipes/triggers.md#validating-configuration-values).",
+  args = { path = "path", data = { "bytes", max = DATA_BYTES_MAX }, percent = PERCENT },
+  result = { percent = "natural" },
+  errors = {
+    in_progress = { doc = "Another rollout is in progress.", fields = { percent = "natural" } },
+    not_found = "The configuration does not exist.",
+  },
+}
 function rollout.start(tx, args)
-  tx:check(args, { path = "path", data = "string", percent = "natural" })
   tx:check_kind(args.path, "config")
-  check_percent(tx, args.percent)
-  if #args.data > DATA_BYTES_MAX then
-    tx:fail("data is longer than " .. DATA_BYTES_MAX .. " bytes",
-            { code = "bad_argument", argument = "data" })
-  end
   if not tx:exists(args.path) then
     tx:fail("there is no configuration at " .. args.path, { code = "not_found" })
   end
@@ -81,31 +75,34 @@ function rollout.start(tx, args)
   return { percent = args.percent }
 end
 
---- Roll it out to more of the members, or to fewer.
--- @param tx
--- @param args
--- @param args.path     the configuration's node
--- @param args.percent  0 to 100
--- @return {percent = integer, before = integer}
+rollout.about.widen = {
+  doc = "Raises or lowers the percentage.",
+  args = { path = "path", percent = PERCENT },
+  result = { percent = "natural", before = "natural" },
+  errors = { not_found = "No rollout is in progress." },
+}
 function rollout.widen(tx, args)
-  tx:check(args, { path = "path", percent = "natural" })
   tx:check_kind(args.path, "config")
-  check_percent(tx, args.percent)
   local before <const>, data <const> = read_open(tx, args.path)
   tx:set(staged(args.path), write(args.percent, data))
   return { percent = args.percent, before = before }
 end
 
---- Everybody gets it: it is the newest version of the configuration. Refused with a conflict
--- if another value was stored after the rollout began.
--- @param tx
--- @param args
--- @param args.path     the configuration's node
--- @param args.version  the version to replace, which must be the newest. With it, the rollout
---                      also replaces a version that was stored after it began
--- @return {version = integer, zxid = integer}  as config.put answers
+rollout.about.finish = {
+  doc = "Stores the new value as the latest version, so that all members get it.",
+  args = {
+    path = "path",
+    version = { "natural?",
+                doc = "To replace a value that was stored after the rollout began, pass its version." },
+  },
+  result = { version = "natural", zxid = "integer" },
+  errors = {
+    conflict = { doc = "Another value was stored after the rollout began, or `version` is not the latest version.",
+                 fields = { version = "natural" } },
+    not_found = "No rollout is in progress.",
+  },
+}
 function rollout.finish(tx, args)
-  tx:check(args, { path = "path", version = "natural?" })
   tx:check_kind(args.path, "config")
   local _, data <const> = read_open(tx, args.path)
   if not args.version and tx:stat(args.path).mzxid > tx:stat(staged(args.path)).czxid then
@@ -117,27 +114,26 @@ function rollout.finish(tx, args)
   return tx:call("config.put", { path = args.path, data = data, version = args.version })
 end
 
---- Nobody gets it any more. Doing it twice is no error.
--- @param tx
--- @param args
--- @param args.path  the configuration's node
--- @return {stopped = boolean}
+rollout.about.stop = {
+  doc = "Cancels the rollout, so that all members get the old value.",
+  args = { path = "path" },
+  result = { stopped = { "boolean", doc = "False if no rollout was in progress." } },
+}
 function rollout.stop(tx, args)
-  tx:check(args, { path = "path" })
   tx:check_kind(args.path, "config")
   local found <const> = tx:exists(staged(args.path))
   if found then tx:delete(staged(args.path)) end
   return { stopped = found }
 end
 
---- How far a value is rolled out.
--- @param tx
--- @param args
--- @param args.path  the configuration's node
--- @return {percent = integer, size = bytes, zxid = integer, time = milliseconds}, or nil when
---         nothing is rolled out
+rollout.about.state = {
+  doc = "Describes the rollout in progress.",
+  args = { path = "path" },
+  result = { "record?", doc = "Nil if there is none.", fields = {
+    percent = "natural", size = "natural", zxid = "integer", time = "integer",
+  } },
+}
 function rollout.state(tx, args)
-  tx:check(args, { path = "path" })
   tx:check_kind(args.path, "config")
   local percent <const>, data <const> = read(tx, args.path)
   if not percent then return nil end
@@ -163,19 +159,29 @@ local function value_for(tx, path, member)
   return found
 end
 
---- The value that a member is to use: at once, or when it is another one than before. So a
--- member that follows gets the new value when the rollout reaches it, and the old one back
--- when that is stopped.
--- @param tx
--- @param args
--- @param args.path    the configuration's node
--- @param args.member  who uses it: a host's name, a customer's
--- @param args.after   left out: do not wait. Else as in the answer before; 0: wait until
---                     there is a value
--- @return as config.get, with new = boolean and after = integer. While new is true the
---         value is rolled out, and no version yet. Without a configuration there is no data
+rollout.about.get = {
+  doc = "Returns the value for one member, with the fields of `config.get`. A value that is being rolled out " ..
+        "has no version yet.",
+  waits = true,
+  args = {
+    path = "path",
+    member = { "bytes", doc = "Any name, such as that of a host or a customer." },
+    after = { "natural?",
+              doc = "To wait for a different value, pass `after` from the previous result. With 0, the call " ..
+                    "waits until there is a value." },
+  },
+  result = {
+    new = { "boolean", doc = "True if this is the value that is being rolled out." },
+    after = "natural",
+    data = "bytes?",
+    version = "natural?",
+    zxid = "integer?",
+    time = "integer?",
+    size = "natural?",
+    session = "integer?",
+  },
+}
 function rollout.get(tx, args)
-  tx:check(args, { path = "path", member = "string", after = "natural?" })
   tx:check_kind(args.path, "config")
   local found <const> = value_for(tx, args.path, args.member)
   if args.after and (found.after == 0 or found.after == args.after) then

@@ -25,8 +25,15 @@
 --           starves.
 
 local rwlock <const> = {}
+rwlock.about = { _declarations = 1, _doc = "A fair read-write lock with upgrade and downgrade." }
 
 local EPHEMERAL <const> = { ephemeral = true, parents = true, transient = true }
+
+local GRANT <const> = { path = "path", token = "integer" }
+local TRY <const> = { "boolean?", doc = "If true, the result is nil instead of waiting." }
+local NOT_HELD <const> = "The token does not hold the lock in the required mode."
+local HELD_AGAIN <const> = { doc = "The grant is reentrant and is held more than once.",
+                             fields = { holds = "natural" } }
 
 -- Makes <path> a read-write lock, unless it is something else.
 local function open(tx, path)
@@ -73,7 +80,6 @@ local function obstacle(tx, path, writes)
 end
 
 local function acquire(tx, args, what)
-  tx:check(args, { path = "path", try = "boolean?", reentrant = "boolean?" })
   tx:check_kind(args.path, "rwlock")
   open(tx, args.path)
   local held <const> = args.reentrant and find_hold(tx, args.path)
@@ -94,26 +100,35 @@ local function acquire(tx, args, what)
   return tx:wait(ahead)
 end
 
---- Take it to read, together with other readers, waiting if need be.
--- @param tx
--- @param args
--- @param args.path       the lock's directory, created on first use
--- @param args.try        true: do not wait; the answer is nil when it cannot be had now
--- @param args.reentrant  true: the session that reads or writes already gets its hold once
---                        more
--- @return {path = string, token = integer}  what to put into a guard, and into release
+rwlock.about.read = {
+  doc = "Waits for shared access.",
+  waits = true,
+  args = {
+    path = "path",
+    try = TRY,
+    reentrant = { "boolean?",
+                  doc = "If true and the session is already a reader or the writer, the call acquires the " ..
+                        "session's existing grant again." },
+  },
+  result = { "record?", fields = GRANT, doc = "Nil only with `try`." },
+}
 function rwlock.read(tx, args)
   return acquire(tx, args, "read")
 end
 
---- Take it to write, alone, waiting if need be.
--- @param tx
--- @param args
--- @param args.path       as in read
--- @param args.try        as in read
--- @param args.reentrant  true: the session that writes already gets its hold once more; one
---                        that reads is refused, since it would wait for itself
--- @return {path = string, token = integer}  what to put into a guard, and into release
+rwlock.about.write = {
+  doc = "Waits for exclusive access.",
+  waits = true,
+  args = {
+    path = "path",
+    try = TRY,
+    reentrant = { "boolean?",
+                  doc = "If true and the session is already the writer, the call acquires the session's " ..
+                        "existing grant again." },
+  },
+  result = { "record?", fields = GRANT, doc = "Nil only with `try`." },
+  errors = { deadlock = "The call is reentrant and the session is a reader, so it would wait for itself." },
+}
 function rwlock.write(tx, args)
   return acquire(tx, args, "write")
 end
@@ -147,17 +162,18 @@ local function directory_of_reader(tx, node)
          tx:fail(node .. " is not a read lock", { code = "not_held" })
 end
 
---- A reader becomes the writer, before all who wait; it reads on until the other readers
--- have gone. Of two readers who want it the second is refused: each would wait for the
--- other.
--- @param tx
--- @param args
--- @param args.path   as read answered it
--- @param args.token  as read answered it
--- @param args.try    true: do not wait; the answer is nil while there are other readers
--- @return {path = string, token = integer}  of the writer; the reader's are no more
+rwlock.about.upgrade = {
+  doc = "Turns a reader into the writer, ahead of all waiting calls. The result replaces the reader's grant.",
+  waits = true,
+  args = { path = "path", token = "integer", try = TRY, ["..."] = "any" },
+  result = { "record?", fields = GRANT, doc = "Nil only with `try`." },
+  errors = {
+    deadlock = "Another reader is already upgrading, so the two would wait for each other.",
+    not_held = NOT_HELD,
+    held_again = HELD_AGAIN,
+  },
+}
 function rwlock.upgrade(tx, args)
-  tx:check(args, { path = "path", token = "integer", try = "boolean?", ["..."] = "any" })
   tx:check_kind(args.path, "rwlock", args.token)
   local mine <const> = check_hold(tx, args)
   local lock <const> = directory_of_reader(tx, mine)
@@ -179,14 +195,13 @@ function rwlock.upgrade(tx, args)
   return tx:wait(other, mine)
 end
 
---- The writer becomes a reader; readers who are next come in, too.
--- @param tx
--- @param args
--- @param args.path   as write answered it
--- @param args.token  as write answered it
--- @return {path = string, token = integer}  of the reader; the writer's are no more
+rwlock.about.downgrade = {
+  doc = "Turns the writer into a reader. The result replaces the writer's grant.",
+  args = { path = "path", token = "integer", ["..."] = "any" },
+  result = GRANT,
+  errors = { not_held = NOT_HELD, held_again = HELD_AGAIN },
+}
 function rwlock.downgrade(tx, args)
-  tx:check(args, { path = "path", token = "integer", ["..."] = "any" })
   tx:check_kind(args.path, "rwlock", args.token)
   local mine <const> = check_hold(tx, args)
   local lock <const> = mine:match("^(.+)/writer$")
@@ -195,14 +210,12 @@ function rwlock.downgrade(tx, args)
   return grant(tx, lock .. "/readers/" .. tx.id)
 end
 
---- Give it back. Giving it back twice is no error.
--- @param tx
--- @param args
--- @param args.path   as it was answered, or the lock's directory
--- @param args.token  as it was answered
--- @return {released = boolean}  false: it was not held under this token (any more)
+rwlock.about.release = {
+  doc = "Releases a read or write grant.",
+  args = { path = "path", token = "integer", ["..."] = "any" },
+  result = { released = { "boolean", doc = "False if the token did not hold a grant." } },
+}
 function rwlock.release(tx, args)
-  tx:check(args, { path = "path", token = "integer", ["..."] = "any" })
   tx:check_kind(args.path, "rwlock", args.token)
   local mine <const> = find_grant(tx, args)
   if not mine then return { released = false } end
@@ -222,13 +235,12 @@ function rwlock.cancel(tx, args, name)
   end
 end
 
---- Who has it, and how many wait.
--- @param tx
--- @param args
--- @param args.path  the lock's directory
--- @return {readers = integer, writer = session or nil, waiting = integer}
+rwlock.about.state = {
+  doc = "Returns a summary of the lock.",
+  args = { path = "path" },
+  result = { readers = "natural", writer = { "integer?", doc = "The writer's session." }, waiting = "natural" },
+}
 function rwlock.state(tx, args)
-  tx:check(args, { path = "path" })
   tx:check_kind(args.path, "rwlock")
   local writer <const> = tx:stat(args.path .. "/writer")
   return { readers = tx:count(args.path .. "/readers"),

@@ -18,9 +18,12 @@
 --           wait for <path> too, and are refused when the limit becomes less than their weight.
 
 local semaphore <const> = {}
+semaphore.about = { _declarations = 1, _doc = "A weighted counting semaphore." }
 
 local PARENTS <const> = { parents = true }
 local EPHEMERAL <const> = { ephemeral = true, parents = true, transient = true }
+
+local GRANT <const> = { path = "path", token = "integer" }
 
 -- Nil: nobody has set it yet.
 local function limit_of(tx, path)
@@ -78,20 +81,6 @@ local function open(tx, args)
   end
 end
 
-local function check_positive(tx, args, name)
-  if args[name] and args[name] < 1 then
-    tx:fail(name .. " must be 1 or more", { code = "bad_argument", argument = name })
-  end
-end
-
-local function check_acquire(tx, args)
-  tx:check(args, { path = "path", limit = "natural?", weight = "natural?",
-                   try = "boolean?" })
-  tx:check_kind(args.path, "semaphore")
-  check_positive(tx, args, "limit")
-  check_positive(tx, args, "weight")
-end
-
 local function grant(tx, path, weight)
   local holder <const> = path .. "/holders/" .. tx.id
   tx:create(holder, tostring(weight), EPHEMERAL)
@@ -99,17 +88,24 @@ local function grant(tx, path, weight)
   return { path = holder, token = tx.zxid }
 end
 
---- Take a part of what there is, waiting for it if need be. Refused with the code
--- `too_heavy` when it is more than there is in all, also when that is so only later.
--- @param tx
--- @param args
--- @param args.path    the semaphore's directory, created on first use
--- @param args.limit   how much there is in all; only the first one must say it
--- @param args.weight  how much to take; 1 if left out
--- @param args.try     true: do not wait; the answer is nil when there is not enough
--- @return {path = string, token = integer}  what to put into a guard, and into release
+semaphore.about.acquire = {
+  doc = "Waits for `weight` permits.",
+  waits = true,
+  args = {
+    path = "path",
+    limit = { "natural?", min = 1, doc = "The total number of permits. The first caller must set it." },
+    weight = { "natural?", min = 1, doc = "The permits to take (default 1)." },
+    try = { "boolean?", doc = "If true, the result is nil instead of waiting for permits." },
+  },
+  result = { "record?", fields = GRANT, doc = "Nil only with `try`." },
+  errors = {
+    conflict = { doc = "The semaphore has a different limit.", fields = { limit = "natural" } },
+    too_heavy = { doc = "`weight` exceeds the limit.", fields = { limit = "natural" } },
+    not_found = "The semaphore does not exist.",
+  },
+}
 function semaphore.acquire(tx, args)
-  check_acquire(tx, args)
+  tx:check_kind(args.path, "semaphore")
   local path <const>, weight <const> = args.path, args.weight or 1
   local mine <const>, ahead <const> = tx:place(path)
   if not mine then open(tx, args) end -- later the limit may be another
@@ -135,14 +131,12 @@ function semaphore.cancel(tx, args)
   tx:leave(args.path)
 end
 
---- Give a part back. Giving it back twice is no error.
--- @param tx
--- @param args
--- @param args.path   as acquire answered it, or the semaphore's directory
--- @param args.token  as acquire answered it
--- @return {released = boolean}  false: it was not held under this token (any more)
+semaphore.about.release = {
+  doc = "Releases the grant's permits.",
+  args = { path = "path", token = "integer", ["..."] = "any" },
+  result = { released = { "boolean", doc = "False if the token did not hold a grant." } },
+}
 function semaphore.release(tx, args)
-  tx:check(args, { path = "path", token = "integer", ["..."] = "any" })
   tx:check_kind(args.path, "semaphore", args.token)
   local holder <const> = tx:granted(args.path, args.token, "holders")
   local path <const>, id <const> = (holder or ""):match("^(.*)/holders/([^/]+)$")
@@ -156,17 +150,15 @@ function semaphore.release(tx, args)
   return { released = true }
 end
 
---- Change how much there is. Holders keep what they have, also above a lower limit; who
--- waits for more than that is refused.
--- @param tx
--- @param args
--- @param args.path   the semaphore's directory
--- @param args.limit  how much there is from now on
--- @return {limit = integer, used = integer}
+semaphore.about.resize = {
+  doc = "Changes the limit. Current holders keep their permits, even if their total exceeds the new limit. " ..
+        "Waiting calls whose weight exceeds the new limit fail.",
+  args = { path = "path", limit = { "natural", min = 1 } },
+  result = { limit = "natural", used = "natural" },
+  errors = { not_found = "The semaphore does not exist." },
+}
 function semaphore.resize(tx, args)
-  tx:check(args, { path = "path", limit = "natural" })
   tx:check_kind(args.path, "semaphore")
-  check_positive(tx, args, "limit")
   if not limit_of(tx, args.path) then
     tx:fail("there is no semaphore " .. args.path, { code = "not_found" })
   end
@@ -174,13 +166,14 @@ function semaphore.resize(tx, args)
   return { limit = args.limit, used = (used(tx, args.path)) }
 end
 
---- How it stands.
--- @param tx
--- @param args
--- @param args.path  the semaphore's directory
--- @return {limit = integer, used = integer, holders = integer, waiting = integer}, or nil
+semaphore.about.state = {
+  doc = "Returns a summary of the semaphore.",
+  args = { path = "path" },
+  result = { "record?", doc = "Nil if the path is unused.", fields = {
+    limit = "natural", used = "natural", holders = "natural", waiting = "natural",
+  } },
+}
 function semaphore.state(tx, args)
-  tx:check(args, { path = "path" })
   tx:check_kind(args.path, "semaphore")
   local limit <const> = limit_of(tx, args.path)
   if not limit then return nil end

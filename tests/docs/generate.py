@@ -4,7 +4,8 @@
     python3 tests/docs/generate.py --check   builds and writes nothing; prints one TAP line per page
 
 TIDELOCK_BUILD names the build directory (default: build). In each page, the text between the
-lines BEGIN and END is replaced, and the rest is written by hand.
+lines BEGIN and END is replaced, and the rest is written by hand. built-in-recipes.md has such a
+part in the section of each recipe.
 """
 import difflib
 import os
@@ -86,18 +87,31 @@ def cli() -> str:
     return text
 
 
-PAGES: Dict[str, Callable[[], str]] = {
-    "cli.md": cli,
-    "configuration.md": configuration,
-    "errors.md": errors,
-    "metrics.md": lambda: output("tidelockd", "--print-metrics"),
-    "protocol.md": lambda: output("tidelockd", "--print-protocol"),
-}
+def recipe(name: str) -> str:
+    text = output("tidelock", "recipe", "doc", "--markdown", "%s/recipes/%s.lua" % (ROOT, name))
+    return text[text.index("### "):]
 
 
-def updated(page: str, generated: str) -> str:
+def built_in_recipes(page: str) -> str:
+    def section(found: "re.Match[str]") -> str:
+        return updated(found[0], lambda: recipe(found[1])) if BEGIN in found[0] else found[0]
+
+    return re.sub(r"^## (\w+)\n.*?(?=^## )", section, page, flags=re.M | re.S)
+
+
+def updated(page: str, generate: Callable[[], str]) -> str:
     before, rest = page.split(BEGIN)
-    return before + BEGIN + "\n" + generated + "\n" + END + rest.split(END)[1]
+    return before + BEGIN + "\n" + generate() + "\n" + END + rest.split(END)[1]
+
+
+PAGES: Dict[str, Callable[[str], str]] = {
+    "built-in-recipes.md": built_in_recipes,
+    "cli.md": lambda page: updated(page, cli),
+    "configuration.md": lambda page: updated(page, configuration),
+    "errors.md": lambda page: updated(page, errors),
+    "metrics.md": lambda page: updated(page, lambda: output("tidelockd", "--print-metrics")),
+    "protocol.md": lambda page: updated(page, lambda: output("tidelockd", "--print-protocol")),
+}
 
 
 def report(number: int, name: str, old: str, new: str) -> None:
@@ -120,7 +134,7 @@ def main(check: bool) -> int:
         path = os.path.join(ROOT, "docs/reference", name)
         with open(path, encoding="utf-8") as file:
             old = file.read()
-        new = updated(old, generate())
+        new = generate(old)
         if check:
             report(number, name, old, new)
             stale = stale or old != new

@@ -53,7 +53,7 @@ sed -n 's/^ \*     \(array\|math\|string\|table\|utf8\) *\(.*\)/\2/p' lua/sandbo
 named "every function of the sandbox" "" recipe-api.md
 sed -n 's/^function \([a-z]*\.[a-z][a-z_]*\)(tx, args.*/\1/p' recipes/*.lua |
     grep -v '\.cancel$' | sort -u > "$dir/names"
-named "every function of the built-in recipes" "| \`" built-in-recipes.md
+named "every function of the built-in recipes" "[|#] \`" built-in-recipes.md
 grep -o '\btl_[a-z_]*;' core/client/tidelock.map | tr -d ';' > "$dir/names"
 named "every exported function" "\`" c-api.md
 sed -n 's/^\(-- @\)\?function \(client\|lock\|election\|leadership\|config\):\([a-z][a-z_]*\).*/\2:\3/p' \

@@ -71,6 +71,8 @@ CASES = {
     "config watch": Case("config watch PATH/c", CONFIG, follows=True),
     "call": Case('call RECIPE.add {"path":"PATH/n"}'),
     "recipe profile": Case('recipe profile RECIPE.add {"path":"PATH/n"}', tries_more=True),
+    "recipe doc": Case("recipe doc RECIPE"),
+    "recipe client": Case("recipe client --lang go RECIPE"),
     "recipe put": Case("recipe put one.lua fresh"),
     "recipe rollback": Case("recipe rollback mine", RECIPE),
     "recipe rm": Case("recipe rm mine", RECIPE),

@@ -89,7 +89,7 @@ undocumented() {
     ' "$1"
 }
 
-for tests in recipes/*_test.lua examples/recipes/*_test.lua; do
+for tests in examples/recipes/*_test.lua; do
     recipe=${tests%_test.lua}.lua
     undocumented "$recipe" > "$dir/out"
     [ ! -s "$dir/out" ]
@@ -104,9 +104,9 @@ done
 
 # Programs tell refusals apart by their codes, which docs/reference/built-in-recipes.md lists.
 cat > "$dir/codes.lua" <<'END'
-local page <const> = io.open("docs/reference/built-in-recipes.md"):read("a"):match("## Error codes.*")
+local page <const> = io.open("docs/reference/built-in-recipes.md"):read("a")
 local name <const> = arg[1]:match("([%l]+)%.lua$")
-local rows <const> = page:match("\n| `" .. name .. "` (.-)\n| `%l") or page:match("\n| `" .. name .. "` (.*)")
+local rows <const> = page:match("\n## " .. name .. "\n(.-)\n## ")
 local source <const> = io.open(arg[1]):read("a")
 for call in source:gmatch("tx:fail(%b())") do
   local details <const> = call:match(", ([%l_]+)%)$") -- a variable, or written down there
