@@ -175,7 +175,7 @@ static int compare_with_stored(const struct options *o, struct remote *remote,
         declarations_ask(o, remote, input->recipe, (struct bytes){ 0 }, &before);
 
     input->before = buf_bytes(&before);
-    const bool compatible = code != 0 || report_breaks(o, input);
+    const bool compatible = code != 0 || before.len == 0 || report_breaks(o, input);
 
     buf_fini(&before);
     if (!options_given(o, FLAG_COMPATIBLE)) return 0;
@@ -198,7 +198,10 @@ int declarations_review(const struct options *o, struct remote *remote, const ch
 
     if (load_new(o, remote, file, &input, source, &about)) {
         warn_if_unchecked(o, remote, name, input.about);
-        status = compare_with_stored(o, remote, &input);
+        /* --shipped already accepts that other clients rely on the recipe. */
+        if (!options_given(o, FLAG_SHIPPED) || options_given(o, FLAG_COMPATIBLE)) {
+            status = compare_with_stored(o, remote, &input);
+        }
     }
     buf_fini(&about);
     return status;

@@ -85,7 +85,7 @@ const struct schema_function *schema_find(const struct schema *s, struct schema_
 /* Checks the arguments at the absolute index `index`, and raises the same errors as tx:check().
  * Replaces nil by an empty table, and whole floats by integers where integers are declared. */
 void schema_check_args(lua_State *L, const struct schema *s,
-                       const struct schema_function *f, int index);
+                       const struct schema_function *f, const char *recipe, int index);
 
 /* These check the decoded value on top of the stack, and raise ERR_SCRIPT_FAILED. */
 void schema_check_result(lua_State *L, const struct schema *s,

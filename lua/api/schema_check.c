@@ -23,6 +23,7 @@ struct value_place {
 struct schema_checker {
     lua_State *L;
     const struct schema *schema;
+    const char *recipe;
     bool is_input; /* a mismatch is the caller's mistake, and not the recipe's */
 };
 
@@ -148,7 +149,7 @@ static void check_path(const struct schema_checker *c, struct bytes path,
 
     if (err == 0 && path.len > 1) return;
     if (!c->is_input) mismatch(c, at, "%s must be a valid path other than the root", NULL);
-    const char *name = push_place(c->L, at);
+    const char *name = lua_pushfstring(c->L, "%s: %s", c->recipe, push_place(c->L, at));
 
     if (err == ERR_BAD_PATH) {
         fault_raise(c->L, err, "%s: %s: %s", name, (const char *) path.ptr,
@@ -387,9 +388,11 @@ static bool check_value(const struct schema_checker *c, const struct schema_type
 /* --- functions --- */
 
 void schema_check_args(lua_State *L, const struct schema *s,
-                       const struct schema_function *f, int index)
+                       const struct schema_function *f, const char *recipe, int index)
 {
-    const struct schema_checker c = { .L = L, .schema = s, .is_input = true };
+    const struct schema_checker c = {
+        .L = L, .schema = s, .recipe = recipe, .is_input = true
+    };
 
     if (!f->has_args) return;
     if (lua_isnil(L, index)) {

@@ -37,7 +37,7 @@ static int call_checked(lua_State *L)
     const uint32_t index = (uint32_t) lua_tointeger(L, lua_upvalueindex(2));
 
     if (lua_gettop(L) < 2) lua_settop(L, 2);
-    schema_check_args(L, schema, schema_function_at(schema, index), 2);
+    schema_check_args(L, schema, schema_function_at(schema, index), state_of(L)->name, 2);
     lua_pushvalue(L, lua_upvalueindex(1));
     lua_insert(L, 1);
     lua_call(L, lua_gettop(L) - 1, LUA_MULTRET);
@@ -85,7 +85,7 @@ void about_check_args(lua_State *L, const struct script_call *call, int index)
     if (call->event != NULL && call->event->cause != SCRIPT_LATER) return;
     const struct schema_function *f = schema_find(&s->schema, s->declared, call->function);
 
-    if (f != NULL) schema_check_args(L, &s->schema, f, index);
+    if (f != NULL) schema_check_args(L, &s->schema, f, s->name, index);
 }
 
 struct outcome_check {

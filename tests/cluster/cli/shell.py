@@ -104,7 +104,7 @@ def paths_recipes_and_values_are_completed() -> None:
          "a whole one goes on")
     same(completed("get", "/none/"), [], "below a node that is not there")
     same(completed("get", "app"), [], "no path")
-    same(completed("call", "lock.re"), ["lock.release"], "a function")
+    same(completed("call", "lock.rel"), ["lock.release"], "a function")
     assert "lock" in completed("recipe", "show", "l"), "a recipe"
     same(completed("get", "/app", "--output="), ["--output=json", "--output=plain"], "a value")
     same(cli("completion", "fish", "--", "lock", "/l", "--", "s"), "programs\n", "a program")

@@ -72,16 +72,8 @@ prints "existing settings get advice" 0 "workspace.library" recipe new second
 result $? "existing settings are kept"
 
 # Lists the real functions in the form in which the annotations define them.
-cat > probe_test.lua <<'END'
-local function list(prefix, object)
-  for name, value in pairs(object) do
-    if type(value) == "function" then print("function " .. prefix .. name) end
-  end
-end
-test("list", function() list("json.", json) list("msgpack.", msgpack) end)
-END
 {
-    "$tidelock" recipe test probe.lua | sed -n 's/^# function //p'
+    sed -n 's/.*{ "[a-z_]*", \(json\|msgpack\)_\([a-z_]*\) }.*/\1.\2/p' "$root/lua/sandbox/library.c"
     grep -o '"[a-z_]*", tx_object_' "$root/lua/api/tx.c" | sed 's/"\([a-z_]*\)".*/tx:\1/'
     sed -n 's/^function \(call\|client\|session\)_methods:\([a-z_]*\).*/\1:\2/p; s/^function world:\([a-z_]*\).*/t:\1/p' \
         "$root"/lua/trial/trial.lua
