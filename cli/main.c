@@ -55,10 +55,11 @@ static const struct command commands[] = {
     { TOPIC_RECIPES, "call", "RECIPE.FUNCTION [ARGS]", "call a recipe function", CALL_HELP,
       FLAG_BIT(WAIT) | FLAG_BIT(GUARD) | FLAG_BIT(READ) | FLAG_BIT(ANY) |
       FLAG_BIT(EXPLAIN) | FLAG_BIT(LOG) | FLAG_BIT(FILE), 1, 2, false, command_call },
-    { TOPIC_COORDINATION, "lock", "PATH -- COMMAND ...",
+    { TOPIC_COORDINATION, "lock", "PATH ... -- COMMAND ...",
       "run a command while holding a lock", LOCK_HELP, FLAG_BIT(WAIT) |
       FLAG_BIT(SESSION_TIMEOUT) | FLAG_BIT(HOLDERS) | FLAG_BIT(SHARED) |
-      FLAG_BIT(EXCLUSIVE) | FLAG_BIT(DELAY) | HOLD_FLAGS, 1, 1, true, command_lock },
+      FLAG_BIT(EXCLUSIVE) | FLAG_BIT(DELAY) | FLAG_BIT(MAX_HOLD) | HOLD_FLAGS,
+      1, OPTIONS_WORDS_MAX, true, command_lock },
     { TOPIC_COORDINATION, "elect", "PATH -- COMMAND ...",
       "run a command as the leader of an election", ELECT_HELP, FLAG_BIT(WAIT) |
       FLAG_BIT(SESSION_TIMEOUT) | FLAG_BIT(CANDIDATE) | FLAG_BIT(OBSERVE) | HOLD_FLAGS,

@@ -46,6 +46,8 @@
       "exclude all other holders, including --shared ones (a write lock)")                  \
     X(DELAY, "delay", "MS", NUMBER, 0, 60000,                                               \
       "keep the lock unavailable this long if the session expires (default 5000)")          \
+    X(MAX_HOLD, "max-hold", "MS", NUMBER, 100, 2500000000,                                  \
+      "stop the command and give up the lock after this time (default: no limit)")          \
     X(SESSION_TIMEOUT, "session-timeout", "MS", NUMBER, 1000, 600000,                       \
       "session timeout (default 10000)")                                                    \
     X(STOP_TIMEOUT, "stop-timeout", "MS", NUMBER, 0, UINT32_MAX,                            \

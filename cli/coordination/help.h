@@ -29,6 +29,14 @@
     "one kind of lock (plain, --limit, or --shared and --exclusive); the other kinds are\n" \
     "rejected.\n"                                                                           \
     "\n"                                                                                    \
+    "With several PATHs (up to 64), all locks are acquired together, without deadlock.\n"   \
+    "They share the token. TIDELOCK_LOCK_PATH guards the lock with the smallest path, and\n" \
+    "PATH/holder guards any of them.\n"                                                     \
+    "\n"                                                                                    \
+    "--max-hold MS stops the command after MS milliseconds (TERM, then KILL), and the exit\n" \
+    "status is 1. If tidelock itself hangs, the servers end the lock a quarter of\n"        \
+    "--session-timeout later, and the lock delay follows.\n"                                \
+    "\n"                                                                                    \
     "Example of a write that succeeds only while the lock is held:\n"                       \
     "  tidelock lock /locks/report -- sh -c \\\n"                                           \
     "    'tidelock create /report done --guard \"$TIDELOCK_LOCK_PATH:$TIDELOCK_LOCK_TOKEN\"'"

@@ -19,6 +19,7 @@
 #include "core/base/limits.h"
 
 enum { GIVE_BACK_MS_MAX = 2000, LAST_WORDS_MS = 500, STOP_MS_DEFAULT = 20000 };
+enum { HOLD_REFRESH_MS = 50 }; /* of the maximum hold time, which the command may lose to a wait */
 
 struct holding {
     const struct options *o;
@@ -29,7 +30,11 @@ struct holding {
     int signals;                    /* a signalfd */
     char path[PATH_BYTES_MAX + 64]; /* of the grant */
     uint64_t token;                 /* 0: not granted */
-    struct client_grant *grant;     /* watches the grant's node while the command runs */
+    struct buf paths;               /* of all its nodes, each as buf_put_bytes() */
+    size_t paths_count;
+    struct client_grant *grants[HOLD_PATHS_MAX]; /* watch these nodes while the command runs */
+    int64_t remaining_ms; /* of the maximum hold time, counted from asked_ms; -1: no limit */
+    uint64_t asked_ms;
     bool interrupted;               /* the command, by ^C */
     int status; /* of ours: the command's, or what ended the wait for the grant */
 };
@@ -125,6 +130,25 @@ static void tell_guardian(struct holding *h)
 
 /* --- the grant --- */
 
+static void take_remaining(void *ctx, const msgpack_object *result)
+{
+    struct holding *h = ctx;
+
+    h->remaining_ms = rpc_int(rpc_member(rpc_member(result, "value"), "remaining"), -1);
+}
+
+static void take_paths(struct holding *h, const msgpack_object *value)
+{
+    const msgpack_object *list = rpc_member(value, "paths");
+    const bool several = list != NULL && list->type == MSGPACK_OBJECT_ARRAY &&
+                         list->via.array.size <= HOLD_PATHS_MAX;
+
+    h->paths_count = several ? list->via.array.size : 1;
+    for (size_t i = 0; i < h->paths_count; i++) {
+        buf_put_bytes(&h->paths, several ? rpc_bytes(&list->via.array.ptr[i]) : bytes_str(h->path));
+    }
+}
+
 static void take_grant(void *ctx, const msgpack_object *result)
 {
     struct holding *h = ctx;
@@ -133,6 +157,8 @@ static void take_grant(void *ctx, const msgpack_object *result)
 
     h->token = rpc_uint(rpc_member(value, "token"), 0);
     snprintf(h->path, sizeof h->path, "%.*s", (int) path.len, (const char *) path.ptr);
+    take_paths(h, value);
+    take_remaining(h, result);
 }
 
 /* Waits for the answer. A signal ends the wait: then the code is ERR_CANCELLED, and the
@@ -176,11 +202,50 @@ static int take(struct holding *h)
     }
     request.params = buf_bytes(&params);
     request.options = buf_bytes(&options);
+    h->asked_ms = clock_now_ms();
     remote_begin(&h->remote, &q, &request,
                  options_given(h->o, FLAG_WAIT) ? h->o->timeout_ms + wait_ms : 0);
     code = await_grant(h, &q);
     buf_fini(&params);
     buf_fini(&options);
+    return code;
+}
+
+static void pack_grant(struct buf *params, const struct holding *h)
+{
+    struct reader paths = reader_of(buf_bytes(&h->paths));
+
+    pack_map(params, h->paths_count > 1 ? 3 : 2);
+    pack_cstr(params, "path");
+    pack_cstr(params, h->path);
+    pack_cstr(params, "token");
+    pack_uint(params, h->token);
+    if (h->paths_count <= 1) return;
+    pack_cstr(params, "paths");
+    pack_array(params, (uint32_t) h->paths_count);
+    while (reader_left(&paths) > 0) pack_str(params, read_bytes(&paths, SIZE_MAX));
+}
+
+/* Gives the guardian the end of the maximum hold time. If the acquisition has waited, a second call
+ * gets a current value. */
+static int limit_hold(struct holding *h)
+{
+    struct client_request request = { .method = METHOD_CALL, .args_count = 2, .write = true };
+    struct remote_question q = { .fn = take_remaining, .ctx = h };
+    struct buf params = { 0 };
+    int code = 0;
+
+    if (h->remaining_ms < 0) return 0;
+    if (clock_now_ms() - h->asked_ms > HOLD_REFRESH_MS) {
+        pack_cstr(&params, "lock.remaining");
+        pack_grant(&params, h);
+        request.params = buf_bytes(&params);
+        h->asked_ms = clock_now_ms();
+        remote_begin(&h->remote, &q, &request, 0);
+        code = await_grant(h, &q);
+        buf_fini(&params);
+    }
+    guardian_limit(&h->guardian, h->asked_ms + (uint64_t) (h->remaining_ms > 0 ? h->remaining_ms : 0));
     return code;
 }
 
@@ -194,11 +259,7 @@ static void give_back(struct holding *h)
     int code;
 
     pack_cstr(&params, h->kind->give_back);
-    pack_map(&params, 2);
-    pack_cstr(&params, "path");
-    pack_cstr(&params, h->path);
-    pack_cstr(&params, "token");
-    pack_uint(&params, h->token);
+    pack_grant(&params, h);
     request.params = buf_bytes(&params);
     code = remote_ask(&h->remote, &request, GIVE_BACK_MS_MAX, NULL, NULL);
     if (code != 0) {
@@ -282,13 +343,17 @@ static void on_grant_end(void *ctx, int code)
 /* Runs the command under what was granted; returns the exit status. */
 static int run_guarded(struct holding *h)
 {
+    struct reader paths = reader_of(buf_bytes(&h->paths));
+
     tell_guardian(h);
-    h->grant = client_core_grant_watch(h->remote.connection.core, clock_now_ms(),
-                                       bytes_str(h->path), h->token, on_grant_end, h);
+    for (size_t i = 0; i < h->paths_count; i++) {
+        h->grants[i] = client_core_grant_watch(h->remote.connection.core, clock_now_ms(),
+                                               read_bytes(&paths, SIZE_MAX), h->token, on_grant_end, h);
+    }
     h->remote.connection.next_ms = 0; /* it is sent at once */
     start_command(h);
     keep(h);
-    client_grant_free(h->grant);
+    for (size_t i = 0; i < h->paths_count; i++) client_grant_free(h->grants[i]);
     if (!guardian_stopped(&h->guardian)) {
         if (!session_is_over(h)) give_back(h);
         h->interrupted = guardian_had_terminal(&h->guardian) &&
@@ -343,7 +408,9 @@ static int say_taken(const struct holding *h)
 static int run_with_session(struct holding *h)
 {
     char why[sizeof h->remote.message];
-    const int code = take(h);
+    int code = take(h);
+
+    if (code == 0 && h->token != 0) code = limit_hold(h);
     const int status = code == 0 && h->token != 0 ? run_guarded(h) : h->status;
 
     memcpy(why, h->remote.message, sizeof why);
@@ -390,6 +457,7 @@ int hold_run(const struct options *o, const struct hold_kind *kind)
         return ask_fail(o, code, h.remote.message);
     }
     status = run_with_session(&h);
+    buf_fini(&h.paths);
     close(h.signals);
     stderr_queue_flush(LAST_WORDS_MS);
     if (h.interrupted)

@@ -8,6 +8,8 @@
 
 #include "cli/common/options.h"
 
+enum { HOLD_PATHS_MAX = 64 }; /* nodes of one grant, as in lock.acquire_all */
+
 struct hold_kind {
     const char *take; /* waits for the grant and answers {path, token}; nil: refused */
     /* Its arguments. With --wait 0 they say that it shall not wait. */

@@ -1,8 +1,11 @@
 /* lock.c -- `tidelock lock PATH -- command`: runs a command while holding a lock: one of a
- * single holder, a semaphore (--limit), or a read-write lock (--shared, --exclusive). */
+ * single holder, a semaphore (--limit), or a read-write lock (--shared, --exclusive). Several
+ * paths are plain locks that are acquired together. */
 #include "cli/commands.h"
 #include "cli/coordination/hold.h"
 #include "cli/common/report.h"
+#include "cli/exec/guardian.h"
+#include "core/base/limits.h"
 #include "core/rpc/rpc.h"
 
 static void pack_number(struct buf *params, const char *name, const struct options *o,
@@ -21,12 +24,29 @@ static bool is_plain_lock(const struct options *o)
            !options_given(o, FLAG_EXCLUSIVE);
 }
 
+static void pack_paths(struct buf *params, const struct options *o)
+{
+    pack_cstr(params, o->words_count == 1 ? "path" : "paths");
+    if (o->words_count > 1) pack_array(params, (uint32_t) o->words_count);
+    for (size_t i = 0; i < o->words_count; i++) pack_cstr(params, o->words[i]);
+}
+
+/* The command runs for --max-hold, and the lock is held for as long as it takes to stop it. */
+static void pack_max_hold(struct buf *params, const struct options *o)
+{
+    const uint64_t lease_ms = options_number(o, FLAG_SESSION_TIMEOUT, SESSION_TIMEOUT_DEFAULT_MS);
+
+    if (!options_given(o, FLAG_MAX_HOLD)) return;
+    pack_cstr(params, "max_hold");
+    pack_uint(params, o->number[FLAG_MAX_HOLD] + guardian_stop_margin_ms((uint32_t) lease_ms));
+}
+
 /* --wait 0 does not wait at all; a lock that is not free is then answered with nil. */
 static void pack_acquire(struct buf *params, const struct options *o)
 {
-    pack_map(params, 2u + options_given(o, FLAG_HOLDERS) + is_plain_lock(o));
-    pack_cstr(params, "path");
-    pack_cstr(params, o->words[0]);
+    pack_map(params, 2u + options_given(o, FLAG_HOLDERS) + is_plain_lock(o) + options_given(o, FLAG_MAX_HOLD));
+    pack_paths(params, o);
+    pack_max_hold(params, o);
     pack_cstr(params, "try");
     pack_bool(params, options_number(o, FLAG_WAIT, 1) == 0);
     pack_number(params, "limit", o, FLAG_HOLDERS);
@@ -39,7 +59,7 @@ static void pack_acquire(struct buf *params, const struct options *o)
 int command_lock(const struct options *o)
 {
     struct hold_kind lock = {
-        .take = "lock.acquire",
+        .take = o->words_count > 1 ? "lock.acquire_all" : "lock.acquire",
         .pack_take = pack_acquire,
         .give_back = "lock.release",
         .name = "the lock",
@@ -54,6 +74,10 @@ int command_lock(const struct options *o)
     if (limit + shared + exclusive + options_given(o, FLAG_DELAY) > 1) {
         return report_usage(o->command,
                             "pass only one of --limit, --shared, --exclusive and --delay");
+    }
+    if (!is_plain_lock(o) && (o->words_count > 1 || options_given(o, FLAG_MAX_HOLD))) {
+        return report_usage(o->command, "--limit, --shared and --exclusive take one PATH, and "
+                                        "cannot be combined with --max-hold");
     }
     if (limit) {
         lock.take = "semaphore.acquire";

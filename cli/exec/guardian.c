@@ -21,6 +21,11 @@
 
 enum { LAST_WORDS_MS = 500, OVER_MS = 100 };
 
+uint64_t guardian_stop_margin_ms(uint32_t lease_ms)
+{
+    return lease_ms / 4;
+}
+
 uint64_t guardian_kill_margin_ms(uint32_t lease_ms)
 {
     return lease_ms / 10;
@@ -84,6 +89,7 @@ static struct guardian_shared *page_new(void)
 
     if (page == MAP_FAILED) return NULL;
     page->deadline_ms = UINT64_MAX;
+    page->limit_ms = UINT64_MAX;
     page->status = -1;
     return page;
 }
@@ -134,7 +140,18 @@ void guardian_session(struct guardian *g, const struct client_session *session)
 
 void guardian_deadline(struct guardian *g, uint64_t deadline_ms)
 {
-    if (!g->page->over) g->page->deadline_ms = deadline_ms;
+    if (!g->page->over) g->page->deadline_ms = guardian_limited(g->page, deadline_ms);
+}
+
+void guardian_limit(struct guardian *g, uint64_t limit_ms)
+{
+    g->page->limit_ms = limit_ms;
+    guardian_deadline(g, g->page->deadline_ms);
+}
+
+uint64_t guardian_limited(const struct guardian_shared *page, uint64_t deadline_ms)
+{
+    return deadline_ms < page->limit_ms ? deadline_ms : page->limit_ms;
 }
 
 void guardian_over(struct guardian *g)

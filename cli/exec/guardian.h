@@ -74,6 +74,9 @@ int guardian_start(struct guardian *g, const struct guardian_config *config);
 void guardian_session(struct guardian *g, const struct client_session *session);
 /* Notes a deadline (of CLOCK_BOOTTIME). */
 void guardian_deadline(struct guardian *g, uint64_t deadline_ms);
+/* No later deadline is accepted from now on, because the grant has a maximum hold time. Call it
+ * before guardian_run(). */
+void guardian_limit(struct guardian *g, uint64_t limit_ms);
 /* The lease is over: the command is stopped at once, or never starts. */
 void guardian_over(struct guardian *g);
 /* The same, because the grant's node was deleted while the session lives. */
@@ -111,6 +114,8 @@ int guardian_error(const struct guardian *g);
  * ended, and the session, too, or somebody else keeps it. Takes the terminal back. */
 void guardian_finish(struct guardian *g);
 
+/* How long before the deadline the command gets SIGTERM. */
+uint64_t guardian_stop_margin_ms(uint32_t lease_ms);
 /* How long before the deadline nothing of the command may run any more. */
 uint64_t guardian_kill_margin_ms(uint32_t lease_ms);
 

@@ -17,6 +17,7 @@ enum {
 struct guardian_shared {
     /* Written by the holder, or by the standby after it takes over. */
     _Atomic uint64_t deadline_ms; /* UINT64_MAX: none */
+    _Atomic uint64_t limit_ms;    /* the end of the maximum hold time; UINT64_MAX: none */
     _Atomic bool over;            /* the session has ended: stop the command now */
     _Atomic bool revoked;         /* set before `over`: the grant's node was deleted */
     _Atomic uint64_t session;     /* 0: none; set after the secret */
@@ -44,6 +45,8 @@ bool guardian_kill_all(uint64_t since);
 /* Redirects `fd` to /dev/null, so that the process at its other end does not wait for
  * us. */
 void guardian_null(int fd);
+/* The earlier of this deadline and `limit_ms`. */
+uint64_t guardian_limited(const struct guardian_shared *page, uint64_t deadline_ms);
 /* True if the supervisor is not stopping the command and the time is almost up. */
 bool guardian_is_late(const struct guardian_shared *page, uint32_t lease_ms,
                       uint64_t now_ms);

@@ -58,7 +58,7 @@ static int look_after_command(struct guardian_standby *s)
 
 bool guardian_stand_by(struct guardian_standby *s, uint64_t deadline_ms)
 {
-    s->page->deadline_ms = deadline_ms;
+    s->page->deadline_ms = guardian_limited(s->page, deadline_ms);
     look_after_command(s);
     return !s->page->ended;
 }

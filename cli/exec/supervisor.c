@@ -143,7 +143,9 @@ static uint64_t stop_at_ms(const struct supervisor *s)
     const uint64_t deadline = s->page->deadline_ms;
 
     if (s->page->over) return 0;
-    return deadline == NEVER ? NEVER : before(deadline, s->config->lease_ms / 4);
+    return deadline == NEVER
+               ? NEVER
+               : before(deadline, guardian_stop_margin_ms(s->config->lease_ms));
 }
 
 /* Its readers and writers shall see its ends of standard input and output close, not ours.
@@ -332,6 +334,7 @@ static uint64_t earlier(uint64_t a, uint64_t b)
 
 static const char *why_lease_ends(const struct guardian_shared *page)
 {
+    if (page->deadline_ms == page->limit_ms) return "the maximum hold time has passed";
     if (page->revoked) return "another client deleted the grant";
     return page->over ? "the session has expired" : "the session could not be renewed";
 }

@@ -12,6 +12,10 @@ const confirmAfter = 100 * time.Millisecond
 // checkDelay postpones the first check of any other grant, so that a brief hold needs no check.
 const checkDelay = 10 * time.Millisecond
 
+// holdRefreshShare decides when the remaining hold time is read again: if the acquisition took more
+// than one in so many of it.
+const holdRefreshShare = 20
+
 // acquire calls a function that returns a grant. It returns no grant if the function returns nil.
 // If the grant was deleted before the caller could get it, acquire fails with ErrLockLost.
 func (c *Client) acquire(ctx context.Context, function string, args Map, with []Option) (*Grant, Map, error) {
@@ -31,14 +35,42 @@ func (c *Client) acquire(ctx context.Context, function string, args Map, with []
 
 // adoptGrant returns the grant in the result of a call that started at began.
 func (r *request) adoptGrant(ctx context.Context, began time.Time) (*Grant, error) {
-	g, err := r.session.newGrant(asMap(r.result["value"]), releaseFunctions[r.function])
+	value := asMap(r.result["value"])
+	g, err := r.session.newGrant(value, releaseFunctions[r.function])
+	if err == nil && value["remaining"] != nil {
+		err = g.limit(ctx, began, asDuration(value["remaining"]))
+	}
 	if err == nil && time.Since(began) > confirmAfter {
 		err = g.confirm(ctx, r)
 	}
 	if err != nil {
 		return nil, err
 	}
+	g.delivered = true
 	return g, nil
+}
+
+func asDuration(ms any) time.Duration { return time.Duration(asInt(ms)) * time.Millisecond }
+
+// limit starts the local deadline of a maximum hold time. The remaining time counts from when the
+// call was sent, so after a wait it is read again.
+func (g *Grant) limit(ctx context.Context, sent time.Time, remaining time.Duration) error {
+	c := g.session.client
+	if time.Since(sent) > remaining/holdRefreshShare {
+		sent = time.Now()
+		current, err := c.call(ctx, "lock.remaining", Map{"path": g.Path, "token": g.Token}, []Option{Wait(cleanupTimeout)})
+		if err != nil {
+			g.startRelease(g.releaseFunction)
+			return err
+		}
+		remaining = asDuration(current["remaining"])
+	}
+	c.mu.Lock()
+	if g.deadline = sent.Add(remaining); !g.ended {
+		g.timer = c.after(time.Until(g.deadline), g.checkDeadline)
+	}
+	c.mu.Unlock()
+	return g.requireHeld()
 }
 
 func (s *Session) newGrant(value Map, releaseFunction string) (*Grant, error) {
@@ -56,8 +88,13 @@ func (s *Session) newGrant(value Map, releaseFunction string) (*Grant, error) {
 		session: s, releaseFunction: releaseFunction, confirmed: make(chan struct{}),
 	}
 	g.ctx, g.cancel = context.WithCancel(context.WithValue(context.Background(), ownContext{g}, true))
-	key := grantKey{g.Path, g.Token}
-	s.grants[key] = append(s.grants[key], g)
+	if g.paths = asList(value["paths"]); g.paths == nil {
+		g.paths = []any{g.Path}
+	}
+	for _, path := range g.paths {
+		key := grantKey{asString(path), g.Token}
+		s.grants[key] = append(s.grants[key], g)
+	}
 	if s.unchecked = append(s.unchecked, g); len(s.unchecked) == 1 {
 		c.after(checkDelay, s.checkNewGrants)
 	}
@@ -90,6 +127,11 @@ func (g *Grant) confirm(ctx context.Context, acquisition *request) error {
 		g.startRelease(g.releaseFunction)
 		return errOverdue()
 	}
+	return g.requireHeld()
+}
+
+// requireHeld releases a new grant and returns the reason if it is no longer held.
+func (g *Grant) requireHeld() error {
 	if g.Held() {
 		return nil
 	}

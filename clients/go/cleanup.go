@@ -12,6 +12,7 @@ const cleanupRetryDelay = time.Second
 // grant back.
 var releaseFunctions = map[string]string{
 	"lock.acquire":      "lock.release",
+	"lock.acquire_all":  "lock.release",
 	"rwlock.read":       "rwlock.release",
 	"rwlock.write":      "rwlock.release",
 	"rwlock.upgrade":    "rwlock.release",
@@ -34,8 +35,21 @@ func (s *Session) undo(r *request, value Map) {
 	case r.function == "registry.join" && value["token"] != value["version"]:
 		// The call updated a membership that the session already had.
 	case release != "":
-		s.cleanUp(release, Map{"path": value["path"], "token": value["token"]})
+		s.cleanUp(release, releaseArgs(release, asString(value["path"]), value["token"], asList(value["paths"]), true))
 	}
+}
+
+// releaseArgs returns the arguments that end a grant. A claim that the application never saw is
+// unused, and costs its item no attempt.
+func releaseArgs(function, path string, token any, paths []any, unused bool) Map {
+	args := Map{"path": path, "token": token}
+	if len(paths) > 1 {
+		args["paths"] = paths
+	}
+	if unused && function == "queue.give_back" {
+		args["unused"] = true
+	}
+	return args
 }
 
 // cleanUp sends a call that must take effect even if no caller waits for it.

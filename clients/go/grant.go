@@ -3,6 +3,7 @@ package tidelock
 import (
 	"context"
 	"fmt"
+	"time"
 )
 
 // Grant is something that a session holds: a lock, semaphore permits, a leader's term, a queue
@@ -14,11 +15,15 @@ type Grant struct {
 
 	session         *Session
 	releaseFunction string
+	paths           []any // all its nodes; only a MultiMutex has more than one
 	ctx             context.Context
 	cancel          context.CancelFunc
 	confirmed       chan struct{} // closed when a server has first checked the node
 
 	isConfirmed     bool
+	delivered       bool      // the application has it
+	deadline        time.Time // of the maximum hold time
+	timer           *time.Timer
 	ended           bool
 	closedWhileHeld bool
 	err             error
@@ -40,29 +45,35 @@ func (g *Grant) Guard() Option {
 	}
 	return func(options Map) {
 		guards := asList(options["guard"])
-		options["guard"] = append(guards[:len(guards):len(guards)], []any{g.Path, g.Token})
+		guards = append(guards[:len(guards):len(guards)], []any{g.Path, g.Token})
+		for i := 1; i < len(g.paths); i++ {
+			guards = append(guards, []any{g.paths[i], g.Token})
+		}
+		options["guard"] = guards
 	}
 }
 
 // Held reports whether the grant is held. It is false once a release has started, the grant's node
-// was deleted, or the session may have expired by this machine's clock.
+// was deleted, or the session or the [MaxHold] time may have expired by this machine's clock.
 func (g *Grant) Held() bool {
 	c := g.session.client
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	g.checkDeadline()
 	return g.session.live() && !g.ended
 }
 
 // Context returns a context that is cancelled when the grant is lost or released.
 func (g *Grant) Context() context.Context { return g.ctx }
 
-// Err returns why the grant was lost: [ErrNoNode] if its node was deleted, or [ErrSessionExpired].
-// It returns nil while the grant is held, and after the client has released it or was closed.
+// Err returns why the grant was lost: [ErrNoNode] if its node was deleted or its time is up, or
+// [ErrSessionExpired]. It returns nil while the grant is held, and after the client has released it
+// or was closed.
 func (g *Grant) Err() error {
 	c := g.session.client
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	g.session.checkDeadline()
+	g.checkDeadline()
 	return g.err
 }
 
@@ -119,9 +130,10 @@ func (g *Grant) startRelease(function string) *request {
 	if g.release != nil {
 		return g.release
 	}
+	g.checkDeadline()
 	wasHeld := g.session.live() && !g.ended
 	g.end(nil)
-	g.release = g.session.cleanUp(function, Map{"path": g.Path, "token": g.Token})
+	g.release = g.session.cleanUp(function, releaseArgs(function, g.Path, g.Token, g.paths, !g.delivered))
 	g.release.then = func(r *request) {
 		for _, outcome := range asMap(r.result["value"]) {
 			if wasHeld && outcome == false { // such as {released: false}
@@ -134,6 +146,14 @@ func (g *Grant) startRelease(function string) *request {
 
 func (g *Grant) deleted() error { return newError("no_node", "the grant %s was deleted", g.Path) }
 
+// checkDeadline does not rely on the timers, which may be late after a pause.
+func (g *Grant) checkDeadline() {
+	g.session.checkDeadline()
+	if g.timer != nil && !g.ended && time.Until(g.deadline) <= 0 {
+		g.end(newError("no_node", "the maximum hold time of %s has passed", g.Path))
+	}
+}
+
 // end marks the grant as no longer held. cause is nil if the client gave it up.
 func (g *Grant) end(cause error) {
 	if g.ended {
@@ -141,7 +161,20 @@ func (g *Grant) end(cause error) {
 	}
 	g.ended, g.err = true, cause
 	g.cancel()
-	s, key := g.session, grantKey{g.Path, g.Token}
+	if g.timer != nil {
+		g.timer.Stop()
+	}
+	s := g.session
+	for _, path := range g.paths {
+		s.forgetGrant(grantKey{asString(path), g.Token}, g)
+	}
+	if l := s.client.link; l != nil && l.grantWatches[g.nodeWatch] == g {
+		delete(l.grantWatches, g.nodeWatch)
+		l.send(newUpkeep("unwatch", g.nodeWatch))
+	}
+}
+
+func (s *Session) forgetGrant(key grantKey, g *Grant) {
 	var others []*Grant
 	for _, other := range s.grants[key] {
 		if other != g {
@@ -150,10 +183,6 @@ func (g *Grant) end(cause error) {
 	}
 	if s.grants[key] = others; others == nil {
 		delete(s.grants, key)
-	}
-	if l := s.client.link; l != nil && l.grantWatches[g.nodeWatch] == g {
-		delete(l.grantWatches, g.nodeWatch)
-		l.send(newUpkeep("unwatch", g.nodeWatch))
 	}
 }
 
@@ -177,9 +206,11 @@ func (g *Grant) check() {
 		g.watchNode(l)
 		return
 	}
-	r := newUpkeep("grant.watch", g.session.id, g.Path, g.Token)
-	r.then = func(r *request) { g.checked(r.err, r.result["held"] == true) }
-	l.send(r)
+	for _, path := range g.paths {
+		r := newUpkeep("grant.watch", g.session.id, path, g.Token)
+		r.then = func(r *request) { g.checked(r.err, r.result["held"] == true) }
+		l.send(r)
+	}
 }
 
 // watchNode checks the grant on a 0.2.0 server. The watch fires once, and each event repeats the
@@ -218,7 +249,7 @@ func (g *Grant) interruption() error {
 	c := g.session.client
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	g.session.checkDeadline()
+	g.checkDeadline()
 	if g.err == nil && g.closedWhileHeld {
 		return c.closed
 	}

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// Mutex is a fair, exclusive lock. Its methods accept [Wait], [Reentrant], [Delay] and guards.
+// Mutex is a fair, exclusive lock. Its methods accept [Wait], [Reentrant], [Delay], [MaxHold] and
+// guards.
 //
 // Goroutines that share a client exclude each other. Without [Reentrant], a holder that acquires
 // the lock again therefore waits for itself.

@@ -51,9 +51,31 @@ func Wait(limit time.Duration) Option { return With(waitKey, limit) }
 func Reentrant() Option { return argument("reentrant", true) }
 
 // Delay sets how long a [Mutex] stays unavailable after this holder has lost it. The default is 5
-// seconds, and the maximum is one minute.
+// seconds, and the maximum is one minute. For [Queue.Add] and [Claim.Retry], it sets the time before
+// the item is delivered.
 func Delay(delay time.Duration) Option {
 	return checkUnit("Delay", delay, argument("delay", milliseconds(delay)))
+}
+
+// MaxHold makes the holder lose a [Mutex] or a [MultiMutex] this long after it was granted. The
+// grant reports the loss before another client can acquire the lock, even if no server is reachable.
+func MaxHold(limit time.Duration) Option {
+	return checkUnit("MaxHold", limit, argument("max_hold", milliseconds(limit)))
+}
+
+// Lease makes the worker lose a [Claim] this long after it was granted or last extended.
+func Lease(lease time.Duration) Option {
+	return checkUnit("Lease", lease, argument("lease", milliseconds(lease)))
+}
+
+// MaxAttempts makes [Queue.Add] add an item that becomes a [DeadLetter] when so many of its
+// deliveries have failed.
+func MaxAttempts(attempts int) Option { return argument("max_attempts", attempts) }
+
+// HealthTimeout makes [Registry.Join] register a member that is marked [StateDown] whenever this
+// long passes without a [Membership.Heartbeat].
+func HealthTimeout(timeout time.Duration) Option {
+	return checkUnit("HealthTimeout", timeout, argument("health_timeout", milliseconds(timeout)))
 }
 
 // Priority sets the priority for [Queue.Add], from 0 (first) to 999. The default is 500.

@@ -15,18 +15,29 @@ type Claim struct {
 	*Grant
 	Item  string // the item's name, as returned by Queue.Add
 	Value []byte
+
+	ID       string // of a tracked item; otherwise empty
+	Attempts int64  // the deliveries of a tracked item, including this one; otherwise 0
 }
 
 // Queue returns the queue at path. It sends no request.
 func (c *Client) Queue(path string) *Queue { return &Queue{c, path} }
 
-// Add adds an item and returns its name. It accepts [Priority], [Max] and guards.
+// Add adds an item and returns its name. It accepts [Priority], [Max], [Delay], [MaxAttempts] and
+// guards.
 func (q *Queue) Add(ctx context.Context, value []byte, with ...Option) (string, error) {
 	added, err := q.client.call(ctx, "queue.add", Map{"path": q.path, "value": value}, with)
 	return asString(added["item"]), err
 }
 
-// Claim waits for the next item and claims it. It accepts [Wait] and guards.
+// AddOnce is like [Queue.Add], but adds nothing if an item with this ID is in the queue. It reports
+// whether the item was added.
+func (q *Queue) AddOnce(ctx context.Context, id string, value []byte, with ...Option) (bool, error) {
+	result, err := q.client.call(ctx, "queue.add", Map{"path": q.path, "id": id, "value": value}, with)
+	return result["added"] == true, err
+}
+
+// Claim waits for the next item and claims it. It accepts [Wait], [Lease] and guards.
 func (q *Queue) Claim(ctx context.Context, with ...Option) (*Claim, error) {
 	g, value, err := q.client.waitFor(ctx, "queue.claim", Map{"path": q.path}, with)
 	return newClaim(g, value), err
@@ -42,7 +53,7 @@ func newClaim(g *Grant, value Map) *Claim {
 	if g == nil {
 		return nil
 	}
-	return &Claim{g, asString(value["item"]), asBytes(value["value"])}
+	return &Claim{g, asString(value["item"]), asBytes(value["value"]), asString(value["id"]), asInt(value["attempts"])}
 }
 
 // Take waits for the next item and removes it. If Take returns an error, it has removed no item. If
@@ -110,6 +121,35 @@ func (c *Claim) Do(ctx context.Context, task func(context.Context, *Grant) error
 	})
 }
 
-// GiveBack releases the claim, so that the item is the next to be delivered. It does nothing after
-// [Claim.Done], so it can be deferred.
+// Extend restarts the claim's [Lease]. It fails with [ErrLockLost] if the claim has ended.
+func (c *Claim) Extend(ctx context.Context) error {
+	result, err := c.session.client.call(ctx, "queue.extend", Map{"path": c.Path, "token": c.Token}, nil)
+	if err == nil && result["extended"] != true {
+		return c.lost(c.deleted())
+	}
+	return err
+}
+
+// Retry ends the claim as a failed attempt. The item is queued again behind the other items, or
+// becomes a dead letter that keeps the reason. It fails with [ErrLockLost] if the claim has ended,
+// and accepts [Delay].
+func (c *Claim) Retry(ctx context.Context, reason string, with ...Option) (dead bool, err error) {
+	ctx, cancel := c.outliving(ctx)
+	defer cancel()
+	client := c.session.client
+	result, err := client.call(ctx, "queue.retry", Map{"path": c.Path, "token": c.Token, "error": reason}, with)
+	if err != nil {
+		return false, err
+	}
+	if result["returned"] != true {
+		return false, c.lost(c.deleted())
+	}
+	client.mu.Lock()
+	defer client.mu.Unlock()
+	c.end(nil)
+	return result["dead"] == true, nil
+}
+
+// GiveBack releases the claim, so that the item is delivered again. For a tracked item, this is a
+// failed attempt. It does nothing after [Claim.Done], so it can be deferred.
 func (c *Claim) GiveBack(ctx context.Context) error { return c.ReleaseContext(ctx) }

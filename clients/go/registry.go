@@ -43,7 +43,7 @@ type Membership struct {
 func (c *Client) Registry(path string) *Registry { return &Registry{c, path} }
 
 // Join registers a member for the lifetime of the session. It fails with [ErrTaken] if another
-// session uses the ID. It accepts [TakeOver], [InState] and guards.
+// session uses the ID. It accepts [TakeOver], [InState], [HealthTimeout] and guards.
 func (r *Registry) Join(ctx context.Context, id, data string, with ...Option) (*Membership, error) {
 	g, err := r.client.grant(ctx, "registry.join", Map{"path": r.path, "id": id, "data": data}, with)
 	if err != nil {
@@ -60,6 +60,13 @@ func (m *Membership) SetState(ctx context.Context, state MemberState) error {
 // SetData changes the member's data. It fails with [ErrGuardFailed] if the membership has ended.
 func (m *Membership) SetData(ctx context.Context, data string) error {
 	return m.update(ctx, "data", data)
+}
+
+// Heartbeat reports that the member is healthy; see [HealthTimeout]. It fails with [ErrGuardFailed]
+// if the membership has ended.
+func (m *Membership) Heartbeat(ctx context.Context) error {
+	_, err := m.registry.client.call(ctx, "registry.heartbeat", Map{"path": m.Path, "token": m.Token}, []Option{m.Guard()})
+	return err
 }
 
 func (m *Membership) update(ctx context.Context, field string, value any) error {

@@ -97,6 +97,24 @@ export interface ReadWriteOptions extends AcquireOptions {
 export interface LockOptions extends ReadWriteOptions {
   /** Milliseconds for which the lock stays unavailable after it is lost, up to 60000. Default: 5000. */
   delay?: number
+  /** Milliseconds after which the lock is lost. Its signal is aborted before another client can get it. */
+  maxHold?: number
+}
+
+export interface ItemOptions extends WriteOptions {
+  /** Lower priorities come first (0 to 999, default 500). */
+  priority?: number
+  /** The call fails if the queue already has so many items. */
+  max?: number
+  /** Milliseconds before the first delivery. */
+  delay?: number
+  /** The item becomes a dead letter when so many deliveries have failed. */
+  maxAttempts?: number
+}
+
+export interface ClaimOptions extends AcquireOptions {
+  /** Milliseconds after which the claim is lost, unless it is extended. */
+  lease?: number
 }
 
 export interface SemaphoreOptions extends AcquireOptions {
@@ -189,6 +207,9 @@ export class Client extends EventEmitter {
   /** Waits for an exclusive lock. */
   lock (path: string, options?: Waiting<LockOptions>): Promise<Grant>
   lock (path: string, options: LockOptions): Promise<Grant | null>
+  /** Waits for up to 64 locks, and acquires them in one transaction. The grant is lost when any of them is. */
+  lockAll (paths: readonly string[], options?: Waiting<Omit<LockOptions, 'reentrant'>>): Promise<Grant>
+  lockAll (paths: readonly string[], options: Omit<LockOptions, 'reentrant'>): Promise<Grant | null>
   /** Acquires a lock and passes it to {@link Grant.use}. The limits apply only to the acquisition. */
   withLock<T> (path: string, work: (lock: Grant) => T | PromiseLike<T>, options?: Waiting<LockOptions>): Promise<T>
   withLock<T> (path: string, work: (lock: Grant) => T | PromiseLike<T>, options: LockOptions): Promise<T | null>
@@ -240,6 +261,8 @@ export class Grant implements Guard {
   /** Tracks the result of a custom recipe. `releaseFunction` is called with its path and token. */
   constructor (client: Client, grant: Guard, releaseFunction: string)
   readonly client: Client
+  /** Of a grant from `lockAll`: the nodes of all its locks. As a guard, the grant covers them all. */
+  readonly paths?: readonly string[]
   /** The path of the grant's node. */
   readonly path: string
   /** The fencing token, which is higher than that of every earlier holder. */
@@ -318,24 +341,49 @@ export interface Config {
 /** A queue item that is delivered again unless `done` is called. */
 export interface Claim extends Grant {
   readonly item: string
+  /** The ID of a tracked item, or `null`. */
+  readonly id: string | null
+  /** The deliveries of a tracked item, including this one. It is 0 for other items. */
+  readonly attempts: number
   readonly data: Buffer
   /** Removes the item permanently. Fails with {@link LockLostError} if the claim has ended. */
   done (options?: Limits): Promise<void>
-  /** Returns the item to the front of the queue, as `release` does. */
+  /** Returns the item to the queue, as `release` does. For a tracked item, this is a failed attempt. */
   giveBack (options?: Limits): Promise<void>
+  /** Restarts the lease. Fails with {@link LockLostError} if the claim has ended. */
+  extend (options?: Limits): Promise<void>
+  /** Ends the claim as a failed attempt. Resolves to true if the item has become a dead letter, which keeps `error`. */
+  retry (options?: Limits & { delay?: number, error?: string }): Promise<boolean>
+}
+
+/** An item that has used up its attempts. */
+export interface DeadLetter {
+  id: string
+  data: Buffer
+  attempts: number
+  /** Why the last attempt failed. */
+  error: string
 }
 
 export interface Queue {
   readonly path: string
-  /** Resolves to the item's name. Lower priorities come first (0 to 999, default 500). `max` limits the queue's size. */
-  add (data: Data, options?: WriteOptions & { priority?: number, max?: number }): Promise<string>
+  /** Resolves to the item's name. */
+  add (data: Data, options?: ItemOptions): Promise<string>
+  /** Adds an item with an ID. Resolves to false, and adds nothing, if an item with this ID is in the queue. */
+  addOnce (id: string, data: Data, options?: ItemOptions): Promise<boolean>
+  /** Resolves to all dead letters, sorted by ID. */
+  deadLetters (options?: ReadOptions): Promise<DeadLetter[]>
+  /** Queues a dead letter again. Resolves to false if there is none with this ID. */
+  requeue (id: string, options?: WriteOptions): Promise<boolean>
+  /** Deletes a queued, delayed or dead item. Resolves to false if there is none with this ID. */
+  remove (id: string, options?: WriteOptions): Promise<boolean>
   /** Waits for the next item, and removes it. */
   take (options?: Waiting<AcquireOptions>): Promise<Buffer>
   take (options: AcquireOptions): Promise<Buffer | null>
   /** Waits for the next item, and claims it for this session. */
-  claim (options?: Waiting<AcquireOptions>): Promise<Claim>
-  claim (options: AcquireOptions): Promise<Claim | null>
-  state (options?: ReadOptions): Promise<{ size: number, claimed: number, abandoned: number, waiting: number }>
+  claim (options?: Waiting<ClaimOptions>): Promise<Claim>
+  claim (options: ClaimOptions): Promise<Claim | null>
+  state (options?: ReadOptions): Promise<{ size: number, claimed: number, abandoned: number, waiting: number, delayed?: number, dead?: number }>
 }
 
 /** An atomic 64-bit counter. Each method resolves to the counter's value. */
@@ -365,13 +413,15 @@ export interface Member {
 /** A registration that lasts until `release` or the end of the session. */
 export interface Membership extends Grant {
   update (changes: { state?: MemberState, data?: string }, options?: WriteOptions): Promise<void>
+  /** Reports that the member is healthy. Without it, a member with a `healthTimeout` (milliseconds) is marked down. */
+  heartbeat (options?: Limits): Promise<void>
 }
 
 /** The members of a service. `members` and `follow` need no session. */
 export interface Registry {
   readonly path: string
   /** If another session has the ID, the call is refused with the reason `taken`, unless `takeOver` is set. */
-  join (id: string, options?: WriteOptions & { data?: string, state?: MemberState, takeOver?: boolean }): Promise<Membership>
+  join (id: string, options?: WriteOptions & { data?: string, state?: MemberState, takeOver?: boolean, healthTimeout?: number }): Promise<Membership>
   /** Resolves to all members, sorted by ID. */
   members (options?: ReadOptions & { state?: MemberState }): Promise<Member[]>
   /** Yields all members, and again after each change. Changes in quick succession may be merged. */

@@ -83,6 +83,11 @@ uint64_t grant_delete(tl_client *c, struct bytes path, uint64_t token, client_do
 /* As call_recipe(), for an acquisition. `flags` are TL_TRY and TL_REENTRANT. */
 void call_acquire(struct client_call *call, tl_client *c, const char *function, const char *path,
                   uint32_t more, unsigned flags);
+/* The second half of call_acquire(), for a call that has room for the members of `flags`. */
+void call_expect_grant(struct client_call *call, unsigned flags);
+/* The second half of call_give_back(): packs `token`, and marks the grant. */
+void call_end_grant(struct client_call *call, const tl_guard *grant);
+void grant_mark_releasing(tl_client *c, const tl_guard *grant);
 /* A release: {path, token}. The grant stops counting as held. */
 void call_give_back(struct client_call *call, tl_client *c, const char *function,
                     const tl_guard *grant);
@@ -95,6 +100,11 @@ uint64_t grant_release_async(tl_client *c, const char *function, const tl_lock *
 void grant_return_late(tl_client *c, const char *function, const msgpack_object *result);
 /* Under the lock: a re-entrant acquisition has succeeded. */
 void grant_count_hold(tl_client *c, const tl_result *r);
+
+/* --- multi_lock.c --- */
+
+/* `lock.remaining` is called if an acquisition took more than one in so many of the hold time. */
+enum { HOLD_REFRESH_SHARE = 20 };
 
 /* --- leader.c --- */
 

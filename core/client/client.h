@@ -82,6 +82,7 @@ struct tl_client {
     uint32_t refused_serial;
     struct list limited; /* requests with a scope or a deadline: struct asking */
     uint64_t limited_due_ms; /* their earliest deadline; may be early */
+    uint64_t holds_due_ms; /* the earliest deadline of a lock watcher; may be early */
     struct list objects; /* struct object */
     bool objects_closed; /* some wait for objects_sweep() */
 };
@@ -140,6 +141,9 @@ const tl_scope *scope_current(void); /* NULL: none */
 /* --- lock_watch.c --- */
 /* Under the lock: client_core_grant_watch() of a lock as the program sees it. */
 struct client_grant *grant_watch(tl_client *c, const tl_lock *lock, client_grant_fn fn, void *ctx);
+
+/* Reports the locks whose maximum hold time has passed. */
+void lock_watchers_expire(tl_client *c);
 
 /* --- session.c --- */
 /* Tells what is new; the time at which there may be something, if nothing comes. */

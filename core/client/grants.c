@@ -5,6 +5,7 @@ static const struct {
     const char *acquire, *release;
 } GRANTS[] = {
     { "lock.acquire", "lock.release" },
+    { "lock.acquire_all", "lock.release" },
     { "rwlock.read", "rwlock.release" },
     { "rwlock.write", "rwlock.release" },
     { "semaphore.acquire", "semaphore.release" },
@@ -49,7 +50,14 @@ void call_acquire(struct client_call *call, tl_client *c, const char *function,
     const bool try_only = (flags & TL_TRY) != 0, reentrant = (flags & TL_REENTRANT) != 0;
 
     call_recipe(call, c, METHOD_CALL, function, path, more + try_only + reentrant);
-    if (!c->has_session) call_fail(call, ERR_CONFIG, "a lock needs a session");
+    call_expect_grant(call, flags);
+}
+
+void call_expect_grant(struct client_call *call, unsigned flags)
+{
+    const bool try_only = (flags & TL_TRY) != 0, reentrant = (flags & TL_REENTRANT) != 0;
+
+    if (!call->client->has_session) call_fail(call, ERR_CONFIG, "a lock needs a session");
     if ((flags & ~(unsigned) (TL_TRY | TL_REENTRANT)) != 0) {
         call_fail(call, ERR_BAD_OPTION, "flags may only combine TL_TRY and TL_REENTRANT");
     }
@@ -82,7 +90,7 @@ static bool drop_extra_hold(tl_client *c, uint64_t token)
 }
 
 /* Another client may get the grant before this one receives the response to its release. */
-static void mark_releasing(tl_client *c, const tl_guard *grant)
+void grant_mark_releasing(tl_client *c, const tl_guard *grant)
 {
     struct buf path = { 0 };
 
@@ -108,11 +116,18 @@ void call_give_back(struct client_call *call, tl_client *c, const char *function
                     const tl_guard *grant)
 {
     call_recipe(call, c, METHOD_CALL, function, grant->path, 1);
+    call_end_grant(call, grant);
+}
+
+void call_end_grant(struct client_call *call, const tl_guard *grant)
+{
+    tl_client *c = call->client;
+
     pack_uint(call_member(call, "token"), grant->token);
     if (call->code == 0 && is_of_expired_session(c, grant->token)) {
         call_fail(call, ERR_SESSION_EXPIRED, "the session of this grant has expired");
     }
-    if (call->code == 0) mark_releasing(c, grant);
+    if (call->code == 0) grant_mark_releasing(c, grant);
 }
 
 int grant_release(tl_client *c, const char *function, const tl_lock *grant)
@@ -150,13 +165,17 @@ void grant_return_late(tl_client *c, const char *function, const msgpack_object 
     const uint64_t token = rpc_uint(rpc_member(value, "token"), 0);
     /* A repeated join returns the membership that the application already has. */
     const bool is_rejoin = token != rpc_uint(rpc_member(value, "version"), token);
+    const msgpack_object *paths = rpc_member(value, "paths");
+    const bool is_claim = strcmp(function, "queue.give_back") == 0;
     struct client_call call;
 
     if (path.ptr == NULL || is_rejoin) return;
     call_function(&call, c, METHOD_CALL, function);
-    pack_map(call_arg(&call), 2);
+    pack_map(call_arg(&call), 2u + (paths != NULL) + is_claim);
     pack_str(call_member(&call, "path"), path);
     pack_uint(call_member(&call, "token"), token);
+    if (paths != NULL) pack_object(call_member(&call, "paths"), paths);
+    if (is_claim) pack_bool(call_member(&call, "unused"), true); /* it costs no attempt */
     call.limit_ms = CALL_LIMIT_NONE;
     call.persists = true;
     (void) call_ask(&call, NULL, NULL);

@@ -1,4 +1,4 @@
-/* lock_watch.c -- reports the end of one lock: tl_lock_watch() of tidelock.h. */
+/* lock_watch.c -- reports the end of a lock, or of the first of several: tl_lock_watch() of tidelock.h. */
 #include <stdlib.h>
 
 #include "core/base/check.h"
@@ -6,12 +6,14 @@
 
 struct tl_lock_watcher {
     struct object object;
-    struct client_grant *grant;
     uint64_t token;
+    uint64_t deadline_ms; /* of the maximum hold time; NEVER_MS: none */
     bool ended;
     int code; /* once it has ended */
     tl_lock_end_fn fn;
     void *ctx;
+    size_t count;
+    struct client_grant *grants[];
 };
 
 static void on_end(void *ctx, int code)
@@ -29,8 +31,7 @@ static void watcher_end(struct object *o)
 {
     tl_lock_watcher *w = CONTAINER_OF(o, tl_lock_watcher, object);
 
-    client_grant_free(w->grant);
-    w->grant = NULL;
+    for (; w->count > 0; w->count--) client_grant_free(w->grants[w->count - 1]);
 }
 
 static void watcher_session_over(struct object *o)
@@ -50,6 +51,26 @@ static const struct object_kind watcher_kind = { .session_over = watcher_session
                                                  .end = watcher_end,
                                                  .free = watcher_free };
 
+/* A callback may close watchers, but they stay in the list until the end of the turn. */
+void lock_watchers_expire(tl_client *c)
+{
+    if (c->holds_due_ms == NEVER_MS) return;
+    const uint64_t now_ms = client_now_ms();
+
+    if (now_ms < c->holds_due_ms) return;
+    c->holds_due_ms = NEVER_MS;
+    LIST_EACH(at, &c->objects)
+    {
+        struct object *o = CONTAINER_OF(at, struct object, link);
+
+        if (o->kind != &watcher_kind || o->closed) continue;
+        tl_lock_watcher *w = CONTAINER_OF(o, tl_lock_watcher, object);
+
+        if (w->deadline_ms <= now_ms) on_end(w, ERR_NO_NODE);
+        if (!w->ended && w->deadline_ms < c->holds_due_ms) c->holds_due_ms = w->deadline_ms;
+    }
+}
+
 struct client_grant *grant_watch(tl_client *c, const tl_lock *lock, client_grant_fn fn,
                                  void *ctx)
 {
@@ -67,37 +88,64 @@ struct client_grant *grant_watch(tl_client *c, const tl_lock *lock, client_grant
 int tl_lock_watch(tl_client *c, const tl_lock *lock, tl_lock_end_fn fn, void *ctx,
                   tl_lock_watcher **watcher)
 {
+    return tl_lock_watch_all(c, lock, 1, 0, fn, ctx, watcher);
+}
+
+static bool are_locks(const tl_lock *locks, size_t count)
+{
+    for (size_t i = 0; locks != NULL && i < count; i++) {
+        if (locks[i].path[0] != '/') return false;
+    }
+    return locks != NULL && count > 0;
+}
+
+int tl_lock_watch_all(tl_client *c, const tl_lock *locks, size_t count,
+                      uint64_t deadline_ms, tl_lock_end_fn fn, void *ctx,
+                      tl_lock_watcher **watcher)
+{
     *watcher = NULL;
     if (c->inherited) return client_fail(ERR_FORKED, NULL);
-    if (lock == NULL || lock->path[0] != '/') return client_fail(ERR_BAD_PATH, NULL);
+    if (!are_locks(locks, count)) return client_fail(ERR_BAD_PATH, NULL);
     if (!c->has_session) return client_fail(ERR_CONFIG, "a lock needs a session");
     client_lock(c);
-    const int code = c->freeing                       ? ERR_CLOSED
-                     : session_covers(c, lock->token) ? 0
-                                                      : ERR_SESSION_EXPIRED;
+    const int code = c->freeing                        ? ERR_CLOSED
+                     : session_covers(c, locks->token) ? 0
+                                                       : ERR_SESSION_EXPIRED;
 
     if (code == 0) {
-        tl_lock_watcher *w = mem_zalloc(sizeof *w);
+        tl_lock_watcher *w = mem_zalloc(sizeof *w + count * sizeof w->grants[0]);
 
-        w->token = lock->token;
+        w->token = locks->token;
+        w->deadline_ms = deadline_ms == 0 ? NEVER_MS : deadline_ms;
+        if (w->deadline_ms < c->holds_due_ms) c->holds_due_ms = w->deadline_ms;
         w->fn = fn;
         w->ctx = ctx;
         object_add(&w->object, c, &watcher_kind);
-        w->grant = grant_watch(c, lock, on_end, w);
+        for (; w->count < count; w->count++) {
+            w->grants[w->count] = grant_watch(c, &locks[w->count], on_end, w);
+        }
         *watcher = w;
     }
     client_unlock(c);
     return code == 0 ? 0 : client_fail(code, NULL);
 }
 
-/* The session's deadline may have passed before the client's thread has seen it. */
+static bool is_releasing(const tl_lock_watcher *w)
+{
+    for (size_t i = 0; i < w->count; i++) {
+        if (client_grant_is_releasing(w->grants[i])) return true;
+    }
+    return false;
+}
+
+/* A deadline may have passed before the client's thread has seen it. */
 bool tl_lock_held(tl_lock_watcher *w)
 {
     tl_client *c = w->object.client;
 
     if (c->inherited) return false;
     client_lock(c);
-    const bool held = !w->ended && !client_grant_is_releasing(w->grant) &&
+    const bool held = !w->ended && !is_releasing(w) && client_now_ms() < w->deadline_ms &&
                       session_covers(c, w->token) && !client_core_session_closing(c->core);
 
     client_unlock(c);

@@ -59,11 +59,6 @@ uint64_t tl_queue_claim_async(tl_client *c, const char *path, uint32_t wait_ms,
     return call_ask(&call, done, ctx);
 }
 
-int tl_queue_done(tl_client *c, const tl_lock *claim)
-{
-    return grant_release(c, "queue.done", claim);
-}
-
 uint64_t tl_queue_done_async(tl_client *c, const tl_lock *claim, tl_done_fn done, void *ctx)
 {
     return grant_release_async(c, "queue.done", claim, done, ctx);

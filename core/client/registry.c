@@ -15,9 +15,12 @@ static void put_text(struct client_call *call, const char *name, const char *tex
 }
 
 static void build_join(struct client_call *call, tl_client *c, const char *path,
-                       const char *id, const char *data)
+                       const char *id, const char *data, uint32_t health_timeout_ms)
 {
-    call_acquire(call, c, "registry.join", path, count_given(id, data), 0);
+    call_acquire(call, c, "registry.join", path,
+                 count_given(id, data) + (health_timeout_ms != 0), 0);
+    if (health_timeout_ms != 0)
+        pack_uint(call_member(call, "health_timeout"), health_timeout_ms);
     put_text(call, "id", id);
     put_text(call, "data", data);
 }
@@ -25,9 +28,15 @@ static void build_join(struct client_call *call, tl_client *c, const char *path,
 int tl_registry_join(tl_client *c, const char *path, const char *id, const char *data,
                      tl_lock *membership)
 {
+    return tl_registry_join_as(c, path, id, data, 0, membership);
+}
+
+int tl_registry_join_as(tl_client *c, const char *path, const char *id, const char *data,
+                        uint32_t health_timeout_ms, tl_lock *membership)
+{
     struct client_call call;
 
-    build_join(&call, c, path, id, data);
+    build_join(&call, c, path, id, data, health_timeout_ms);
     return call_wait(&call, &(struct call_out){ .lock = membership });
 }
 
@@ -36,7 +45,7 @@ uint64_t tl_registry_join_async(tl_client *c, const char *path, const char *id,
 {
     struct client_call call;
 
-    build_join(&call, c, path, id, data);
+    build_join(&call, c, path, id, data, 0);
     return call_ask(&call, done, ctx);
 }
 
@@ -75,6 +84,16 @@ uint64_t tl_registry_update_async(tl_client *c, const tl_lock *membership,
 
     build_update(&call, c, membership, state, data);
     return call_ask(&call, done, ctx);
+}
+
+int tl_registry_heartbeat(tl_client *c, const tl_lock *membership)
+{
+    struct client_call call;
+
+    call_recipe(&call, c, METHOD_CALL, "registry.heartbeat", membership->path, 1);
+    pack_uint(call_member(&call, "token"), membership->token);
+    call_guard(&call, &(tl_guard){ membership->path, membership->token });
+    return call_wait(&call, &(struct call_out){ 0 });
 }
 
 int tl_registry_leave(tl_client *c, const tl_lock *membership)

@@ -498,11 +498,49 @@ int tl_queue_add(tl_client *c, const char *path, const void *data, size_t len, i
  * ends with a zero byte beyond len. */
 int tl_queue_claim(tl_client *c, const char *path, uint32_t wait_ms, unsigned flags,
                    tl_lock *claim, char **data, size_t *len);
+/* TL_NO_NODE: the claim had ended, so the item may be delivered again. */
 int tl_queue_done(tl_client *c, const tl_lock *claim);
 int tl_queue_give_back(tl_client *c, const tl_lock *claim);
 /* tl_queue_claim() and tl_queue_done(). If it fails, the item stays in the queue. */
 int tl_queue_take(tl_client *c, const char *path, uint32_t wait_ms, unsigned flags, char **data,
                   size_t *len);
+
+/* Tracked items need format level 3. In an event loop, use tl_call_async() for these functions. */
+typedef struct tl_item_options {
+    size_t size;           /* sizeof(tl_item_options) */
+    const char *id;        /* while an item with this ID is in the queue, nothing is added */
+    uint64_t delay_ms;     /* before the first delivery */
+    uint64_t max_attempts; /* failed deliveries after which it is a dead letter; 0: no limit */
+} tl_item_options;
+
+/* One tl_free() frees an item, or an array of items, with its strings. */
+typedef struct tl_item {
+    const char *id;   /* "" if the item is not tracked */
+    const char *data; /* ends with a zero byte beyond len */
+    size_t len;
+    uint64_t attempts; /* deliveries so far; 0 if the item is not tracked */
+    const char *error; /* of a dead letter: why its last attempt failed; else "" */
+    uint64_t reserved[3];
+} tl_item;
+
+/* `*added` is false if the ID is already in the queue. `added` may be NULL. */
+int tl_queue_add_as(tl_client *c, const char *path, const void *data, size_t len, int priority,
+                    const tl_item_options *options, const tl_guard *guard, bool *added);
+/* The claim ends `lease_ms` after it was granted or extended; 0: only with the session. */
+int tl_queue_claim_as(tl_client *c, const char *path, uint32_t wait_ms, unsigned flags,
+                      uint32_t lease_ms, tl_lock *claim, tl_item **item);
+/* Restarts the lease. TL_NO_NODE: the claim had ended. */
+int tl_queue_extend(tl_client *c, const tl_lock *claim);
+/* Ends the claim as a failed attempt. The item is queued again after `delay_ms`, or becomes a dead
+ * letter (`*dead`). `error` and `dead` may be NULL. TL_NO_NODE: the claim had ended. */
+int tl_queue_retry(tl_client *c, const tl_lock *claim, uint64_t delay_ms, const char *error,
+                   bool *dead);
+/* A page of the dead letters whose IDs follow `after` (NULL: from the first). */
+int tl_queue_dead(tl_client *c, const char *path, const char *after, tl_item **items,
+                  size_t *count, bool *more);
+/* Queues a dead letter again, or deletes an item. TL_NO_NODE: there is none with this ID. */
+int tl_queue_requeue(tl_client *c, const char *path, const char *id);
+int tl_queue_remove(tl_client *c, const char *path, const char *id);
 
 /* --- a counter: recipe "counter". A missing one is 0; `value` may be NULL --- */
 
@@ -525,6 +563,11 @@ typedef struct tl_member {
 /* The membership is a grant of the session. TL_REFUSED: another session has this ID. */
 int tl_registry_join(tl_client *c, const char *path, const char *id, const char *data,
                      tl_lock *membership);
+/* The member is marked "down" whenever `health_timeout_ms` (0: no limit) pass without a
+ * tl_registry_heartbeat(). TL_GUARD_FAILED from a heartbeat: the membership is lost. */
+int tl_registry_join_as(tl_client *c, const char *path, const char *id, const char *data,
+                        uint32_t health_timeout_ms, tl_lock *membership);
+int tl_registry_heartbeat(tl_client *c, const tl_lock *membership);
 /* A `state` or `data` of NULL stays unchanged. TL_GUARD_FAILED: the membership is lost. */
 int tl_registry_update(tl_client *c, const tl_lock *membership, const char *state,
                        const char *data);
@@ -836,8 +879,8 @@ void tl_unwatch(tl_client *c, uint64_t handle);
 typedef struct tl_lock_watcher tl_lock_watcher;
 
 /* Called once. `code` is 0 if this client released the lock or closed its session, TL_NO_NODE if
- * another client deleted the lock's node, and TL_SESSION_EXPIRED if the session has ended. With
- * any other code the lock can no longer be observed: treat it as lost. */
+ * another client deleted the lock's node or its time is up, and TL_SESSION_EXPIRED if the session
+ * has ended. With any other code the lock can no longer be observed: treat it as lost. */
 typedef void (*tl_lock_end_fn)(void *ctx, int code);
 
 /* `fn` may be NULL. A lock that was lost before this call is reported after one round trip.
@@ -852,6 +895,35 @@ bool tl_lock_held(tl_lock_watcher *w);
 int tl_lock_wait(tl_lock_watcher *w, uint32_t wait_ms);
 /* Frees the watcher without releasing the lock; `fn` is not called any more. Accepts NULL. */
 void tl_lock_unwatch(tl_lock_watcher *w);
+
+/* --- several locks at once, and a maximum hold time. Both need format level 3 --- */
+
+enum { TL_LOCKS_MAX = 64 };
+
+typedef struct tl_lock_options {
+    size_t size;          /* sizeof(tl_lock_options) */
+    uint32_t wait_ms;     /* 0: no limit */
+    unsigned flags;       /* TL_TRY; with one path also TL_REENTRANT */
+    uint32_t delay_ms;    /* as in tl_call_options */
+    uint32_t max_hold_ms; /* the locks are lost this long after they were granted; 0: never */
+    tl_lock_end_fn on_end; /* of the watcher; may be NULL */
+    void *ctx;
+} tl_lock_options;
+
+/* Acquires all `count` locks or none; locks[i] is the grant of paths[i], and all have one token.
+ * `*watcher` reports the end of the first of them. It reports the end of max_hold_ms with
+ * TL_NO_NODE before another client can get a lock, even if no server is reachable. `options` may be
+ * NULL, and so may `watcher` without max_hold_ms. */
+int tl_lock_acquire_all(tl_client *c, const char *const *paths, size_t count,
+                        const tl_lock_options *options, tl_lock *locks, tl_lock_watcher **watcher);
+/* Releases them in one transaction. Call it also after a loss, because others may still be held. */
+int tl_lock_release_all(tl_client *c, const tl_lock *locks, size_t count);
+uint64_t tl_lock_release_all_async(tl_client *c, const tl_lock *locks, size_t count,
+                                   tl_done_fn done, void *ctx);
+/* tl_lock_watch() for locks that were acquired with tl_call_async(). `deadline_ms` is the time of
+ * CLOCK_BOOTTIME at which that call was started, plus `remaining` of its result; 0: none. */
+int tl_lock_watch_all(tl_client *c, const tl_lock *locks, size_t count, uint64_t deadline_ms,
+                      tl_lock_end_fn fn, void *ctx, tl_lock_watcher **watcher);
 
 /* The work of one term. It should return soon after tl_lock_held() turns false or the thread's
  * scope ends. It returns true to campaign again, and false to stop the loop. */

@@ -136,6 +136,7 @@ static void take_event(tl_client *c, const struct epoll_event *e)
 /* The session is noted in its file before anything is sent that uses it. */
 static void do_what_is_due(tl_client *c)
 {
+    lock_watchers_expire(c);
     call_refused_end(c);
     connection_tick(&c->connection, client_now_ms());
 
@@ -146,6 +147,7 @@ static void do_what_is_due(tl_client *c)
     objects_sweep(c);
     connection_await(&c->connection, client_now_ms(), (epoll_data_t){ .u32 = SOURCE_SOCKET });
     if (c->limited_due_ms < next_ms) next_ms = c->limited_due_ms;
+    if (c->holds_due_ms < next_ms) next_ms = c->holds_due_ms;
     timer_await(c, next_ms < c->connection.next_ms ? next_ms : c->connection.next_ms);
 }
 

@@ -413,7 +413,7 @@ void client_setup(lua_State *L, int module)
         { "quotas", client_quotas },
         { "scope", scope_new },        { "sleep", client_sleep },
         { "reopen_session", client_reopen_session },
-        { "watch_lock", watch_new_of_lock },
+        { "watch_lock", watch_new_of_lock }, { "clock_ms", watch_clock },
         { "watch", watch_new },        { "lock_acquire", client_lock_acquire },
         { "session", client_session }, { "close", client_close },
         { "path", client_path },       { "reachable", client_reachable },

@@ -137,7 +137,9 @@ bool wait_was_interrupted(void); /* the last one of this thread, by a signal */
 
 void watch_setup(lua_State *L);
 int watch_new(lua_State *L); /* client:watch(path, options) */
-/* (client, path, token): a watch whose next() fails with the reason once that lock has ended. */
+/* (client, token, deadline, path, ...): a watch whose next() fails with the reason once one of
+ * these locks has ended. */
 int watch_new_of_lock(lua_State *L);
+int watch_clock(lua_State *L); /* () -> the milliseconds of the clock of such deadlines */
 
 #endif

@@ -22,7 +22,9 @@ local loop <const> = tidelock.loop
 tidelock.methods, tidelock.loop = nil, nil
 
 local lock_acquire <const>, watch_lock <const> = client.lock_acquire, client.watch_lock
-client.lock_acquire, client.watch_lock = nil, nil
+local unpack <const> = table.unpack or rawget(_G, "unpack")
+local clock_ms <const> = client.clock_ms
+client.lock_acquire, client.watch_lock, client.clock_ms = nil, nil, nil
 
 -- "integer" and "float" for numbers. Before Lua 5.3 a whole one counts as an integer.
 local function kind_of(value)
@@ -278,7 +280,12 @@ local ACQUIRE <const> = accepts { wait_ms = "integer", try = "boolean" }
 
 -- Recipes know nothing of prefixes: they are given full paths, and tell such.
 local function grant_of(object)
-  return { path = object.client:path(object.path), token = object.token }
+  local grant <const> = { path = object.client:path(object.path), token = object.token }
+  for i, path in ipairs(object.paths or {}) do
+    grant.paths = grant.paths or {}
+    grant.paths[i] = object.client:path(path)
+  end
+  return grant
 end
 
 local function below_prefix(c, path)
@@ -332,6 +339,9 @@ local loss_watch <const> = setmetatable({}, { __mode = "k" })
 
 local releasing <const> = setmetatable({}, { __mode = "k" })
 
+-- By lock: when its maximum hold time ends, by clock_ms().
+local deadlines <const> = setmetatable({}, { __mode = "k" })
+
 -- Releases or resigns. A grant whose release was certainly rejected is still held.
 -- A release that may still take effect is not repeated, because it would end another re-entrant hold.
 local function give_back(grant, name, flag, options)
@@ -347,13 +357,13 @@ local function give_back(grant, name, flag, options)
     grant[flag] = true
   end
   if not done then return nil, err end
-  return true
+  return true, done
 end
 
 --- Whether a lock or a leadership is still held, as far as this client knows. It does not contact
 -- a server. A loss takes time to be reported, so writes should still carry the guard.
 -- @function lock:held
--- @return true; or false, err: code "no_node" when another client deleted it, "session_expired",
+-- @return true; or false, err: code "no_node" when it was deleted or its time is up, "session_expired",
 --         or "closed" after this client released it
 local function held(self)
   if releasing[self] then return false, failure("closed", "it is being released") end
@@ -362,6 +372,9 @@ local function held(self)
   if err.code ~= "timeout" then return false, err end
   if state == "over" then
     return false, failure("session_expired", "the session has expired")
+  end
+  if deadlines[self] and clock_ms() >= deadlines[self] then
+    return false, failure("no_node", "the maximum hold time has passed")
   end
   return true
 end
@@ -381,7 +394,8 @@ end
 -- The process may have been paused past the session's deadline since the grant arrived.
 local function granted(class, grant)
   local c <const> = grant.client
-  loss_watch[grant] = watch_lock(c.raw or c, grant.path, grant.token)
+  loss_watch[grant] = watch_lock(c.raw or c, grant.token, deadlines[grant] or 0,
+                                 unpack(grant.paths or { grant.path }))
   local _, err = held(grant)
   if err and err.code == "session_expired" then return nil, err end
   return setmetatable(grant, class)
@@ -407,7 +421,9 @@ local function grant_class(release_function)
   local class <const> = { held = held, wait_lost = wait_lost }
   class.__index = class
   function class:release(options)
-    return give_back(self, release_function, "released", check_options(options, PLAIN))
+    local done <const>, err <const> = give_back(self, release_function, "released", check_options(options, PLAIN))
+    if not done then return nil, err end
+    return true
   end
   -- What cannot be released now, is when the session ends.
   function class:__close()
@@ -419,6 +435,59 @@ end
 -- --- locks ---
 
 local lock <const> = grant_class("lock.release")
+local LOCKS <const> = accepts { wait_ms = "integer", try = "boolean", delay_ms = "integer", max_hold_ms = "integer" }
+local LIMITED <const> = accepts { wait_ms = "integer", try = "boolean", delay_ms = "integer", max_hold_ms = "integer",
+                                  reentrant = "boolean", timeout_ms = "integer" }
+local HOLD_REFRESH_SHARE <const> = 20
+
+-- `remaining` counts from `sent`. If the call has waited, a second call gets a current value.
+local function set_deadline(grant, remaining, sent, scope)
+  if clock_ms() - sent > remaining / HOLD_REFRESH_SHARE then
+    sent = clock_ms()
+    local now <const>, err <const> = grant.client:call("lock.remaining", grant_of(grant),
+                                                       { scope = scope, wait_ms = remaining })
+    if not now then return nil, err end
+    remaining = now.remaining
+  end
+  deadlines[grant] = sent + remaining
+  if clock_ms() < deadlines[grant] then return true end
+  return nil, failure("no_node", "the lock was lost before the caller could use it")
+end
+
+local function acquire_limited(c, name, args, given)
+  if c:session() == "none" then return nil, failure("config", name .. " needs a session") end
+  args.try, args.delay, args.max_hold = given.try, given.delay_ms, given.max_hold_ms
+  local sent <const> = clock_ms()
+  local value <const>, err <const> = c:call(name, args, { wait_ms = given.wait_ms, scope = given.scope,
+                                                          timeout_ms = given.timeout_ms })
+  if not value then return nil, err or failure("refused", "another client holds the lock or is waiting for it") end
+  local grant <const> = { client = c, path = below_prefix(c, value.path), token = value.token, paths = value.paths }
+  for i, path in ipairs(grant.paths or {}) do grant.paths[i] = below_prefix(c, path) end
+  if value.remaining then
+    local set <const>, why <const> = set_deadline(grant, value.remaining, sent, given.scope)
+    if not set then
+      c:call("lock.release", grant_of(grant), { scope = c:scope(1) }) -- it continues in the background
+      return nil, why
+    end
+  end
+  return granted(lock, grant)
+end
+
+--- Take several locks in one transaction, without deadlock.
+-- @param paths  an array of 1 to 64 lock directories
+-- @param options.wait_ms, options.try, options.delay_ms, options.max_hold_ms  as in lock
+-- @return a lock that is lost when any of them is. Its `paths` are the holder nodes, sorted, and as a
+--         guard it stands for the first of them. Or nil, err
+function client:lock_all(paths, options)
+  check(paths, "table", "paths")
+  local given <const>, full <const> = check_options(options, LOCKS), {}
+  for i, path in ipairs(paths) do
+    local one <const>, err <const> = self:path(path)
+    if not one then return nil, err end
+    full[i] = one
+  end
+  return acquire_limited(self, "lock.acquire_all", { paths = full }, given)
+end
 
 --- Take a lock, waiting for it if need be.
 -- @param path             the lock's directory
@@ -428,10 +497,17 @@ local lock <const> = grant_class("lock.release")
 --         left out: 5000. A release, and a client that is closed, free it at once
 -- @param options.reentrant  true: if our session holds it already, it is held once more, and to
 --         be released as often
+-- @param options.max_hold_ms  the lock is lost this long after it was granted. held() turns false
+--         before another client can get it, even if no server is reachable
 -- @param options.timeout_ms until a server has heard of it
 -- @return a lock {path, token}, to be used as guard; <close> releases it, the collector does
 --         not: else it is held until the session ends. Or nil, err
 function client:lock(path, options)
+  if type(options) == "table" and options.max_hold_ms ~= nil then
+    local given <const>, full <const>, err <const> = check_options(options, LIMITED), self:path(path)
+    if not full then return nil, err end
+    return acquire_limited(self, "lock.acquire", { path = full, reentrant = given.reentrant }, given)
+  end
   local take <const> = self.raw and self.lock_acquire or lock_acquire
   local node <const>, token <const> = take(self, path, options)
   if not node then return nil, token end
@@ -589,7 +665,9 @@ end
 --- Step down: the next candidate is elected. Doing it twice is no error.
 -- @return true, or nil, err
 function leadership:resign(options)
-  return give_back(self, "election.resign", "resigned", check_options(options, PLAIN))
+  local done <const>, err <const> = give_back(self, "election.resign", "resigned", check_options(options, PLAIN))
+  if not done then return nil, err end
+  return true
 end
 
 -- What cannot be resigned now, is when the session ends.
@@ -740,6 +818,10 @@ end
 
 local queue <const>, claim <const> = {}, grant_class("queue.give_back")
 queue.__index, claim.give_back = queue, claim.release
+local ADD <const> = accepts { priority = "integer", max = "integer", guard = "table", id = "string",
+                              delay_ms = "integer", max_attempts = "integer" }
+local CLAIM <const> = accepts { wait_ms = "integer", try = "boolean", lease_ms = "integer" }
+local RETRY <const> = accepts { delay_ms = "integer", error = "string" }
 
 --- A work queue, by its directory.
 function client:queue(path)
@@ -751,32 +833,107 @@ end
 -- @param value             a string
 -- @param options.priority  0 (first) to 999; left out: 500
 -- @param options.max       refused if the queue already has so many items
+-- @param options.delay_ms  it is not delivered before
+-- @param options.max_attempts  after so many failed deliveries it becomes a dead letter
+-- @param options.id        while an item with this ID is in the queue, nothing is added
 -- @param options.guard     as in set
--- @return the item's name, or nil, err
+-- @return the item's name, and with options.id whether it was added; or nil, err
 function queue:add(value, options)
   check(value, "string", "value")
-  local given <const> = check_options(options, accepts { priority = "integer", max = "integer", guard = "table" })
+  local given <const> = check_options(options, ADD)
   local added <const>, err <const> = self.client:call("queue.add",
-    { path = self.full, value = value, priority = given.priority, max = given.max },
+    { path = self.full, value = value, priority = given.priority, max = given.max, id = given.id,
+      delay = given.delay_ms, max_attempts = given.max_attempts },
     { scope = given.scope, guard = given.guard })
   if not added then return nil, err end
+  if given.id then return added.item, added.added end
   return added.item
 end
 
 --- Wait for an item, which is delivered again unless claim:done() is called.
 -- @param options.wait_ms, options.try  as in lock
+-- @param options.lease_ms  the claim ends this long after it was granted or extended
 -- @return a claim {value, item, path, token} with the methods of a lock; release(), give_back() and
---         <close> return the item to the queue. Or nil, err
+--         <close> return the item to the queue. A tracked item has `id` and `attempts`. Or nil, err
 function queue:claim(options)
-  return acquire(self.client, claim, "queue.claim", self.path, {}, check_options(options, ACQUIRE),
+  local given <const> = check_options(options, CLAIM)
+  return acquire(self.client, claim, "queue.claim", self.path, { lease = given.lease_ms }, given,
                  "the queue is empty")
 end
 
---- Remove the claimed item for good.
--- @return true, or nil, err
-function claim:done(options)
-  return give_back(self, "queue.done", "released", check_options(options, PLAIN))
+local function claim_ended()
+  return nil, failure("no_node", "the claim has ended, so the item may be delivered again")
 end
+
+--- Remove the claimed item for good.
+-- @return true, or nil, err: code "no_node" when the claim was lost
+function claim:done(options)
+  local done <const>, result <const> = give_back(self, "queue.done", "released", check_options(options, PLAIN))
+  if not done then return nil, result end
+  if result then self.stale = not result.done end
+  if self.stale then return claim_ended() end
+  return true
+end
+
+--- Restart the claim's lease.
+-- @return true, or nil, err: code "no_node" when the claim has ended
+function claim:extend(options)
+  local result <const>, err <const> = self.client:call("queue.extend", grant_of(self), check_options(options, PLAIN))
+  if not result then return nil, err end
+  if not result.extended then return claim_ended() end
+  return true
+end
+
+--- End the claim as a failed attempt. The item goes behind the others, or becomes a dead letter.
+-- @param options.delay_ms  it is not delivered again before
+-- @param options.error     a text to keep with a dead letter
+-- @return true, and whether it is a dead letter; or nil, err: code "no_node" when the claim has ended
+function claim:retry(options)
+  local given <const>, args <const> = check_options(options, RETRY), grant_of(self)
+  args.delay, args.error = given.delay_ms, given.error
+  local result <const>, err <const> = self.client:call("queue.retry", args, { scope = given.scope })
+  if not result then return nil, err end
+  if not result.returned then return claim_ended() end
+  loss_watch[self]:close()
+  self.released, self.stale = true, true
+  return true, result.dead
+end
+
+--- All dead letters, sorted by ID.
+-- @return an array of {id, value, attempts, error}, or nil, err
+function queue:dead_letters(options)
+  local letters <const>, after = {}, nil
+  repeat
+    local page <const>, err <const> =
+      self.client:query("queue.dead", { path = self.full, after = after }, check_options(options, PLAIN))
+    if not page then return nil, err end
+    for _, letter in ipairs(page.items) do letters[#letters + 1] = letter end
+    after = page.after
+  until not page.more
+  return letters
+end
+
+local function by_id(name, outcome)
+  return function(self, id, options)
+    check(id, "string", "id")
+    local result <const>, err <const> =
+      self.client:call(name, { path = self.full, id = id }, check_options(options, GUARDED))
+    if not result then return nil, err end
+    return result[outcome]
+  end
+end
+
+--- Queue a dead letter again, with all its attempts.
+-- @function queue:requeue
+-- @param id
+-- @return whether a dead letter had this ID; or nil, err
+queue.requeue = by_id("queue.requeue", "requeued")
+
+--- Delete a queued, delayed or dead item.
+-- @function queue:remove
+-- @param id
+-- @return whether an item had this ID; or nil, err
+queue.remove = by_id("queue.remove", "removed")
 
 --- Wait for an item and remove it. If this fails, the item stays in the queue.
 -- @param options  as in claim
@@ -842,13 +999,15 @@ end
 -- @param id             unique in the registry
 -- @param data           what others see, such as an address
 -- @param options.state  "up" (the default), "draining" or "down"
+-- @param options.health_timeout_ms  the member is marked down whenever this long passes without a
+--         heartbeat()
 -- @return a membership with the methods of a lock, and update() and leave(); or nil, err
 function registry:join(id, data, options)
   check(id, "string", "id")
   check_optional(data, "string", "data")
-  local given <const> = check_options(options, accepts { state = "string" })
+  local given <const> = check_options(options, accepts { state = "string", health_timeout_ms = "integer" })
   local joined <const>, err <const> = acquire(self.client, membership, "registry.join", self.path,
-                                              { id = id, data = data, state = given.state }, given)
+    { id = id, data = data, state = given.state, health_timeout = given.health_timeout_ms }, given)
   if joined then joined.id, joined.registry = id, self end
   return joined, err
 end
@@ -860,6 +1019,15 @@ function membership:update(changes, options)
   local new <const> = check_options(changes, { state = "string", data = "string" })
   local done <const>, err <const> = self.client:call("registry.update",
     { path = self.registry.full, id = self.id, state = new.state, data = new.data },
+    { scope = check_options(options, PLAIN).scope, guard = self })
+  if not done then return nil, err end
+  return true
+end
+
+--- Report that this member is healthy.
+-- @return true, or nil, err: code "guard_failed" when the membership is lost
+function membership:heartbeat(options)
+  local done <const>, err <const> = self.client:call("registry.heartbeat", grant_of(self),
     { scope = check_options(options, PLAIN).scope, guard = self })
   if not done then return nil, err end
   return true

@@ -99,6 +99,7 @@ class Client extends EventEmitter {
   // Locks and elections
 
   lock (path, options) { return locks.lock(this, path, options) }
+  lockAll (paths, options) { return locks.lockAll(this, paths, options) }
   readLock (path, options) { return locks.readLock(this, path, options) }
   writeLock (path, options) { return locks.writeLock(this, path, options) }
   semaphore (path, options) { return locks.semaphore(this, path, options) }

@@ -5,8 +5,11 @@ const { inspect } = require('node:util')
 const { createError } = require('./errors')
 const { deletedError } = require('./holdings')
 const { RELEASE_OF, call, endGrant } = require('./operations')
-const { asyncDispose, getCore, interrupt, replaced, surrender } = require('./symbols')
-const { waitFor } = require('./time')
+const { asyncDispose, getCore, interrupt, limitHold, replaced, surrender } = require('./symbols')
+const { after, now, waitFor } = require('./time')
+
+// `lock.remaining` is called if an acquisition took more than one in so many of the maximum hold time.
+const HOLD_REFRESH_SHARE = 20
 
 const lostError = (path, cause) => createError('lock_lost', `the grant ${path} was lost (${cause.message})`, undefined, { cause })
 
@@ -15,29 +18,67 @@ class Grant {
   #core
   #holding
   #releaseFunction
+  #deadline = Infinity // of the maximum hold time
   #ending = null
   #hasFailed = false
   #lateLoss = null // a loss that only the response to the release has shown
 
   /**
    * @param {import('./client').Client} client
-   * @param {{ path: string, token: number }} grant the result of a recipe function
+   * @param {{ path: string, token: number, paths?: string[] }} grant the result of a recipe function
    * @param {string} releaseFunction
    */
-  constructor (client, { path, token }, releaseFunction) {
+  constructor (client, { path, token, paths }, releaseFunction) {
     this.path = path
     this.token = token
     this.#client = client
     this.#core = client[getCore]()
     this.#releaseFunction = releaseFunction
     this.#holding = this.#core.holdings.add(path, token)
+    if (paths && releaseFunction === 'lock.release') this.#holdAll(paths)
+  }
+
+  /** The end of any of several locks ends the grant. */
+  #holdAll (paths) {
+    const { holdings } = this.#core
+    this.paths = paths
+    for (const path of paths.slice(1)) {
+      const other = holdings.add(path, this.token)
+      other.signal.addEventListener('abort', () => holdings.end(this.#holding, other.loss))
+      this.signal.addEventListener('abort', () => holdings.end(other, null))
+    }
+  }
+
+  /** Starts the local deadline. `remaining` counts from `sent`, so after a wait it is read again. */
+  async [limitHold] (remaining, sent, signal) {
+    if (now() - sent > remaining / HOLD_REFRESH_SHARE) {
+      sent = now()
+      remaining = (await call(this.#core, 'lock.remaining', this.toJSON(), { timeout: remaining, signal })).remaining
+    }
+    this.#deadline = sent + remaining
+    if (this.#holding.isOver) return
+    this.signal.addEventListener('abort', after(this.#deadline - now(), () => this.#expire()))
+  }
+
+  #expire () {
+    this.#core.holdings.end(this.#holding, createError('no_node', `the maximum hold time of ${this.path} has passed`))
+  }
+
+  /** The timer may be late, for example after the event loop was blocked. */
+  #checkDeadline () {
+    if (this.#deadline !== Infinity && !this.#holding.isOver && now() >= this.#deadline) this.#expire()
   }
 
   get client () { return this.#client }
-  get held () { return !this.#holding.isOver && this.#holding.session.isAlive }
   get signal () { return this.#holding.signal }
 
+  get held () {
+    this.#checkDeadline()
+    return !this.#holding.isOver && this.#holding.session.isAlive
+  }
+
   get loss () {
+    this.#checkDeadline()
     this.#holding.session?.checkDeadline()
     return this.#holding.loss ?? this.#lateLoss
   }
@@ -64,7 +105,7 @@ class Grant {
     this.#checkLoss()
   }
 
-  toJSON () { return { path: this.path, token: this.token } }
+  toJSON () { return { path: this.path, token: this.token, ...(this.paths && { paths: this.paths }) } }
 
   [inspect.custom] (_depth, options) {
     return `${this.constructor.name} ${inspect({ ...this.toJSON(), held: this.held }, options)}`
@@ -85,7 +126,9 @@ class Grant {
   [surrender] (name) {
     if (this.#ending) return this.#ending.then(() => false)
     this.#holding.session?.checkDeadline()
-    const needsCall = !this.#holding.isOver || this.#hasFailed
+    this.#checkDeadline()
+    // After the loss of one of several locks, the others are still held.
+    const needsCall = !this.#holding.isOver || this.#hasFailed || Boolean(this.paths && this.#holding.session)
     // The signal's listeners run before another client can acquire the grant, and may call release again.
     let send = _outcome => {}
     this.#ending = new Promise(resolve => { send = resolve })
@@ -119,9 +162,20 @@ class Grant {
  * @param {new (client: any, value: any, release: string) => Grant} GrantClass
  */
 async function acquire (client, name, args, options, GrantClass = Grant) {
-  const convert = value => value ? new GrantClass(client, value, RELEASE_OF.get(name)) : null
+  const sent = now()
+  let remaining
+  const convert = value => {
+    remaining = value?.remaining
+    return value ? new GrantClass(client, value, RELEASE_OF.get(name)) : null
+  }
   const grant = await call(client[getCore](), name, args, options, { convert })
-  if (grant && !grant.held) throw grant.loss ?? grant.signal.reason
+  try {
+    if (remaining !== undefined) await grant[limitHold](remaining, sent, options?.signal)
+    if (grant && !grant.held) throw grant.loss ?? grant.signal.reason
+  } catch (error) {
+    grant.release().catch(() => {})
+    throw error
+  }
   return grant
 }
 

@@ -16,6 +16,7 @@ const RELEASE_OF = new Map(Object.entries({
   'election.campaign': 'election.resign',
   'id.lease': 'id.release',
   'lock.acquire': 'lock.release',
+  'lock.acquire_all': 'lock.release',
   'queue.claim': 'queue.give_back',
   'registry.join': 'registry.leave',
   'rwlock.downgrade': 'rwlock.release',
@@ -25,7 +26,8 @@ const RELEASE_OF = new Map(Object.entries({
   'semaphore.acquire': 'semaphore.release'
 }))
 const ONLY_DELETES = /\.(release|resign)$|^queue\.done$/ // these succeed even on a full disk
-const NEVER_WAITS = /^(counter\.(add|get|set)|config\.(put|get)|queue\.(add|give_back)|registry\.leave|id\.next)$/
+const NEVER_WAITS = new RegExp('^(counter\\.(add|get|set)|config\\.(put|get)|id\\.next|lock\\.remaining|' +
+  'queue\\.(add|give_back|extend|retry|requeue|remove)|registry\\.(leave|heartbeat))$')
 
 function checkArguments (args) {
   if (!Array.isArray(args)) throw createError('bad_params', 'the arguments must be an array')
@@ -61,9 +63,11 @@ function read (core, method, args, allOptions) {
   return core.run(new Request(encodeBody(method, params)), { timeout, signal })
 }
 
+const guardsOf = grant => (Array.isArray(grant?.paths) ? grant.paths : [grant?.path]).map(path => [path, grant?.token])
+
 function createWrite (method, args, { guard = null, ...options }) {
   checkArguments(args)
-  if (guard) options.guard = [guard].flat().map(grant => [grant?.path, grant?.token])
+  if (guard) options.guard = [guard].flat().flatMap(guardsOf)
   return new Write(method, encodeWrite(method, args, options))
 }
 
@@ -102,12 +106,14 @@ function undoOf (core, name, args, release) {
   }
   // Joining twice changes a membership that the application already holds.
   const isNew = grant => name !== 'registry.join' || grant.token === grant.version
-  return release && (({ value: grant }) => grant && isNew(grant) && cleanUp(endGrant(core, release, grant)))
+  // A claim that the application never saw costs no attempt.
+  const argsOf = grant => release === 'queue.give_back' ? { path: grant.path, token: grant.token, unused: true } : grant
+  return release && (({ value: grant }) => grant && isNew(grant) && cleanUp(endGrant(core, release, argsOf(grant))))
 }
 
 function waitKeyOf (name, args, body) {
   if (args?.try || args?.reentrant || name === 'registry.join') return undefined
-  if (RELEASE_OF.has(name)) return `${name} ${args?.path}`
+  if (RELEASE_OF.has(name)) return `${name} ${args?.path ?? JSON.stringify(args?.paths)}`
   return body.length <= WAIT_KEY_BYTES_MAX ? body.toString('latin1') : undefined
 }
 

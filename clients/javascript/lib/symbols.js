@@ -9,7 +9,8 @@ const asyncDispose = Symbol.asyncDispose ?? /** @type {any} */ (Symbol.for('Symb
 /** Keys of methods that only this package uses. */
 const getCore = Symbol('getCore')
 const interrupt = Symbol('interrupt')
+const limitHold = Symbol('limitHold')
 const replaced = Symbol('replaced')
 const surrender = Symbol('surrender')
 
-module.exports = { asyncDispose, dispose, getCore, interrupt, replaced, surrender }
+module.exports = { asyncDispose, dispose, getCore, interrupt, limitHold, replaced, surrender }

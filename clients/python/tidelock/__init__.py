@@ -23,7 +23,7 @@ from .errors import (BadArgument, BadVersion, Cancelled, Closed, ConfigError, Er
                      SessionExpired, Timeout, TooLarge, Unavailable)
 from .grants import Claim, Grant, LoopTerm, Membership, ReadLock, Term, WriteLock
 from .recipes import Config, Counter, Queue, Registry
-from .values import Data, Event, Leader, Member, Node, State, Version
+from .values import Data, DeadLetter, Event, Leader, Member, Node, State, Version
 from .watches import Follower, Watch
 
 __all__ = [
@@ -31,9 +31,9 @@ __all__ = [
     "AsyncGrant", "AsyncLoopTerm", "AsyncMembership", "AsyncQueue", "AsyncReadLock",
     "AsyncRegistry", "AsyncTerm", "AsyncWatch", "AsyncWriteLock", "BadArgument", "BadVersion",
     "CancelScope", "Cancelled", "Claim", "Client", "Closed", "Config", "ConfigError", "Counter",
-    "Data", "Error", "Event", "Follower", "Forked", "Grant", "Guard", "GuardFailed", "Leader",
-    "LockLost", "LoopTerm", "Member", "Membership", "NoNode", "Node", "NodeExists", "NotEmpty",
-    "NotPermitted", "Pending", "Queue", "ReadLock", "Refused", "Registry", "SessionExpired",
-    "State", "Term", "Timeout", "TooLarge", "Unavailable", "Version", "Watch", "WriteLock", "pack",
-    "unpack",
+    "Data", "DeadLetter", "Error", "Event", "Follower", "Forked", "Grant", "Guard", "GuardFailed",
+    "Leader", "LockLost", "LoopTerm", "Member", "Membership", "NoNode", "Node", "NodeExists",
+    "NotEmpty", "NotPermitted", "Pending", "Queue", "ReadLock", "Refused", "Registry",
+    "SessionExpired", "State", "Term", "Timeout", "TooLarge", "Unavailable", "Version", "Watch",
+    "WriteLock", "pack", "unpack",
 ]

@@ -1,13 +1,14 @@
 """The parts of the public classes that are the same with and without asyncio."""
 from __future__ import annotations
 
-from typing import Any, Dict, Optional, Union
+import contextlib
+from typing import Any, Callable, Dict, Iterator, List, Optional, Tuple, Union
 
 from . import _operations as ops
 from ._access import Access, File, Servers, process_name
 from ._core.engine import Engine
 from ._core.grants import Hold
-from ._core.request import Write
+from ._core.request import Control, Write
 from ._core.watches import Item, Subscription, event_size
 from ._loop_driver import LoopDriver
 from ._thread_driver import ThreadDriver
@@ -61,6 +62,11 @@ class BaseGrant:
         return self._hold.path
 
     @property
+    def paths(self) -> List[str]:
+        """The nodes of all locks of a grant from `lock_all`. For other grants, only `path`."""
+        return list(self._hold.paths)
+
+    @property
     def token(self) -> int:
         """The fencing token, which is higher than the token of every earlier holder."""
         return self._hold.token
@@ -83,7 +89,7 @@ class BaseGrant:
             return make_error("forked", "the grant belongs to the parent process")
         if hold.ended:
             return hold.error
-        return None if hold.session.is_alive() else ops.loss(hold)
+        return None if ops.is_held(hold) else ops.loss(hold)
 
     def check(self) -> None:
         """Raises `LockLost` unless the grant is held."""
@@ -96,9 +102,20 @@ class BaseGrant:
         return write
 
     def _release_soon(self, function: str = "") -> None:
-        if not self._driver.forked and not self._hold.ended:
-            self._driver.post(self._driver.engine.release, self._hold,
+        if not self._driver.forked:
+            self._driver.post(self._driver.engine.grants.release, self._hold,
                               self._hold.release_call(function))
+
+    @contextlib.contextmanager
+    def _limiting(self) -> Iterator[None]:
+        """The block sets the deadline of a maximum hold time. A failure releases the grant."""
+        try:
+            yield
+            self._driver.post(self._driver.engine.grants.limit, self._hold)
+            self.check()
+        except BaseException:
+            self._release_soon()
+            raise
 
     def _require_done(self) -> None:
         """Raises an error if a claim has ended in a way that leaves its item in the queue."""
@@ -141,3 +158,32 @@ class BaseWatch:
         """Stops the watch. Readers get the events that have already arrived, then `Closed`."""
         if not self._driver.forked:
             self._driver.post(self._driver.engine.watches.end, self._subscription)
+
+
+class BaseClaim(BaseGrant):
+    @property
+    def data(self) -> bytes:
+        """The item's value."""
+        return ops.as_bytes(self.result["value"])
+
+    @property
+    def id(self) -> Optional[str]:
+        """The ID of a tracked item, or None."""
+        return ops.as_text(self.result["id"]) if "id" in self.result else None
+
+    @property
+    def attempts(self) -> int:
+        """The deliveries of a tracked item, including this one. It is 0 for other items."""
+        return int(self.result.get("attempts", 0))
+
+    def _retried(self) -> Tuple[Control, Callable[[], None]]:
+        """A command that ends the claim locally, after `queue.retry` has deleted its node."""
+        request = Control("retried")
+        request.uncancellable = True
+
+        def command() -> None:
+            self._hold.ended_with = "queue.give_back"
+            self._driver.engine.grants.end(self._hold, None)
+            request.finish(None)
+
+        return request, command

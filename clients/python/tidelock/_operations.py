@@ -14,7 +14,7 @@ from ._core.grants import Hold
 from ._core.request import Batch, Control, Request, Write
 from ._core.timers import clock
 from .errors import Error, copy_error, make_error
-from .values import Data, Leader, Member, Node, Version
+from .values import Data, DeadLetter, Leader, Member, Node, Version
 
 T = TypeVar("T")
 Operation = Generator[Request, Any, T]
@@ -25,9 +25,12 @@ FOREVER_S = 1e9  # longer time limits do not fit into every timer
 SERVER_WAIT_S_MAX = 86400  # a longer wait is ended by the local timer
 # The servers enforce these limits too, but report them in milliseconds.
 SESSION_S_MIN, SESSION_S_MAX, DELAY_S_MAX = 1, 600, 60
+# `lock.remaining` is called if an acquisition took more than this share of the maximum hold time.
+HOLD_REFRESH_SHARE = 0.05
 
 RELEASES = {
     "lock.acquire": "lock.release",
+    "lock.acquire_all": "lock.release",
     "rwlock.read": "rwlock.release",
     "rwlock.write": "rwlock.release",
     "rwlock.upgrade": "rwlock.release",
@@ -83,7 +86,7 @@ def client_options(session: Optional[float], reopen_session: bool, timeout: floa
 
 def _guards(guard: Any) -> List[List[Any]]:
     if hasattr(guard, "token"):
-        return [[guard.path, guard.token]]
+        return [[path, guard.token] for path in getattr(guard, "paths", None) or [guard.path]]
     if not isinstance(guard, (list, tuple)):
         raise make_error("bad_params", "a guard must be a grant or a (path, token) pair, not "
                                        + type(guard).__name__)
@@ -276,11 +279,33 @@ def _hold(request: Write) -> Operation[Optional[Hold]]:
     return hold
 
 
-def lock_args(path: str, reentrant: bool, delay: Optional[float] = None) -> Dict[str, Any]:
+def _milliseconds(name: str, value: Optional[float]) -> Optional[int]:
+    return None if value is None else round(min(seconds(name, value), FOREVER_S) * 1000)
+
+
+def lock_args(path: Optional[str], reentrant: bool, delay: Optional[float] = None,
+              max_hold: Optional[float] = None) -> Dict[str, Any]:
     if delay is not None and seconds("delay", delay) > DELAY_S_MAX:
         raise make_error("bad_params", f"delay must be 0 to {DELAY_S_MAX} seconds, not {delay!r}")
-    delay_ms = None if delay is None else round(seconds("delay", delay) * 1000)
-    return _given(path=path, reentrant=reentrant or None, delay=delay_ms)
+    return _given(path=path, reentrant=reentrant or None, delay=_milliseconds("delay", delay),
+                  max_hold=_milliseconds("max_hold", max_hold))
+
+
+def lock_all_args(paths: Iterable[str], delay: Optional[float],
+                  max_hold: Optional[float]) -> Dict[str, Any]:
+    if isinstance(paths, (str, bytes)):
+        raise make_error("bad_params", "paths must be a list of paths, not one path")
+    return {"paths": list(paths), **lock_args(None, False, delay, max_hold)}
+
+
+def set_deadline(hold: Hold, sent: float) -> Operation[None]:
+    """`remaining` counts from when the call was `sent`, so after a wait it is read again."""
+    remaining, now = hold.value["remaining"] / 1000, clock()
+    if now - sent > remaining * HOLD_REFRESH_SHARE:
+        args = {"path": hold.path, "token": hold.token}
+        current = yield from _update("lock.remaining", args, None, remaining)
+        sent, remaining = now, current["remaining"] / 1000
+    hold.deadline = sent + remaining
 
 
 def semaphore_args(path: str, limit: Optional[int], weight: int) -> Dict[str, Any]:
@@ -288,11 +313,13 @@ def semaphore_args(path: str, limit: Optional[int], weight: int) -> Dict[str, An
 
 
 def is_held(hold: Hold) -> bool:
-    return not hold.ended and hold.session.is_alive()
+    return not hold.ended and hold.session.is_alive() and not hold.is_overdue()
 
 
 def loss(hold: Hold) -> Error:
     """The reason why a hold that this client did not end is no longer held."""
+    if not hold.error and hold.is_overdue():
+        return hold.expired()
     return copy_error(hold.error) if hold.error else make_error(
         "session_expired", "the session has ended: it was not renewed in time")
 
@@ -368,12 +395,55 @@ def config_rollback(path: str, version: int, guard: Guard,
     return stored
 
 
-def queue_add(path: str, data: Data, priority: Optional[int], max_size: Optional[int],
-              guard: Guard, timeout: Optional[float]) -> Operation[str]:
+def item_args(path: str, data: Data, priority: Optional[int], max_size: Optional[int],
+              delay: Optional[float], max_attempts: Optional[int]) -> Dict[str, Any]:
     _check_data(data)
-    args = _given(path=path, value=data, priority=priority, max=max_size)
+    return _given(path=path, value=data, priority=priority, max=max_size,
+                  delay=_milliseconds("delay", delay), max_attempts=max_attempts)
+
+
+def queue_add(args: Dict[str, Any], guard: Guard, timeout: Optional[float]) -> Operation[str]:
     item: str = (yield from _update("queue.add", args, guard, timeout))["item"]
     return item
+
+
+def queue_by_id(function: str, outcome: str, args: Dict[str, Any], item_id: str, guard: Guard,
+                timeout: Optional[float]) -> Operation[bool]:
+    if not isinstance(item_id, str):
+        raise make_error("bad_params", f"the ID must be a str, not {type(item_id).__name__}")
+    return bool((yield from _update(function, {**args, "id": item_id}, guard, timeout))[outcome])
+
+
+def claim_args(path: str, lease: Optional[float]) -> Dict[str, Any]:
+    return _given(path=path, lease=_milliseconds("lease", lease))
+
+
+def claim_extend(hold: Hold, timeout: Optional[float]) -> Operation[None]:
+    args = {"path": hold.path, "token": hold.token}
+    if not (yield from _update("queue.extend", args, None, timeout))["extended"]:
+        raise lock_lost(hold, hold.deleted())
+
+
+def claim_retry(hold: Hold, delay: float, error: Optional[str],
+                timeout: Optional[float]) -> Operation[bool]:
+    args = _given(path=hold.path, token=hold.token, delay=_milliseconds("delay", delay),
+                  error=error)
+    result = yield from _update("queue.retry", args, None, timeout)
+    if not result["returned"]:
+        raise lock_lost(hold, hold.deleted())
+    return bool(result["dead"])
+
+
+def dead_letters(path: str, until: Optional[float]) -> Operation[List[DeadLetter]]:
+    found: List[DeadLetter] = []
+    after = None
+    while True:
+        page = yield from query("queue.dead", _given(path=path, after=after), until)
+        found += [DeadLetter(as_text(item["id"]), as_bytes(item["value"]), item["attempts"],
+                             as_text(item.get("error", ""))) for item in page["items"]]
+        if not page["more"]:
+            return found
+        after = page["after"]
 
 
 def queue_size(path: str, timeout: Optional[float]) -> Operation[int]:
@@ -399,8 +469,9 @@ def counter_wait(path: str, at_least: int, wait: Optional[float]) -> Operation[i
 
 
 def join(path: str, member: str, data: str, state: str, take_over: bool,
-         timeout: Optional[float]) -> Operation[Hold]:
-    args = {"path": path, "id": member, "data": data, "state": state, "take_over": take_over}
+         health_timeout: Optional[float], timeout: Optional[float]) -> Operation[Hold]:
+    args = {"path": path, "id": member, "data": data, "state": state, "take_over": take_over,
+            **_given(health_timeout=_milliseconds("health_timeout", health_timeout))}
     request = write_request("call", ("registry.join", args), {}, None, timeout)
     request.may_wait = False
     hold = yield from _hold(request)
@@ -412,6 +483,11 @@ def member_update(hold: Hold, path: str, member: str, data: Optional[str], state
                   timeout: Optional[float]) -> Operation[None]:
     args = _given(path=path, id=member, data=data, state=state)
     yield from _update("registry.update", args, (hold.path, hold.token), timeout)
+
+
+def heartbeat(hold: Hold, timeout: Optional[float]) -> Operation[None]:
+    args = {"path": hold.path, "token": hold.token}
+    yield from _update("registry.heartbeat", args, (hold.path, hold.token), timeout)
 
 
 def members(path: str, state: Optional[str], until: Optional[float]) -> Operation[List[Member]]:

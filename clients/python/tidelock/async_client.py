@@ -9,7 +9,9 @@ from . import _operations as ops
 from ._access import File, Servers
 from ._base import BaseClient
 from ._core.engine import Engine
+from ._core.grants import Hold
 from ._core.request import Control
+from ._core.timers import clock
 from ._followers import LeaderSource
 from ._loop_driver import LoopDriver
 from ._operations import Guard, Operation
@@ -135,22 +137,54 @@ class AsyncClient(BaseClient):
     # --- locks ---
 
     def lock(self, path: str, wait: Optional[float] = None, *, reentrant: bool = False,
-             delay: Optional[float] = None) -> Acquisition[AsyncGrant]:
+             delay: Optional[float] = None,
+             max_hold: Optional[float] = None) -> Acquisition[AsyncGrant]:
         """Waits for an exclusive lock.
 
         Without `reentrant`, a second acquisition by this client waits for the first one's release.
         With it, all tasks of this client count as the same holder. `delay` is how long the lock
-        stays unavailable after a loss (default 5).
+        stays unavailable after a loss (default 5). After `max_hold` seconds the lock is lost, and
+        the grant reports that before another client can acquire it.
         """
-        args = ops.lock_args(path, reentrant, delay)
-        return acquisition(self, AsyncGrant, ops.acquire("lock.acquire", args, wait))
+        args = ops.lock_args(path, reentrant, delay, max_hold)
+        return Acquisition(self._wait_for_lock("lock.acquire", args, wait))
 
     async def try_lock(self, path: str, *, reentrant: bool = False, delay: Optional[float] = None,
+                       max_hold: Optional[float] = None,
                        timeout: Optional[float] = None) -> Optional[AsyncGrant]:
         """Like `lock`, but returns None if the lock is not free."""
-        args = ops.lock_args(path, reentrant, delay)
+        args, sent = ops.lock_args(path, reentrant, delay, max_hold), clock()
         hold = await self._run(ops.try_acquire("lock.acquire", args, timeout))
-        return AsyncGrant(self, hold) if hold else None
+        return await self._lock(hold, sent) if hold else None
+
+    def lock_all(self, paths: Iterable[str], wait: Optional[float] = None, *,
+                 delay: Optional[float] = None,
+                 max_hold: Optional[float] = None) -> Acquisition[AsyncGrant]:
+        """Waits for up to 64 locks, and acquires them in one transaction, without deadlock.
+
+        The grant is lost when any of them is. As a guard, it covers them all.
+        """
+        args = ops.lock_all_args(paths, delay, max_hold)
+        return Acquisition(self._wait_for_lock("lock.acquire_all", args, wait))
+
+    async def try_lock_all(self, paths: Iterable[str], *, delay: Optional[float] = None,
+                           max_hold: Optional[float] = None,
+                           timeout: Optional[float] = None) -> Optional[AsyncGrant]:
+        """Like `lock_all`, but returns None unless all locks are free."""
+        args, sent = ops.lock_all_args(paths, delay, max_hold), clock()
+        hold = await self._run(ops.try_acquire("lock.acquire_all", args, timeout))
+        return await self._lock(hold, sent) if hold else None
+
+    async def _wait_for_lock(self, function: str, args: Any, wait: Optional[float]) -> AsyncGrant:
+        sent = clock()
+        return await self._lock(await self._run(ops.acquire(function, args, wait)), sent)
+
+    async def _lock(self, hold: Hold, sent: float) -> AsyncGrant:
+        grant = AsyncGrant(self, hold)
+        if "remaining" in hold.value:
+            with grant._limiting():
+                await self._run(ops.set_deadline(hold, sent))
+        return grant
 
     def read_lock(self, path: str, wait: Optional[float] = None, *,
                   reentrant: bool = False) -> Acquisition[AsyncReadLock]:

@@ -6,7 +6,7 @@ import contextlib
 from typing import TYPE_CHECKING, Any, Callable, Coroutine, Generator, List, Optional, TypeVar
 
 from . import _operations as ops
-from ._base import BaseGrant
+from ._base import BaseClaim, BaseGrant
 from ._core.grants import Hold
 from ._loop_driver import LoopDriver
 from .errors import Error
@@ -66,7 +66,7 @@ class AsyncGrant(BaseGrant):
         if self._driver.forked:
             return None
         write = self._release_call(timeout, function)
-        await self._driver.start(write, self._driver.engine.release, self._hold, write)
+        await self._driver.start(write, self._driver.engine.grants.release, self._hold, write)
         return ops.loss_before_release(self._hold, write)
 
     async def _leave(self, error: Optional[BaseException],
@@ -184,16 +184,11 @@ class AsyncLoopTerm(AsyncTerm):
         return self._ends_term(await self._leave(error) or error)
 
 
-class AsyncClaim(AsyncGrant):
+class AsyncClaim(AsyncGrant, BaseClaim):
     """A queue item that is delivered again unless `done` is called. Releasing it gives it back.
 
     An ``async with`` block calls `done` if it ends normally, and `give_back` otherwise.
     """
-
-    @property
-    def data(self) -> bytes:
-        """The item's value."""
-        return ops.as_bytes(self.result["value"])
 
     async def done(self, *, timeout: Optional[float] = None) -> None:
         """Removes the item permanently. Raises `LockLost` if another worker may get it."""
@@ -203,8 +198,23 @@ class AsyncClaim(AsyncGrant):
         self._require_done()
 
     async def give_back(self, *, timeout: Optional[float] = None) -> None:
-        """Returns the item to the front of the queue."""
+        """Returns the item to the queue. For a tracked item, this is a failed attempt."""
         await self._end(timeout)
+
+    async def extend(self, *, timeout: Optional[float] = None) -> None:
+        """Restarts the lease. Raises `LockLost` if the claim has ended."""
+        await self._driver.run(ops.claim_extend(self._hold, timeout))
+
+    async def retry(self, delay: float = 0, error: Optional[str] = None, *,
+                    timeout: Optional[float] = None) -> bool:
+        """Ends the claim as a failed attempt. The item is queued again after `delay` seconds.
+
+        Returns True if it has become a dead letter instead, which keeps `error`. Raises `LockLost`
+        if the claim has ended.
+        """
+        dead = await self._driver.run(ops.claim_retry(self._hold, delay, error, timeout))
+        await self._driver.start(*self._retried())
+        return dead
 
     async def __aexit__(self, kind: object, error: Optional[BaseException], trace: object) -> None:
         lost = await self._leave(error, "queue.done")
@@ -226,3 +236,7 @@ class AsyncMembership(AsyncGrant):
         """Changes the member's data, or its state: ``up``, ``draining`` or ``down``."""
         await self._driver.run(
             ops.member_update(self._hold, self._registry, self.id, data, state, timeout))
+
+    async def heartbeat(self, *, timeout: Optional[float] = None) -> None:
+        """Reports that the member is healthy. Raises `GuardFailed` if the membership has ended."""
+        await self._driver.run(ops.heartbeat(self._hold, timeout))

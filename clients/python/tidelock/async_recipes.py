@@ -8,7 +8,7 @@ from ._followers import ConfigSource, MemberSource
 from ._operations import Guard
 from .async_grants import Acquisition, AsyncClaim, AsyncMembership, acquisition
 from .async_watches import AsyncFollower
-from .values import Member, Version
+from .values import DeadLetter, Member, Version
 
 if TYPE_CHECKING:
     from .async_client import AsyncClient
@@ -51,23 +51,57 @@ class AsyncQueue(_Recipe):
     """A priority queue."""
 
     async def add(self, data: Union[str, bytes], *, priority: Optional[int] = None,
-                  max_size: Optional[int] = None, guard: Guard = None,
+                  max_size: Optional[int] = None, delay: Optional[float] = None,
+                  max_attempts: Optional[int] = None, guard: Guard = None,
                   timeout: Optional[float] = None) -> str:
         """Adds an item and returns its name. Lower priorities (0 to 999, default 500) come first.
 
-        If the queue already has `max_size` items, it raises `Refused` with the code ``full``.
+        It is first delivered after `delay` seconds, and becomes a dead letter when `max_attempts`
+        deliveries have failed. If the queue already has `max_size` items, it raises `Refused` with
+        the code ``full``.
         """
+        args = ops.item_args(self.path, data, priority, max_size, delay, max_attempts)
+        return await self.client._run(ops.queue_add(args, guard, timeout))
+
+    async def add_once(self, id: str, data: Union[str, bytes], *,
+                       priority: Optional[int] = None, max_size: Optional[int] = None,
+                       delay: Optional[float] = None, max_attempts: Optional[int] = None,
+                       guard: Guard = None, timeout: Optional[float] = None) -> bool:
+        """Like `add`, but adds nothing and returns False if this ID is already in the queue."""
+        args = ops.item_args(self.path, data, priority, max_size, delay, max_attempts)
         return await self.client._run(
-            ops.queue_add(self.path, data, priority, max_size, guard, timeout))
+            ops.queue_by_id("queue.add", "added", args, id, guard, timeout))
 
-    def claim(self, wait: Optional[float] = None) -> Acquisition[AsyncClaim]:
-        """Waits for the next item, which is delivered again unless the claim is marked done."""
+    async def dead_letters(self, *, timeout: Optional[float] = None) -> List[DeadLetter]:
+        """Returns the items that have used up their attempts, sorted by ID."""
+        return await self.client._run(ops.dead_letters(self.path, ops.deadline(timeout)))
+
+    async def requeue(self, id: str, *, guard: Guard = None,
+                      timeout: Optional[float] = None) -> bool:
+        """Queues a dead letter again. Returns False if there is none with this ID."""
+        return await self.client._run(
+            ops.queue_by_id("queue.requeue", "requeued", {"path": self.path}, id, guard, timeout))
+
+    async def remove(self, id: str, *, guard: Guard = None,
+                     timeout: Optional[float] = None) -> bool:
+        """Deletes a queued, delayed or dead item. Returns False if there is none with this ID."""
+        return await self.client._run(
+            ops.queue_by_id("queue.remove", "removed", {"path": self.path}, id, guard, timeout))
+
+    def claim(self, wait: Optional[float] = None, *,
+              lease: Optional[float] = None) -> Acquisition[AsyncClaim]:
+        """Waits for the next item, which is delivered again unless the claim is marked done.
+
+        With a `lease`, the claim is lost after that many seconds unless it is extended.
+        """
         return acquisition(self.client, AsyncClaim,
-                           ops.acquire("queue.claim", {"path": self.path}, wait))
+                           ops.acquire("queue.claim", ops.claim_args(self.path, lease), wait))
 
-    async def try_claim(self, *, timeout: Optional[float] = None) -> Optional[AsyncClaim]:
+    async def try_claim(self, *, lease: Optional[float] = None,
+                        timeout: Optional[float] = None) -> Optional[AsyncClaim]:
         """Like `claim`, but returns None if the queue is empty."""
-        hold = await self.client._run(ops.try_acquire("queue.claim", {"path": self.path}, timeout))
+        args = ops.claim_args(self.path, lease)
+        hold = await self.client._run(ops.try_acquire("queue.claim", args, timeout))
         return AsyncClaim(self.client, hold) if hold else None
 
     async def take(self, wait: Optional[float] = None) -> bytes:
@@ -113,15 +147,17 @@ class AsyncRegistry(_Recipe):
     """A group of service instances, each of which is registered for as long as its session."""
 
     def join(self, id: str, data: str = "", *, state: str = "up", take_over: bool = False,
+             health_timeout: Optional[float] = None,
              timeout: Optional[float] = None) -> Acquisition[AsyncMembership]:
         """Registers a member.
 
         If another session has the ID, it raises `Refused` with the code ``taken``, unless
-        `take_over` is true.
+        `take_over` is true. With a `health_timeout`, the member is marked down whenever that many
+        seconds pass without a heartbeat.
         """
         return acquisition(self.client,
                            lambda client, hold: AsyncMembership(client, hold, self.path, id),
-                           ops.join(self.path, id, data, state, take_over, timeout))
+                           ops.join(self.path, id, data, state, take_over, health_timeout, timeout))
 
     async def members(self, state: Optional[str] = None, *,
                       timeout: Optional[float] = None) -> List[Member]:

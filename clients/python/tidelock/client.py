@@ -10,7 +10,9 @@ from . import _operations as ops
 from ._access import File, Servers
 from ._base import BaseClient
 from ._core.engine import Engine
+from ._core.grants import Hold
 from ._core.request import Control, Request
+from ._core.timers import clock
 from ._followers import LeaderSource
 from ._operations import Guard, Operation
 from ._thread_driver import ThreadDriver, latch
@@ -147,22 +149,48 @@ class Client(BaseClient):
     # --- locks ---
 
     def lock(self, path: str, wait: Optional[float] = None, *, reentrant: bool = False,
-             delay: Optional[float] = None) -> Grant:
+             delay: Optional[float] = None, max_hold: Optional[float] = None) -> Grant:
         """Waits for an exclusive lock.
 
         Without `reentrant`, a second acquisition by this client waits for the first one's release.
         With it, all threads of this client count as the same holder. `delay` is how long the lock
-        stays unavailable after a loss (default 5).
+        stays unavailable after a loss (default 5). After `max_hold` seconds the lock is lost, and
+        the grant reports that before another client can acquire it.
         """
-        args = ops.lock_args(path, reentrant, delay)
-        return Grant(self, self._run(ops.acquire("lock.acquire", args, wait)))
+        args, sent = ops.lock_args(path, reentrant, delay, max_hold), clock()
+        return self._lock(self._run(ops.acquire("lock.acquire", args, wait)), sent)
 
     def try_lock(self, path: str, *, reentrant: bool = False, delay: Optional[float] = None,
+                 max_hold: Optional[float] = None,
                  timeout: Optional[float] = None) -> Optional[Grant]:
         """Like `lock`, but returns None if the lock is not free."""
-        args = ops.lock_args(path, reentrant, delay)
+        args, sent = ops.lock_args(path, reentrant, delay, max_hold), clock()
         hold = self._run(ops.try_acquire("lock.acquire", args, timeout))
-        return Grant(self, hold) if hold else None
+        return self._lock(hold, sent) if hold else None
+
+    def lock_all(self, paths: Iterable[str], wait: Optional[float] = None, *,
+                 delay: Optional[float] = None, max_hold: Optional[float] = None) -> Grant:
+        """Waits for up to 64 locks, and acquires them in one transaction, without deadlock.
+
+        The grant is lost when any of them is. As a guard, it covers them all.
+        """
+        args, sent = ops.lock_all_args(paths, delay, max_hold), clock()
+        return self._lock(self._run(ops.acquire("lock.acquire_all", args, wait)), sent)
+
+    def try_lock_all(self, paths: Iterable[str], *, delay: Optional[float] = None,
+                     max_hold: Optional[float] = None,
+                     timeout: Optional[float] = None) -> Optional[Grant]:
+        """Like `lock_all`, but returns None unless all locks are free."""
+        args, sent = ops.lock_all_args(paths, delay, max_hold), clock()
+        hold = self._run(ops.try_acquire("lock.acquire_all", args, timeout))
+        return self._lock(hold, sent) if hold else None
+
+    def _lock(self, hold: Hold, sent: float) -> Grant:
+        grant = Grant(self, hold)
+        if "remaining" in hold.value:
+            with grant._limiting():
+                self._run(ops.set_deadline(hold, sent))
+        return grant
 
     def read_lock(self, path: str, wait: Optional[float] = None, *,
                   reentrant: bool = False) -> ReadLock:

@@ -8,7 +8,7 @@ import threading
 from typing import TYPE_CHECKING, Any, Callable, Dict, Optional, TypeVar, Union
 
 from . import _operations as ops
-from ._base import BaseGrant
+from ._base import BaseClaim, BaseGrant
 from ._core.grants import Hold
 from ._core.request import Control
 from ._thread_driver import ThreadDriver
@@ -92,7 +92,7 @@ class Grant(BaseGrant):
             return None
         write = self._release_call(timeout, function)
         try:
-            self._driver.perform(write, self._driver.engine.release, self._hold, write)
+            self._driver.perform(write, self._driver.engine.grants.release, self._hold, write)
         except Error:
             if not write.finished:
                 raise
@@ -162,16 +162,11 @@ class LoopTerm(Term):
         return self._ends_term(error)
 
 
-class Claim(Grant):
+class Claim(Grant, BaseClaim):
     """A queue item that is delivered again unless `done` is called. Releasing it gives it back.
 
     A ``with`` block calls `done` if it ends normally, and `give_back` if it raises an exception.
     """
-
-    @property
-    def data(self) -> bytes:
-        """The item's value."""
-        return ops.as_bytes(self.result["value"])
 
     def done(self, *, timeout: Optional[float] = None) -> None:
         """Removes the item permanently. Raises `LockLost` if another worker may get it."""
@@ -181,8 +176,23 @@ class Claim(Grant):
         self._require_done()
 
     def give_back(self, *, timeout: Optional[float] = None) -> None:
-        """Returns the item to the front of the queue."""
+        """Returns the item to the queue. For a tracked item, this is a failed attempt."""
         self._end(timeout)
+
+    def extend(self, *, timeout: Optional[float] = None) -> None:
+        """Restarts the lease. Raises `LockLost` if the claim has ended."""
+        self._driver.run(ops.claim_extend(self._hold, timeout))
+
+    def retry(self, delay: float = 0, error: Optional[str] = None, *,
+              timeout: Optional[float] = None) -> bool:
+        """Ends the claim as a failed attempt. The item is queued again after `delay` seconds.
+
+        Returns True if it has become a dead letter instead, which keeps `error`. Raises `LockLost`
+        if the claim has ended.
+        """
+        dead = self._driver.run(ops.claim_retry(self._hold, delay, error, timeout))
+        self._driver.perform(*self._retried())
+        return dead
 
     def __exit__(self, kind: object, error: Optional[BaseException], trace: object) -> None:
         if error:
@@ -203,3 +213,7 @@ class Membership(Grant):
         """Changes the member's data, or its state: ``up``, ``draining`` or ``down``."""
         self._driver.run(
             ops.member_update(self._hold, self._registry, self.id, data, state, timeout))
+
+    def heartbeat(self, *, timeout: Optional[float] = None) -> None:
+        """Reports that the member is healthy. Raises `GuardFailed` if the membership has ended."""
+        self._driver.run(ops.heartbeat(self._hold, timeout))

@@ -63,6 +63,15 @@ class Member(NamedTuple):
     session: int
 
 
+class DeadLetter(NamedTuple):
+    """A queue item that has used up its attempts. `error` is why the last attempt failed."""
+
+    id: str
+    data: bytes
+    attempts: int
+    error: str
+
+
 class State(enum.Enum):
     """The state of a client, as reported to its listeners."""
 

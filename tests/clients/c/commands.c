@@ -353,7 +353,8 @@ static int run_unencodable(struct command *m)
 static int keep(struct command *m, const char *key, struct grant *g, const char *item,
                 size_t len)
 {
-    const int code = tl_lock_watch(client, &g->lock, NULL, NULL, &g->watcher);
+    const int code =
+        g->watcher != NULL ? 0 : tl_lock_watch(client, &g->lock, NULL, NULL, &g->watcher);
 
     if (code == 0) grant_add(key, g);
     msgpack_pack_array(&m->out, item == NULL ? 2 : 3);
@@ -376,6 +377,44 @@ static int acquire_lock(const char *path, msgpack_object options, tl_lock *lock)
                               lock);
 }
 
+static int acquire_all(struct command *m, struct grant *g)
+{
+    const msgpack_object options = m->args[2], list = member_of(options, "paths");
+    const tl_lock_options how = { .size = sizeof how,
+                                  .wait_ms = wait_of(member_of(options, "wait_ms")),
+                                  .flags = option(options, "try") * TL_TRY,
+                                  .delay_ms = TL_NO_DELAY,
+                                  .max_hold_ms = option(options, "max_hold_ms") };
+    const char *paths[LOCKS_MAX] = { text(m, 1) };
+
+    g->count = list.type == MSGPACK_OBJECT_ARRAY ? LOCKS_MAX : 1;
+    for (size_t i = 0; g->count > 1 && i < g->count; i++)
+        paths[i] = text_of(m, list.via.array.ptr[i]);
+    const int code =
+        tl_lock_acquire_all(client, paths, g->count, &how, g->all, &g->watcher);
+
+    g->lock = g->all[g->count > 1 && strcmp(paths[1], paths[0]) < 0];
+    return code;
+}
+
+static int claim_with_lease(struct command *m, struct grant *g, unsigned flags, char **data,
+                            size_t *len)
+{
+    const msgpack_object options = m->args[2];
+    tl_item *item;
+    const int code =
+        tl_queue_claim_as(client, text(m, 1), wait_of(member_of(options, "wait_ms")), flags,
+                          option(options, "lease_ms"), &g->lock, &item);
+
+    if (code != 0) return code;
+    snprintf(g->id, sizeof g->id, "%s", item->id);
+    g->attempts = item->attempts;
+    *len = item->len;
+    *data =
+        memmove(item, item->data, item->len); /* tl_free() of `data` then frees the item */
+    return 0;
+}
+
 static int acquire(struct command *m, struct grant *g, char **item, size_t *len)
 {
     const msgpack_object options = m->args[2];
@@ -384,6 +423,8 @@ static int acquire(struct command *m, struct grant *g, char **item, size_t *len)
     const unsigned flags =
         option(options, "try") * TL_TRY | option(options, "reentrant") * TL_REENTRANT;
 
+    if (strcmp(kind, "locks") == 0 || option(options, "max_hold_ms") != 0)
+        return acquire_all(m, g);
     if (strcmp(kind, "lock") == 0) {
         g->release = tl_lock_release;
         return acquire_lock(path, options, &g->lock);
@@ -395,12 +436,15 @@ static int acquire(struct command *m, struct grant *g, char **item, size_t *len)
     }
     if (strcmp(kind, "claim") == 0) {
         g->release = tl_queue_give_back;
+        if (option(options, "lease_ms") != 0)
+            return claim_with_lease(m, g, flags, item, len);
         return tl_queue_claim(client, path, wait_ms, flags, &g->lock, item, len);
     }
     if (strcmp(kind, "join") == 0) {
         g->release = tl_registry_leave;
-        return tl_registry_join(client, path, text_of(m, member_of(options, "id")),
-                                text_of(m, member_of(options, "data")), &g->lock);
+        return tl_registry_join_as(client, path, text_of(m, member_of(options, "id")),
+                                   text_of(m, member_of(options, "data")),
+                                   option(options, "health_timeout_ms"), &g->lock);
     }
     g->release = tl_rwlock_release;
     return (strcmp(kind, "read") == 0 ? tl_rwlock_read : tl_rwlock_write)(
@@ -443,7 +487,9 @@ static int run_lead(struct command *m)
 static int run_release(struct command *m)
 {
     struct grant *g = grant_find(text(m, 0));
-    const int code = g->released ? 0 : g->release(client, &g->lock);
+    const int code = g->released    ? 0
+                     : g->count > 0 ? tl_lock_release_all(client, g->all, g->count)
+                                    : g->release(client, &g->lock);
 
     g->released = true;
     return code == TL_SESSION_EXPIRED ? 0 : code;
@@ -452,6 +498,35 @@ static int run_release(struct command *m)
 static int run_done(struct command *m)
 {
     return tl_queue_done(client, &grant_find(text(m, 0))->lock);
+}
+
+static int run_item(struct command *m)
+{
+    const struct grant *g = grant_find(text(m, 0));
+
+    msgpack_pack_array(&m->out, 2);
+    put_text(&m->out, g->id);
+    return put_number(m, 0, (int64_t) g->attempts);
+}
+
+static int run_extend(struct command *m)
+{
+    return tl_queue_extend(client, &grant_find(text(m, 0))->lock);
+}
+
+static int run_retry(struct command *m)
+{
+    bool dead = false;
+    const int code = tl_queue_retry(client, &grant_find(text(m, 0))->lock,
+                                    (uint64_t) number_of(m->args[1], 0), text(m, 2), &dead);
+
+    put_flag(&m->out, dead);
+    return code;
+}
+
+static int run_heartbeat(struct command *m)
+{
+    return tl_registry_heartbeat(client, &grant_find(text(m, 0))->lock);
 }
 
 static int run_held(struct command *m)
@@ -475,6 +550,54 @@ static int run_queue_add(struct command *m)
 {
     return tl_queue_add(client, text(m, 0), text(m, 1), length(m, 1),
                         (int) number_of(m->args[2], -1), NULL);
+}
+
+static int run_queue_add_once(struct command *m)
+{
+    const tl_item_options how = { .size = sizeof how,
+                                  .id = text(m, 1),
+                                  .delay_ms = option(m->args[3], "delay_ms"),
+                                  .max_attempts = option(m->args[3], "max_attempts") };
+    bool added = false;
+    const int code = tl_queue_add_as(client, text(m, 0), text(m, 2), length(m, 2), -1, &how,
+                                     NULL, &added);
+
+    put_flag(&m->out, added);
+    return code;
+}
+
+static int run_queue_dead(struct command *m)
+{
+    tl_item *items;
+    size_t count;
+    const int code = tl_queue_dead(client, text(m, 0), NULL, &items, &count, NULL);
+
+    msgpack_pack_array(&m->out, count);
+    for (size_t i = 0; i < count; i++) {
+        msgpack_pack_array(&m->out, 4);
+        put_text(&m->out, items[i].id);
+        put_bytes(&m->out, items[i].data, items[i].len);
+        msgpack_pack_uint64(&m->out, items[i].attempts);
+        put_text(&m->out, items[i].error);
+    }
+    tl_free(items);
+    return code;
+}
+
+static int put_found(struct command *m, int code)
+{
+    put_flag(&m->out, code == 0);
+    return code == TL_NO_NODE ? 0 : code;
+}
+
+static int run_queue_requeue(struct command *m)
+{
+    return put_found(m, tl_queue_requeue(client, text(m, 0), text(m, 1)));
+}
+
+static int run_queue_remove(struct command *m)
+{
+    return put_found(m, tl_queue_remove(client, text(m, 0), text(m, 1)));
 }
 
 static int run_queue_take(struct command *m)
@@ -550,14 +673,19 @@ static const struct {
     const char *name;
     int (*run)(struct command *m);
 } COMMANDS[] = {
-    COMMAND(connect),    COMMAND(close),       COMMAND(tasks),         COMMAND(create),
-    COMMAND(get),        COMMAND(set),         COMMAND(delete),        COMMAND(children),
-    COMMAND(call),       COMMAND(unencodable), COMMAND(acquire),       COMMAND(lock),
-    COMMAND(lead),       COMMAND(release),     COMMAND(done),          COMMAND(held),
-    COMMAND(lost),       COMMAND(queue_add),   COMMAND(queue_take),    COMMAND(config_put),
-    COMMAND(config_get), COMMAND(counter_add), COMMAND(counter_get),   COMMAND(members),
-    COMMAND(watch),      COMMAND(follow),      COMMAND(while_leading), COMMAND(next),
-    COMMAND(stop),
+    COMMAND(connect),        COMMAND(close),       COMMAND(tasks),
+    COMMAND(create),         COMMAND(get),         COMMAND(set),
+    COMMAND(delete),         COMMAND(children),    COMMAND(call),
+    COMMAND(unencodable),    COMMAND(acquire),     COMMAND(lock),
+    COMMAND(lead),           COMMAND(release),     COMMAND(done),
+    COMMAND(held),           COMMAND(lost),        COMMAND(queue_add),
+    COMMAND(queue_take),     COMMAND(config_put),  COMMAND(config_get),
+    COMMAND(counter_add),    COMMAND(counter_get), COMMAND(members),
+    COMMAND(watch),          COMMAND(follow),      COMMAND(while_leading),
+    COMMAND(next),           COMMAND(stop),        COMMAND(item),
+    COMMAND(extend),         COMMAND(retry),       COMMAND(heartbeat),
+    COMMAND(queue_add_once), COMMAND(queue_dead),  COMMAND(queue_requeue),
+    COMMAND(queue_remove),
 };
 
 int command_run(struct command *m)

@@ -10,7 +10,7 @@
 #include <pthread.h>
 #include <tidelock.h>
 
-enum { ARGS_MAX = 4 };
+enum { ARGS_MAX = 4, LOCKS_MAX = 2 };
 
 struct command {
     struct command *next;
@@ -45,6 +45,10 @@ int command_run(struct command *m); /* 0 or the library's code */
 
 struct grant {
     tl_lock lock;
+    tl_lock all[LOCKS_MAX]; /* from tl_lock_acquire_all(); `lock` is the first */
+    size_t count;
+    char id[64]; /* of a claim's item */
+    uint64_t attempts;
     tl_lock_watcher *watcher;
     int (*release)(tl_client *c, const tl_lock *lock);
     bool released;

@@ -18,6 +18,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import tidelock.Acquirable;
+import tidelock.ServiceRegistry;
 import tidelock.SessionEvent;
 import tidelock.Subscription;
 import tidelock.Tidelock;
@@ -120,6 +121,15 @@ public final class Driver {
             case "held" -> grants.get(path).held();
             case "lost" -> awaitLoss(grants.get(path), (Long) second);
             case "next" -> streams.get(path).source().next(ms(second));
+            case "item" -> List.of(claim(path).id().orElseThrow(), claim(path).attempts());
+            case "retry" -> claim(path).retry(ms(second), (String) third);
+            case "queue_add_once" -> c.queue(path).delay(ms(map(args.get(3)).get("delay_ms")))
+                    .maxAttempts(((Long) map(args.get(3)).get("max_attempts")).intValue())
+                    .addOnce((String) second, third);
+            case "queue_dead" -> c.queue(path).deadLetters().stream()
+                    .map(letter -> List.of(letter.id(), letter.data(), letter.attempts(), letter.error())).toList();
+            case "queue_requeue" -> c.queue(path).requeue((String) second);
+            case "queue_remove" -> c.queue(path).remove((String) second);
             case "queue_take" -> c.queue(path).take(ms(second));
             case "config_put" -> third == null ? c.config(path).put(second)
                     : c.config(path).putIfVersion((Long) third, second);
@@ -140,7 +150,9 @@ public final class Driver {
         switch (name) {
             case "delete" -> c.delete(path);
             case "release" -> grants.get(path).release();
-            case "done" -> ((WorkQueue.Claim) grants.get(path)).done();
+            case "done" -> claim(path).done();
+            case "extend" -> claim(path).extend();
+            case "heartbeat" -> ((ServiceRegistry.Membership) grants.get(path)).heartbeat();
             case "queue_add" -> c.queue(path).add(second, third == null ? 500 : ((Long) third).intValue());
             case "watch" -> watch(c, path, (Boolean) second);
             case "follow" -> follow(c, path);
@@ -173,7 +185,8 @@ public final class Driver {
     private Object acquire(Tidelock c, String kind, String path, Map<String, Object> options) {
         Object key = options.getOrDefault("as", path);
         if (kind.equals("join")) {
-            return keep(key, c.registry(path).join((String) options.get("id"), (String) options.get("data")));
+            return keep(key, c.registry(path).join((String) options.get("id"), (String) options.get("data"),
+                    ms(options.get("health_timeout_ms"))));
         }
         Acquirable<?> source = sourceOf(c, kind, path, options);
         if (Boolean.TRUE.equals(options.get("try"))) {
@@ -182,17 +195,30 @@ public final class Driver {
         return keep(key, source.acquire(ms(options.get("wait_ms"))));
     }
 
+    private WorkQueue.Claim claim(String key) {
+        return (WorkQueue.Claim) grants.get(key);
+    }
+
+    private static Acquirable<?> multiLock(Tidelock c, Map<String, Object> options) {
+        var locks = c.multiLock(((List<?>) options.get("paths")).stream().map(String::valueOf).toList())
+                .delay(ms(options.get("delay_ms")));
+        return options.get("max_hold_ms") == null ? locks : locks.maxHold(ms(options.get("max_hold_ms")));
+    }
+
     private static Acquirable<?> sourceOf(Tidelock c, String kind, String path, Map<String, Object> options) {
         boolean reentrant = Boolean.TRUE.equals(options.get("reentrant"));
         var shared = reentrant ? c.readWriteLock(path).reentrant() : c.readWriteLock(path);
-        var lock = reentrant ? c.mutex(path).reentrant() : c.mutex(path);
+        var mutex = reentrant ? c.mutex(path).reentrant() : c.mutex(path);
+        var lock = options.get("max_hold_ms") == null ? mutex : mutex.maxHold(ms(options.get("max_hold_ms")));
         return switch (kind) {
             case "lock" -> options.get("delay_ms") == null ? lock : lock.delay(ms(options.get("delay_ms")));
+            case "locks" -> multiLock(c, options);
             case "read" -> shared.readLock();
             case "write" -> shared.writeLock();
             case "semaphore" -> (options.get("limit") instanceof Long limit ? c.semaphore(path, limit)
                     : c.semaphore(path)).weight(options.get("weight") instanceof Long weight ? weight : 1);
-            case "claim" -> c.queue(path).claims();
+            case "claim" -> options.get("lease_ms") == null ? c.queue(path).claims()
+                    : c.queue(path).claims(ms(options.get("lease_ms")));
             default -> throw new Failure("unknown_order");
         };
     }

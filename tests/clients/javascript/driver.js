@@ -59,13 +59,17 @@ function keep (key, grant) {
   return grant.data ? [grant.path, grant.token, grant.data] : [grant.path, grant.token]
 }
 
+const lockTimes = o => ({ delay: given(o.delay_ms), maxHold: given(o.max_hold_ms) })
+
 const acquirers = {
-  lock: (path, o, limits) => client.lock(path, { ...limits, reentrant: given(o.reentrant), delay: given(o.delay_ms) }),
+  lock: (path, o, limits) => client.lock(path, { ...limits, reentrant: given(o.reentrant), ...lockTimes(o) }),
+  locks: (_, o, limits) => client.lockAll(o.paths, { ...limits, ...lockTimes(o) }),
   read: (path, o, limits) => client.readLock(path, { ...limits, reentrant: given(o.reentrant) }),
   write: (path, o, limits) => client.writeLock(path, { ...limits, reentrant: given(o.reentrant) }),
   semaphore: (path, o, limits) => client.semaphore(path, { ...limits, limit: given(o.limit), weight: given(o.weight) }),
-  claim: (path, o, limits) => client.queue(path).claim(limits),
-  join: (path, o, { signal, timeout }) => client.registry(path).join(o.id, { signal, timeout, data: given(o.data) })
+  claim: (path, o, limits) => client.queue(path).claim({ ...limits, lease: given(o.lease_ms) }),
+  join: (path, o, { signal, timeout }) =>
+    client.registry(path).join(o.id, { signal, timeout, data: given(o.data), healthTimeout: given(o.health_timeout_ms) })
 }
 
 // Each command gets its signal and its timeout as the first argument.
@@ -95,6 +99,10 @@ const commands = {
     keep(o.as ?? path, await acquirers[kind](path, o, { ...limits, wait: given(o.wait_ms), try: given(o.try) })),
   release: (_, key) => grants.get(key).release(),
   done: (_, key) => grants.get(key).done(),
+  item: (_, key) => [grants.get(key).id, grants.get(key).attempts],
+  extend: (_, key) => grants.get(key).extend(),
+  retry: (_, key, delay, error) => grants.get(key).retry({ delay, error }),
+  heartbeat: (_, key) => grants.get(key).heartbeat(),
   held: (_, key) => grants.get(key).held,
   async lost (_, key, wait) {
     const grant = grants.get(key)
@@ -105,6 +113,12 @@ const commands = {
   async queue_add (limits, path, data, priority) {
     await client.queue(path).add(data, { ...limits, priority: given(priority) })
   },
+  queue_add_once: (limits, path, id, data, o) =>
+    client.queue(path).addOnce(id, data, { ...limits, delay: o.delay_ms, maxAttempts: o.max_attempts }),
+  queue_dead: async (limits, path) =>
+    (await client.queue(path).deadLetters(limits)).map(d => [d.id, d.data, d.attempts, d.error]),
+  queue_requeue: (limits, path, id) => client.queue(path).requeue(id, limits),
+  queue_remove: (limits, path, id) => client.queue(path).remove(id, limits),
   queue_take: (limits, path, wait) => client.queue(path).take({ ...limits, wait: given(wait) }),
   config_put: (limits, path, data, version) => client.config(path).put(data, { ...limits, version: given(version) }),
   async config_get (limits, path) {

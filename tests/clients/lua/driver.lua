@@ -128,11 +128,19 @@ end
 
 local ACQUIRE <const> = {
   lock = function(path, options) return c:lock(path, options) end,
+  locks = function(_, options)
+    local paths <const> = { table.unpack(options.paths) }
+    options.paths = nil
+    return c:lock_all(paths, options)
+  end,
   read = function(path, options) return c:read_lock(path, options) end,
   write = function(path, options) return c:write_lock(path, options) end,
   semaphore = function(path, options) return c:semaphore(path, options) end,
   claim = function(path, options) return c:queue(path):claim(options) end,
-  join = function(path, options) return c:registry(path):join(options.id, options.data, { scope = options.scope }) end,
+  join = function(path, options)
+    return c:registry(path):join(options.id, options.data,
+                                 { scope = options.scope, health_timeout_ms = options.health_timeout_ms })
+  end,
 }
 
 function commands.acquire(scope, kind, path, options)
@@ -162,6 +170,24 @@ function commands.done(scope, key)
   must(grants[key]:done { scope = scope })
 end
 
+function commands.item(_, key)
+  return list(grants[key].id, grants[key].attempts)
+end
+
+function commands.extend(scope, key)
+  must(grants[key]:extend { scope = scope })
+end
+
+function commands.retry(scope, key, delay_ms, why)
+  local done <const>, dead <const> = grants[key]:retry { scope = scope, delay_ms = delay_ms, error = why }
+  if not done then error(dead, 0) end
+  return dead
+end
+
+function commands.heartbeat(scope, key)
+  must(grants[key]:heartbeat { scope = scope })
+end
+
 function commands.held(_, key)
   return (grants[key]:held())
 end
@@ -178,6 +204,30 @@ end
 
 function commands.queue_add(scope, path, item, priority)
   must(c:queue(path):add(item, { scope = scope, priority = priority }))
+end
+
+function commands.queue_add_once(scope, path, id, item, options)
+  options.id, options.scope = id, scope
+  local name <const>, added <const> = c:queue(path):add(item, options)
+  if not name then error(added, 0) end
+  return added
+end
+
+function commands.queue_dead(scope, path)
+  local rows <const> = {}
+  for i, letter in ipairs((must(c:queue(path):dead_letters { scope = scope }))) do
+    rows[i] = list(letter.id, binary(letter.value), letter.attempts, letter.error)
+  end
+  return list(table.unpack(rows))
+end
+
+for _, method in ipairs { "requeue", "remove" } do
+  commands["queue_" .. method] = function(scope, path, id)
+    local queue <const> = c:queue(path)
+    local found <const>, err <const> = queue[method](queue, id, { scope = scope })
+    if err then error(err, 0) end
+    return found
+  end
 end
 
 function commands.queue_take(scope, path, wait_ms)

@@ -144,11 +144,13 @@ class Commands:
 
     async def acquire(self, kind, path, options):
         key, wait = options.pop("as", path), seconds(options.pop("wait_ms", None))
+        for name in ("delay", "max_hold", "lease", "health_timeout"):
+            if name + "_ms" in options:
+                options[name] = seconds(options.pop(name + "_ms"))
         if kind == "join":
             return self.keep(key, await invoke(self.client.registry(path).join, **options))
-        if "delay_ms" in options:
-            options["delay"] = seconds(options.pop("delay_ms"))
-        name = {"read": "read_lock", "write": "write_lock"}.get(kind, kind)
+        path = options.pop("paths", path)
+        name = {"read": "read_lock", "write": "write_lock", "locks": "lock_all"}.get(kind, kind)
         if options.pop("try", False):
             name = "try_" + name
         else:
@@ -169,6 +171,18 @@ class Commands:
     async def done(self, key):
         await invoke(self.grants[key].done)
 
+    async def item(self, key):
+        return [self.grants[key].id, self.grants[key].attempts]
+
+    async def extend(self, key):
+        await invoke(self.grants[key].extend)
+
+    async def retry(self, key, delay_ms, error):
+        return await invoke(self.grants[key].retry, seconds(delay_ms), error)
+
+    async def heartbeat(self, key):
+        await invoke(self.grants[key].heartbeat)
+
     async def held(self, key):
         return self.grants[key].held
 
@@ -183,6 +197,20 @@ class Commands:
 
     async def queue_add(self, path, data, priority):
         await invoke(self.client.queue(path).add, data, priority=priority)
+
+    async def queue_add_once(self, path, name, data, options):
+        return await invoke(self.client.queue(path).add_once, name, data,
+                            delay=seconds(options["delay_ms"]),
+                            max_attempts=options["max_attempts"])
+
+    async def queue_dead(self, path):
+        return await invoke(self.client.queue(path).dead_letters)
+
+    async def queue_requeue(self, path, name):
+        return await invoke(self.client.queue(path).requeue, name)
+
+    async def queue_remove(self, path, name):
+        return await invoke(self.client.queue(path).remove, name)
 
     async def queue_take(self, path, wait_ms):
         return await invoke(self.client.queue(path).take, wait=seconds(wait_ms))

@@ -29,10 +29,16 @@ const acquirer = (name, names, GrantClass) => async (client, path, allOptions) =
   return acquire(client, name, args, options, GrantClass)
 }
 
+const limitedAcquirer = (name, key, names) => async (client, where, allOptions) => {
+  const [{ maxHold, ...args }, options] = splitOptions({ [key]: where }, allOptions, [...names, 'maxHold'])
+  return acquire(client, name, { ...args, max_hold: maxHold }, options)
+}
+
 module.exports = {
   ReadLock,
   WriteLock,
-  lock: acquirer('lock.acquire', ['try', 'reentrant', 'delay']),
+  lock: limitedAcquirer('lock.acquire', 'path', ['try', 'reentrant', 'delay']),
+  lockAll: limitedAcquirer('lock.acquire_all', 'paths', ['try', 'delay']),
   readLock: acquirer('rwlock.read', ['try', 'reentrant'], ReadLock),
   writeLock: acquirer('rwlock.write', ['try', 'reentrant'], WriteLock),
   semaphore: acquirer('semaphore.acquire', ['try', 'limit', 'weight'])

@@ -4,7 +4,7 @@
 const { createError } = require('../errors')
 const { Grant, acquire, lostError } = require('../grant')
 const { call, checkData, query, splitOptions } = require('../operations')
-const { getCore, surrender } = require('../symbols')
+const { getCore, replaced, surrender } = require('../symbols')
 const { shareTimeout, waitFor } = require('../time')
 
 class Claim extends Grant {
@@ -13,6 +13,8 @@ class Claim extends Grant {
   constructor (client, claimed, releaseFunction) {
     super(client, claimed, releaseFunction)
     this.item = claimed.item
+    this.id = claimed.id === undefined ? null : String(claimed.id)
+    this.attempts = claimed.attempts ?? 0
     this.data = Buffer.from(claimed.value ?? '')
   }
 
@@ -26,6 +28,21 @@ class Claim extends Grant {
   }
 
   giveBack (limits) { return this.release(limits) }
+
+  async extend (limits) {
+    if (!(await call(this.client[getCore](), 'queue.extend', this.toJSON(), limits)).extended) throw this.#endedError()
+  }
+
+  /** Unlike a release, the call can be rejected, so the claim stays held until it succeeds. */
+  async retry (allOptions) {
+    const [args, options] = splitOptions(this.toJSON(), allOptions, ['delay', 'error'])
+    const { returned, dead } = await call(this.client[getCore](), 'queue.retry', args, options)
+    if (!returned) throw this.#endedError()
+    this[replaced]()
+    return dead
+  }
+
+  #endedError () { return lostError(this.path, this.loss ?? createError('no_node', 'the claim has ended')) }
 }
 
 class Queue {
@@ -36,15 +53,43 @@ class Queue {
     this.path = path
   }
 
-  async add (data, allOptions) {
+  async add (data, options) { return (await this.#add(undefined, data, options)).item }
+
+  async addOnce (id, data, options) {
+    if (typeof id !== 'string') throw createError('bad_params', 'the ID must be a string')
+    return (await this.#add(id, data, options)).added
+  }
+
+  #add (id, data, allOptions) {
     checkData(data)
-    const [args, options] = splitOptions({ path: this.path, value: data }, allOptions, ['priority', 'max'])
-    return (await call(this.#client[getCore](), 'queue.add', args, options)).item
+    const names = ['priority', 'max', 'delay', 'maxAttempts']
+    const [{ maxAttempts, ...args }, options] = splitOptions({ path: this.path, value: data, id }, allOptions, names)
+    return call(this.#client[getCore](), 'queue.add', { ...args, max_attempts: maxAttempts }, options)
+  }
+
+  async deadLetters (options) {
+    const remaining = shareTimeout(options)
+    const letters = []
+    for (let page = { more: true, after: undefined, items: [] }; page.more;) {
+      page = await query(this.#client[getCore](), 'queue.dead', { path: this.path, after: page.after }, remaining())
+      for (const { id, value, attempts, error } of page.items) {
+        letters.push({ id: String(id), data: Buffer.from(value), attempts, error: String(error ?? '') })
+      }
+    }
+    return letters
+  }
+
+  async requeue (id, options) {
+    return (await call(this.#client[getCore](), 'queue.requeue', { path: this.path, id }, options)).requeued
+  }
+
+  async remove (id, options) {
+    return (await call(this.#client[getCore](), 'queue.remove', { path: this.path, id }, options)).removed
   }
 
   /** @returns {Promise<any>} */
   async claim (allOptions) {
-    const [args, options] = splitOptions({ path: this.path }, allOptions, ['try'])
+    const [args, options] = splitOptions({ path: this.path }, allOptions, ['try', 'lease'])
     return acquire(this.#client, 'queue.claim', args, options, Claim)
   }
 

@@ -15,6 +15,8 @@ class Membership extends Grant {
     const args = { path, id, state: changes.state, data: changes.data }
     await call(this.client[getCore](), 'registry.update', args, { ...options, guard: [this, options?.guard ?? []].flat() })
   }
+
+  async heartbeat (limits) { await call(this.client[getCore](), 'registry.heartbeat', this.toJSON(), { ...limits, guard: this }) }
 }
 
 class Registry {
@@ -25,8 +27,9 @@ class Registry {
     this.path = path
   }
 
-  async join (id, { takeOver = undefined, ...allOptions } = {}) {
-    const [args, options] = splitOptions({ path: this.path, id, take_over: takeOver }, allOptions, ['data', 'state'])
+  async join (id, { takeOver = undefined, healthTimeout = undefined, ...allOptions } = {}) {
+    const member = { path: this.path, id, take_over: takeOver, health_timeout: healthTimeout }
+    const [args, options] = splitOptions(member, allOptions, ['data', 'state'])
     return acquire(this.#client, 'registry.join', args, options, Membership)
   }
 

@@ -417,7 +417,7 @@ class Engine:
             if self._is_held_elsewhere(write, result.value, 1):
                 self.grants.end(result, None)
             else:
-                self.release(result, result.release_call())
+                self.release(result, result.release_call(unused=True))
         elif write.function == "queue.take" and result["value"]:
             item = result["value"]  # its name starts with its priority
             self.submit(cleanup_call("queue.add", {"path": write.queue, "value": item["value"],
@@ -428,6 +428,8 @@ class Engine:
                 if self._is_held_elsewhere(write, value, 0):
                     return
                 value = {"path": value["path"], "token": value["token"]}
+            elif write.function == "queue.claim":  # an unused claim costs no attempt
+                value = {**value, "unused": True}
             self.submit(cleanup_call(write.release, value))
 
     def _is_held_elsewhere(self, write: Write, value: Any, own: int) -> bool:

@@ -2,12 +2,14 @@
 from __future__ import annotations
 
 import functools
+import math
 from typing import TYPE_CHECKING, Any, Callable, Dict, List, Optional, Tuple
 
 from ..errors import Error, make_error
 from .connection import Connection
 from .request import Request, Write, cleanup_call
 from .session import Session
+from .timers import clock
 
 if TYPE_CHECKING:
     from .engine import Engine
@@ -24,6 +26,9 @@ class Hold:
         self.session, self.value, self.release = session, value, release
         self.path: str = value["path"]
         self.token: int = value["token"]
+        # All its nodes. Only `lock.acquire_all` returns more than one.
+        self.paths: List[str] = release == "lock.release" and value.get("paths") or [self.path]
+        self.deadline = math.inf  # of the maximum hold time
         self.ended = False
         self.error: Optional[Error] = None  # stays None if this client ended the hold
         self.ended_with = ""  # the function that this client called to end it
@@ -37,14 +42,24 @@ class Hold:
         else:
             self.listeners.append(listener)
 
-    def release_call(self, function: str = "") -> Write:
-        args = {"path": self.path, "token": self.token}
+    def release_call(self, function: str = "", unused: bool = False) -> Write:
+        args: Dict[str, Any] = {"path": self.path, "token": self.token}
+        if len(self.paths) > 1:
+            args["paths"] = self.paths
         if self.release == "queue.give_back":
             args["item"] = self.value["item"]  # saves the recipe a search
+            if unused:  # the application never saw the claim, so it costs no attempt
+                args["unused"] = True
         return cleanup_call(function or self.release, args)
 
     def deleted(self) -> Error:
         return make_error("no_node", f"the grant {self.path} was deleted")
+
+    def expired(self) -> Error:
+        return make_error("no_node", f"the maximum hold time of {self.path} has passed")
+
+    def is_overdue(self) -> bool:
+        return self.deadline != math.inf and clock() >= self.deadline
 
 
 class Grants:
@@ -56,7 +71,8 @@ class Grants:
         self.unchecked: List[Hold] = []
 
     def add(self, hold: Hold) -> None:
-        self.holds.setdefault((hold.path, hold.token), []).append(hold)
+        for path in hold.paths:
+            self.holds.setdefault((path, hold.token), []).append(hold)
         if self.subscribed is hold.session:
             if not self.unchecked:
                 self.engine.timers.after(CHECK_DELAY_S, self._check_later)
@@ -67,16 +83,32 @@ class Grants:
     def end(self, hold: Hold, error: Optional[Error]) -> None:
         if hold.ended:
             return
-        key = hold.path, hold.token
-        self.holds[key].remove(hold)
-        if not self.holds[key]:
-            del self.holds[key]
+        for path in hold.paths:
+            key = path, hold.token
+            self.holds[key].remove(hold)
+            if not self.holds[key]:
+                del self.holds[key]
         if self.watched.pop(hold.watch, None) and self.engine.link.ready:
             self.engine.link.ready.upkeep("unwatch", hold.watch)
         hold.error, hold.ended = error, True
         listeners, hold.listeners = hold.listeners, []
         for listener in listeners:
             listener()
+
+    def limit(self, hold: Hold) -> None:
+        """Starts the timer for the hold's deadline."""
+        timer = self.engine.timers.at(hold.deadline, lambda: self.end(hold, hold.expired()))
+        hold.subscribe(lambda: self.engine.timers.cancel(timer))
+
+    def release(self, hold: Hold, write: Write) -> None:
+        """Like `Engine.release`. After the loss of one of several locks, the others are held."""
+        if hold.is_overdue():
+            self.end(hold, hold.expired())
+        if hold.error and len(hold.paths) > 1 and not hold.ended_with and hold.session.is_alive():
+            hold.ended_with = write.function
+            self.engine.submit(write)
+        else:
+            self.engine.release(hold, write)
 
     def end_all(self, error: Optional[Error]) -> None:
         for hold in self._all():
@@ -102,7 +134,7 @@ class Grants:
             self._watch(self.watched.pop(number), connection)
 
     def _all(self) -> List[Hold]:
-        return [hold for holds in self.holds.values() for hold in holds]
+        return list(dict.fromkeys(hold for holds in self.holds.values() for hold in holds))
 
     def _check_later(self) -> None:
         holds, self.unchecked = self.unchecked, []
@@ -114,7 +146,8 @@ class Grants:
         checked = functools.partial(self._checked, hold)
         if "grant_watch" in connection.features:
             self.subscribed = hold.session
-            connection.upkeep("grant.watch", hold.session.id, hold.path, hold.token, then=checked)
+            for path in hold.paths:
+                connection.upkeep("grant.watch", hold.session.id, path, hold.token, then=checked)
         else:
             hold.watch = self.engine.watches.next_number()
             self.watched[hold.watch] = hold

@@ -13,7 +13,8 @@ import (
 // held is a grant in the driver's table.
 type held struct {
 	*tidelock.Grant
-	claim *tidelock.Claim
+	claim  *tidelock.Claim
+	member *tidelock.Membership
 }
 
 var (
@@ -76,7 +77,7 @@ func execute(ctx context.Context, name string, args []any) (any, error) {
 		return c.Call(ctx, "echo.back", tidelock.Map{"channel": make(chan int)})
 	case "create", "get", "set", "delete", "children":
 		return nodeCommand(ctx, c, name, path, args[1:])
-	case "lock", "lead", "acquire", "release", "done", "held", "lost":
+	case "lock", "lead", "acquire", "release", "done", "held", "lost", "item", "extend", "retry", "heartbeat":
 		return grantCommand(ctx, c, name, path, args[1:])
 	case "watch", "follow", "while_leading", "next", "stop":
 		return streamCommand(ctx, c, name, path, args[1:])
@@ -134,6 +135,14 @@ func grantCommand(ctx context.Context, c *tidelock.Client, name, path string, ar
 		return nil, grantAt(path).Release()
 	case "done":
 		return nil, grantAt(path).claim.Done(ctx)
+	case "item":
+		return []any{grantAt(path).claim.ID, grantAt(path).claim.Attempts}, nil
+	case "extend":
+		return nil, grantAt(path).claim.Extend(ctx)
+	case "retry":
+		return grantAt(path).claim.Retry(ctx, text(args[1]), tidelock.Delay(duration(args[0])))
+	case "heartbeat":
+		return nil, grantAt(path).member.Heartbeat(ctx)
 	case "held":
 		return grantAt(path).Held(), nil
 	}
@@ -158,8 +167,13 @@ func acquire(ctx context.Context, c *tidelock.Client, kind, path string, options
 	if options["reentrant"] == true {
 		with = append(with, tidelock.Reentrant())
 	}
-	if options["delay_ms"] != nil {
-		with = append(with, tidelock.Delay(duration(options["delay_ms"])))
+	for name, option := range map[string]func(time.Duration) tidelock.Option{
+		"delay_ms": tidelock.Delay, "max_hold_ms": tidelock.MaxHold, "lease_ms": tidelock.Lease,
+		"health_timeout_ms": tidelock.HealthTimeout,
+	} {
+		if options[name] != nil {
+			with = append(with, option(duration(options[name])))
+		}
 	}
 	method := waitFor
 	if options["try"] == true {
@@ -182,6 +196,14 @@ func acquire(ctx context.Context, c *tidelock.Client, kind, path string, options
 	return []any{grant.Path, grant.Token}, nil
 }
 
+func multiMutex(c *tidelock.Client, options tidelock.Map) *tidelock.MultiMutex {
+	var paths []string
+	for _, path := range options["paths"].([]any) {
+		paths = append(paths, text(path))
+	}
+	return c.MultiMutex(paths...)
+}
+
 func semaphore(c *tidelock.Client, path string, options tidelock.Map) (*tidelock.Semaphore, int64) {
 	limit, _ := options["limit"].(int64)
 	weight, given := options["weight"].(int64)
@@ -195,6 +217,8 @@ func waitFor(ctx context.Context, c *tidelock.Client, kind, path string, options
 	switch kind {
 	case "lock":
 		h.Grant, err = c.Mutex(path).Lock(ctx, with...)
+	case "locks":
+		h.Grant, err = multiMutex(c, options).Lock(ctx, with...)
 	case "lead":
 		h.Grant, err = c.Election(path).Campaign(ctx, text(options["value"]), with...)
 	case "read":
@@ -207,9 +231,8 @@ func waitFor(ctx context.Context, c *tidelock.Client, kind, path string, options
 	case "claim":
 		h.claim, err = c.Queue(path).Claim(ctx, with...)
 	case "join":
-		var member *tidelock.Membership
-		if member, err = c.Registry(path).Join(ctx, text(options["id"]), text(options["data"])); err == nil {
-			h.Grant = member.Grant
+		if h.member, err = c.Registry(path).Join(ctx, text(options["id"]), text(options["data"]), with...); err == nil {
+			h.Grant = h.member.Grant
 		}
 	}
 	return h, err
@@ -219,6 +242,8 @@ func try(ctx context.Context, c *tidelock.Client, kind, path string, options tid
 	switch kind {
 	case "lock":
 		h.Grant, _, err = c.Mutex(path).TryLock(ctx, with...)
+	case "locks":
+		h.Grant, _, err = multiMutex(c, options).TryLock(ctx, with...)
 	case "read":
 		h.Grant, _, err = c.RWMutex(path).TryRLock(ctx, with...)
 	case "write":
@@ -243,6 +268,21 @@ func recipeCommand(ctx context.Context, c *tidelock.Client, name, path string, a
 		}
 		_, err := c.Queue(path).Add(ctx, data(args[0]), priority)
 		return nil, err
+	case "queue_add_once":
+		options := args[2].(tidelock.Map)
+		return c.Queue(path).AddOnce(ctx, text(args[0]), data(args[1]),
+			tidelock.Delay(duration(options["delay_ms"])), tidelock.MaxAttempts(int(options["max_attempts"].(int64))))
+	case "queue_dead":
+		letters, err := c.Queue(path).DeadLetters(ctx)
+		var rows []any
+		for _, letter := range letters {
+			rows = append(rows, []any{letter.ID, letter.Value, letter.Attempts, letter.Reason})
+		}
+		return rows, err
+	case "queue_requeue":
+		return c.Queue(path).Requeue(ctx, text(args[0]))
+	case "queue_remove":
+		return c.Queue(path).Remove(ctx, text(args[0]))
 	case "queue_take":
 		return c.Queue(path).Take(ctx, wait(args[0]))
 	case "config_put":

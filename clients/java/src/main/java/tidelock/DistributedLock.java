@@ -40,6 +40,17 @@ public final class DistributedLock extends Acquirable<Tidelock.Grant> {
                 closeReportsLoss);
     }
 
+    /**
+     * {@return a lock that is lost after the given time} The grant reports the loss before another client can acquire
+     * the lock, even if no server is reachable.
+     *
+     * @param time 100 milliseconds to 30 days, counted from the grant
+     */
+    public DistributedLock maxHold(Duration time) {
+        return new DistributedLock(calls, Values.with(args, "max_hold", TimeUnit.MILLISECONDS.convert(time)),
+                closeReportsLoss);
+    }
+
     /** {@return the current holder, or nothing} */
     public Optional<Holder> holder() {
         return Optional.ofNullable(calls.query("lock.holder", Map.of("path", args.get("path"))))

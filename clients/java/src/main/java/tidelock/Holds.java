@@ -52,18 +52,42 @@ final class Holds {
 
     private void watch(Hold hold) {
         if (engine.link.features.contains("grant_watch")) {
-            engine.control(engine.link, "grant.watch", (result, error) -> {
-                if (error instanceof TidelockException.SessionExpired) {
-                    engine.sessions.endedByServer(hold.session.id);
-                } else if (error != null || !Values.flag(result, "held")) {
-                    end(hold, error != null ? error : deletion(hold));
-                }
-                hold.verified.complete(null);
-            }, hold.session.id, hold.path, hold.token);
+            hold.paths.forEach(path -> watchNode(hold, path));
         } else if (hold.watcher == null) {
             hold.watcher = Watcher.signalling(engine, hold.path, false, () -> compareToken(hold));
             engine.watches.add(hold.watcher);
             hold.verified.complete(null);
+        }
+    }
+
+    private void watchNode(Hold hold, String path) {
+        engine.control(engine.link, "grant.watch", (result, error) -> {
+            if (error instanceof TidelockException.SessionExpired) {
+                engine.sessions.endedByServer(hold.session.id);
+            } else if (error != null || !Values.flag(result, "held")) {
+                end(hold, error != null ? error : deletion(hold));
+            }
+            hold.verified.complete(null);
+        }, hold.session.id, path, hold.token);
+    }
+
+    /** Ends the hold at the end of its maximum hold time, which is a value of System.nanoTime(). */
+    void limit(Hold hold, long deadline) {
+        hold.deadline = deadline;
+        var timer = engine.later(Math.max(0, deadline - System.nanoTime()), () -> expire(hold));
+        hold.ended.thenRun(() -> timer.cancel(false));
+    }
+
+    private void expire(Hold hold) {
+        synchronized (engine) {
+            end(hold, TidelockException.of("no_node", "the maximum hold time of " + hold.path + " has passed"));
+        }
+    }
+
+    /** Ends a hold whose node a call of the application has deleted. */
+    void forget(Hold hold) {
+        synchronized (engine) {
+            end(hold, null);
         }
     }
 
@@ -86,7 +110,7 @@ final class Holds {
     /** Handles the notification ephemeral_deleted: [session, path, token, by_owner]. */
     void deleted(List<?> params) {
         for (Hold hold : List.copyOf(byToken.getOrDefault(params.get(2), List.of()))) {
-            if (hold.path.equals(params.get(1))) {
+            if (hold.paths.contains(params.get(1))) {
                 end(hold, Boolean.TRUE.equals(params.get(3)) ? null : deletion(hold));
             }
         }
@@ -98,6 +122,9 @@ final class Holds {
             synchronized (engine) {
                 engine.sessions.checkDeadline();
             }
+        }
+        if (hold.deadline != null && !hold.ended.isDone() && System.nanoTime() - hold.deadline >= 0) {
+            expire(hold);
         }
         return !hold.ended.isDone();
     }
@@ -119,11 +146,17 @@ final class Holds {
 
     /** Ends the hold by calling the function. The future has the function's result, or null if the hold had ended. */
     CompletableFuture<Object> release(Hold hold, String function) {
+        return release(hold, function, hold.releaseArgs);
+    }
+
+    private CompletableFuture<Object> release(Hold hold, String function, Map<String, Object> args) {
         synchronized (engine) {
             var released = new CompletableFuture<Object>();
-            if (isHeld(hold)) {
+            // After the loss of one of several locks, the others are still held.
+            if (isHeld(hold) || hold.paths.size() > 1 && !hold.releasing) {
+                hold.releasing = true;
                 end(hold, null); // before another client can acquire it
-                insist(hold.session, function, hold.releaseArgs, released);
+                insist(hold.session, function, args, released);
             } else {
                 released.complete(null);
             }
@@ -175,6 +208,11 @@ final class Holds {
         return request.outcome;
     }
 
+    /** A claim that the application never saw costs no attempt. */
+    private static Map<String, Object> unused(String release, Map<String, Object> args) {
+        return release.equals("queue.give_back") ? Values.with(args, "unused", true) : args;
+    }
+
     /** Gives back what a call has acquired, because its caller has left. This includes untyped calls. */
     void undo(Request request, Request.Reply reply) {
         synchronized (engine) {
@@ -187,10 +225,11 @@ final class Holds {
                     end(reply.hold(), null);
                 }
             } else if (reply.hold() != null) {
-                release(reply.hold(), release);
+                release(reply.hold(), release, unused(release, reply.hold().releaseArgs));
             } else if (release != null) {
-                insist(request.session, release, Map.of("path", value.get("path"), "token", value.get("token")),
-                        new CompletableFuture<>());
+                var grant = Values.with(Map.of("path", value.get("path"), "token", value.get("token")),
+                        "paths", value.get("paths"));
+                insist(request.session, release, unused(release, grant), new CompletableFuture<>());
             } else if (request.function.equals("queue.take") && request.path != null) {
                 int priority = Integer.parseInt(Values.text(value, "item").substring(0, 3));
                 insist(request.session, "queue.add", Map.of("path", request.path, "value", Values.bytes(value, "value"),

@@ -1,26 +1,30 @@
 package tidelock;
 
+import static java.util.Map.entry;
+
 import java.util.Map;
 import java.util.Set;
 
 /** The properties of the built-in recipe functions that affect how a call is sent and withdrawn. */
 final class Recipes {
-    private static final Map<String, String> RELEASES = Map.of(
-            "lock.acquire", "lock.release",
-            "rwlock.read", "rwlock.release",
-            "rwlock.write", "rwlock.release",
-            "rwlock.upgrade", "rwlock.release",
-            "rwlock.downgrade", "rwlock.release",
-            "semaphore.acquire", "semaphore.release",
-            "election.campaign", "election.resign",
-            "queue.claim", "queue.give_back",
-            "registry.join", "registry.leave",
-            "id.lease", "id.release");
+    private static final Map<String, String> RELEASES = Map.ofEntries(
+            entry("lock.acquire_all", "lock.release"),
+            entry("lock.acquire", "lock.release"),
+            entry("rwlock.read", "rwlock.release"),
+            entry("rwlock.write", "rwlock.release"),
+            entry("rwlock.upgrade", "rwlock.release"),
+            entry("rwlock.downgrade", "rwlock.release"),
+            entry("semaphore.acquire", "semaphore.release"),
+            entry("election.campaign", "election.resign"),
+            entry("queue.claim", "queue.give_back"),
+            entry("registry.join", "registry.leave"),
+            entry("id.lease", "id.release"));
     private static final Set<String> IMMEDIATE = Set.of("lock.release", "lock.holder", "lock.state", "rwlock.release",
             "rwlock.downgrade", "semaphore.release", "semaphore.resize", "election.resign", "election.proclaim",
             "config.put", "config.get", "config.rollback", "queue.add", "queue.done", "queue.give_back",
             "counter.add", "counter.get", "counter.set", "id.next", "id.release", "registry.join", "registry.update",
-            "registry.leave");
+            "registry.leave", "registry.heartbeat", "lock.remaining", "queue.extend", "queue.retry", "queue.requeue",
+            "queue.remove");
 
     private Recipes() { }
 

@@ -1,9 +1,11 @@
 package tidelock;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
@@ -64,6 +66,11 @@ public final class ServiceRegistry {
             change("data", data);
         }
 
+        /** Reports that the instance is healthy. It fails with {@code guard_failed} if the membership has ended. */
+        public void heartbeat() {
+            calls.call("registry.heartbeat", member, guard());
+        }
+
         /** The guard protects a successor that has registered the same ID. */
         private void change(String field, String value) {
             calls.call("registry.update", Values.with(member, field, value), guard());
@@ -84,8 +91,22 @@ public final class ServiceRegistry {
      * @return the membership
      */
     public Membership join(String id, String data) {
+        return join(id, data, null);
+    }
+
+    /**
+     * Registers an instance that is marked {@link State#DOWN} unless it keeps calling {@link Membership#heartbeat}.
+     *
+     * @param id a unique name without a slash
+     * @param data at most 4,096 bytes, such as an address
+     * @param healthTimeout the longest time between two heartbeats, or null for no limit
+     * @return the membership
+     */
+    public Membership join(String id, String data, Duration healthTimeout) {
         var member = Values.with(at, "id", id);
-        return new Acquirable<>(calls, "registry.join", Values.with(member, "data", data),
+        Long timeout = healthTimeout == null ? null : TimeUnit.MILLISECONDS.convert(healthTimeout);
+        return new Acquirable<>(calls, "registry.join",
+                Values.with(Values.with(member, "data", data), "health_timeout", timeout),
                 reply -> new Membership(calls, reply.hold(), member)).acquire();
     }
 

@@ -121,7 +121,7 @@ public final class Tidelock implements AutoCloseable {
 
         /** {@return the option that makes a write fail with {@code guard_failed} unless this grant is still held} */
         public final Map<String, Object> guard() {
-            return Map.of("guard", List.of(List.of(path, token)));
+            return Map.of("guard", hold.paths.stream().map(node -> List.of(node, token)).toList());
         }
 
         /** {@return false once the grant is released or lost, or its session's deadline has passed on this machine} */
@@ -504,6 +504,15 @@ public final class Tidelock implements AutoCloseable {
      */
     public DistributedLock mutex(String path) {
         return new DistributedLock(calls, at(path), true);
+    }
+
+    /**
+     * {@return the exclusive locks at several paths, to be acquired together}
+     *
+     * @param paths 1 to 64 paths, in any order
+     */
+    public MultiLock multiLock(List<String> paths) {
+        return new MultiLock(calls, Map.of("paths", List.copyOf(paths)));
     }
 
     /**

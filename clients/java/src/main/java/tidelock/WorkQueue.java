@@ -1,21 +1,80 @@
 package tidelock;
 
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.TimeUnit;
 
 /** A queue with priorities. Items are bytes, and waiting consumers are served in the order of their arrival. */
 public final class WorkQueue {
     private final Calls calls;
     private final Map<String, Object> at;
+    /** The arguments of {@code queue.add} that apply to every item. */
+    private final Map<String, Object> itemArgs;
+
+    /**
+     * An item that has used up its attempts.
+     *
+     * @param id its ID
+     * @param data the item
+     * @param attempts how often it was delivered
+     * @param error why its last attempt failed
+     */
+    public record DeadLetter(String id, byte[] data, long attempts, String error) { }
 
     /** An item that is being processed. Unless it is {@link #done}, releasing or losing it redelivers the item. */
     public static final class Claim extends Tidelock.Grant {
         private final byte[] data;
+        private final String id;
+        private final long attempts;
 
         private Claim(Calls calls, Request.Reply reply) {
             super(calls, reply.hold(), true);
             data = Values.bytes(reply.value(), "value");
+            boolean tracked = Values.map(reply.value()).get("id") != null;
+            id = tracked ? Values.text(reply.value(), "id") : null;
+            attempts = tracked ? Values.number(reply.value(), "attempts") : 0;
+        }
+
+        /** {@return the ID of a tracked item, or nothing} */
+        public Optional<String> id() {
+            return Optional.ofNullable(id);
+        }
+
+        /** {@return the deliveries of a tracked item, including this one, or 0 for another item} */
+        public long attempts() {
+            return attempts;
+        }
+
+        /**
+         * Restarts the lease.
+         *
+         * @throws TidelockException.LockLost if the claim has ended
+         */
+        public void extend() {
+            if (!Values.flag(calls.call("queue.extend", hold.releaseArgs, Map.of()), "extended")) {
+                throw lossError();
+            }
+        }
+
+        /**
+         * Ends the claim as a failed attempt. The item goes behind the other items, or becomes a dead letter.
+         *
+         * @param delay the time before the next delivery
+         * @param error a text to keep with a dead letter, or null
+         * @return whether the item has become a dead letter
+         * @throws TidelockException.LockLost if the claim has ended
+         */
+        public boolean retry(Duration delay, String error) {
+            var args = Values.with(hold.releaseArgs, "delay", TimeUnit.MILLISECONDS.convert(delay));
+            Object result = calls.call("queue.retry", Values.with(args, "error", error), Map.of());
+            if (!Values.flag(result, "returned")) {
+                throw lossError();
+            }
+            calls.engine().holds.forget(hold);
+            return Values.flag(result, "dead");
         }
 
         /** {@return the item} */
@@ -47,8 +106,95 @@ public final class WorkQueue {
     }
 
     WorkQueue(Calls calls, Map<String, Object> at) {
+        this(calls, at, at);
+    }
+
+    private WorkQueue(Calls calls, Map<String, Object> at, Map<String, Object> itemArgs) {
         this.calls = calls;
         this.at = at;
+        this.itemArgs = itemArgs;
+    }
+
+    /**
+     * {@return a view of this queue that adds items with a delay}
+     *
+     * @param delay the time before an item's first delivery
+     */
+    public WorkQueue delay(Duration delay) {
+        return new WorkQueue(calls, at, Values.with(itemArgs, "delay", TimeUnit.MILLISECONDS.convert(delay)));
+    }
+
+    /**
+     * {@return a view of this queue that adds items with a limit of attempts}
+     *
+     * @param attempts the number of failed deliveries after which an item becomes a dead letter
+     */
+    public WorkQueue maxAttempts(int attempts) {
+        return new WorkQueue(calls, at, Values.with(itemArgs, "max_attempts", attempts));
+    }
+
+    /**
+     * {@return a view of this queue that adds items with another default priority}
+     *
+     * @param priority 0 to 999. Lower numbers are delivered first
+     */
+    public WorkQueue priority(int priority) {
+        return new WorkQueue(calls, at, Values.with(itemArgs, "priority", priority));
+    }
+
+    /**
+     * Adds an item with an ID, unless an item with this ID is in the queue.
+     *
+     * @param id a name without a slash
+     * @param data a String, byte[] or ByteBuffer of at most 1,000,000 bytes
+     * @param guards any {@linkplain Tidelock.Grant#guard guards}
+     * @return whether it was added
+     */
+    @SafeVarargs
+    @SuppressWarnings("varargs")
+    public final boolean addOnce(String id, Object data, Map<String, Object>... guards) {
+        if (id == null) {
+            throw Values.rejected("the ID is null");
+        }
+        var args = Values.with(Values.with(itemArgs, "id", id), "value", data);
+        return Values.flag(calls.call("queue.add", args, WriteOptions.merge(guards)), "added");
+    }
+
+    /** {@return all dead letters, sorted by ID} */
+    public List<DeadLetter> deadLetters() {
+        var letters = new ArrayList<DeadLetter>();
+        for (Object after = null;;) {
+            var page = Values.map(calls.query("queue.dead", Values.with(at, "after", after)));
+            for (Object item : Values.list(page.get("items"))) {
+                String error = Values.map(item).get("error") == null ? "" : Values.text(item, "error");
+                letters.add(new DeadLetter(Values.text(item, "id"), Values.bytes(item, "value"),
+                        Values.number(item, "attempts"), error));
+            }
+            if (!Values.flag(page, "more")) {
+                return List.copyOf(letters);
+            }
+            after = page.get("after");
+        }
+    }
+
+    /**
+     * Queues a dead letter again, with all its attempts.
+     *
+     * @param id its ID
+     * @return false if no dead letter has this ID
+     */
+    public boolean requeue(String id) {
+        return Values.flag(calls.call("queue.requeue", Values.with(at, "id", id), Map.of()), "requeued");
+    }
+
+    /**
+     * Deletes a queued, delayed or dead item.
+     *
+     * @param id its ID
+     * @return false if no item has this ID
+     */
+    public boolean remove(String id) {
+        return Values.flag(calls.call("queue.remove", Values.with(at, "id", id), Map.of()), "removed");
     }
 
     /**
@@ -60,7 +206,7 @@ public final class WorkQueue {
     @SafeVarargs
     @SuppressWarnings("varargs")
     public final void add(Object data, Map<String, Object>... guards) {
-        calls.call("queue.add", Values.with(at, "value", data), WriteOptions.merge(guards));
+        calls.call("queue.add", Values.with(itemArgs, "value", data), WriteOptions.merge(guards));
     }
 
     /**
@@ -73,13 +219,23 @@ public final class WorkQueue {
     @SafeVarargs
     @SuppressWarnings("varargs")
     public final void add(Object data, int priority, Map<String, Object>... guards) {
-        calls.call("queue.add", Values.with(Values.with(at, "value", data), "priority", priority),
+        calls.call("queue.add", Values.with(Values.with(itemArgs, "value", data), "priority", priority),
                 WriteOptions.merge(guards));
     }
 
     /** {@return the source of claims, for items that must survive the failure of their consumer} */
     public Acquirable<Claim> claims() {
         return new Acquirable<>(calls, "queue.claim", at, reply -> new Claim(calls, reply));
+    }
+
+    /**
+     * {@return the source of claims that are lost after a lease, unless they are {@linkplain Claim#extend extended}}
+     *
+     * @param lease at least 100 milliseconds
+     */
+    public Acquirable<Claim> claims(Duration lease) {
+        return new Acquirable<>(calls, "queue.claim", Values.with(at, "lease", TimeUnit.MILLISECONDS.convert(lease)),
+                reply -> new Claim(calls, reply));
     }
 
     /**

@@ -1,0 +1,33 @@
+package tidelock;
+
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Several exclusive locks that are acquired in one transaction, without deadlock. The grant is lost when any of them
+ * is, and its guard covers them all.
+ */
+public final class MultiLock extends Acquirable<Tidelock.Grant> {
+    MultiLock(Calls calls, Map<String, Object> args) {
+        super(calls, "lock.acquire_all", args, reply -> new Tidelock.Grant(calls, reply.hold(), true));
+    }
+
+    /**
+     * {@return locks with a delay, as in {@link DistributedLock#delay}}
+     *
+     * @param delay zero to one minute. Default: 5 seconds
+     */
+    public MultiLock delay(Duration delay) {
+        return new MultiLock(calls, Values.with(args, "delay", TimeUnit.MILLISECONDS.convert(delay)));
+    }
+
+    /**
+     * {@return locks with a maximum hold time, as in {@link DistributedLock#maxHold}}
+     *
+     * @param time 100 milliseconds to 30 days, counted from the grant
+     */
+    public MultiLock maxHold(Duration time) {
+        return new MultiLock(calls, Values.with(args, "max_hold", TimeUnit.MILLISECONDS.convert(time)));
+    }
+}

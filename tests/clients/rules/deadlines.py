@@ -1,0 +1,148 @@
+"""Several locks at once, maximum hold times, tracked queue items and health timeouts."""
+from typing import Any, List
+
+from context import Context, rule
+from tidelock import same, wait_for
+
+STALE = ("lock_lost", "no_node")  # C and Lua report the cause, because they have no `lock_lost`
+
+
+def both(s: Context, **options: Any) -> List[Any]:
+    return ["acquire", "locks", s.at("both"),
+            {"paths": [s.at("b"), s.at("a")], "delay_ms": 0, **options}]
+
+
+def holders(s: Context) -> List[Any]:
+    return [(s.holder(name) or {}).get("token") for name in "ab"]
+
+
+def claim(s: Context, key: str) -> Any:
+    return s.driver.do("acquire", "claim", s.at("queue"), {"as": key, "lease_ms": 60000})
+
+
+def add_once(s: Context, name: str, delay_ms: int = 0, max_attempts: int = 2) -> Any:
+    return s.driver.do("queue_add_once", s.at("queue"), name, b"text",
+                       {"delay_ms": delay_ms, "max_attempts": max_attempts})
+
+
+@rule
+def several_locks_are_one_grant(s: Context) -> None:
+    """Watch each of the `paths` of `lock.acquire_all`. The loss of any of them is the grant's loss.
+    Pass `paths` to `lock.release`, also after a loss, because the other locks are still held."""
+    s.connect()
+    taken = s.call("lock.acquire", "b")
+    same(s.driver.do(*both(s, **{"try": True})), None, "the result of `try` for a taken lock")
+    s.other.write("call", "lock.release", taken)
+    path, token = s.driver.do(*both(s))
+    same([path, holders(s)], [s.at("a/holder"), [token, token]], "the grant's path and the tokens")
+    s.driver.do("release", s.at("both"))
+    same(holders(s), [None, None], "the holders after the release")
+    s.driver.do(*both(s))
+    s.other.write("delete", s.at("b/holder"))
+    s.expect_loss("both", "no_node")
+    s.driver.do("release", s.at("both"))
+    wait_for(lambda: holders(s) == [None, None], "the release frees the remaining lock")
+
+
+@rule
+def a_late_grant_of_several_locks_is_released_whole(s: Context) -> None:
+    """When the result of a timed-out `lock.acquire_all` arrives, release it with its `paths`."""
+    s.connect()
+    with s.proxy.delaying("responses"):
+        s.driver.fails("timeout", "within", 300, *both(s))
+        wait_for(lambda: None not in holders(s), "the servers grant the locks")
+    wait_for(lambda: holders(s) == [None, None], "the client releases both locks")
+
+
+@rule
+def a_late_claim_costs_no_attempt(s: Context) -> None:
+    """When the result of a timed-out `queue.claim` arrives, give it back with `unused`."""
+    s.call("queue.add", "queue", value="item", max_attempts=1)
+    s.connect()
+    with s.proxy.delaying("responses"):
+        s.driver.fails("timeout", "within", 300, "acquire", "claim", s.at("queue"), {})
+        wait_for(lambda: s.query("queue.state", "queue")["claimed"] == 1, "the item is claimed")
+    wait_for(lambda: s.query("queue.state", "queue")["abandoned"] == 1,
+             "the client gives the claim back unused")
+    same(s.call("queue.take", "queue")["attempts"], 1, "the attempts of the next delivery")
+
+
+@rule
+def a_maximum_hold_time_ends_without_a_server(s: Context) -> None:
+    """Signal the loss `remaining` milliseconds after the call was sent, on the local clock. If the
+    acquisition has waited, count from a call of `lock.remaining` instead."""
+    s.connect()
+    s.call("lock.acquire", "a", max_hold=2400, delay=0)
+    s.driver.do(*both(s, max_hold_ms=2500))
+    same(s.driver.do("held", s.at("both")), True, "`held` after a wait above the hold time")
+    with s.proxy.delaying("requests", "responses"):
+        s.call("lock.acquire", "b")
+        same(s.driver.do("lost", s.at("both"), 1), "no_node", "the loss signal at the next grant")
+        same(s.driver.do("held", s.at("both")), False, "`held` when another client has a lock")
+
+
+@rule
+def a_grant_that_expired_on_its_way_is_not_returned(s: Context) -> None:
+    """Never count the hold time from the arrival of a response, which may have been delayed."""
+    s.connect()
+    with s.proxy.delaying("responses"):
+        late = s.driver.begin("acquire", "lock", s.at("lock"),
+                              {"max_hold_ms": 500, "delay_ms": 0, "try": True})
+        wait_for(lambda: s.query("lock.state", "lock"), "the servers grant the lock")
+        s.call("lock.acquire", "lock")
+    same(s.driver.error(late).name in STALE + ("timeout",), True, "whether it reports a loss")
+
+
+@rule
+def a_failing_item_becomes_a_dead_letter(s: Context) -> None:
+    """Pass `id`, `delay` and `max_attempts` to `queue.add`, and expose `id` and `attempts` of a
+    claim. `queue.retry` ends the claim. The data of a dead letter is bytes."""
+    queue = s.at("queue")
+    s.connect()
+    same([add_once(s, "job"), add_once(s, "job"), add_once(s, "later", 600000)],
+         [True, False, True], "whether the items were added")
+    for attempt in (1, 2):
+        same(claim(s, "claim")[2], b"text", "the claimed item")
+        same(s.driver.do("item", "claim"), ["job", attempt], "its ID and attempts")
+        same(s.driver.do("retry", "claim", 20, "it failed"), attempt == 2, "whether it is dead")
+        same(s.driver.do("held", "claim"), False, "`held` after a retry")
+        s.driver.do("release", "claim")
+    same(s.driver.do("queue_dead", queue), [["job", b"text", 2, "it failed"]], "the dead letters")
+    same([s.driver.do(name, queue, item) for name, item in (
+        ("queue_requeue", "job"), ("queue_requeue", "job"), ("queue_remove", "later"),
+        ("queue_remove", "later"))], [True, False, True, False], "whether the items were found")
+    same(s.query("queue.state", "queue")["size"], 1, "the number of queued items")
+
+
+@rule
+def a_stale_claim_cannot_be_acknowledged(s: Context) -> None:
+    """Pass `lease` to `queue.claim`. `extend`, `retry` and `done` fail if their result is false,
+    also before the notification of the loss has arrived."""
+    s.connect(["ephemeral_deleted"])
+    s.call("queue.add", "queue", value="item")
+    path = claim(s, "claim")[0]
+    created = s.other.insist("get", path)["stat"]["mtime"]
+    wait_for(lambda: s.driver.do("extend", "claim") or
+             s.other.insist("get", path)["stat"]["mtime"] > created, "extend restarts the lease")
+    s.other.write("delete", path)
+    successor = s.call("queue.claim", "queue")
+    for command in (["extend", "claim"], ["retry", "claim", 0, ""], ["done", "claim"]):
+        error = s.driver.error(s.driver.begin(*command), what=command[0])
+        assert error.name in STALE, "%s of a stale claim failed with %s" % (command[0], error.name)
+    same(s.other.write("call", "queue.done", successor)["value"]["done"], True, "the successor's")
+
+
+@rule
+def a_member_without_heartbeats_is_marked_down(s: Context) -> None:
+    """Pass `health_timeout` to `registry.join`. Guard `registry.heartbeat` with the membership."""
+    def states() -> List[str]:
+        changes = s.call("registry.changes", "group", after=0)["changes"]
+        return [change.get("state") for change in changes]
+
+    s.connect()
+    s.driver.do("acquire", "join", s.at("group"), {"id": "a", "data": "", "health_timeout_ms": 200})
+    wait_for(lambda: states() == ["up", "down"], "the member is marked down")
+    s.driver.do("heartbeat", s.at("group"))
+    same(states()[:3], ["up", "down", "up"], "the member's states")
+    s.call("registry.leave", "group", id="a")
+    s.driver.fails("guard_failed", "heartbeat", s.at("group"))
