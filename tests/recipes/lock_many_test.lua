@@ -127,3 +127,27 @@ test("the caller needs the permission for every lock", function(t)
   t:refused(all(ann, "/a", "/c"), "not_permitted")
   t:equal(ann:call("lock.release", all(ann, "/a", "/b"):value()), { released = true })
 end)
+
+explore("calls for overlapping sets of locks exclude each other, and all of them complete", {
+  depth = 3, seeds = 200,
+  steps = {
+    acquire = function(c, pick)
+      if c:has(c.last) or c:waits() then return false end
+      c.wanted = pick { { "/b", "/a" }, { "/a", "/c", "/b" }, { "/c", "/b" }, { "/b" } }
+      c.last = #c.wanted == 1 and one(c, c.wanted[1]) or all(c, table.unpack(c.wanted))
+    end,
+    release = function(c, _, t)
+      if not c:has(c.last) then return false end
+      t:equal(c:call("lock.release", c.last:value()), { released = true })
+      c.last, c.wanted = nil, nil
+    end,
+  },
+  always = function(t, clients)
+    for _, c in ipairs(clients) do
+      for _, path in ipairs(c:has(c.last) and c.wanted or {}) do
+        t:equal(t:query("lock.holder", { path = path }).value.token, c.last:value().token, path)
+      end
+    end
+  end,
+  completes = { "lock.acquire", "lock.acquire_all" },
+})

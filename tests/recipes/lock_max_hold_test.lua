@@ -97,3 +97,28 @@ test("max_hold ranges from 100 ms to 30 days", function(t)
     ann:call("lock.release", grant)
   end
 end)
+
+explore("a grant lasts for its maximum hold time, and not much longer", {
+  depth = 4, seeds = 200,
+  steps = {
+    acquire = function(c, pick)
+      if c:has(c.last) or c:waits() then return false end
+      c.last = acquire(c, 500, pick { 0, 300 })
+    end,
+    release = function(c)
+      if not c:has(c.last) then return false end
+      c:call("lock.release", c.last:value())
+      c.last = nil
+    end,
+  },
+  always = function(t, clients)
+    for _, c in ipairs(clients) do
+      if c:has(c.last) then
+        local left <const> = t:query("lock.remaining", c.last:value()).value.remaining
+        local holder <const> = t:query("lock.holder", { path = "/l" }).value
+        t:ok(left <= 500 and (left == 0 or holder.token == c.last:value().token))
+      end
+    end
+  end,
+  completes = { "lock.acquire" },
+})

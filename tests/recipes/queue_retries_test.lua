@@ -207,3 +207,46 @@ test("invalid IDs, times and counts are rejected", function(t)
   end
   t:refused(t:session():start("queue.claim", { path = "/q", lease = 99 }), "lease")
 end)
+
+local function is_stored(t, id)
+  local found = 0
+  for _, directory in ipairs { "items", "claimed", ".meta/delayed", ".meta/dead" } do
+    for _, name in ipairs(t:exists("/q/" .. directory) and t:children("/q/" .. directory) or {}) do
+      if t:get("/q/" .. directory .. "/" .. name) == id then found = found + 1 end
+    end
+  end
+  t:ok(found <= 1, id .. " is stored twice")
+  return found == 1
+end
+
+explore("an item is stored once until it is done, and never exceeds its attempts", {
+  clients = 2, depth = 4, seeds = 200,
+  steps = {
+    add = function(_, pick, t)
+      local id <const> = pick { "a", "b" }
+      t:equal(add(t, id, { id = id, delay = id == "b" and 300 or 0, max_attempts = 2 }).added, not t.model[id])
+      t.model[id] = true
+    end,
+    claim = function(c)
+      if c:has(c.last) or c:waits() then return false end
+      c.last = c:start("queue.claim", { path = "/q", lease = 500 })
+    end,
+    finish = function(c, pick, t)
+      if not c:has(c.last) then return false end
+      local claimed <const> = c.last:value()
+      local result <const> = c:call(pick { "queue.done", "queue.retry", "queue.give_back" }, claimed)
+      if result.done then t.model[claimed.id] = nil end
+      c.last = nil
+    end,
+    requeue = function(_, _, t)
+      local letter <const> = dead(t).items[1]
+      if not letter then return false end
+      t:equal({ letter.attempts, t:call("queue.requeue", { path = "/q", id = letter.id }).requeued }, { 2, true })
+    end,
+  },
+  always = function(t, clients)
+    for _, id in ipairs { "a", "b" } do t:equal(is_stored(t, id), t.model[id] == true, id) end
+    for _, c in ipairs(clients) do t:ok(not c:has(c.last) or c.last:value().attempts <= 2) end
+  end,
+  keeps = { "/q/**", "/q/.meta/**" },
+})

@@ -99,3 +99,25 @@ test("health_timeout ranges from 100 ms to one day", function(t)
   join(ann, "b", 86400000)
   t:refused(ann:start("registry._check_health", { path = "/g", after = "" }), "no_function")
 end)
+
+explore("a member is up after a heartbeat, and has a timer for as long as it is up", {
+  clients = 2, depth = 4, seeds = 200,
+  steps = {
+    join = function(c, pick)
+      c.last = c:start("registry.join", { path = "/g", id = "a", take_over = true, health_timeout = pick { 300, 900 } })
+    end,
+    heartbeat = function(c, _, t)
+      if not c:has(c.last) then return false end
+      if c:call("registry.heartbeat", c.last:value()).member then t:equal(state(t, "a"), "up") end
+    end,
+    follow = function(c, _, t)
+      if c:waits() then return false end
+      local group <const> = t:query("registry.state", { path = "/g" }).value
+      c:start("registry.list", { path = "/g", version = group and group.version or 0 })
+    end,
+  },
+  always = function(t)
+    local member <const> = t:query("registry.get", { path = "/g", id = "a" }).value
+    t:ok(not member or member.state == "down" or timers(t) > 0)
+  end,
+})

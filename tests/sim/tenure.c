@@ -113,7 +113,9 @@ static void deleted(struct world *w, const struct op *op)
 
     if (n->owner == 0) return;
     session_at(t, n->owner)->ephemerals--;
-    if (t->bereft_count < DELETED_MAX) t->bereft[t->bereft_count++] = n->owner;
+    if (t->bereft_count < DELETED_MAX && !lifetimes_has_lease(w, op->path)) {
+        t->bereft[t->bereft_count++] = n->owner;
+    }
     n->owner = 0;
 }
 

@@ -3,6 +3,7 @@
 #include "tests/sim/clients.h"
 #include "tests/sim/pauses.h"
 #include "tests/sim/deploy_workload.h"
+#include "tests/sim/scenarios/deadlines.h"
 #include "tests/sim/scenarios/locks.h"
 #include "tests/sim/scenarios/scenarios.h"
 
@@ -74,5 +75,9 @@ const struct scenario scenarios_sessions[] = {
     { "42-grant-removed-by-others", 3, grant_removed_by_others },
     { "43-unused-locks-leave-nothing", 3, unused_locks_leave_nothing },
     { "44-recipes-deployed-amid-crashes", 3, deploy_workload_run },
+    { "45-holder-outlasts-its-hold-time", 3, holder_outlasts_its_hold_time },
+    { "46-several-locks-in-opposite-orders", 3, several_locks_in_opposite_orders },
+    { "47-failing-item-becomes-a-dead-letter", 3, failing_item_becomes_a_dead_letter },
+    { "48-silent-member-is-marked-down", 3, silent_member_is_marked_down },
     { NULL, 0, NULL },
 };
