@@ -199,7 +199,8 @@ void silent_member_is_marked_down(struct world *w)
         broken(w, "a member that reports is marked down");
     change_leader(w);
     (void) scene_leader(w);
-    scene_run(w, 7500); /* timers follow the wall clock, which may be 5 s behind on this leader */
+    scene_run(
+        w, 7500); /* timers follow the wall clock, which may be 5 s behind on this leader */
     if (!has_node(w, "/pool/members/a", 1))
         broken(w, "a silent member is not marked down once");
     caller_close(w, &c);
