@@ -255,7 +255,8 @@ static const struct command commands[] = {
       1, 2, false, command_import_zookeeper },
     { TOPIC_BACKUP, "export zookeeper", "HOST:PORT,...[/CHROOT] [PATH]",
       "copy a subtree to a ZooKeeper ensemble", EXPORT_ZOOKEEPER_HELP, FLAG_BIT(MIRROR) |
-      FLAG_BIT(ZOOKEEPER_TLS) | FLAG_BIT(PROGRESS), 1, 2, false, command_export_zookeeper },
+      FLAG_BIT(VERIFY) | FLAG_BIT(ZOOKEEPER_TLS) | FLAG_BIT(PROGRESS), 1, 2, false,
+      command_export_zookeeper },
     { TOPIC_BACKUP, "backup save", "[FILE|-]", "save a backup of a running cluster",
       BACKUP_SAVE_HELP, FLAG_BIT(ANY) | FLAG_BIT(BACKUP_DIR) | FLAG_BIT(BACKUP_KEEP) |
       FLAG_BIT(BACKUP_ARCHIVE), 0, 1, false, command_backup_save },

@@ -31,6 +31,12 @@ static int send_once(struct copy_cluster *s, struct ask *a, remote_result_fn fn,
     return code;
 }
 
+/* The native port reports a missing node with a long path as too large. */
+static bool is_absent(int code, const char *path)
+{
+    return code == ERR_NO_NODE || (code == ERR_TOO_LARGE && strlen(path) > PATH_BYTES_MAX);
+}
+
 static void begin_multi(struct copy_cluster *s, struct ask *a, size_t ops)
 {
     ask_init(a, s->o, METHOD_MULTI, true);
@@ -121,7 +127,7 @@ static int await_read(struct copy_cluster *s, struct copy_read *r, enum method m
             remote_poll(&s->remote, &fd, 1,
                         q->ready_by_ms > clock_now_ms() ? q->ready_by_ms : q->until_ms);
         }
-        if (q->code != 0) return q->code == ERR_NO_NODE ? 0 : q->code;
+        if (q->code != 0) return is_absent(q->code, r->node->path) ? 0 : q->code;
         if (r->after.len == 0) return 0;
         begin_read(s, r, method);
     }
@@ -326,7 +332,7 @@ static bool drop_tree(struct copy_cluster *s, const char *path, uint64_t *delete
         code = send_once(s, &a, take_deletion, &d);
     }
     *deleted += d.count;
-    return code == ERR_NO_NODE || check(s, code);
+    return is_absent(code, path) || check(s, code);
 }
 
 /* Usually all nodes are leaves, and one transaction deletes them. */
@@ -341,7 +347,8 @@ static bool drop(struct copy_side *side, const char *const *paths, size_t count,
     const int code = send_once(s, &a, NULL, NULL);
 
     if (code == 0) *deleted += count;
-    if (code != ERR_NOT_EMPTY && code != ERR_NO_NODE) return check(s, code);
+    if (code != ERR_NOT_EMPTY && code != ERR_NO_NODE && code != ERR_TOO_LARGE)
+        return check(s, code);
     if (count == 1) return drop_tree(s, paths[0], deleted);
     return drop(side, paths + count / 2, count - count / 2, deleted) &&
            drop(side, paths, count / 2, deleted);
@@ -355,7 +362,7 @@ bool copy_cluster_open(struct copy_cluster *s, const struct options *o)
                                           .list = list_nodes,
                                           .write = write_changes,
                                           .drop = drop,
-                                          .path_max = PATH_BYTES_MAX,
+                                          .path_max = LONG_PATH_BYTES_MAX,
                                           .restores = true },
                                 .o = o };
     return check(s, remote_open(&s->remote, o, SESSION_MS));

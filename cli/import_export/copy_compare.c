@@ -71,16 +71,18 @@ static void note_field(struct buf *out, bool same, const char *name)
 }
 
 bool copy_list_differences(const struct copy_node *from, const struct copy_node *to,
-                           struct buf *out)
+                           bool restores, struct buf *out)
 {
     buf_clear(out);
     note_field(out, has_same_data(from, to), "data");
     note_field(out, has_same_acl(from, to), "ACL");
-    note_field(out, from->version == to->version, "version");
-    note_field(out, from->aversion == to->aversion, "aversion");
-    note_field(out, from->ctime == to->ctime, "ctime");
-    note_field(out, from->mtime == to->mtime, "mtime");
-    note_field(out, sequence_for(from, to, true) == to->sequence, "sequence counter");
+    if (restores) {
+        note_field(out, from->version == to->version, "version");
+        note_field(out, from->aversion == to->aversion, "aversion");
+        note_field(out, from->ctime == to->ctime, "ctime");
+        note_field(out, from->mtime == to->mtime, "mtime");
+    }
+    note_field(out, sequence_for(from, to, restores) == to->sequence, "sequence counter");
     if (out->len == 0) return false;
     buf_put_u8(out, '\0');
     return true;

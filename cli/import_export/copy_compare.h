@@ -16,8 +16,9 @@ bool copy_change_is_needed(const struct copy_change *change, bool restores);
 /* Without `restores`: whether version and aversion are equal after the change. */
 bool copy_change_keeps_versions(const struct copy_change *change);
 
-/* For two existing nodes: writes "differs in data, version" and a NUL, or returns false. */
+/* For two existing nodes: writes "differs in data, version" and a NUL, or returns false.
+ * Without `restores`, it compares only what the destination can set exactly. */
 bool copy_list_differences(const struct copy_node *from, const struct copy_node *to,
-                           struct buf *out);
+                           bool restores, struct buf *out);
 
 #endif

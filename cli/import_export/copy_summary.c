@@ -61,7 +61,7 @@ int copy_summary(const struct copy *c, const struct copy_counts *n)
 {
     const int status = print_counts(c, n);
 
-    if (!c->to->restores) warn_of_losses(c, n);
+    if (!c->to->restores && !c->verifies) warn_of_losses(c, n);
     if (n->too_long > 0) {
         report_note(c->o->command,
                     "%" PRIu64 " paths were skipped because they are longer than %zu bytes",

@@ -162,7 +162,7 @@ static void verify_node(const struct copy *c, struct copy_counts *n, struct copy
         n->created++;
         print_difference(c, n, from->path, "is missing in Tidelock");
         from->wants_names = false;
-    } else if (copy_list_differences(from, to, &fields)) {
+    } else if (copy_list_differences(from, to, c->to->restores, &fields)) {
         n->changed++;
         print_difference(c, n, from->path, (const char *) fields.ptr);
     } else {

@@ -17,7 +17,8 @@
 
 #define EXPORT_ZOOKEEPER_HELP                                                               \
     "Copies data, ACLs and sequence counters while the cluster is in use, and warns about\n" \
-    "versions and times that ZooKeeper cannot take. Run it again to copy later changes.\n\n" \
+    "versions and times that ZooKeeper cannot take. Run it again to copy later changes.\n" \
+    "--verify compares data, ACLs and sequence counters, and exits with 5 if they differ.\n\n" \
     ZOOKEEPER_HELP
 
 #define EXPORT_JSON_HELP                                                                    \

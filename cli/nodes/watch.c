@@ -100,7 +100,7 @@ static void on_event(void *ctx, const tl_event *e)
 
 static void set_variable(const char *name, struct bytes value)
 {
-    char text[PATH_BYTES_MAX + 1];
+    char text[LONG_PATH_BYTES_MAX + 1];
 
     snprintf(text, sizeof text, "%.*s", (int) value.len, (const char *) value.ptr);
     setenv(name, text, 1);
@@ -113,8 +113,8 @@ static int run_command(const struct options *o, struct reader *r)
 
     snprintf(zxid, sizeof zxid, "%llu", (unsigned long long) read_u64(r));
     setenv("TIDELOCK_EVENT_ZXID", zxid, 1);
-    set_variable("TIDELOCK_EVENT_KIND", read_bytes(r, PATH_BYTES_MAX));
-    set_variable("TIDELOCK_EVENT_PATH", read_bytes(r, PATH_BYTES_MAX));
+    set_variable("TIDELOCK_EVENT_KIND", read_bytes(r, LONG_PATH_BYTES_MAX));
+    set_variable("TIDELOCK_EVENT_PATH", read_bytes(r, LONG_PATH_BYTES_MAX));
     return event_handler_run(o, -1);
 }
 

@@ -46,7 +46,7 @@
     X(STOPPING,         -33, "stopping",          "the server is stopping: connect to another server") \
     X(NOT_LEADER,       -34, "not_leader",        "this server is not the leader: send the request to the leader") \
     X(STALE,            -35, "stale",             "this server's data may be older than the read allows: try another server") \
-    X(NOT_ALL_READY,    -39, "not_all_ready",     "a server does not support the next format version yet: see `tidelock upgrade status`") \
+    X(NOT_ALL_READY,    -39, "not_all_ready",     "a server does not support the next format level yet: see `tidelock upgrade status`") \
     X(QUARANTINED,      -36, "quarantined",       "this request crashed a server and is not executed again") \
     /* Broken requests. */                                                                     \
     X(UNKNOWN_METHOD,   -40, "unknown_method",    "the method does not exist")                 \
@@ -67,7 +67,7 @@
     X(CLOSED,           -66, "closed",            "the client or connection was closed")       \
     X(NOT_PERMITTED,    -67, "not_permitted",     "permission denied")                         \
     X(OTHER_VERSION,    -68, "other_version",     "the data was written by an incompatible version of Tidelock") \
-    X(OTHER_LEVEL,      -70, "other_level",       "this binary does not support the cluster's format version: install the version that the other servers run") \
+    X(OTHER_LEVEL,      -70, "other_level",       "this binary does not support the cluster's format level: install the version that the other servers run") \
     X(OTHER_DATA,       -69, "other_data",        "the server restarted with a different data directory") \
     X(FORKED,           -71, "forked",            "the client was opened before fork(): open a new client in this process") \
     X(TLS_REQUIRED,     -72, "tls_required",      "this server accepts only TLS connections: give the client the cluster's CA certificate") \

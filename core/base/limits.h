@@ -22,6 +22,7 @@
 
 /* The tree. */
 #define PATH_BYTES_MAX    1024u
+#define LONG_PATH_BYTES_MAX 4096u /* of a stored node: see core/tree/path.h */
 #define REQUEST_BYTES_MAX (1u << 20) /* default for one request: data, paths and options */
 #define REQUEST_BYTES_TOLD "a request has 1 MiB at most, data and paths together"
 #define MULTI_OPS_MAX     1024u      /* ops of one multi, guards included */

@@ -41,8 +41,8 @@ static void on_event(void *ctx, const struct client_event *e)
         return;
     }
     const struct bytes name = prefix_strip(told->client, e->path);
-    const size_t len = name.len <= PATH_BYTES_MAX ? name.len : PATH_BYTES_MAX;
-    char path[PATH_BYTES_MAX + 1] = { 0 };
+    const size_t len = name.len <= LONG_PATH_BYTES_MAX ? name.len : LONG_PATH_BYTES_MAX;
+    char path[LONG_PATH_BYTES_MAX + 1];
     const tl_event event = { .kind = (tl_event_kind) e->kind,
                              .path = path,
                              .zxid = e->zxid,
@@ -51,6 +51,7 @@ static void on_event(void *ctx, const struct client_event *e)
                              .code = e->code };
 
     if (len > 0) memcpy(path, name.ptr, len);
+    path[len] = '\0';
     told->fn(told->ctx, &event);
     if (last) free(told);
 }

@@ -280,6 +280,7 @@ static int read_wants(struct reader *reader, struct request *r, uint32_t *others
 
         if (code != 0) return code;
         if (!want_is_guard(w.kind) && (*others)++ == 0) r->first_path = w.path;
+        r->restores |= w.kind == WANT_RESTORE;
         r->names_reserved |= path_is_reserved(w.kind == WANT_COPY ? w.to : w.path);
     }
     r->wants_count = (uint32_t)count;

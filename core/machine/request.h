@@ -126,6 +126,7 @@ struct request {
     struct bytes wants;                  /* WRITE, CALL: encoded; see want_next() */
     struct bytes first_path;             /* set by decoding: of the first want that is no guard */
     bool names_reserved;                 /* set by decoding: a want targets a path in /tidelock */
+    bool restores;                       /* set by decoding: there is a WANT_RESTORE */
     struct bytes recipe, function, args; /* CALL; args is one MessagePack value */
     uint64_t timeout_ms;                 /* CALL, SESSION_OPEN */
     uint64_t target_seq;                 /* CANCEL; ACK: through this seq */

@@ -64,7 +64,7 @@ int result_part_next(struct result_parts *parts, struct result_part *p)
     uint8_t has_stat;
 
     *p = (struct result_part){ .kind = read_u8(r) };
-    p->path = read_bytes(r, PATH_BYTES_MAX);
+    p->path = read_bytes(r, LONG_PATH_BYTES_MAX);
     p->id = read_uint(r);
     has_stat = read_u8(r);
     if (p->kind > WANT_SEQUENCE || has_stat > 1) r->bad = true;

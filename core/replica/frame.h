@@ -28,7 +28,7 @@
 
 #include "core/paxos/message.h"
 
-enum { FRAME_CELL_KEY_MAX = 4 * PATH_BYTES_MAX }; /* no cell's key is near that long */
+enum { FRAME_CELL_KEY_MAX = 2 * LONG_PATH_BYTES_MAX }; /* no cell's key is near that long */
 
 enum { FRAME_OVERTOOK = 0xf0 };
 

@@ -74,7 +74,7 @@ enum method_needs {
       "`members`, the server notifies the client of membership changes. `key` authenticates a " \
       "user and is accepted only over TLS or a Unix socket; a wrong key fails with bad_key " \
       "after one second and closes the connection. This is the only method that ignores unknown" \
-      " options. In the result, `level` is the cluster's format version. From version 2 on, " \
+      " options. In the result, `level` is the cluster's format level. From level 2 on, " \
       "`founding` is the cluster ID and `recoveries` counts disaster recoveries: of two states " \
       "with the same ID, the one with more recoveries is current.") \
     M(PING, "ping", NOTHING, , , \
@@ -286,11 +286,11 @@ enum method_needs {
     M(MEMBER_JOIN, "member.join", SERVER, V(peer, s) V(client, s) V(incarnation, u), V(learner, b) V(number, u) V(level, u), \
       "{id, number, members, zxid, cluster, founding}", \
       "Sent by a server with an empty data directory (tidelockd --join) to join the cluster. " \
-      "`level` is the newest format version that it supports.") \
+      "`level` is the newest format level that it supports.") \
     M(UPGRADE, "upgrade", ADMIN, V(level, u), , \
       "{zxid}", \
-      "Sets the cluster's format version. Raising it fails with not_all_ready unless every " \
-      "server supports the new version. It can be lowered only from 2 to 1.") \
+      "Sets the cluster's format level. Raising it fails with not_all_ready unless every " \
+      "server supports the new level. It can be lowered only from 2 to 1.") \
     M(USER_ADD, "user.add", ADMIN, V(name, s), V(session, u) V(seq, u) V(ack, u) V(admin, b) V(note, s) V(cert, s) V(ttl_ms, u), \
       "{name, number, key, cluster, ca, zxid}", \
       "Creates a key for a user, and creates the user if needed. The key is returned once and " \

@@ -248,7 +248,7 @@ int node_decode(struct bytes cell, struct node *n)
 
 bool node_read(struct kv_view *v, struct bytes path, struct node *n)
 {
-    return path_check(path) == 0 && node_find(v, path, n);
+    return path_check_long(path) == 0 && node_find(v, path, n);
 }
 
 bool node_find(struct kv_view *v, struct bytes path, struct node *n)
@@ -257,7 +257,7 @@ bool node_find(struct kv_view *v, struct bytes path, struct node *n)
     struct buf key = { .ptr = room, .cap = sizeof room }; /* must not grow */
     struct bytes cell;
 
-    if (path.len > PATH_BYTES_MAX) return false;
+    if (path.len > LONG_PATH_BYTES_MAX) return false;
     node_key(&key, path);
     if (!kv_get(v, buf_bytes(&key), &cell)) return false;
     CHECK(node_decode(cell, n) == 0);
@@ -272,7 +272,7 @@ bool node_child_next(struct kv_view *v, struct bytes parent, struct bytes name,
     struct buf from = { .ptr = rooms[1], .cap = sizeof rooms[1] };
     bool found;
 
-    if (path_check(parent) != 0) return false;
+    if (path_check_long(parent) != 0) return false;
     if (parent.len + name.len + 2 > sizeof rooms[1]) from = (struct buf){ 0 };
     node_children_prefix(&prefix, parent);
     if (name.len == 0 && direction == KV_BACKWARD) {

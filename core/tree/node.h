@@ -100,7 +100,7 @@ struct stat_view {
 struct stat_view node_stat(const struct node *n);
 
 enum {
-    NODE_KEY_BYTES_MAX = PATH_BYTES_MAX + 2, /* no key of a node is longer */
+    NODE_KEY_BYTES_MAX = LONG_PATH_BYTES_MAX + 2, /* no key of a node is longer */
     NODE_HEAD_BYTES_MAX = 96, /* what a cell takes beside the data and the ACL */
 };
 

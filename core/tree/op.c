@@ -180,7 +180,7 @@ int op_decode_valid(struct reader *r, struct op *op)
     if (code >= CODE_KEEP && code <= CODE_RESTORE) code = OP_TOUCH;
     if (code < OP_CREATE || code > OP_SESSION_ACK) return ERR_BAD_MESSAGE;
     op->kind = (enum op_kind) code;
-    if (op_is_of_tree(op->kind)) op->path = read_bytes(r, PATH_BYTES_MAX);
+    if (op_is_of_tree(op->kind)) op->path = read_bytes(r, LONG_PATH_BYTES_MAX);
     read_fields(r, op, with_life);
     if (raises && (op->sequence = read_uint(r)) == 0) r->bad = true;
     return r->bad ? ERR_BAD_MESSAGE : 0;
@@ -189,7 +189,7 @@ int op_decode_valid(struct reader *r, struct op *op)
 int op_decode(struct reader *r, struct op *op)
 {
     if (op_decode_valid(r, op) != 0) return ERR_BAD_MESSAGE;
-    if (op_is_of_tree(op->kind) && path_check(op->path) != 0) r->bad = true;
+    if (op_is_of_tree(op->kind) && path_check_long(op->path) != 0) r->bad = true;
     return r->bad ? ERR_BAD_MESSAGE : 0;
 }
 

@@ -139,6 +139,19 @@ int path_check(struct bytes path)
     return parts_are_legal(path) && first_forbidden(path) == ALL_LEGAL ? 0 : ERR_BAD_PATH;
 }
 
+int path_check_long(struct bytes path)
+{
+    size_t depth = 0;
+
+    if (path.len <= PATH_BYTES_MAX || path.ptr[0] != '/') return path_check(path);
+    if (path.len > LONG_PATH_BYTES_MAX || path_is_reserved(path)) return ERR_TOO_LARGE;
+    for (size_t i = 0; i < path.len; i++) depth += path.ptr[i] == '/';
+    /* An invalid long path has the same error as in path_check(). */
+    const bool valid = parts_are_legal(path) && first_forbidden(path) == ALL_LEGAL;
+
+    return valid && depth <= PATH_DEPTH_MAX ? 0 : ERR_TOO_LARGE;
+}
+
 const char *path_mistake(struct bytes path)
 {
     const uint32_t forbidden = first_forbidden(path);

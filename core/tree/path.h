@@ -8,9 +8,18 @@
 #define CORE_TREE_PATH_H
 
 #include "core/base/bytes.h"
+#include "core/base/limits.h"
+
+/* A long path has more than PATH_BYTES_MAX and at most LONG_PATH_BYTES_MAX bytes. From format
+ * level 3 on, ZooKeeper clients and the importer can create such nodes, so any path that comes
+ * from the tree or the log can be long. It is no deeper than an ordinary path can be, and it is
+ * never reserved. */
+enum { PATH_DEPTH_MAX = PATH_BYTES_MAX / 2 };
 
 /* 0, ERR_BAD_PATH, or ERR_TOO_LARGE. */
 int path_check(struct bytes path);
+/* The same, but long paths are valid too. */
+int path_check_long(struct bytes path);
 /* What is wrong with a path that path_check() refuses, for a person; "" of a valid one. */
 const char *path_mistake(struct bytes path);
 

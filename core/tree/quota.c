@@ -4,12 +4,12 @@
 #include "core/tree/path.h"
 #include "core/tree/walk.h"
 
-enum { FORMAT = 1, CELL_BYTES = 1 + 4 * 8, KEY_BYTES_MAX = 1 + PATH_BYTES_MAX };
+enum { FORMAT = 1, CELL_BYTES = 1 + 4 * 8, KEY_BYTES_MAX = 1 + LONG_PATH_BYTES_MAX };
 
 /* In `room`, of KEY_BYTES_MAX. */
 static struct bytes quota_key(uint8_t *room, struct bytes path)
 {
-    CHECK(path.len <= PATH_BYTES_MAX);
+    CHECK(path.len <= LONG_PATH_BYTES_MAX);
     room[0] = 'q';
     memcpy(room + 1, path.ptr, path.len);
     return bytes_of(room, path.len + 1);

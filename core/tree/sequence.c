@@ -19,11 +19,10 @@ void tx_append_sequence(struct tx *t, struct bytes path, uint64_t next)
 
 int tx_reject_sequence(struct tx *t, struct bytes path)
 {
-    tx_why(
-        t,
-        "run `tidelock upgrade finish` first, because this format version cannot preserve "
-        "the sequence counter of %.*s",
-        (int) path.len, (const char *) path.ptr);
+    tx_why(t,
+           "run `tidelock upgrade finish` first, because this format level cannot preserve "
+           "the sequence counter of %.*s",
+           (int) path.len, (const char *) path.ptr);
     return ERR_BAD_OPTION;
 }
 

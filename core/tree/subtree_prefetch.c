@@ -128,7 +128,7 @@ struct bytes subtree_prefetch_path(const struct subtree_prefetch *s, uint64_t i)
     CHECK(i < s->nodes);
     memcpy(&place, s->places.ptr + i * sizeof place, sizeof place);
     struct reader r = reader_of(bytes_of(s->paths.ptr + place, s->paths.len - place));
-    return read_bytes(&r, PATH_BYTES_MAX);
+    return read_bytes(&r, LONG_PATH_BYTES_MAX);
 }
 
 /* --- reading --- */

@@ -54,7 +54,7 @@ static bool delete_subtree(struct tx *t, struct bytes top,
     struct reader r = reader_of(buf_bytes(&paths));
 
     while (all && reader_left(&r) > 0) {
-        const struct bytes path = read_bytes(&r, PATH_BYTES_MAX);
+        const struct bytes path = read_bytes(&r, LONG_PATH_BYTES_MAX);
 
         tx_append_uncounted(t, &(struct op){ .kind = OP_DELETE, .path = path });
         if (t->work != NULL) *t->work += 1;

@@ -55,7 +55,7 @@ void tx_reset(struct tx *t)
     t->io_budget = NULL;
     t->who = NULL;
     t->by = 0;
-    t->reserved_allowed = t->read_only = t->track_reads = false;
+    t->reserved_allowed = t->long_paths = t->read_only = t->track_reads = false;
 }
 
 bool tx_is_put_off(const struct tx *t)
@@ -206,10 +206,15 @@ int tx_check_room(struct tx *t, uint64_t count, uint64_t bytes)
     return 0;
 }
 
+static int check_path(const struct tx *t, struct bytes path)
+{
+    return t->long_paths ? path_check_long(path) : path_check(path);
+}
+
 int tx_check_writable(struct tx *t, enum permission right, struct bytes path)
 {
     buf_clear(&t->why);
-    int err = t->read_only ? ERR_READ_ONLY : path_check(path);
+    int err = t->read_only ? ERR_READ_ONLY : check_path(t, path);
 
     if (err == 0 && path_is_reserved(path) && !t->reserved_allowed) err = ERR_RESERVED;
     return err != 0 ? err : tx_ask(t, right, path);
@@ -341,12 +346,12 @@ static int resolve_name(struct tx *t, struct bytes path, unsigned flags,
     int err;
 
     buf_clear(created);
-    if (path.len > PATH_BYTES_MAX) return ERR_TOO_LARGE;
+    if (path.len > (t->long_paths ? LONG_PATH_BYTES_MAX : PATH_BYTES_MAX)) return ERR_TOO_LARGE;
     buf_put_bytes_raw(created, path);
     if ((flags & TX_SEQUENTIAL) == 0) return tx_check_writable(t, PERMISSION_CREATE, path);
 
     buf_put_u8(created, '0');
-    err = path_check(buf_bytes(created));
+    err = check_path(t, buf_bytes(created));
     if (err != 0) return err;
     MAYBE(tx_find(t, path_parent(buf_bytes(created)), &parent)); /* else the first number */
     created->len = path.len;
@@ -619,7 +624,7 @@ void tx_finish(struct tx *t)
 
     t->emptied = (struct buf){ 0 }; /* those above a container are found here */
     while (reader_left(&r) > 0) {
-        struct bytes path = read_bytes(&r, PATH_BYTES_MAX);
+        struct bytes path = read_bytes(&r, LONG_PATH_BYTES_MAX);
 
         for (; !path_is_root(path) && is_left_empty(t, path); path = path_parent(path)) {
             tx_append(t, &(struct op){ .kind = OP_DELETE, .path = path });
@@ -634,7 +639,7 @@ void tx_finish(struct tx *t)
 int tx_check(struct tx *t, struct bytes path, int64_t version)
 {
     struct node n;
-    int err = path_check(path);
+    int err = check_path(t, path);
 
     if (err == 0) err = tx_ask(t, PERMISSION_READ, path);
     return err != 0 ? err : read_at_version(t, path, version, &n);

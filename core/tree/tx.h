@@ -72,6 +72,7 @@ struct tx {
     struct io_budget *io_budget; /* NULL: it waits for the disk however long that takes */
     uint64_t session; /* the caller's, 0 = none */
     bool reserved_allowed; /* may change /tidelock */
+    bool long_paths;       /* may name long paths (path.h) */
     bool read_only;        /* every change is refused: ERR_READ_ONLY */
     struct buf reads;   /* paths read, each as buf_put_bytes(), when `track_reads` */
     bool track_reads;

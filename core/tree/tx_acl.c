@@ -201,7 +201,7 @@ int tx_set_acl(struct tx *t, struct bytes path, struct bytes acl, int64_t aversi
 static int check_history(struct tx *t, const struct node_history *history, int32_t aversion)
 {
     if (t->level < LEVEL_0_3) {
-        tx_why(t, "run `tidelock upgrade finish` first, because this format version cannot "
+        tx_why(t, "run `tidelock upgrade finish` first, because this format level cannot "
                   "restore the versions and times of a node");
         return ERR_BAD_OPTION;
     }

@@ -114,7 +114,7 @@ static void delete_gathered(struct tx *t, struct bytes paths)
 {
     struct reader r = reader_of(paths);
 
-    while (reader_left(&r) > 0) delete_one(t, read_bytes(&r, PATH_BYTES_MAX));
+    while (reader_left(&r) > 0) delete_one(t, read_bytes(&r, LONG_PATH_BYTES_MAX));
 }
 
 static int delete_partly(struct tx *t, struct bytes path, struct tx_deleted *deleted)
@@ -262,7 +262,7 @@ static int measure_acl(struct subtree_copy *c, const struct node *n)
     if (len == 0) return 0;
     c->bytes += c->path.len + len + OP_HEAD_BYTES_MAX;
     if (c->t->level >= LEVEL_0_3) return 0;
-    tx_why(c->t, "run `tidelock upgrade finish` first, because this format version cannot copy "
+    tx_why(c->t, "run `tidelock upgrade finish` first, because this format level cannot copy "
                  "the ZooKeeper ACL of %.*s", (int) c->source.len, (const char *) c->source.ptr);
     return ERR_BAD_OPTION;
 }
@@ -312,7 +312,7 @@ static int copy_node(struct subtree_copy *c, const struct node *n)
 static void copy_counters(struct subtree_copy *c)
 {
     for (struct reader r = reader_of(buf_bytes(&c->counters)); reader_left(&r) > 0;) {
-        const struct bytes path = read_bytes(&r, PATH_BYTES_MAX);
+        const struct bytes path = read_bytes(&r, LONG_PATH_BYTES_MAX);
 
         tx_append_sequence(c->t, path, read_uint(&r));
     }

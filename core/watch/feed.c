@@ -178,7 +178,7 @@ static int arm_refusal(const struct feed *f, const struct feed_wish *wish)
 {
     const struct watch_spec *spec = &wish->spec;
     const size_t owner_max = wish->owner_max != 0 ? wish->owner_max : CONN_WATCHES_MAX;
-    const int code = path_check(spec->path);
+    const int code = wish->long_path ? path_check_long(spec->path) : path_check(spec->path);
 
     if (code != 0) return code;
     if (watch_armed(&f->watches, spec->owner, spec->id)) return ERR_BAD_PARAMS;

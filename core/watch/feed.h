@@ -109,6 +109,7 @@ void feed_jump(struct feed *f);
 struct feed_wish {
     struct watch_spec spec; /* without a run */
     size_t owner_max;       /* watches of the owner; 0: CONN_WATCHES_MAX */
+    bool long_path;         /* the path may be long: core/tree/path.h */
     bool resumes;           /* its events above spec.since come first */
     bool snapshot;          /* it is told what stands there; goes with neither `resumes` nor
                              * `once` nor WATCH_CHILDREN (CHECK) */

@@ -138,11 +138,11 @@ static bool event_decode(struct reader *entry, struct script_event *event)
 {
     event->kind = (enum op_kind) read_u8(entry);
     event->cause = (enum script_cause) read_u8(entry);
-    event->path = read_bytes(entry, PATH_BYTES_MAX);
+    event->path = read_bytes(entry, LONG_PATH_BYTES_MAX);
     event->data = read_bytes(entry, SIZE_MAX);
     event->before = read_bytes(entry, SIZE_MAX);
     return !entry->bad && event->kind >= OP_CREATE && event->kind <= OP_DELETE &&
-           event->cause <= SCRIPT_EMPTIED && path_check(event->path) == 0;
+           event->cause <= SCRIPT_EMPTIED && path_check_long(event->path) == 0;
 }
 
 /* A restored source has other triggers than the one that was held. They all run, once. */

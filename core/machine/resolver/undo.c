@@ -354,7 +354,7 @@ static size_t changes_decode(struct bytes records, struct buf *changes)
                                  .expires = kind == UNDO_CONTAINER,
                                  .parent_expires = legacy };
 
-        c.path = read_bytes(&r, PATH_BYTES_MAX);
+        c.path = read_bytes(&r, LONG_PATH_BYTES_MAX);
         c.before = read_bytes(&r, REQUEST_BYTES_MAX);
         const unsigned flags = read_u8(&r);
 
@@ -366,7 +366,7 @@ static size_t changes_decode(struct bytes records, struct buf *changes)
             ((struct undo_change *) (void *) changes->ptr)[count - 1].acl = c.before;
         }
         if (c.expires) kind = OP_DELETE;
-        if (r.bad || kind < OP_CREATE || kind > OP_DELETE || path_check(c.path) != 0)
+        if (r.bad || kind < OP_CREATE || kind > OP_DELETE || path_check_long(c.path) != 0)
             continue;
         c.kind = (enum op_kind) kind;
         c.life = flags != 0 ? NODE_CONTAINER : NODE_STAYS;

@@ -1,5 +1,6 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/base/level.h"
 #include "core/machine/resolver/deployment.h"
 #include "core/machine/resolver/inside.h"
 #include "core/machine/resolver/recipe_migrations.h"
@@ -73,7 +74,7 @@ static struct bytes refusal_of(struct resolver *r, const struct want *w, int cod
     struct buf *text = &r->created;
 
     buf_clear(text);
-    if (creates && code == ERR_NO_NODE) {
+    if (creates && code == ERR_NO_NODE && w->path.len <= PATH_BYTES_MAX) {
         buf_put_bytes_raw(text, path_parent(w->path));
         buf_put_bytes_raw(text, BYTES_LIT(", the parent of "));
     }
@@ -91,7 +92,8 @@ static struct bytes refusal_of(struct resolver *r, const struct want *w, int cod
     } else if (r->tx.why.len > 0) {
         buf_put_bytes_raw(text, BYTES_LIT(": "));
         buf_put_bytes_raw(text, buf_bytes(&r->tx.why));
-    } else if (code == ERR_BAD_PATH || w->path.len > PATH_BYTES_MAX) {
+    } else if (code == ERR_BAD_PATH ||
+               (code == ERR_TOO_LARGE && w->path.len > PATH_BYTES_MAX)) {
         const bool first = w->kind != WANT_COPY || path_check(w->path) != 0;
 
         buf_put_bytes_raw(text, BYTES_LIT(": "));
@@ -131,11 +133,14 @@ static int alive_check(struct resolver *r, const struct want *w)
 
 static int read_check(struct resolver *r, const struct want *w)
 {
-    const int code = path_check(w->path);
+    struct node n;
+    int code = r->tx.long_paths ? path_check_long(w->path) : path_check(w->path);
     /* An ACL contains password hashes. */
     const enum permission needed = w->kind == WANT_GET_ACL ? PERMISSION_ADMIN : PERMISSION_READ;
 
-    return code != 0 ? code : tx_ask(&r->tx, needed, w->path);
+    if (code == 0) code = tx_ask(&r->tx, needed, w->path);
+    if (code != 0 || w->path.len <= PATH_BYTES_MAX || w->kind == WANT_GET_ACL) return code;
+    return node_find(&r->tx.over.view, w->path, &n) ? 0 : ERR_TOO_LARGE;
 }
 
 /* Before anything is done for a want that brings more with it than itself, or that tells by its
@@ -196,6 +201,23 @@ static int want_resolve(struct resolver *r, const struct want *w, struct done *d
     return ERR_BAD_MESSAGE;
 }
 
+/* Only ZooKeeper clients and the importer create long paths. For any other request, a long
+ * path is too large unless its node exists. */
+static int want_resolve_any_path(struct resolver *r, const struct request *q,
+                                 const struct want *w, struct done *done)
+{
+    const bool may_create = r->zookeeper.active || q->restores;
+    const bool creates =
+        w->kind == WANT_CREATE || w->kind == WANT_CREATE_AS || w->kind == WANT_COPY;
+
+    r->tx.long_paths = r->tx.level >= LEVEL_0_3 && (may_create || !creates);
+    const int code = want_resolve(r, w, done);
+
+    r->tx.long_paths = false;
+    if (code == ERR_NO_NODE && !may_create && w->path.len > PATH_BYTES_MAX) return ERR_TOO_LARGE;
+    return code;
+}
+
 /* A request for the previous source of a migrating recipe writes nothing itself.
  * deployment_finish() aborts the migration, whose undo restores that source. */
 static bool want_aborts(struct resolver *r, const struct want *w)
@@ -242,7 +264,7 @@ static bool wants_resolve(struct resolver *r, const struct asker *a,
         code = recipe_keep(r, &w);
         if (code == 0) code = rules_keep(r, &w);
         if (code == 0) code = zookeeper_want_admit(r, &w);
-        if (code == 0) code = want_resolve(r, &w, &done);
+        if (code == 0) code = want_resolve_any_path(r, q, &w, &done);
         if (is_put_off(r)) return false;
         if (code == ERR_NOT_PERMITTED && txn_allowed(r) != 0) {
             txn_refuse(r, a, code, buf_bytes(&r->out.message), i);

@@ -74,8 +74,8 @@ static int admit_create(struct resolver *r, struct want *w)
     struct node n;
 
     if ((w->flags & TX_CONTAINER) != 0) w->flags |= TX_GRACE;
-    if ((w->flags & TX_SEQUENTIAL) == 0 && path_check(w->path) != 0) {
-        if (path_check(parent) != 0) return ERR_NO_NODE;
+    if ((w->flags & TX_SEQUENTIAL) == 0 && path_check_long(w->path) != 0) {
+        if (path_check_long(parent) != 0) return ERR_NO_NODE;
         if (tx_ask(&r->tx, PERMISSION_CREATE, parent) != 0) return ERR_NOT_PERMITTED;
         if (!node_find(&r->tx.over.view, parent, &n)) return ERR_NO_NODE;
     }

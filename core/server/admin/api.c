@@ -207,7 +207,7 @@ static int put_subtree(struct buf *out, const struct api_request *q, struct byte
     struct kv_view *v = driver_view(q->admin->driver);
     struct node n;
 
-    if (path_check(path) != 0 || after.len > PATH_BYTES_MAX)
+    if (path_check_long(path) != 0 || after.len > LONG_PATH_BYTES_MAX)
         return fail(out, 404, "there is no such node");
     if (!login_may_read(q->admin, q->login, path)) {
         return fail(out, 403,

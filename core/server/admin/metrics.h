@@ -13,7 +13,7 @@
 /*  type       name                       labels          what it tells */
 #define METRICS(M)                                                                         \
     M(INFO, build, "version, level",                                                       \
-      "Always 1. The labels give the server's version and the newest format version "      \
+      "Always 1. The labels give the server's version and the newest format level "        \
       "that it supports.")                                                                 \
     M(INFO, cluster, "name", "Always 1. The label gives the name of the cluster.")         \
     M(GAUGE, process_start_time_seconds, "",                                               \
@@ -124,8 +124,8 @@
     M(GAUGE, tls_days, "",                                                                 \
       "Days until the server's certificate or its CA expires. Absent if neither "          \
       "expires.")                                                                          \
-    M(GAUGE, format_version_max, "", "Newest format version that this server supports.")   \
-    M(GAUGE, format_version, "", "Format version that the cluster currently uses.")        \
+    M(GAUGE, format_version_max, "", "Newest format level that this server supports.")     \
+    M(GAUGE, format_version, "", "Format level that the cluster currently uses.")          \
     M(GAUGE, state_differs, "", "Older name of tidelock_state_corrupt.")                   \
     M(GAUGE, recipe_resting, "function", "Older name of tidelock_recipe_throttled.")       \
     M(GAUGE, clock_off_seconds, "", "Older name of tidelock_clock_offset_seconds.")        \

@@ -71,7 +71,7 @@ static bool is_plain_set(struct bytes ops)
     struct reader r = reader_of(ops);
 
     if (read_u8(&r) != OP_SET) return false;
-    const struct bytes path = read_bytes(&r, PATH_BYTES_MAX);
+    const struct bytes path = read_bytes(&r, LONG_PATH_BYTES_MAX);
 
     (void) read_bytes(&r, SIZE_MAX);
     return reader_done(&r) && !path_is_reserved(path);

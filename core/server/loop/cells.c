@@ -11,7 +11,7 @@ static void add_node(struct state *s, struct buf *cells, struct bytes path)
 {
     struct buf key = { 0 };
 
-    if (path_check(path) != 0) return;
+    if (path_check_long(path) != 0) return;
     node_key(&key, path);
     state_ahead_get(s, cells, buf_bytes(&key));
     buf_fini(&key);
@@ -21,7 +21,7 @@ static void add_node(struct state *s, struct buf *cells, struct bytes path)
 static void add_both(struct state *s, struct buf *cells, struct bytes path)
 {
     add_node(s, cells, path);
-    if (path_check(path) == 0 && path.len > 1) add_node(s, cells, path_parent(path));
+    if (path_check_long(path) == 0 && path.len > 1) add_node(s, cells, path_parent(path));
 }
 
 static void add_session(struct state *s, struct buf *cells, uint64_t id)
@@ -54,7 +54,7 @@ static void add_children(struct buf *cells, const struct will_read *w)
     struct buf from = { 0 };
     const uint64_t limit = w->limit == 0 ? CHILDREN_USUAL : w->limit;
 
-    if (path_check(w->path) != 0 || w->after.len > PATH_BYTES_MAX) return;
+    if (path_check_long(w->path) != 0 || w->after.len > LONG_PATH_BYTES_MAX) return;
     node_children_prefix(&from, w->path);
     const size_t prefix_len = from.len;
     buf_put_bytes_raw(&from, w->after);
@@ -84,7 +84,7 @@ static void add_txn(struct state *s, struct buf *cells, const struct txn *t)
     while (reader_left(&ops) > 0 && op_decode(&ops, &op) == 0) {
         const bool changes_parent = op.kind == OP_CREATE || op.kind == OP_DELETE;
 
-        if (!op_is_of_tree(op.kind) || path_check(op.path) != 0) continue;
+        if (!op_is_of_tree(op.kind) || path_check_long(op.path) != 0) continue;
         if (op.kind != OP_CREATE) add_node(s, cells, op.path);
         if (!changes_parent || bytes_equal(parent, path_parent(op.path))) continue;
         parent = path_parent(op.path);

@@ -89,8 +89,17 @@ def word(four: bytes) -> bytes:
 @rule
 def words_tell_a_stranger_nothing_about_others() -> None:
     same(word(b"ruok"), b"imok")
-    for four in (b"dump", b"cons", b"wchp", b"wchc", b"conf", b"envi", b"mntr", b"stat", b"srvr"):
-        same(word(four), four + b" needs an administrator's certificate\n")
+    for four in b"cons", b"conf", b"mntr", b"stat", b"srvr", b"wchs":
+        same(word(four), four + b" needs the permission `monitor` on /\n")
+
+
+@rule
+def a_monitor_gets_the_figures_but_no_paths() -> None:
+    root.call("create", "/tidelock/access/users/anybody", b"allow @monitor /\n", {"parents": True})
+    assert b"zk_server_state" in word(b"mntr"), word(b"mntr")
+    for four in b"dump", b"wchp", b"wchc", b"envi":
+        same(word(four), four + b" needs the permission `admin` on /\n")
+    root.call("delete", "/tidelock/access/users/anybody")
 
 
 @rule

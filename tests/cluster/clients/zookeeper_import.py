@@ -299,6 +299,26 @@ def an_export_preserves_counters_versions_and_acls_and_warns_about_the_rest():
     same(copy("export", ensemble, "/out", "--mirror")["deleted"], 2)
     expect_equal("/out", times=False)
     same(copy("export", ensemble, "/out")["same"], 3)
+    same(copy("export", ensemble, "/out", "--verify")["same"], 3)
+    write(ours, "/out/ids", b"newer")
+    assert "differs in data" in copy("export", ensemble, "/out", "--verify", status=5)["notes"]
+    same(connect(ensemble).get("/out/ids"), b"data", "the node after the comparison")
+
+
+@rule
+def long_paths_are_imported_mirrored_and_exported():
+    source = connect(ensemble)
+    parent = "/long/" + "p" * 2000
+    for path in "/long", parent, parent + "/gone", (parent + "/").ljust(4096, "c"):
+        create(source, path, b"x")
+    restrict(source, parent + "/gone")
+    same(copy("import", ensemble, "/long")["created"], 4)
+    expect_equal("/long")
+    must(source, zk.DELETE, zk.at(parent + "/gone"))
+    same(copy("import", ensemble, "/long", "--mirror")["deleted"], 1)
+    same(copy("import", ensemble, "/long", "--verify")["same"], 3)
+    create(connect(target_port), parent + "/new")
+    same(copy("export", ensemble, "/long")["created"], 1)
 
 
 @rule

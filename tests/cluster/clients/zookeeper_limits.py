@@ -53,7 +53,7 @@ def the_log_names_the_setting_when_a_connection_has_too_many_watches():
 @rule
 def a_watch_on_a_path_that_is_too_long_keeps_the_connection():
     client = connect()
-    same(client.do(zk.EXISTS, zk.seen("/" + "n" * 1024, True))[0], zk.NO_NODE)
+    same(client.do(zk.EXISTS, zk.seen("/" + "n" * 4096, True))[0], zk.NO_NODE)
     assert not is_closed(client)
 
 

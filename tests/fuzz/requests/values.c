@@ -220,7 +220,7 @@ struct bytes value_path(void)
         extend_path(&path, PATH_BYTES_MAX - choose(SUFFIX_BYTES_MAX));
         break;
     case 15:
-        extend_path(&path, around(PATH_BYTES_MAX));
+        extend_path(&path, around(choose(2) == 0 ? PATH_BYTES_MAX : LONG_PATH_BYTES_MAX));
         break;
     default:
         break;

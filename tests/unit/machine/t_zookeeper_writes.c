@@ -325,6 +325,19 @@ static void a_container_is_deleted_a_minute_after_its_last_child(void)
     end();
 }
 
+/* A server of an earlier release could not apply it. */
+static void a_long_path_needs_level_3(void)
+{
+    char path[PATH_BYTES_MAX + 2] = "/";
+
+    memset(path + 1, 'a', PATH_BYTES_MAX);
+    begin_at(LEVEL_0_2);
+    IS(create(path, NOBODY, 0), ERR_TOO_LARGE);
+    upgrade();
+    IS(create(path, NOBODY, 0), 0);
+    end();
+}
+
 static void native_containers_and_those_below_level_3_have_no_grace_period(void)
 {
     struct want native = want_of(WANT_CREATE_AS, "/box", NOBODY);
@@ -443,6 +456,7 @@ int main(void)
     TEST(a_copy_keeps_acls_and_container_kinds_or_fails);
     TEST(a_restore_overwrites_history_and_acl);
     TEST(a_container_is_deleted_a_minute_after_its_last_child);
+    TEST(a_long_path_needs_level_3);
     TEST(native_containers_and_those_below_level_3_have_no_grace_period);
     TEST(random_multis_match_a_model_across_the_upgrade_and_leader_changes);
     return tap_done();

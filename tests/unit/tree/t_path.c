@@ -59,6 +59,25 @@ static void a_path_is_bounded(void)
     IS(path_check(bytes_of(path, PATH_BYTES_MAX + 1)), ERR_TOO_LARGE);
 }
 
+static void a_long_path_is_bounded_in_length_and_depth(void)
+{
+    char path[LONG_PATH_BYTES_MAX + 1] = "";
+    const struct bytes longest = bytes_of(path, LONG_PATH_BYTES_MAX);
+
+    memset(path, 'a', sizeof path);
+    IS(path_check_long(longest), ERR_BAD_PATH);
+    for (size_t i = 0; i < PATH_DEPTH_MAX; i++) path[2 * i] = '/';
+    IS(path_check_long(longest), 0);
+    IS(path_check_long(bytes_of(path, sizeof path)), ERR_TOO_LARGE);
+    path[2000] = '/';
+    IS(path_check_long(longest), ERR_TOO_LARGE);
+    path[2000] = '\n';
+    IS(path_check_long(longest), ERR_TOO_LARGE);
+    path[2000] = 'a';
+    memcpy(path, "/tidelock/a", 11);
+    IS(path_check_long(longest), ERR_TOO_LARGE);
+}
+
 static void the_characters_that_zookeeper_forbids_are_refused(void)
 {
     IS(path_check(BYTES_LIT("/a\0b")), ERR_BAD_PATH);
@@ -209,6 +228,7 @@ int main(void)
     TEST(a_path_has_no_empty_part);
     TEST(a_path_has_no_dot_parts);
     TEST(a_path_is_bounded);
+    TEST(a_long_path_is_bounded_in_length_and_depth);
     TEST(the_characters_that_zookeeper_forbids_are_refused);
     TEST(a_byte_is_legal_or_not_wherever_it_stands);
     TEST(parts_are_judged_wherever_they_stand);

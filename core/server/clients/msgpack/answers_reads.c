@@ -148,11 +148,11 @@ static int answer_node_read(struct buf *out, const struct job *j, struct kv_view
     struct node n;
 
     const struct read_args args = read_args_of(j);
-    int code = path_check(args.path);
+    int code = path_check_long(args.path);
     if (code != 0) return fail_at(out, j, code, args.path, scratch);
-    if (args.after.len > PATH_BYTES_MAX) code = ERR_TOO_LARGE;
+    if (args.after.len > LONG_PATH_BYTES_MAX) code = ERR_TOO_LARGE;
     if (code == 0 && j->method == METHOD_TREE && args.after.len > 0) {
-        code = path_check(args.after);
+        code = path_check_long(args.after);
     }
     if (code != 0) return fail(out, j, code);
     if (!permission_check(conn_authorize(j->conn), PERMISSION_READ, args.path)) {
@@ -161,7 +161,8 @@ static int answer_node_read(struct buf *out, const struct job *j, struct kv_view
         return ERR_NOT_PERMITTED;
     }
     if (!node_read(view, args.path, &n)) {
-        return fail_at(out, j, ERR_NO_NODE, args.path, scratch);
+        code = args.path.len > PATH_BYTES_MAX ? ERR_TOO_LARGE : ERR_NO_NODE;
+        return fail_at(out, j, code, args.path, scratch);
     }
     if (j->method == METHOD_TREE) {
         if (args.after.len > 0 && !path_is_within(args.after, args.path)) {

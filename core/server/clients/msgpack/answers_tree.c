@@ -78,7 +78,7 @@ void answer_tree_touch(const struct job *j, struct kv_view *disk)
     const struct read_args args = read_args_of(j);
     struct buf nodes = { 0 };
 
-    if (path_check(args.path) == 0) (void) tree_page(disk, &args, NULL, &nodes);
+    if (path_check_long(args.path) == 0) (void) tree_page(disk, &args, NULL, &nodes);
     buf_fini(&nodes);
 }
 

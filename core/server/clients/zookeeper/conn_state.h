@@ -13,6 +13,7 @@ enum {
     ZK_MESSAGE_BYTES_MAX = 0xfffff,
     ZK_HEAD_BYTES = 8,                 /* of a request: xid and type */
     ZK_NAMES_MAX = LIMIT(20000, 1000), /* read in one loop iteration: about 50 ms */
+    ZK_NAMES_BYTES_MAX = 32 << 20,     /* only long paths reach this first */
 };
 
 /* Internal request types, in addition to enum jute_op. */

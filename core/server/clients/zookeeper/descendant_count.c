@@ -74,7 +74,7 @@ static struct zk_count *count_for(struct conn *c, struct bytes path)
 
 static bool may_count(struct conn *c, struct bytes path)
 {
-    return path_check(path) == 0 &&
+    return path_check_long(path) == 0 &&
            (zk_path_is_special(path) ||
             permission_check(conn_authorize(c), PERMISSION_READ, path));
 }

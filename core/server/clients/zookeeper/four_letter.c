@@ -10,6 +10,7 @@
 
 #include "core/base/check.h"
 #include "core/server/clients/authenticate.h"
+#include "core/server/clients/read_auth.h"
 #include "core/server/clients/zookeeper/ensemble.h"
 #include "core/server/clients/zookeeper/read_only.h"
 #include "core/server/clients/zookeeper/watch_report.h"
@@ -338,34 +339,45 @@ static void say_isro(struct buf *out, struct conn *c)
 
 /* --- the table --- */
 
+/* Who may send a command to a closed server. The administrator's commands show paths. */
+enum word_audience { FOR_ANYBODY, FOR_MONITORS, FOR_ADMINS };
+
 static const struct word {
     char name[5];
+    enum word_audience audience;
     void (*say)(struct buf *out, struct conn *c);
 } words[] = {
-    { "ruok", say_ruok }, { "srvr", say_srvr }, { "stat", say_stat }, { "mntr", say_mntr },
-    { "conf", say_conf }, { "cons", say_cons }, { "dump", say_dump }, { "envi", say_envi },
-    { "isro", say_isro }, { "wchs", say_wchs }, { "wchc", say_wchc }, { "wchp", say_wchp },
+    { "ruok", FOR_ANYBODY, say_ruok },  { "isro", FOR_ANYBODY, say_isro },
+    { "srvr", FOR_MONITORS, say_srvr }, { "stat", FOR_MONITORS, say_stat },
+    { "mntr", FOR_MONITORS, say_mntr }, { "conf", FOR_MONITORS, say_conf },
+    { "wchs", FOR_MONITORS, say_wchs }, { "cons", FOR_MONITORS, say_cons },
+    { "dump", FOR_ADMINS, say_dump },   { "envi", FOR_ADMINS, say_envi },
+    { "wchc", FOR_ADMINS, say_wchc },   { "wchp", FOR_ADMINS, say_wchp },
 };
 
-/* A closed server tells a stranger that it is there, and nothing about others. */
 static bool may_ask(struct conn *c, const struct word *w)
 {
     const char *why;
 
-    if (c->service->config->access != ACCESS_CLOSED || w->say == say_ruok ||
-        w->say == say_isro)
+    if (c->service->config->access != ACCESS_CLOSED || w->audience == FOR_ANYBODY)
         return true;
-    return auth_hello(c, (struct bytes){ 0 }, &why) == 0 && c->who.admin;
+    if (auth_hello(c, (struct bytes){ 0 }, &why) != 0) return false;
+    return c->who.admin ||
+           (w->audience == FOR_MONITORS && conn_is_granted(c, CLUSTER_MONITOR));
 }
 
 bool zk_four_letter(struct conn *c, struct bytes four)
 {
     for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
-        if (memcmp(four.ptr, words[i].name, 4) != 0) continue;
-        if (may_ask(c, &words[i])) words[i].say(conn_out(c), c);
-        else
-            buf_printf(conn_out(c), "%s needs an administrator's certificate\n",
-                       words[i].name);
+        const struct word *w = &words[i];
+
+        if (memcmp(four.ptr, w->name, 4) != 0) continue;
+        if (may_ask(c, w)) {
+            w->say(conn_out(c), c);
+        } else {
+            buf_printf(conn_out(c), "%s needs the permission `%s` on /\n", w->name,
+                       w->audience == FOR_MONITORS ? "monitor" : "admin");
+        }
         return true;
     }
     return false;

@@ -214,7 +214,7 @@ bool zk_listing_waits(struct conn *c, struct bytes message)
     const int32_t type = jute_int(&r);
     if (type != JUTE_GET_CHILDREN && type != JUTE_GET_CHILDREN2) return false;
     const struct bytes path = jute_bytes(&r);
-    if (r.bad || path_check(path) != 0) return false;
+    if (r.bad || path_check_long(path) != 0) return false;
     struct zk_listing *l = find(c, path);
     if (l == NULL && waits_for_disk(c, &(struct will_read){ .path = path })) return true;
     if (l == NULL && !has_many(c, path)) return false;

@@ -38,7 +38,7 @@ struct will_read zk_will_read(const struct job *j)
     case JUTE_GET_DATA:
     case JUTE_GET_CHILDREN:
     case JUTE_GET_CHILDREN2:
-        if (path_check(path) != 0) break;
+        if (path_check_long(path) != 0) break;
         return (struct will_read){ .path = path,
                                    .children =
                                        lists && !zk_listing_is_whole(j->conn, path) };
@@ -198,13 +198,14 @@ static int exists(struct buf *out, struct job *j, const struct jute_ask *ask)
 static int ephemerals(struct buf *out, const struct job *j, const struct jute_ask *ask)
 {
     struct kv_view *v = driver_view(j->conn->service->driver);
-    const size_t at = out->len, len = ask->path.len;
+    const size_t at = out->len, len = ask->path.len, end = at + ZK_NAMES_BYTES_MAX;
     struct buf key = { 0 }, prefix = { 0 };
     int32_t count = 0;
 
     jute_put_int(out, 0);
     node_owner_prefix(&prefix, zk_conn_of(j->conn)->session);
-    while (count <= ZK_NAMES_MAX && kv_next(v, buf_bytes(&prefix), &key)) {
+    while (count <= ZK_NAMES_MAX && out->len <= end &&
+           kv_next(v, buf_bytes(&prefix), &key)) {
         const struct bytes path = node_owner_key_path(buf_bytes(&key));
 
         if (path.len < len || (len > 0 && memcmp(path.ptr, ask->path.ptr, len) != 0))
@@ -216,7 +217,7 @@ static int ephemerals(struct buf *out, const struct job *j, const struct jute_as
     buf_fini(&key);
     buf_fini(&prefix);
     jute_set_int(out, at, count);
-    return count > ZK_NAMES_MAX ? JUTE_SYSTEM_ERROR : JUTE_OK;
+    return count > ZK_NAMES_MAX || out->len > end ? JUTE_SYSTEM_ERROR : JUTE_OK;
 }
 
 /* What the parent of a path that no node can have makes of a create. */

@@ -121,6 +121,7 @@ int32_t zk_children_put(struct buf *out, struct kv_view *v, struct bytes path)
     struct buf name = { 0 }, next = { 0 };
 
     path = or_root(path);
+    const size_t end = out->len + ZK_NAMES_BYTES_MAX;
     int32_t count = zk_missing_put(out, v, path);
     while (node_child_next(v, path, buf_bytes(&name), KV_FORWARD, &next)) {
         const struct buf swap = name;
@@ -129,11 +130,11 @@ int32_t zk_children_put(struct buf *out, struct kv_view *v, struct bytes path)
         next = swap;
         if (zk_child_is_hidden(path, buf_bytes(&name))) continue;
         jute_put_bytes(out, buf_bytes(&name));
-        if (++count > ZK_NAMES_MAX) break;
+        if (++count > ZK_NAMES_MAX || out->len > end) break;
     }
     buf_fini(&name);
     buf_fini(&next);
-    return count > ZK_NAMES_MAX ? -1 : count;
+    return count > ZK_NAMES_MAX || out->len > end ? -1 : count;
 }
 
 int32_t zk_special_count_below(struct bytes path)
@@ -169,11 +170,11 @@ static bool is_above_java(struct bytes path)
 bool zk_path_is_valid(struct bytes path, bool sequential, struct buf *scratch)
 {
     if (is_above_java(path)) return false;
-    if (!sequential) return path_check(path) == 0;
+    if (!sequential) return path_check_long(path) == 0;
     buf_clear(scratch);
     buf_put_bytes_raw(scratch, path);
     buf_put_u8(scratch, '0');
-    return path_check(buf_bytes(scratch)) == 0;
+    return path_check_long(buf_bytes(scratch)) == 0;
 }
 
 struct bytes zk_path_parent(struct bytes path)

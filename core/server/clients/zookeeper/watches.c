@@ -49,11 +49,13 @@ static bool arm(struct conn *c, struct bytes path, enum zk_watch kind)
                                               .once = kind == ZK_WATCH_CHILDREN ||
                                                       kind == ZK_WATCH_DATA,
                                               .account = watches_account(c) },
+                                    .long_path = true,
                                     .owner_max = s->config->zookeeper_watches_max };
     const int code = feed_arm(&s->feed, &wish, driver_zxid(s->driver));
 
     /* It is armed already; or no node can ever be there. */
-    if (code == 0 || code == ERR_BAD_PARAMS || path_check(wish.spec.path) != 0) return true;
+    if (code == 0 || code == ERR_BAD_PARAMS || path_check_long(wish.spec.path) != 0)
+        return true;
     if (code == ERR_BUSY) {
         zk_log_limit(c, "the server has too many watches: raise zookeeper-watches-max",
                      s->feed.watches_max);
