@@ -2,6 +2,7 @@
 
 #include "core/base/errors.h"
 #include "core/base/log.h"
+#include "core/server/clients/replies.h"
 #include "core/server/clients/zookeeper/conn_state.h"
 
 void zk_log_limit(struct conn *c, const char *why, uint64_t limit)
@@ -62,12 +63,14 @@ size_t zk_reply_begin(struct buf *out, const struct job *j, uint64_t zxid, int e
 {
     struct zk_conn *own = zk_conn_of(j->conn);
     const size_t begun = out->len;
+    /* A rejection can wait behind replies that will have higher zxids. Clients ignore 0. */
+    const bool has_zxid = j->method != JUTE_AUTH && (zxid != 0 || reply_is_due(j));
 
     if (zxid > own->zxid) own->zxid = zxid;
     sent(j);
     jute_put_int(out, 0);
     jute_put_int(out, j->method == JUTE_PING ? -2 : (int32_t) j->id);
-    jute_put_long(out, j->method == JUTE_AUTH ? 0 : (int64_t) own->zxid);
+    jute_put_long(out, has_zxid ? (int64_t) own->zxid : 0);
     jute_put_int(out, error);
     return begun;
 }
