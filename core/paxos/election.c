@@ -58,7 +58,13 @@ void election_adapt(struct election *e, uint32_t rtt_ms)
 {
     const uint32_t needed_ms = rtt_ms + e->heartbeat_ms;
 
+    e->rtt_ms = rtt_ms;
     e->slack_ms = needed_ms > e->min_ms ? needed_ms - e->min_ms : 0;
+}
+
+bool election_is_distant(const struct election *e)
+{
+    return e->rtt_ms >= 2 * PEER_DOWN_JITTER_MS;
 }
 
 void election_forget_leader(struct election *e)

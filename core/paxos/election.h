@@ -15,6 +15,7 @@ enum { PEER_DOWN_JITTER_MS = 16 };
 struct election {
     uint32_t self;
     uint32_t heartbeat_ms, min_ms, max_ms;
+    uint32_t rtt_ms;   /* as of the last election_adapt() */
     uint32_t slack_ms; /* added to every timeout, for a long round trip */
     struct rng rng;
 
@@ -44,6 +45,9 @@ void election_leader_active(struct election *e, uint64_t now_ms);
 void election_candidate_spoke(struct election *e, uint32_t node, uint64_t now_ms);
 /* Sets slack_ms so that the shortest timeout covers the round trip and a heartbeat interval. */
 void election_adapt(struct election *e, uint32_t rtt_ms);
+/* True if messages take so long that PEER_DOWN_JITTER_MS cannot keep two candidates apart. It
+ * would only delay the election then. Of two that start together, the higher ID wins. */
+bool election_is_distant(const struct election *e);
 void election_forget_leader(struct election *e);
 /* The connection to the leader closed: forgets him and waits next to nothing. */
 void election_leader_down(struct election *e, uint64_t now_ms);

@@ -28,6 +28,7 @@ enum {
     /* By half of it one clock may run slower than time, and the other faster. */
     LEASE_DRIFT_PERMILLE = 20,
     LEASE_ROUNDING_MS = 2, /* both clocks are read in whole milliseconds */
+    LEASE_ROUNDS_MAX = 10, /* in flight at once */
 };
 
 struct lease {
@@ -35,8 +36,12 @@ struct lease {
 
     /* As holder. */
     bool given_up;     /* in this reign, for good */
-    uint64_t round;    /* a read round; when it is confirmed the lease counts from */
-    uint64_t sent_ms;  /* here.  round 0 = none is under way */
+    struct lease_round { /* unconfirmed read rounds, oldest first */
+        uint64_t number;
+        uint64_t sent_ms; /* when the round is confirmed, the lease counts from here */
+    } rounds[LEASE_ROUNDS_MAX];
+    uint32_t rounds_count;
+    uint64_t took_ms;  /* to confirm the last round */
     uint64_t until_ms; /* 0 = none held */
 
     /* As grantor. */
@@ -57,7 +62,10 @@ bool lease_wants_round(const struct lease *l, uint64_t now_ms);
 void lease_sent(struct lease *l, uint64_t round, uint64_t now_ms);
 /* What a heartbeat is to ask for, in ms; 0 = no lease. */
 uint32_t lease_asked(const struct lease *l);
-void lease_confirmed(struct lease *l, uint64_t round);
+void lease_confirmed(struct lease *l, uint64_t round, uint64_t now_ms);
+/* The time until the next heartbeat: `heartbeat_ms`, or less if a long round trip would
+ * otherwise leave a gap between two leases. */
+uint64_t lease_heartbeat_ms(const struct lease *l, uint64_t heartbeat_ms);
 
 /* Grantor. */
 void lease_grant(struct lease *l, const struct paxos_message *heartbeat, uint64_t now_ms);

@@ -37,7 +37,7 @@ static void tick_reign(struct paxos *p, const struct link_delay *delays,
     }
     tell_chosen(p);
     if (p->now_ms < p->beat_due_ms) return;
-    p->beat_due_ms = p->now_ms + p->config.heartbeat_ms;
+    p->beat_due_ms = p->now_ms + lease_heartbeat_ms(&p->lease, p->config.heartbeat_ms);
     reign_beat_all(p);
     step_aside(p);
     proposer_send_again(&p->proposer, &p->acceptor, ~p->peers.down, delays, p->now_ms,
@@ -145,13 +145,15 @@ static void on_peer_reads(struct paxos *p, uint32_t node, struct paxos_output *o
     }
 }
 
-static void on_peer_down(struct paxos *p, uint32_t node)
+static void on_peer_down(struct paxos *p, uint32_t node, struct paxos_output *out)
 {
     CHECK(node >= 1 && node <= NODES_MAX);
     peers_down(&p->peers, node);
     learner_peer_down(&p->learner, node);
     if (p->election.candidate == node) p->election.candidate = 0;
-    if (p->election.leader == node) election_leader_down(&p->election, p->now_ms);
+    if (p->election.leader != node) return;
+    election_leader_down(&p->election, p->now_ms);
+    if (p->role == PAXOS_FOLLOWER && election_is_distant(&p->election)) follow_nobody(p, out);
 }
 
 /* This only postpones timeouts. It confirms no read round and extends no lease. */
@@ -215,7 +217,7 @@ static void on_input(struct paxos *p, const struct paxos_input *in,
         on_peer_reads(p, in->node, out);
         return;
     case PAXOS_IN_PEER_DOWN:
-        on_peer_down(p, in->node);
+        on_peer_down(p, in->node, out);
         return;
     case PAXOS_IN_PEER_ACTIVE:
         on_peer_active(p, in->node);
@@ -250,7 +252,7 @@ void paxos_step(struct paxos *p, const struct paxos_input *in, struct paxos_outp
     if (out->members_changed) reign_follow_members(p);
     reign_hand_over(p, out);
     reign_send_beat(p, out);
-    if (paxos_reigns(p)) lease_confirmed(&p->lease, p->peers.round_confirmed);
+    if (paxos_reigns(p)) lease_confirmed(&p->lease, p->peers.round_confirmed, p->now_ms);
     if (!paxos_reigns(p) && p->leave.slot == 0)
         learner_ask(&p->learner, &p->acceptor, p->now_ms, out);
     leave_turn(&p->leave, &p->acceptor, p->now_ms, out);

@@ -80,6 +80,32 @@ static void a_lease_is_renewed_with_the_heartbeats(void)
     IS(paxos_lease_until_ms(p), before + HEARTBEAT_MS);
 }
 
+static void each_of_several_rounds_in_flight_counts_from_its_own_heartbeat(void)
+{
+    leading();
+    const uint64_t first_ms = now_ms, first = round_sent();
+    tick(HEARTBEAT_MS);
+    const uint64_t second = round_sent();
+    heartbeat_ok(2, first);
+    IS(paxos_lease_until_ms(p), first_ms + SAFE_MS);
+    heartbeat_ok(2, second);
+    IS(paxos_lease_until_ms(p), first_ms + HEARTBEAT_MS + SAFE_MS);
+}
+
+static void leases_leave_no_gap_at_a_round_trip_of_70_ms(void)
+{
+    enum { TRIP_TICKS = 70 / TICK_MS, TICKS = 100 };
+    uint64_t rounds[TICKS] = { 0 };
+
+    leading();
+    for (int i = 0; i < TICKS; i++) {
+        tick(TICK_MS);
+        if (sent(PAXOS_HEARTBEAT) != NULL) rounds[i] = round_sent();
+        if (i > TICKS / 2) OK(paxos_lease_until_ms(p) > now_ms);
+        if (i >= TRIP_TICKS && rounds[i - TRIP_TICKS] != 0) heartbeat_ok(2, rounds[i - TRIP_TICKS]);
+    }
+}
+
 static void learners_give_no_lease(void)
 {
     lease_ms = LEASE_MS_MAX;
@@ -232,6 +258,8 @@ int main(void)
     TEST(a_lease_counts_from_when_the_heartbeat_was_sent_less_the_drift);
     TEST(an_answer_to_an_earlier_round_gives_no_lease);
     TEST(a_lease_is_renewed_with_the_heartbeats);
+    TEST(each_of_several_rounds_in_flight_counts_from_its_own_heartbeat);
+    TEST(leases_leave_no_gap_at_a_round_trip_of_70_ms);
     TEST(learners_give_no_lease);
     TEST(a_leader_that_is_deposed_holds_no_lease);
     TEST(the_word_to_take_over_ends_the_lease_for_the_reign);

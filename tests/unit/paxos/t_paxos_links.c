@@ -42,6 +42,23 @@ static void a_follower_keeps_a_leader_whose_data_arrives_but_not_forever(void)
     IS(paxos_leader(p), 0);
 }
 
+static bool asks_at_once_when_the_leader_disconnects(uint32_t rtt_ms)
+{
+    const struct link_delay delay = { .rtt_ms = rtt_ms };
+
+    fresh(THREE);
+    heartbeat(2, 1, 0);
+    tick_with(TICK_MS, delay, delay);
+    step((struct paxos_input){ .kind = PAXOS_IN_PEER_DOWN, .node = 2 });
+    return sent(PAXOS_WOULD_YOU) != NULL;
+}
+
+static void only_near_followers_wait_a_random_time_after_a_disconnect(void)
+{
+    OK(!asks_at_once_when_the_leader_disconnects(31));
+    OK(asks_at_once_when_the_leader_disconnects(32));
+}
+
 static void data_of_another_server_does_not_keep_the_leader(void)
 {
     fresh(THREE);
@@ -140,6 +157,7 @@ int main(void)
 {
     rig_begin();
     TEST(a_follower_keeps_a_leader_whose_data_arrives_but_not_forever);
+    TEST(only_near_followers_wait_a_random_time_after_a_disconnect);
     TEST(data_of_another_server_does_not_keep_the_leader);
     TEST(a_leader_stays_while_a_follower_takes_data_but_not_forever);
     TEST(progress_confirms_no_read_round_and_grants_no_lease);
