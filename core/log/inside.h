@@ -23,7 +23,7 @@ enum {
     /* A mark follows an idle log's last group after LOG_MARK_SHARE times as long as the last
      * mark took to write, within these limits. */
     LOG_MARK_MS = 5,
-    LOG_MARK_MS_MAX = 200,
+    LOG_MARK_MS_MAX = 40,
     LOG_MARK_SHARE = 20,
     LOG_MARK_BYTES = LOG_GROUP_HEADER + LOG_ALIGN,
     LOG_FULL_RETRY_MS = 200,

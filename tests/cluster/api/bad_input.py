@@ -220,9 +220,15 @@ def make_log(folder):
     with Connection(at) as c:
         for i in range(200):
             c.call("create", "/n%03d" % i, b"value-%03d" % i)
-    time.sleep(0.1)  # the mark that follows when the log is idle: see core/log
+    wait_for(lambda: ends_with_mark(folder), "the idle log is marked")
     server.end(signal.SIGKILL)
     return flags, at
+
+
+def ends_with_mark(folder):
+    """A mark is a group header of 32 bytes and one more byte: see core/log/record.h."""
+    with open(segments(folder)[-1], "rb") as file:
+        return file.read().rstrip(b"\0")[-33:].startswith(b"GRUP")
 
 
 def segments(folder):
