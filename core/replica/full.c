@@ -48,8 +48,10 @@ bool replica_cluster_full(const struct replica *r)
 static bool may_not_grow(const struct replica *r)
 {
     const uint32_t leader = paxos_leader(r->paxos);
+    const nodes_set full = full_nodes(r);
 
-    if (is_short(r) || (leader != 0 && (full_nodes(r) & node_bit(leader)) != 0)) return true;
+    if (full == 0) return false;
+    if (is_short(r) || (leader != 0 && (full & node_bit(leader)) != 0)) return true;
     return replica_cluster_full(r);
 }
 

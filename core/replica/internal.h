@@ -87,6 +87,8 @@ struct writes {
     struct pending **slots; /* by the low bits of the wire tag */
     uint32_t *slots_free;
     uint32_t slots_free_count;
+    struct list spares; /* unused blocks for small writes, the most recently used last */
+    uint32_t spares_count;
     uint64_t generation;
     struct pending *probe;  /* of writes_probe(), until it is answered */
     uint64_t probed_tag;    /* the wire tag of the newest probe that was committed */

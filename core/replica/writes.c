@@ -43,6 +43,7 @@ void writes_init(struct writes *w, uint64_t boot)
 {
     list_init(&w->all);
     list_init(&w->sent);
+    list_init(&w->spares);
     fair_init(&w->queue);
     w->unsent = &w->sent;
     w->number_next = 1;
@@ -101,15 +102,55 @@ void writes_fini(struct replica *r)
         if (fair_holds(&pending_of(at)->turn)) fair_remove(&w->queue, &pending_of(at)->turn);
         free(pending_of(at));
     }
+    LIST_EACH_SAFE(at, after, &w->spares) free(pending_of(at));
     fair_fini(&w->queue);
     free(w->slots);
     free(w->slots_free);
 }
 
+/* A batch frees hundreds of requests at once, which is the slow case of malloc. So small writes
+ * get blocks of one size, which are reused. Calls may wait in great numbers, and get no more than
+ * they need. */
+enum {
+    SPARE_REQUEST_BYTES = 256,
+#ifdef __SANITIZE_ADDRESS__
+    SPARES_MAX = 1, /* reuse hides a use after free */
+#else
+    SPARES_MAX = 2048,
+#endif
+};
+
+static bool fits_spare(struct bytes request)
+{
+    return request.len <= SPARE_REQUEST_BYTES && !request_is_call(request);
+}
+
+static struct pending *pending_alloc(struct writes *w, struct bytes request)
+{
+    if (!fits_spare(request)) return mem_alloc(sizeof(struct pending) + request.len);
+    if (w->spares_count == 0) return mem_alloc(sizeof(struct pending) + SPARE_REQUEST_BYTES);
+    struct pending *p = pending_of(w->spares.prev);
+
+    list_remove(&p->link);
+    w->spares_count--;
+    return p;
+}
+
+/* Only a call changes after pending_alloc(), and it remains a call. */
+static void pending_free(struct writes *w, struct pending *p)
+{
+    if (w->spares_count == SPARES_MAX || !fits_spare(bytes_of(p->request, p->len))) {
+        free(p);
+        return;
+    }
+    list_push(&w->spares, &p->link);
+    w->spares_count++;
+}
+
 static void pending_add(struct replica *r, uint64_t tag, uint64_t flow, struct bytes request)
 {
     struct writes *w = &r->writes;
-    struct pending *p = mem_alloc(sizeof *p + request.len);
+    struct pending *p = pending_alloc(w, request);
     uint32_t slot = w->slots_free[--w->slots_free_count];
 
     *p = (struct pending){
@@ -139,7 +180,7 @@ static void pending_drop(struct writes *w, struct pending *p)
     w->slots_free[w->slots_free_count++] = slot;
     w->count--;
     w->bytes -= p->len;
-    free(p);
+    pending_free(w, p);
 }
 
 static void pending_answer(struct replica *r, struct pending *p, int code, struct bytes result)
