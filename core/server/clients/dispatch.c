@@ -142,7 +142,7 @@ static int start_write(struct job *j)
         c->call_bytes += j->held;
         load_update(c);
     }
-    job_drop_body(j); /* the replica has its own copy */
+    job_pass_body(&c->service->jobs, j); /* the replica has its own copy */
     return 0;
 }
 

@@ -30,6 +30,7 @@ void jobs_fini(struct jobs *t)
         buf_fini(&at_place(t, place)->body);
     for (uint32_t i = 0; i < t->places / CHUNK; i++) free(t->chunks[i]);
     free(t->chunks);
+    buf_fini(&t->warm);
 }
 
 static void grow(struct jobs *t)
@@ -51,8 +52,9 @@ struct job *job_new(struct jobs *t, struct conn *conn)
     if (t->count == PENDING_COUNT_MAX) return NULL;
     if (list_empty(&t->spare)) grow(t);
     struct job *j = LIST_FIRST(&t->spare, struct job, member);
-    struct buf body = j->body;
+    struct buf body = t->warm;
     uint64_t tag = j->tag + (UINT64_C(1) << 32);
+    t->warm = j->body;
     list_remove(&j->member);
     *j = (struct job){ .tag = tag, .conn = conn, .body = body };
     list_init(&j->member);
@@ -74,6 +76,15 @@ void job_drop_body(struct job *j)
     } else {
         buf_clear(&j->body);
     }
+}
+
+void job_pass_body(struct jobs *t, struct job *j)
+{
+    job_drop_body(j);
+    const struct buf used = j->body;
+
+    j->body = t->warm;
+    t->warm = used;
 }
 
 void job_free(struct jobs *t, struct job *j)

@@ -99,6 +99,7 @@ struct jobs {
     uint32_t count;
     size_t bytes; /* in bodies, here and at the replica */
     struct list spare;
+    struct buf warm; /* an empty buffer that the processor's cache probably still holds */
 };
 
 void jobs_init(struct jobs *t);
@@ -109,6 +110,8 @@ struct job *job_new(struct jobs *t, struct conn *conn);
 void job_free(struct jobs *t, struct job *j);
 void job_keep_body(struct jobs *t, struct job *j); /* counts it; once */
 void job_drop_body(struct job *j); /* it lies at the replica now, and counts on */
+/* The same, and the next new job gets the buffer. Pipelined writes then share one buffer. */
+void job_pass_body(struct jobs *t, struct job *j);
 struct job *job_find(struct jobs *t, uint64_t tag); /* NULL: gone */
 
 #endif

@@ -597,11 +597,21 @@ void driver_free(struct driver *d)
 
 /* --- what clients ask --- */
 
+/* A write is only queued here, so those of one iteration share a reading of the clocks. */
+static struct replica_time submit_time(struct driver *d)
+{
+    const uint64_t loop_ms = uv_now(d->config.loop);
+
+    if (d->submitted_ms == loop_ms) return clock_latest();
+    d->submitted_ms = loop_ms;
+    return clock_now();
+}
+
 int driver_submit(struct driver *d, uint64_t tag, uint64_t flow, struct bytes request)
 {
     if (!takes_part(d)) return ERR_NO_QUORUM;
     if (disk_is_full(d)) return ERR_DISK_FULL; /* known before the next tick */
-    return replica_submit(d->replica, clock_now(), tag, flow, request);
+    return replica_submit(d->replica, submit_time(d), tag, flow, request);
 }
 
 bool driver_disk_full(struct driver *d)

@@ -25,6 +25,7 @@ struct driver {
     struct replica *replica;
     uv_timer_t tick;
     uint64_t ticked_ms, tick_due_ms; /* by uv_now(): the last tick, and the next */
+    uint64_t submitted_ms; /* the loop's time when a write last read the clocks */
     struct gather gather;            /* of writes and calls */
     bool gathers;                    /* what is ready to leave waits for more */
     bool is_long;      /* the last turn did all that one may, and left some to this one */

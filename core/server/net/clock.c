@@ -20,6 +20,7 @@ static _Thread_local struct {
     int64_t slow_ms, since_ms; /* it was so much then, and goes on at half speed */
     struct clock_faults faults;
     int64_t said_off_ms, said_ahead_ms; /* when a line told of it; 0 = none yet */
+    struct replica_time latest;
 } clock_;
 
 static int64_t slow_now(int64_t boot_ms)
@@ -39,6 +40,20 @@ int64_t clock_wall_ms(int64_t boot_ms)
 
     if (!clock_.ahead) return wall_ms;
     return slow_now(boot_ms) > wall_ms ? slow_now(boot_ms) : wall_ms;
+}
+
+struct replica_time clock_now(void)
+{
+    const int64_t boot_ms = clock_ms(CLOCK_BOOTTIME);
+
+    clock_.latest = (struct replica_time){ .now_ms = (uint64_t) boot_ms + 1,
+                                           .wall_ms = clock_wall_ms(boot_ms) };
+    return clock_.latest;
+}
+
+struct replica_time clock_latest(void)
+{
+    return clock_.latest;
 }
 
 /* --- comparing --- */

@@ -31,13 +31,9 @@ static inline uint64_t clock_us(void)
 /* UTC, as above; `boot_ms` is CLOCK_BOOTTIME now. */
 int64_t clock_wall_ms(int64_t boot_ms);
 
-static inline struct replica_time clock_now(void)
-{
-    const int64_t boot_ms = clock_ms(CLOCK_BOOTTIME);
-
-    return (struct replica_time){ .now_ms = (uint64_t) boot_ms + 1,
-                                  .wall_ms = clock_wall_ms(boot_ms) };
-}
+struct replica_time clock_now(void);
+/* What clock_now() returned last on this thread. Never for an input that a lease depends on. */
+struct replica_time clock_latest(void);
 
 /* With each tick. `others`: the wall clocks of other servers, each less CLOCK_BOOTTIME
  * here; `service_ms`: the newest time that the applied state has. */
