@@ -138,7 +138,8 @@ void tls_allow_version_1_2(struct tls_conn *s)
  */
 static void enter(struct tls_conn *s, struct bytes in, struct buf *out)
 {
-    ERR_clear_error();
+    if (ERR_peek_error() != 0)
+        ERR_clear_error(); /* clearing visits every slot of the queue */
     s->rests = false;
     s->in = in;
     s->out = out;
