@@ -4,6 +4,8 @@ from typing import Any, List
 from context import Context, rule
 from tidelock import same, wait_for
 
+from .cancellation import cancel
+
 STALE = ("lock_lost", "no_node")  # C and Lua report the cause, because they have no `lock_lost`
 
 
@@ -46,22 +48,24 @@ def several_locks_are_one_grant(s: Context) -> None:
 
 @rule
 def a_late_grant_of_several_locks_is_released_whole(s: Context) -> None:
-    """When the result of a timed-out `lock.acquire_all` arrives, release it with its `paths`."""
+    """When the result of a cancelled `lock.acquire_all` arrives, release it with its `paths`."""
     s.connect()
     with s.proxy.delaying("responses"):
-        s.driver.fails("timeout", "within", 300, *both(s))
+        late = s.driver.begin(*both(s))
         wait_for(lambda: None not in holders(s), "the servers grant the locks")
+        cancel(s, {"locks": late})
     wait_for(lambda: holders(s) == [None, None], "the client releases both locks")
 
 
 @rule
 def a_late_claim_costs_no_attempt(s: Context) -> None:
-    """When the result of a timed-out `queue.claim` arrives, give it back with `unused`."""
+    """When the result of a cancelled `queue.claim` arrives, give it back with `unused`."""
     s.call("queue.add", "queue", value="item", max_attempts=1)
     s.connect()
     with s.proxy.delaying("responses"):
-        s.driver.fails("timeout", "within", 300, "acquire", "claim", s.at("queue"), {})
+        late = s.driver.begin("acquire", "claim", s.at("queue"), {})
         wait_for(lambda: s.query("queue.state", "queue")["claimed"] == 1, "the item is claimed")
+        cancel(s, {"claim": late})
     wait_for(lambda: s.query("queue.state", "queue")["abandoned"] == 1,
              "the client gives the claim back unused")
     same(s.call("queue.take", "queue")["attempts"], 1, "the attempts of the next delivery")
@@ -77,8 +81,8 @@ def a_maximum_hold_time_ends_without_a_server(s: Context) -> None:
     same(s.driver.do("held", s.at("both")), True, "`held` after a wait above the hold time")
     with s.proxy.delaying("requests", "responses"):
         s.call("lock.acquire", "b")
-        same(s.driver.do("lost", s.at("both"), 1), "no_node", "the loss signal at the next grant")
         same(s.driver.do("held", s.at("both")), False, "`held` when another client has a lock")
+        s.expect_loss("both", "no_node")
 
 
 @rule

@@ -9,21 +9,11 @@
 #include "lua/api/tx.h"
 #include "tests/fuzz/requests/choices.h"
 #include "tests/fuzz/requests/values.h"
+#include "tests/lib/declared_arguments.h"
 
-enum { FUNCTIONS_MAX = 256, PARAMETERS_MAX = 12, WORDS_MAX = 256, NAME_BYTES = 48 };
+enum { FUNCTIONS_MAX = 256, WORDS_MAX = 256, NAME_BYTES = 48 };
 
-struct parameter {
-    char name[NAME_BYTES];
-    char kind[NAME_BYTES]; /* as in tx:check(); empty if the recipe does not declare it */
-};
-
-struct function {
-    char label[2 * NAME_BYTES];
-    struct parameter parameters[PARAMETERS_MAX];
-    uint32_t count;
-};
-
-static struct function functions[FUNCTIONS_MAX];
+static struct declared_function functions[FUNCTIONS_MAX];
 static uint32_t builtin_count, functions_count, recipe_count;
 static uint32_t first_of_recipe[FUNCTIONS_MAX];
 static uint32_t focus;
@@ -32,44 +22,6 @@ static uint32_t words_count;
 static uint32_t nesting; /* programs contain data and calls, which may contain programs */
 
 /* --- reading the sources --- */
-
-static void find_kind(struct parameter *p, const char *from)
-{
-    char pattern[2 * NAME_BYTES];
-
-    snprintf(pattern, sizeof pattern, " %s = \"", p->name);
-    const char *at = strstr(from, pattern);
-
-    if (at != NULL) (void) sscanf(at + strlen(pattern), "%47[a-z?]", p->kind);
-}
-
-static void add_function(struct function *f, const char *source, const char *definition)
-{
-    for (uint32_t i = 0; i < f->count; i++) {
-        find_kind(&f->parameters[i], definition);
-        if (f->parameters[i].kind[0] == '\0') find_kind(&f->parameters[i], source);
-    }
-    CHECK(functions_count < FUNCTIONS_MAX);
-    functions[functions_count++] = *f;
-}
-
-static void read_functions(const char *recipe, const char *source)
-{
-    struct function f = { 0 };
-    char name[NAME_BYTES];
-
-    for (const char *line = source; line != NULL; line = strchr(line + 1, '\n')) {
-        if (strncmp(line, "\n-- @param args.", 16) == 0 && f.count < PARAMETERS_MAX) {
-            (void) sscanf(line + 16, "%47[a-z_]", f.parameters[f.count++].name);
-        } else if (strncmp(line, "\nfunction ", 10) == 0 &&
-                   sscanf(line + 10, "%*[a-z_].%47[a-z_]", name) == 1) {
-            snprintf(f.label, sizeof f.label, "%s.%s", recipe, name);
-            if (name[0] != '_' && strcmp(name, "cancel") != 0)
-                add_function(&f, source, line);
-            f = (struct function){ 0 };
-        }
-    }
-}
 
 static void add_word(const char *literal)
 {
@@ -97,8 +49,8 @@ static void read_constants(const char *source)
 
 static int compare_labels(const void *a, const void *b)
 {
-    return strcmp(((const struct function *) a)->label,
-                  ((const struct function *) b)->label);
+    return strcmp(((const struct declared_function *) a)->label,
+                  ((const struct declared_function *) b)->label);
 }
 
 static void read_tx_functions(void)
@@ -124,7 +76,8 @@ void recipes_init(void)
         char *source = strndup((const char *) r->source, r->len);
 
         first_of_recipe[recipe_count++] = functions_count;
-        read_functions(r->name, source);
+        functions_count += declared_functions(r, &functions[functions_count],
+                                              FUNCTIONS_MAX - functions_count);
         CHECK(functions_count > first_of_recipe[recipe_count - 1]);
         read_constants(source);
         free(source);
@@ -193,7 +146,21 @@ static void pack_items(struct buf *out)
     }
 }
 
-static void pack_parameter(struct buf *out, const struct parameter *p)
+static void pack_paths(struct buf *out)
+{
+    const uint32_t count = one_in(8) ? value_count(64) : 1 + choose(3);
+
+    pack_array(out, count);
+    for (uint32_t i = 0; i < count; i++) pack_str(out, value_path());
+}
+
+static bool is_text(struct bytes kind)
+{
+    return bytes_equal(kind, BYTES_LIT("string")) ||
+           bytes_equal(kind, BYTES_LIT("bytes")) || bytes_equal(kind, BYTES_LIT("name"));
+}
+
+static void pack_parameter(struct buf *out, const struct declared_argument *p)
 {
     const struct bytes kind = bytes_of(p->kind, strcspn(p->kind, "?"));
     const uint32_t source = choose(32);
@@ -205,19 +172,19 @@ static void pack_parameter(struct buf *out, const struct parameter *p)
     else if (bytes_equal(kind, BYTES_LIT("natural"))) pack_uint(out, value_number());
     else if (bytes_equal(kind, BYTES_LIT("integer"))) pack_int(out, value_integer());
     else if (bytes_equal(kind, BYTES_LIT("boolean"))) pack_bool(out, !one_in(4));
-    else if (bytes_equal(kind, BYTES_LIT("table"))) pack_items(out);
-    else if (bytes_equal(kind, BYTES_LIT("string")))
-        pack_str(out, value_text(bytes_str(p->name)));
+    else if (strcmp(p->name, "paths") == 0) pack_paths(out);
+    else if (strcmp(p->name, "items") == 0) pack_items(out);
+    else if (is_text(kind)) pack_str(out, value_text(bytes_str(p->name)));
     else value_pack_any(out);
 }
 
-static void pack_builtin_call(struct buf *out, const struct function *f)
+static void pack_builtin_call(struct buf *out, const struct declared_function *f)
 {
     struct buf members = { 0 };
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < f->count; i++) {
-        const struct parameter *p = &f->parameters[i];
+        const struct declared_argument *p = &f->arguments[i];
 
         if (strchr(p->kind, '?') != NULL && !one_in(3)) continue;
         pack_cstr(&members, p->name);
@@ -237,14 +204,32 @@ static void pack_builtin_call(struct buf *out, const struct function *f)
 static const char *signature_of(const char *name)
 {
     static const char *const signatures[][2] = {
-        { "now", "" },           { "clock", "" },      { "children", "pdn" },
-        { "each", "pd" },        { "page", "pdn" },    { "find", "pd" },
-        { "owned", "pp" },       { "granted", "pnd" }, { "enter", "pd" },
-        { "create", "pdc" },     { "set", "pdv" },     { "delete", "pv" },
-        { "check", "ak" },       { "validate", "pd" }, { "fail", "dda" },
-        { "log", "ada" },        { "wait", "ppw" },    { "call", "f" },
-        { "check_kind", "pdn" }, { "reserve", "pdd" }, { "waiters", "pdn" },
-        { "later", "nl" },       { "fuel", "" },       { "wait_gone", "ppw" },
+        { "now", "" },
+        { "clock", "" },
+        { "children", "pdn" },
+        { "each", "pd" },
+        { "page", "pdn" },
+        { "find", "pd" },
+        { "owned", "pp" },
+        { "granted", "pnd" },
+        { "enter", "pd" },
+        { "create", "pdc" },
+        { "set", "pdv" },
+        { "delete", "pv" },
+        { "check", "ak" },
+        { "validate", "pd" },
+        { "fail", "dda" },
+        { "log", "ada" },
+        { "wait", "ppw" },
+        { "call", "f" },
+        { "check_kind", "pdn" },
+        { "reserve", "pdd" },
+        { "waiters", "pdn" },
+        { "later", "nl" },
+        { "fuel", "" },
+        { "lease", "p" },
+        { "require_level", "nd" },
+        { "wait_gone", "ppw" },
     };
 
     for (size_t i = 0; i < COUNT_OF(signatures); i++) {
@@ -257,7 +242,7 @@ static void pack_create_options(struct buf *out)
 {
     static const char *const names[] = { "parents",   "ephemeral", "sequential",
                                          "container", "transient", "attached",
-                                         "ttl",       "linger" };
+                                         "ttl",       "linger",    "lease" };
     const uint32_t count = choose(4);
 
     pack_map(out, count);
@@ -265,7 +250,7 @@ static void pack_create_options(struct buf *out)
         const uint32_t which = i == 0 ? 0 : choose(COUNT_OF(names));
 
         pack_cstr(out, names[which]);
-        if (which < COUNT_OF(names) - 2) pack_bool(out, true);
+        if (which < COUNT_OF(names) - 3) pack_bool(out, true);
         else pack_uint(out, value_number());
     }
 }

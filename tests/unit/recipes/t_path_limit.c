@@ -11,6 +11,7 @@
 #include "core/tree/quota.h"
 #include "lua/host/shipped.h"
 #include "lua/api/tx.h"
+#include "tests/lib/declared_arguments.h"
 #include "tests/lib/recipe_one.h"
 
 #include <lauxlib.h>
@@ -57,51 +58,53 @@ static void check_call(uint64_t session, const char *function, const char *more)
     surprises++;
 }
 
-static void put_argument(struct buf *args, const char *name)
+static void put_argument(struct buf *args, const struct declared_argument *a)
 {
-    static const char *const strings = " data id item member state to value ";
-    static const char *const omitted = " path items after from min max if_is reentrant "
-                                       "take_over try wait ";
-    char word[40];
+    static const char *const strings = " data error id item member state to value ";
+    static const char *const omitted =
+        " path paths items after from min max if_is reentrant "
+        "take_over try unused wait ";
+    char word[DECLARED_NAME_BYTES + 2];
 
-    snprintf(word, sizeof word, " %s ", name);
+    snprintf(word, sizeof word, " %s ", a->name);
     if (strstr(omitted, word) != NULL) return;
-    buf_printf(args, "%s = %s, ", name, strstr(strings, word) != NULL ? "'x'" : "1");
+    if (strstr(strings, word) != NULL) {
+        buf_printf(args, "%s = '%s', ", a->name,
+                   strcmp(a->name, "state") == 0 ? "up" : "x");
+    } else {
+        buf_printf(args, "%s = %d, ", a->name, a->min > 1 ? (int) a->min : 1);
+    }
 }
 
-/* Parameters are taken from the doc comment above each function. */
-static void call_all_functions(const struct recipe_shipped *recipe, uint64_t session)
+static void call_all_functions(const struct declared_function *functions, uint32_t count,
+                               uint64_t session)
 {
-    char *source = strndup((const char *) recipe->source, recipe->len);
-    char name[32], function[80];
     struct buf args = { 0 };
 
-    for (const char *line = source; line != NULL; line = strchr(line + 1, '\n')) {
-        if (strncmp(line, "\n-- @param args.", 16) == 0 &&
-            sscanf(line + 16, "%31[a-z_]", name) == 1)
-            put_argument(&args, name);
-        if (strncmp(line, "\nfunction ", 10) != 0) continue;
-        buf_put_u8(&args, '\0');
-        if (sscanf(line + 10, "%*[a-z_].%31[a-z_]", name) == 1) {
-            snprintf(function, sizeof function, "%s.%s", recipe->name, name);
-            check_call(session, function, (const char *) args.ptr);
-        }
+    for (const struct declared_function *f = functions; f < functions + count; f++) {
         buf_clear(&args);
+        for (uint32_t i = 0; i < f->count; i++) put_argument(&args, &f->arguments[i]);
+        buf_put_u8(&args, '\0');
+        check_call(session, f->label, (const char *) args.ptr);
     }
     buf_fini(&args);
-    free(source);
 }
 
 static void built_in_recipes_handle_every_path_length(void)
 {
     calls = surprises = 0;
     for (const struct recipe_shipped *r = RECIPES_SHIPPED; r->name != NULL; r++) {
+        static struct declared_function functions[32];
+        const uint32_t count = declared_functions(r, functions, 32);
+
+        OK(count > 0 && functions[0].count > 0 &&
+           functions[0].arguments[0].kind[0] != '\0');
         fresh();
         for (size_t len = PATH_BYTES_MAX - SUFFIX_BYTES_MAX; len <= PATH_BYTES_MAX + 1;
              len++) {
             set_path_length(len);
-            call_all_functions(r, 1);
-            call_all_functions(r, 2); /* meets what the first session left */
+            call_all_functions(functions, count, 1);
+            call_all_functions(functions, count, 2); /* meets what the first session left */
         }
         bench_fini(&bench);
     }
