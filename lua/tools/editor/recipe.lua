@@ -8,12 +8,12 @@
 ---@field on? tidelock.Trigger[] Triggers, timers and migrations.
 ---@field [string] any
 
----@alias tidelock.Kind
----| "path" | "name" | "string" | "bytes" | "integer" | "natural" | "number" | "boolean" | "table" | "any" | "nil"
----| "path?" | "name?" | "string?" | "bytes?" | "integer?" | "natural?" | "number?" | "boolean?" | "table?" | "any?"
+---@alias tidelock.Required "path"|"name"|"string"|"bytes"|"integer"|"natural"|"number"|"boolean"|"table"|"any"|"nil"
+---@alias tidelock.OptionalText "path?"|"name?"|"string?"|"bytes?"
+---@alias tidelock.Optional tidelock.OptionalText|"integer?"|"natural?"|"number?"|"boolean?"|"table?"|"any?"
 
 --- A kind, `{ KIND, doc =, min =, max =, one_of =, of =, fields =, check = }`, or the fields of a record.
----@alias tidelock.Type tidelock.Kind|table
+---@alias tidelock.Type tidelock.Required|tidelock.Optional|table
 
 ---@class tidelock.Declaration
 ---@field doc? string
@@ -299,6 +299,7 @@ function tx:call(name, args) end
 ---@param ... any
 function tx:log(...) end
 
+---@class tidelock.Json
 json = {}
 
 --- Encodes a value on one line, with sorted keys.
@@ -310,6 +311,7 @@ function json.encode(value) end
 ---@return any
 function json.decode(text) end
 
+---@class tidelock.MessagePack
 msgpack = {}
 
 ---@param value any
