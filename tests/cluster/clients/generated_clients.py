@@ -14,7 +14,8 @@ from tidelock import TIDELOCK, Cluster, Skip, begin, make_folder, rule, run, sam
 
 CLIENTS, SOURCES = TESTS / "clients", TESTS / "clients/generated"
 RECIPES = ("awkward", "config", "registry")
-MYPY = {"MYPYPATH": str(TESTS.parent / "clients/python"),
+# On PYTHONPATH, mypy treats the library like an installed package.
+MYPY = {"PYTHONPATH": str(TESTS.parent / "clients/python"),
         "MYPY_CACHE_DIR": str(Path(TIDELOCK).parents[1] / "clients/python/mypy-generated")}
 
 begin(600)
@@ -99,7 +100,8 @@ def go() -> None:
     tool = (CLIENTS / "go/run", "exec")
     same(execute(directory, *tool, "gofmt", "-d", "config", "registry", "main.go"), "")
     execute(directory, *tool, "go", "vet", "./...")
-    same(execute(directory, *tool, "go", "run", "."), "passed\n")
+    access = "TIDELOCK_ACCESS=" + os.environ.get("TIDELOCK_ACCESS", "")  # `run` unsets it
+    same(execute(directory, *tool, "env", access, "go", "run", "."), "passed\n")
 
 
 @rule
