@@ -250,6 +250,8 @@ export class Client extends EventEmitter {
   call<Result = any> (name: string, args?: unknown, options?: WaitOptions, release?: string): Promise<Result>
   /** Runs a recipe function read-only. It needs no session. */
   query<Result = any> (name: string, args?: unknown, options?: ReadOptions): Promise<Result>
+  /** Stores a directory's changed recipes in one transaction, waits for their migrations, and resolves to their names. */
+  putRecipes (directory: string | URL, options?: Limits): Promise<string[]>
   /** Sends a protocol method that changes nothing, such as `tree`. */
   read<Result = any> (method: string, args: unknown[], options?: ReadOptions & Record<string, unknown>): Promise<Result>
   /** Sends a protocol method that takes a session, such as `multi`. It is applied at most once. */

@@ -595,6 +595,12 @@ int tl_config_get(tl_client *c, const char *path, uint64_t version, char **data,
 int tl_call(tl_client *c, const char *function, const void *args, size_t args_len,
             uint32_t wait_ms, const tl_guard *guard, void **value, size_t *value_len);
 
+/* Stores the recipes of a directory (NAME.lua) in one transaction, and waits for their data
+ * migrations. Tests and unchanged recipes are skipped, so a program can call it at every start.
+ * *stored (may be NULL) is the number of changed recipes. A failed migration is undone and
+ * reported as TL_REFUSED. The client's prefix does not apply. */
+int tl_put_recipes(tl_client *c, const char *directory, size_t *stored);
+
 /* The same for a function that only reads: any server runs it, so it costs what a read
  * costs. TL_READ_ONLY when it tries to write, or to wait. */
 int tl_query(tl_client *c, const char *function, const void *args, size_t args_len,

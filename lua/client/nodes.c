@@ -291,6 +291,22 @@ static int client_tree(lua_State *L)
 }
 
 /* quota(path, {nodes, bytes}): left out or 0 is no bound */
+static int client_put_recipes(lua_State *L)
+{
+    static const char *const names[] = { "scope", NULL };
+    const char *directory = argument_text(L, 2, "directory");
+    size_t stored = 0;
+
+    if (lua_istable(L, 1)) return luaL_error(L, "put_recipes blocks: use a client from tidelock.connect");
+    options_check(L, 3, names);
+    tl_client *tl = ask_begin(L, 3);
+    const int code = ask_end(L, tl == NULL ? TL_CLOSED : tl_put_recipes(tl, directory, &stored));
+
+    if (code != 0) return fail(L, code);
+    lua_pushinteger(L, (lua_Integer) stored);
+    return 1;
+}
+
 static int client_quota(lua_State *L)
 {
     static const char *const names[] = { "nodes", "bytes", "scope", NULL };
@@ -320,6 +336,7 @@ const luaL_Reg NODE_METHODS[] = {
     { "copy", client_copy },
     { "tree", client_tree },
     { "multi", client_multi },
+    { "put_recipes", client_put_recipes },
     { "quota", client_quota },
     { NULL, NULL },
 };

@@ -213,6 +213,12 @@ local ACQUIRE <const> = accepts { wait_ms = "integer", try = "boolean" }
 -- @param options.timeout_ms
 -- @return what it answered (which may be nil, without an err), or nil, err
 
+--- Store the changed recipes of a directory in one transaction, and wait for their migrations.
+-- A client in an event loop does not support it.
+-- @function client:put_recipes
+-- @param directory
+-- @return the number of changed recipes, or nil, err
+
 --- Run a recipe's function that only reads: on the server at hand, at the price of a read
 -- and as new as one, without a session.
 -- @function client:query

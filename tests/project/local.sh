@@ -18,6 +18,16 @@ void *lua_newstate(void); void *lua_newstate(void) { abort(); }
 int lua_gettop(void); int lua_gettop(void) { abort(); }
 #endif
 
+/* The second call finds nothing to store. */
+static bool use_own_recipes(tl_client *c, const char *directory)
+{
+    size_t first, second;
+
+    return tl_put_recipes(c, directory, &first) == TL_OK && first == 2 &&
+           tl_put_recipes(c, directory, &second) == TL_OK && second == 0 &&
+           tl_call(c, "app.f", NULL, 0, 0, NULL, NULL, NULL) == TL_OK;
+}
+
 static int count(tl_client *c)
 {
     const tl_pair args[] = { { .name = "path", .text = "/n" } };
@@ -31,13 +41,15 @@ static int count(tl_client *c)
 
 int main(int argc, char **argv)
 {
-    const tl_options options = { .servers = argv[1], .session_timeout_ms = 1000, .timeout_ms = 1000 };
+    const tl_options options = { .servers = argv[1], .session_timeout_ms = 1000, .timeout_ms = 1000,
+                                 .prefix = getenv("RECIPES") != NULL ? "/app" : NULL };
     tl_client *c = NULL;
 
     if (tl_connect(&options, &c) != TL_OK || count(c) != TL_OK) {
         fprintf(stderr, "%s\n", tl_message());
         return 1;
     }
+    if (getenv("RECIPES") != NULL && !use_own_recipes(c, getenv("RECIPES"))) return 4;
     if (argc > 2) { /* the disk fails from now on */
         FILE *bad = fopen(argv[2], "w");
         if (bad == NULL || fputs("sync", bad) == EOF || fclose(bad) != 0) return 2;
@@ -57,6 +69,10 @@ build() { # PROGRAM FLAGS...
 try "a program is built" build program
 try "one with another Lua is built" build other -DOTHER_LUA
 try "recipes run in their own Lua, whatever the program has" "$dir/other" local:
+mkdir "$dir/recipes"
+echo 'return { f = require("util").f }' > "$dir/recipes/app.lua"
+echo 'return { f = function() end }' > "$dir/recipes/util.lua"
+try "a program stores its directory of recipes, whatever its prefix" env RECIPES="$dir/recipes" "$dir/program" local:
 try "a disk that fails stops the server, and not the program" \
     env LD_PRELOAD="$TIDELOCK_BUILD/tests/libbad_disk.so" BAD_DISK="$dir/bad" \
     "$dir/program" "local:$dir/data" "$dir/bad"

@@ -4,6 +4,7 @@
 const { EventEmitter } = require('node:events')
 const { inspect } = require('node:util')
 const { Core } = require('./core')
+const { putRecipes } = require('./deployment')
 const { createError } = require('./errors')
 const { call, checkOptions, query, read, write } = require('./operations')
 const { Config } = require('./recipes/config')
@@ -130,6 +131,7 @@ class Client extends EventEmitter {
 
   // Other recipes
 
+  async putRecipes (directory, options) { return putRecipes(this, directory, checkOptions(options)) }
   election (path) { return new Election(this, path) }
   config (path) { return new Config(this, path) }
   queue (path) { return new Queue(this, path) }

@@ -1,6 +1,7 @@
 """The asyncio client."""
 from __future__ import annotations
 
+import asyncio
 import inspect
 from typing import (Any, AsyncIterator, Awaitable, Callable, Coroutine, Iterable, List, Optional,
                     TypeVar)
@@ -12,6 +13,7 @@ from ._core.engine import Engine
 from ._core.grants import Hold
 from ._core.request import Control
 from ._core.timers import clock
+from ._deployment import POLL_S, Deployment, Directory
 from ._followers import LeaderSource
 from ._loop_driver import LoopDriver
 from ._operations import Guard, Operation
@@ -313,6 +315,17 @@ class AsyncClient(BaseClient):
                     timeout: Optional[float] = None) -> Any:
         """Runs a read-only recipe function, which needs no session."""
         return await self._run(ops.query(function, args, ops.deadline(timeout)))
+
+    async def put_recipes(self, directory: Directory, *,
+                          timeout: Optional[float] = None) -> List[str]:
+        """Stores a directory's changed recipes in one transaction, and returns their names.
+
+        It skips tests and waits for data migrations, so a program can call it at every start.
+        """
+        deployment = Deployment(directory, timeout)
+        while (stored := await self._run(deployment.step())) is None:
+            await asyncio.sleep(POLL_S)
+        return stored
 
     def acquire(self, function: str, args: Any, wait: Optional[float] = None, *,
                 release: str = "") -> Acquisition[AsyncGrant]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 import inspect
 import math
 import os
+import time
 from typing import Any, Callable, Dict, Iterable, Iterator, List, Optional, TypeVar
 
 from . import _operations as ops
@@ -13,6 +14,7 @@ from ._core.engine import Engine
 from ._core.grants import Hold
 from ._core.request import Control, Request
 from ._core.timers import clock
+from ._deployment import POLL_S, Deployment, Directory
 from ._followers import LeaderSource
 from ._operations import Guard, Operation
 from ._thread_driver import ThreadDriver, latch
@@ -321,6 +323,16 @@ class Client(BaseClient):
     def query(self, function: str, args: Any = None, *, timeout: Optional[float] = None) -> Any:
         """Runs a read-only recipe function, which needs no session."""
         return self._run(ops.query(function, args, ops.deadline(timeout)))
+
+    def put_recipes(self, directory: Directory, *, timeout: Optional[float] = None) -> List[str]:
+        """Stores a directory's changed recipes in one transaction, and returns their names.
+
+        It skips tests and waits for data migrations, so a program can call it at every start.
+        """
+        deployment = Deployment(directory, timeout)
+        while (stored := self._run(deployment.step())) is None:
+            time.sleep(POLL_S)
+        return stored
 
     def acquire(self, function: str, args: Any, wait: Optional[float] = None, *,
                 release: str = "") -> Grant:

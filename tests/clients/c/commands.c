@@ -639,6 +639,14 @@ static int run_counter_add(struct command *m)
     return put_number(m, code, value);
 }
 
+static int run_put_recipes(struct command *m)
+{
+    size_t stored = 0;
+    const int code = tl_put_recipes(client, text(m, 0), &stored);
+
+    return put_number(m, code, (int64_t) stored);
+}
+
 static int run_counter_get(struct command *m)
 {
     int64_t value = 0;
@@ -673,18 +681,43 @@ static const struct {
     const char *name;
     int (*run)(struct command *m);
 } COMMANDS[] = {
-    COMMAND(connect),        COMMAND(close),       COMMAND(tasks),
-    COMMAND(create),         COMMAND(get),         COMMAND(set),
-    COMMAND(delete),         COMMAND(children),    COMMAND(call),
-    COMMAND(unencodable),    COMMAND(acquire),     COMMAND(lock),
-    COMMAND(lead),           COMMAND(release),     COMMAND(done),
-    COMMAND(held),           COMMAND(lost),        COMMAND(queue_add),
-    COMMAND(queue_take),     COMMAND(config_put),  COMMAND(config_get),
-    COMMAND(counter_add),    COMMAND(counter_get), COMMAND(members),
-    COMMAND(watch),          COMMAND(follow),      COMMAND(while_leading),
-    COMMAND(next),           COMMAND(stop),        COMMAND(item),
-    COMMAND(extend),         COMMAND(retry),       COMMAND(heartbeat),
-    COMMAND(queue_add_once), COMMAND(queue_dead),  COMMAND(queue_requeue),
+    COMMAND(connect),
+    COMMAND(close),
+    COMMAND(tasks),
+    COMMAND(create),
+    COMMAND(get),
+    COMMAND(set),
+    COMMAND(delete),
+    COMMAND(children),
+    COMMAND(call),
+    COMMAND(unencodable),
+    COMMAND(acquire),
+    COMMAND(lock),
+    COMMAND(lead),
+    COMMAND(release),
+    COMMAND(done),
+    COMMAND(held),
+    COMMAND(lost),
+    COMMAND(queue_add),
+    COMMAND(queue_take),
+    COMMAND(config_put),
+    COMMAND(config_get),
+    COMMAND(counter_add),
+    COMMAND(counter_get),
+    COMMAND(members),
+    COMMAND(watch),
+    COMMAND(follow),
+    COMMAND(while_leading),
+    COMMAND(next),
+    COMMAND(stop),
+    COMMAND(put_recipes),
+    COMMAND(item),
+    COMMAND(extend),
+    COMMAND(retry),
+    COMMAND(heartbeat),
+    COMMAND(queue_add_once),
+    COMMAND(queue_dead),
+    COMMAND(queue_requeue),
     COMMAND(queue_remove),
 };
 

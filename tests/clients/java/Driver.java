@@ -4,6 +4,7 @@ import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -136,6 +137,7 @@ public final class Driver {
             case "config_get" -> c.config(path).get().map(found -> List.of(found.data(), found.version()))
                     .orElseThrow(() -> new Failure("no_node"));
             case "counter_add" -> c.counter(path).add((Long) second);
+            case "put_recipes" -> c.putRecipes(Path.of(path)).size();
             case "counter_get" -> c.counter(path).get();
             case "members" -> c.registry(path).members().stream()
                     .map(one -> List.of(one.id(), one.data(), one.state().name().toLowerCase(Locale.ROOT))).toList();

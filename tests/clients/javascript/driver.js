@@ -127,6 +127,7 @@ const commands = {
     return [found.data, found.version]
   },
   counter_add: (limits, path, by) => client.counter(path).add(by, limits),
+  put_recipes: async (limits, directory) => (await client.putRecipes(directory, limits)).length,
   counter_get: (limits, path) => client.counter(path).get(limits),
   members: async (limits, path) => (await client.registry(path).members(limits)).map(m => [m.id, m.data, m.state]),
 

@@ -50,12 +50,15 @@ function commands.close()
   c:close()
 end
 
+local connection -- its options
+
 function commands.connect(_, where)
   commands.close()
   local is_ca <const> = where.access and not has_credentials(where.access)
-  c = must(tidelock.open { servers = where.servers, cluster = where.cluster, session = where.session_ms,
-                           timeout_ms = where.timeout_ms, reopen_session = where.reopen,
-                           access = not is_ca and where.access or "", tls = is_ca and where.access or "" })
+  connection = { servers = where.servers, cluster = where.cluster, session = where.session_ms,
+                 timeout_ms = where.timeout_ms, reopen_session = where.reopen,
+                 access = not is_ca and where.access or "", tls = is_ca and where.access or "" }
+  c = must(tidelock.open(connection))
   local events <const> = {}
   grants, streams = {}, { session = events }
   c:on_session(function(kind) table.insert(events, list(kind)) end)
@@ -245,6 +248,12 @@ end
 
 function commands.counter_add(scope, path, by)
   return (must(c:counter(path):add(by, { scope = scope })))
+end
+
+-- Only a blocking client has this method.
+function commands.put_recipes(_, directory)
+  local blocking <close> = must(tidelock.connect(connection))
+  return (must(blocking:put_recipes(directory)))
 end
 
 function commands.counter_get(scope, path)

@@ -227,6 +227,9 @@ class Commands:
     async def counter_add(self, path, by):
         return await invoke(self.client.counter(path).add, by)
 
+    async def put_recipes(self, directory):
+        return len(await invoke(self.client.put_recipes, directory))
+
     async def counter_get(self, path):
         return await invoke(self.client.counter(path).get)
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"os"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -295,6 +296,9 @@ func recipeCommand(ctx context.Context, c *tidelock.Client, name, path string, a
 		return []any{version.Data, version.Version}, err
 	case "counter_add":
 		return c.Counter(path).Add(ctx, args[0].(int64))
+	case "put_recipes":
+		names, err := c.PutRecipes(ctx, os.DirFS(path))
+		return len(names), err
 	case "counter_get":
 		return c.Counter(path).Get(ctx)
 	case "members":

@@ -3,6 +3,7 @@ package tidelock;
 import java.io.DataInputStream;
 import java.io.EOFException;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -386,6 +387,17 @@ public final class Tidelock implements AutoCloseable {
      */
     public Object query(String function, Object args) {
         return read("query", function, args).get("value");
+    }
+
+    /**
+     * Stores a directory's changed recipes in one transaction, and waits for their data migrations. Tests are skipped.
+     * A program can call it at every start. Use {@link #withTimeout} to limit the wait.
+     *
+     * @param directory contains the files NAME.lua
+     * @return the names of the recipes that have changed
+     */
+    public List<String> putRecipes(Path directory) {
+        return new Deployment(this, directory, calls.limitsWaiting() ? calls.timeoutNanos() : Calls.FOREVER).run();
     }
 
     /**

@@ -1,0 +1,193 @@
+package tidelock
+
+import (
+	"bytes"
+	"context"
+	"io/fs"
+	"regexp"
+	"strings"
+	"time"
+)
+
+const (
+	recipesDirectory    = "/tidelock/recipes/"
+	migrationsDirectory = "/tidelock/migrations/"
+	putAttempts         = 3
+	migrationPoll       = 50 * time.Millisecond
+)
+
+var requirePattern = regexp.MustCompile(`require[ (\t]*["']([\w-]+)["']`)
+
+type recipeFile struct {
+	name   string
+	source []byte
+	stored *Node // as of the last comparison
+}
+
+// PutRecipes stores the recipes in the root of a directory in one transaction, waits for their data
+// migrations, and returns the names of those that have changed. Pass os.DirFS(path), or use fs.Sub
+// for an embed.FS. Tests and unchanged recipes are skipped, so a program can call it at every
+// start. A failed migration is undone and reported as [ErrRefused].
+func (c *Client) PutRecipes(ctx context.Context, directory fs.FS) ([]string, error) {
+	recipes, err := readRecipes(directory)
+	if err != nil {
+		return nil, err
+	}
+	stored, err := c.storeRecipes(ctx, recipes)
+	for attempt := 1; attempt < putAttempts && mayBeRace(err); attempt++ {
+		stored, err = c.storeRecipes(ctx, recipes)
+	}
+	if err == nil {
+		err = c.checkMigrations(ctx, recipes)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return stored, nil
+}
+
+// mayBeRace reports whether another instance of the program may be storing the same files.
+func mayBeRace(err error) bool {
+	name := Name(err)
+	return name == "bad_version" || name == "node_exists" || name == "no_node" || name == "refused"
+}
+
+func requires(source []byte, name string) bool {
+	for _, match := range requirePattern.FindAllSubmatch(source, -1) {
+		if string(match[1]) == name {
+			return true
+		}
+	}
+	return false
+}
+
+func readRecipes(directory fs.FS) (recipes []recipeFile, err error) {
+	entries, err := fs.ReadDir(directory, ".")
+	if err != nil {
+		return nil, withCause("bad_params", "the recipe directory cannot be read", err)
+	}
+	for _, entry := range entries {
+		file := entry.Name()
+		if strings.HasPrefix(file, ".") || !strings.HasSuffix(file, ".lua") || strings.HasSuffix(file, "_test.lua") {
+			continue
+		}
+		source, err := fs.ReadFile(directory, file)
+		if err != nil {
+			return nil, withCause("bad_params", "a recipe cannot be read", err)
+		}
+		if !requires(source, "tidelock") {
+			recipes = append(recipes, recipeFile{name: strings.TrimSuffix(file, ".lua"), source: source})
+		}
+	}
+	if len(recipes) == 0 {
+		return nil, newError("bad_params", "there is no recipe file (NAME.lua) in the directory")
+	}
+	return librariesFirst(recipes), nil
+}
+
+func librariesFirst(recipes []recipeFile) (ordered []recipeFile) {
+	visited := map[string]bool{}
+	var visit func(recipeFile)
+	visit = func(recipe recipeFile) {
+		if visited[recipe.name] {
+			return
+		}
+		visited[recipe.name] = true
+		for _, library := range recipes {
+			if requires(recipe.source, library.name) {
+				visit(library)
+			}
+		}
+		ordered = append(ordered, recipe)
+	}
+	for _, recipe := range recipes {
+		visit(recipe)
+	}
+	return ordered
+}
+
+func (c *Client) findNode(ctx context.Context, path string) (*Node, error) {
+	node, err := c.Get(ctx, path)
+	if err == nil {
+		return &node, nil
+	}
+	if Name(err) == "no_node" {
+		return nil, nil
+	}
+	return nil, err
+}
+
+func (c *Client) awaitMigration(ctx context.Context, name string) error {
+	for {
+		if node, err := c.findNode(ctx, migrationsDirectory+name); node == nil {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(migrationPoll):
+		}
+	}
+}
+
+// changedRecipes waits for migrations, and then returns the recipes whose stored source differs.
+func (c *Client) changedRecipes(ctx context.Context, recipes []recipeFile) (changed []recipeFile, err error) {
+	for _, recipe := range recipes {
+		if err = c.awaitMigration(ctx, recipe.name); err != nil {
+			return nil, err
+		}
+	}
+	for _, recipe := range recipes {
+		if recipe.stored, err = c.findNode(ctx, recipesDirectory+recipe.name); err != nil {
+			return nil, err
+		}
+		if recipe.stored == nil || !bytes.Equal(recipe.stored.Data, recipe.source) {
+			changed = append(changed, recipe)
+		}
+	}
+	return changed, nil
+}
+
+func (r recipeFile) operation(builtIn []any) ([]any, error) {
+	if r.stored != nil {
+		return []any{"set", recipesDirectory + r.name, r.source, r.stored.Version}, nil
+	}
+	for _, name := range builtIn {
+		if asString(name) == r.name {
+			return nil, newError("refused", "%s is a built-in recipe; rename the file, or replace the recipe once "+
+				"with `tidelock recipe put --shipped`", r.name)
+		}
+	}
+	return []any{"create", recipesDirectory + r.name, r.source, Map{"parents": true}}, nil
+}
+
+func (c *Client) storeRecipes(ctx context.Context, recipes []recipeFile) (names []string, err error) {
+	changed, err := c.changedRecipes(ctx, recipes)
+	if len(changed) == 0 {
+		return nil, err
+	}
+	status, err := c.Read(ctx, "status")
+	if err != nil {
+		return nil, err
+	}
+	operations := make([]any, len(changed))
+	for i, recipe := range changed {
+		if operations[i], err = recipe.operation(asList(status["shipped"])); err != nil {
+			return nil, err
+		}
+		names = append(names, recipe.name)
+	}
+	_, err = c.Write(ctx, "multi", []any{operations})
+	return names, err
+}
+
+func (c *Client) checkMigrations(ctx context.Context, recipes []recipeFile) error {
+	changed, err := c.changedRecipes(ctx, recipes)
+	for i := 0; err == nil && i < len(changed); i++ {
+		var failure *Node
+		if failure, err = c.findNode(ctx, migrationsDirectory+changed[i].name+".failed"); failure != nil {
+			return newError("refused", "%s: the migration failed and was undone: %s", changed[i].name, failure.Data)
+		}
+	}
+	return err
+}

@@ -1,0 +1,101 @@
+/** Stores a directory of recipes, by the algorithm in docs/clients/writing-a-client.md. */
+'use strict'
+
+const { readFile, readdir } = require('node:fs/promises')
+const { join } = require('node:path')
+const { fileURLToPath } = require('node:url')
+const { createError } = require('./errors')
+const { shareTimeout, sleep } = require('./time')
+
+const [RECIPES, MIGRATIONS] = ['/tidelock/recipes/', '/tidelock/migrations/']
+const [ATTEMPTS, POLL_MS] = [3, 50]
+// Another instance of the program may be storing the same files.
+const RACES = ['bad_version', 'node_exists', 'no_node', 'refused']
+
+const required = source => Array.from(source.toString('latin1').matchAll(/require[ (\t]*["']([\w-]+)["']/g), m => m[1])
+
+async function readFiles (location) {
+  const files = new Map()
+  try {
+    const directory = location instanceof URL ? fileURLToPath(location) : location
+    for (const file of (await readdir(directory)).sort()) {
+      if (file.startsWith('.') || !file.endsWith('.lua') || file.endsWith('_test.lua')) continue
+      const source = await readFile(join(directory, file))
+      if (!required(source).includes('tidelock')) files.set(file.slice(0, -'.lua'.length), source)
+    }
+  } catch (error) {
+    throw createError('bad_params', error.message)
+  }
+  if (files.size === 0) throw createError('bad_params', `there is no recipe file (NAME.lua) in ${location}`)
+  return files
+}
+
+/** Returns the recipes with libraries before their dependents. */
+function order (files) {
+  const [visited, recipes] = [new Set(), []]
+  const visit = name => {
+    if (!files.has(name) || visited.has(name)) return
+    visited.add(name)
+    required(files.get(name)).forEach(visit)
+    recipes.push({ name, source: files.get(name) })
+  }
+  for (const name of files.keys()) visit(name)
+  return recipes
+}
+
+async function find (client, path, limits) {
+  try {
+    return await client.get(path, limits())
+  } catch (error) {
+    if (error?.code === 'no_node') return null
+    throw error
+  }
+}
+
+/** Waits for migrations, and then returns the recipes whose stored source differs. */
+async function compare (client, recipes, limits) {
+  for (const { name } of recipes) {
+    while (await find(client, MIGRATIONS + name, limits)) await sleep(POLL_MS, true)
+  }
+  const changed = []
+  for (const recipe of recipes) {
+    const node = await find(client, RECIPES + recipe.name, limits)
+    if (!node?.data?.equals(recipe.source)) changed.push({ ...recipe, node })
+  }
+  return changed
+}
+
+async function store (client, recipes, limits) {
+  const changed = await compare(client, recipes, limits)
+  if (changed.length === 0) return []
+  const { shipped } = await client.read('status', [], limits())
+  const builtIn = changed.find(({ name, node }) => !node && shipped.includes(name))
+  if (builtIn) {
+    throw createError('refused', `${builtIn.name} is a built-in recipe; rename the file, or replace the recipe once ` +
+      'with `tidelock recipe put --shipped`')
+  }
+  const writes = changed.map(({ name, source, node }) =>
+    node ? ['set', RECIPES + name, source, node.version] : ['create', RECIPES + name, source, { parents: true }])
+  await client.write('multi', [writes], limits())
+  return changed.map(({ name }) => name)
+}
+
+async function putRecipes (client, directory, options) {
+  const limits = shareTimeout(options)
+  const recipes = order(await readFiles(directory))
+  let stored
+  for (let attempt = 1; !stored; attempt++) {
+    try {
+      stored = await store(client, recipes, limits)
+    } catch (error) {
+      if (!RACES.includes(error?.code) || attempt === ATTEMPTS) throw error
+    }
+  }
+  for (const { name } of await compare(client, recipes, limits)) {
+    const failure = await find(client, `${MIGRATIONS}${name}.failed`, limits)
+    if (failure) throw createError('refused', `${name}: the migration failed and was undone: ${failure.data}`)
+  }
+  return stored
+}
+
+module.exports = { putRecipes }

@@ -1,0 +1,62 @@
+"""Storing a directory of recipes."""
+import tempfile
+from pathlib import Path
+
+from context import Context, rule
+from tidelock import same
+
+# The migration takes 40 steps, and fails in the last one if the version is 3.
+RECIPE = """local library = require "%(name)s_z"
+return {
+  on = %(version)d > 1 and { { version = %(version)d, migrate = "_m" } } or nil,
+  _m = function(tx, event)
+    tx:create("%(path)s/step-", nil, { sequential = true, parents = true })
+    if (event.at or 1) < 40 then return (event.at or 1) + 1 end
+    if %(version)d == 3 then error("it is broken") end
+  end,
+  f = function(tx) return { library.answer, %(version)d, tx:count("%(path)s") } end,
+}"""
+
+
+@rule
+def a_directory_of_recipes_is_stored_with_one_call(s: Context) -> None:
+    """Follow "Storing a directory of recipes" in docs/clients/writing-a-client.md."""
+    directory = Path(s.enter_context(tempfile.TemporaryDirectory()))
+    name = s.path[1:].replace("-", "_")
+
+    def write(version: int) -> None:
+        (directory / (name + "_a.lua")).write_text(
+            RECIPE % {"name": name, "version": version, "path": s.at("steps")})
+
+    def put() -> int:
+        return s.driver.do("put_recipes", str(directory))
+
+    def query() -> object:
+        return s.other.insist("query", name + "_a.f", None)["value"]
+
+    s.connect()
+    s.driver.fails("bad_params", "put_recipes", str(directory))
+    s.driver.fails("bad_params", "put_recipes", str(directory / "absent"))
+    (directory / (name + "_z.lua")).write_text("return { answer = 42 }")
+    (directory / (name + "_a_test.lua")).write_text("not Lua")
+    (directory / ".hidden.lua").write_text("not Lua")
+    (directory / "program.lua").write_text("require('tidelock').connect {}")
+    write(1)
+    same(put(), 2, "the number of stored recipes")
+    same([op[1].split("/")[-1] for op in s.requests("multi")[0].args[0]],
+         [name + "_z", name + "_a"], "the order of the writes")
+    same([put(), len(s.requests("multi"))], [0, 1], "the changes, and all writes so far")
+
+    write(2)
+    instances = [s.driver.begin("put_recipes", str(directory)) for _ in range(2)]
+    same(sorted(map(s.driver.result, instances)), [0, 1], "the changes of two concurrent calls")
+    same(s.exists("/tidelock/migrations/%s_a" % name), False, "whether the migration still runs")
+    same(query(), [42, 2, 40], "the result after the migration")
+
+    write(3)
+    error = s.driver.fails("refused", "put_recipes", str(directory))
+    assert "it is broken" in error.text, error.text
+    same(query(), [42, 2, 40], "the result after a failed migration")
+
+    (directory / "latch.lua").write_text("return { f = function() end }")
+    assert "built-in" in s.driver.fails("refused", "put_recipes", str(directory)).text
