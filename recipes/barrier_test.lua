@@ -142,3 +142,38 @@ test("a round in which all die is over for who waits and who comes", function(t)
   t:ok(enter(late[4]):waits())
   t:equal(t:get("/b"), "3 3")
 end)
+
+-- --- explorations ---
+
+explore("a round begins with all of its members and ends after the last", {
+  depth = 5, seeds = 300,
+  steps = {
+    enter = function(c)
+      if c:has(c.entry) then return false end
+      c.entry, c.is_inside, c.exit = c:start("barrier.enter", { path = "/b", count = 2 }), nil, nil
+    end,
+    leave = function(c)
+      if not c:has(c.entry) then return false end
+      c.entry, c.exit = nil, c:start("barrier.leave", c.entry:value())
+    end,
+  },
+  always = function(t, clients)
+    local inside <const>, arrived = {}, 0
+    for _, c in ipairs(clients) do
+      if c:has(c.entry) then
+        inside[#inside + 1] = c.entry:value().round
+        if not c.is_inside then arrived, c.is_inside = arrived + 1, true end
+      end
+    end
+    t:ok(arrived == 0 or arrived == 2, arrived .. " clients have begun a round of 2")
+    t:ok(#inside <= 2 and inside[1] == inside[#inside], "two rounds overlap")
+    for _, c in ipairs(clients) do
+      if c:has(c.exit) then
+        t:ok(c.exit:value().round ~= inside[1], "a round is over while a member is in it")
+        c.exit = nil
+      end
+    end
+  end,
+  completes = { "barrier.leave" },
+  keeps = {},
+})

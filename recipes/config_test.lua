@@ -196,3 +196,40 @@ test("long lines are compared, and what does not fit an answer is refused", func
   put(t, "/a", line:rep(5999) .. "new\n")
   t:equal(t:call("config.diff", { path = "/a", context = 0 }).lines[3], "+ new")
 end)
+
+-- --- explorations ---
+
+explore("a watcher gets every version in order", {
+  clients = 2, depth = 5, seeds = 100,
+  setup = function(t) t.model.values = {} end,
+  steps = {
+    put = function(c, pick, t)
+      local values <const>, expected <const> = t.model.values, pick { false, 1 } or nil
+      local call <const> = c:start("config.put", { path = "/c", data = "v" .. #values, version = expected })
+      t:equal(c:has(call), not expected or expected == #values, "put succeeded")
+      if c:has(call) then table.insert(values, "v" .. #values) end
+    end,
+    rollback = function(c, _, t)
+      if #t.model.values < 2 or #t.model.values > 10 then return false end
+      c:call("config.rollback", { path = "/c", version = 1 })
+      table.insert(t.model.values, t.model.values[1])
+    end,
+    watch = function(c, pick)
+      c.last = c:start(pick { "config.watch", "config.await" }, { path = "/c", after = c.version or 0 })
+    end,
+  },
+  always = function(t, clients)
+    local values <const> = t.model.values
+    t:equal(t:get("/c"), values[#values])
+    for _, c in ipairs(clients) do
+      if c:has(c.last) then
+        local found <const> = c.last:value()
+        t:equal(found.version, found.skipped and #values > 20 and #values or (c.version or 0) + 1)
+        t:equal(found.data or values[found.version], values[found.version])
+        c.version = found.version
+      end
+      if not c:waits() then c.last = nil end
+    end
+  end,
+  keeps = { "/c/.versions/*", "/c/.authors/*" },
+})

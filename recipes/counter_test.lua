@@ -47,3 +47,31 @@ test("what is no number, or no argument, is refused with a reason", function(t)
   t:refused(t:start("counter.add", { path = "c" }), "path: c: ")
   t:refused(t:start("counter.add", { path = "/" }), "path must not be the root")
 end)
+
+-- --- explorations ---
+
+explore("every add counts once, within its bounds", {
+  clients = 2, depth = 5, seeds = 100,
+  setup = function(t) t.model.value = 0 end,
+  steps = {
+    add = function(c, pick, t)
+      local by <const> = pick { 1, 2, -1 }
+      local sum <const> = t.model.value + by
+      if sum >= 0 and sum <= 3 then t.model.value = sum end
+      t:equal(c:has(c:start("counter.add", { path = "/n", by = by, min = 0, max = 3 })), t.model.value == sum)
+    end,
+    reset = function(c, _, t)
+      t:equal(c:has(c:start("counter.set", { path = "/n", value = 0, if_is = 2 })), t.model.value == 2)
+      if t.model.value == 2 then t.model.value = 0 end
+    end,
+    wait = function(c) c.last = c:start("counter.wait", { path = "/n", at_least = 2 }) end,
+  },
+  always = function(t, clients)
+    t:equal(t:query("counter.get", { path = "/n" }).value.value, t.model.value)
+    for _, c in ipairs(clients) do
+      t:ok(not c:has(c.last) or t.model.value >= 2, "wait has returned too early")
+      if not c:waits() then c.last = nil end
+    end
+  end,
+  keeps = { "/n" },
+})

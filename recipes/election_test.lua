@@ -110,3 +110,53 @@ test("what makes no sense is refused in clear words", function(t)
   t:refused(session:start("election.campaign", { path = "/e", valeu = "x" }), "valeu")
   t:refused(t:start("election.candidates", { path = "/e", limit = 0 }), "limit must be 1 to 200")
 end)
+
+-- --- explorations ---
+
+explore("one leader at a time, and a former leader can do nothing", {
+  depth = 5, seeds = 200,
+  steps = {
+    campaign = function(c)
+      if c:has(c.last) then return false end
+      c.last = c:start("election.campaign", { path = "/e" })
+    end,
+    act = function(c, pick, t)
+      if not c.term then return false end
+      local leads <const>, action <const> = c:has(c.last) and c.last:value().token == c.term.token,
+                                            pick { "proclaim", "resign", "transfer" }
+      if action == "proclaim" then
+        local call <const> = c:start("election.proclaim", { path = "/e", token = c.term.token, value = "v" })
+        t:equal(c:has(call), leads, "proclaim succeeded")
+        return
+      end
+      local last <const> = table.remove(t:children("/e/queue"))
+      if action == "resign" then
+        t:equal(c:call("election.resign", c.term).resigned, leads)
+      elseif last then
+        local heir <const> = t:stat("/e/queue/" .. last).ephemeralOwner
+        t:equal(c:has(c:start("election.transfer", { path = "/e", token = c.term.token, to = last })), leads)
+        if leads then t:equal((t:stat("/e/leader") or {}).ephemeralOwner, heir, "the new leader") end
+      else
+        return false
+      end
+      if leads then c.last = nil end
+    end,
+    observe = function(c)
+      if c.term then return false end
+      c:start("election.observe", { path = "/e", after = (c:call("election.observe", { path = "/e" }) or {}).after or 0 })
+    end,
+  },
+  always = function(t, clients)
+    local leader
+    for _, c in ipairs(clients) do
+      if c:has(c.last) then
+        t:ok(not leader, "two clients lead")
+        leader, c.term = c, { path = c.last:value().path, token = c.last:value().token }
+      end
+    end
+    local stat <const> = t:stat("/e/leader")
+    t:equal(stat and { stat.ephemeralOwner, stat.czxid }, leader and { leader.id, leader.term.token })
+  end,
+  completes = { "election.campaign" },
+  keeps = {},
+})

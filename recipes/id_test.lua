@@ -74,3 +74,45 @@ test("a pool of 1024 can be leased as a whole, and given back by its own path", 
     t:equal(t:call("id.release", { path = "/all", token = grants[i].token }), { released = true })
   end
 end)
+
+-- --- explorations ---
+
+explore("a leased number belongs to one session at a time", {
+  depth = 5, seeds = 200,
+  steps = {
+    lease = function(c)
+      if c:has(c.last) then return false end
+      c.last = c:start("id.lease", { path = "/pool", size = 2 })
+    end,
+    release = function(c, _, t)
+      if not c.last or c.last:error() then return false end
+      t:equal(c:call("id.release", c.last:value()).released, c:has(c.last))
+      c.last = nil
+    end,
+  },
+  always = function(t, clients)
+    local is_taken <const> = {}
+    for _, c in ipairs(clients) do
+      local lease <const> = c:has(c.last) and c.last:value()
+      if lease then
+        t:ok(lease.number < 2 and not is_taken[lease.number], lease.number .. " is out of range or leased twice")
+        t:equal(t:stat(lease.path).ephemeralOwner, c.id)
+        is_taken[lease.number] = true
+      end
+    end
+  end,
+  completes = { "id.lease" },
+  keeps = {},
+})
+
+explore("the numbers of a sequence are given once", {
+  clients = 2, depth = 4, seeds = 20,
+  steps = {
+    next = function(c, pick, t)
+      local count <const>, last <const> = pick { 1, 3 }, t.model.last or 0
+      t:equal(c:call("id.next", { path = "/ids", count = count }), { first = last + 1, last = last + count })
+      t.model.last = last + count
+    end,
+  },
+  keeps = { "/ids" },
+})

@@ -48,3 +48,36 @@ test("a latch keeps its count, and takes over nothing else", function(t)
   t:call("latch.create", { path = "/dir/l", count = 1 })
   t:equal(t:call("latch.create", { path = "/dir", count = 1 }), { left = 1, open = false })
 end)
+
+-- --- explorations ---
+
+explore("calls wait exactly until the count is zero", {
+  depth = 5, seeds = 100,
+  steps = {
+    create = function(c, _, t)
+      t.model.left = t.model.left or 2
+      t:equal(c:call("latch.create", { path = "/latch", count = 2 }).left, t.model.left)
+    end,
+    count_down = function(c, pick, t)
+      if not t.model.left then return false end
+      local by <const> = pick { 1, 3 }
+      t.model.left = math.max(0, t.model.left - by)
+      t:equal(c:call("latch.count_down", { path = "/latch", by = by }).left, t.model.left)
+    end,
+    wait = function(c, _, t)
+      if not t.model.left then return false end
+      c.last = c:start("latch.wait", { path = "/latch" })
+    end,
+    delete = function(_, _, t)
+      if (t.model.left or 0) == 0 then return false end
+      t.model.left = nil
+      t:delete("/latch")
+    end,
+  },
+  always = function(t, clients)
+    for _, c in ipairs(clients) do
+      t:ok(not c:has(c.last) or t.model.left == 0, "a call has passed a closed latch")
+    end
+  end,
+  keeps = { "/latch/open" },
+})

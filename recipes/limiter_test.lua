@@ -123,3 +123,36 @@ test("those who wait get the whole rate, however small the burst", function(t)
     t:ok(served >= second * 990 and served <= second * 1000 + 51, served .. " were served")
   end
 end)
+
+-- --- explorations ---
+
+explore("no more tokens are given than have flowed in", {
+  depth = 4, seeds = 200,
+  times = { 1000, 10000 },
+  setup = function(t) t.model = { tokens = 2, at = t:now() } end,
+  steps = {
+    take = function(c, pick)
+      c.cost = pick { 1, 2 }
+      c.last = c:start("limiter.take", { path = "/bucket", rate = 1, per = 4000, burst = 2, cost = c.cost,
+                                         wait = pick { true, false } })
+    end,
+  },
+  -- The model is a bucket that overflows only while no call waits.
+  always = function(t, clients)
+    local bucket <const> = t.model
+    bucket.tokens, bucket.at = bucket.tokens + (t:now() - bucket.at) / 4000, t:now()
+    if not bucket.has_waiters then bucket.tokens = math.min(bucket.tokens, 2) end
+    bucket.has_waiters = false
+    for _, c in ipairs(clients) do
+      if c:waits() then
+        bucket.has_waiters = true
+      elseif c.last then
+        if not c.last:error() and c.last:value().allowed then bucket.tokens = bucket.tokens - c.cost end
+        c.last, c.cost = nil, nil
+      end
+    end
+    t:ok(bucket.tokens > -0.001, "more tokens were given than have flowed in")
+  end,
+  completes = { "limiter.take" },
+  keeps = { "/bucket" },
+})

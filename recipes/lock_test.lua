@@ -134,3 +134,107 @@ test("a lock without a delay is free at once when another session releases it", 
   t:call("lock.release", acquire(t:session(), { delay = 0 }):value())
   t:ok(not acquire(t:session()):waits())
 end)
+
+-- --- explorations ---
+
+-- c.last is the client's latest acquire, and c.grant its latest grant, which may have ended.
+local function start_acquire(c, more)
+  if c:has(c.last) then return false end
+  c.last = acquire(c, more)
+end
+
+local function check_one_holder(t, clients)
+  local holder
+  for _, c in ipairs(clients) do
+    if c:has(c.last) then
+      t:ok(not holder, "two clients hold the lock")
+      holder = c
+    end
+  end
+  local stat <const> = t:stat("/l/holder")
+  t:equal(stat and stat.ephemeralOwner or 0, holder and holder.id or 0, "the owner of /l/holder")
+  if not holder then return end
+  local token <const> = holder.last:value().token
+  t:ok(token == stat.czxid and token >= (t.model.token or 0), "the token is not the highest")
+  t.model.token = token
+  return holder
+end
+
+explore("one holder at a time, with rising tokens", {
+  depth = 6, seeds = 100,
+  steps = {
+    acquire = function(c) return start_acquire(c) end,
+    release = function(c, _, t)
+      if not c.last or c:waits() or c.last:error() then return false end
+      -- A grant of an earlier session must not release the current holder.
+      t:equal(c:call("lock.release", c.last:value()).released, c:has(c.last))
+      c.last = nil
+    end,
+  },
+  always = check_one_holder,
+  completes = { "lock.acquire" },
+  keeps = {},
+})
+
+explore("calls get the lock in order, and not during its delay", {
+  depth = 5, seeds = 100,
+  setup = function(t) t.model.line = {} end,
+  faults = { "cancel", "new_leader", "time" },
+  times = { 1000 },
+  steps = {
+    acquire = function(c, pick, t)
+      if start_acquire(c, { try = pick { false, true }, delay = 3000 }) == false then return false end
+      if c:waits() or c:has(c.last) then table.insert(t.model.line, c.name) end
+    end,
+    release = function(c)
+      if not c:has(c.last) then return false end
+      c:call("lock.release", c.last:value())
+      c.last = nil
+    end,
+    revoke = function(c, _, t)
+      if not c:has(c.last) then return false end
+      t.model.free_at = t:now() + 3000
+      t:call("lock.release", c.last:value())
+      c.last = nil
+    end,
+  },
+  always = function(t, clients)
+    local holder <const>, line <const> = check_one_holder(t, clients), t.model.line
+    for i = #line, 1, -1 do
+      for _, c in ipairs(clients) do
+        if c.name == line[i] and c ~= holder and not c:waits() then table.remove(line, i) end
+      end
+    end
+    t:ok(not holder or holder.name == line[1], "a call has overtaken an earlier one")
+    t:ok(not holder or t:now() >= (t.model.free_at or 0), "the lock was granted during its delay")
+  end,
+})
+
+explore("a re-entrant lock is free after as many releases as acquisitions", {
+  clients = 2, depth = 6, seeds = 100, concurrent = true,
+  faults = { "cancel", "close", "new_leader" },
+  steps = {
+    acquire = function(c)
+      c.calls = c.calls or {}
+      if #c.calls == 2 then return false end
+      table.insert(c.calls, acquire(c, { reentrant = true }))
+    end,
+    release = function(c)
+      if not c.calls or not c.calls[1] or c.calls[1]:waits() then return false end
+      local call <const> = table.remove(c.calls, 1)
+      if c:has(call) then c:call("lock.release", call:value()) end
+    end,
+  },
+  always = function(t, clients)
+    local owner = 0
+    for _, c in ipairs(clients) do
+      for _, call in ipairs(c.calls or {}) do
+        if c:has(call) then
+          t:ok(owner == 0 or owner == c.id, "two sessions hold the lock")
+          owner = c.id
+        end
+      end
+    end
+    t:equal((t:stat("/l/holder") or {}).ephemeralOwner or 0, owner)
+  end,
+})

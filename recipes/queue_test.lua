@@ -206,3 +206,54 @@ test("with try nobody is told that there is nothing before all was looked throug
   t:equal(claim:value().value, "item 3500")
   t:equal(heir:call("queue.claim", { path = "/q", try = true }), nil)
 end)
+
+-- --- explorations ---
+
+-- t.model.open has the values that were added, and were neither taken nor reported as done.
+local function end_claim(c, name, field, t)
+  if not c.claim then return false end
+  local is_valid <const> = c:has(c.claim)
+  t:equal(c:call(name, c.claim:value())[field], is_valid, name .. " succeeded")
+  if is_valid and field == "done" then t.model.open[c.claim:value().value] = nil end
+  c.claim = nil
+end
+
+explore("an item is delivered to one worker at a time, and is never lost", {
+  depth = 5, seeds = 200,
+  setup = function(t) t.model = { open = {}, added = 0 } end,
+  times = {},
+  steps = {
+    add = function(_, _, t)
+      if t.model.added == 3 then return false end
+      t.model.added = t.model.added + 1
+      t.model.open["v" .. t.model.added] = true
+      t:call("queue.add", { path = "/q", value = "v" .. t.model.added })
+    end,
+    fetch = function(c, pick)
+      if c:has(c.claim) then return false end
+      c.how = pick { "take", "claim" }
+      c.last = c:start("queue." .. c.how, { path = "/q" })
+    end,
+    done = function(c, _, t) return end_claim(c, "queue.done", "done", t) end,
+    give_back = function(c, _, t) return end_claim(c, "queue.give_back", "returned", t) end,
+  },
+  always = function(t, clients)
+    local open <const>, is_claimed <const>, count = t.model.open, {}, 0
+    for _, c in ipairs(clients) do
+      if c:has(c.last) then
+        local value <const> = c.last:value().value
+        t:ok(open[value], value .. " was delivered again after it was finished")
+        if c.how == "take" then open[value] = nil else c.claim = c.last end
+      end
+      if not c:waits() then c.last, c.how = nil, nil end
+    end
+    for _, c in ipairs(clients) do
+      local value <const> = c:has(c.claim) and c.claim:value().value
+      t:ok(not value or open[value] and not is_claimed[value], "two workers have the same item")
+      if value then is_claimed[value] = true end
+    end
+    for _ in pairs(open) do count = count + 1 end
+    t:equal(#t:children("/q/items") + #t:children("/q/claimed"), count, "the number of items")
+  end,
+  keeps = { "/q/items/*", "/q/claimed/*", "/q/claims", "/q/look" },
+})

@@ -240,3 +240,48 @@ test("a group that was deleted and made again is listed anew", function(t)
   join(t:session(), "b")
   t:equal(changes(), "lost")
 end)
+
+-- --- explorations ---
+
+explore("a client that follows the changes sees exactly the members", {
+  depth = 3, seeds = 300,
+  setup = function(t) t.model = { version = 0, seen = {}, follower = t:session() } end,
+  times = {},
+  faults = { "close", "expire", "new_leader" },
+  steps = {
+    join = function(c, pick)
+      local call <const> = c:start("registry.join", { path = "/group", id = pick { "a", "b" },
+                                                      take_over = pick { false, true } })
+      if c:has(call) then c.grant = call:value() end
+    end,
+    drain = function(c) c:start("registry.update", { path = "/group", id = "a", state = "draining" }) end,
+    leave = function(c, _, t)
+      if not c.grant then return false end
+      local is_member <const> = (t:stat(c.grant.path) or {}).czxid == c.grant.token
+      t:equal(c:call("registry.leave", { path = c.grant.path, token = c.grant.token }).left, is_member)
+      c.grant = nil
+    end,
+    follow = function(_, _, t)
+      local model <const> = t.model
+      if model.call then return false end
+      model.call = model.follower:start("registry.changes", { path = "/group", after = model.version })
+    end,
+  },
+  always = function(t)
+    local model <const> = t.model
+    if not model.call then return end
+    local is_current <const> = model.call:waits()
+    if not is_current then
+      local found <const> = model.call:value()
+      if found.lost then model.seen = nil end -- the unused group was deleted
+      for _, change in ipairs(model.seen and found.changes or {}) do model.seen[change.id] = change.state end
+      model.version, model.call = found.version, nil
+    end
+    local members <const> = {}
+    for _, member in ipairs(t:query("registry.list", { path = "/group" }).value.members) do
+      members[member.id] = member.state
+    end
+    model.seen = model.seen or members
+    if is_current then t:equal(model.seen, members, "what the follower has seen") end
+  end,
+})

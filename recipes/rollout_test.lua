@@ -119,3 +119,50 @@ test("what cannot be rolled out is refused", function(t)
   t:call("rollout.stop", { path = "/c" })
   t:refused(t:start("rollout.finish", { path = "/c" }), "no rollout is in progress")
 end)
+
+-- --- explorations ---
+
+explore("a member that follows has the value that is meant for it", {
+  clients = 2, depth = 5, seeds = 100,
+  faults = { "cancel", "new_leader" },
+  setup = function(t)
+    t:call("config.put", { path = "/c", data = "v0" })
+    t.model = { value = "v0", count = 0 }
+  end,
+  steps = {
+    start = function(_, pick, t)
+      local model <const> = t.model
+      if model.staged then return false end
+      model.count, model.percent, model.is_outdated = model.count + 1, pick { 0, 100 }, nil
+      model.staged = "v" .. model.count
+      t:call("rollout.start", { path = "/c", data = model.staged, percent = model.percent })
+    end,
+    change = function(_, pick, t)
+      local model <const> = t.model
+      if not model.staged then return false end
+      local action <const> = pick { "widen", "stop", "finish", "put" }
+      if action == "widen" then
+        model.percent = t:call("rollout.widen", { path = "/c", percent = 100 - model.percent }).percent
+      elseif action == "put" then
+        model.value, model.is_outdated = "direct", true
+        t:call("config.put", { path = "/c", data = model.value })
+      elseif action == "finish" and model.is_outdated then
+        t:refused(t:start("rollout.finish", { path = "/c" }), "was stored after the rollout began")
+      else
+        t:call("rollout." .. action, { path = "/c" })
+        model.value, model.staged = action == "finish" and model.staged or model.value, nil
+      end
+    end,
+    follow = function(c) c.last = c:start("rollout.get", { path = "/c", member = "m", after = c.after or 0 }) end,
+  },
+  always = function(t, clients)
+    local meant <const> = t.model.percent == 100 and t.model.staged or t.model.value
+    for _, c in ipairs(clients) do
+      local is_current <const> = c:waits() or c:has(c.last)
+      if c:has(c.last) then c.value, c.after = c.last:value().data, c.last:value().after end
+      if is_current then t:equal(c.value, meant) end
+      if not c:waits() then c.last = nil end
+    end
+  end,
+  keeps = { "/c/.rollout", "/c/.versions/*", "/c/.authors/*" },
+})

@@ -171,3 +171,48 @@ test("never a writer among readers, and nobody waits for nobody", function(t)
     t:ok(state.waiting == 0 or state.readers > 0 or state.writer ~= nil)
   end
 end)
+
+-- --- explorations ---
+
+-- c.last is the client's latest request, and c.grant the call whose grant it holds.
+local function change_grant(c, name)
+  c.last, c.wants = c:start("rwlock." .. name, c.grant:value()), name
+end
+
+explore("one writer or many readers", {
+  depth = 5, seeds = 200,
+  steps = {
+    acquire = function(c, pick)
+      if c:has(c.grant) then return false end
+      c.wants = pick { "read", "write" }
+      c.last = c:start("rwlock." .. c.wants, { path = "/rw" })
+    end,
+    upgrade = function(c)
+      if not c:has(c.grant) or c.writes then return false end
+      change_grant(c, "upgrade")
+    end,
+    downgrade = function(c)
+      if not c:has(c.grant) or not c.writes then return false end
+      change_grant(c, "downgrade")
+    end,
+    release = function(c, _, t)
+      if not c.grant then return false end
+      t:equal(c:call("rwlock.release", c.grant:value()).released, c:has(c.grant))
+      c.grant, c.writes = nil, nil
+    end,
+  },
+  always = function(t, clients)
+    local readers, writers = 0, 0
+    for _, c in ipairs(clients) do
+      if c:has(c.last) then c.grant, c.writes = c.last, c.wants == "write" or c.wants == "upgrade" end
+      if c.last and not c:waits() then c.last, c.wants = nil, nil end
+      if c:has(c.grant) then
+        t:equal(t:stat(c.grant:value().path).czxid, c.grant:value().token)
+        if c.writes then writers = writers + 1 else readers = readers + 1 end
+      end
+    end
+    t:ok(writers + math.min(readers, 1) <= 1, writers .. " writers and " .. readers .. " readers")
+  end,
+  completes = { "rwlock.read", "rwlock.write", "rwlock.upgrade" },
+  keeps = {},
+})

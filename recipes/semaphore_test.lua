@@ -142,3 +142,43 @@ test("never more than the limit, whatever happens", function(t)
     t:ok(not state or state.used == 3 or state.waiting == 0 or state.holders > 0)
   end
 end)
+
+-- --- explorations ---
+
+explore("the weights of the holders never exceed the limit", {
+  depth = 3, seeds = 300,
+  setup = function(t)
+    local first <const> = t:session()
+    first:call("semaphore.acquire", { path = "/s", limit = 3 })
+    first:close()
+    t.model.limit = 3
+  end,
+  steps = {
+    acquire = function(c, pick)
+      if c:has(c.last) then return false end
+      c.weight = pick { 1, 2, 3 }
+      c.last, c.is_counted = c:start("semaphore.acquire", { path = "/s", weight = c.weight }), nil
+    end,
+    release = function(c, _, t)
+      if not c.is_counted then return false end
+      t:equal(c:call("semaphore.release", c.last:value()).released, c:has(c.last))
+      c.last, c.weight, c.is_counted = nil, nil, nil
+    end,
+    resize = function(_, _, t)
+      t.model.limit = t.model.limit == 3 and 2 or 3
+      t:call("semaphore.resize", { path = "/s", limit = t.model.limit })
+    end,
+  },
+  always = function(t, clients)
+    local used, has_new_holder = 0, false
+    for _, c in ipairs(clients) do
+      if c:has(c.last) then
+        used, has_new_holder, c.is_counted = used + c.weight, has_new_holder or not c.is_counted, true
+      end
+    end
+    t:ok(not has_new_holder or used <= t.model.limit, used .. " is more than the limit")
+    t:equal(t:query("semaphore.state", { path = "/s" }).value.used, used)
+  end,
+  completes = { "semaphore.acquire" },
+  keeps = { "/s" },
+})

@@ -1,0 +1,160 @@
+#!/bin/sh
+# `tidelock recipe explore` finds planted bugs, reports nothing in correct recipes, prints tests that
+# reproduce its failures, and explains invalid explorations.
+cd "$(dirname "$0")/../../.." || exit 1
+tidelock=${TIDELOCK_BUILD:-$PWD/build}/bin/tidelock
+. tests/lib/tap.sh
+
+# explores NAME STATUS TEXT ARGUMENT...: the command exits with STATUS and prints TEXT.
+explores() {
+    name=$1 status=$2 text=$3
+    shift 3
+    "$tidelock" recipe explore "$@" > "$dir/out" 2>&1
+    [ $? -eq "$status" ] && grep -qF -- "$text" "$dir/out"
+    result $? "$name" "$dir/out"
+}
+
+# pasted_test_fails TEXT RECIPE: appends the tests in the latest output to the recipe's test file.
+pasted_test_fails() {
+    awk '/^test\(/ { inside = 1 } inside { print } previous == "  run:finish()" { inside = 0 }
+         { previous = $0 }' "$dir/out" >> "${2%.lua}_test.lua"
+    "$tidelock" recipe test "$2" > "$dir/out" 2>&1
+    [ $? -eq 1 ] && grep -q "^# .*: $1: " "$dir/out"
+    result $? "... and the printed test fails" "$dir/out"
+}
+
+pasted_test_passes() {
+    "$tidelock" recipe test "$1" > "$dir/out" 2>&1
+    result $? "... and passes after the fix" "$dir/out"
+}
+
+for recipe in tests/recipes/explore/*.lua; do
+    bug=$(sed -n 's/^-- Bug: //p' "$recipe")
+    [ -n "$bug" ] || continue
+    copy=$dir/$(basename "$recipe")
+    [ ! -f "${recipe%.lua}_test.lua" ] || cp "${recipe%.lua}_test.lua" "$dir"
+    explores "no false alarm in $(basename "$recipe")" 0 "ok " "$recipe" --depth 3 --seeds 50
+    sed 's/.*--!//' "$recipe" > "$copy"
+    explores "the bug in $(basename "$recipe") is found: $bug" 1 ": $bug after " "$copy"
+    pasted_test_fails "$bug" "$copy"
+    cp "$recipe" "$copy"
+    pasted_test_passes "$copy"
+done
+
+rm "$dir/turns_test.lua"
+sed 's/.*--!//' tests/recipes/explore/turns.lua > "$dir/turns.lua"
+explores "the failing sequence is a shortest one" 1 "after 5 steps" "$dir/turns.lua"
+explores "a smaller depth does not reach it" 0 "all up to depth 4" "$dir/turns.lua" --depth 4 --seeds 0
+explores "random runs find and minimize it" 1 "after 5 steps (found at random" "$dir/turns.lua" --depth 0
+cp "$dir/out" "$dir/first"
+"$tidelock" recipe explore "$dir/turns.lua" --depth 0 | grep -v '^searched' > "$dir/second"
+grep -v '^searched' "$dir/first" | diff - "$dir/second" > "$dir/diff"
+result $? "the same seed gives the same report" "$dir/diff"
+pasted_test_fails "lost wake-up" "$dir/turns.lua"
+
+# --- the tutorial: the race, the report and the fix ---
+
+mkdir "$dir/guide"
+block() { awk -v first="$1" '/^```/ { inside = 0 } $0 == first { inside = 1 } inside' docs/recipes/tutorial.md; }
+block "-- seats.lua" > "$dir/guide/seats.lua"
+block '$ tidelock recipe explore seats.lua' | sed 1d > "$dir/expected"
+(cd "$dir/guide" && "$tidelock" recipe explore seats.lua) > "$dir/out" 2>&1
+grep -v '^searched ' "$dir/expected" > "$dir/first"
+grep -v '^searched ' "$dir/out" | diff "$dir/first" - > "$dir/diff"
+result $? "the tutorial shows the report for its recipe" "$dir/diff"
+pasted_test_fails "lost wake-up" "$dir/guide/seats.lua"
+fix=$(block "  -- The fix: wait for everything that the decision depends on." | sed -n 2p)
+awk -v fix="$fix" '/return tx:wait/ { $0 = fix } { print }' "$dir/guide/seats.lua" > "$dir/fixed"
+mv "$dir/fixed" "$dir/guide/seats.lua"
+pasted_test_passes "$dir/guide/seats.lua"
+explores "the tutorial's fixed recipe passes" 0 "ok seats" "$dir/guide/seats.lua" --depth 4 --seeds 50
+block "-- Add this to seats_test.lua." >> "$dir/guide/seats_test.lua"
+explores "the tutorial's invariant holds" 0 "ok seats are never" "$dir/guide/seats.lua" --depth 4 --seeds 50
+
+# --- upgrades ---
+
+mkdir "$dir/old" "$dir/new"
+cat > "$dir/old/gate.lua" <<'END'
+return { pass = function(tx) return tx:exists("/open") or tx:exists("/unlocked") or tx:wait("/open") end,
+         open = function(tx) if not tx:exists("/open") then tx:create("/open") end end }
+END
+sed 's|wait("/open")|wait("/open", "/unlocked")|; /open = /s|"/open"|"/unlocked"|g' "$dir/old/gate.lua" > "$dir/new/gate.lua"
+explores "the new version is correct by itself" 0 "every reachable state" "$dir/new" --seeds 0
+explores "a call that waits under the old version is not woken by the new one" 1 'run:step("upgrade")' \
+    "$dir/new" --from "$dir/old"
+pasted_test_fails "lost wake-up" "$dir/new/gate.lua"
+explores "an upgrade needs a change" 2 "are identical" "$dir/old" --from "$dir/old"
+rm "$dir/new/gate_test.lua"
+sed 's|.*--!||' tests/recipes/explore/lease.lua > "$dir/lease.old"
+explores "the old version's own bugs are not reported" 0 "ok lease" tests/recipes/explore/lease.lua \
+    --from "$dir/lease.old" --depth 2 --seeds 0
+
+echo 'return { add = function(tx) tx:create("/old/", nil, { parents = true, sequential = true }) end }' > "$dir/old/gate.lua"
+cat > "$dir/new/gate.lua" <<'END'
+return { on = { { version = 2, migrate = "_move" } }, add = function() end,
+  _move = function(tx, event)
+    local node <const> = event.at or tx:first("/old")
+    if not node then return nil end
+    tx:delete(node)
+    return tx:first("/old")
+  end }
+END
+cat > "$dir/new/gate_test.lua" <<'END'
+explore("migration", { clients = 1, faults = {}, steps = {
+  add = function(c) c:call("gate.add") end,
+  remove = function(c, _, t)
+    local names <const> = t:children("/old")
+    if #names == 0 then return false end
+    c:delete("/old/" .. names[1])
+  end } })
+END
+explores "writes happen between the steps of a migration" 1 "gate._move (a migration) failed with no_node" \
+    "$dir/new/gate.lua" --from "$dir/old/gate.lua" --depth 5 --seeds 0
+
+# --- invalid explorations ---
+
+cat > "$dir/x.lua" <<'END'
+local x = {}
+function x.add(tx, args)
+  if args.rare then
+    return 0
+  end
+  return tx:create("/n", nil, { sequential = true })
+end
+return x
+END
+# invalid NAME TEXT SOURCE
+invalid() {
+    echo "$3" > "$dir/x_test.lua"
+    explores "$1" 2 "$2" "$dir/x.lua" --depth 3 --seeds 5
+}
+add='add = function(c) c:call("x.add", {}) end'
+invalid "an unknown key" 'x_test.lua:1: explore "e": unknown key allways' 'explore("e", { allways = print })'
+invalid "a key of the wrong type" "always must be a function" 'explore("e", { always = true })'
+invalid "an unknown fault" 'faults: "crash" is not one of cancel' 'explore("e", { faults = { "crash" } })'
+invalid "too many clients" "clients must be an integer from 1 to 16" 'explore("e", { clients = 17 })'
+invalid "steps as a list" "steps must map names to functions" 'explore("e", { steps = { print } })'
+invalid "a repeated name" "the name is already used" 'explore("e", {}) explore("e", {})'
+invalid "no enabled step" "no step is enabled" 'explore("e", { steps = { no = function() return false end } })'
+invalid "a failing setup" "setup failed: " 'explore("e", { setup = function() error("no") end })'
+invalid "an endless step" "spin does not finish: look for an endless loop at line 1" \
+    'explore("e", { steps = { spin = function() while true do end end } })'
+invalid "state that outlives a run" "these variables outlive a run: count" \
+    'local count = 0 explore("e", { steps = { add = function(c) count = count + 1 c.n = count end } })'
+invalid "a global that outlives a run" "outlive a run: a global variable" \
+    'explore("e", { steps = { add = function(c) N = (N or 0) + 1 c.n = N end } })'
+invalid "a step that overwrites the session" "changed c.id" 'explore("e", { steps = { s = function(c) c.id = 1 end } })'
+
+echo "explore('e', { steps = { $add } }) explore('f', { steps = { $add }, keeps = {} })" > "$dir/x_test.lua"
+explores "--only selects an exploration, and the coverage names missed lines" 0 "(66%); not run: 4" \
+    "$dir/x.lua" --only e --depth 2 --seeds 1
+explores "--coverage prints them" 0 "4  return 0" "$dir/x.lua" --only e --depth 2 --seeds 1 --coverage
+explores "keeps lists all nodes that may remain" 1 "/n0000000000 remains" "$dir/x.lua" --only f --depth 2 --seeds 1
+explores "an unknown name" 2 "there is no exploration named g" "$dir/x.lua" --only g
+explores "--progress reports each second" 0 "e: depth " "$dir/x.lua" --only e --seconds 2 --depth 64 --seeds 0 --progress
+echo 'return {' > "$dir/x.lua"
+explores "a recipe that does not load" 2 "x:2: unexpected symbol" "$dir/x.lua"
+
+(cd "$dir" && "$tidelock" recipe new fresh) > "$dir/out" 2>&1
+explores "a new recipe has an exploration" 0 "ok no call is lost" "$dir/fresh.lua" --depth 3 --seeds 5
+finish
