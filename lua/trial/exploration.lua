@@ -498,6 +498,11 @@ lib.explorer = {
   is_suspect = function() return lib.is_suspect(run) end,
   finish = finish,
   model = function() return run.clients, world.model, run.pool, world.seed end,
+  save = function()
+    run.saved_world = { world.model, world.seed, world.upgraded }
+    return run, spec
+  end,
+  restore = function() world.model, world.seed, world.upgraded = table.unpack(run.saved_world) end,
   ignore = function(kind) spec.ignored[kind] = true end,
   describe = function(kind) return TITLES[kind], write_test(kind) end,
 }

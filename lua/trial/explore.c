@@ -249,11 +249,18 @@ struct expansion {
     struct search_state state;
     struct sequence path;
     bool is_there;        /* the run is in that state */
+    bool is_saved;        /* explore_run_restore() returns to it */
     bool has_extra_steps; /* it has taken steps other than `path` */
 };
 
 static void return_to_state(struct explorer *s, struct expansion *e)
 {
+    e->is_there = true;
+    e->has_extra_steps = false;
+    if (e->is_saved) {
+        explore_run_restore(s->run);
+        return;
+    }
     s->run->file.monitor.coverage = NULL;
     explore_run_begin(s->run, false, false);
     for (unsigned i = 0; i < e->path.count; i++) {
@@ -263,8 +270,6 @@ static void return_to_state(struct explorer *s, struct expansion *e)
             fail_as_nondeterministic(s);
     }
     s->run->file.monitor.coverage = &s->coverage->observer;
-    e->is_there = true;
-    e->has_extra_steps = false;
 }
 
 /* A step that returns false may have changed the model first, so a difference is confirmed. */
@@ -295,12 +300,12 @@ static void add_state(struct explorer *s, const struct expansion *e,
     buf_put(&s->states, &state, sizeof state);
 }
 
-static void report_move(struct explorer *s, const struct expansion *e,
-                        const struct step_move *move)
+static void report_move(struct explorer *s, struct expansion *e, const struct step_move *move)
 {
     struct sequence q = e->path;
 
     q.moves[q.count++] = *move;
+    e->is_saved = false;
     report_failure(s, &q);
 }
 
@@ -370,6 +375,7 @@ static void expand(struct explorer *s, uint32_t index, uint64_t interleavings_ma
         e.path.moves[at->depth - 1] = at->move;
     return_to_state(s, &e);
     check_determinism(s, &e);
+    e.is_saved = explore_run_save(s->run);
     for (size_t i = 0; i < s->run->actions_count; i++) {
         struct step_move move = { .action = (uint16_t) (i + 1) };
 

@@ -5,7 +5,9 @@
  * failure is a shortest one, and it does not extend a sequence that reaches a known state
  * (fingerprint.h). Longer sequences are drawn at random, and a failing one is minimized.
  *
- * A state is not stored: it is reached again by running its sequence after trial_reset().
+ * A state is stored only as its sequence, which is run again when the state is expanded. Its
+ * successors then start from a snapshot if one can be taken, and otherwise run the sequence too.
+ * A failure is always confirmed by running its whole sequence.
  * Everything except the time limit is deterministic. */
 #ifndef LUA_TRIAL_EXPLORE_H
 #define LUA_TRIAL_EXPLORE_H

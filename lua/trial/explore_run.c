@@ -9,6 +9,7 @@
 /* Keys in the registry. */
 static char EXPLORER;  /* lib.explorer of exploration.lua */
 static char VARIABLES; /* a list of {function, upvalue index, its first fingerprint} */
+static char SAVED;     /* maps each table of the saved run to a copy of its fields */
 
 enum {
     ACTIONS_MAX = 10000,
@@ -75,6 +76,7 @@ void explore_run_close(struct explore_run *r)
 {
     test_file_close(&r->file);
     fingerprint_fini(&r->fingerprint);
+    trial_snapshot_fini(&r->snapshot);
     buf_fini(&r->error);
     buf_fini(&r->message);
     free(r->actions);
@@ -375,6 +377,119 @@ uint64_t explore_run_fingerprint(struct explore_run *r)
 
     (void) protect(&q, "comparing the model");
     return q.result;
+}
+
+/* --- snapshots --- */
+
+enum { SAVED_AT = 3, NESTING_MAX = 200 }; /* stack indexes */
+
+/* Saves the tables that can be reached from the value on top. False if it reaches a function of the
+ * test file, which may have variables of its own. */
+static bool save_tables(lua_State *L, const struct explore_run *r)
+{
+    const int table = lua_gettop(L), copy = table + 1;
+    bool is_complete = table < NESTING_MAX;
+
+    if (lua_isfunction(L, table)) return !is_in_test_file(L, r);
+    if (!lua_istable(L, table) || !is_complete) return is_complete;
+    luaL_checkstack(L, 8, NULL);
+    lua_pushvalue(L, table);
+    const bool is_known = lua_rawget(L, SAVED_AT) != LUA_TNIL;
+
+    lua_pop(L, 1);
+    if (is_known) return true;
+    lua_createtable(L, 0, 4);
+    lua_pushvalue(L, table);
+    lua_pushvalue(L, copy);
+    lua_rawset(L, SAVED_AT);
+    for (lua_pushnil(L); lua_next(L, table) != 0;) {
+        is_complete = save_tables(L, r) && is_complete;
+        lua_pushvalue(L, -2);
+        lua_insert(L, -2);
+        lua_rawset(L, copy);
+    }
+    lua_pop(L, 1);
+    return is_complete;
+}
+
+/* The explorer's function returns the run, and a table in it that never changes. A variable's value
+ * is kept as the fourth field of its entry. */
+static void save(lua_State *L, struct request_to_lua *q)
+{
+    lua_call(L, 0, 2);
+    lua_createtable(L, 0, 16);
+    lua_pushvalue(L, 2);
+    lua_pushboolean(L, false);
+    lua_rawset(L, SAVED_AT);
+    lua_pushvalue(L, 1);
+    q->result = save_tables(L, q->run);
+    lua_rawgetp(L, LUA_REGISTRYINDEX, &VARIABLES);
+    for (lua_Integer i = 1; lua_rawgeti(L, -1, i) == LUA_TTABLE; i++, lua_pop(L, 3)) {
+        lua_rawgeti(L, -1, 1);
+        lua_rawgeti(L, -2, 2);
+        lua_getupvalue(L, -2, (int) lua_tointeger(L, -1));
+        (void) save_tables(L, q->run);
+        lua_rawseti(L, -4, 4);
+    }
+    lua_settop(L, SAVED_AT);
+    lua_rawsetp(L, LUA_REGISTRYINDEX, &SAVED);
+}
+
+bool explore_run_save(struct explore_run *r)
+{
+    struct request_to_lua q = { .run = r, .function = save, .name = "save" };
+
+    r->waiter_nodes_len = r->file.monitor.waiter_nodes.len;
+    return r->error.len == 0 && trial_save(&r->file.trial, &r->snapshot) &&
+           protect(&q, "saving the model") && q.result;
+}
+
+/* The table is below its copy, which is on top. */
+static void restore_fields(lua_State *L)
+{
+    const int copy = lua_gettop(L), table = copy - 1;
+
+    for (lua_pushnil(L); lua_next(L, table) != 0; lua_pop(L, 1)) {
+        lua_copy(L, -2, -1);
+        if (lua_rawget(L, copy) != LUA_TNIL) continue;
+        lua_pushvalue(L, -2);
+        lua_pushnil(L);
+        lua_rawset(L, table);
+    }
+    for (lua_pushnil(L); lua_next(L, copy) != 0;) {
+        lua_pushvalue(L, -2);
+        lua_insert(L, -2);
+        lua_rawset(L, table);
+    }
+}
+
+static void restore(lua_State *L, struct request_to_lua *q)
+{
+    (void) q;
+    lua_rawgetp(L, LUA_REGISTRYINDEX, &SAVED);
+    for (lua_pushnil(L); lua_next(L, 2) != 0; lua_pop(L, 1)) {
+        if (lua_istable(L, -1)) restore_fields(L);
+    }
+    lua_rawgetp(L, LUA_REGISTRYINDEX, &VARIABLES);
+    for (lua_Integer i = 1; lua_rawgeti(L, -1, i) == LUA_TTABLE; i++, lua_pop(L, 3)) {
+        lua_rawgeti(L, -1, 1);
+        lua_rawgeti(L, -2, 2);
+        lua_rawgeti(L, -3, 4);
+        lua_setupvalue(L, -3, (int) lua_tointeger(L, -2));
+    }
+    lua_settop(L, 1);
+    lua_call(L, 0, 0);
+}
+
+void explore_run_restore(struct explore_run *r)
+{
+    struct request_to_lua q = { .run = r, .function = restore, .name = "restore" };
+
+    if (!protect(&q, "restoring the model")) return;
+    trial_restore(&r->file.trial, &r->snapshot);
+    r->file.monitor.waiter_nodes.len = r->waiter_nodes_len;
+    buf_clear(&r->file.monitor.error);
+    buf_clear(&r->file.said);
 }
 
 /* --- failures --- */

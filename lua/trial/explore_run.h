@@ -36,6 +36,8 @@ struct explore_run {
     char kind[24];
     struct buf message;
     struct fingerprint fingerprint;
+    struct trial_snapshot snapshot;
+    size_t waiter_nodes_len; /* of the monitor, at the snapshot */
 };
 
 /* `r` must not move. Always call explore_run_close(). */
@@ -57,6 +59,11 @@ bool explore_run_is_suspect(
     struct explore_run *r); /* a waiting call may have missed a wake-up */
 enum step_outcome explore_run_finish(struct explore_run *r); /* no step can follow */
 uint64_t explore_run_fingerprint(struct explore_run *r);
+
+/* Saves the run, so that explore_run_restore() can return to it until the next explore_run_begin().
+ * False if it cannot be saved: see trial_save(). Nor can a model that contains functions. */
+bool explore_run_save(struct explore_run *r);
+void explore_run_restore(struct explore_run *r);
 
 /* Appends the names of the test file's variables that have changed since explore_run_prepare(). */
 void explore_run_changed_variables(struct explore_run *r, struct buf *names);

@@ -92,7 +92,7 @@ static void run_one(struct running *r)
     buf_clear(&f->said);
     test_file_new_trial(f, trial_init);
     good = test_file_put_recipes(f) && test_file_call(f, run, r);
-    if (f->trial.endless.len > 0) {
+    if (f->trial.endless.len > 0 && (good || !f->trial.base.is_frozen)) {
         good = false;
         buf_clear(&f->message);
         put(&f->message, buf_bytes(&f->trial.endless));

@@ -13,6 +13,7 @@ enum {
      * several times what a job over 100,000 nodes needs. */
     SETTLE_ROUNDS_MAX = 3000,
     SETTLE_RUNS_MAX = 500000,
+    FROZEN_RUNS_MAX = 20000, /* an exploration has few nodes, and must not take seconds for one run */
 };
 
 static struct trial_call *call_at(const struct trial *t, size_t i)
@@ -126,7 +127,7 @@ static void describe_endless(struct trial *t)
 static void settle(struct trial *t)
 {
     const int rounds = t->rounds_max > 0 ? t->rounds_max : t->endless.len > 0 ? 1 : SETTLE_ROUNDS_MAX;
-    const uint64_t runs_end = trial_runs(t) + SETTLE_RUNS_MAX;
+    const uint64_t runs_end = trial_runs(t) + (t->base.is_frozen ? FROZEN_RUNS_MAX : SETTLE_RUNS_MAX);
 
     tell_time(t);
     for (int i = 0; i < rounds && trial_runs(t) < runs_end; i++) {
@@ -160,14 +161,14 @@ static void close_resolver(struct trial *t)
     resolver_free(t->resolver);
 }
 
-static void forget_requests(struct trial *t)
+static void forget_requests(struct trial *t, size_t kept)
 {
-    for (size_t i = 0; i < calls_count(t); i++) {
+    for (size_t i = kept; i < calls_count(t); i++) {
         buf_fini(&call_at(t, i)->request);
         buf_fini(&call_at(t, i)->answer);
     }
     buf_clear(&t->endless);
-    buf_clear(&t->calls);
+    t->calls.len = kept * sizeof(struct trial_call);
     buf_clear(&t->sessions);
 }
 
@@ -202,7 +203,7 @@ void trial_fini(struct trial *t)
     machine_fini(&t->machine);
     kv_overlay_fini(&t->store);
     if (t->base.is_frozen) kv_overlay_fini(&t->base.store);
-    forget_requests(t);
+    forget_requests(t, 0);
     buf_fini(&t->endless);
     buf_fini(&t->calls);
     buf_fini(&t->sessions);
@@ -223,21 +224,26 @@ void trial_freeze(struct trial *t, struct scripts *scripts)
 }
 
 /* The resolver and the overlays keep their memory: allocating it costs more than a short run. */
-void trial_reset(struct trial *t)
+static void stop_at_base(struct trial *t, size_t calls_kept)
 {
     CHECK(t->base.is_frozen);
     wait_probe_rewind(t->resolver);
-    forget_requests(t);
+    forget_requests(t, calls_kept);
     machine_fini(&t->machine);
     kv_overlay_clear(&t->store);
-    CHECK(machine_init(&t->machine, &t->store) == 0);
     permissions_forget(&t->queries.permissions);
     t->queries.permissions.mode = ACCESS_OPEN;
+    t->by = 0;
+    t->rounds_max = 0;
+}
+
+void trial_reset(struct trial *t)
+{
+    stop_at_base(t, 0);
+    CHECK(machine_init(&t->machine, &t->store) == 0);
     t->now = t->base.now;
     t->round = t->base.round;
     t->slot = t->base.slot;
-    t->by = 0;
-    t->rounds_max = 0;
     reign_begin(t);
 }
 
@@ -487,4 +493,77 @@ struct kv_view *trial_view(struct trial *t)
 uint64_t trial_runs(const struct trial *t)
 {
     return resolver_stats(t->resolver).script_runs;
+}
+
+/* --- snapshots --- */
+
+bool trial_save(struct trial *t, struct trial_snapshot *s)
+{
+    const struct list *at = NULL;
+    struct kv_change change;
+
+    if (t->by != 0 || t->rounds_max != 0 || has_expiring_session(t) ||
+        !wait_probe_save(t->resolver, &s->resolver))
+        return false;
+    buf_clear(&s->cells);
+    while (kv_overlay_step(&t->store, &at, &change)) {
+        buf_put_bytes(&s->cells, change.key);
+        buf_put_bytes(&s->cells, change.value);
+    }
+    buf_clear(&s->sessions);
+    buf_put_bytes_raw(&s->sessions, buf_bytes(&t->sessions));
+    buf_clear(&s->waiting);
+    for (size_t i = 0; i < calls_count(t); i++) {
+        if (!call_at(t, i)->answered) buf_put(&s->waiting, &i, sizeof i);
+    }
+    tell_time(t);
+    s->calls_count = calls_count(t);
+    s->now = t->now;
+    s->clock = t->machine.clock;
+    s->round = t->round;
+    s->slot = t->slot;
+    s->reign_first = t->reign_first;
+    return true;
+}
+
+static void restore_cells(struct trial *t, struct bytes saved)
+{
+    struct reader cells = reader_of(saved);
+
+    while (reader_left(&cells) > 0) {
+        const struct bytes key = read_bytes(&cells, SIZE_MAX), value = read_bytes(&cells, SIZE_MAX);
+
+        if (value.ptr != NULL) kv_put(&t->store, key, value, 0);
+        else kv_delete(&t->store, key, 0);
+    }
+}
+
+void trial_restore(struct trial *t, const struct trial_snapshot *s)
+{
+    stop_at_base(t, s->calls_count);
+    for (size_t i = 0; i < s->waiting.len / sizeof(size_t); i++) {
+        struct trial_call *c = call_at(t, ((const size_t *) (const void *) s->waiting.ptr)[i]);
+
+        c->answered = false;
+        buf_clear(&c->answer);
+    }
+    buf_put_bytes_raw(&t->sessions, buf_bytes(&s->sessions));
+    restore_cells(t, buf_bytes(&s->cells));
+    CHECK(machine_init(&t->machine, &t->store) == 0);
+    t->machine.clock = s->clock;
+    t->now = s->now;
+    t->round = s->round;
+    t->slot = s->slot;
+    t->reign_first = s->reign_first;
+    resolver_start(t->resolver, t->now.now_ms);
+    renew_all(t);
+    wait_probe_restore(t->resolver, buf_bytes(&s->resolver));
+}
+
+void trial_snapshot_fini(struct trial_snapshot *s)
+{
+    buf_fini(&s->cells);
+    buf_fini(&s->resolver);
+    buf_fini(&s->sessions);
+    buf_fini(&s->waiting);
 }

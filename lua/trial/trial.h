@@ -64,6 +64,22 @@ void trial_freeze(struct trial *t, struct scripts *scripts);
 /* Starts again from the frozen tree, without compiling any recipe. */
 void trial_reset(struct trial *t);
 
+/* A state of a frozen trial. Starts zeroed, and can be saved to again. */
+struct trial_snapshot {
+    struct buf cells, resolver, sessions;
+    struct buf waiting; /* of size_t: the calls that had no answer */
+    size_t calls_count;
+    struct resolver_time now;
+    struct service_clock clock;
+    uint64_t round, slot, reign_first;
+};
+/* False if the leader has more in memory than waiting calls: timers, users, a migration, or a
+ * session that is about to expire. */
+bool trial_save(struct trial *t, struct trial_snapshot *s);
+/* There must have been no trial_reset() since trial_save(). */
+void trial_restore(struct trial *t, const struct trial_snapshot *s);
+void trial_snapshot_fini(struct trial_snapshot *s);
+
 size_t trial_calls_count(const struct trial *t);
 const struct trial_call *trial_call_at(const struct trial *t, size_t call);
 

@@ -149,6 +149,23 @@ static void call_register(struct resolver *r, struct parked_call *c, uint64_t ti
     c->deadline_ms = ms_from_now(r, timeout_ms);
 }
 
+struct parked_call *call_repark(struct resolver *r, const struct parked_call *saved,
+                                struct bytes request)
+{
+    struct parked_call *c = call_new(&saved->asker, request);
+
+    call_register(r, c, 0);
+    c->order = saved->order;
+    c->since_ms = saved->since_ms;
+    c->deadline_ms = saved->deadline_ms;
+    c->again_ms = saved->again_ms;
+    c->recorded = saved->recorded;
+    c->only_held = saved->only_held;
+    c->has_cancel = saved->has_cancel;
+    call_due_changed(r, c);
+    return c;
+}
+
 /* Why it cannot wait; NULL: it can. One session is bounded too, however much it acknowledges:
  * see ENDINGS_BYTES_MAX. */
 static const char *call_limit(const struct resolver *r, const struct parked_call *c)

@@ -449,6 +449,9 @@ void call_cancel(struct resolver *r, const struct asker *a, uint64_t target_seq)
 void call_abandon(struct resolver *r, const struct asker *a);
 /* Begins a transaction with the `cancel` of a call that was withdrawn during a migration. */
 void call_run_deferred_cancel(struct resolver *r, const struct asker *a, struct bytes request);
+/* Makes a call wait like `saved`, whose pointers mean nothing, without running it: wait_probe.c. */
+struct parked_call *call_repark(struct resolver *r, const struct parked_call *saved,
+                                struct bytes request);
 void call_run_first(struct resolver *r);
 void calls_time_out(struct resolver *r);
 /* Takes it out of everything and frees it; its lane may be empty then. */
@@ -468,6 +471,8 @@ void watches_wake(struct resolver *r, struct bytes ops);
 
 /* What the call waits for, each as buf_put_bytes(). */
 void watches_list(const struct parked_call *c, struct buf *paths);
+/* The same, as watches_set() takes them. */
+void watches_save(const struct parked_call *c, struct buf *paths);
 /* The names of the calls that these ops would wake, the same; nobody is woken. */
 void watches_would_wake(struct resolver *r, struct bytes ops, struct buf *names);
 

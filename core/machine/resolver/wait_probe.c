@@ -158,3 +158,66 @@ void wait_probe_rewind(struct resolver *r)
     r->migrations_behind = false;
     buf_clear(&r->migration_turn);
 }
+
+struct saved_counters {
+    uint64_t expires_first, clock_told_ms, runs;
+    int64_t wall_ms, time_ms;
+    unsigned ticks;
+};
+
+static bool has_only_waiting_calls(const struct resolver *r)
+{
+    return !resolver_stats(r).behind && !wait_probe_has_timers(r) && r->helds_count == 0 &&
+           list_empty(&r->ready) && list_empty(&r->resting) && list_empty(&r->paused);
+}
+
+bool wait_probe_save(struct resolver *r, struct buf *out)
+{
+    const struct saved_counters counters = { r->tally.expires_first, r->clock_told_ms, r->runs,
+                                             r->wall_ms,             r->time_ms,       r->ticks };
+
+    if (!has_only_waiting_calls(r)) return false;
+    buf_clear(out);
+    buf_put(out, &counters, sizeof counters);
+    LIST_EACH(lane, &r->lanes_all)
+    {
+        LIST_EACH(at, &CONTAINER_OF(lane, struct lane, by_all)->calls)
+        {
+            const struct parked_call *c = CONTAINER_OF(at, struct parked_call, by_lane);
+
+            buf_clear(&r->event);
+            watches_save(c, &r->event);
+            buf_put_bytes(out, bytes_of(c, sizeof *c));
+            buf_put_bytes(out, c->request);
+            buf_put_bytes(out, buf_bytes(&r->event));
+            buf_put_bytes(out, buf_bytes(&c->until_gone));
+            buf_put_bytes(out, buf_bytes(&c->sources));
+        }
+    }
+    return true;
+}
+
+void wait_probe_restore(struct resolver *r, struct bytes saved)
+{
+    struct saved_counters counters;
+    struct reader calls =
+        reader_of(bytes_of(saved.ptr + sizeof counters, saved.len - sizeof counters));
+
+    memcpy(&counters, saved.ptr, sizeof counters);
+    r->tally.expires_first = counters.expires_first;
+    r->clock_told_ms = counters.clock_told_ms;
+    r->runs = counters.runs;
+    r->wall_ms = counters.wall_ms;
+    r->time_ms = counters.time_ms;
+    r->ticks = counters.ticks;
+    while (reader_left(&calls) > 0) {
+        struct parked_call copy;
+
+        memcpy(&copy, read_bytes(&calls, sizeof copy).ptr, sizeof copy);
+        struct parked_call *c = call_repark(r, &copy, read_bytes(&calls, SIZE_MAX));
+
+        watches_set(r, c, read_bytes(&calls, SIZE_MAX), false);
+        buf_put_bytes_raw(&c->until_gone, read_bytes(&calls, SIZE_MAX));
+        buf_put_bytes_raw(&c->sources, read_bytes(&calls, SIZE_MAX));
+    }
+}

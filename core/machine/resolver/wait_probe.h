@@ -36,6 +36,12 @@ uint64_t wait_probe_idle_ms(const struct resolver *r);
 /* Whether a scheduled function or a one-shot timer is pending. */
 bool wait_probe_has_timers(const struct resolver *r);
 
+/* Replaces `out` with what a new leader would lose: the waiting calls and their deadlines. False if
+ * the resolver has more than that, such as timers or unfinished work. */
+bool wait_probe_save(struct resolver *r, struct buf *out);
+/* After resolver_start() on the state that was applied at the time of wait_probe_save(). */
+void wait_probe_restore(struct resolver *r, struct bytes saved);
+
 /* Stops the resolver, and makes it behave like a new one without access control. */
 void wait_probe_rewind(struct resolver *r);
 

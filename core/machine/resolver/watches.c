@@ -240,6 +240,14 @@ void watches_list(const struct parked_call *c, struct buf *paths)
     }
 }
 
+void watches_save(const struct parked_call *c, struct buf *paths)
+{
+    LIST_EACH(at, &c->watches)
+    {
+        buf_put_bytes(paths, CONTAINER_OF(at, struct call_watch, by_call)->at->path);
+    }
+}
+
 void watches_would_wake(struct resolver *r, struct bytes ops, struct buf *names)
 {
     struct buf name = { 0 };

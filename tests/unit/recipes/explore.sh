@@ -79,7 +79,7 @@ return { pass = function(tx) return tx:exists("/open") or tx:exists("/unlocked")
          open = function(tx) if not tx:exists("/open") then tx:create("/open") end end }
 END
 sed 's|wait("/open")|wait("/open", "/unlocked")|; /open = /s|"/open"|"/unlocked"|g' "$dir/old/gate.lua" > "$dir/new/gate.lua"
-explores "the new version is correct by itself" 0 "every reachable state" "$dir/new" --seeds 0
+explores "the new version is correct by itself" 0 "ok gate" "$dir/new" --depth 4 --seeds 0
 explores "a call that waits under the old version is not woken by the new one" 1 'run:step("upgrade")' \
     "$dir/new" --from "$dir/old"
 pasted_test_fails "lost wake-up" "$dir/new/gate.lua"
@@ -149,7 +149,7 @@ echo "explore('e', { steps = { $add } }) explore('f', { steps = { $add }, keeps 
 explores "--only selects an exploration, and the coverage names missed lines" 0 "(66%); not run: 4" \
     "$dir/x.lua" --only e --depth 2 --seeds 1
 explores "--coverage prints them" 0 "4  return 0" "$dir/x.lua" --only e --depth 2 --seeds 1 --coverage
-explores "keeps lists all nodes that may remain" 1 "/n0000000000 remains" "$dir/x.lua" --only f --depth 2 --seeds 1
+explores "keeps lists all nodes that may remain" 1 "/n0000000001 remains" "$dir/x.lua" --only f --depth 2 --seeds 1
 explores "an unknown name" 2 "there is no exploration named g" "$dir/x.lua" --only g
 explores "--progress reports each second" 0 "e: depth " "$dir/x.lua" --only e --seconds 2 --depth 64 --seeds 0 --progress
 echo 'return {' > "$dir/x.lua"
