@@ -211,7 +211,7 @@ explore("calls get the lock in order, and not during its delay", {
 })
 
 explore("a re-entrant lock is free after as many releases as acquisitions", {
-  clients = 2, depth = 6, seeds = 100, concurrent = true,
+  depth = 6, seeds = 100, concurrent = true,
   faults = { "cancel", "close", "new_leader" },
   steps = {
     acquire = function(c)

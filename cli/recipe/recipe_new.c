@@ -53,7 +53,20 @@ static const char TESTS[] =
     "test(\"it counts its calls\", function(t)\n"
     "  t:equal(t:call(\"NAME.hello\", { path = \"/n\" }), { count = 1 })\n"
     "  t:equal(t:call(\"NAME.hello\", { path = \"/n\" }), { count = 2 })\n"
-    "end)\n";
+    "end)\n"
+    "\n"
+    "-- Runs the steps and faults in every order. Run: tidelock recipe explore NAME.lua\n"
+    "explore(\"no call is lost\", {\n"
+    "  depth = 5,\n"
+    "  setup = function(t) t.model.calls = 0 end,\n"
+    "  steps = {\n"
+    "    hello = function(c, _, t)\n"
+    "      c:call(\"NAME.hello\", { path = \"/n\" })\n"
+    "      t.model.calls = t.model.calls + 1\n"
+    "    end,\n"
+    "  },\n"
+    "  always = function(t) t:equal(tonumber(t:get(\"/n\") or \"0\"), t.model.calls) end,\n"
+    "})\n";
 
 static void fill(struct buf *out, const char *text, const char *name)
 {

@@ -300,7 +300,8 @@ static void add_state(struct explorer *s, const struct expansion *e,
     buf_put(&s->states, &state, sizeof state);
 }
 
-static void report_move(struct explorer *s, struct expansion *e, const struct step_move *move)
+static void report_move(struct explorer *s, struct expansion *e,
+                        const struct step_move *move)
 {
     struct sequence q = e->path;
 

@@ -13,6 +13,8 @@ static char SAVED;     /* maps each table of the saved run to a copy of its fiel
 
 enum {
     ACTIONS_MAX = 10000,
+    GC_PAUSE_PERCENT =
+        400, /* most of the heap is code, which each collection would mark again */
     STEP_FUEL_MAX = 50000000, /* about half a second */
 };
 
@@ -262,6 +264,7 @@ static void prepare(lua_State *L, struct request_to_lua *q)
     text_push(L, q->text);
     if (q->numbers[0] > 0) push_recipes(L, q->recipes, q->numbers[0]);
     lua_call(L, lua_gettop(L) - 1, 1);
+    lua_gc(L, LUA_GCSETPAUSE, GC_PAUSE_PERCENT);
     r->depth = integer_field(L, "depth");
     r->seeds = integer_field(L, "seeds");
     r->is_symmetric = integer_field(L, "is_symmetric") == 1;

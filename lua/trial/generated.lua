@@ -224,7 +224,7 @@ end
 function lib.generate(spec, recipe, source)
   local functions <const> = lib.signatures(recipe, source)
   local plan <const> = { args = spec.args or NONE, paths = plan_paths(functions), names = {} }
-  local is_guessed <const> = {}
+  local has_guesses = false
   spec.steps = {}
   for _, f in ipairs(functions) do
     f.takes_grant = RELEASE[last_word(f.name:match("%.(.*)"))]
@@ -233,15 +233,16 @@ function lib.generate(spec, recipe, source)
       plan.names[parameter.name] = true
       plan.has_identifiers = plan.has_identifiers or is_identifier
       f.takes_grant = f.takes_grant or not parameter.optional and last_word(parameter.name) == "token"
-      if parameter.kind == "any" or parameter.kind == "table" then is_guessed[f.name] = true end
+      if parameter.kind == "any" or parameter.kind == "table" then has_guesses = true end
     end
     plan.has_identifiers = plan.has_identifiers or f.takes_grant
-    is_guessed[f.name] = is_guessed[f.name] or f.is_guessed
+    has_guesses = has_guesses or f.is_guessed
     spec.steps[f.name] = make_step(plan, f)
   end
   spec.after_step = function(run) collect_results(plan, run) end
-  -- error() and assert() are common ways to reject an argument.
+  -- error() and assert() are common ways to reject an argument. A guessed value may be stored by one
+  -- function and break another.
   spec.may_be_bad_argument = function(message)
-    return is_guessed[message:match("^%S+")] or not is_lua_mistake(message)
+    return has_guesses or not is_lua_mistake(message)
   end
 end

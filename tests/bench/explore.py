@@ -1,12 +1,13 @@
 #!/usr/bin/env python3
-"""explore.py -- measures how many interleavings `tidelock recipe explore` checks in a second of CPU time.
+"""explore.py -- measures how many interleavings `tidelock recipe explore` checks in a second of
+CPU time.
 
     TIDELOCK_BUILD=build python3 tests/bench/explore.py [--depth 7]
 
-An interleaving is one distinct sequence of steps whose last step was executed and checked. Steps that
-are not enabled, and sequences that are skipped because they extend a known state, do not count. The
-time includes everything: starting the program, returning to each state, the invariants, and the final
-checks of each new state, which close all sessions and let time pass.
+An interleaving is one distinct sequence of steps whose last step was executed and checked.
+Steps that are not enabled, and sequences that are skipped because they extend a known state, do
+not count. The time includes everything: starting the program, returning to each state, the
+invariants, and the final checks of each new state, which close all sessions and let time pass.
 """
 import argparse
 import os
@@ -16,7 +17,8 @@ import subprocess
 from typing import List
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-TIDELOCK = os.path.join(os.environ.get("TIDELOCK_BUILD", os.path.join(ROOT, "build")), "bin", "tidelock")
+BUILD = os.environ.get("TIDELOCK_BUILD", os.path.join(ROOT, "build"))
+TIDELOCK = os.path.join(BUILD, "bin", "tidelock")
 LOCK = os.path.join(ROOT, "recipes", "lock.lua")
 
 
@@ -40,10 +42,11 @@ def main() -> None:
     parser = argparse.ArgumentParser(description="Measure the speed of the recipe explorer.")
     parser.add_argument("--depth", type=int, default=7)
     depth = str(parser.parse_args().depth)
-    print("| Exploration of `lock` | Depth | Interleavings | States | CPU (s) | Interleavings per second |")
+    print("| Exploration of `lock` | Depth | Interleavings | States | CPU (s) | Per second |")
     print("|---|--:|--:|--:|--:|--:|")
-    measure("One holder, with all faults and checks", ["--only", "one holder at a time, with rising tokens", "--depth", depth])
-    measure("Order and lock delay", ["--only", "calls get the lock in order, and not during its delay", "--depth", depth])
+    for name in ("one holder at a time, with rising tokens",
+                 "calls get the lock in order, and not during its delay"):
+        measure(name.capitalize(), ["--only", name, "--depth", depth])
     measure("Generated steps", [os.devnull, "--depth", "3"])
 
 

@@ -1,10 +1,17 @@
 #!/usr/bin/env python3
-"""recipes.py -- plants one bug at a time in a built-in recipe, and reports whether the explorer finds it.
+"""recipes.py -- plants one bug at a time in a built-in recipe, and reports whether the explorer
+finds it.
 
     TIDELOCK_BUILD=build python3 tests/mutation/recipes.py [--generated] [RECIPE...]
 
-It runs each recipe's own explorations with the limits that CI uses. With --generated, it uses generated
-steps and the built-in checks alone, for --seconds each. It exits with 1 if a bug no longer applies.
+It runs each recipe's own explorations with the limits that CI uses. With --generated, it uses
+generated steps and the built-in checks alone. It exits with 1 if a bug no
+longer applies.
+
+Three of the changes cannot be observed with the explorations' steps, and are expected not to be
+found. The expiry of the lock delay's record wakes a call that has no timer. A lock is never
+free while a single-lock call is queued. Calls that all watch the leases still run in their
+order, only more often.
 """
 import argparse
 import os
@@ -14,39 +21,77 @@ import sys
 import tempfile
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-TIDELOCK = os.path.join(os.environ.get("TIDELOCK_BUILD", os.path.join(ROOT, "build")), "bin", "tidelock")
+BUILD = os.environ.get("TIDELOCK_BUILD", os.path.join(ROOT, "build"))
+TIDELOCK = os.path.join(BUILD, "bin", "tidelock")
 
 # The recipe, the bug, and the text to replace.
 BUGS = [
-    ("lock", "a waiter watches only the holder", "tx:wait_gone(ahead, holder) --", "tx:wait(holder) --"),
-    ("lock", "a new call overtakes the queue", "next_up <const> = not ahead and", "next_up <const> ="),
+    ("lock", "a waiter watches only the holder",
+     "tx:wait_gone(ahead, holder) --",
+     "tx:wait(holder) --"),
+    ("lock", "a new call overtakes the queue",
+     "next_up <const> = not ahead and",
+     "next_up <const> ="),
     ("lock", "release ignores the token", "stat.czxid == token and", ""),
-    ("lock", "cancel stays in the queue", "if args.path then return tx:leave(args.path) end", "if args.path then return end"),
-    ("lock", "no timer for the lock delay", "if delay then return tx:wait(holder, delay_record, { within = delay })",
+    ("lock", "cancel stays in the queue",
+     "if args.path then return tx:leave(args.path) end",
+     "if args.path then return end"),
+    ("lock", "no timer for the lock delay",
+     "if delay then return tx:wait(holder, delay_record, { within = delay })",
      "if delay then return tx:wait(holder, delay_record)"),
     ("lock", "a re-entrant call misses its session's grant",
-     'tx:wait(ahead or holder, tx:owned(args.path .. "/queue") or holder)', "tx:wait(ahead or holder)"),
-    ("rwlock", "a writer ignores readers", 'return writes and tx:first(path .. "/readers") or nil', "return nil"),
-    ("rwlock", "a cancelled upgrade keeps its mark", "if tx:get(mark) == tx.id then tx:delete(mark) end", ""),
+     'tx:wait(ahead or holder, tx:owned(args.path .. "/queue") or holder)',
+     "tx:wait(ahead or holder)"),
+    ("rwlock", "a writer ignores readers",
+     'return writes and tx:first(path .. "/readers") or nil',
+     "return nil"),
+    ("rwlock", "a cancelled upgrade keeps its mark",
+     "if tx:get(mark) == tx.id then tx:delete(mark) end",
+     ""),
     ("rwlock", "two readers may upgrade", "tx:exists(mark) and tx:get(mark) ~= tx.id", "false"),
-    ("semaphore", "waiters miss a resize", "tx:wait(path, table.unpack(directories))", "tx:wait(table.unpack(directories))"),
+    ("semaphore", "waiters miss a resize",
+     "tx:wait(path, table.unpack(directories))",
+     "tx:wait(table.unpack(directories))"),
     ("semaphore", "later waiters miss a resize", "tx:wait(ahead, path)", "tx:wait(ahead)"),
     ("semaphore", "the weight is ignored", "weight <= limit - sum", "sum < limit"),
     ("election", "the heir is not woken", "tx:wait(blocker, place)", "tx:wait(blocker)"),
-    ("election", "a former leader can resign", "current ~= nil and current.token == args.token", "current ~= nil"),
-    ("barrier", "leavers miss a member's expiry", "tx:wait(path, tx:previous(leaver) or tx:first(members))", "tx:wait(path)"),
-    ("barrier", "a cancelled member still counts", "if tx:exists(mine) then tx:delete(mine) end", ""),
+    ("election", "a former leader can resign",
+     "current ~= nil and current.token == args.token",
+     "current ~= nil"),
+    ("barrier", "leavers miss a member's expiry",
+     "tx:wait(path, tx:previous(leaver) or tx:first(members))",
+     "tx:wait(path)"),
+    ("barrier", "a cancelled member still counts",
+     "if tx:exists(mine) then tx:delete(mine) end",
+     ""),
     ("latch", "waiters miss the deletion", ", { deleted = args.path })", ")"),
-    ("counter", "waiters watch the wrong node", "tx:wait(args.path)", 'tx:wait(args.path .. "/value")'),
-    ("id", "a lease outlives its session", "EPHEMERAL <const> = { ephemeral = true,", "EPHEMERAL <const> = {"),
-    ("id", "later waiters watch only the leases", 'tx:wait(ahead or args.path .. "/leases")', 'tx:wait(args.path .. "/leases")'),
-    ("limiter", "no timer for the refill", "tx:wait(args.path, { within = time_for(missing, args.rate, per) })",
+    ("counter", "waiters watch the wrong node",
+     "tx:wait(args.path)",
+     'tx:wait(args.path .. "/value")'),
+    ("id", "a lease outlives its session",
+     "EPHEMERAL <const> = { ephemeral = true,",
+     "EPHEMERAL <const> = {"),
+    ("id", "later waiters watch only the leases",
+     'tx:wait(ahead or args.path .. "/leases")',
+     'tx:wait(args.path .. "/leases")'),
+    ("limiter", "no timer for the refill",
+     "tx:wait(args.path, { within = time_for(missing, args.rate, per) })",
      "tx:wait(args.path)"),
-    ("queue", "waiters miss an abandoned claim", 'path .. "/items", path .. "/claims", path', 'path .. "/items", path'),
-    ("queue", "a former worker can finish an item", "stat and stat.czxid == args.token and", "stat and"),
-    ("registry", "followers miss an expired member", 'tx:wait(args.path .. "/members", directory)', "tx:wait(directory)"),
-    ("config", "a watcher skips to the newest version", "skipped and newest or after + 1, newest)", "newest, newest)"),
-    ("rollout", "members miss a change of the rollout", "tx:wait(args.path, staged(args.path))", "tx:wait(args.path)"),
+    ("queue", "waiters miss an abandoned claim",
+     'path .. "/items", path .. "/claims", path',
+     'path .. "/items", path'),
+    ("queue", "a former worker can finish an item",
+     "stat and stat.czxid == args.token and",
+     "stat and"),
+    ("registry", "followers miss an expired member",
+     'tx:wait(args.path .. "/members", directory)',
+     "tx:wait(directory)"),
+    ("config", "a watcher skips to the newest version",
+     "skipped and newest or after + 1, newest)",
+     "newest, newest)"),
+    ("rollout", "members miss a change of the rollout",
+     "tx:wait(args.path, staged(args.path))",
+     "tx:wait(args.path)"),
 ]
 
 
@@ -55,17 +100,17 @@ def explore(recipe: str, source: str, arguments: argparse.Namespace) -> str:
         path = os.path.join(directory, recipe + ".lua")
         with open(path, "w", encoding="utf-8") as file:
             file.write(source)
-        more = ["--seconds", arguments.seconds] if arguments.generated else [f"{ROOT}/recipes/{recipe}_test.lua"]
-        done = subprocess.run([TIDELOCK, "recipe", "explore", path, *more], capture_output=True, text=True, check=False)
+        more = [] if arguments.generated else [f"{ROOT}/recipes/{recipe}_test.lua"]
+        done = subprocess.run([TIDELOCK, "recipe", "explore", path, *more],
+                              capture_output=True, text=True, check=False)
     if done.returncode not in (0, 1):
         sys.exit(done.stderr)
     return "; ".join(re.findall(r"^FAILED .*: (.* after \d+ steps?)", done.stdout, re.MULTILINE))
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description="Plant bugs in the built-in recipes and explore them.")
+    parser = argparse.ArgumentParser(description="Plant bugs in the built-in recipes.")
     parser.add_argument("--generated", action="store_true")
-    parser.add_argument("--seconds", default="5")
     parser.add_argument("recipes", nargs="*")
     arguments = parser.parse_args()
     bugs = [bug for bug in BUGS if not arguments.recipes or bug[0] in arguments.recipes]
@@ -74,7 +119,7 @@ def main() -> None:
         with open(f"{ROOT}/recipes/{recipe}.lua", encoding="utf-8") as file:
             source = file.read()
         if source.count(old) != 1:
-            sys.exit(f"{recipe}: '{old}' occurs {source.count(old)} times; update the bug '{bug}'")
+            sys.exit(f"{recipe}: '{old}' must occur once; update the bug '{bug}'")
         failures = explore(recipe, source.replace(old, new), arguments)
         found += bool(failures)
         print(f"{recipe}: {bug}: {failures or 'NOT FOUND'}", flush=True)

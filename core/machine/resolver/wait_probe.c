@@ -173,8 +173,9 @@ static bool has_only_waiting_calls(const struct resolver *r)
 
 bool wait_probe_save(struct resolver *r, struct buf *out)
 {
-    const struct saved_counters counters = { r->tally.expires_first, r->clock_told_ms, r->runs,
-                                             r->wall_ms,             r->time_ms,       r->ticks };
+    const struct saved_counters counters = {
+        r->tally.expires_first, r->clock_told_ms, r->runs, r->wall_ms, r->time_ms, r->ticks
+    };
 
     if (!has_only_waiting_calls(r)) return false;
     buf_clear(out);
