@@ -163,6 +163,19 @@ local function belongs_to_call(path, data, id, sessions_are_closed)
   return path:find("%d%d%d%d%d%d%d%d%d%d$") or path:find(mark, 1, true) or (data or ""):find(mark, 1, true)
 end
 
+--- The nodes that may turn out to be leftovers, or nil. They are part of the state, because a call that
+-- succeeds can leave the same tree.
+function lib.abandoned_paths()
+  local paths
+  for _, node in ipairs(host.abandoned_nodes() or NONE) do
+    if belongs_to_call(node[1], (host.read(node[1])), node[3], true) then
+      paths = paths or {}
+      paths[#paths + 1] = node[1]
+    end
+  end
+  return paths
+end
+
 local function find_abandoned(run, sessions_are_closed)
   for _, node in ipairs(host.abandoned_nodes() or NONE) do
     local path <const>, handle <const>, id <const> = table.unpack(node)

@@ -497,7 +497,7 @@ lib.explorer = {
   end,
   is_suspect = function() return lib.is_suspect(run) end,
   finish = finish,
-  model = function() return run.clients, world.model, run.pool, world.seed end,
+  model = function() return run.clients, world.model, run.pool, world.seed, lib.abandoned_paths() end,
   save = function()
     run.saved_world = { world.model, world.seed, world.upgraded }
     return run, spec
