@@ -10,6 +10,7 @@
 #include "cli/commands.h"
 #include "cli/common/json.h"
 #include "cli/cluster/member.h"
+#include "cli/cluster/placement.h"
 #include "cli/common/report.h"
 #include "core/base/errors.h"
 
@@ -18,7 +19,8 @@ enum { LOOK_US = 100000, WORD_MAX = 16, COMES_MS = 5000 /* until a new server is
 struct listed { /* one member, as a result has it */
     uint64_t id, incarnation;
     char kind[WORD_MAX];
-    struct bytes peer, client;
+    struct bytes peer, client, zone;
+    uint64_t lead_priority;
 };
 
 static struct listed member_of(const msgpack_object *o)
@@ -26,6 +28,8 @@ static struct listed member_of(const msgpack_object *o)
     struct listed m = { .id = rpc_uint(rpc_member(o, "id"), 0),
                         .incarnation = rpc_uint(rpc_member(o, "incarnation"), 0),
                         .peer = rpc_bytes(rpc_member(o, "peer")),
+                        .zone = rpc_bytes(rpc_member(o, "zone")),
+                        .lead_priority = rpc_uint(rpc_member(o, "lead_priority"), 0),
                         .client = rpc_bytes(rpc_member(o, "client")) };
     const struct bytes kind = rpc_bytes(rpc_member(o, "kind"));
 
@@ -43,16 +47,27 @@ static void put_json_member(struct buf *text, const struct listed *m)
     json_put_string(text, m->peer);
     buf_put_bytes_raw(text, BYTES_LIT(",\"client\":"));
     json_put_string(text, m->client);
+    placement_put_json(text, m->zone, m->lead_priority);
     buf_put_u8(text, '}');
 }
 
-static void put_plain_member(struct buf *text, const struct listed *m)
+static void put_plain_member(struct buf *text, const struct listed *m, bool has_placement)
 {
     const struct bytes client = m->client.len > 0 ? m->client : BYTES_LIT("-");
 
-    buf_printf(text, "%-3llu %-8s %-24.*s %.*s%s\n", (unsigned long long) m->id, m->kind,
-               (int) m->peer.len, (const char *) m->peer.ptr, (int) client.len,
-               (const char *) client.ptr, m->incarnation == 0 ? " place kept" : "");
+    buf_printf(text, "%-3llu %-8s %-24.*s %-*.*s", (unsigned long long) m->id, m->kind,
+               (int) m->peer.len, (const char *) m->peer.ptr, has_placement ? 24 : 0,
+               (int) client.len, (const char *) client.ptr);
+    if (has_placement) placement_put_columns(text, m->zone, m->lead_priority);
+    buf_put_text(text, m->incarnation == 0 ? " place kept\n" : "\n");
+}
+
+static bool lists_placement(const msgpack_object *list)
+{
+    for (uint32_t i = 0; i < list->via.array.size; i++) {
+        if (rpc_member(&list->via.array.ptr[i], "zone") != NULL) return true;
+    }
+    return false;
 }
 
 static void print_members(void *ctx, const msgpack_object *result)
@@ -63,6 +78,8 @@ static void print_members(void *ctx, const msgpack_object *result)
     const unsigned long long number = rpc_uint(rpc_member(result, "number"), 0);
 
     if (list == NULL || list->type != MSGPACK_OBJECT_ARRAY) return;
+    const bool has_placement = lists_placement(list);
+
     if (p->o->json) {
         buf_printf(p->text, "{\"number\":%llu,", number);
         if (id != NULL)
@@ -70,13 +87,18 @@ static void print_members(void *ctx, const msgpack_object *result)
         buf_put_bytes_raw(p->text, BYTES_LIT("\"members\":["));
     } else {
         buf_printf(p->text, "configuration %llu\n%-3s %-8s %-24s %s\n", number, "id",
-                   "kind", "peer", "client");
+                   "kind", "peer",
+                   has_placement ? "client                  " PLACEMENT_HEADINGS : "client");
     }
     for (uint32_t i = 0; i < list->via.array.size; i++) {
         const struct listed m = member_of(&list->via.array.ptr[i]);
 
         if (p->o->json && i > 0) buf_put_u8(p->text, ',');
-        (p->o->json ? put_json_member : put_plain_member)(p->text, &m);
+        if (p->o->json) {
+            put_json_member(p->text, &m);
+        } else {
+            put_plain_member(p->text, &m, has_placement);
+        }
     }
     if (p->o->json) buf_put_bytes_raw(p->text, BYTES_LIT("]}\n"));
 }

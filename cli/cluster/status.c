@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "cli/cluster/placement.h"
 #include "cli/cluster/status_checks.h"
 #include "cli/common/clock.h"
 #include "cli/commands.h"
@@ -87,6 +88,7 @@ static void put_json(struct buf *text)
                        (unsigned long long) p->applied, (unsigned long long) p->zxid);
             json_put_string(text, bytes_str(p->version));
             put_json_doors(text, p);
+            placement_put_json(text, bytes_str(p->zone), p->lead_priority);
             if (accounts.facts[i].has_users) buf_put_text(text, ",\"has_users\":true");
         } else {
             buf_put_bytes_raw(text,
@@ -124,9 +126,12 @@ static void put_plain(struct buf *text)
 {
     const uint64_t newest = accounts.leader < 0 ? 0 : probes[accounts.leader].applied;
     const int width = client_column_width();
+    bool has_placement = false;
 
-    buf_printf(text, "%-3s %-9s %-*s %12s %12s %8s\n", "id", "role", width, "client",
-               "applied", "zxid", "behind");
+    for (size_t i = 0; i < servers.count; i++)
+        has_placement |= probes[i].zone[0] != '\0' || probes[i].lead_priority != 0;
+    buf_printf(text, "%-3s %-9s %-*s %12s %12s %8s%s\n", "id", "role", width, "client",
+               "applied", "zxid", "behind", has_placement ? PLACEMENT_HEADINGS : "");
     for (size_t i = 0; i < servers.count; i++) {
         const struct probe *p = &probes[i];
         char id[12] = "-", name[SERVER_TEXT_MAX];
@@ -136,16 +141,18 @@ static void put_plain(struct buf *text)
                    server_text(&servers.at[i], name));
         if (p->node == 0) {
             escape_put(text, bytes_str(p->why));
-            buf_put_u8(text, '\n');
         } else if (accounts.leader < 0) {
-            buf_printf(text, "%12llu %12llu %8s\n", (unsigned long long) p->applied,
+            buf_printf(text, "%12llu %12llu %8s", (unsigned long long) p->applied,
                        (unsigned long long) p->zxid, "-");
         } else {
             buf_printf(
-                text, "%12llu %12llu %8llu\n", (unsigned long long) p->applied,
+                text, "%12llu %12llu %8llu", (unsigned long long) p->applied,
                 (unsigned long long) p->zxid,
                 (unsigned long long) (newest > p->applied ? newest - p->applied : 0));
         }
+        if (has_placement && p->node != 0)
+            placement_put_columns(text, bytes_str(p->zone), p->lead_priority);
+        buf_put_u8(text, '\n');
     }
     if (accounts.leader >= 0 && columns_of_terminal() == 0) return;
     buf_put_text(text, "\napplied: log slots applied; zxid: latest transaction; "

@@ -64,6 +64,8 @@ static void take_status(void *ctx, const msgpack_object *result)
     p->uptime_ms = rpc_uint(rpc_member(result, "uptime_ms"), 0);
     copy_text(p->role, sizeof p->role, rpc_member(result, "role"));
     copy_text(p->version, sizeof p->version, rpc_member(result, "version"));
+    copy_text(p->zone, sizeof p->zone, rpc_member(result, "zone"));
+    p->lead_priority = (uint32_t) rpc_uint(rpc_member(result, "lead_priority"), 0);
     take_members(p, rpc_member(result, "members"));
     copy_text(p->access, sizeof p->access, rpc_member(result, "access"));
     p->exposed = rpc_is_true(rpc_member(result, "exposed"));

@@ -5,6 +5,7 @@
 #ifndef CLI_COMMON_PROBE_H
 #define CLI_COMMON_PROBE_H
 
+#include "core/base/zone.h"
 #include "core/base/limits.h"
 #include "core/client/protocol/servers.h"
 
@@ -21,6 +22,8 @@ struct probe {
     uint32_t leader;           /* 0: none known */
     char role[PROBE_WORD_MAX]; /* "leader", "follower", "learner", ... */
     char version[PROBE_WORD_MAX];
+    char zone[ZONE_BYTES_MAX + 1]; /* "": none */
+    uint32_t lead_priority;
     uint64_t applied, zxid, round;
     /* The level of the formats: of the cluster; the newest that its program speaks; of what is
      * stored there. A program of level 1 does not say. */

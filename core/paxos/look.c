@@ -107,6 +107,17 @@ uint32_t paxos_disk_us(const struct paxos *p)
     return disk_us(&p->disk, p->now_ms);
 }
 
+uint32_t paxos_peer_disk_us(const struct paxos *p, uint32_t node)
+{
+    CHECK(node >= 1 && node <= NODES_MAX);
+    return node == p->config.self ? paxos_disk_us(p) : p->peers.of[node - 1].disk_us;
+}
+
+uint64_t paxos_chosen_known(const struct paxos *p)
+{
+    return p->learner.known > p->acceptor.chosen ? p->learner.known : p->acceptor.chosen;
+}
+
 const struct members *paxos_members(const struct paxos *p)
 {
     return &p->acceptor.members;

@@ -239,6 +239,8 @@ nodes_set paxos_heard(const struct paxos *p); /* the same of all members, who on
 uint64_t paxos_round_next(const struct paxos *p); /* the number of the next read round.  With
                               leases heartbeats begin some on their own */
 uint32_t paxos_disk_us(const struct paxos *p); /* how long own log writes take, smoothed */
+uint32_t paxos_peer_disk_us(const struct paxos *p, uint32_t node); /* as leader; 0 = not known */
+uint64_t paxos_chosen_known(const struct paxos *p); /* the highest prefix that anyone reported */
 const struct members *paxos_members(const struct paxos *p); /* in force behind the prefix */
 bool paxos_can_change(const struct paxos *p); /* LEADING, nothing open, no hand-over: a
                                                  change of the members may be proposed */

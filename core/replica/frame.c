@@ -2,6 +2,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/base/zone.h"
 
 enum { FRAME_VERSION = 3 };
 
@@ -94,6 +95,12 @@ void frame_encode(struct buf *out, const struct frame *f)
     case FRAME_QUARANTINE:
         buf_put_u64(out, f->sum);
         buf_put_uint(out, f->limit);
+        return;
+    case FRAME_PLACEMENT:
+        buf_put_uint(out, f->limit);
+        buf_put_u8(out, f->again);
+        buf_put_u8(out, f->last);
+        buf_put_bytes(out, f->cursor);
         return;
     case FRAME_ATTACHED:
         buf_put_uint(out, f->id);
@@ -194,6 +201,15 @@ static void read_chunk(struct reader *r, struct frame *f)
     if (f->slot == 0 || f->number == 0) r->bad = true;
 }
 
+static void read_placement(struct reader *r, struct frame *f)
+{
+    f->limit = read_uint(r);
+    f->again = read_bool(r);
+    f->last = read_bool(r);
+    f->cursor = read_bytes(r, ZONE_BYTES_MAX);
+    if (f->limit > LEAD_PRIORITY_MAX || !zone_is_valid(f->cursor)) r->bad = true;
+}
+
 int frame_decode(struct bytes bytes, struct frame *f)
 {
     const bool overtook = bytes.len > 0 && bytes.ptr[0] == FRAME_OVERTOOK;
@@ -247,6 +263,9 @@ int frame_decode(struct bytes bytes, struct frame *f)
         f->limit = read_uint(&r);
         if (f->limit > QUARANTINE_MS) r.bad = true;
         break;
+    case FRAME_PLACEMENT:
+        read_placement(&r, f);
+        break;
     case FRAME_ATTACHED:
         f->id = read_uint(&r);
         f->index = read_uint(&r);
@@ -296,6 +315,8 @@ const char *frame_name(const struct frame *f)
         return "full";
     case FRAME_QUARANTINE:
         return "quarantine";
+    case FRAME_PLACEMENT:
+        return "placement";
     case FRAME_ATTACHED:
         return "attached";
     }

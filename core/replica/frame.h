@@ -14,6 +14,8 @@
  *     ATTACHED      id index    (that session is on the sender's connection, since this zxid)
  *     QUARANTINE    sum u64 limit  (a fingerprint, and the milliseconds that it has left; sent
  *                   only to servers that support format version 3)
+ *     PLACEMENT     limit again u8 last u8 cursor bytes  (the sender's leader priority; 1: it wants
+ *                   to lead; 1: it makes a manual transfer; its zone. Sent like QUARANTINE)
  *     SNAPSHOT_OFFER  slot
  *     SNAPSHOT_ASK    slot number limit again u8 sum u64 cursor bytes
  *     SNAPSHOT_CHUNK  slot number last u8 sum_before u64 sum u64, then cells to the end
@@ -45,6 +47,7 @@ enum frame_kind {
     FRAME_FULL,
     FRAME_ATTACHED,
     FRAME_QUARANTINE,
+    FRAME_PLACEMENT,
 };
 
 struct frame {

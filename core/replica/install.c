@@ -109,6 +109,7 @@ static void install(struct replica *r, uint64_t slot)
     levels_use(r, slot, r->snapshots.level);
     if (r->stopped) return;
     snapshots_installed(&r->snapshots);
+    r->placements.installed_ms = r->time.now_ms;
     code = store->install(store->ctx, slot);
     if (code == 0) {
         replica_unload(r);

@@ -5,6 +5,7 @@
  *     reads.c     strong reads: shared rounds, renewals, release
  *     digests.c   who is wrong when states differ
  *     full.c      disks without room
+ *     placement.c zones, and the preferred leader
  *     membership.c  who belongs, and changes of that
  *     install.c   snapshots: given to a peer, or taken up in place of the own state
  *     levels.c    who speaks which level of the formats
@@ -204,6 +205,7 @@ struct replica {
     struct snapshots snapshots;
     struct digests digests;
     struct full full;
+    struct placements placements;
     struct quarantine quarantine;
     struct membership membership;
     struct levels levels;
@@ -252,6 +254,7 @@ bool levels_is_deaf(const struct replica *r, uint32_t id);
 nodes_set levels_deaf(const struct replica *r);
 uint32_t levels_in_effect(const struct replica *r); /* every peer that is heard supports it */
 struct format_version levels_initial(const struct replica *r); /* of a new cluster */
+nodes_set levels_speakers(const struct replica *r, uint32_t level); /* peers that support it */
 void levels_turn(struct replica *r); /* leader */
 
 nodes_set full_nodes(const struct replica *r); /* full or nearly full, as far as known */
@@ -259,6 +262,11 @@ bool full_refuses(const struct replica *r, struct bytes request); /* it could no
 bool full_drops(const struct replica *r, const struct frame *f); /* this one needs room */
 void full_frame_came(struct replica *r, uint32_t from, const struct frame *f);
 void full_tick(struct replica *r);
+
+bool placement_is_ready(const struct replica *r);
+void placement_frame_came(struct replica *r, uint32_t from, const struct frame *f);
+void placement_forget(struct replica *r, uint32_t node);
+void placement_tick(struct replica *r);
 
 void digests_applied(struct replica *r, const struct proposal *p);
 void digests_frame_came(struct replica *r, uint32_t from, const struct frame *f);

@@ -57,6 +57,16 @@ nodes_set levels_deaf(const struct replica *r)
     return deaf;
 }
 
+nodes_set levels_speakers(const struct replica *r, uint32_t level)
+{
+    nodes_set peers = 0;
+
+    for (uint32_t id = 1; id <= NODES_MAX; id++) {
+        if (id != r->self && r->levels.speaks[id - 1] >= level) peers |= node_bit(id);
+    }
+    return peers;
+}
+
 uint32_t levels_in_effect(const struct replica *r)
 {
     return r->machine.level.number < r->levels.used ? r->machine.level.number

@@ -5,16 +5,6 @@
 #include "core/replica/internal.h"
 
 /* Earlier releases would close the connection on a frame that they do not know. */
-static nodes_set peers_that_know(const struct replica *r)
-{
-    nodes_set peers = 0;
-
-    for (uint32_t id = 1; id <= NODES_MAX; id++) {
-        if (id != r->self && r->levels.speaks[id - 1] >= LEVEL_0_3) peers |= node_bit(id);
-    }
-    return peers;
-}
-
 static void send_entry(struct replica *r, nodes_set to, uint64_t fingerprint,
                        uint64_t left_ms)
 {
@@ -24,7 +14,7 @@ static void send_entry(struct replica *r, nodes_set to, uint64_t fingerprint,
 
     buf_clear(&r->frame);
     frame_encode(&r->frame, &f);
-    replica_send(r, to & peers_that_know(r), 0);
+    replica_send(r, to & levels_speakers(r, LEVEL_0_3), 0);
 }
 
 struct quarantine *replica_quarantine(struct replica *r)

@@ -244,6 +244,7 @@ void replica_tick(struct replica *r, struct replica_time time)
     quarantine_expire(&r->quarantine, time.now_ms);
     digests_tick(r);
     full_tick(r);
+    placement_tick(r);
 }
 
 /* What serves learning is for everybody whom the connection let in. */
@@ -301,6 +302,9 @@ bool replica_receive(struct replica *r, struct replica_time time, struct replica
     case FRAME_QUARANTINE:
         quarantine_frame_came(r, &f);
         break;
+    case FRAME_PLACEMENT:
+        placement_frame_came(r, from, &f);
+        break;
     case FRAME_ATTACHED:
         r->io.attached(r->io.ctx, f.id, f.index);
         break;
@@ -353,6 +357,7 @@ void replica_peer_up(struct replica *r, struct replica_time time, uint32_t node)
 {
     if (!enter(r, time)) return;
     quarantine_peer_up(r, node);
+    placement_forget(r, node);
     if (node != replica_serving(r)) return;
     writes_peer_up(r);
     reads_peer_up(r);
@@ -506,6 +511,7 @@ static struct replica *alloc(const struct replica_config *config, struct replica
     install_init(r);
     membership_init(r);
     levels_init(r);
+    r->placements.of[config->paxos.self - 1] = config->placement;
     return r;
 }
 
@@ -612,6 +618,8 @@ struct replica_status replica_status(const struct replica *r)
         .peer_confirmed = r->reads.peer_confirmed,
         .waiting_calls = stats.waiting,
         .installing = snapshots_receiving(&r->snapshots),
+        .ready = placement_is_ready(r),
+        .placements = r->placements.of,
         .level = r->machine.level,
         .level_newest = r->levels.newest,
         .level_used = r->levels.used,

@@ -46,6 +46,7 @@
 #include "core/machine/query.h"
 #include "core/machine/resolver/resolver.h"
 #include "core/paxos/paxos.h"
+#include "core/replica/placement.h"
 #include "core/replica/snapshot.h"
 #include "core/replica/witness.h"
 
@@ -114,6 +115,7 @@ struct replica_config {
     uint64_t incarnation;   /* of this server */
     uint32_t level_newest;  /* that it speaks; 0 = LEVEL_NEWEST */
     uint32_t level_used;    /* by the log and the state: what io.level said last; 0 = the first */
+    struct placement placement;
     struct replica_io io;
     struct snapshot_store store;
     struct scripts *scripts;      /* may be NULL */
@@ -239,6 +241,10 @@ void replica_quarantine_add(struct replica *r, uint64_t fingerprint, uint64_t le
  * hands over already. Else see status.transferring: it ends when another one leads, or when
  * the hand-over is given up. */
 int replica_transfer(struct replica *r, struct replica_time time, uint32_t node);
+/* The same for an operator, whose choice then overrides the leader priorities (placement.h). */
+int replica_transfer_manually(struct replica *r, struct replica_time time, uint32_t node);
+/* The server is shutting down, so it must attract neither the leadership nor clients. */
+void replica_stopping(struct replica *r);
 
 /* What the driver may look at between calls. */
 struct replica_status {
@@ -252,6 +258,8 @@ struct replica_status {
     bool removed;         /* is no member any more: io.removed was called */
     bool leaving;         /* removed, and the others may need it still: LEAVE_MS_MAX at most */
     bool installing;      /* gets a peer's state: clients had better go elsewhere */
+    bool ready;           /* has a leader, is caught up, has disk space and is not stopping */
+    const struct placement *placements; /* of all servers, by id - 1; borrowed */
     uint32_t disk_us;       /* how long own log writes take, smoothed */
     uint64_t pending_writes, pending_reads, sessions_leased, waiting_calls;
     uint64_t rounds_spared; /* read rounds whose place a lease took */

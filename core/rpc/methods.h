@@ -68,7 +68,7 @@ enum method_needs {
 /* clang-format off */
 #define METHODS(M) \
     M(HELLO, "hello", NOTHING, V(proto, u), V(cluster, s) V(members, b) V(key, s), \
-      "{proto, version, cluster, node, leader, members: [{id, client}], features: [name], level, ...}", \
+      "{proto, version, cluster, node, leader, members: [{id, client, zone}], features: [name], level, zone, lead_priority, zone_count, ready, ...}", \
       "Must be the first request on a connection. `proto` is 2 (the default) or 1; see the " \
       "section on compatibility. If `cluster` is given, it must match the cluster's name. With " \
       "`members`, the server notifies the client of membership changes. `key` authenticates a " \
@@ -76,7 +76,10 @@ enum method_needs {
       "after one second and closes the connection. This is the only method that ignores unknown" \
       " options. In the result, `level` is the cluster's format level. From level 2 on, " \
       "`founding` is the cluster ID and `recoveries` counts disaster recoveries: of two states " \
-      "with the same ID, the one with more recoveries is current.") \
+      "with the same ID, the one with more recoveries is current. A member has `zone` only if it is " \
+      "known. `zone_count` is the number of different zones, or 0 if some member's zone is not " \
+      "known. `ready` is true if the server has a leader, is caught up, has disk space and is not " \
+      "stopping.") \
     M(PING, "ping", NOTHING, , , \
       "nil", \
       "Returns immediately, without contacting other servers.") \
@@ -206,7 +209,7 @@ enum method_needs {
       "Cancels a waiting call of an attached session. The call fails with cancelled, or returns" \
       " its result if it finished first.") \
     M(STATUS, "status", NAME, , , \
-      "{node, cluster, role, leader, round, chosen, applied, zxid, digest, lease_ms, disk_us, boot, version, members, shipped, level, level_newest, ...}", \
+      "{node, cluster, role, leader, round, chosen, applied, zxid, digest, lease_ms, zone, lead_priority, disk_us, boot, version, members, shipped, level, level_newest, ...}", \
       "Returns this server's status. `shipped` lists the built-in recipes. `members` is [{id, " \
       "kind, peer, client, chosen}]. `has_users` is true if users or rules exist, " \
       "and `has_migrations` if a recipe migration may be running. " \

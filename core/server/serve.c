@@ -70,9 +70,9 @@ static bool handed_over(struct serving *s)
     const struct replica_status r = driver_status(s->driver);
 
     if (is_only_voter(s)) return true; /* nobody to hand over to */
+    if (driver_step_down(s->driver) == 0) s->hands_over = true;
     if (r.role == PAXOS_FOLLOWER || r.role == PAXOS_ASKING)
         return r.leader != 0 || !s->hands_over;
-    if (driver_transfer(s->driver, 0) == 0) s->hands_over = true;
     return false;
 }
 

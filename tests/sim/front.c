@@ -207,7 +207,7 @@ void driver_attached(struct driver *d, uint64_t session, uint64_t zxid)
 
 int driver_transfer(struct driver *d, uint32_t node)
 {
-    return replica_transfer(d->server->replica, node_time(d->server), node);
+    return replica_transfer_manually(d->server->replica, node_time(d->server), node);
 }
 
 struct kv_view *driver_view(struct driver *d)

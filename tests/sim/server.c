@@ -187,6 +187,7 @@ static struct replica_config config_of(struct server *n, uint64_t boot)
         .incarnation = n->incarnation,
         .level_newest = upgrades_newest(n),
         .level_used = n->level_stored,
+        .placement = { .lead_priority = w->options.lead_priorities[n->id - 1] },
         .io = effects_of(n),
         .store = sim_store(n),
         .scripts = cpu_time_scripts(n, host_scripts(n->host)),

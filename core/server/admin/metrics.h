@@ -16,6 +16,8 @@
       "Always 1. The labels give the server's version and the newest format level "        \
       "that it supports.")                                                                 \
     M(INFO, cluster, "name", "Always 1. The label gives the name of the cluster.")         \
+    M(INFO, zone, "zone", "Always 1. The label gives the server's zone, or is empty.")     \
+    M(GAUGE, lead_priority, "", "The server's lead-priority.")                             \
     M(GAUGE, process_start_time_seconds, "",                                               \
       "Start time of the process as a Unix timestamp.")                                    \
     M(COUNTER, process_cpu_seconds, "", "CPU time used by all threads.")                   \

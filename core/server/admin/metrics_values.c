@@ -290,6 +290,10 @@ void metrics_value(struct metrics_out *o, const struct admin *a)
         return put_build(o);
     case METRIC_cluster:
         return metrics_put_by(o, "name", bytes_str(a->config->cluster), 1);
+    case METRIC_zone:
+        return metrics_put_by(o, "zone", bytes_str(a->config->placement.zone), 1);
+    case METRIC_lead_priority:
+        return put(o, a->config->placement.lead_priority);
     case METRIC_process_start_time_seconds:
     case METRIC_process_cpu_seconds:
     case METRIC_process_resident_memory_bytes:

@@ -485,6 +485,7 @@ static int open_replica(struct driver *d, const struct log_recovered *recovered,
         .founders = membership_founders(&d->config.datadir->identity, d->config.advertise),
         .incarnation = d->config.datadir->identity.incarnation,
         .level_used = d->config.datadir->identity.level,
+        .placement = d->config.config->placement,
         .io = driver_io(d),
         .store = store_hooks(&d->store),
         .limits = { d->config.config->tree_nodes_max, d->config.config->tree_bytes_max },
@@ -649,7 +650,13 @@ void driver_attached(struct driver *d, uint64_t session, uint64_t zxid)
 
 int driver_transfer(struct driver *d, uint32_t node)
 {
-    return replica_transfer(d->replica, clock_now(), node);
+    return replica_transfer_manually(d->replica, clock_now(), node);
+}
+
+int driver_step_down(struct driver *d)
+{
+    replica_stopping(d->replica);
+    return replica_transfer(d->replica, clock_now(), 0);
 }
 
 struct kv_view *driver_view(struct driver *d)

@@ -75,7 +75,9 @@ int driver_submit(struct driver *d, uint64_t tag, uint64_t flow, struct bytes re
 int driver_read(struct driver *d, uint64_t tag, uint64_t session);
 /* Tells the other servers; it may be lost. */
 void driver_attached(struct driver *d, uint64_t session, uint64_t zxid);
-int driver_transfer(struct driver *d, uint32_t node);
+int driver_transfer(struct driver *d, uint32_t node); /* as replica_transfer_manually() */
+/* The server is stopping. Starts a transfer to any server if it leads, as replica_transfer(). */
+int driver_step_down(struct driver *d);
 
 /* The applied state; what it returns stays until the turn ends. */
 struct kv_view *driver_view(struct driver *d);

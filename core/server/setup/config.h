@@ -20,6 +20,7 @@
 #include "core/base/bytes.h"
 #include "core/base/limits.h"
 #include "core/base/log.h"
+#include "core/base/zone.h"
 #include "core/server/net/address.h"
 #include "core/server/net/listener.h"
 
@@ -79,6 +80,7 @@ struct config {
     uint32_t audit_hours; /* the state at rest is read once in so many; 0 = never */
     uint32_t heartbeat_ms, election_min_ms, election_max_ms;
     uint32_t lease_ms;               /* 0 = every strong read asks a quorum */
+    struct placement placement;      /* the zone and the leader priority */
     char tls[CONFIG_PATH_MAX];       /* files of key, certificate and CAs; "": no TLS */
     char tls_peers[CONFIG_PATH_MAX]; /* names of servers by another issuer; or "" */
     enum access_mode access;         /* whether those who come need a name */

@@ -86,6 +86,12 @@ static void explain_data(const char *value, char text[CONFIG_EXPECTED_MAX])
     explain_path(value, text);
 }
 
+static bool set_zone(struct config *c, const char *value)
+{
+    return zone_is_valid(bytes_str(value)) &&
+           set_text(value, c->placement.zone, sizeof c->placement.zone);
+}
+
 static bool set_cluster(struct config *c, const char *value)
 {
     for (const char *at = value; *at != '\0'; at++) {
@@ -560,6 +566,15 @@ static const struct config_key keys[] = {
       "disables leases. Leases are safe only if no server's clock stops or drifts. Must "
       "be less than election-min-ms. Default: 0",
       AT(lease_ms), .max = LEASE_MS_MAX },
+    { "zone", CONFIG_PARSED,
+      "Name of the availability zone or data center in which this server runs. If all "
+      "servers have the same zone, clients do not look for a nearer server. Default: none",
+      .set = set_zone, .expected = "a name of at most 63 letters, digits, '.', '-' and '_'" },
+    { "lead-priority", CONFIG_NUMBER,
+      "Preference for this server as the leader, from 0 to 1000. The leader transfers "
+      "leadership to a voter with a higher priority that has been caught up for 10 "
+      "seconds. Default: 0",
+      AT(placement.lead_priority), .max = LEAD_PRIORITY_MAX },
     { "tls", CONFIG_PARSED,
       "PEM files with this server's key, its certificate and the CA certificate. "
       "Enables TLS. `tidelock cert new` creates such a file. Default: disabled",

@@ -17,7 +17,7 @@ static const enum frame_kind kinds[] = { FRAME_PAXOS, FRAME_FORWARD, FRAME_FORWA
                                          FRAME_READ_ASK, FRAME_READ_OK,
                                          FRAME_SNAPSHOT_OFFER, FRAME_SNAPSHOT_ASK,
                                          FRAME_SNAPSHOT_CHUNK, FRAME_DIGEST, FRAME_FULL,
-                                         FRAME_ATTACHED };
+                                         FRAME_ATTACHED, FRAME_PLACEMENT };
 enum { KINDS = sizeof kinds / sizeof kinds[0] };
 
 /* Of those that tell of slots and states. */
@@ -26,6 +26,10 @@ static struct frame sample_of_state(enum frame_kind kind)
     struct frame f = { .kind = kind, .again = true };
 
     if (kind == FRAME_FULL) return f;
+    if (kind == FRAME_PLACEMENT) {
+        return (struct frame){ .kind = kind, .limit = 300, .again = true, .last = true,
+                               .cursor = BYTES_LIT("eu-west-1a") };
+    }
     if (kind == FRAME_ATTACHED) return (struct frame){ .kind = kind, .id = 300, .index = 7 };
     f.slot = UINT64_C(1) << 40;
     if (kind == FRAME_DIGEST) f.sum = UINT64_MAX - 1;
@@ -155,7 +159,7 @@ static void every_kind_has_a_name(void)
     static const char *const names[] = { "HEARTBEAT", "forward", "forward_next", "read_ask",
                                          "read_ok", "snapshot_offer", "snapshot_ask",
                                          "snapshot_chunk", "digest", "full",
-                                         "attached" };
+                                         "attached", "placement" };
 
     for (int i = 0; i < KINDS; i++) {
         const struct frame f = sample(kinds[i]);

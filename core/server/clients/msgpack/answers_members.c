@@ -5,20 +5,31 @@
 #include "core/server/clients/conn.h"
 #include "core/server/clients/msgpack/answers.h"
 #include "core/server/clients/msgpack/fields.h"
+#include "core/server/clients/msgpack/hello.h"
 
-static void put_roster(struct buf *out, const struct roster *roster)
+static bool is_default(const struct placement *p)
 {
+    return p->zone[0] == '\0' && p->lead_priority == 0;
+}
+
+static void put_roster(struct buf *out, struct driver *d, const struct roster *roster)
+{
+    const struct placement *placements = driver_status(d).placements;
+
     put_uint(out, "number", roster->number);
     pack_cstr(out, "members");
     pack_array(out, roster->count);
     for (uint32_t i = 0; i < roster->count; i++) {
         const struct member *m = &roster->at[i];
-        pack_map(out, 5);
+        const struct placement *p = &placements[m->id - 1];
+
+        pack_map(out, is_default(p) ? 5 : 5 + PLACEMENT_FIELDS);
         put_uint(out, "id", m->id);
         put_str(out, "kind", member_kind_name(m->kind));
         put_uint(out, "incarnation", m->incarnation);
         put_str(out, "peer", m->peer);
         put_str(out, "client", m->client);
+        if (!is_default(p)) put_placement(out, p);
     }
 }
 
@@ -41,7 +52,7 @@ void answer_member_list(struct buf *out, const struct job *j)
     put_addresses(d, &roster);
     rpc_response_begin(out, j->id);
     pack_map(out, 3);
-    put_roster(out, &roster);
+    put_roster(out, d, &roster);
     put_uint(out, "zxid", driver_zxid(d));
 }
 
@@ -60,7 +71,7 @@ void answer_member(struct buf *out, const struct job *j, const struct result *r)
     rpc_response_begin(out, j->id);
     pack_map(out, joins ? 6 : 4);
     put_uint(out, "id", part.id);
-    put_roster(out, &roster);
+    put_roster(out, s->driver, &roster);
     put_uint(out, "zxid", r->zxid);
     if (!joins) return;
     put_str(out, "cluster", s->config->cluster);

@@ -1,6 +1,7 @@
 #include "core/server/clients/msgpack/hello.h"
 
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "core/base/check.h"
@@ -32,10 +33,33 @@ static bool lists_members(struct conn *c)
     return msgpack_conn_of(c)->proto > 1;
 }
 
+void put_placement(struct buf *out, const struct placement *p)
+{
+    put_str(out, "zone", p->zone);
+    put_uint(out, "lead_priority", p->lead_priority);
+}
+
+/* 0 if the zone of some member is not known. */
+static uint32_t zone_count(const struct roster *roster, const struct placement *placements)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < roster->count; i++) {
+        const char *zone = placements[roster->at[i].id - 1].zone;
+        uint32_t first = 0;
+
+        if (zone[0] == '\0') return 0;
+        while (strcmp(placements[roster->at[first].id - 1].zone, zone) != 0) first++;
+        count += first == i;
+    }
+    return count;
+}
+
 static void put_client_addresses(struct conn *c, struct buf *out)
 {
     struct driver *driver = c->service->driver;
     const struct roster *roster = driver_roster(driver);
+    const struct placement *placements = driver_status(driver).placements;
 
     (lists_members(c) ? pack_array : pack_map)(out, roster->count);
     for (uint32_t i = 0; i < roster->count; i++) {
@@ -43,8 +67,11 @@ static void put_client_addresses(struct conn *c, struct buf *out)
         const char *address = peers_client_address(driver_peers(driver), id);
 
         if (lists_members(c)) {
-            pack_map(out, 2);
+            const char *zone = placements[id - 1].zone;
+
+            pack_map(out, 2u + (zone[0] != '\0'));
             put_uint(out, "id", id);
+            if (zone[0] != '\0') put_str(out, "zone", zone);
             put_str(out, "client", address);
         } else {
             pack_uint(out, id);
@@ -86,7 +113,8 @@ void greet_hello(struct conn *c, uint32_t msgid, const struct rpc_values *values
     const uint64_t wanted = proto->given ? proto->number : RPC_PROTO_UNSAID;
     const struct rpc_value *key = &values->HELLO.key;
     const char *why;
-    const struct format_version level = driver_status(s->driver).level;
+    const struct replica_status r = driver_status(s->driver);
+    const struct format_version level = r.level;
 
     if (wanted < RPC_PROTO || wanted > RPC_PROTO_MAX) {
         rpc_error(out, msgid, ERR_BAD_PROTOCOL,
@@ -107,12 +135,15 @@ void greet_hello(struct conn *c, uint32_t msgid, const struct rpc_values *values
     msgpack_conn_of(c)->proto = (uint8_t) wanted;
     msgpack_conn_of(c)->wants_members = values->HELLO.members.number != 0;
     rpc_response_begin(out, msgid);
-    pack_map(out, 8 + LINEAGE_FIELDS * (level.number > LEVEL_FIRST));
+    pack_map(out, 10 + PLACEMENT_FIELDS + LINEAGE_FIELDS * (level.number > LEVEL_FIRST));
     put_uint(out, "proto", wanted);
     put_str(out, "version", TIDELOCK_VERSION);
     put_str(out, "cluster", s->config->cluster);
     put_uint(out, "node", s->config->id);
-    put_uint(out, "leader", driver_status(s->driver).leader);
+    put_uint(out, "leader", r.leader);
+    put_placement(out, &s->config->placement);
+    put_uint(out, "zone_count", zone_count(driver_roster(s->driver), r.placements));
+    put_bool(out, "ready", r.ready && !s->stopping);
     pack_cstr(out, "members");
     put_client_addresses(c, out);
     put_features(out);
@@ -342,7 +373,7 @@ void greet_status(struct conn *c, uint32_t msgid, struct buf *out)
 
     const int lineage = r.level.number > LEVEL_FIRST ? LINEAGE_FIELDS : 0;
 
-    pack_map(out, (uint32_t) (35 + HEALTH_FIELDS + lineage + ends));
+    pack_map(out, (uint32_t) (35 + HEALTH_FIELDS + PLACEMENT_FIELDS + lineage + ends));
     put_health(c, out);
     put_uint(out, "quarantined", quarantine_count(driver_quarantine(s->driver)));
     put_bool(out, "disk_full", driver_disk_full(s->driver));
@@ -361,6 +392,7 @@ void greet_status(struct conn *c, uint32_t msgid, struct buf *out)
     put_str(out, "digest", digest);
     put_bool(out, "state_differs", driver_differs(s->driver));
     put_uint(out, "lease_ms", s->config->lease_ms);
+    put_placement(out, &s->config->placement);
     put_uint(out, "disk_us", r.disk_us);
     put_uint(out, "boot", driver_boot(s->driver));
     put_str(out, "version", TIDELOCK_VERSION);

@@ -19,4 +19,7 @@ void greet_recipe_stats(const struct conn *c, uint32_t msgid, struct buf *out);
 /* Tells the connections that want it when the members' list has changed since. */
 void greet_turn(struct service *s, void *all);
 
+enum { PLACEMENT_FIELDS = 2 };
+void put_placement(struct buf *out, const struct placement *p);
+
 #endif
