@@ -3,11 +3,13 @@
 #include <limits.h>
 #include <poll.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "cli/common/credentials.h"
 #include "cli/common/clock.h"
 #include "cli/common/interrupt.h"
 #include "cli/common/json.h"
+#include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/utf8.h"
 #include "core/client/access_file.h"
@@ -15,6 +17,7 @@
 enum {
     CLOSE_MS_MAX = 1000,
     GRACE_MS = 1000,
+    POLLED_MAX = 8,
     HELD_MS = 250, /* between turns of the held remote */
 };
 
@@ -39,6 +42,7 @@ static void begin(struct remote *r, const struct servers *servers, uint32_t time
     r->message[0] = '\0';
     connection_open(&r->connection, servers, config);
     r->connection.access = access_file_path(NULL);
+    connection_prefer_nearest(&r->connection);
 }
 
 static int open_with(struct remote *r, const struct options *o,
@@ -98,6 +102,21 @@ static void end_if_interrupted(struct remote *r)
     interrupt_end();
 }
 
+/* Also returns when a measurement of other servers needs a tick. */
+static int poll_with_probes(const struct connection *c, struct pollfd *fds, unsigned count,
+                            int wait_ms)
+{
+    struct pollfd all[POLLED_MAX + 1];
+
+    CHECK(count <= POLLED_MAX);
+    memcpy(all, fds, count * sizeof *fds);
+    all[count] = (struct pollfd){ .fd = nearest_fd(&c->nearest), .events = POLLIN };
+    const int ready = interrupt_poll(all, count + 1, wait_ms);
+
+    memcpy(fds, all, count * sizeof *fds);
+    return ready;
+}
+
 /* The tick comes last: what it completes is seen by the caller before the next wait. */
 void remote_poll(struct remote *r, struct pollfd *fds, unsigned count, uint64_t until_ms)
 {
@@ -110,7 +129,7 @@ void remote_poll(struct remote *r, struct pollfd *fds, unsigned count, uint64_t 
     if (renews_held && wait > HELD_MS) wait = HELD_MS;
     fds[0] = (struct pollfd){ .fd = c->dial.fd, .events = connection_events(c) };
     for (unsigned i = 0; i < count; i++) fds[i].revents = 0;
-    if (interrupt_poll(fds, count, wait > INT_MAX ? INT_MAX : (int) wait) > 0 &&
+    if (poll_with_probes(c, fds, count, wait > INT_MAX ? INT_MAX : (int) wait) > 0 &&
         fds[0].revents != 0) {
         connection_input(c, clock_now_ms(), fds[0].revents);
     }

@@ -51,8 +51,12 @@ type Options struct {
 	// ClientName identifies the process to operators. The default is "program@host:pid".
 	ClientName string
 
-	// IgnoreEnvironment ignores $TIDELOCK_SERVERS, $TIDELOCK_ACCESS and $TIDELOCK_TLS.
+	// IgnoreEnvironment ignores the environment variables that these options mention.
 	IgnoreEnvironment bool
+
+	// IgnoreDistance keeps the client on its server although another listed server is much nearer.
+	// TIDELOCK_IGNORE_DISTANCE=1 has the same effect.
+	IgnoreDistance bool
 }
 
 // Client is a connection to a cluster. It reconnects and renews its session in the background
@@ -79,6 +83,7 @@ type Client struct {
 	current   *Session  // the newest session that was opened
 	reads     list.List // unsent requests that have no sequence number and outlive a connection
 	watches   map[*Watch]struct{}
+	checkWait time.Duration // before the next check for a nearer server
 }
 
 // Connect connects to the cluster and opens a session. It tries the servers until ctx is done, or

@@ -23,12 +23,12 @@ const (
 func (c *Client) maintainConnection() {
 	defer close(c.stopped)
 	var failures failureHistory
-	for {
-		address := c.dialer.servers.next()
+	for destination := ""; ; {
+		address := firstNonEmpty(destination, c.dialer.servers.next())
 		l, err := c.connect(address)
 		if err == nil {
 			failures = failureHistory{}
-			c.serve(l)
+			c.serve(l, address)
 		}
 		c.mu.Lock()
 		if err != nil {
@@ -37,8 +37,9 @@ func (c *Client) maintainConnection() {
 		}
 		c.failUnserved()
 		delay := retryDelay()
-		if err == nil && l.err == errSessionChanged {
-			delay = 0
+		destination = ""
+		if err == nil && (l.err == errSessionChanged || l.err == errMoving) {
+			delay, destination = 0, l.destination
 		}
 		c.mu.Unlock()
 		if !sleep(c.lifetime, delay) {
@@ -47,7 +48,10 @@ func (c *Client) maintainConnection() {
 	}
 }
 
-func (c *Client) serve(l *link) {
+func (c *Client) serve(l *link, address string) {
+	ctx, cancel := context.WithCancel(c.lifetime)
+	defer cancel()
+	c.startNearestSearch(ctx, l, address)
 	written := make(chan struct{})
 	go func() {
 		defer close(written)
@@ -106,7 +110,7 @@ func (c *Client) handleConnectError(err error, failures *failureHistory) {
 // handshake is a connection on which the requests are still sent one at a time.
 type handshake struct {
 	*link
-	client *Client
+	client *Client   // nil for a connection that only measures a server
 	limit  time.Time // for all steps together; zero if each step has handshakeTimeout
 }
 
@@ -166,7 +170,7 @@ func (h *handshake) call(method string, params ...any) (Map, error) {
 		switch {
 		case err != nil:
 			return nil, err
-		case m.notification == "members":
+		case m.notification == "members" && h.client != nil:
 			h.client.dialer.servers.learn(asList(at(m.params, 0)))
 		case m.notification != "" || m.id != h.lastID:
 		case m.failure != nil:
@@ -216,6 +220,7 @@ func (h *handshake) hello(key string) error {
 	}
 	d.cluster = asString(result["cluster"]) // detects an address that moves to another cluster
 	d.servers.learn(asList(result["members"]))
+	h.mayHaveNearer = result["zone_count"] != nil && asInt(result["zone_count"]) != 1
 	for _, feature := range asList(result["features"]) {
 		h.features[asString(feature)] = true
 	}

@@ -38,6 +38,7 @@ func newDialer(o *Options) (*dialer, error) {
 	}
 	o.Access = firstNonEmpty(o.Access, o.getenv("TIDELOCK_ACCESS"), o.getenv("TIDELOCK_TLS"))
 	o.ClientName = clientName(o.ClientName)
+	o.IgnoreDistance = o.IgnoreDistance || firstNonEmpty(o.getenv("TIDELOCK_IGNORE_DISTANCE"), "0") != "0"
 	if o.Access != "" {
 		var err error
 		if d.access, err = loadAccess(d.accessPath, d.tlsPaths); err != nil {
@@ -130,6 +131,11 @@ func (d *dialer) reload() {
 // dial returns the connection, the socket below its TLS, and the key to send on it.
 func (d *dialer) dial(ctx context.Context, address string, deadline time.Time) (conn, socket net.Conn, key string, err error) {
 	d.reload()
+	return d.open(ctx, address, deadline)
+}
+
+// open is dial with the credentials that were read last. It does not modify the dialer.
+func (d *dialer) open(ctx context.Context, address string, deadline time.Time) (conn, socket net.Conn, key string, err error) {
 	if err := d.checkCA(address); err != nil {
 		return nil, nil, "", err
 	}

@@ -28,6 +28,9 @@ type link struct {
 	features map[string]bool
 	session  *Session // nil if no session is attached
 
+	mayHaveNearer bool   // the server reports that the cluster is not in a single zone
+	destination   string // the server to which the client moves after this link
+
 	wake      *sync.Cond
 	awaited   int // the number of requests for which the writer waits in gather
 	err       error

@@ -21,6 +21,8 @@ export interface ConnectOptions {
   session?: number | false
   /** Opens a new session when the current one expires. Default: later writes fail with `session_expired`. */
   reopenSession?: boolean
+  /** Stays on the current server although another listed server is much nearer. Default: false. */
+  ignoreDistance?: boolean
   /** The name that operators see. Default: `program@host:pid`. */
   name?: string
   /** Milliseconds to wait for the first server. Default: 10000. */

@@ -380,6 +380,7 @@ static void connection_begin(tl_client *c, const tl_options *o, const struct ser
     connection_open(&c->connection, servers, &config);
     c->connection.tls = c->tls;
     c->connection.access = c->access;
+    if (!o->ignore_distance) connection_prefer_nearest(&c->connection);
     c->core = c->connection.core;
 }
 

@@ -4,6 +4,7 @@
 #include <limits.h>
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -61,7 +62,21 @@ void connection_close(struct connection *c)
 {
     client_core_free(c->core);
     client_tls_free(c->secure);
+    nearest_reset(&c->nearest);
     dial_fini(&c->dial);
+}
+
+void connection_prefer_nearest(struct connection *c)
+{
+    const char *ignore = getenv("TIDELOCK_IGNORE_DISTANCE");
+
+    c->nearest.is_enabled = ignore == NULL || ignore[0] == '\0' || strcmp(ignore, "0") == 0;
+}
+
+void connection_inherited(struct connection *c, bool is_whole)
+{
+    dial_inherited(&c->dial, is_whole);
+    nearest_inherited(&c->nearest, is_whole);
 }
 
 static bool is_up(const struct connection *c)
@@ -89,25 +104,34 @@ static bool is_shaking(const struct connection *c)
 
 /* The core comes last: it tells of requests that are lost, and whoever hears of it may
  * fork. */
-static void connection_lost(struct connection *c, uint64_t now_ms, const char *why)
+static void connection_ended(struct connection *c, uint64_t now_ms)
 {
     c->next_ms = 0;
-    dial_drop(&c->dial, now_ms, client_core_served(c->core), why);
+    nearest_reset(&c->nearest);
     client_tls_free(c->secure);
     c->secure = NULL;
     client_core_disconnected(c->core, now_ms);
+}
+
+static void connection_lost(struct connection *c, uint64_t now_ms, const char *why)
+{
+    dial_drop(&c->dial, now_ms, client_core_served(c->core), why);
+    connection_ended(c, now_ms);
+}
+
+static void move_if_nearer(struct connection *c, uint64_t now_ms)
+{
+    const struct server *nearer = nearest_tick(c, now_ms);
+
+    if (nearer == NULL) return;
+    dial_move(&c->dial, now_ms, nearer);
+    connection_ended(c, now_ms);
 }
 
 static void core_connected(struct connection *c, uint64_t now_ms)
 {
     c->next_ms = 0; /* the core has new times */
     client_core_connected(c->core, now_ms);
-}
-
-/* The one that it is connected to. */
-static const struct server *server_of(const struct dial *d)
-{
-    return &d->servers.at[(d->next + d->servers.count - 1) % d->servers.count];
 }
 
 /* With an access file the connection is encrypted, or fails: `why` is not empty then. */
@@ -121,7 +145,7 @@ static void secure_with_access(struct connection *c, const struct server *server
             c->secure =
                 client_tls_new_with(&f.access, c->access, c->tls, server->host, why);
         }
-        if (why[0] == '\0') {
+        if (why[0] == '\0' && !c->anonymous) {
             client_core_set_key(c->core, f.access.key[0] == '\0' ? NULL : f.access.key);
         }
     }
@@ -145,7 +169,7 @@ static void handshake_extend(struct connection *c, uint64_t now_ms)
 /* The socket is connected. */
 static void connection_made(struct connection *c, uint64_t now_ms)
 {
-    const struct server *server = server_of(&c->dial);
+    const struct server *server = dial_server(&c->dial);
     char why[CLIENT_TLS_WHY_MAX] = "";
 
     client_core_set_key(c->core, NULL);
@@ -285,6 +309,7 @@ void connection_tick(struct connection *c, uint64_t now_ms)
         connection_lost(c, now_ms, SILENT);
     }
     if (client_core_ready(c->core) < 0) return; /* it has ended: no server will do */
+    if (is_up(c)) move_if_nearer(c, now_ms);
 
     const bool was_up = is_up(c);
 
@@ -316,6 +341,7 @@ void connection_await(struct connection *c, uint64_t now_ms, epoll_data_t data)
     const bool is_known = c->dial.fd_serial == c->awaited_serial;
     struct epoll_event e = { .events = (uint32_t) connection_events(c), .data = data };
 
+    nearest_await(&c->nearest, c->dial.poll_fd, data);
     if (is_known && (c->dial.fd < 0 || e.events == c->awaited_events)) return;
     c->awaited_serial = c->dial.fd_serial;
     c->awaited_events = e.events;

@@ -18,11 +18,13 @@
 #include <sys/epoll.h>
 
 #include "core/client/dial.h"
+#include "core/client/nearest.h"
 #include "core/client/protocol/core.h"
 #include "core/client/tls.h"
 
 struct connection {
     struct dial dial;
+    struct nearest nearest;
     struct client_core *core;
     const char *tls;             /* as client_tls_new() takes it; borrowed */
     const char *access;          /* an access file; NULL: none; borrowed */
@@ -31,9 +33,10 @@ struct connection {
     unsigned handshake_timeouts; /* in a row */
     unsigned shut_out;           /* so many servers, in a row, did not let the user in: */
     int shut_out_code;           /* ERR_BAD_KEY, or ERR_BUSY at its limit of connections */
-    char shut_out_why[256];  /* that server's message, which outlasts the next attempt */
-    bool alone;              /* asks none but the servers that it was given */
-    uint64_t next_ms;        /* it wants its tick then; 0: at once */
+    char shut_out_why[256]; /* that server's message, which outlasts the next attempt */
+    bool alone;             /* asks none but the servers that it was given */
+    bool anonymous;   /* sends no key, and so does not count against a user's limits */
+    uint64_t next_ms; /* it wants its tick then; 0: at once */
     uint64_t awaited_serial; /* of dial.fd, when an epoll was told of it */
     uint32_t awaited_events;
 };
@@ -43,6 +46,11 @@ struct connection {
 void connection_open(struct connection *c, const struct servers *servers,
                      const struct client_core_config *config);
 void connection_close(struct connection *c);
+/* Lets the connection move to a much nearer server, unless $TIDELOCK_IGNORE_DISTANCE is set. A
+ * caller that does not use connection_await() must then also wait for nearest_fd(). */
+void connection_prefer_nearest(struct connection *c);
+/* As dial_inherited(). */
+void connection_inherited(struct connection *c, bool is_whole);
 
 /* As tl_reachable(), and ERR_BAD_KEY: two servers do not know the key. It is tried
  * again all the same, since the file may get another one. dial.why says more, but of

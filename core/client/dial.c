@@ -198,6 +198,26 @@ static const struct server *server_at_hand(const struct dial *d)
     return &d->servers.at[(d->next + d->servers.count - 1) % d->servers.count];
 }
 
+const struct server *dial_server(const struct dial *d)
+{
+    return server_at_hand(d);
+}
+
+void dial_move(struct dial *d, uint64_t now_ms, const struct server *to)
+{
+    char name[SERVER_TEXT_MAX];
+
+    CHECK(d->state == DIAL_UP);
+    snprintf(d->why, sizeof d->why, "the client is moving to the nearer server %s",
+             server_text(to, name));
+    dial_down(d);
+    dial_begin_with(d, to);
+    d->found.count = d->found_next = 0;
+    d->left.ss_family = AF_UNSPEC;
+    d->pause_ms = PAUSE_MS_MIN;
+    d->at_ms = now_ms;
+}
+
 /* Another address of the same server at once, another server after the pause. */
 static void dial_fail(struct dial *d, uint64_t now_ms, const char *why)
 {

@@ -11,6 +11,7 @@
  *     CONNECTING -> UP [dial_event, dial_tick]    the socket is connected
  *     CONNECTING -> DOWN [dial_event, dial_tick]  refused, or no answer in time
  *     UP -> DOWN [dial_drop]                lost, or of no use
+ *     UP -> DOWN [dial_move]                another server is much nearer
  *
  * A name is looked up whenever its turn comes, and may have several addresses, which count
  * as so many servers: they are tried in random order, one at once when another fails. When
@@ -78,6 +79,10 @@ void dial_event(struct dial *d, uint64_t now_ms);
 void dial_heard(struct dial *d);
 /* `served`: over this connection it did some work for us. */
 void dial_drop(struct dial *d, uint64_t now_ms, bool served, const char *why);
+/* Closes the connection, and connects to this one of the given servers at once. */
+void dial_move(struct dial *d, uint64_t now_ms, const struct server *to);
+/* The server of the current or the last attempt. */
+const struct server *dial_server(const struct dial *d);
 /* What the server that it is connected to says of its cluster's members. */
 void dial_learn(struct dial *d, const struct learnt *named);
 

@@ -46,7 +46,7 @@ static void in_child(void)
 
         c->inherited = true;
         c->torn = !c->held || c->in_turn;
-        dial_inherited(&c->connection.dial, c->held);
+        connection_inherited(&c->connection, c->held);
         session_file_inherited(&c->session_file);
         list_remove(at);
     }

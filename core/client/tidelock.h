@@ -185,7 +185,8 @@ typedef struct tl_options {
     const char *name;                     /* for `tidelock top`; NULL: program@host:pid */
     const char *access;                   /* see below; NULL: $TIDELOCK_ACCESS; "": none */
     uint64_t reopen_session;              /* 1: tl_reopen_session() after every expiry */
-    uint64_t reserved[11];                /* zero */
+    uint64_t ignore_distance;             /* 1: never move to a much nearer server */
+    uint64_t reserved[10];                /* zero */
 } tl_options;
 
 /* `access` names the access file that `tidelock user add` wrote: the servers' addresses (used when

@@ -318,7 +318,7 @@ static tl_options connect_options(lua_State *L)
     static const char *const names[] = { "servers",      "cluster",    "session",
                                          "session_file", "timeout_ms", "prefix",
                                          "reads",        "max_lag_ms", "tls", "name", "access",
-                                         "reopen_session",
+                                         "reopen_session", "ignore_distance",
                                          NULL };
     tl_options o = { 0 };
 
@@ -331,6 +331,7 @@ static tl_options connect_options(lua_State *L)
     o.session_timeout_ms = option_session(L, 1);
     o.timeout_ms = (uint32_t) option_integer(L, 1, "timeout_ms", 0, UINT32_MAX);
     o.reopen_session = option_flag(L, 1, "reopen_session");
+    o.ignore_distance = option_flag(L, 1, "ignore_distance");
     o.session_file = option_text(L, 1, "session_file");
     o.cluster = option_text(L, 1, "cluster");
     o.name = option_text(L, 1, "name");

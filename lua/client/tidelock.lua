@@ -85,6 +85,7 @@ local ACQUIRE <const> = accepts { wait_ms = "integer", try = "boolean" }
 -- @param options.session_file  where the session is noted, for the case that the program
 --                            dies: its next start ends it there and need not wait for it
 -- @param options.reopen_session  true: open a new session whenever one has expired
+-- @param options.ignore_distance  true: never move to a much nearer server
 -- @param options.cluster     the name of the cluster that it must be
 -- @param options.tls         a file with the CA of the servers: connections are encrypted
 --                            then; left out: $TIDELOCK_TLS

@@ -47,7 +47,8 @@ class Driver:
     def __init__(self, command: str) -> None:
         log = os.path.join(make_folder(), "stderr")
         environment = {name: value for name, value in os.environ.items()
-                       if name not in ("TIDELOCK_SERVERS", "TIDELOCK_ACCESS", "TIDELOCK_TLS")}
+                       if name not in ("TIDELOCK_SERVERS", "TIDELOCK_ACCESS", "TIDELOCK_TLS",
+                                       "TIDELOCK_IGNORE_DISTANCE")}
         with open(log, "wb") as stderr:
             self.process = subprocess.Popen(
                 ["sh", "-c", "exec " + command], stdin=subprocess.PIPE, stdout=subprocess.PIPE,

@@ -125,6 +125,10 @@ class Proxy:
         self.extended = False  # add unknown fields and notifications
         self.client_session_ms = 0  # the session timeout that the client sees; 0: the real one
         self.unresponsive = ""  # no byte passes to or from this server
+        self.unreachable = ""  # new connections to this server are closed
+        self.not_ready = ""  # this server's `hello` says so
+        self.zone_count = 1  # in `hello`; in a single zone, a client opens no extra connections
+        self.latency: Dict[str, float] = {}  # seconds that requests to each server take
         self.delayed: Set[str] = set()  # "requests", "responses"
         self.down, self.refused = False, 0
         self.connections: List[Connection] = []
@@ -138,7 +142,7 @@ class Proxy:
         try:
             if self.down:
                 self.refused += 1
-            else:
+            elif server != self.unreachable:
                 sockets.append(dial(server))
                 Connection(self, server, *sockets).run()
         except OSError:
@@ -280,6 +284,8 @@ class Connection:
                     time.sleep(0.01)
                 if not received:
                     break
+                if direction == "requests" and self.server in self.proxy.latency:
+                    time.sleep(self.proxy.latency[self.server])
                 data += received
                 at = 0
                 try:
@@ -317,6 +323,9 @@ class Connection:
             if request is self.lost:
                 raise OSError("the response is lost together with the connection")
             request.error, request.result, request.done = message[2], message[3], True
+            if request.method == "hello" and request.result:
+                request.result["zone_count"] = self.proxy.zone_count
+                request.result["ready"] &= self.server != self.proxy.not_ready
         with self.lock:
             if self.held is None:
                 self.client.sendall(self.proxy.rewrite(message))

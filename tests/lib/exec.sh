@@ -6,6 +6,9 @@ out=$(mktemp)
 trap 'rm -f "$out"' EXIT
 python=/usr/bin/python3 # Debian's has the packages that .ci/packages installs
 [ -x "$python" ] || python=python3
+# On a busy machine a loopback server can look distant, and tests count connections. The tests of
+# the nearest server remove this variable.
+export TIDELOCK_IGNORE_DISTANCE=1
 test=$1
 case "$test" in
 *.sh) set -- sh "$test" ;;

@@ -25,6 +25,7 @@ function checkWork (work) {
 const SPELLINGS = Object.entries({
   access: /^access(file)?$/,
   cluster: /^cluster$/,
+  ignoreDistance: /^ignoredistance$/,
   reopenSession: /^reopen(sessions?)?$/,
   servers: /^servers$/,
   session: /^session(timeout)?(ms)?$/,

@@ -7,6 +7,7 @@ const { basename } = require('node:path')
 const { Access, parseAddress } = require('./access')
 const { TidelockError, createError, isRefusal } = require('./errors')
 const { Link } = require('./link')
+const { Nearest } = require('./nearest')
 const { after, retryDelay } = require('./time')
 const { connectTls } = require('./tls')
 
@@ -39,6 +40,9 @@ class Connector {
   #attempt = null
   #cancelPause = null
   #tlsFailures = new Set()
+  #nearest = null
+  #destination = null // of a move, until it is dialled
+  #isMoving = false // the application is not notified of a move that succeeds
 
   /** @param {import('./core').Core} owner */
   constructor (owner, options) {
@@ -47,6 +51,9 @@ class Connector {
     this.#access = new Access(options)
     this.#credentials = this.#access.load()
     this.cluster = options.cluster
+    if (!options.ignoreDistance && ['', '0'].includes(process.env.TIDELOCK_IGNORE_DISTANCE ?? '')) {
+      this.#nearest = new Nearest(address => this.#dial(parseAddress(address)), address => this.#move(address))
+    }
   }
 
   /** Connects, unless a link exists or an attempt is in progress. */
@@ -70,21 +77,33 @@ class Connector {
 
   closed (link) {
     const wasReady = this.link === link
+    const moveFailed = this.#isMoving
     this.link = this.#attempt = null
-    this.#cancelPause = after(retryDelay(), () => {
+    this.#isMoving = this.#destination !== null
+    this.#nearest?.disconnected()
+    this.#cancelPause = after(this.#isMoving ? 0 : retryDelay(), () => {
       this.#cancelPause = null
       if (this.#owner.needsConnection) this.#connect()
     })
     if (wasReady) {
       this.trouble = link.error.message
-      this.#owner.disconnected(link.error)
+      this.#owner.disconnected()
     }
+    if ((wasReady && !this.#isMoving) || moveFailed) this.#owner.announce('disconnected', link.error)
+  }
+
+  #move (address) {
+    if (!this.#owner.canMove) return false
+    this.#destination = address
+    this.drop(new Error('the client is moving to a nearer server'))
+    return true
   }
 
   async #connect () {
     const fileProblem = this.#reloadCredentials()
     const servers = [...new Set([...this.#credentials.servers, ...this.#members])]
-    const address = servers[this.#turn++ % servers.length]
+    const address = this.#destination ?? servers[this.#turn++ % servers.length]
+    this.#destination = null
     const socket = this.#dial(parseAddress(address))
     const link = this.#attempt = new Link(socket, this)
     const cancelLimit = after(this.#owner.handshakeLimit, () => link.close(new Error('the server did not respond')))
@@ -101,7 +120,11 @@ class Connector {
     }
     this.#tlsFailures.clear()
     this.link = link
+    const hasMoved = this.#isMoving
+    this.#isMoving = false
+    this.#nearest?.connected(link, address, this.#credentials.servers)
     this.#owner.connected(link)
+    if (!hasMoved) this.#owner.announce('connected')
   }
 
   /** A file that is being replaced must not cost the session, so the last valid credentials stay in use. */
@@ -125,6 +148,7 @@ class Connector {
     const hello = await link.ask('hello', PROTOCOL, { members: true, cluster: this.cluster, key: isPrivate ? key : undefined })
     this.cluster = hello.cluster // detects an address that is reassigned to another cluster
     link.features = new Set(hello.features)
+    link.zoneCount = hello.zone_count ?? 1
     this.#learn(hello.members)
     if (link.features.has('client_name')) link.ask('client.name', this.#name).catch(() => {})
   }

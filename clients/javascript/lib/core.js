@@ -164,13 +164,20 @@ class Core {
     this.session?.acknowledge()
     this.#ensureSession()
     if (!this.#wantsSession) this.#starting?.resolve()
-    this.#emit('connected')
   }
 
-  disconnected (error) {
+  disconnected () {
     this.dispatcher.disconnected()
     this.subscriptions.disconnected()
-    if (!this.isClosed) this.#emit('disconnected', error)
+  }
+
+  announce (event, error) {
+    if (event === 'connected' || !this.isClosed) this.#emit(event, error)
+  }
+
+  /** A move would repeat `session.open`, and would restart an incomplete snapshot. */
+  get canMove () {
+    return !(this.isClosed || this.#opening || this.session?.isInJeopardy || this.subscriptions.isLoading)
   }
 
   /** The servers reject this client. That can be temporary while its credentials are being rotated. */

@@ -19,6 +19,8 @@ const BATCH_MAX = 32 // the server starts on these requests while the applicatio
 class Link {
   /** The server's optional features, from `hello`. */
   features = new Set()
+  /** The number of zones, from `hello`. Earlier releases do not report it. */
+  zoneCount = 1
   /** Why the link has closed, or null while it is open. */
   error = null
   #socket

@@ -42,6 +42,8 @@ class Session {
   /** Compares the clock itself, because timers are late after the process was paused. */
   get isAlive () { return !this.isOver && now() < this.#deadline }
 
+  get isInJeopardy () { return this.#deadline - now() < this.timeout / 2 }
+
   get isCrowded () { return this.#open.size > WAITING_CALLS_MAX }
 
   checkDeadline () {

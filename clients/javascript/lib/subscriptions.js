@@ -44,9 +44,12 @@ class Subscriptions {
 
   get size () { return this.#registrations.size }
 
+  /** Whether only a part of some snapshot has arrived. */
+  get isLoading () { return [...this.#byNumber.values()].some(registration => registration.isLoading) }
+
   /** @param {Subscription} subscription */
   add (subscription) {
-    const registration = { subscription, number: 0, isArmed: false, request: null }
+    const registration = { subscription, number: 0, isArmed: false, isLoading: false, request: null }
     const request = registration.request = new Request(() => {
       this.#byNumber.delete(registration.number)
       this.#byNumber.set(registration.number = ++this.#numbers, registration)
@@ -95,12 +98,18 @@ class Subscriptions {
     const [zxid] = params
     if (name === 'events' || name === 'progress') this.#position = Math.max(this.#position, zxid)
     if (name === 'events') this.#deliver(zxid, params[1])
-    if (name === 'nodes') this.#byNumber.get(params[1])?.subscription.page?.(params[2], zxid, params[3])
+    if (name === 'nodes') this.#page(this.#byNumber.get(params[1]), params[2], zxid, params[3])
     if (name !== 'lagged') return
     for (const number of params[1]) {
       const registration = this.#byNumber.get(number)
       if (registration) this.#renew(registration, zxid)
     }
+  }
+
+  #page (registration, nodes, zxid, more) {
+    if (!registration) return
+    registration.isLoading = more
+    registration.subscription.page?.(nodes, zxid, more)
   }
 
   #deliver (zxid, events) {

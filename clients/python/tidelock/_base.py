@@ -21,16 +21,18 @@ Driver = Union[ThreadDriver, LoopDriver]
 class BaseClient:
     def __init__(self, servers: Servers, access: File, cluster: str, session: Optional[float],
                  timeout: float, request_timeout: Optional[float], reopen_session: bool,
-                 name: str) -> None:
+                 name: str, ignore_distance: bool) -> None:
         self._options = ops.client_options(session, reopen_session, timeout, request_timeout)
         self._access = Access(servers, access)
-        self._cluster, self._name = cluster, name
+        self._cluster, self._name, self._ignore_distance = cluster, name, ignore_distance
         if not isinstance(cluster or "", str):
             raise make_error("config", "cluster must be a str")
 
     def _new_engine(self) -> Engine:
-        return Engine(self._options, self._access.servers(), self._cluster,
-                      process_name(self._name))
+        engine = Engine(self._options, self._access.servers(), self._cluster,
+                        process_name(self._name))
+        engine.link.nearest.is_enabled &= not self._ignore_distance
+        return engine
 
     def _own_engine(self) -> Optional[Engine]:
         raise NotImplementedError

@@ -2,16 +2,19 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import math
-from typing import Any, Callable, Optional, TypeVar
+from typing import Any, Callable, List, Optional, TypeVar
 
 from ._access import Access
 from ._core.connection import Connection
 from ._core.engine import Engine
+from ._core.nearest import Sample
 from ._core.request import Request
 from ._core.timers import clock
 from ._fork import Inheritable
 from ._operations import Operation
+from ._sockets import survey
 from ._tls import as_rejection, verify_server
 from .errors import Error, make_error
 
@@ -25,6 +28,7 @@ class LoopDriver(Inheritable):
         super().__init__()
         self.engine, self.access = engine, access
         self.loop = asyncio.get_running_loop()
+        engine.link.nearest.survey = self._survey
         self.connection: Optional[Connection] = None
         self.transport: Optional[asyncio.Transport] = None
         self.dialling: Optional[asyncio.Task[None]] = None
@@ -92,6 +96,14 @@ class LoopDriver(Inheritable):
         if self.dialling:
             await asyncio.wait([self.dialling])
         await asyncio.sleep(0)  # the transport closes its socket in the next iteration
+
+    def _survey(self, samples: List[Sample], then: Callable[[], None]) -> None:
+        """Uses threads, because other tasks on the event loop would distort the measurements."""
+        def done() -> None:
+            with contextlib.suppress(RuntimeError):  # the event loop is closed
+                self.loop.call_soon_threadsafe(self.post, then)
+
+        survey(self.access, samples, done)
 
     def _schedule_turn(self) -> None:
         if not self.loop.is_closed():

@@ -23,7 +23,8 @@ from ._core.request import Request
 from ._core.timers import clock
 from ._fork import Inheritable
 from ._operations import Operation
-from ._tls import as_rejection, verify_server
+from ._sockets import open_socket, survey
+from ._tls import as_rejection
 from .cancel import active_scopes
 from .errors import Error, make_error
 
@@ -37,6 +38,8 @@ class ThreadDriver(Inheritable):
     def __init__(self, engine: Engine, access: Access) -> None:
         super().__init__()
         self.engine, self.access = engine, access
+        engine.link.nearest.survey = lambda samples, then: survey(
+            access, samples, lambda: self.post(then))
         self.commands: Deque[Tuple[Callable[..., object], Tuple[Any, ...]]] = collections.deque()
         self.ended = False
         self.sleep: Optional[object] = None  # identifies the thread's current wait for sockets
@@ -193,7 +196,7 @@ class ThreadDriver(Inheritable):
     def _dial(self, connection: Connection, timeout: float) -> None:
         try:
             target = self.access.target(connection.address)
-            opened = _open_socket(target, timeout)
+            opened = open_socket(target, timeout)
         except (OSError, ValueError, Error) as cause:
             self.post(self.engine.link.failed, connection, as_rejection(cause))
         else:
@@ -245,24 +248,3 @@ def latch(request: Request) -> threading.Lock:
     finished.acquire()
     request.callback = lambda _: finished.release()
     return finished
-
-
-def _open_socket(target: Target, timeout: float) -> socket.socket:
-    if target.unix_path:
-        opened = socket.socket(socket.AF_UNIX)
-    else:
-        opened = socket.create_connection((target.host, target.port), timeout)
-    try:
-        if target.unix_path:
-            opened.settimeout(timeout)
-            opened.connect(target.unix_path)
-        else:
-            opened.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        if target.context:
-            opened = secured = target.context.wrap_socket(opened, server_hostname=target.host)
-            verify_server(secured.getpeercert(), target.host, target.cluster)
-        opened.setblocking(False)
-        return opened
-    except BaseException:
-        opened.close()
-        raise

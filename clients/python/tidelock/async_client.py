@@ -39,9 +39,9 @@ class AsyncClient(BaseClient):
     def __init__(self, servers: Servers = "", *, access: File = "", cluster: str = "",
                  session: Optional[float] = 10, timeout: float = 10,
                  request_timeout: Optional[float] = None, reopen_session: bool = False,
-                 name: str = "") -> None:
+                 name: str = "", ignore_distance: bool = False) -> None:
         super().__init__(servers, access, cluster, session, timeout, request_timeout,
-                         reopen_session, name)
+                         reopen_session, name, ignore_distance)
         self._driver: Optional[LoopDriver] = None
 
     # --- session ---

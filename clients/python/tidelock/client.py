@@ -45,6 +45,7 @@ class Client(BaseClient):
         timeout: How long to wait for the first server.
         request_timeout: The default `timeout` of calls.
         reopen_session: Open a new session after an expiry, instead of failing later writes.
+        ignore_distance: Stay on the current server although another listed one is much nearer.
         reopen_after_fork: In a child process, open a new connection and session on first use,
             instead of raising `Forked`.
         name: The name that operators see. Default: ``program@host:pid``.
@@ -53,9 +54,10 @@ class Client(BaseClient):
     def __init__(self, servers: Servers = "", *, access: File = "", cluster: str = "",
                  session: Optional[float] = 10, timeout: float = 10,
                  request_timeout: Optional[float] = None, reopen_session: bool = False,
-                 reopen_after_fork: bool = False, name: str = "") -> None:
+                 reopen_after_fork: bool = False, name: str = "",
+                 ignore_distance: bool = False) -> None:
         super().__init__(servers, access, cluster, session, timeout, request_timeout,
-                         reopen_session, name)
+                         reopen_session, name, ignore_distance)
         self._reopen_after_fork = reopen_after_fork
         self._successors: Dict[int, ThreadDriver] = {}  # by process ID
         self._driver = ThreadDriver(self._new_engine(), self._access)

@@ -83,12 +83,6 @@ void control_close(struct client_core *c, uint64_t now_ms, enum control control,
     pack_uint(&c->out, session);
 }
 
-static void control_ping(struct client_core *c, uint64_t now_ms)
-{
-    control_begin(c, now_ms, CONTROL_PING, METHOD_PING);
-    pack_array(&c->out, 0);
-}
-
 static void control_look(struct client_core *c, uint64_t now_ms)
 {
     control_begin(c, now_ms, CONTROL_LOOK, METHOD_STAT);
@@ -210,7 +204,7 @@ static bool has_feature(const msgpack_object *hello, const char *name)
 /* Servers of the first release would refuse it. */
 static void control_name(struct client_core *c, uint64_t now_ms, const msgpack_object *hello)
 {
-    if (c->name == NULL || !has_feature(hello, "client_name")) return;
+    if (c->name == NULL || c->name[0] == '\0' || !has_feature(hello, "client_name")) return;
     control_begin(c, now_ms, CONTROL_NAME, METHOD_CLIENT_NAME);
     pack_array(&c->out, 1);
     pack_cstr(&c->out, c->name);
@@ -237,6 +231,8 @@ static int hello_done(struct client_core *c, uint64_t now_ms, const msgpack_obje
     c->can_ack = has_feature(result, "session_ack");
     c->can_watch_grants = has_feature(result, "grant_watch");
     c->can_abandon = has_feature(result, "abandon");
+    c->server_is_ready = rpc_is_true(rpc_member(result, "ready"));
+    c->may_have_nearer = rpc_uint(rpc_member(result, "zone_count"), 1) != 1;
     control_name(c, now_ms, result);
     stage_session(c, now_ms);
     return 0;
@@ -402,8 +398,8 @@ static uint64_t quiet_at_ms(const struct client_core *c)
 static void quiet_tick(struct client_core *c, uint64_t now_ms)
 {
     if (now_ms < quiet_at_ms(c)) return;
-    if (c->stage == CLIENT_READY && !c->control_asked[CONTROL_PING]) {
-        control_ping(c, now_ms);
+    if (client_core_can_ping(c)) {
+        client_core_ping(c, now_ms);
     } else {
         c->wants_other = true;
     }

@@ -75,7 +75,7 @@ enum { CLIENT_NAME_BYTES = 64 }; /* with its zero: what servers take */
 
 struct client_core_config {
     const char *cluster;            /* NULL: any */
-    const char *name;               /* of this client, for people who look at the servers; NULL: none */
+    const char *name;               /* of this client, for people who look at the servers; NULL or "": none */
     uint32_t session_timeout_ms;    /* 0: no session */
     struct client_session replaces; /* closed first; it may be over already */
     struct client_session resumes;  /* gone on with, to renew and to close it; no writes */
@@ -127,6 +127,20 @@ uint64_t client_core_no_quorum_ms(const struct client_core *c, uint64_t now_ms);
 bool client_core_wants_other(const struct client_core *c);
 /* How long a server may stay silent in a TLS handshake: never longer than after a hello. */
 uint64_t client_core_handshake_ms(const struct client_core *c);
+
+/* What the newest response to hello reported. */
+struct client_server {
+    const char *cluster; /* borrowed */
+    uint64_t founding, recoveries;
+    bool is_ready;        /* the server is a good destination for a move */
+    bool may_have_nearer; /* the cluster is not known to be in a single zone */
+};
+struct client_server client_core_server(const struct client_core *c);
+/* True: the handshake is complete, and no ping is in flight. */
+bool client_core_can_ping(const struct client_core *c);
+void client_core_ping(struct client_core *c, uint64_t now_ms);
+/* True: a new connection would fail no request, restart no snapshot and endanger no session. */
+bool client_core_can_move(const struct client_core *c, uint64_t now_ms);
 
 /* What happens to a session's write that gets ERR_BUSY or ERR_DISK_FULL. */
 enum client_rejected {

@@ -9,6 +9,7 @@
  *     grant.c     detecting the loss of a grant
  *     watches.c   watches: their life, arming, arming again
  *     events.c    what a server tells of them
+ *     moving.c    measuring the server, and the conditions for leaving it
  *     input.c     bytes from the server: which request they answer
  *
  * A connection goes through these stages:
@@ -154,6 +155,7 @@ struct client_core {
     bool greeted;             /* a server of the cluster has answered */
     uint64_t founding, recoveries; /* of the newest state that was met: see hello_done() */
     bool can_ack, can_abandon, can_watch_grants; /* features of this connection's server */
+    bool server_is_ready, may_have_nearer;       /* see struct client_server */
     uint64_t now_ms;           /* of the newest input or tick */
     size_t message_bytes;      /* of the message that is being handled */
     struct acks acks;

@@ -241,6 +241,7 @@ static int run_connect(struct command *m)
                                      .timeout_ms = option(where, "timeout_ms"),
                                      .session_timeout_ms = option(where, "session_ms"),
                                      .reopen_session = option(where, "reopen"),
+                                     .ignore_distance = option(where, "ignore_distance"),
                                      .on_session_event = on_session,
                                      .session_ctx = stream_add("session") },
                       &client);

@@ -172,6 +172,9 @@ public final class Driver {
         } else {
             builder.session(ms(options.get("session_ms")));
         }
+        if (Boolean.TRUE.equals(options.get("ignore_distance"))) {
+            builder.ignoreDistance();
+        }
         if (Boolean.TRUE.equals(options.get("reopen"))) {
             builder.reopenSession();
         }

@@ -74,8 +74,11 @@ const acquirers = {
 
 // Each command gets its signal and its timeout as the first argument.
 const commands = {
-  async connect (_, { servers, session_ms: session, timeout_ms: timeout, cluster, access, reopen }) {
-    client = await connect({ servers, session: session === 0 ? false : session, timeout, cluster, access, reopenSession: reopen })
+  async connect (_, { servers, session_ms: session, timeout_ms: timeout, cluster, access, reopen, ...more }) {
+    const ignoreDistance = more.ignore_distance
+    client = await connect({
+      servers, session: session === 0 ? false : session, timeout, cluster, access, reopenSession: reopen, ignoreDistance
+    })
     const events = openStream('session')
     client.on('expired', () => events.put(['expired'])).on('opened', () => events.put(['opened']))
   },

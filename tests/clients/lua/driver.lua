@@ -57,6 +57,7 @@ function commands.connect(_, where)
   local is_ca <const> = where.access and not has_credentials(where.access)
   connection = { servers = where.servers, cluster = where.cluster, session = where.session_ms,
                  timeout_ms = where.timeout_ms, reopen_session = where.reopen,
+                 ignore_distance = where.ignore_distance,
                  access = not is_ca and where.access or "", tls = is_ca and where.access or "" }
   c = must(tidelock.open(connection))
   local events <const> = {}

@@ -84,7 +84,8 @@ class Commands:
         options = dict(servers=where.get("servers", ""), access=where.get("access", ""),
                        cluster=where.get("cluster", ""), session=seconds(where["session_ms"]),
                        timeout=seconds(where["timeout_ms"]),
-                       reopen_session=where.get("reopen", False))
+                       reopen_session=where.get("reopen", False),
+                       ignore_distance=where.get("ignore_distance", False))
         if BLOCKING:
             self.client = await invoke(tidelock.Client, **options)
         else:

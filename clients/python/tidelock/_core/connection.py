@@ -17,6 +17,7 @@ class Connection:
         self.output: List[bytes] = []
         self.pending: Dict[int, Request] = {}
         self.features: FrozenSet[str] = frozenset()
+        self.zone_count = 1  # from `hello`; earlier releases do not report it
         self.ready = False  # the handshake is complete, and the session, if any, is attached
         self.close_reason = ""  # from the notification `closing`
         self.limit: Optional[Timer] = None  # drops the connection if the server stays silent

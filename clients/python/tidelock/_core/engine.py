@@ -517,7 +517,8 @@ class Engine:
             state = State.CLOSED
         elif self.expired:
             state = State.EXPIRED
-        elif self.link.ready and (self.session or not self.options.session_ms):
+        elif (self.link.ready or self.link.moving) \
+                and (self.session or not self.options.session_ms):
             state = State.CONNECTED
         else:
             state = State.SUSPENDED

@@ -7,9 +7,10 @@ from typing import TYPE_CHECKING, Any, Dict, List, Optional
 
 from ..errors import Error, make_error
 from .connection import Connection
+from .nearest import Nearest
 from .request import RETRY_HERE, Request, is_temporary, retry_delay
 from .session import Session
-from .timers import Timer, clock
+from .timers import Timer, Timers, clock
 
 if TYPE_CHECKING:
     from .engine import Engine
@@ -20,8 +21,9 @@ PING_INTERVAL_S = 3
 
 class Link:
     def __init__(self, engine: Engine, servers: List[str], cluster: str, name: str) -> None:
-        self.engine, self.timers = engine, engine.timers
-        self.configured, self.cluster, self.name = servers, cluster, name
+        self.engine, self.cluster, self.name = engine, cluster, name
+        self.timers: Timers = engine.timers
+        self.configured: List[str] = servers
         self.discovered: List[str] = []
         self.attempts = random.randrange(1000)
         self.rejections = 0  # consecutive handshakes that failed with a permanent error
@@ -30,7 +32,10 @@ class Link:
         self.connection: Optional[Connection] = None
         self.ready: Optional[Connection] = None
         self.pause: Optional[Timer] = None
-        self.opening = False  # `session.open` is in flight
+        self.opening: bool = False  # `session.open` is in flight
+        self.nearest = Nearest(self)
+        self.destination = ""  # of a move, until it is dialled
+        self.moving = False  # the application is not notified of a move that succeeds
 
     @property
     def patience(self) -> float:
@@ -43,7 +48,8 @@ class Link:
             return
         servers = self._servers()
         self.attempts += 1
-        self.connection = Connection(servers[self.attempts % len(servers)])
+        self.connection = Connection(self.destination or servers[self.attempts % len(servers)])
+        self.destination = ""
         self.expect_response(self.connection)
 
     def established(self, connection: Connection, key: str, servers: List[str]) -> None:
@@ -76,8 +82,13 @@ class Link:
         self.opening = False
         self.timers.cancel(connection.limit)
         self.timers.cancel(connection.heartbeat)
-        self.pause = self.timers.after(retry_delay(), self._redial)
+        self.moving = bool(self.destination)
+        self.pause = self.timers.after(0 if self.moving else retry_delay(), self._redial)
         self.engine.disconnected(connection)
+
+    def move(self, address: str) -> None:
+        self.destination = address
+        self.drop("the client is moving to a nearer server")
 
     def discover(self, members: List[Dict[str, Any]]) -> None:
         addresses = [member["client"] for member in members]
@@ -139,6 +150,7 @@ class Link:
         self.rejections = 0
         self.cluster = hello.result["cluster"]  # detects an address that moves to another cluster
         connection.features = frozenset(hello.result.get("features", ()))
+        connection.zone_count = hello.result.get("zone_count", 1)
         self.discover(hello.result["members"])
         session = self.engine.session
         if session:
@@ -158,7 +170,8 @@ class Link:
             self._schedule_heartbeat(connection)
         if not connection.ready:
             connection.ready = self.was_ready = True
-            self.ready = connection
+            self.ready, self.moving = connection, False
+            self.nearest.connected(connection)
             self.engine.connected(connection)
 
     def _schedule_heartbeat(self, connection: Connection) -> None:

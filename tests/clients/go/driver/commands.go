@@ -93,6 +93,8 @@ func connect(ctx context.Context, options tidelock.Map) error {
 		Servers: text(options["servers"]), Access: text(options["access"]), Cluster: text(options["cluster"]),
 		Session: duration(options["session_ms"]), NoSession: duration(options["session_ms"]) == 0,
 		ReopenSession: options["reopen"] == true,
+
+		IgnoreDistance: options["ignore_distance"] == true,
 	})
 	if err == nil {
 		current.Store(c)

@@ -47,6 +47,8 @@ final class Connection {
 
     final Address address;
     List<?> features = List.of();
+    /** The server reports that the cluster is not in a single zone. */
+    boolean mayHaveNearer;
     /** The reason in the server's closing notification. */
     String farewell;
     /** The size of the message that is being handled. */

@@ -20,8 +20,13 @@ final class Endpoints {
      * What one connection attempt needs. The key and the TLS configuration may be null.
      *
      * @param round how often the list of servers was tried, which selects among the IP addresses of a host name
+     * @param listed the configured servers, without those that were discovered
      */
-    record Target(Address address, int round, String key, Tls tls) {
+    record Target(Address address, int round, String key, Tls tls, List<Address> listed) {
+        Target at(Address other) {
+            return new Target(other, round, key, tls, listed);
+        }
+
         @Override
         public String toString() {
             return address.toString(); // without the key
@@ -54,11 +59,12 @@ final class Endpoints {
         if (servers.isEmpty()) {
             throw TidelockException.of("config", "no servers are specified: set TIDELOCK_SERVERS or TIDELOCK_ACCESS");
         }
+        var configured = List.copyOf(servers);
         if (!onlyUnix) {
             servers.addAll(discovered);
         }
         var address = new ArrayList<>(servers).get(Math.floorMod(firstServer + attempts, servers.size()));
-        return new Target(address, attempts++ / servers.size(), file.setting("key"), tls);
+        return new Target(address, attempts++ / servers.size(), file.setting("key"), tls, configured);
     }
 
     Map<String, Object> helloOptions(Target target) {

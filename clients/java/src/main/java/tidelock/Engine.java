@@ -45,10 +45,16 @@ final class Engine {
 
     private final CompletableFuture<Void> terminated = new CompletableFuture<>();
     private final Endpoints endpoints;
+    private final Nearest nearest = new Nearest(this);
     private final String clientName;
     private Endpoints.Target firstTarget;
     private Thread connector;
     private Connection attempt;
+    private Endpoints.Target attemptTarget;
+    /** The server to which the client moves, until the attempt begins. */
+    private volatile Address destination;
+    /** The application is not notified of a move that succeeds. */
+    private boolean isMoving;
     private Future<?> handshakeTimer;
     private Future<?> tickTimer;
     private long neededAt = System.nanoTime();
@@ -124,19 +130,38 @@ final class Engine {
         }
         if (link == connection) {
             link = null;
+            nearest.stop();
             requests.disconnected();
             watches.disconnected();
-            sessions.disconnected();
+            sessions.disconnected(isMoving);
+        } else if (isMoving && destination == null && connection == attempt) {
+            isMoving = false;
+            sessions.disconnected(false);
         }
     }
 
-    /** Makes the connection available to requests. */
-    void ready(Connection connection) {
+    /** A move would repeat session.open, and would restart an incomplete snapshot. */
+    boolean canMove() {
+        return !closing && sessions.canMove() && !watches.isLoading();
+    }
+
+    void move(Address nearer) {
+        destination = nearer;
+        isMoving = true;
+        drop(link, "the client is moving to a nearer server");
+    }
+
+    /** Makes the connection available to requests. Returns true if that completes a move. */
+    boolean ready(Connection connection) {
+        boolean hasMoved = isMoving;
+        isMoving = false;
         handshakeTimer.cancel(false);
         link = connection;
+        nearest.connected(connection, attemptTarget);
         requests.connected();
         holds.connected();
         watches.connected();
+        return hasMoved;
     }
 
     private void connectRepeatedly() {
@@ -144,11 +169,12 @@ final class Engine {
             try {
                 var target = firstTarget == null ? endpoints.next() : firstTarget;
                 firstTarget = null;
-                serve(target);
+                serve(destination == null ? target : target.at(destination));
             } catch (IOException | TidelockException e) {
                 trouble = e.getMessage(); // for example, the access file is being replaced
+                LockSupport.parkNanos(destination == null ? 0 : jitterNanos());
             }
-            if (!terminated.isDone()) {
+            if (!terminated.isDone() && destination == null) {
                 LockSupport.parkNanos(jitterNanos());
             }
         }
@@ -171,7 +197,7 @@ final class Engine {
 
     private void serve(Endpoints.Target target) throws IOException {
         var connection = new Connection(target.address());
-        begin(connection);
+        begin(connection, target);
         try {
             connection.open(target.tls(), target.round());
             Threads.start("tidelock-writer", connection::writeUntilClosed);
@@ -185,8 +211,10 @@ final class Engine {
         }
     }
 
-    private synchronized void begin(Connection connection) {
+    private synchronized void begin(Connection connection, Endpoints.Target target) {
         attempt = connection;
+        attemptTarget = target;
+        destination = null;
         if (handshakeTimer != null) {
             handshakeTimer.cancel(false);
         }
@@ -217,6 +245,7 @@ final class Engine {
             watches.restart();
         }
         connection.features = Values.list(hello.getOrDefault("features", List.of()));
+        connection.mayHaveNearer = !hello.getOrDefault("zone_count", 1L).equals(1L);
         connection.send("client.name", (result, ignored) -> { }, clientName);
         sessions.connected(connection);
     }

@@ -88,20 +88,28 @@ final class Sessions {
     private void ready(Connection connection) {
         probing = false;
         probedAt = System.nanoTime();
-        engine.ready(connection);
+        boolean hasMoved = engine.ready(connection);
         if (current != null) {
             current.reattached();
         }
-        publish(SessionEvent.RECONNECTED);
+        if (!hasMoved) {
+            publish(SessionEvent.RECONNECTED);
+        }
         if (settings.mode() == Settings.SessionMode.NEVER) {
             engine.started.complete(null);
         }
         openIfWanted();
     }
 
-    void disconnected() {
+    void disconnected(boolean isMove) {
         opening = false;
-        publish(SessionEvent.DISCONNECTED);
+        if (!isMove) {
+            publish(SessionEvent.DISCONNECTED);
+        }
+    }
+
+    boolean canMove() {
+        return !opening && (current == null || current.nanosLeft() > current.timeoutNanos / 2);
     }
 
     private void openIfWanted() {

@@ -12,7 +12,7 @@ import java.nio.file.Path;
  * @param defaultServers the servers to use if neither the application nor the access file lists any
  */
 record Settings(String servers, String access, String tls, String defaultServers, String cluster, String name,
-        long sessionMs, SessionMode mode) {
+        long sessionMs, SessionMode mode, boolean ignoreDistance) {
     private static final int NAME_LENGTH_MAX = 63;
 
     /** When the client opens sessions. */

@@ -23,6 +23,7 @@ public final class TidelockBuilder {
     private Duration connectTimeout = Duration.ofSeconds(10);
     private Duration timeout;
     private Settings.SessionMode mode = Settings.SessionMode.ONCE;
+    private boolean ignoreDistance = !Settings.first(System.getenv("TIDELOCK_IGNORE_DISTANCE"), "0").equals("0");
 
     TidelockBuilder() { }
 
@@ -115,6 +116,17 @@ public final class TidelockBuilder {
     }
 
     /**
+     * Keeps the client on its server although another listed server is much nearer. The environment variable
+     * {@code TIDELOCK_IGNORE_DISTANCE=1} has the same effect.
+     *
+     * @return this builder
+     */
+    public TidelockBuilder ignoreDistance() {
+        ignoreDistance = true;
+        return this;
+    }
+
+    /**
      * Limits how long {@link #connect} waits for a server.
      *
      * @param limit default: 10 seconds
@@ -160,7 +172,7 @@ public final class TidelockBuilder {
         long timeoutNanos = timeout != null ? Calls.nanos(timeout)
                 : Calls.nanos(session) + TIMEOUT_BEYOND_SESSION.toNanos();
         var engine = new Engine(new Settings(servers, Settings.first(access), Settings.first(tls),
-                System.getenv("TIDELOCK_SERVERS"), cluster, name, sessionMs, mode));
+                System.getenv("TIDELOCK_SERVERS"), cluster, name, sessionMs, mode, ignoreDistance));
         engine.activate();
         TidelockException failure;
         try {

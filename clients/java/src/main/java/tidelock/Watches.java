@@ -26,6 +26,11 @@ final class Watches {
         this.engine = engine;
     }
 
+    /** Whether some snapshot is incomplete. */
+    boolean isLoading() {
+        return byNumber.values().stream().anyMatch(watcher -> watcher.since == 0);
+    }
+
     boolean isEmpty() {
         return all.isEmpty();
     }
