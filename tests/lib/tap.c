@@ -8,8 +8,33 @@ static long facts, facts_failed;
 
 enum { WATCHDOG_S = 600 }; /* for what hangs; under sanitizers the slowest takes half */
 
+/* TIDELOCK_TEST_RULES lists the rules to run, separated by commas. */
+static bool is_selected(const char *name)
+{
+    const char *list = getenv("TIDELOCK_TEST_RULES");
+    if (list == NULL) return true;
+    for (const char *at = list; (at = strstr(at, name)) != NULL; at++) {
+        char next = at[strlen(name)];
+        if ((at == list || at[-1] == ',') && (next == ',' || next == '\0')) return true;
+    }
+    return false;
+}
+
+/* tests/mutation/coverage.py reads the coverage counters between two rules. */
+static void wait_for_recorder(const char *name)
+{
+    const char *fd = getenv("TIDELOCK_TEST_RECORDER");
+    char byte;
+    if (fd == NULL) return;
+    printf("# next rule: %s\n", name);
+    fflush(stdout);
+    if (read(atoi(fd), &byte, 1) != 1) exit(EXIT_FAILURE);
+}
+
 void tap_run(const char *name, void (*test)(void))
 {
+    if (!is_selected(name)) return;
+    wait_for_recorder(name);
     if (tests_run == 0) alarm(WATCHDOG_S);
     facts = facts_failed = 0;
     test();
@@ -53,5 +78,5 @@ uint64_t tap_seed(uint64_t usual)
 int tap_done(void)
 {
     printf("1..%d\n", tests_run);
-    return tests_failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+    return tests_run > 0 && tests_failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

@@ -543,8 +543,16 @@ def begin(limit):
 def run(on_failure=None):
     """Runs the rules in order; ends the program."""
     failed = 0
-    print("1..%d" % len(_rules), flush=True)
-    for number, function in enumerate(_rules, 1):
+    names = os.environ.pop("TIDELOCK_TEST_RULES", None)
+    recorder = os.environ.pop("TIDELOCK_TEST_RECORDER", None)  # see tests/mutation/coverage.py
+    rules = [f for f in _rules if names is None or ",%s," % f.__name__ in ",%s," % names]
+    if not rules:
+        sys.exit("no rule is selected: check TIDELOCK_TEST_RULES")
+    print("1..%d" % len(rules), flush=True)
+    for number, function in enumerate(rules, 1):
+        if recorder:
+            print("# next rule: " + function.__name__, flush=True)
+            os.read(int(recorder), 1)
         start = time.monotonic()
         try:
             function()

@@ -1,16 +1,21 @@
 """Measures the line and branch coverage of the C code that was added after the first release."""
 import argparse
+import functools
 import glob
 import json
 import os
 import re
 import subprocess
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
 from fnmatch import fnmatch
 
 import suite
 from areas import AREAS, sources_of
 
 TIMEOUT_S = 400
+DATA_FILES = threading.Lock()  # all tests share the .gcda files
 # In a .gcda file, a record of counters that are all zero has a negative length.
 NONZERO_COUNTERS = re.compile(rb"\x00\x00\xa1\x01...[\x00-\x7f]", re.S)
 
@@ -52,21 +57,59 @@ def branches_of(lines, only_taken):
             if branch["count"] > 0 or not only_taken]
 
 
+@functools.cache
+def counter_ranges(binary):
+    """For each instrumented function of a program, its name and its part of the counter file."""
+    paths = [f"{suite.BUILD}/{directory}/{binary}" for directory in ("bin", "tests")]
+    rows = [line.split() for path in filter(os.path.isfile, paths)
+            for line in suite.output_of("nm", "-S", "--defined-only", path).splitlines()]
+    counters = [(int(row[0], 16), int(row[1], 16), row[3].removeprefix("__gcov0."))
+                for row in rows if row[-1].startswith("__gcov0.")]
+    first = min(counters)[0] if counters else 0
+    return [(name, slice(start - first, start - first + size)) for start, size, name in counters]
+
+
+class RuleRecorder:
+    """Notes the duration of each rule and the functions that it executes."""
+
+    def __init__(self, counters):
+        self.counters, self.previous, self.started = counters, {}, time.monotonic()
+        self.name, self.rules = "", {}  # the name "" stands for the code before the first rule
+
+    def next_rule(self, name):
+        rule = self.rules.setdefault(self.name, {"seconds": 0, "functions": []})
+        rule["seconds"] += time.monotonic() - self.started
+        for binary in os.listdir(self.counters):
+            with open(os.path.join(self.counters, binary), "rb") as file:
+                now = file.read()
+            before = self.previous.get(binary) or bytes(len(now))
+            if now != before:
+                rule["functions"] += [function for function, part in counter_ranges(binary)
+                                      if now[part] != before[part]]
+            self.previous[binary] = now
+        self.name, self.started = name, time.monotonic()
+
+
 def record(test):
     with suite.scratch_directory() as scratch:
         counters = os.path.join(scratch, "counters")
         os.mkdir(counters)
-        run = suite.run(test, suite.BUILD, TIMEOUT_S, scratch, COUNTERS_DIR=counters)
+        recorder = RuleRecorder(counters)
+        run = suite.run(test, suite.BUILD, TIMEOUT_S, scratch, on_rule=recorder.next_rule,
+                        COUNTERS_DIR=counters)
+        recorder.next_rule(None)
         print(f"{run.outcome:7} {run.seconds:6.1f} s  {test}", flush=True)
         if run.outcome != "passed":
             print("\n".join("    " + line for line in run.output.splitlines()[-8:]))
             return
-        programs = write_data_files(counters)
+        with DATA_FILES:
+            programs = write_data_files(counters)
+            executed = suite.gcov(list(filter(has_run, suite.new_sources())))
     files = {source: {"digest": suite.digest(source), "branches": branches_of(lines, True),
                       "lines": [line["line_number"] for line in lines if line["count"] > 0]}
-             for source, lines in suite.gcov(list(filter(has_run, suite.new_sources()))).items()}
+             for source, lines in executed.items()}
     with open(suite.record_path(test), "w") as file:
-        json.dump({"seconds": run.seconds, "programs": programs, "files": files}, file)
+        json.dump({"rules": recorder.rules, "programs": programs, "files": files}, file)
 
 
 def report(by_file):
@@ -80,7 +123,9 @@ def report(by_file):
                           len({branch for e in executed for branch in e["branches"]}),
                           len(set(branches_of(lines, False))))
     groups = {source: [source] for source in counts} if by_file else {}
-    groups |= {area: sources_of(area) for area in AREAS} | {"all new code": list(counts)}
+    groups |= {area: sources_of(area) for area in AREAS}
+    groups["all six areas"] = [source for area in AREAS for source in groups[area]]
+    groups["all new code"] = list(counts)
     print(f"{len(records)} of {len(suite.all_tests())} test files are recorded")
     for name, sources in groups.items():
         run, lines, taken, branches = map(sum, zip(*(counts[source] for source in sources)))
@@ -94,6 +139,7 @@ def main():
                         help="run only the tests whose paths match, such as 'tests/unit/*'")
     parser.add_argument("--report", action="store_true", help="run no tests")
     parser.add_argument("--files", action="store_true", help="also report each source file")
+    parser.add_argument("--jobs", type=int, default=3, help="tests at a time (default: 3)")
     options = parser.parse_args()
     suite.lock()
     tests = [test for test in suite.all_tests()
@@ -107,8 +153,8 @@ def main():
         if any(test.startswith("tests/cluster/upgrade/") for test in tests):
             suite.output_of("env", f"TIDELOCK_BUILD={suite.BUILD}",
                             "sh", "tests/upgrade/released.sh")
-        for test in tests:
-            record(test)
+        with ThreadPoolExecutor(options.jobs) as pool:
+            list(pool.map(record, tests))
     report(options.files)
 
 

@@ -5,23 +5,24 @@ import functools
 import os
 import random
 import re
-import shlex
-import shutil
-import subprocess
 import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from fnmatch import fnmatch
 
+import mutated_build
 import operators
 import suite
 from areas import AREAS, sources_of
+from mutated_build import text_of
 
-MUTATED = os.path.join(suite.BUILD, "mutated")  # a build directory that shares unchanged files
-LINK_SECONDS = 0.3
+START_SECONDS = 0.05
+WHOLE_TEST_SECONDS = 0.5  # a test this quick always runs all its rules
+CATCHES = os.path.join(suite.BUILD, "catches")  # which test has caught a mutant of which file
+PRINTING = threading.Lock()
 
-
-@functools.cache
-def text_of(source):
-    with open(os.path.join(suite.ROOT, source)) as file:
-        return file.read()
+# A part of a test file. `rules` is None for all its rules.
+Selection = collections.namedtuple("Selection", "test rules seconds")
 
 
 def describe(mutant):
@@ -29,15 +30,15 @@ def describe(mutant):
 
 
 def shuffled_mutants(area, seed):
-    mutants = [mutant for source in sources_of(area)
-               for mutant in operators.mutants_of(source, text_of(source))]
+    mutants = [mutant for source in sources_of(area) for mutant in mutated_build.mutants_of(source)]
     random.Random(f"{seed} {area}").shuffle(mutants)
     return mutants
 
 
 @functools.cache
 def code_lines(source):
-    return {line["line_number"] for line in suite.gcov([source])[source]}
+    """For each line that contains code, the name of its function."""
+    return {line["line_number"]: line["function_name"] for line in suite.gcov([source])[source]}
 
 
 def lines_of(mutant):
@@ -49,97 +50,83 @@ def lines_of(mutant):
     return {mutant.line} if mutant.line in code_lines(mutant.source) else set(lines)
 
 
+def selection_of(test, record, names):
+    seconds = sum(record["rules"][name]["seconds"] for name in {"", *names})
+    return Selection(test, None if len(names) == len(record["rules"]) - 1 else names, seconds)
+
+
+def select_rules(test, record, functions):
+    """The rules that execute one of the functions, or all rules if none is known to."""
+    names = [name for name in record["rules"] if name]
+    whole = selection_of(test, record, names)
+    names = [name for name in names if functions & set(record["rules"][name]["functions"])]
+    is_worthwhile = names and whole.seconds > WHOLE_TEST_SECONDS
+    return selection_of(test, record, names) if is_worthwhile else whole
+
+
 def choose_tests(mutant, records):
-    """The tests that execute the mutant. Quick tests that execute much of its file come first."""
+    """The parts of tests that execute the mutant. Those come first that are quick, execute much
+    of its file, and have caught other mutants of that file."""
     lines = lines_of(mutant)
+    functions = {name for line, name in code_lines(mutant.source).items() if line in lines}
     executed = {test: record["files"][mutant.source]["lines"] for test, record in records.items()
                 if lines & set(record["files"].get(mutant.source, {}).get("lines", ()))}
-    return sorted(executed, key=lambda test: (records[test]["seconds"] + LINK_SECONDS)
-                  / len(executed[test]) ** 4)
+    with open(CATCHES) as file:
+        catches = collections.Counter(file.read().splitlines())
+    return sorted((select_rules(test, records[test], functions) for test in executed),
+                  key=lambda s: (s.seconds + START_SECONDS) / len(executed[s.test]) ** 4
+                  / (1 + 3 * catches[f"{mutant.source} {s.test}"]))
 
 
-@functools.cache
-def link_command(program):
-    command = suite.output_of("ninja", "-t", "commands", "-s", program, cwd=suite.BUILD)
-    return shlex.split(command.split("&&")[1])
-
-
-def reset_mutated_build():
-    """Programs are hard links, because `tidelock dev` looks for the server next to itself."""
-    shutil.rmtree(MUTATED, ignore_errors=True)
-    os.mkdir(MUTATED)
-    for name in set(os.listdir(suite.BUILD)) - {"mutated"}:
-        original, copy = os.path.join(suite.BUILD, name), os.path.join(MUTATED, name)
-        if name in ("bin", "tests"):
-            shutil.copytree(original, copy, copy_function=os.link,
-                            ignore=shutil.ignore_patterns("CMakeFiles"))
-        else:
-            os.symlink(original, copy)
-
-
-def compile_mutant(mutant):
-    """Returns the name of the library that contains the mutant, or None if it does not compile."""
-    reset_mutated_build()
-    words, original = suite.compile_commands()[mutant.source]
-    source = os.path.join(MUTATED, "mutant.c")
-    with open(source, "w") as file:
-        file.write(operators.apply(mutant, text_of(mutant.source)))
-    mutated = os.path.join(MUTATED, "mutant.o")
-    if subprocess.run([*words[:words.index("-o")], "-O0", "-w", "-o", mutated, "-c", source],
-                      cwd=suite.BUILD, capture_output=True).returncode != 0:
-        return None
-    target = original.split("/")[1]  # CMakeFiles/tl_NAME.dir/...
-    library = f"lib{target.removesuffix('.dir')}.a"
-    objects = [mutated if other == original else os.path.join(suite.BUILD, other)
-               for _, other in suite.compile_commands().values() if f"/{target}/" in other]
-    os.unlink(os.path.join(MUTATED, library))
-    suite.output_of("ar", "qcT", os.path.join(MUTATED, library), *objects)
-    return library
-
-
-def link(program, library):
-    words, output = link_command(program), os.path.join(MUTATED, program)
-    if library in words and os.path.samefile(output, os.path.join(suite.BUILD, program)):
-        os.unlink(output)
-        suite.output_of(*(os.path.join(MUTATED, word) if word in (library, program) else word
-                          for word in words), cwd=suite.BUILD)
-
-
-def catches(test, record):
-    """A failure counts only if the test then gets past that point without the mutant."""
-    timeout_s = 5 + 3 * record["seconds"]
+def run(selection, mutant, timeout_s, rules=None):
+    variables = mutated_build.variables_of(mutant) if mutant else {}
+    if selection.rules:
+        variables["TIDELOCK_TEST_RULES"] = ",".join(selection.rules)
     with suite.scratch_directory() as scratch:
-        mutated = suite.run(test, MUTATED, timeout_s, scratch)
-    if mutated.outcome == "passed":
+        return suite.run(selection.test, mutated_build.DIRECTORY, timeout_s, scratch, rules=rules,
+                         **variables)
+
+
+def catches(selection, record, mutant):
+    """A failure counts only if the test gets past that point without the mutant, and then fails
+    again with it. Returns how the test failed, or None."""
+    timeout_s = 6 + 4 * selection.seconds
+    first = run(selection, mutant, timeout_s)
+    if first.outcome == "passed":
         return None
     # A timeout must not be due to load, so the unchanged program has to be clearly faster.
-    timeout_s /= 2 if mutated.outcome == "timeout" else 1
-    rules = None if mutated.outcome == "timeout" else mutated.rules_passed + 1
-    with suite.scratch_directory() as scratch:
-        unchanged = suite.run(test, suite.BUILD, timeout_s, scratch, rules=rules)
-    return mutated.outcome if unchanged.outcome == "passed" else None
+    rules = None if first.outcome == "timeout" else first.rules_passed + 1
+    if run(selection, None, timeout_s if rules else timeout_s / 2, rules).outcome == "passed":
+        second = run(selection, mutant, timeout_s, rules)
+        return None if second.outcome == "passed" else second.outcome
+    # A rule may depend on an earlier one that was not selected.
+    names = [name for name in record["rules"] if name]
+    names = names[:names.index(selection.rules[-1]) + 1] if selection.rules else []
+    if len(names) > len(selection.rules or ()):
+        return catches(selection_of(selection.test, record, names), record, mutant)
+    return None
+
+
+def find_verdict(mutant, records, budget_s):
+    """Returns the verdict and its explanation."""
+    selections, count = choose_tests(mutant, records), 0
+    for selection in selections:
+        if selection.seconds + START_SECONDS > budget_s:
+            continue
+        budget_s, count = budget_s - selection.seconds - START_SECONDS, count + 1
+        mutated_build.link(records[selection.test]["programs"])
+        if outcome := catches(selection, records[selection.test], mutant):
+            with open(CATCHES, "a") as file:
+                file.write(f"{mutant.source} {selection.test}\n")
+            return "caught", f"{os.path.basename(selection.test)} {outcome}"
+    return "survived", f"{count} of {len(selections)} tests run" if selections else "not executed"
 
 
 def try_mutant(mutant, records, budget_s):
-    """Returns the verdict and its explanation, or None if the mutant does not compile."""
-    library = compile_mutant(mutant)
-    if library is None:
-        return None
-    tests = choose_tests(mutant, records)
-    if not tests:
-        return "survived", "not executed"
-    run = 0
-    for test in tests:
-        seconds = records[test]["seconds"] + LINK_SECONDS
-        if seconds > budget_s:
-            continue
-        budget_s, run = budget_s - seconds, run + 1
-        for program in records[test]["programs"]:
-            link(program, library)
-        outcome = catches(test, records[test])
-        if outcome is not None:
-            return "caught", f"{os.path.basename(test)} {outcome}"
-    return "survived", f"{run} of {len(tests)} tests run"
+    verdict, explanation = find_verdict(mutant, records, budget_s)
+    with PRINTING:
+        print(f"{verdict:8} {describe(mutant)} ({explanation})", flush=True)
+    return verdict
 
 
 def report(verdicts):
@@ -156,28 +143,31 @@ def main():
     parser.add_argument("--area", choices=AREAS, action="append", help="default: all areas")
     parser.add_argument("--budget", type=float, default=20, metavar="SECONDS",
                         help="per mutant, as a sum of recorded test times (default: 20)")
-    parser.add_argument("--only", nargs="+", metavar="FILE:LINE[:COLUMN]",
+    parser.add_argument("--only", nargs="+", metavar="FILE[:LINE[:COLUMN]]",
                         help="run the mutants at these positions instead of a sample")
+    parser.add_argument("--tests", default="*", metavar="PATTERN",
+                        help="use only the tests whose paths match, such as 'tests/unit/*'")
+    parser.add_argument("--jobs", type=int, default=3, help="mutants at a time (default: 3)")
     options = parser.parse_args()
     suite.lock()
-    records = suite.load_records()
+    records = {test: record for test, record in suite.load_records().items()
+               if fnmatch(test, options.tests)}
     if not records:
         sys.exit("no coverage is recorded: run tests/mutation/coverage.py first")
-    queues = {area: shuffled_mutants(area, options.seed) for area in options.area or AREAS}
+    open(CATCHES, "a").close()
+    mutated_build.create({source for area in AREAS for source in sources_of(area)})
+    mutants = {area: shuffled_mutants(area, options.seed) for area in options.area or AREAS}
     if options.only:
         prefixes = tuple(position + end for position in options.only for end in ": ")
-        queues = {area: [mutant for mutant in mutants if describe(mutant).startswith(prefixes)]
-                  for area, mutants in queues.items()}
-    print(f"seed {options.seed}, {sum(map(len, queues.values()))} possible mutants", flush=True)
-    verdicts = {area: collections.Counter() for area in queues}
-    while pending := [area for area in queues if queues[area]
-                      and (options.only or verdicts[area].total() < options.count)]:
-        for area in pending:
-            mutant = queues[area].pop()
-            if result := try_mutant(mutant, records, options.budget):
-                verdicts[area][result[0]] += 1
-                print(f"{result[0]:8} {describe(mutant)} ({result[1]})", flush=True)
-    report(verdicts)
+        mutants = {area: [mutant for mutant in all_mutants if describe(mutant).startswith(prefixes)]
+                   for area, all_mutants in mutants.items()}
+    print(f"seed {options.seed}, {sum(map(len, mutants.values()))} possible mutants", flush=True)
+    verdicts = {}
+    with ThreadPoolExecutor(options.jobs) as pool:
+        for area, sample in mutants.items():
+            verdicts[area] = pool.map(lambda mutant: try_mutant(mutant, records, options.budget),
+                                      sample if options.only else sample[:options.count])
+    report({area: collections.Counter(results) for area, results in verdicts.items()})
 
 
 if __name__ == "__main__":

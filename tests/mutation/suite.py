@@ -7,7 +7,6 @@ import json
 import math
 import os
 import re
-import resource
 import select
 import shlex
 import shutil
@@ -27,6 +26,7 @@ OUTPUT_BYTES_MAX = 1 << 20
 FEWER_SEEDS = {"SIM_SEEDS": "40", "SCENARIO_SEEDS": "1"}
 PASS = re.compile(rb"^ok \d", re.M)
 FAILURE = re.compile(rb"^(not ok \d+.*\n|Bail out!)", re.M)
+NEXT_RULE = re.compile(rb"# next rule: (.*)\n")
 
 Run = namedtuple("Run", "outcome seconds rules_passed output")  # outcome: passed, failed or timeout
 
@@ -69,7 +69,8 @@ def all_tests():
     scripts = [file for kind in ("unit/*", "cluster/*") for suffix in ("sh", "py")
                for file in glob.glob(f"tests/{kind}/*.{suffix}", root_dir=ROOT)]
     prepared = {file[:-2] + "py" for file in scripts if file.endswith(".sh")}
-    programs = [file for pattern in ("tests/unit/*/t_*.c", "tests/recipes/*_test.lua")
+    programs = [file for pattern in ("tests/unit/*/t_*.c", "tests/recipes/*_test.lua",
+                                     "recipes/*_test.lua")
                 for file in glob.glob(pattern, root_dir=ROOT)]
     return sorted(programs + [file for file in scripts if file not in prepared]) + [
         "tests/sim/seeds.sh", "tests/sim/scenarios.sh"]
@@ -88,18 +89,17 @@ def command_of(test, build_directory):
     return ["sh", test] if test.endswith(".sh") else [python, "-B", "-u", test]
 
 
-def limit_resources():
-    resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
-    resource.setrlimit(resource.RLIMIT_FSIZE, (FILE_BYTES_MAX, FILE_BYTES_MAX))
-    resource.setrlimit(resource.RLIMIT_DATA, (MEMORY_BYTES_MAX, MEMORY_BYTES_MAX))
-
-
-def read_output(process, deadline, is_decided):
+def read_output(process, deadline, is_decided, on_rule):
     """Returns the output so far, and whether the deadline has passed."""
-    output = b""
+    output, scanned = b"", 0
     while select.select([process.stdout], [], [], max(0, deadline - time.monotonic()))[0]:
         piece = os.read(process.stdout.fileno(), 1 << 16)
-        output = (output + piece)[-OUTPUT_BYTES_MAX:]
+        output += piece
+        for match in NEXT_RULE.finditer(output, scanned):
+            scanned = match.end()
+            on_rule(match.group(1).decode())
+        scanned = max(0, scanned - max(0, len(output) - OUTPUT_BYTES_MAX))
+        output = output[-OUTPUT_BYTES_MAX:]
         if not piece or is_decided(output):
             return output, False
         if time.monotonic() > deadline:
@@ -107,23 +107,35 @@ def read_output(process, deadline, is_decided):
     return output, True
 
 
-def run(test, build_directory, timeout_s, scratch, rules=None, **variables):
-    """Runs a test until its first failure, or until it has passed `rules` rules."""
+def run(test, build_directory, timeout_s, scratch, rules=None, on_rule=None, **variables):
+    """Runs a test until its first failure, or until it has passed `rules` rules.
+
+    If `on_rule` is given, the test pauses before each rule while `on_rule(name)` runs."""
     def is_decided(output):
         return FAILURE.search(output) or len(PASS.findall(output)) >= (rules or math.inf)
 
+    def record_and_resume(name):
+        on_rule(name)
+        os.write(resume, b".")
+
     started = time.monotonic()
+    pause, resume = os.pipe()
     environment = dict(os.environ, TIDELOCK_BUILD=build_directory, **FEWER_SEEDS, **variables)
-    with subprocess.Popen(["sh", f"{HERE}/isolate.sh", scratch, *command_of(test, build_directory)],
-                          cwd=ROOT, env=environment, preexec_fn=limit_resources,
+    if on_rule and not test.endswith(".sh"):
+        environment["TIDELOCK_TEST_RECORDER"] = str(pause)
+    command = ["prlimit", "--core=0", f"--fsize={FILE_BYTES_MAX}", f"--data={MEMORY_BYTES_MAX}",
+               "sh", f"{HERE}/isolate.sh", scratch, *command_of(test, build_directory)]
+    with subprocess.Popen(command, cwd=ROOT, env=environment, pass_fds=[pause] if on_rule else [],
                           stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT) as process:
-        output, timed_out = read_output(process, started + timeout_s, is_decided)
+        output, timed_out = read_output(process, started + timeout_s, is_decided, record_and_resume)
         if timed_out or is_decided(output):
             process.kill()
             outcome = "timeout" if timed_out else "failed" if FAILURE.search(output) else "passed"
         else:
             outcome = "passed" if process.wait() == 0 else "failed"
+    os.close(pause)
+    os.close(resume)
     return Run(outcome, time.monotonic() - started, len(PASS.findall(output)),
                output.decode(errors="replace"))
 
