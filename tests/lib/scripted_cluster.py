@@ -10,7 +10,16 @@ import threading
 from tidelock import Incomplete, free_port, pack, unpack
 
 CODES = {"no_node": -1, "node_exists": -2, "bad_version": -3, "stale": -35, "not_all_ready": -39,
-         "unknown_method": -40, "bad_params": -41, "damaged": -61, "not_permitted": -67}
+         "unknown_method": -40, "bad_params": -41, "damaged": -61, "not_permitted": -67,
+         "no_quorum": -30, "stopping": -33, "in_use": -63, "bad_key": -73}
+
+
+class Rejection(Exception):
+    """Raised by a result function, to respond with an error."""
+
+    def __init__(self, name, message="scripted"):
+        super().__init__(name)
+        self.error = {"code": CODES[name], "name": name, "message": message, "details": None}
 
 
 class ScriptedServer:
@@ -21,6 +30,7 @@ class ScriptedServer:
                        "level_stored": 1, "uptime_ms": 10**6, "version": "9.%d" % node}
         self.member = {"kind": "voter", "chosen": 50, "answers": True}
         self.results = {}  # for each method, its result or a function of its parameters
+        self.rejection = None  # the error of every request after `hello`
         self.listener = socket.create_server(("127.0.0.1", free_port()))
         self.address = "127.0.0.1:%d" % self.listener.getsockname()[1]
         threading.Thread(target=self.accept, daemon=True).start()
@@ -53,26 +63,34 @@ class ScriptedServer:
 
     def respond(self, method, params):
         """Returns the error and the result."""
+        try:
+            return None, self.result_of(method, params)
+        except Rejection as rejection:
+            return rejection.error, None
+
+    def result_of(self, method, params):
         servers = self.cluster.servers.values()
+        if self.rejection and method != "hello":
+            raise Rejection(self.rejection)
         if method == "hello":
-            return None, {"proto": params[0], "node": self.node, "leader": self.status["leader"],
-                          "cluster": "tidelock", "features": [], "members": []}
+            return {"proto": params[0], "node": self.node, "leader": self.status["leader"],
+                    "cluster": "tidelock", "features": [], "members": []}
         if method == "status":
             self.cluster.on_status(self)
             members = {s.node: dict(s.member, client=s.address) for s in servers}
-            return None, dict(self.status, members=members)
+            return dict(self.status, members=members)
         self.cluster.requests.append((self.node, method, params))
+        self.cluster.on_request(method, params)
         if self.cluster.errors.get(method):
             name = self.cluster.errors[method].pop(0)
             if name is not None:
-                return {"code": CODES[name], "name": name, "message": "scripted",
-                        "details": None}, None
+                raise Rejection(name)
         if method in self.results:
             result = self.results[method]
-            return None, result(*params) if callable(result) else result
+            return result(*params) if callable(result) else result
         if method == "upgrade":
             self.cluster.set(level=params[0])
-        return None, {"id": 7, "secret": bytes(16), "timeout_ms": 150000, "zxid": 1}
+        return {"id": 7, "secret": bytes(16), "timeout_ms": 150000, "zxid": 1}
 
 
 class ScriptedCluster:
@@ -82,6 +100,7 @@ class ScriptedCluster:
         self.requests = []  # (server, method, params) of everything but `hello` and `status`
         self.errors = {}  # for each method, the errors of its next requests; None is a success
         self.on_status = lambda server: None
+        self.on_request = lambda method, params: None  # may raise Rejection
         self.servers = {}
         self.servers.update((node, ScriptedServer(self, node)) for node in range(1, count + 1))
         self.addresses = ",".join(server.address for server in self.servers.values())
@@ -97,6 +116,20 @@ class ScriptedCluster:
     def respond(self, method, result):
         for server in self.servers.values():
             server.results[method] = result
+
+    def serve_tree(self, tree):
+        """Responds to reads from `tree`, which maps a path to its data and its stat fields."""
+        def get(path, *_):
+            if path not in tree:
+                raise Rejection("no_node")
+            return {"data": tree[path][0], "stat": tree[path][1]}
+
+        def children(path, *_):
+            names = sorted(p.rsplit("/", 1)[1] for p in tree if p.rsplit("/", 1)[0] == path)
+            return {"children": names} if names or get(path) else None
+
+        self.respond("get", get)
+        self.respond("children", children)
 
     def received(self, method):
         return [(node, params) for node, name, params in self.requests if name == method]

@@ -30,6 +30,8 @@ OWN_SETTINGS = {
     "operations/health_reports.py": "it secures its servers itself",
     "operations/kubernetes.py": "it runs the manifest, which secures its servers",
     "clients/zookeeper*": "zookeeper_acl.py covers the ZooKeeper port of secured servers",
+    "cli/certificate_commands.py": SCRIPTED,
+    "cli/failed_requests.py": SCRIPTED,
     "cli/recipe_bundles.py": SCRIPTED,
     "cli/recipe_reports.py": SCRIPTED,
     "cli/user_commands.py": SCRIPTED,

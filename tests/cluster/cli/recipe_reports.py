@@ -143,4 +143,47 @@ def a_profile_reports_why_it_is_incomplete_or_missing():
         same(cli(*words, "{broken")[0], USAGE, "the exit status for invalid arguments")
 
 
+@rule
+def a_logged_failure_names_a_missing_function_and_hides_a_timers_path():
+    cluster[2].results["recipe.log"] = {"runs": 5}
+    for more, text in (({"args": None, "error": "no_function"}, "no such function: f"),
+                       ({"error": "no_function", "path": "a timer"}, "f")):
+        cluster[1].results["recipe.log"] = {"runs": [logged("r.f", 1, message="f", **more)]}
+        prints(f"{AT % 1} r.f failed: {text}\n", "recipe", "log")
+
+
+@rule
+def reports_with_missing_or_malformed_lists_are_printed_as_empty():
+    for bad in ({}, {"said": 5, "paths": 5, "calls": 5, "steps": 5, "writes": 5}):
+        cluster.respond("recipe.log", {"runs": [{"function": "r.f", **bad}]})
+        prints("", "recipe", "log")
+        cluster[1].results["recipe.waiting"] = {"calls": [{"function": "r.f", **bad}]}
+        cluster[2].results["recipe.waiting"] = bad
+        prints(f"{'r.f':28} since {AT % 0} for\n", "recipe", "waiting")
+        explains(value=1, **bad)
+        same(len(cli("call", "r.f", "--explain")[1].splitlines()), 2)
+    cluster[1].results["query"] = {}
+    prints("", "call", "r.f", "--explain")
+
+
+@rule
+def a_profile_orders_equal_lines_by_number_and_reads_each_source_once():
+    cluster.respond("get", {"data": b"a\n  \n  "})
+    explains(lines=[["r:%d" % line, 1, 1, 1] for line in (9, 1, 3, 2)])
+    cluster.requests.clear()
+    same([(line["line"], line["text"]) for line in answers("recipe", "profile", "r.f")["lines"]],
+         [(1, "a"), (2, ""), (3, ""), (9, "")])
+    same([params[0] for _, params in cluster.received("get")], ["/tidelock/recipes/r"])
+    explains(lines=[], message="why", error="not_permitted")
+    fails(NOT_PERMITTED, "why", "recipe", "profile", "r.f")
+
+
+@rule
+def a_profile_keeps_2000_lines_and_the_text_of_32_sources():
+    cluster.respond("get", {"data": b"text"})
+    explains(lines=[["r%d:1" % min(i, 40), 1, 3000 - i, 1] for i in range(2001)] + [[""], 5])
+    same([line["text"] for line in answers("recipe", "profile", "r.f")["lines"]],
+         ["text"] * 32 + [""] * 1968)
+
+
 run()

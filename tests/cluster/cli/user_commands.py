@@ -4,16 +4,19 @@ Method: scripted servers (tests/lib/scripted_cluster.py). tests/cluster/security
 servers do with these requests.
 """
 import os
+import re
 import resource
 import signal
+import socket
 import subprocess
 import sys
+import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from command import (CONFLICT, FAILED, NOT_FOUND, NOT_PERMITTED, OK, UNREACHABLE,  # noqa: E402
                      USAGE, answers, cli, fails, prints)
-from scripted_cluster import ScriptedCluster  # noqa: E402
-from tidelock import TIDELOCK, begin, make_folder, rule, run, same  # noqa: E402
+from scripted_cluster import Rejection, ScriptedCluster  # noqa: E402
+from tidelock import TIDELOCK, Skip, begin, make_folder, rule, run, same  # noqa: E402
 
 begin(60)
 ADDED = {"number": 4, "key": "KEY", "cluster": "prod", "ca": "CA\n"}
@@ -201,6 +204,153 @@ def can_names_the_deciding_rule_or_the_missing_one():
          {"can": True, "rule": "allow read /a", "needs": None})
     cluster.respond("user.can", {"can": False, "exists": False})
     fails(NOT_FOUND, "there is no user ann", "user", "can", "ann", "read", "/a")
+
+
+@rule
+def add_under_sudo_gives_the_file_to_the_caller():
+    if os.geteuid() != 0:
+        raise Skip("it needs root")
+    start()
+    for number, (variables, owner) in enumerate((
+            ({"SUDO_UID": "12", "SUDO_GID": "34"}, (12, 34)), ({"SUDO_UID": "12"}, (0, 0)),
+            ({"SUDO_GID": "34"}, (0, 0)), ({"SUDO_UID": "x", "SUDO_GID": "34"}, (0, 0)),
+            ({"SUDO_UID": "12", "SUDO_GID": "x"}, (0, 0)))):
+        env = {k: v for k, v in os.environ.items() if not k.startswith("SUDO_")}
+        subprocess.run([TIDELOCK, "user", "add", "ann", "--to", str(number)], check=True,
+                       env={**env, **variables}, capture_output=True)
+        same((os.stat(str(number)).st_uid, os.stat(str(number)).st_gid), owner, str(variables))
+
+
+@rule
+def add_lists_no_unix_socket_and_says_when_the_file_has_no_address():
+    cluster = start()
+    with socket.socket(socket.AF_UNIX) as listener:
+        listener.bind("socket")
+        listener.listen()
+        threading.Thread(target=lambda: cluster[1].serve(listener.accept()[0]), daemon=True).start()
+        status, out, err = cli("user", "add", "ann", "--to", "-", "--servers",
+                               "unix:" + os.path.abspath("socket"))
+    same((status, out.splitlines()[1:], "add `servers = HOST:PORT`" in err),
+         (OK, ["cluster = prod", "key = KEY", "CA"], True), err)
+
+
+@rule
+def add_and_remove_print_a_complete_explanation_of_the_server_as_it_is():
+    cluster = start()
+    for name in ("bad_params", "in_use"):
+        def reject(method, _, name=name):
+            if method.startswith("user."):
+                raise Rejection(name, name + ": because")
+        cluster.on_request = reject
+        for verb in ("add", "remove"):
+            same(cli("user", verb, "ann"),
+                 (FAILED, "", f"tidelock: user {verb}: {name}: because\n"))
+
+
+@rule
+def the_first_user_waits_for_servers_that_do_not_support_level_2_yet():
+    cluster = start(level_newest=1)
+    cluster.errors["user.add"] = ["not_all_ready"] * 2
+    same(cli("user", "add", "ann")[0], OK)
+    same(cluster.received("upgrade"), [])
+
+
+@rule
+def list_shows_why_rules_are_invalid_and_accepts_an_empty_response():
+    cluster = start()
+    cluster.respond("user.list", [{"name": "ann", "rules": 5, "problem": "line 2"}])
+    prints("ann\n    WARNING: these rules do not work as written: line 2\n", "user", "list")
+    for response in ({}, {"users": 5, "refused": 5}):
+        cluster.respond("user.list", response)
+        cluster.respond("user.refused", response)
+        prints("", "user", "list")
+        prints("", "user", "refused")
+
+
+@rule
+def refused_keeps_keys_apart_and_shows_deny_rules():
+    row = {"time_ms": 1000, "count": 1, "user": "", "do": "get", "path": "/a", "needs": ""}
+    rows = [dict(row, key=5, deny_rule=True, time_ms=2000), dict(row, key=6)]
+    cluster = start(2)
+    cluster[1].results["user.refused"] = {"refused": rows}
+    cluster[2].results["user.refused"] = {"refused": [dict(row, key=5)]}
+    same(answers("user", "refused"), {"refused": rows})
+    prints("1970-01-01T00:00:02Z      1  removed key 5: get /a  blocked by a deny rule: see "
+           "`tidelock user can`\n1970-01-01T00:00:01Z      1  removed key 6: get /a\n",
+           "user", "refused")
+
+
+@rule
+def can_joins_own_with_its_recipe_and_prints_a_bare_verdict():
+    cluster = start()
+    cluster.respond("user.can", {"can": True, "exists": True})
+    prints("yes\n", "user", "can", "ann", "own", "shop", "/a")
+    same(cluster.received("user.can")[-1][1], ["ann", "own shop", "/a"])
+
+
+@rule
+def rules_are_built_from_the_words_and_checked_before_they_are_sent():
+    cluster = with_rules(ann="", role="")
+    for words, text in ((("allow", "ann", "own", "a,b", "/p"), "allow own a b /p\n"),
+                        (("allow", "ann", "read,write", "/p"), "allow read write /p\n"),
+                        (("like", "ann", "role"), "like role\n")):
+        prints("", "user", *words)
+        same(last_request(cluster, "set")[0][1], text.encode())
+    fails(USAGE, "too many arguments", "user", "allow", "ann", "read", "write", "/p")
+    fails(USAGE, "p", "user", "allow", "ann", "read", "p")
+    same(len(cluster.received("set")), 3, "the number of writes")
+
+
+@rule
+def only_a_rule_that_gives_anybody_more_comes_with_a_warning():
+    cluster = start()
+    cluster.serve_tree({})
+    cluster.errors["create"] = ["node_exists"]
+    status, _, err = cli("user", "allow", "anybody", "read", "/a")
+    same((status, "without a key" in err, len(cluster.received("create"))), (OK, True, 2), err)
+    same(last_request(cluster, "create"),
+         (["/tidelock/access/users/anybody", b"allow read /a\n"], {"parents": True}))
+    with_rules(anybody="allow read /a\n")
+    prints("", "user", "deny", "anybody", "read", "/a/b")
+    prints("", "user", "allow", "anybody", "read", "/a", "--remove")
+
+
+@rule
+def backup_is_spelled_as_a_cluster_permission_if_it_is_no_recipe():
+    cluster = with_rules(ann="allow @monitor /\n")
+    cluster.errors["set"] = ["bad_params"]
+    prints("", "user", "allow", "ann", "backup", "/")
+    prints("", "user", "allow", "ann", "monitor", "/", "--remove")
+    cluster.errors["set"] = ["bad_params"]
+    fails(USAGE, "scripted", "user", "allow", "ann", "shop", "/")
+    same([params[1].removeprefix(b"allow @monitor /\n") for _, params in cluster.received("set")],
+         [b"allow backup /\n", b"allow @backup /\n", b"", b"allow shop /\n"])
+
+
+@rule
+def allow_warns_about_each_permission_that_an_own_or_inherited_deny_rule_blocks():
+    cluster = start()
+    users = "/tidelock/access/users/"
+    cluster.serve_tree({users + "ann": (b"like one\nlike two\nallow write /a/c\n", {}),
+                        users + "one": (b"deny read /a\n", {}),
+                        users + "two": (b"deny write /a\n", {})})
+    status, _, err = cli("user", "allow", "ann", "read,create,write", "/a/b")
+    same((status, re.findall("`(deny .*?)` still blocks `(.*?)`", err)),
+         (OK, [("deny read /a", "read"), ("deny write /a", "write")]), err)
+    prints("", "user", "deny", "ann", "read", "/a/b")
+    prints("", "user", "allow", "ann", "write", "/a/c", "--remove")
+
+
+@rule
+def the_first_and_the_last_server_are_named_if_they_enforce_no_rules():
+    cluster = start(2, has_users=True, access="closed")
+    cluster.respond("user.list", {"users": []})
+    prints("", "user", "list")
+    cluster[2].status["node"] = 16
+    for server, node in ((cluster[1], 1), (cluster[2], 16)):
+        server.status["access"] = "open"
+        assert re.search(r"WARNING: .*\b%d\b" % node, cli("user", "list")[2]), cli("user", "list")
+        server.status["access"] = "closed"
 
 
 run()

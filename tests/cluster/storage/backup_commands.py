@@ -13,7 +13,8 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from command import NOT_FOUND, OK, UNREACHABLE, USAGE, answers, cli, fails, prints  # noqa: E402
+from command import (FAILED, NOT_FOUND, NOT_PERMITTED, OK, UNREACHABLE, USAGE,  # noqa: E402
+                     answers, cli, fails, prints)
 from scripted_cluster import ScriptedCluster  # noqa: E402
 from tidelock import (TIDELOCK, TIDELOCKD, Connection, Server, Session, begin,  # noqa: E402
                       free_port, make_folder, refusal, rule, run, same, wait_for)
@@ -298,6 +299,114 @@ def restore_rejects_invalid_flags_and_existing_data():
     done = restore("--from", "-", *base[2:], "--cluster", "prod", "--to-zxid", str(head["zxid"]))
     when = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(head["time_ms"] // 1000))
     assert f"prod as of {when}: 9 nodes, zxid {head['zxid']}\nserver 1 " in done.stdout.decode()
+
+
+def restored(directory, *flags):
+    done = subprocess.run([TIDELOCKD, "restore", "--from=before", "--data=" + directory, *flags],
+                          capture_output=True, text=True, check=False)
+    return done.returncode, done.stdout + done.stderr
+
+
+@rule
+def restore_takes_its_addresses_and_archive_from_the_configuration():
+    with open("conf", "w", encoding="utf-8") as file:
+        file.write("id = 3\narchive = %s/unused\n" % os.getcwd())
+    status, said = restored("r1", "--config", "conf", "--peer", peer)
+    same((status, "server 3 is" in said, "join it at %s\n" % peer in said, "warning" in said,
+          "restore again with --archive %s/unused\n" % os.getcwd() in said),
+         (OK, True, True, False, True), said)
+    status, said = restored("r2")
+    same((status, said.endswith("join it\n"), "archive" in said), (OK, True, False), said)
+    for target in ("--to-zxid=99999", "--to-time=2099-01-01T00:00Z",
+                   "--to-time=2099-01-01 00:00:00"):
+        for flags, text in (((), "needs an archive"), (("--config", "conf"), "/unused: No such"),
+                            (("--config", "conf", "--archive=other"), "other: No such")):
+            status, said = restored("r3", target, *flags)
+            same((status, text in said, "restored the" in said), (FAILED, True, False), said)
+    for directory, flags, status, text in (("missing/r", (), FAILED, "cannot create it"),
+                                           ("conf", (), FAILED, "cannot read it"),
+                                           ("r3", ("--from=conf",), FAILED,
+                                            "not a Tidelock backup"),
+                                           ("r3", ("--join", address, "--peer", peer), USAGE,
+                                            "replace join by id = 1"),
+                                           ("r3", ("--nonsense", "1"), USAGE, "nonsense")):
+        got, said = restored(directory, *flags)
+        same((got, text in said), (status, True), said)
+
+
+@rule
+def save_rejects_responses_that_make_no_sense():
+    cluster = replaying_cluster()
+    head = native.call("backup.read")
+    native.call("backup.read", slot=head["slot"], after=b"\xff")  # releases the snapshot
+    for first, chunk, flags, text in (
+            (dict(head, slot=0), {}, ("nonsense",), "bad_message"),
+            (dict(head, head=b""), {}, ("nonsense",), "bad_message"),
+            (head, {"cells": b"", "more": True}, ("nonsense",), "bad_message"),
+            (head, {"cells": b"\x09"}, ("nonsense",), "bad_message"),
+            (head, {}, ("/dev/full",), "cannot write it"),
+            (dict(head, head=b"x"), {}, ("nonsense", "-o", "json"), "cannot parse"),
+            (dict(head, head=b"x"), {}, ("--dir", "nonsenses"), "cannot parse")):
+        cluster.respond("backup.read", lambda *options, f=first, c=chunk: c if options else f)
+        status, out, err = cli("backup", "save", *flags, "--servers", cluster.addresses)
+        same((status != OK, text in out + err), (True, True), err)
+    same(os.listdir("nonsenses"), [])
+
+
+@rule
+def a_scheduled_backup_needs_its_lock_and_retries_its_record_in_a_new_session():
+    cluster = replaying_cluster()
+    save = ("backup", "save", "--dir", "recorded", "--servers", cluster.addresses)
+    for errors, status, text, sets in (
+            ({"session.open": ["not_permitted"]}, NOT_PERMITTED, "not_permitted", 0),
+            ({"stat": ["not_permitted"]}, NOT_PERMITTED, "scripted", 0),
+            ({"create": ["no_node", "not_permitted"]}, NOT_PERMITTED, "scripted", 0),
+            ({"create": ["node_exists"], "stat": [None, "not_permitted"]}, NOT_PERMITTED,
+             "scripted", 0),
+            ({"backup.read": ["not_permitted"]}, NOT_PERMITTED, "scripted", 0),
+            ({"create": ["no_node", "node_exists"]}, OK, "", 1), ({"set": ["damaged"]}, OK, "", 2),
+            ({"set": ["damaged"] * 2}, OK, "could not be written: damaged", 2)):
+        cluster.requests.clear()
+        cluster.errors = errors
+        got, _, err = cli(*save)
+        same((got, text in err, bool(err), len(cluster.received("set"))),
+             (status, True, bool(text), sets), err)
+        if "session.open" not in errors:
+            same(len(cluster.received("session.close")), len(cluster.received("session.open")))
+    note = json.loads(cluster.received("set")[-1][1][1])
+    head = answers("backup", "show", "recorded/" + note["file"])
+    same((note["slot"], note["cluster_id"]), (head["slot"], head["founding"]))
+    assert abs(note["time_ms"] / 1000 - time.time()) < 120
+
+
+@rule
+def retention_deletes_the_archive_up_to_the_oldest_backup_that_it_keeps():
+    head = answers("backup", "show", "before")
+    archive = ["%s-%020d-%020d.archive" % (head["founding"], 1, head["slot"] + i) for i in (0, 1)]
+    old = ["prod-2020%02d%02dT000000Z.backup" % (1 + day // 28, 1 + day % 28) for day in range(70)]
+    files = {"kept/" + name: read("before")[:1000] for name in old}
+    files.update({"kept/" + old[-1]: b"", "kept/" + old[0]: b""})
+    files.update({"pruned/" + name: b"" for name in archive})
+    for name, content in files.items():
+        os.makedirs(os.path.dirname(name), exist_ok=True)
+        with open(name, "wb") as file:
+            file.write(content)
+    new = cli("backup", "save", "--dir", "kept", "--keep", "3d", "--archive", "pruned")[1].strip()
+    same(sorted(os.listdir("kept")), old[-3:] + [os.path.basename(new)])
+    same(os.listdir("pruned"), archive[1:])
+    os.mkdir("pruned/" + archive[0])
+    for directory, text in (("pruned", "cannot remove an old file"), ("missing", "cannot read it")):
+        fails_with(text, "backup", "save", "--dir", "kept", "--keep", "3d", "--archive", directory)
+
+
+@rule
+def diff_prints_a_long_list_completely():
+    names = ["/many/%03d%s" % (i, "x" * 200) for i in range(400)]
+    prints("", "backup", "save", "few")
+    native.call("multi", [["create", name, b""] for name in ["/many"] + names])
+    prints("", "backup", "save", "many")
+    prints("".join("+ %s\n" % name for name in ["/many"] + names), "backup", "diff", "few", "many",
+           "/many")
 
 
 run()

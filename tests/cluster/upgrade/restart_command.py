@@ -5,12 +5,14 @@ server creates a file instead, and the server reports a new uptime once that fil
 """
 import os
 import socket
+import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from command import CONFLICT, FAILED, OK, UNREACHABLE, USAGE, cli, fails  # noqa: E402
+from command import (CONFLICT, FAILED, NOT_PERMITTED, OK, UNREACHABLE, USAGE, cli,  # noqa: E402
+                     fails)
 from scripted_cluster import ScriptedCluster  # noqa: E402
-from tidelock import begin, make_folder, rule, run, same  # noqa: E402
+from tidelock import TIDELOCK, begin, make_folder, rule, run, same, wait_for  # noqa: E402
 
 begin(60)
 NO_QUORUM = 7
@@ -134,6 +136,64 @@ def it_needs_a_valid_address_and_a_server_that_responds():
     restart.server.stop()
     fails(UNREACHABLE, restart.server.address + ": ", *restart.words())
     assert not restart.has_run()
+
+
+@rule
+def a_server_that_rejects_the_client_is_not_mistaken_for_one_that_is_down():
+    for rejecting in ((2,), (1, 3)):
+        restart = Restart()
+        for node in rejecting:
+            restart.cluster[node].rejection = "not_permitted"
+        status, _, error = cli(*restart.words())
+        same((status, "was not restarted" in error, restart.has_run()),
+             (NOT_PERMITTED, True, False), error)
+    restart = Restart()
+    restart.cluster[1].rejection = "not_permitted"
+    fails(NOT_PERMITTED, restart.cluster[1].address, *restart.words("--timeout", "100"))
+    restart = Restart()
+    restart.cluster[3].rejection = "not_permitted"
+    same(cli(*restart.words())[0], OK, "the exit status if only a follower rejects it")
+
+
+@rule
+def it_restarts_nothing_without_its_session_and_its_node():
+    for method in ("session.open", "create"):
+        restart = Restart()
+        restart.cluster.errors[method] = ["not_permitted"]
+        fails(NOT_PERMITTED, "not_permitted", *restart.words())
+        assert not restart.has_run()
+
+
+@rule
+def by_default_systemd_restarts_the_server():
+    restart, path = Restart(), make_folder()
+    with open(path + "/systemctl", "w", encoding="utf-8") as file:
+        file.write('#!/bin/sh\necho "$@" >%s\n' % restart.marker)
+    os.chmod(path + "/systemctl", 0o700)
+    subprocess.run([TIDELOCK, *restart.words()[:4]], env=dict(os.environ, PATH=path), check=True,
+                   capture_output=True, timeout=30)
+    with open(restart.marker, encoding="utf-8") as file:
+        same(file.read(), "restart tidelockd.service\n")
+
+
+@rule
+def a_signal_ends_each_wait_and_releases_the_node():
+    for waits_for in ("turn", "quorum", "server"):
+        restart = Restart(reports=[dict(BACK, leader=0)])
+        restart.cluster.errors["create"] = ["node_exists"] * 1000 * (waits_for == "turn")
+        restart.cluster[3].member["answers"] = waits_for != "quorum"
+        with subprocess.Popen([TIDELOCK, *restart.words("--timeout", "50000")], text=True,
+                              stderr=subprocess.PIPE) as process:
+            try:
+                wait_for(lambda r=restart, w=waits_for: r.cluster.received("create")
+                         and (w != "server" or not r.reports), "it waits")
+                process.terminate()
+                error = process.communicate(timeout=20)[1]
+            finally:
+                process.kill()
+        same((process.returncode != OK, "refused" in error, restart.has_run()),
+             (True, False, waits_for == "server"), waits_for)
+        assert restart.cluster.received("session.close"), waits_for
 
 
 run()

@@ -144,4 +144,16 @@ def only_status_works_without_a_leader_and_nothing_without_a_server():
         fails(USAGE, "127.0.0.1:port", "upgrade", verb, "--servers", "127.0.0.1:port")
 
 
+@rule
+def finish_retries_while_the_leader_changes_and_stops_if_none_follows():
+    for error in ("stopping", "no_quorum"):
+        cluster = ScriptedCluster(level_newest=2)
+        cluster.errors["upgrade"] = [error] * 3
+        same(upgrade(cluster, "finish")[0], OK, "the exit status after " + error)
+    cluster = ScriptedCluster(level_newest=3)
+    cluster.on_request = lambda *_: cluster.set(leader=0, role="follower")
+    status, _, err = upgrade(cluster, "finish", "--timeout", "1500")
+    same((status, requested(cluster), "no leader" in err), (NO_QUORUM, [(1, 2)], True), err)
+
+
 run()

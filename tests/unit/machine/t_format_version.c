@@ -7,6 +7,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "tests/lib/expect.h"
 #include "tests/lib/resolver_one.h"
 
 enum { FOUNDING = 0x1234 };
@@ -174,6 +175,48 @@ static void a_recovery_is_counted_from_the_second_level_on(void)
     rig_fini(&g);
 }
 
+static const char *refusal_of(uint32_t level, int expected)
+{
+    const uint64_t tag =
+        rig_submit(&g, &(struct request){ .kind = REQUEST_LEVEL, .level.number = level });
+
+    rig_settle(&g);
+    IS(code(tag), expected);
+    return message(tag);
+}
+
+static void a_refusal_names_each_server_that_is_not_ready(void)
+{
+    three_servers(node_bit(1) | node_bit(3), node_bit(1) | node_bit(2));
+    HAS(refusal_of(2, ERR_NOT_ALL_READY),
+        "server 2 cannot be reached, server 3 runs an older version");
+    LACKS(refusal_of(2, ERR_NOT_ALL_READY), ", server 2");
+    LACKS(refusal_of(2, ERR_NOT_ALL_READY), "server 1");
+    end();
+}
+
+static void the_level_moves_by_one_within_what_the_leader_supports(void)
+{
+    three_servers(7, 7);
+    HAS(refusal_of(3, ERR_BAD_PARAMS),
+        "the cluster is at format level 1, and its leader supports levels 1 to ");
+    IS(ask(2), 0);
+    resolver_peers(g.resolver, &(struct resolver_peers){ 7, 7, 2 });
+    HAS(refusal_of(3, ERR_BAD_PARAMS),
+        "at format level 2, and its leader supports levels 1 to 2");
+    resolver_peers(g.resolver, &(struct resolver_peers){ 1, 1, LEVEL_NEWEST });
+    IS(ask(1), 0);
+    OK(g.machine.level.number == 1 && g.machine.level.founding == 0);
+    resolver_peers(g.resolver, &(struct resolver_peers){ 7, 7, LEVEL_NEWEST });
+    IS(ask(2), 0);
+    STR(refusal_of(3, 0), "");
+    IS(ask(2), 0);
+    OK(g.machine.level.number == 3 && g.machine.level.founding == FOUNDING);
+    HAS(refusal_of(1, ERR_BAD_PARAMS),
+        "format level 3 cannot be rolled back: to run an older version");
+    end();
+}
+
 int main(void)
 {
     TEST(level_1_stores_no_level);
@@ -185,5 +228,7 @@ int main(void)
     TEST(a_batch_of_a_later_level_is_no_damage);
     TEST(a_change_of_the_level_stands_in_no_batch_of_the_first);
     TEST(a_recovery_is_counted_from_the_second_level_on);
+    TEST(a_refusal_names_each_server_that_is_not_ready);
+    TEST(the_level_moves_by_one_within_what_the_leader_supports);
     return tap_done();
 }

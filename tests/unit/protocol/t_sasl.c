@@ -1,8 +1,11 @@
 /* t_sasl.c -- DIGEST-MD5 logins between both sides of core/sasl, and the JAAS file. */
+#include <fcntl.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "core/sasl/sasl.h"
-#include "tests/lib/tap.h"
+#include "tests/lib/expect.h"
+#include "tests/lib/scratch.h"
 
 static const char JAAS[] = "// users\n"
                            "QuorumServer { a.Module required user_peer=\"quorum\"; };\n"
@@ -231,6 +234,68 @@ static void a_damaged_file_has_users_or_an_explanation(void)
     }
 }
 
+static const char *problem_of(const char *text)
+{
+    struct sasl_users parsed = { 0 };
+    const bool valid = sasl_users_parse(&parsed, bytes_str(text), why);
+
+    sasl_users_fini(&parsed);
+    return valid ? "" : why;
+}
+
+static void the_first_problem_is_reported_with_its_line(void)
+{
+    static const char *const cases[][2] = {
+        { "Server { m required user_a=b; } /**/", "" },
+        { "Server { m required user_a=b; } /*/",
+          "line 1: the comment is not closed with */" },
+        { "\n\nServer { m required user_a='b", "line 3: the closing quote is missing" },
+        { "Server {\nm required\nuser_a=''\nuser_=b", "line 3: the password is empty" },
+        { "Server {\n#\n\n", "line 2: a comment must begin with // or /*" },
+        { "Server {\nm required user_a=b;\n",
+          "line 2: expected } at the end of the section" },
+        { "Server { m required user_a=b", "line 1: expected ; after the last option" },
+        { "Server { m required user_=b; }",
+          "line 1: a user name must have 1 to 255 bytes" },
+    };
+
+    for (size_t i = 0; i < COUNT_OF(cases); i++) STR(problem_of(cases[i][0]), cases[i][1]);
+    STR(problem_of(formatted("Server { m required user_%s=b; }", repeated("n", 255))), "");
+    HAS(problem_of(formatted("Server { m required user_%s=b; }", repeated("n", 256))),
+        "1 to 255");
+}
+
+static void a_users_file_is_regular_and_has_at_most_256_kib(void)
+{
+    struct sasl_users read = { 0 };
+    char folder[200], path[220];
+    const int unused = dup(1);
+
+    close(unused);
+    OK(scratch_make(folder, sizeof folder, "sasl"));
+    snprintf(path, sizeof path, "%s/jaas", folder);
+    OK(!sasl_users_check(path, why));
+    STR(why, formatted("%s: No such file or directory", path));
+    OK(!sasl_users_check(folder, why));
+    STR(why, formatted("%s: it is not a regular file", folder));
+    FILE *file = fopen(path, "w");
+
+    OK(!sasl_users_check(path, why));
+    HAS(why, "jaas: no users were found");
+    fprintf(file, "%*s", SASL_FILE_BYTES_MAX, "Server { m required user_a=b; }");
+    fflush(file);
+    OK(sasl_users_check(path, why) && sasl_users_read(&read, path, why));
+    fputc(' ', file);
+    fclose(file);
+    OK(!sasl_users_read(&read, path, why));
+    HAS(why, "jaas: the file is larger than 256 KiB");
+    STR(sasl_users_password(&read, "a"), "b");
+    sasl_users_fini(&read);
+    OK(sasl_users_password(&read, "a") == NULL);
+    IS(fcntl(unused, F_GETFD), -1);
+    scratch_wipe(folder);
+}
+
 int main(void)
 {
     seed = (unsigned) tap_seed(1);
@@ -245,6 +310,8 @@ int main(void)
     TEST(a_damaged_challenge_never_completes_a_login);
     TEST(no_damaged_response_logs_in_without_the_password);
     TEST(a_damaged_file_has_users_or_an_explanation);
+    TEST(the_first_problem_is_reported_with_its_line);
+    TEST(a_users_file_is_regular_and_has_at_most_256_kib);
     sasl_users_fini(&users);
     return tap_done();
 }

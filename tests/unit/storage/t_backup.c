@@ -5,9 +5,12 @@
  * behind each byte, and each byte is changed. */
 #include <stdlib.h>
 
+#include <errno.h>
+
 #include "core/backup/backup.h"
 #include "core/backup/census.h"
 #include "core/base/errors.h"
+#include "tests/lib/expect.h"
 #include "tests/lib/tap.h"
 
 enum { NODES = 40, CHUNK_CELLS = 7 };
@@ -284,6 +287,142 @@ static void each_field_of_the_header_survives_and_a_cut_header_is_rejected(void)
     buf_fini(&again);
 }
 
+static const char *error_of(struct bytes bytes, int code)
+{
+    IS(read_all(bytes, NULL), code);
+    return in.records.why;
+}
+
+static void only_a_known_first_line_is_accepted(void)
+{
+    const char *const lines[] = { "tidelock archiv 1\n",  "tidelock backup \n",
+                                  "tidelock backup 1x\n", "tidelock backup 0\n",
+                                  "tidelock backup 1",    repeated("x", 100) };
+
+    for (size_t i = 0; i < COUNT_OF(lines); i++)
+        STR(error_of(bytes_str(lines[i]), ERR_DAMAGED), "not a Tidelock backup");
+    HAS(error_of(BYTES_LIT("tidelock backup 7\n"), ERR_OTHER_VERSION),
+        "format version 7, but this binary reads only up to version 1");
+}
+
+/* Writes a valid record for each letter: the head, one for the wrong slot, the applied position,
+ * a valid cell, malformed and no cells, totals, wrong totals, an unknown kind, and the end. */
+static void write_records(const char *letters)
+{
+    struct records_out out;
+    struct buf body = { 0 };
+    struct bytes place;
+
+    OK(kv_get(&state.view, machine_place_key(), &place));
+    buf_clear(&file);
+    records_begin(&out, &file, "backup", BACKUP_VERSION);
+    for (const char *c = letters; *c != '\0'; c++) {
+        buf_clear(&body);
+        if (strchr("hH", *c))
+            backup_head_encode(&body, &(struct backup_head){ .slot = *c == 'h' ? 1 : 2 });
+        if (strchr("pcm", *c))
+            buf_put_bytes(&body, *c == 'p' ? machine_place_key() : BYTES_LIT("x"));
+        if (strchr("pc", *c)) buf_put_bytes(&body, place);
+        if (strchr("t123", *c)) {
+            buf_put_uint(&body, 1 + (*c == '1'));
+            buf_put_uint(&body, machine_place_key().len + place.len + (*c == '2'));
+            if (*c == '3') buf_put_u8(&body, 0);
+        }
+        records_put(&out, &file,
+                    strchr("hH", *c)     ? BACKUP_HEAD
+                    : strchr("pcmn", *c) ? BACKUP_CELLS
+                    : *c == 'e'          ? RECORD_END
+                    : *c == 'u'          ? 9
+                                         : BACKUP_COUNTS,
+                    buf_bytes(&body));
+    }
+    buf_fini(&body);
+}
+
+static void valid_records_in_a_wrong_sequence_are_rejected(void)
+{
+    static const char *const cases[][2] = {
+        { "pte", "the backup header is missing" },
+        { "Hpte", "does not match the backup header" },
+        { "hm", "malformed" },
+        { "hn", "malformed" },
+        { "hpcc", "not in key order" },
+        { "hp1e", "recorded totals" },
+        { "hp2e", "recorded totals" },
+        { "hp3e", "recorded totals" },
+        { "hptu", "after the totals" },
+        { "hpt", "is truncated" },
+        { "hpu", "unknown record type" },
+    };
+
+    write_records("hpte");
+    IS(read_all(buf_bytes(&file), NULL), 0);
+    for (size_t i = 0; i < COUNT_OF(cases); i++) {
+        write_records(cases[i][0]);
+        HAS(error_of(buf_bytes(&file), ERR_DAMAGED), cases[i][1]);
+    }
+}
+
+static long read_until_error(void *ctx, uint8_t *to, size_t len)
+{
+    const long got = read_source(ctx, to, len);
+
+    errno = EIO;
+    return got > 0 ? got : -1;
+}
+
+static void an_error_names_the_record_and_the_byte(void)
+{
+    write_records("h");
+    const size_t second = file.len;
+
+    write_records("hpte");
+    for (size_t len = second; len < second + 20; len++) {
+        STR(error_of(bytes_of(file.ptr, len), ERR_DAMAGED),
+            formatted("at byte %zu: the backup is truncated: the record that begins here "
+                      "is cut off at byte %zu",
+                      second, len));
+    }
+    for (size_t len = 0; len <= file.len; len++) {
+        struct source source = { bytes_of(file.ptr, len) };
+        struct bytes cells;
+        int code = backup_open(&in, read_until_error, &source);
+
+        for (int i = 0; i < 2 && code == 0; i++) code = backup_next(&in, &cells);
+        IS(code, ERR_IO);
+        STR(in.records.why, formatted("at byte %zu: cannot read: %s", len, strerror(EIO)));
+        backup_close(&in);
+    }
+    file.ptr[second + 6] ^= 1;
+    STR(error_of(buf_bytes(&file), ERR_DAMAGED),
+        formatted("at byte %zu: the record is corrupt", second));
+    for (uint32_t more = 0; more <= 1; more++) {
+        put_u32(file.ptr + second + 1, RECORD_BYTES_MAX + more);
+        HAS(error_of(buf_bytes(&file), ERR_DAMAGED), more ? "corrupt" : "truncated");
+    }
+}
+
+static void only_well_formed_cells_are_written_or_counted(void)
+{
+    struct backup_out out;
+    struct census census;
+
+    backup_begin(&out, &file, BYTES_LIT(""));
+    buf_clear(&file);
+    IS(backup_put(&out, &file, BYTES_LIT("")), 0);
+    IS(backup_put(&out, &file, BYTES_LIT("\1\2v")), ERR_BAD_MESSAGE);
+    IS(backup_put(&out, &file, BYTES_LIT("\2k\0")), ERR_BAD_MESSAGE);
+    IS(file.len, 0);
+    census_init(&census);
+    OK(census_add(&census, BYTES_LIT("n"), BYTES_LIT("")) != 0);
+    for (const char *kind = "sx"; *kind != '\0'; kind++)
+        IS(census_add(&census, bytes_of(kind, 1), BYTES_LIT("")), 0);
+    IS(census_add(&census, BYTES_LIT("s"), BYTES_LIT("")), 0);
+    OK(census.sessions == 2 && census.tally.nodes == 0 && census.tally.quotas == 0);
+    OK(!census_again(&census) && census.sessions == 0);
+    census_fini(&census);
+}
+
 int main(void)
 {
     fill();
@@ -296,6 +435,10 @@ int main(void)
     TEST(a_quota_with_wrong_counts_is_found);
     TEST(cells_that_are_missing_or_not_in_order_are_refused);
     TEST(each_field_of_the_header_survives_and_a_cut_header_is_rejected);
+    TEST(only_a_known_first_line_is_accepted);
+    TEST(valid_records_in_a_wrong_sequence_are_rejected);
+    TEST(an_error_names_the_record_and_the_byte);
+    TEST(only_well_formed_cells_are_written_or_counted);
     buf_fini(&file);
     machine_fini(&machine);
     kv_overlay_fini(&state);

@@ -1,0 +1,108 @@
+"""zookeeper_users.py -- a certificate makes a ZooKeeper client a user, whom ACLs can name.
+
+Method: one server with `access = closed`, and certificates that openssl issues from its CA.
+"""
+import os
+import socket
+import ssl
+import struct
+import subprocess
+import sys
+import time
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
+from secured import Secured  # noqa: E402
+from tidelock import begin, rule, run, same, wait_for  # noqa: E402
+import zk_client as zk  # noqa: E402
+
+begin(90)
+GET_ACL, WHO_AM_I, ALL = 6, 107, 31
+cluster = Secured(1)
+root = cluster.root()
+HOST, PORT = cluster.zookeeper[0].split(":")
+os.chdir(cluster.folder)
+with open("empty.cnf", "w", encoding="utf-8") as config:
+    config.write("[req]\ndistinguished_name=dn\n[dn]\n")
+
+
+def tls_with(*files):
+    tls = ssl.create_default_context(cafile="ca.pem")
+    tls.check_hostname = False
+    tls.load_cert_chain(*files)
+    return tls
+
+
+def add_user(name):
+    """Returns the TLS settings of the user's clients."""
+    subprocess.run(["openssl", "req", "-config", "empty.cnf", "-x509", "-newkey", "ed25519",
+                    "-nodes", "-subj", "/CN=" + name, "-keyout", name + ".key", "-out",
+                    name + ".crt", "-CA", "ca.pem", "-CAkey", "ca.key", "-addext",
+                    "subjectAltName=URI:spiffe://prod/" + name], check=True, capture_output=True)
+    root.call("user.add", name, cert="spiffe://prod/" + name)
+    return tls_with(name + ".crt", name + ".key")
+
+
+def pack(*values):
+    return b"".join(struct.pack(">i", v) if isinstance(v, int) else zk.text(v.encode())
+                    for v in values)
+
+
+def first_bytes(message, tls=None):
+    """What the server sends in response to the first message of a connection."""
+    connection = socket.create_connection((HOST, int(PORT)), 20)
+    with tls.wrap_socket(connection) if tls else connection as stream:
+        stream.sendall(message)
+        return stream.recv(4096)
+
+
+USERS = {"ann": add_user("ann"), "bob": add_user("bob"), "server": tls_with("server.pem")}
+root.call("create", "/apps", b"")
+for user in ("ann", "bob"):
+    root.call("user.allow", user, "read,write,create,delete /apps")
+ann, bob, server = (zk.Client(cluster.zookeeper[:], 30000, tls) for tls in USERS.values())
+
+
+@rule
+def who_am_i_names_the_user():
+    same(ann.do(WHO_AM_I), (zk.OK, pack(2, "ip", "127.0.0.1", "x509", "ann")))
+
+
+@rule
+def an_entry_for_a_user_admits_that_user_and_the_servers_certificate():
+    for scheme, name in (("x509", "ann"), ("sasl", "ann"), ("auth", "")):
+        path = "/apps/" + scheme
+        same(ann.do(zk.CREATE, pack(path, "", 1, ALL, scheme, name, 0))[0], zk.OK)
+        same([client.do(zk.GET, zk.seen(path))[0] for client in (ann, bob, server)],
+             [zk.OK, zk.NO_AUTH, zk.OK], scheme)
+    same(ann.do(GET_ACL, pack("/apps/auth"))[1][:-68], pack(1, ALL, "x509", "ann"))
+
+
+@rule
+def a_path_outside_the_rules_is_denied_before_it_is_validated():
+    for path, error in (("/other/.", zk.NO_AUTH), ("/apps/missing/.", zk.NO_NODE), ("/apps/.", -8)):
+        same(bob.do(zk.CREATE, zk.create(path))[0], error, path)
+    same(bob.do(zk.GET, zk.seen("/zookeeper/config"))[0], zk.OK)
+
+
+@rule
+def a_user_gets_only_the_commands_that_report_the_state_of_the_port():
+    for word, answer in ((b"ruok", b"imok"), (b"isro", b"rw"),
+                         (b"wchs", b"wchs needs an administrator's certificate\n")):
+        same(first_bytes(word, USERS["ann"]), answer)
+    assert b"connections watching" in first_bytes(b"wchs", USERS["server"])
+
+
+@rule
+def rejected_clients_are_logged_once_for_each_reason():
+    hello = zk.text(struct.pack(">iqiq", 0, 0, 30000, 0) + zk.text(bytes(16)))
+    for tls, line in ((None, "a ZooKeeper client without TLS was refused"),
+                      (cluster.tls, "a ZooKeeper client that has no user's certificate")):
+        assert line not in cluster.servers[0].text()
+        started = time.monotonic()
+        for _ in range(3):
+            same(first_bytes(hello, tls), b"")
+        wait_for(lambda line=line: line in cluster.servers[0].text(), "the log line")
+        assert cluster.servers[0].text().count(line) <= 1 + (time.monotonic() - started) // 10
+
+
+run(cluster.log_tails)

@@ -1,0 +1,492 @@
+/* t_zookeeper_records.c -- what the tree knows about ZooKeeper clients: ACLs, the ACL records of
+ * release 0.2, and the nodes of their locks.
+ *
+ * Method: tables of inputs, and resolver_rig.h where a tree is needed. */
+#include <arpa/inet.h>
+
+#include "core/base/errors.h"
+#include "core/jute/jute.h"
+#include "core/machine/resolver/inside.h"
+#include "core/tree/acl.h"
+#include "core/tree/legacy_acls.h"
+#include "core/tree/sequence.h"
+#include "lua/api/zookeeper_locks.h"
+#include "tests/lib/expect.h"
+#include "tests/lib/resolver_one.h"
+
+/* --- ACLs --- */
+
+static struct bytes acl_of(int permissions, const char *scheme, const char *name)
+{
+    struct buf acl = { 0 };
+
+    jute_put_int(&acl, 1);
+    jute_put_int(&acl, permissions);
+    jute_put_bytes(&acl, bytes_str(scheme));
+    jute_put_bytes(&acl, bytes_str(name));
+    const struct bytes copy = bytes_of(memcpy(next_text(), acl.ptr, acl.len), acl.len);
+
+    buf_fini(&acl);
+    return copy;
+}
+
+static bool allows(struct bytes acl, const char *scheme, struct bytes name,
+                   unsigned permissions)
+{
+    struct buf identities = { 0 };
+
+    acl_identity_put(&identities, "other", BYTES_LIT("first"));
+    acl_identity_put(&identities, scheme, name);
+    const bool allowed = acl_allows(acl, buf_bytes(&identities), permissions);
+
+    buf_fini(&identities);
+    return allowed;
+}
+
+static void a_network_contains_exactly_the_addresses_of_its_prefix(void)
+{
+    static const struct {
+        const char *network, *address;
+        bool contains;
+    } cases[] = {
+        { "10.1.2.3", "10.1.2.3", true },      { "10.1.2.3", "10.1.2.2", false },
+        { "10.1.2.3/32", "10.1.2.3", true },   { "10.1.2.3/31", "10.1.2.2", true },
+        { "10.1.2.3/31", "10.1.2.1", false },  { "10.1.2.3/9", "10.127.0.0", true },
+        { "10.1.2.3/9", "10.128.0.0", false }, { "10.1.2.3/1", "138.1.2.3", false },
+        { "10.1.2.3/0", "255.255.0.1", true }, { "10.1.2.3/33", "10.1.2.3", false },
+    };
+
+    for (size_t i = 0; i < COUNT_OF(cases); i++) {
+        const struct bytes acl = acl_of(ACL_READ, "ip", cases[i].network);
+        uint8_t address[16] = { 0 };
+
+        IS(inet_pton(AF_INET, cases[i].address, address), 1);
+        IS(allows(acl, "ip", bytes_of(address, 4), ACL_READ), cases[i].contains);
+        OK(!allows(acl, "ip", bytes_of(address, 16), ACL_READ));
+    }
+}
+
+static void a_network_is_an_address_and_at_most_32_bits(void)
+{
+    static const char *const invalid[] = { "",           "1.2.3",      "1.2.3.4/",
+                                           "1.2.3.4/33", "1.2.3.4/+8", "1.2.3.4/ 8",
+                                           "1.2.3.4/8x", "1.2.3.4/:",  "/8",
+                                           "::1" };
+
+    for (size_t i = 0; i < COUNT_OF(invalid); i++)
+        OK(!acl_network_is_valid(bytes_str(invalid[i])));
+    OK(acl_network_is_valid(bytes_str(formatted("1.2.3.4/%023d", 8))));
+    OK(!acl_network_is_valid(bytes_str(formatted("1.2.3.4/%024d", 8))));
+}
+
+static void an_entry_needs_its_permission_its_scheme_and_its_name(void)
+{
+    const struct bytes ann = acl_of(ACL_READ | ACL_ADMIN, "digest", "ann");
+
+    OK(allows(ann, "digest", BYTES_LIT("ann"), ACL_READ | ACL_WRITE));
+    OK(!allows(ann, "digest", BYTES_LIT("ann"), ACL_WRITE));
+    OK(!allows(ann, "digest", BYTES_LIT("bob"), ACL_READ));
+    OK(!allows(ann, "sasl", BYTES_LIT("ann"), ACL_READ));
+    OK(allows(ann, "super", BYTES_LIT(""), ACL_WRITE));
+    OK(allows(acl_of(ACL_READ, "world", "anyone"), "sasl", BYTES_LIT("bob"), ACL_READ));
+    OK(!allows(acl_of(ACL_READ, "world", "anyone"), "sasl", BYTES_LIT("bob"), ACL_WRITE));
+    OK(!acl_allows(ann, BYTES_LIT("\5super"), ACL_READ));
+}
+
+static void a_stored_acl_is_complete_not_empty_and_of_limited_size(void)
+{
+    const struct bytes open = acl_of(ACL_ALL, "world", "anyone");
+
+    OK(acl_is_valid(open) && acl_is_valid((struct bytes){ 0 }));
+    OK(!acl_is_valid(bytes_of(open.ptr, open.len - 1)));
+    OK(!acl_is_valid(bytes_of(open.ptr, open.len + 1)));
+    OK(!acl_is_valid(BYTES_LIT("\0\0\0\0")));
+    OK(acl_is_valid(acl_of(1, "s", repeated("x", ACL_BYTES_MAX - 17))));
+    OK(!acl_is_valid(acl_of(1, "s", repeated("x", ACL_BYTES_MAX - 16))));
+    IS(acl_stored_form(open).len, 0);
+    IS(acl_stored_form(acl_of(ACL_READ, "world", "anyone")).len, open.len);
+}
+
+static void only_minus_one_is_a_null_string_and_no_list_contains_it(void)
+{
+    struct reader r = reader_of(BYTES_LIT("\xff\xff\xff\xff\xff\xff\xff\xfe"));
+    struct jute_list list;
+    struct jute_acl entry;
+    struct bytes item;
+
+    OK(jute_bytes(&r).ptr == NULL && !r.bad);
+    OK(jute_bytes(&r).ptr == NULL && r.bad);
+    r = reader_of(BYTES_LIT("\0\0\0\1\xff\xff\xff\xff"));
+    list = jute_strings(&r);
+    OK(r.bad && list.count == -1 && !jute_string_next(&list, &item));
+    r = reader_of(BYTES_LIT("\xff\xff\xff\xf0"));
+    list = jute_acls(&r);
+    OK(!r.bad && list.count == -1 && !jute_acl_next(&list, &entry));
+    r = reader_of(BYTES_LIT("\0\0\0\0"));
+    IS(jute_strings(&r).count, 0);
+}
+
+/* --- records of release 0.2 --- */
+
+static void a_sequential_record_belongs_to_its_prefix_and_ten_digits_or_more(void)
+{
+    static const char *const others[] = { "/n-012345678", "/m-0123456789", "/n-/123456789",
+                                          "/n-012345678:", "/n-" };
+    const struct jute_stored_acl record = { .sequential = true, .path = BYTES_LIT("/n-") };
+
+    OK(jute_stored_acl_is_of(&record, BYTES_LIT("/n-0123456789")));
+    OK(jute_stored_acl_is_of(&record, BYTES_LIT("/n-01234567890")));
+    for (size_t i = 0; i < COUNT_OF(others); i++)
+        OK(!jute_stored_acl_is_of(&record, bytes_str(others[i])));
+}
+
+static struct legacy_acls records;
+
+static void begin_at(uint32_t level)
+{
+    const struct roster roster = {
+        .number = 1,
+        .count = 1,
+        .at = { { .id = 1, .kind = MEMBER_VOTER, .incarnation = 1, .peer = "h:1" } }
+    };
+
+    rig_init_at_level(&g, 7, &g.scripts, LEVEL_FIRST);
+    resolver_found(g.resolver, &roster,
+                   &(struct format_version){ .number = level, .founding = 1 }, g.now);
+    rig_settle(&g);
+    a = rig_open(&g);
+}
+
+static void add_record(const char *path, uint64_t czxid, int32_t aversion, struct bytes acl)
+{
+    struct buf data = { 0 };
+
+    jute_stored_acl_encode(&data, &(struct jute_stored_acl){ .later = true,
+                                                             .czxid = czxid,
+                                                             .aversion = aversion,
+                                                             .path = bytes_str(path),
+                                                             .acl = acl });
+    rig_want(&g, id(0, 0),
+             &(struct want){ .kind = WANT_CREATE,
+                             .path = BYTES_LIT(STORED_ACL_ROOT "/"),
+                             .flags = TX_SEQUENTIAL | TX_PARENTS,
+                             .data = buf_bytes(&data) });
+    rig_settle(&g);
+    buf_fini(&data);
+}
+
+static void delete_record(uint64_t number)
+{
+    char path[LEGACY_ACL_PATH_BYTES];
+
+    (void) legacy_acl_path(path, number);
+    rig_delete(&g, id(0, 0), path);
+    rig_settle(&g);
+}
+
+static size_t refresh(void)
+{
+    legacy_acls_refresh(&records, &g.store.view, g.machine.zxid);
+    return records.by_czxid.count;
+}
+
+static const char *acl_for(const char *path, struct node n)
+{
+    const struct node_acl acl = legacy_acls_resolve(&records, bytes_str(path), &n);
+
+    return formatted("%s %d", as_text(acl.list), (int) acl.version);
+}
+
+static void the_newest_record_applies_unless_the_node_has_a_later_acl(void)
+{
+    begin_at(LEVEL_0_2);
+    legacy_acls_init(&records, 1);
+    add_record("/n", 5, 1, BYTES_LIT("old"));
+    IS(refresh(), 1);
+    add_record("/n", 5, 2, BYTES_LIT("new"));
+    add_record("/m", 5, 0, BYTES_LIT("other"));
+    rig_create(&g, id(0, 0), STORED_ACL_ROOT "/", TX_SEQUENTIAL);
+    rig_create(&g, id(0, 0), STORED_ACL_ROOT "/stray", 0);
+    rig_settle(&g);
+    IS(refresh(), 3);
+    STR(acl_for("/n", (struct node){ .czxid = 5 }), "new 2");
+    STR(acl_for("/m", (struct node){ .czxid = 5 }), "other 0");
+    STR(acl_for("/m", (struct node){ .czxid = 5, .acl = BYTES_LIT("own") }), "own 0");
+    STR(acl_for("/n", (struct node){ .czxid = 6 }), " 0");
+    STR(acl_for("/n", (struct node){ .czxid = 5, .aversion = 1 }), "new 2");
+    STR(acl_for("/n", (struct node){ .czxid = 5, .aversion = 2 }), " 2");
+    add_record("/k", 5, 0, BYTES_LIT("unseen"));
+    legacy_acls_refresh(&records, &g.store.view, g.machine.zxid - 1);
+    IS(records.by_czxid.count, 3);
+    legacy_acls_clear(&records);
+    end();
+}
+
+static void the_index_is_rebuilt_when_it_is_mostly_stale_or_its_root_was_replaced(void)
+{
+    enum { COUNT = 1005 };
+
+    begin_at(LEVEL_0_2);
+    legacy_acls_init(&records, 1);
+    for (int i = 0; i < COUNT + 1; i++) add_record("/n", 5, i, BYTES_LIT("acl"));
+    IS(refresh(), COUNT + 1);
+    for (int i = 0; i < COUNT - 2; i++) delete_record((uint64_t) i);
+    IS(refresh(), COUNT + 1);
+    delete_record(COUNT - 2);
+    IS(refresh(), 2);
+    delete_record(COUNT - 1);
+    delete_record(COUNT);
+    rig_delete(&g, id(0, 0), STORED_ACL_ROOT);
+    add_record("/n", 5, 7, BYTES_LIT("again"));
+    IS(refresh(), 1);
+    delete_record(0);
+    rig_delete(&g, id(0, 0), STORED_ACL_ROOT);
+    add_record("/n", 5, 8, BYTES_LIT("third"));
+    IS(refresh(), 1);
+    STR(acl_for("/n", (struct node){ .czxid = 5 }), "third 8");
+    legacy_acls_clear(&records);
+    end();
+}
+
+/* --- locks --- */
+
+static void create(const char *path, bool ephemeral)
+{
+    static uint64_t seq;
+
+    seq = rig_exists(&g, "/l") ? seq + 1 : 1;
+    const uint64_t tag =
+        rig_create(&g, id(a, seq), path, TX_PARENTS | (ephemeral ? TX_EPHEMERAL : 0));
+
+    rig_settle(&g);
+    IS(code(tag), 0);
+}
+
+static bool is_locked(uint32_t expected_reads)
+{
+    uint32_t reads = 0;
+    const bool found = zookeeper_lock_is_at(&g.store.view, BYTES_LIT("/l"), &reads);
+
+    IS(reads, expected_reads);
+    return found;
+}
+
+static void a_contender_is_ephemeral_and_named_as_a_client_library_names_it(void)
+{
+    static const struct {
+        const char *path;
+        bool ephemeral, contender;
+    } cases[] = {
+        { "/l/lock-0000000009", true, true },      { "/l/lock-0000000009", false, false },
+        { "/l/x-latch-90000000000", true, true },  { "/l/lock-000000009", true, false },
+        { "/l/a__READ__0000000000", true, true },  { "/l/member-0000000000", true, false },
+        { "/l/a__WRIT__0000000000", true, true },  { "/l/0000000000", true, false },
+        { "/l/a__lock__0000000000", true, true },  { "/l/lock-000000000:", true, false },
+        { "/l/a__rlock__0000000000", true, true }, { "/l/ock-0000000000", true, false },
+    };
+
+    for (size_t i = 0; i < COUNT_OF(cases); i++) {
+        begin();
+        create(cases[i].path, cases[i].ephemeral);
+        IS(is_locked(1), cases[i].contender);
+        end();
+    }
+    begin();
+    OK(!is_locked(0));
+    create("/l/leases/lease-0000000000", true);
+    OK(is_locked(2));
+    end();
+}
+
+static void sixteen_children_are_examined_and_sixteen_more_from_curators_prefix(void)
+{
+    begin();
+    for (int i = 0; i < 15; i++) create(formatted("/l/A%d", i), false);
+    create("/l/Z-lock-0000000000", true);
+    OK(is_locked(16));
+    create("/l/B", false);
+    OK(!is_locked(16));
+    create("/l/_c_1-lock-0000000000", true);
+    create("/l/_c_2", false);
+    OK(is_locked(17));
+    end();
+}
+
+/* --- writes --- */
+
+static const struct result *submit(const struct want *wants, uint32_t count)
+{
+    const uint64_t tag = rig_multi(&g, id(0, 0), wants, count);
+
+    rig_settle(&g);
+    return rig_answer(&g, tag);
+}
+
+/* As a ZooKeeper client without identities. */
+static int write_one(enum want_kind kind, const char *path, struct bytes acl)
+{
+    const struct want wants[] = {
+        { .kind = WANT_ZOOKEEPER, .token = a },
+        { .kind = kind, .path = bytes_str(path), .version = -1, .acl = acl }
+    };
+
+    return submit(wants, 2)->code;
+}
+
+static struct node node_at(const char *path)
+{
+    struct node n = { 0 };
+
+    OK(node_read(&g.store.view, bytes_str(path), &n));
+    return n;
+}
+
+static void an_invalid_name_is_reported_after_the_errors_of_its_parent(void)
+{
+    const struct bytes open = { 0 };
+
+    begin_at(LEVEL_0_3);
+    IS(write_one(WANT_CREATE_AS, "/shut", acl_of(ACL_READ, "world", "anyone")), 0);
+    IS(write_one(WANT_CREATE, "/.", open), ERR_BAD_PATH);
+    IS(write_one(WANT_CREATE, "/missing/.", open), ERR_NO_NODE);
+    IS(write_one(WANT_CREATE, "/./.", open), ERR_NO_NODE);
+    IS(write_one(WANT_CREATE, "/shut/.", open), ERR_REFUSED);
+    IS(write_one(WANT_SET, "/zookeeper/quota", open), 0);
+    IS(write_one(WANT_SET, "/zookeeper/other", open), ERR_NO_NODE);
+    end();
+}
+
+static void the_acl_checks_of_one_request_have_a_budget(void)
+{
+    enum { CHECKS_MAX = 976 }; /* 4,000,000 fuel, at 1,024 for each of four rounds */
+    static struct want wants[CHECKS_MAX + 2];
+    struct buf identities = { 0 };
+
+    begin_at(LEVEL_0_3);
+    IS(write_one(WANT_CREATE_AS, "/n",
+                 acl_of(ACL_READ, "world", repeated("x", ACL_BYTES_MAX - 21))),
+       0);
+    acl_identity_put(&identities, "digest", bytes_str(repeated("x", 800)));
+    wants[0] =
+        (struct want){ .kind = WANT_ZOOKEEPER, .token = a, .data = buf_bytes(&identities) };
+    for (size_t i = 1; i < COUNT_OF(wants); i++)
+        wants[i] =
+            (struct want){ .kind = WANT_CHECK, .path = BYTES_LIT("/n"), .version = -1 };
+    IS(submit(wants, CHECKS_MAX + 1)->code, 0);
+    IS(submit(wants, CHECKS_MAX + 2)->code, ERR_TOO_LARGE);
+    buf_fini(&identities);
+    end();
+}
+
+static void a_node_in_the_place_of_a_record_blocks_new_acls(void)
+{
+    static const char *const blockers[] = { "/zookeeper", STORED_ACL_ROOT,
+                                            STORED_ACL_ROOT "/0000000001" };
+
+    for (size_t i = 0; i < COUNT_OF(blockers); i++) {
+        begin_at(LEVEL_0_2);
+        rig_create(&g, id(a, 1), blockers[i], TX_PARENTS | TX_EPHEMERAL);
+        IS(write_one(WANT_CREATE_AS, "/n", acl_of(ACL_READ, "s", "x")), ERR_RESERVED);
+        OK(!rig_exists(&g, "/n"));
+        end();
+    }
+}
+
+static void on_a_full_disk_an_acl_may_not_grow_and_no_record_is_moved(void)
+{
+    begin_at(LEVEL_0_2);
+    IS(write_one(WANT_CREATE_AS, "/n", acl_of(ACL_ADMIN, "world", "anyone")), 0);
+    resolver_peers(g.resolver, &(struct resolver_peers){ 1, 1, LEVEL_NEWEST });
+    resolver_full(g.resolver, true);
+    rig_submit(&g, &(struct request){ .kind = REQUEST_LEVEL, .level.number = LEVEL_0_3 });
+    for (int full = 1; full >= 0; full--) {
+        resolver_full(g.resolver, full);
+        for (int i = 0; i < 5; i++) {
+            rig_pass(&g, 1);
+            rig_settle(&g);
+        }
+        IS(rig_exists(&g, STORED_ACL_ROOT), full);
+        IS(node_at("/n").acl.len == 0, full);
+    }
+    resolver_full(g.resolver, true);
+    IS(write_one(WANT_SET_ACL, "/n", acl_of(ACL_ADMIN, "world", "anyone!")), ERR_DISK_FULL);
+    IS(write_one(WANT_SET_ACL, "/n", acl_of(ACL_ALL - 1, "world", "anyone")), 0);
+    end();
+}
+
+static void a_restore_needs_real_versions_and_a_counter_of_ten_digits(void)
+{
+    static const struct {
+        int32_t version, aversion;
+        uint64_t created;
+        int code;
+    } cases[] = {
+        { -1, 0, 0, ERR_BAD_OPTION },
+        { 0, -1, 0, ERR_BAD_OPTION },
+        { 0, 0, SEQUENCE_RAISE_MAX + 1, ERR_BAD_OPTION },
+        { -2, 5, SEQUENCE_RAISE_MAX, 0 },
+    };
+
+    begin_at(LEVEL_0_3);
+    rig_create(&g, id(0, 0), "/n", 0);
+    for (size_t i = 0; i < COUNT_OF(cases); i++) {
+        const struct want restore = { .kind = WANT_RESTORE,
+                                      .path = BYTES_LIT("/n"),
+                                      .version = cases[i].aversion,
+                                      .history = { .version = cases[i].version,
+                                                   .created = cases[i].created } };
+        const struct result *r = submit(&restore, 1);
+
+        IS(r->code, cases[i].code);
+        if (r->code != 0) HAS(as_text(r->message), "a version cannot be -1");
+    }
+    OK(node_at("/n").version == -2 && node_at("/n").aversion == 5);
+    end();
+}
+
+static int fenced(uint64_t session, uint64_t epoch)
+{
+    const uint64_t tag = rig_submit(
+        &g, &(struct request){ .kind = REQUEST_WRITE,
+                               .fence = { .session = session, .epoch = epoch } });
+
+    rig_settle(&g);
+    return code(tag);
+}
+
+static void resuming_a_session_fences_its_earlier_epoch_from_level_3_on(void)
+{
+    begin_at(LEVEL_0_2);
+    IS(fenced(a, FENCE_RESUME), ERR_BAD_MESSAGE);
+    end();
+    begin_at(LEVEL_0_3);
+    IS(fenced(a + 1, FENCE_RESUME), ERR_SESSION_EXPIRED);
+    for (uint64_t epoch = 2; epoch < 5; epoch++) {
+        IS(fenced(a, FENCE_RESUME), 0);
+        IS(fenced(a, epoch - 1), ERR_NOT_ATTACHED);
+        IS(fenced(a, epoch + 1), ERR_NOT_ATTACHED);
+        IS(fenced(a, epoch), 0);
+    }
+    end();
+}
+
+int main(void)
+{
+    TEST(a_network_contains_exactly_the_addresses_of_its_prefix);
+    TEST(a_network_is_an_address_and_at_most_32_bits);
+    TEST(an_entry_needs_its_permission_its_scheme_and_its_name);
+    TEST(a_stored_acl_is_complete_not_empty_and_of_limited_size);
+    TEST(only_minus_one_is_a_null_string_and_no_list_contains_it);
+    TEST(a_sequential_record_belongs_to_its_prefix_and_ten_digits_or_more);
+    TEST(the_newest_record_applies_unless_the_node_has_a_later_acl);
+    TEST(the_index_is_rebuilt_when_it_is_mostly_stale_or_its_root_was_replaced);
+    TEST(a_contender_is_ephemeral_and_named_as_a_client_library_names_it);
+    TEST(sixteen_children_are_examined_and_sixteen_more_from_curators_prefix);
+    TEST(an_invalid_name_is_reported_after_the_errors_of_its_parent);
+    TEST(the_acl_checks_of_one_request_have_a_budget);
+    TEST(a_node_in_the_place_of_a_record_blocks_new_acls);
+    TEST(on_a_full_disk_an_acl_may_not_grow_and_no_record_is_moved);
+    TEST(a_restore_needs_real_versions_and_a_counter_of_ten_digits);
+    TEST(resuming_a_session_fences_its_earlier_epoch_from_level_3_on);
+    return tap_done();
+}
