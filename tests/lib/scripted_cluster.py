@@ -11,7 +11,8 @@ from tidelock import Incomplete, free_port, pack, unpack
 
 CODES = {"no_node": -1, "node_exists": -2, "bad_version": -3, "stale": -35, "not_all_ready": -39,
          "unknown_method": -40, "bad_params": -41, "damaged": -61, "not_permitted": -67,
-         "no_quorum": -30, "stopping": -33, "in_use": -63, "bad_key": -73}
+         "no_quorum": -30, "stopping": -33, "in_use": -63, "bad_key": -73, "busy": -31,
+         "tls_required": -72}
 
 
 class Rejection(Exception):
@@ -31,6 +32,7 @@ class ScriptedServer:
         self.member = {"kind": "voter", "chosen": 50, "answers": True}
         self.results = {}  # for each method, its result or a function of its parameters
         self.rejection = None  # the error of every request after `hello`
+        self.hello_rejection = None
         self.listener = socket.create_server(("127.0.0.1", free_port()))
         self.address = "127.0.0.1:%d" % self.listener.getsockname()[1]
         threading.Thread(target=self.accept, daemon=True).start()
@@ -72,6 +74,8 @@ class ScriptedServer:
         servers = self.cluster.servers.values()
         if self.rejection and method != "hello":
             raise Rejection(self.rejection)
+        if self.hello_rejection and method == "hello":
+            raise Rejection(self.hello_rejection)
         if method == "hello":
             return {"proto": params[0], "node": self.node, "leader": self.status["leader"],
                     "cluster": "tidelock", "features": [], "members": []}

@@ -56,8 +56,8 @@ def with_all_mutants(source, rejected):
         original = f'default:\n#line 1 "{source}"\n{{{labels}{body[0]}}}'
         return f"{{switch (active_mutant) {{{copies}{original}}}}}"
 
-    return "static int active_mutant;\n" + operators.FUNCTION_BODY.sub(expand,
-                                                                       text) + SELECTOR % source
+    functions = operators.FUNCTION_BODY.sub(expand, text)
+    return "static int active_mutant;\n" + functions + SELECTOR % source
 
 
 def stem_of(source):

@@ -9,15 +9,16 @@ import re
 import ssl
 import subprocess
 import sys
+import time
 from hashlib import sha256
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from command import FAILED, NOT_PERMITTED, OK, USAGE, answers, cli, fails, prints  # noqa: E402
 from scripted_cluster import ScriptedCluster  # noqa: E402
 from secured import Secured  # noqa: E402
-from tidelock import begin, make_folder, rule, run, same  # noqa: E402
+from tidelock import TIDELOCK, begin, make_folder, rule, run, same  # noqa: E402
 
-begin(60)
+begin(120)
 
 
 def read(name):
@@ -192,6 +193,35 @@ def refresh_rewrites_the_servers_and_cas_of_each_file_that_works():
         got, out, err = cli("access", "refresh", name, "ann.access")
         same((got, out, err.splitlines()[1:]),
              (status, report, ["tidelock: access refresh: %s was not refreshed" % name]), err)
+
+
+@rule
+def doctor_warns_about_the_clients_certificate_30_days_before_it_expires():
+    secured = Secured(1)
+    os.chdir(secured.folder)
+    secured.root().call("user.add", "ann", cert="ann", admin=True)
+    write("empty.cnf", "[req]\ndistinguished_name=dn\n[dn]\n")
+    lines = {31: "warn  %s in 30 days", 5: "warn  %s in 4 days", 4: "bad   %s in 3 days",
+             2: "bad   %s in 1 day\n", 1: "bad   %s within 1 day\n"}
+    for days in (32, *lines):
+        subprocess.run(["openssl", "req", "-config", "empty.cnf", "-x509", "-newkey", "ed25519",
+                        "-nodes", "-subj", "/CN=ann", "-days", str(days), "-keyout", "k", "-out",
+                        "c", "-CA", "ca.pem", "-CAkey", "ca.key", "-addext",
+                        "subjectAltName=DNS:ann"], check=True, capture_output=True)
+        write(f"{days}.pem", read("k") + read("c") + read("ca.pem"))
+        os.chmod(f"{days}.pem", 0o600)
+    time.sleep(1.1)  # so that less than a whole number of days is left
+
+    def doctor(files, servers=secured.addresses[0]):
+        return subprocess.run([TIDELOCK, "doctor", "--servers", servers], capture_output=True,
+                              env=dict(os.environ, TIDELOCK_TLS=files), text=True,
+                              check=False).stdout
+    for days, line in lines.items():
+        out = doctor(f"{days}.pem")
+        assert line % f"this client's certificate in {days}.pem expires" in out, out
+    for out in (doctor("32.pem"), doctor("1.pem", secured.socket_of(0)),
+                doctor("", secured.socket_of(0))):
+        assert out and "this client's certificate" not in out, out
 
 
 run()

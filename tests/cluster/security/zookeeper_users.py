@@ -87,7 +87,7 @@ def a_path_outside_the_rules_is_denied_before_it_is_validated():
 @rule
 def a_user_gets_only_the_commands_that_report_the_state_of_the_port():
     for word, answer in ((b"ruok", b"imok"), (b"isro", b"rw"),
-                         (b"wchs", b"wchs needs an administrator's certificate\n")):
+                         (b"wchs", b"wchs needs the permission `monitor` on /\n")):
         same(first_bytes(word, USERS["ann"]), answer)
     assert b"connections watching" in first_bytes(b"wchs", USERS["server"])
 

@@ -16,10 +16,12 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from command import (FAILED, NOT_FOUND, NOT_PERMITTED, OK, UNREACHABLE, USAGE,  # noqa: E402
                      answers, cli, fails, prints)
 from scripted_cluster import ScriptedCluster  # noqa: E402
+from secured import Secured  # noqa: E402
 from tidelock import (TIDELOCK, TIDELOCKD, Connection, Server, Session, begin,  # noqa: E402
                       free_port, make_folder, refusal, rule, run, same, wait_for)
 
-begin(60)
+begin(120)
+PROGRESS_S = 2
 os.chdir(make_folder())
 address = os.environ["TIDELOCK_SERVERS"] = "127.0.0.1:%d" % free_port()
 peer = "127.0.0.1:%d" % free_port()
@@ -407,6 +409,88 @@ def diff_prints_a_long_list_completely():
     prints("", "backup", "save", "many")
     prints("".join("+ %s\n" % name for name in ["/many"] + names), "backup", "diff", "few", "many",
            "/many")
+
+
+@rule
+def save_retries_each_temporary_error_and_stays_with_the_server_that_it_chose():
+    cluster = replaying_cluster()
+    save = ("backup", "save", "retried", "--servers", cluster.addresses)
+    for method, error in (("backup.read", "stopping"), ("backup.read", "busy"),
+                          ("member.list", "damaged")):
+        cluster.errors[method] = [error]
+        status, _, err = cli(*save)
+        same((status, read("retried") == read("expected")), (OK, True), err)
+    cluster.errors["member.list"] = ["not_permitted"]
+    sources(cluster)
+    fails_with("scripted", *save)
+    same(sources(cluster), [])
+    cluster.errors["backup.read"] = ["stale"]
+    done = subprocess.run([TIDELOCK, "backup", "save", "-", *save[3:]], capture_output=True,
+                          check=False)
+    same((done.returncode, done.stdout == read("expected")), (OK, True),
+         "a retry before any output")
+    cluster.errors["backup.read"] = [None, None, "stale"]
+    with open("redirected", "ab") as file:
+        file.write(b"earlier")
+        file.flush()
+        done = subprocess.run([TIDELOCK, "backup", "save", "-", *save[3:]], stdout=file,
+                              stderr=subprocess.DEVNULL, check=False)
+    same((done.returncode != OK, read("redirected")[:7]), (True, b"earlier"))
+
+
+@rule
+def save_prefers_a_lagging_follower_to_the_leader_in_any_order():
+    cluster = replaying_cluster()
+    for leader, applied, chosen in ((2, (40, 50, 40), 1), (3, (40, 41, 50), 2), (1, (50, 1, 2), 3)):
+        cluster.set(leader=leader)
+        for node, slot in enumerate(applied, 1):
+            cluster[node].status["applied"] = slot
+        sources(cluster)
+        prints("", "backup", "save", "file", "--servers", cluster.addresses)
+        same(sources(cluster), [chosen])
+
+
+@rule
+def save_reads_at_most_32_mb_a_second():
+    cluster, times = replaying_cluster(), []
+    cluster.on_request = lambda method, _: times.append(time.monotonic())
+    prints("", "backup", "save", "file", "--servers", cluster.addresses)
+    assert times[-1] - times[1] >= 0.017, "the first 600 kB took %s s" % (times[-1] - times[1])
+
+
+@rule
+def save_writes_nothing_to_a_terminal():
+    controller, terminal = os.openpty()
+    done = subprocess.run([TIDELOCK, "backup", "save", "-"], stdout=terminal, text=True,
+                          stderr=subprocess.PIPE, check=False, timeout=20)
+    os.close(controller)
+    os.close(terminal)
+    same((done.returncode, "to a terminal" in done.stderr), (USAGE, True), done.stderr)
+
+
+@rule
+def restore_reports_its_progress_on_slow_input():
+    backup = read("before")
+    with subprocess.Popen([TIDELOCKD, "restore", "--from=-", "--data=slow"], stdin=subprocess.PIPE,
+                          stdout=subprocess.DEVNULL, stderr=subprocess.PIPE) as process:
+        process.stdin.write(backup[:200000])
+        process.stdin.flush()
+        time.sleep(PROGRESS_S + 0.1)
+        error = process.communicate(backup[200000:], timeout=30)[1].decode()
+    same((process.returncode, "MB" in error), (OK, True), error)
+
+
+@rule
+def restore_warns_that_revoked_keys_work_again():
+    secured = Secured(1)
+    secured.add_user("ann")
+    secured.cli("backup", "save", os.path.abspath("users"), check=True)
+    status, said = restored("r4", "--from=users")
+    when = re.search(r" as of (\S+):", said).group(1)
+    same((status, said.splitlines()[-1]),
+         (OK, f"warning: users, rules and keys (1) are as they were at {when}, so any key or "
+          "permission that was revoked since then works again: check `tidelock user list`, and "
+          "revoke them again"))
 
 
 run()

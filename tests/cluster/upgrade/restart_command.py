@@ -7,6 +7,7 @@ import os
 import socket
 import subprocess
 import sys
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from command import (CONFLICT, FAILED, NOT_PERMITTED, OK, UNREACHABLE, USAGE, cli,  # noqa: E402
@@ -14,7 +15,7 @@ from command import (CONFLICT, FAILED, NOT_PERMITTED, OK, UNREACHABLE, USAGE, cl
 from scripted_cluster import ScriptedCluster  # noqa: E402
 from tidelock import TIDELOCK, begin, make_folder, rule, run, same, wait_for  # noqa: E402
 
-begin(60)
+begin(120)
 NO_QUORUM = 7
 BACK = {"uptime_ms": 0, "leader": 1, "applied": 50}
 
@@ -24,11 +25,13 @@ class Restart:
 
     def __init__(self, count=3, reports=(BACK,)):
         self.cluster, self.reports = ScriptedCluster(count), list(reports)
+        self.polls = 0
         self.marker = make_folder() + "/restarted"
         self.server = self.cluster[min(2, count)]
         self.cluster.on_status = self.on_status
 
     def on_status(self, server):
+        self.polls += server is self.server
         if server is self.server and self.has_run() and self.reports:
             server.status.update(self.reports.pop(0))
 
@@ -194,6 +197,44 @@ def a_signal_ends_each_wait_and_releases_the_node():
         same((process.returncode != OK, "refused" in error, restart.has_run()),
              (True, False, waits_for == "server"), waits_for)
         assert restart.cluster.received("session.close"), waits_for
+
+
+@rule
+def a_server_that_returns_and_requires_tls_ends_the_wait():
+    restart = Restart()
+
+    def on_status(server):
+        if server is restart.server and restart.has_run():
+            server.hello_rejection = "tls_required"
+    restart.cluster.on_status = on_status
+    status, out, error = cli(*restart.words())
+    same((status, out), (FAILED, ""), error)
+    assert f"{restart.server.address} is running, but rejects this client (tls_required)" in error
+
+
+@rule
+def a_long_wait_for_the_server_is_announced_once():
+    restart = Restart(reports=[dict(BACK, leader=0)])
+    started = time.monotonic()
+    with subprocess.Popen([TIDELOCK, *restart.words()], text=True, stdout=subprocess.DEVNULL,
+                          stderr=subprocess.PIPE) as process:
+        try:
+            same(process.stderr.readline(), "tidelock: restart: waiting up to 120 s for "
+                 f"{restart.server.address} to start and catch up\n")
+            assert time.monotonic() - started >= 10
+            restart.reports += [dict(BACK, leader=0)] * 2 + [BACK]
+            same((process.stderr.read(), process.wait(20)), ("", OK))
+        finally:
+            process.kill()
+    assert restart.polls < (time.monotonic() - started) / 0.1, "it does not pause between polls"
+
+
+@rule
+def the_restart_command_inherits_no_socket():
+    restart = Restart()
+    status, out, _ = cli(*restart.words(
+        command=["sh", "-c", 'touch "$0"; ls -l /proc/self/fd', restart.marker]))
+    same((status, "socket:" in out), (OK, False), out)
 
 
 run()

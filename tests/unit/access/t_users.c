@@ -276,6 +276,20 @@ static void a_closed_cluster_is_not_rolled_back_to_a_level_without_users(void)
     end();
 }
 
+static void only_an_administrator_changes_the_level(void)
+{
+    begin_at(2);
+    g.resolver->permissions.mode = ACCESS_CLOSED;
+    const uint64_t tag = rig_submit(&g, &(struct request){ .kind = REQUEST_LEVEL,
+                                                           .by = PRINCIPAL_KEYS_FIRST,
+                                                           .level.number = 3 });
+
+    rig_settle(&g);
+    IS(code(tag), ERR_NOT_PERMITTED);
+    IS(g.machine.level.number, 2);
+    end();
+}
+
 int main(void)
 {
     TEST(a_user_gets_a_key_and_further_ones);
@@ -289,5 +303,6 @@ int main(void)
     TEST(a_session_belongs_to_the_name_that_opened_it);
     TEST(a_session_records_its_key_from_level_3_on);
     TEST(a_closed_cluster_is_not_rolled_back_to_a_level_without_users);
+    TEST(only_an_administrator_changes_the_level);
     return tap_done();
 }

@@ -247,6 +247,8 @@ static void only_the_state_before_the_put_at_the_current_version_aborts_a_migrat
         t.rounds_max = 1;
         IS(answer(send_wants(put, 2))->code, 0);
         HAS(replace("r", "return { n = 1 }"), "is part of a data migration");
+        OK(answer(send_one(WANT_SET, SCRIPT_DIRECTORY "/r/child", OLD))->code != 0);
+        OK(answer(send_one(WANT_DELETE, SCRIPT_DIRECTORY "/added/child", NULL))->code != 0);
         aborts[i].version = 7;
         IS(answer(send_wants(&aborts[i], 1))->code, ERR_BAD_VERSION);
         OK(state_of("r").phase == MIGRATION_RUNNING);

@@ -260,6 +260,10 @@ static void the_previous_source_aborts_it_and_other_changes_are_rejected(void)
     STR(data("/d/a"), "a");
     STR(data(RECIPE), OLD);
     IS(children_of(SCRIPT_HISTORY "/r"), 0);
+    const struct recipe_stamp stamp = recipe_stamp_read(trial_view(&t), BYTES_LIT("r"));
+
+    OK(stamp.source_zxid != 0 && stamp.source_zxid < stamp.source_mzxid);
+    OK(stamp.source_ms != 0 && stamp.migrated_zxid == stamp.source_mzxid);
     end();
 }
 
@@ -309,6 +313,10 @@ static void a_migration_that_release_0_2_began_is_undone(void)
     STR(data(RECIPE), OLD);
     STR(data("/tidelock/versions/r"), "1");
     IS(children_of(SCRIPT_HISTORY "/r"), 0);
+    const struct recipe_stamp stamp = recipe_stamp_read(trial_view(&t), BYTES_LIT("r"));
+
+    OK(stamp.source_zxid != 0 && stamp.source_zxid < stamp.source_mzxid);
+    OK(stamp.source_ms != 0 && stamp.migrated_zxid == stamp.source_mzxid);
     end();
 }
 

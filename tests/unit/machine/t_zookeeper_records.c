@@ -470,6 +470,68 @@ static void resuming_a_session_fences_its_earlier_epoch_from_level_3_on(void)
     end();
 }
 
+static uint32_t moved_acls(uint32_t count)
+{
+    uint32_t moved = 0;
+
+    for (uint32_t i = 0; i < count; i++) moved += node_at(formatted("/n%u", i)).acl.len > 0;
+    return moved;
+}
+
+/* Each node has a record, which the upgrade moves. Returns how many its first step moves. */
+static uint32_t first_step_of_upgrade(uint32_t count, size_t name_bytes)
+{
+    uint32_t moved = 0;
+
+    begin_at(LEVEL_0_2);
+    for (uint32_t i = 0; i < count; i++) {
+        IS(write_one(WANT_CREATE_AS, formatted("/n%u", i),
+                     acl_of(ACL_READ, "s", repeated("x", name_bytes))),
+           0);
+    }
+    resolver_peers(g.resolver, &(struct resolver_peers){ 1, 1, LEVEL_NEWEST });
+    rig_submit(&g, &(struct request){ .kind = REQUEST_LEVEL, .level.number = LEVEL_0_3 });
+    for (int i = 0; i < 20 && rig_exists(&g, STORED_ACL_ROOT); i++) {
+        if (rig_take(&g)) rig_apply(&g);
+        if (moved == 0) moved = moved_acls(count);
+        rig_pass(&g, 1);
+    }
+    IS(moved_acls(count), count);
+    const uint64_t zxid = g.machine.zxid;
+
+    rig_pass(&g, 1);
+    rig_settle(&g);
+    OK(g.machine.zxid == zxid && !rig_exists(&g, STORED_ACL_ROOT));
+    end();
+    return moved;
+}
+
+static void a_step_of_the_upgrade_is_limited_in_nodes_and_in_bytes(void)
+{
+    IS(first_step_of_upgrade(STEP_NODES_MAX + 5, 1),
+       STEP_NODES_MAX - 1); /* the root is visited too */
+    IS(first_step_of_upgrade(19, 16000), 17);
+}
+
+static void a_stray_node_among_the_records_is_examined_only_once(void)
+{
+    begin_at(LEVEL_0_3);
+    rig_create(&g, id(0, 0), STORED_ACL_ROOT "/stray/child", TX_PARENTS);
+    for (int round = 0; round < 2; round++) {
+        add_record("/zookeeper", node_at("/").czxid, 0, acl_of(ACL_READ, "s", "x"));
+        for (int i = 0; i < 5; i++) {
+            rig_pass(&g, 1);
+            rig_settle(&g);
+        }
+        IS(node_at(STORED_ACL_ROOT).children, 1);
+        for (int i = 0; i < 3; i++) {
+            rig_pass(&g, 1);
+            IS(g.resolver->acl_upgrade.phase, ACL_UPGRADE_IDLE);
+        }
+    }
+    end();
+}
+
 int main(void)
 {
     TEST(a_network_contains_exactly_the_addresses_of_its_prefix);
@@ -488,5 +550,7 @@ int main(void)
     TEST(on_a_full_disk_an_acl_may_not_grow_and_no_record_is_moved);
     TEST(a_restore_needs_real_versions_and_a_counter_of_ten_digits);
     TEST(resuming_a_session_fences_its_earlier_epoch_from_level_3_on);
+    TEST(a_step_of_the_upgrade_is_limited_in_nodes_and_in_bytes);
+    TEST(a_stray_node_among_the_records_is_examined_only_once);
     return tap_done();
 }

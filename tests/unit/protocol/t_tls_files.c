@@ -441,8 +441,8 @@ static void only_a_generated_ca_issues_further_certificates(void)
 static void each_entry_of_tls_peers_has_one_kind(void)
 {
     static const char *const lists[] = {
-        [TLS_NAME_INVALID] = "a..b .a a. * *. a.* a:80 a: DNS:a a_:* a:\xc3\xa4 \xc3\xa4 "
-                             "[a] [::1 x::1] 10.0.0.0/8 a/b:c [] a:\x7f",
+        [TLS_NAME_INVALID] = ("a..b .a a. * *. a.* a:80 a: DNS:a a_:* a:\xc3\xa4 \xc3\xa4 "
+                              "[a] [::1 x::1] 10.0.0.0/8 a/b:c [] a:\x7f"),
         [TLS_NAME_DNS] = "a *.a a-b_c.d 1.2.3",
         [TLS_NAME_IP] = "10.0.0.1 ::1 [::1] 0000:0000:0000:0000:0000:ffff:255.255.255.255",
         [TLS_NAME_URI] = "spiffe://a/b a:8x a:x8 a:~",
@@ -552,6 +552,89 @@ static void a_client_uses_the_current_ca_of_its_file_or_access_file(void)
     HAS(connect_client(client, server), "but web.access is for test");
 }
 
+/* Keys are checked when they are loaded, so the certificate changes its dates afterwards. */
+static void the_other_sides_own_dates_are_not_blamed_on_its_ca(void)
+{
+    for (int late = 0; late <= 1; late++) {
+        struct tls_keys *server = load(with_key(ISSUE(.names = "DNS:a"), root), SERVER);
+        X509 *own = SSL_CTX_get0_certificate(server->context);
+
+        OK(ASN1_TIME_set_string(late ? X509_getm_notBefore(own) : X509_getm_notAfter(own),
+                                late ? "20990203000000Z" : "20010203000000Z") == 1);
+        OK(X509_sign(own, keys[0], NULL) > 0);
+        const char *errors = handshake(load(root, CLIENT), server, "a");
+
+        HAS(errors,
+            late ? "the certificate of the server is not valid until 2099-02-03: check"
+                 : "the certificate of the server expired on 2001-02-03: renew it");
+        LACKS(errors, "a CA of");
+    }
+}
+
+static void empty_input_changes_nothing_and_a_failed_connection_stays_failed(void)
+{
+    struct tls_keys *client = load(root, CLIENT),
+                    *server = load(with_key(ISSUE(.names = "DNS:a"), root), SERVER);
+    struct tls_rig_pair p;
+    struct buf plain = { 0 }, wire = { 0 };
+
+    tls_rig_pair_make(&p, client, server, TLS_CLIENT, "a");
+    struct tls_conn *s = p.accepts.tls_conn;
+
+    OK(tls_open(s, (struct bytes){ 0 }, &plain, &wire) && !tls_has_received(s));
+    tls_rig_run(&p, SIZE_MAX);
+    OK(tls_is_ready(s) && tls_has_received(s) && !tls_is_server(s) &&
+       !tls_has_certificate(s));
+    OK(tls_put(s, (struct bytes){ 0 }, &wire) && wire.len == 0);
+    OK(!tls_open(s, BYTES_LIT("\x01\x03\x03\0\1x"), &plain, &wire));
+    OK(tls_has_received(s) && !tls_is_closed(s) && tls_error(s)[0] != '\0');
+    IS(ERR_peek_error(), 0);
+    buf_clear(&wire);
+    OK(!tls_open(s, (struct bytes){ 0 }, &plain, &wire) &&
+       !tls_put(s, (struct bytes){ 0 }, &wire));
+    tls_close(s, &wire);
+    IS(plain.len + wire.len, 0);
+    s = p.dials.tls_conn;
+    OK(!tls_open(s, BYTES_LIT("\x01\x03\x03\0\1x"), &plain, &wire) && !tls_begin(s, &wire));
+    tls_rig_pair_free(&p);
+    tls_keys_drop(client);
+    tls_keys_drop(server);
+    buf_fini(&plain);
+    buf_fini(&wire);
+}
+
+static void buffers_are_released_only_between_records_and_again_after_each_use(void)
+{
+    struct tls_keys *client = load(root, CLIENT),
+                    *server = load(with_key(ISSUE(.names = "DNS:a"), root), SERVER);
+    struct tls_rig_pair p;
+    struct buf wire = { 0 };
+
+    tls_rig_pair_make(&p, client, server, TLS_CLIENT, "a");
+    struct tls_conn *s = p.accepts.tls_conn;
+
+    tls_release_buffers(s);
+    OK(!s->rests);
+    tls_rig_run(&p, SIZE_MAX);
+    for (size_t cut = 1; cut < 2 * 322; cut += cut < 8 || cut > 315 ? 1 : 100) {
+        buf_clear(&wire);
+        for (int i = 0; i < 2; i++)
+            OK(tls_put(p.dials.tls_conn, bytes_str(repeated("x", 300)), &wire));
+        tls_rig_give(&p.accepts, bytes_of(wire.ptr, cut));
+        tls_release_buffers(s);
+        IS(s->rests, cut == wire.len / 2);
+        tls_rig_give(&p.accepts, bytes_of(wire.ptr + cut, wire.len - cut));
+        tls_release_buffers(s);
+        OK(s->rests);
+        IS(p.accepts.heard.len, 600);
+        buf_clear(&p.accepts.heard);
+    }
+    tls_rig_pair_free(&p);
+    tls_keys_drop(client);
+    tls_keys_drop(server);
+    buf_fini(&wire);
+}
+
 int main(void)
 {
     for (int i = 0; i < KEYS; i++) {
@@ -578,6 +661,9 @@ int main(void)
     TEST(each_entry_of_tls_peers_has_one_kind);
     TEST(base64_has_exact_lengths_and_no_stray_characters);
     TEST(a_client_uses_the_current_ca_of_its_file_or_access_file);
+    TEST(the_other_sides_own_dates_are_not_blamed_on_its_ca);
+    TEST(empty_input_changes_nothing_and_a_failed_connection_stays_failed);
+    TEST(buffers_are_released_only_between_records_and_again_after_each_use);
     for (int i = 0; i < KEYS; i++) EVP_PKEY_free(keys[i]);
     tls_rig_wipe();
     return tap_done();

@@ -10,6 +10,7 @@
 
 #include "core/base/log_recent.h"
 #include "core/server/net/keyring.h"
+#include "core/tls/inside.h"
 #include "tests/lib/tap.h"
 #include "tests/lib/tls_rig.h"
 
@@ -225,6 +226,44 @@ static void a_stopped_thread_drops_each_unfinished_handshake_and_closes_its_file
     end();
 }
 
+static void a_reload_releases_the_old_keys_and_warns_about_a_revocation_list(void)
+{
+    begin(0);
+    for (int i = 0; i < 2; i++) {
+        struct tls_keys *old = tls_keys_hold(keyring->keys);
+
+        if (i == 0) write_certificate("newer", 0);
+        OK(keyring_hang_up());
+        tick();
+        IS(old->holders, 1);
+        tls_keys_drop(old);
+    }
+    IS(times_logged(KEYRING_CRL_IGNORED), 0);
+    tls_rig_write("trusted.pem",
+                  BYTES_LIT("-----BEGIN X509 CRL-----\nAAAA\n-----END X509 CRL-----\n"));
+    OK(keyring_hang_up());
+    tick();
+    struct tls_keys *last = tls_keys_hold(keyring->keys);
+
+    tick();
+    OK(keyring->keys == last);
+    IS(times_logged(KEYRING_CRL_IGNORED), 1);
+    end();
+    IS(last->holders, 1);
+    tls_keys_drop(last);
+}
+
+static void a_missing_file_opens_no_keyring(void)
+{
+    char why[TLS_WHY_MAX] = "";
+
+    IS(uv_loop_init(&loop), 0);
+    keyring = keyring_open(
+        &loop, &(struct keyring_config){ .files = tls_rig_path("missing.pem") }, why);
+    OK(keyring == NULL && strstr(why, "missing.pem") != NULL && !keyring_hang_up());
+    end();
+}
+
 int main(void)
 {
     tls_rig_ca_make(&ca, "prod");
@@ -233,6 +272,8 @@ int main(void)
     TEST(an_expiry_within_30_days_is_logged_once_a_day_and_for_each_new_file);
     TEST(a_flood_of_handshakes_from_one_address_does_not_delay_another);
     TEST(a_stopped_thread_drops_each_unfinished_handshake_and_closes_its_file);
+    TEST(a_reload_releases_the_old_keys_and_warns_about_a_revocation_list);
+    TEST(a_missing_file_opens_no_keyring);
     tls_rig_ca_free(&ca);
     tls_rig_wipe();
     return tap_done();
