@@ -32,7 +32,9 @@ enum {
     RESEND_MS = 100,
     FORWARD_BYTES_AIM = 256 << 10, /* one frame of forwarded requests, one at least */
     FORWARDS_MAX = LIMIT(1024, 16), /* requests on their way that the leader has not taken */
-    RESOLVE_MAX = LIMIT(8192, 64), /* requests resolved in one turn: some 25 ms */
+    /* Requests resolved in one turn. Their batch then leaves, and the followers and the disks
+     * work on it while the leader resolves the next. */
+    RESOLVE_MAX = LIMIT(600, 64),
     READ_GROUPS_MAX = 256,
     ASKS_MAX = 64 * NODES_MAX,
 };
