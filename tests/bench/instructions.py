@@ -1,172 +1,162 @@
 #!/usr/bin/env python3
-"""instructions.py -- counts the instructions per operation on three servers, for several builds.
+"""instructions.py -- counts a server's instructions per operation, for several builds.
 
-    TIDELOCK_BUILD=build python3 tests/bench/instructions.py build OTHER_BUILD [--rows set,locks]
+    TIDELOCK_BUILD=build python3 tests/bench/instructions.py OLD_BUILD build [--rows set,locks]
 
-The servers of each build run under Valgrind's callgrind, and the load generators come from
-TIDELOCK_BUILD. A count covers the user-space instructions of all threads, so it hardly depends on
-other processes, but it omits the kernel and cache misses. --keep DIR saves the profiles for
-callgrind_annotate. tests/bench/README.md explains how to compare with a release.
+For each row and build, a new server runs under Valgrind's callgrind and performs a fixed number of
+operations. It runs alone, because a leader that is this slow would lose its leadership. The counts
+therefore omit replication messages, as well as the kernel and cache misses. The other threads
+flush the state on a timer, so their count rises on a slow machine. --keep DIR saves the profiles
+of the event loop.
 """
 import argparse
-import json
+import glob
+import itertools
 import os
 import re
+import shutil
 import subprocess
-from typing import Dict, List, NamedTuple, Optional, Sequence
+from typing import Any, Callable, Dict, List, Optional, Sequence
 
-from measure import TIDELOCK, head, row
-from tidelock import BIN, Cluster, Connection, begin, free_port, make_folder, wait_for
+from measure import Pipeline, head, row
+from tidelock import BIN, Cluster, begin, free_port, make_folder, wait_for
 
-
-class Load(NamedTuple):
-    """The operation of a load generator, and its flags."""
-
-    op: str
-    flags: str
-    transactions: int = 1  # per operation
-    zookeeper: bool = False
+KEYS, VALUE = 128, b"x" * 100
+NUMBERS = itertools.count()
 
 
-LOADS = {
-    "set": Load("set", "--clients 12 --depth 100 --keys 128"),
-    "create": Load("create", "--clients 12 --depth 100"),
-    "get": Load("get", "--clients 12 --depth 100 --keys 128", transactions=0),
-    "locks": Load("lock", "--clients 100 --locks 100", transactions=2),
-    "zookeeper-set": Load("set", "--clients 12 --depth 100 --keys 128", zookeeper=True),
-}
-# Callgrind slows a server down about 50 times, which must not cause an election.
-SLOW_TIMERS = "--heartbeat-ms 1000 --election-min-ms 4000 --election-max-ms 5000".split()
-IDS = (1, 2, 3)
+def total(profile: str) -> int:
+    with open(profile, encoding="utf-8") as file:
+        return sum(map(int, re.findall(r"^totals: (\d+)", file.read(), re.M)))
 
 
-def addresses() -> Dict[int, str]:
-    return {node: "127.0.0.1:%d" % free_port() for node in IDS}
-
-
-class Servers:
-    """Three servers of one build under callgrind."""
+class Server:
+    """A server of one build under callgrind."""
 
     def __init__(self, build: str, zookeeper: bool) -> None:
         self.dir = make_folder()
-        self.clients, self.ports, peers = addresses(), addresses(), addresses()
-        self.processes = {}
-        for node in IDS:
-            command = ["valgrind", "-q", "--tool=callgrind", "--instr-atstart=no",
-                       "--callgrind-out-file=%s/profile-%d" % (self.dir, node),
-                       os.path.join(build, "bin", "tidelockd"), "--id", str(node),
-                       "--data", "%s/%d" % (self.dir, node), "--client", self.clients[node],
-                       "--peer", peers[node], *SLOW_TIMERS,
-                       "--members", ",".join("%d=%s" % peer for peer in peers.items())]
-            if zookeeper:
-                command += ["--zookeeper", self.ports[node]]
-            self.processes[node] = subprocess.Popen(command, stderr=subprocess.DEVNULL)
-        self.dumps = 0
+        self.address, self.port = ("127.0.0.1:%d" % free_port() for _ in range(2))
+        command = ["valgrind", "-q", "--tool=callgrind", "--instr-atstart=no",
+                   "--separate-threads=yes", "--callgrind-out-file=%s/profile" % self.dir,
+                   os.path.join(build, "bin", "tidelockd"), "--id", "1",
+                   "--data", self.dir + "/data", "--client", self.address,
+                   "--log-segment-bytes", "16777216"]
+        if zookeeper:
+            command += ["--zookeeper", self.port]
+        self.process = subprocess.Popen(command, stderr=subprocess.DEVNULL)
 
     def stop(self) -> None:
-        for process in self.processes.values():
-            process.kill()
-            process.wait()
+        self.process.kill()
+        self.process.wait()
 
-    def leader(self) -> Optional[int]:
-        for node, address in self.clients.items():
-            try:
-                status = Cluster.told_at(address)
-            except OSError:
-                continue
-            if status and status["role"] == "leader" and status["serving"]:
-                return node
-        return None
-
-    def zxid(self, node: int) -> int:
-        """The last zxid, once the requests in flight have been applied."""
-        with Connection(self.clients[node], 60) as connection:
-            before, now = -1, 0
-            while now != before:
-                connection.call("create", "/instructions-", "", sequential=True)
-                before, now = now + 1, connection.call("status")["zxid"]
-            return now
+    def serves(self) -> bool:
+        return bool((Cluster.told_at(self.address) or {}).get("serving"))
 
     def control(self, option: str) -> None:
-        pids = [str(process.pid) for process in self.processes.values()]
-        subprocess.run(["callgrind_control", option, *pids], check=True, capture_output=True)
+        subprocess.run(["callgrind_control", option, str(self.process.pid)], check=True,
+                       capture_output=True)
 
-    def dump(self) -> Dict[int, str]:
-        """The profile of each server since the counters were zeroed."""
-        self.control("--dump")
-        self.dumps += 1
-        profiles = {}
-        for node in IDS:
-            with open("%s/profile-%d.%d" % (self.dir, node, self.dumps), encoding="utf-8") as file:
-                profiles[node] = file.read()
-        return profiles
+    def profiles(self) -> List[str]:
+        """The dump of each thread. The event loop comes first."""
+        return sorted(glob.glob(self.dir + "/profile.1-*"))
 
 
-def run_load(servers: Servers, leader: int, load: Load, seconds: int) -> float:
-    """Zeroes the counters, and returns the number of operations that the servers performed."""
-    if load.zookeeper:
-        command = [os.path.join(BIN, "bench-load"), "zookeeper", load.op,
-                   "--servers", servers.ports[leader]]
-    else:
-        command = [TIDELOCK, "bench", "--op", load.op, "--servers", servers.clients[leader],
-                   "-o", "json", "--timeout", "60s"]
-    command += [*load.flags.split(), "--warmup", "0", "--seconds", str(seconds)]
-    first_zxid = servers.zxid(leader)
-    servers.control("--zero")
-    done = subprocess.run(command, check=False, capture_output=True, text=True)
-    result = json.loads(done.stdout or "{}")
-    if result.get("errors") != 0:
-        raise RuntimeError("the load failed: " + done.stdout + done.stderr)
-    if load.transactions == 0:
-        return float(result["count"])
-    # The generator does not count the operations that are in flight when it stops.
-    return (servers.zxid(leader) - first_zxid) / load.transactions
+class Client(Pipeline):
+    """A connection with a session, which acknowledges each group of writes with the next."""
+
+    def __init__(self, address: str) -> None:
+        super().__init__(address)
+        self.session = self.connection.call("session.open", timeout_ms=120000)["id"]
+        self.seq = 0
+
+    def send(self, requests: Sequence[List[Any]]) -> None:
+        """Each request is a method, followed by its arguments."""
+        ack, packed = self.seq, []
+        for method, *params in requests:
+            if method != "get":
+                self.seq += 1
+                params.append({"session": self.session, "seq": self.seq, "ack": ack})
+            packed.append((method, params))
+        self.connection.send_raw(self.packed(packed))
 
 
-def measure(servers: Servers, name: str, seconds: int, keep: Optional[str]) -> str:
-    """A cell of the table: the sum, then the leader and the mean of the followers."""
-    leader = wait_for(servers.leader, "a server leads", 120)
-    run_load(servers, leader, LOADS[name], 2)  # creates the nodes and compiles the recipes
-    operations = run_load(servers, leader, LOADS[name], seconds)
-    counts = {}
-    for node, profile in servers.dump().items():
-        counts[node] = int(re.findall(r"^totals: (\d+)", profile, re.M)[0]) / operations
-        if keep:
-            role = "leader" if node == leader else "follower"
-            with open("%s-%s-%s" % (keep, name, role), "w", encoding="utf-8") as file:
-                file.write(profile)
-    total = sum(counts.values())
-    return "{:,.0f} ({:,.0f} + 2 x {:,.0f})".format(total, counts[leader],
-                                                    (total - counts[leader]) / 2)
+def exchange(clients: List[Client], depth: int, request: Callable[[int], List[Any]]) -> List[Any]:
+    """Sends `depth` requests from each client, whose index `request` gets. Returns all results."""
+    for index, client in enumerate(clients):
+        client.send([request(index) for _ in range(depth)])
+    return [client.answer() for client in clients for _ in range(depth)]
 
 
-def measure_build(build: str, names: Sequence[str], seconds: int, keep: Optional[str]) -> List[str]:
-    servers = Servers(build, any(LOADS[name].zookeeper for name in names))
+def key() -> str:
+    return "/bench/k-%d" % (next(NUMBERS) * 37 % KEYS)
+
+
+PIPELINED: Dict[str, Callable[[int], List[Any]]] = {
+    "set": lambda _: ["set", key(), VALUE],
+    "create": lambda _: ["create", "/bench/%016d" % next(NUMBERS), VALUE],
+    "get": lambda _: ["get", key()],
+}
+ROWS = (*PIPELINED, "locks", "zookeeper-set")
+
+
+def lock_and_release(clients: List[Client]) -> int:
+    grants = exchange(clients, 1, lambda i: ["call", "lock.acquire", {"path": "/bench/l-%d" % i}])
+    exchange(clients, 1, lambda i: ["call", "lock.release", grants[i]["value"]])
+    return len(clients)
+
+
+def set_through_port(address: str, count: int) -> int:
+    subprocess.run([os.path.join(BIN, "bench-load"), "zookeeper", "set", "--servers", address,
+                    "--clients", "12", "--depth", "100", "--keys", "16", "--warmup", "0",
+                    "--count", str(count)], check=True, capture_output=True)
+    return count
+
+
+def prepare(server: Server, name: str) -> Callable[[int], int]:
+    """Returns a function that runs some rounds of the load, and returns their operations."""
+    if name == "zookeeper-set":
+        return lambda rounds: set_through_port(server.port, rounds * 1200)
+    clients = [Client(server.address) for _ in range(100 if name == "locks" else 12)]
+    exchange(clients[:1], 1, lambda _: ["create", "/bench", b""])
+    exchange(clients[:1], KEYS, lambda _: ["create", key(), VALUE])
+    if name == "locks":
+        return lambda rounds: sum(lock_and_release(clients) for _ in range(rounds))
+    return lambda rounds: sum(len(exchange(clients, 100, PIPELINED[name])) for _ in range(rounds))
+
+
+def measure(build: str, name: str, rounds: int, keep: Optional[str]) -> str:
+    """A cell of the table."""
+    server = Server(build, name == "zookeeper-set")
     try:
-        wait_for(servers.leader, "a server leads", 120)
-        servers.control("--instr=on")
-        return [measure(servers, name, seconds, keep) for name in names]
+        wait_for(server.serves, "the server serves", 120)
+        load = prepare(server, name)
+        server.control("--instr=on")
+        load(2)  # fills the caches, and compiles the recipe
+        server.control("--zero")
+        operations = load(rounds)
+        server.control("--dump")
     finally:
-        servers.stop()
+        server.stop()
+    loop, *threads = server.profiles()
+    if keep:
+        shutil.copy(loop, "%s-%s" % (keep, name))
+    return "{:,} + {:,}".format(total(loop) // operations, sum(map(total, threads)) // operations)
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description="Instructions per operation on three servers.")
+    parser = argparse.ArgumentParser(description="A server's instructions per operation.")
     parser.add_argument("builds", nargs="+", metavar="BUILD")
-    parser.add_argument("--rows", default="set,create,locks", help="of " + ",".join(LOADS))
-    parser.add_argument("--seconds", type=int, default=10, help="for each row and build")
+    parser.add_argument("--rows", default="set,create,locks", help="of " + ",".join(ROWS))
+    parser.add_argument("--rounds", type=int, default=10, help="of 1,200 requests or 100 locks")
     parser.add_argument("--keep", metavar="DIR", help="where to save the profiles")
     args = parser.parse_args()
-    names = args.rows.split(",")
-    if not set(names) <= set(LOADS):
-        parser.error("unknown row: use " + ", ".join(LOADS))
+    if not set(args.rows.split(",")) <= set(ROWS):
+        parser.error("unknown row: use " + ", ".join(ROWS))
     begin(3600)
-    columns = [measure_build(build, names, args.seconds,
-                             args.keep and os.path.join(args.keep, str(number)))
-               for number, build in enumerate(args.builds, 1)]
-    head("Instructions per operation (leader + followers)", *args.builds)
-    for name, *cells in zip(names, *columns):
-        row(name, *cells)
+    head("Event loop + other threads", *args.builds)
+    for name in args.rows.split(","):
+        row(name, *(measure(build, name, args.rounds, args.keep and "%s/%d" % (args.keep, number))
+                    for number, build in enumerate(args.builds, 1)))
 
 
 if __name__ == "__main__":
