@@ -23,9 +23,9 @@ ROWS: Tuple[Tuple[str, str, int, int, str, float], ...] = (
     ("get, 1 x 1", "get", 1, 1, "p50_us", 1),
     ("set, 64 x 1", "set", 64, 1, "ops_per_s", 1),
     ("get, 64 x 1", "get", 64, 1, "ops_per_s", 1),
-    ("set, 12 x 100", "set", 12, 100, "ops_per_s", 5),
+    ("set, 12 x 100", "set", 12, 100, "ops_per_s", 10),
     ("create, 12 x 100", "create", 12, 100, "ops_per_s", 5),
-    ("get, 12 x 100", "get", 12, 100, "ops_per_s", 2),
+    ("get, 12 x 100", "get", 12, 100, "ops_per_s", 10),
 )
 
 
