@@ -52,6 +52,8 @@ target_link_libraries(bench-load bench_load)
 add_executable(bench-limits bench/load/limits.c)
 target_link_libraries(bench-limits tl_cli PkgConfig::UV)
 target_link_libraries(t_load_wires bench_load)
+add_executable(bench-mirror bench/mirror.c)
+target_link_libraries(bench-mirror tl_client)
 
 # Prints the tables from which tests/docs/generate.py builds the reference pages.
 add_executable(doc-tables docs/tables.c)

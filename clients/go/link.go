@@ -41,6 +41,7 @@ type link struct {
 
 	lastWatch    int64
 	watches      map[int64]*Watch
+	mirrors      map[int64]*Mirror
 	grantWatches map[int64]*Grant
 	eventsZxid   int64 // all events up to this zxid have arrived for the established watches
 }

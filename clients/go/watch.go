@@ -190,6 +190,9 @@ func (w *Watch) unregister() {
 }
 
 func (l *link) dispatchToWatches(notification string, params []any) {
+	if len(l.mirrors) > 0 {
+		l.dispatchToMirrors(notification, params)
+	}
 	zxid := asInt(at(params, 0))
 	switch notification {
 	case "nodes":

@@ -203,6 +203,8 @@ export class Client extends EventEmitter {
   set (path: string, data: Data | null, options?: VersionOptions): Promise<number>
   /** Deletes a node that has no children. */
   delete (path: string, options?: VersionOptions): Promise<void>
+  /** Starts to mirror a subtree, which need not exist, in memory. */
+  mirror (path: string, options: MirrorOptions): Mirror
   /** Reports the existing nodes, and then every change. A watch needs no session. */
   watch (path: string, options?: StopOptions & { recursive?: boolean }): Watch
 
@@ -449,6 +451,28 @@ export class Watch implements AsyncIterable<WatchEvent> {
   next (timeout: number | Limits): Promise<WatchEvent | undefined>
   close (): void
   [Symbol.asyncIterator] (): AsyncGenerator<WatchEvent, void>
+  [Symbol.dispose] (): void
+}
+
+export interface MirrorOptions {
+  /** A read includes every write that was acknowledged at least this many milliseconds before it started. */
+  maxStaleness: number
+  /** A larger subtree is read from a server. Default: 64 MiB. */
+  maxBytes?: number
+}
+
+/** Reads a subtree from memory, or from a server if memory could be too stale. */
+export class Mirror {
+  private constructor ()
+  readonly path: string
+  /** `problem` is the code of the error that discarded the copy, until a new copy works. */
+  readonly stats: { localReads: number, serverReads: number, bytes: number, problem: string | null }
+  /** `mzxid` is the transaction that last set the data. */
+  get (path: string, options?: Limits): Promise<{ data: Buffer | null, mzxid: number }>
+  exists (path: string, options?: Limits): Promise<boolean>
+  /** Resolves to the names of all children, in byte order. */
+  children (path: string, options?: Limits): Promise<string[]>
+  close (): void
   [Symbol.dispose] (): void
 }
 

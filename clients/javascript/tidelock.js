@@ -6,11 +6,13 @@ const { unpack } = require('./lib/decode')
 const { pack } = require('./lib/encode')
 const errors = require('./lib/errors')
 const { Grant } = require('./lib/grant')
+const { Mirror } = require('./lib/mirror')
 const { Watch } = require('./lib/watch')
 
 exports.connect = options => Client.connect(options)
 exports.Client = Client
 exports.Grant = Grant
+exports.Mirror = Mirror
 exports.Watch = Watch
 exports.pack = pack
 exports.unpack = unpack

@@ -986,6 +986,43 @@ int tl_observer_open(tl_client *c, const char *path, tl_observer_fn fn, void *ct
                      tl_observer **observer);
 void tl_observer_close(tl_observer *o);
 
+/* A mirror reads a subtree from memory, or from a server if memory could be too stale. It includes
+ * whole transactions and this client's own writes. Any thread may use it. See
+ * docs/clients/mirrors.md. */
+typedef struct tl_mirror tl_mirror;
+
+typedef struct tl_mirror_options {
+    uint64_t max_bytes;        /* a larger subtree is read from a server; 0 = 64 MiB */
+    uint32_t max_staleness_ms; /* required: a read includes every write that was acknowledged at
+                                * least this long before the read started */
+    uint32_t reserved[13];     /* zero */
+} tl_mirror_options;
+
+typedef struct tl_mirror_stats {
+    uint64_t local_reads, server_reads;
+    uint64_t bytes; /* counted against max_bytes */
+    int problem;    /* the error that discarded the copy, until a new copy works; otherwise 0 */
+    uint64_t reserved[4];
+} tl_mirror_stats;
+
+/* Starts to load the subtree, which need not exist, and returns at once. */
+int tl_mirror_open(tl_client *c, const char *path, const tl_mirror_options *options,
+                   tl_mirror **mirror);
+/* No other thread may be using the mirror. Accepts NULL. */
+void tl_mirror_close(tl_mirror *m);
+/* Like tl_get(). *mzxid is the transaction that last set the data. Each output may be NULL. */
+int tl_mirror_get(tl_mirror *m, const char *path, char **data, size_t *len, uint64_t *mzxid);
+/* A missing node is not an error. */
+int tl_mirror_exists(tl_mirror *m, const char *path, bool *exists);
+/* Like tl_children(), but returns all names. */
+int tl_mirror_children(tl_mirror *m, const char *path, char **names, size_t *count);
+/* For callbacks and event loops: returns TL_STALE instead of reading from a server. */
+int tl_mirror_try_get(tl_mirror *m, const char *path, char **data, size_t *len, uint64_t *mzxid);
+/* The same for children. */
+int tl_mirror_try_children(tl_mirror *m, const char *path, char **names, size_t *count);
+/* How the reads were served, and why the mirror has no copy. */
+void tl_mirror_get_stats(tl_mirror *m, tl_mirror_stats *stats);
+
 /* Follows a configuration value: tells the newest version first (nothing as long as none
  * was stored), and then each newer one in order. When the configuration is deleted and made
  * again, its versions count from 1 once more: the first of them is told as `anew`. */

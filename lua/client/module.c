@@ -144,6 +144,7 @@ int luaopen_tidelock(lua_State *L)
     codec_setup(L, module);
     client_setup(L, module);
     loop_setup(L, module);
+    mirror_setup(L, module);
     signals_setup(L);
     lua_pushstring(L, tl_library_version());
     lua_setfield(L, module, "version");

@@ -133,6 +133,10 @@ void wait_end(lua_State *L);
 bool wait_is_over(void);         /* between the two: a signal came */
 bool wait_was_interrupted(void); /* the last one of this thread, by a signal */
 
+/* --- mirrors --- */
+
+void mirror_setup(lua_State *L, int module); /* module.open_mirror */
+
 /* --- watches --- */
 
 void watch_setup(lua_State *L);

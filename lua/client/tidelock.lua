@@ -953,6 +953,82 @@ function queue:take(options)
   return nil, why
 end
 
+-- --- mirrors ---
+
+local open_mirror <const>, mirror <const> = tidelock.open_mirror, {}
+mirror.__index, tidelock.open_mirror = mirror, nil
+local MIRROR_READ <const> = accepts { timeout_ms = "integer" }
+
+-- Whatever the client's default is: a weaker read could be older than the bound.
+local function strongly(given)
+  return { reads = "strong", scope = given.scope, timeout_ms = given.timeout_ms }
+end
+
+--- Read a subtree from memory, or from a server if memory could be too stale.
+-- @param path                      the subtree, which need not exist
+-- @param options.max_staleness_ms  required: a read includes every write that was acknowledged at
+--         least this long before the read started
+-- @param options.max_bytes         a larger subtree is read from a server; default: 64 MiB
+-- @return a mirror, which may be <close>d, or nil, err
+function client:mirror(path, options)
+  local memory <const>, err <const> = open_mirror(self.raw or self, path, options)
+  if not memory then return nil, err end
+  return setmetatable({ client = self, memory = memory }, mirror)
+end
+
+--- A node's data, and the transaction that last set it.
+-- @param options.timeout_ms  of a read from a server
+-- @return data (tidelock.null: none), mzxid; or nil, err
+function mirror:get(path, options)
+  local given <const> = check_options(options, MIRROR_READ)
+  local data, more = self.memory:get(path)
+  if data or more.code ~= "stale" then return data, more end
+  data, more = self.client:get(path, strongly(given))
+  return data, data and more.mzxid or more
+end
+
+--- Whether a node exists.
+-- @return a boolean, or nil, err
+function mirror:exists(path, options)
+  local given <const> = check_options(options, MIRROR_READ)
+  local found, err = self.memory:exists(path)
+  if not err or err.code ~= "stale" then return found, err end
+  found, err = self.client:stat(path, strongly(given))
+  if found or err.code == "no_node" then return found ~= nil end
+  return nil, err
+end
+
+--- The names of all children, in byte order.
+-- @return an array, or nil, err
+function mirror:children(path, options)
+  local given <const> = check_options(options, MIRROR_READ)
+  local names, err = self.memory:children(path)
+  if names or err.code ~= "stale" then return names, err end
+  local how <const> = strongly(given)
+  names = {}
+  repeat
+    local page <const>, more <const> = self.client:children(path, how)
+    if not page then return nil, more end
+    for _, name in ipairs(page) do names[#names + 1] = name end
+    how.after = names[#names]
+  until not more
+  return names
+end
+
+--- How the reads were served, and why the mirror has no copy.
+-- @return {local_reads, server_reads, bytes, problem}
+function mirror:stats()
+  return self.memory:stats()
+end
+
+--- Free the mirror's memory. Later reads fail with code "closed".
+-- @return true
+function mirror:close()
+  return self.memory:close()
+end
+
+mirror.__close = mirror.close
+
 -- --- counters ---
 
 local counter <const> = {}

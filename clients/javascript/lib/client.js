@@ -6,6 +6,7 @@ const { inspect } = require('node:util')
 const { Core } = require('./core')
 const { putRecipes } = require('./deployment')
 const { createError } = require('./errors')
+const { Mirror } = require('./mirror')
 const { call, checkOptions, query, read, write } = require('./operations')
 const { Config } = require('./recipes/config')
 const { Counter } = require('./recipes/counter')
@@ -96,6 +97,7 @@ class Client extends EventEmitter {
   async create (path, data, options) { return (await write(this.#core, 'create', [path, data], options)).path }
   async set (path, data, options) { return (await write(this.#core, 'set', [path, data], options)).stat.version }
   async delete (path, options) { await write(this.#core, 'delete', [path], options) }
+  mirror (path, options) { return new Mirror(this, path, options) }
   watch (path, options) { return new Watch(this.#core, path, options) }
 
   // Locks and elections

@@ -33,6 +33,8 @@ function explain (error, path) {
 }
 
 class Subscriptions {
+  /** @type {Map<number, import('./mirror-loader').MirrorLoader>} by the number of their watch */
+  mirrors = new Map()
   #core
   #registrations = new Map() // by subscription
   #byNumber = new Map()
@@ -47,12 +49,14 @@ class Subscriptions {
   /** Whether only a part of some snapshot has arrived. */
   get isLoading () { return [...this.#byNumber.values()].some(registration => registration.isLoading) }
 
+  nextNumber () { return ++this.#numbers }
+
   /** @param {Subscription} subscription */
   add (subscription) {
     const registration = { subscription, number: 0, isArmed: false, isLoading: false, request: null }
     const request = registration.request = new Request(() => {
       this.#byNumber.delete(registration.number)
-      this.#byNumber.set(registration.number = ++this.#numbers, registration)
+      this.#byNumber.set(registration.number = this.nextNumber(), registration)
       return encodeBody('watch', [subscription.path, registration.number, subscription.options()])
     })
     request.hasLimit = true
@@ -88,6 +92,7 @@ class Subscriptions {
   }
 
   disconnected () {
+    for (const mirror of [...this.mirrors.values()]) mirror.discard('unreachable')
     for (const registration of [...this.#byNumber.values()]) {
       if (registration.isArmed) this.#renew(registration, this.#position)
     }
@@ -99,8 +104,10 @@ class Subscriptions {
     if (name === 'events' || name === 'progress') this.#position = Math.max(this.#position, zxid)
     if (name === 'events') this.#deliver(zxid, params[1])
     if (name === 'nodes') this.#page(this.#byNumber.get(params[1]), params[2], zxid, params[3])
+    if (name === 'nodes') this.mirrors.get(params[1])?.page(params[2], params[3])
     if (name !== 'lagged') return
     for (const number of params[1]) {
+      this.mirrors.get(number)?.discard('lagged')
       const registration = this.#byNumber.get(number)
       if (registration) this.#renew(registration, zxid)
     }
@@ -117,6 +124,7 @@ class Subscriptions {
     for (const [numbers, kind, path, data] of events) {
       if (!EVENT_KINDS.has(kind)) continue
       for (const number of Array.isArray(numbers) ? numbers : [numbers]) {
+        this.mirrors.get(number)?.event(kind, path, data, zxid)
         const subscription = this.#byNumber.get(number)?.subscription
         subscription?.event(kind, path, data, zxid)
         receivers.add(subscription)

@@ -194,4 +194,4 @@ async function * follow (core, path, { recursive = false, signal }, read) {
   }
 }
 
-module.exports = { Watch, follow }
+module.exports = { checkPath, Watch, follow }

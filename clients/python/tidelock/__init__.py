@@ -22,8 +22,10 @@ from .errors import (BadArgument, BadVersion, Cancelled, Closed, ConfigError, Er
                      GuardFailed, LockLost, NodeExists, NoNode, NotEmpty, NotPermitted, Refused,
                      SessionExpired, Timeout, TooLarge, Unavailable)
 from .grants import Claim, Grant, LoopTerm, Membership, ReadLock, Term, WriteLock
+from .mirrors import AsyncMirror, Mirror
 from .recipes import Config, Counter, Queue, Registry
-from .values import Data, DeadLetter, Event, Leader, Member, Node, State, Version
+from .values import (Data, DeadLetter, Event, Leader, Member, MirrorNode, MirrorStats, Node, State,
+                     Version)
 from .watches import Follower, Watch
 
 __all__ = [
@@ -36,4 +38,5 @@ __all__ = [
     "NotEmpty", "NotPermitted", "Pending", "Queue", "ReadLock", "Refused", "Registry",
     "SessionExpired", "State", "Term", "Timeout", "TooLarge", "Unavailable", "Version", "Watch",
     "WriteLock", "pack", "unpack",
+    "AsyncMirror", "Mirror", "MirrorNode", "MirrorStats",
 ]

@@ -22,6 +22,7 @@ from .async_grants import (Acquisition, AsyncGrant, AsyncLoopTerm, AsyncReadLock
 from .async_recipes import AsyncConfig, AsyncCounter, AsyncQueue, AsyncRegistry
 from .async_watches import AsyncFollower, AsyncWatch
 from .errors import Closed, LockLost, SessionExpired, make_error
+from .mirrors import AsyncMirror
 from .values import Data, Leader, Node, State
 
 T = TypeVar("T")
@@ -135,6 +136,14 @@ class AsyncClient(BaseClient):
     def watch(self, path: str, recursive: bool = False) -> AsyncWatch:
         """Watches a node, or with `recursive` a subtree. The node need not exist."""
         return AsyncWatch(self._current(), path, recursive, True)
+
+    def mirror(self, path: str, *, max_staleness: float,
+               max_bytes: Optional[int] = None) -> AsyncMirror:
+        """Mirrors a subtree in memory, up to `max_bytes` (default 64 MiB).
+
+        A read includes every write that was acknowledged `max_staleness` seconds before it started.
+        """
+        return AsyncMirror(self._current(), path, max_staleness, max_bytes)
 
     # --- locks ---
 

@@ -21,6 +21,7 @@ from ._thread_driver import ThreadDriver, latch
 from .cancel import wait_slices
 from .errors import Closed, LockLost, SessionExpired, make_error
 from .grants import Grant, LoopTerm, ReadLock, Term, WriteLock
+from .mirrors import Mirror
 from .recipes import Config, Counter, Queue, Registry
 from .values import Data, Leader, Node, State
 from .watches import Follower, Watch
@@ -149,6 +150,14 @@ class Client(BaseClient):
     def watch(self, path: str, recursive: bool = False) -> Watch:
         """Watches a node, or with `recursive` a subtree. The node need not exist."""
         return Watch(self._current(), path, recursive, True)
+
+    def mirror(self, path: str, *, max_staleness: float,
+               max_bytes: Optional[int] = None) -> Mirror:
+        """Mirrors a subtree in memory, up to `max_bytes` (default 64 MiB).
+
+        A read includes every write that was acknowledged `max_staleness` seconds before it started.
+        """
+        return Mirror(self._current(), path, max_staleness, max_bytes)
 
     # --- locks ---
 

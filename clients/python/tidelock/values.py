@@ -17,6 +17,22 @@ class Node(NamedTuple):
     stat: Dict[str, Any]
 
 
+class MirrorNode(NamedTuple):
+    """A node as a mirror returns it. `mzxid` is the transaction that last set its data."""
+
+    data: Optional[bytes]
+    mzxid: int
+
+
+class MirrorStats(NamedTuple):
+    """`problem` is the name of the error that discarded the copy, until a new copy works."""
+
+    local_reads: int
+    server_reads: int
+    bytes: int
+    problem: Optional[str]
+
+
 class Event(NamedTuple):
     """An event of a watch.
 

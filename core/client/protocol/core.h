@@ -215,6 +215,8 @@ struct client_watch {
     bool once;           /* ends with its first event */
     bool value;          /* events carry the data */
     bool snapshot;       /* what stands there is told first; without children and once */
+    bool for_mirror;     /* it ends with ERR_UNREACHABLE or ERR_LAGGED instead of being armed again,
+                          * and gets a transaction's events before the other watches do */
     uint64_t since;      /* begins behind this zxid, seen by an earlier life; 0 = now. Goes
                           * without snapshot. What was missed comes before ARMED */
     client_watch_fn fn;

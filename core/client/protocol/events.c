@@ -42,11 +42,12 @@ static bool event_read(const msgpack_object *o, struct client_event *e)
 
 /* B5. One transaction may have several events for one watch, all in one notification: only
  * once all are told is the watch complete up to it. */
-static void event_tell(struct client_core *c, const struct client_event *e)
+static void event_tell(struct client_core *c, const struct client_event *e, bool to_mirrors)
 {
     struct kept_watch *w = watch_find(c, e->handle);
 
-    if (w == NULL || (w->resumes && e->zxid <= w->complete)) return;
+    if (w == NULL || w->wish.for_mirror != to_mirrors) return;
+    if (w->resumes && e->zxid <= w->complete) return;
     const struct client_watch wish = w->wish;
 
     if (wish.once) watch_free(c, w);
@@ -68,6 +69,25 @@ static void events_passed(struct client_core *c, const msgpack_object_array *lis
     zxid_see(c, zxid);
 }
 
+static int events_tell(struct client_core *c, const msgpack_object_array *list, uint64_t zxid,
+                       bool to_mirrors)
+{
+    for (uint32_t i = 0; i < list->size; i++) {
+        const msgpack_object *o = &list->ptr[i];
+        struct client_event e = { .zxid = zxid };
+
+        if (!is_event(o)) return ERR_BAD_MESSAGE;
+        if (!kind_read(&o->via.array.ptr[1], &e.kind)) continue; /* of a newer server */
+        if (!event_read(o, &e)) return ERR_BAD_MESSAGE;
+        for (uint32_t k = 0; k < watches_count(&o->via.array.ptr[0]); k++) {
+            e.handle = watch_at(&o->via.array.ptr[0], k);
+            event_tell(c, &e, to_mirrors);
+        }
+    }
+    return 0;
+}
+
+/* Mirrors come first, so that a callback which reads a mirror finds the whole transaction. */
 int events_came(struct client_core *c, const msgpack_object *params)
 {
     const msgpack_object *at = params->via.array.ptr;
@@ -76,21 +96,11 @@ int events_came(struct client_core *c, const msgpack_object *params)
         return ERR_BAD_MESSAGE;
     }
     const uint64_t zxid = rpc_uint(&at[0], 0);
+    int code = events_tell(c, &at[1].via.array, zxid, true);
 
-    for (uint32_t i = 0; i < at[1].via.array.size; i++) {
-        const msgpack_object *o = &at[1].via.array.ptr[i];
-        struct client_event e = { .zxid = zxid };
-
-        if (!is_event(o)) return ERR_BAD_MESSAGE;
-        if (!kind_read(&o->via.array.ptr[1], &e.kind)) continue; /* of a newer server */
-        if (!event_read(o, &e)) return ERR_BAD_MESSAGE;
-        for (uint32_t k = 0; k < watches_count(&o->via.array.ptr[0]); k++) {
-            e.handle = watch_at(&o->via.array.ptr[0], k);
-            event_tell(c, &e);
-        }
-    }
-    events_passed(c, &at[1].via.array, zxid);
-    return 0;
+    if (code == 0) code = events_tell(c, &at[1].via.array, zxid, false);
+    if (code == 0) events_passed(c, &at[1].via.array, zxid);
+    return code;
 }
 
 /* --- snapshots --- */

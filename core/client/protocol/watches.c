@@ -100,9 +100,27 @@ static void watch_end(struct client_core *c, struct kept_watch *w, int code)
                                     .code = code });
 }
 
+/* A request of the mirror may still arm the watch again, so the server gets an unwatch too. */
+static void mirror_watch_end(struct client_core *c, struct kept_watch *w)
+{
+    const struct client_event end = {
+        .kind = CLIENT_EVENT_ENDED,
+        .handle = w->handle,
+        .code = c->stage == CLIENT_READY ? ERR_LAGGED : ERR_UNREACHABLE,
+    };
+    const client_watch_fn fn = w->wish.fn;
+
+    if (w->state == WATCH_ASKED) w->state = WATCH_WANTED; /* watches_lost() has uncounted it */
+    fn(client_core_unwatch(c, c->now_ms, w->handle), &end);
+}
+
 /* What a snapshot told so far is worth nothing unless it is whole: it is told anew. */
 void watch_again(struct client_core *c, struct kept_watch *w)
 {
+    if (w->wish.for_mirror) {
+        mirror_watch_end(c, w);
+        return;
+    }
     if (w->wish.snapshot && !w->whole) {
         w->lagged |= w->announced;
         w->resumes = false;

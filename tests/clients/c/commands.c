@@ -682,6 +682,12 @@ static const struct {
     const char *name;
     int (*run)(struct command *m);
 } COMMANDS[] = {
+    COMMAND(mirror),
+    COMMAND(mirror_close),
+    COMMAND(mirror_get),
+    COMMAND(mirror_exists),
+    COMMAND(mirror_children),
+    COMMAND(mirror_stats),
     COMMAND(connect),
     COMMAND(close),
     COMMAND(tasks),

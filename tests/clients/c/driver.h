@@ -2,6 +2,7 @@
  *
  *     driver.c    reads commands, and runs each on a thread and in a scope of its own
  *     tables.c    the grants and streams, by key
+ *     mirror.c    the commands for mirrors
  *     commands.c  the commands, which use only tidelock.h */
 #ifndef TESTS_CLIENTS_C_DRIVER_H
 #define TESTS_CLIENTS_C_DRIVER_H
@@ -40,6 +41,15 @@ void put_bytes(msgpack_packer *out, const void *data, size_t len); /* NULL: nil 
 /* --- commands.c --- */
 
 int command_run(struct command *m); /* 0 or the library's code */
+
+/* --- mirror.c --- */
+
+int run_mirror(struct command *m);
+int run_mirror_close(struct command *m);
+int run_mirror_get(struct command *m);
+int run_mirror_exists(struct command *m);
+int run_mirror_children(struct command *m);
+int run_mirror_stats(struct command *m);
 
 /* --- tables.c --- */
 

@@ -19,6 +19,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import tidelock.Acquirable;
+import tidelock.Mirror;
 import tidelock.ServiceRegistry;
 import tidelock.SessionEvent;
 import tidelock.Subscription;
@@ -32,6 +33,7 @@ public final class Driver {
     private final Map<Object, Tidelock.Grant> grants = new ConcurrentHashMap<>();
     private final Map<Object, Stream> streams = new ConcurrentHashMap<>();
     private volatile Tidelock client;
+    private volatile Mirror mirror;
 
     private interface Source {
         Object next(Duration wait) throws InterruptedException;
@@ -116,6 +118,16 @@ public final class Driver {
             case "get" -> describe(c.get(path));
             case "set" -> c.set(path, second, third == null ? Map.of() : Map.of("version", third), guard(args.get(3)));
             case "children" -> c.children(path);
+            case "mirror_get" -> {
+                Mirror.Node node = mirror.get(path);
+                yield Arrays.asList(node.data(), node.mzxid());
+            }
+            case "mirror_exists" -> mirror.exists(path);
+            case "mirror_children" -> mirror.children(path);
+            case "mirror_stats" -> {
+                Mirror.Stats stats = mirror.stats();
+                yield Arrays.asList(stats.localReads(), stats.serverReads(), stats.bytes(), stats.problem());
+            }
             case "call" -> c.call(path, second, guard(third));
             case "lock" -> keep(path, c.lock(path, ms(second)));
             case "lead" -> keep(path, c.lead(path, (String) second, ms(third)));
@@ -158,6 +170,11 @@ public final class Driver {
             case "queue_add" -> c.queue(path).add(second, third == null ? 500 : ((Long) third).intValue());
             case "watch" -> watch(c, path, (Boolean) second);
             case "follow" -> follow(c, path);
+            case "mirror" -> {
+                var options = Mirror.Options.maxStaleness(ms(second));
+                mirror = c.mirror(path, third == null ? options : options.maxBytes((Long) third));
+            }
+            case "mirror_close" -> mirror.close();
             case "while_leading" -> whileLeading(c, path, (String) second);
             case "stop" -> streams.get(path).subscription().close();
             default -> throw new Failure("unknown_order");

@@ -45,6 +45,7 @@ let client
 const grants = new Map()
 const streams = new Map()
 const running = new Map()
+let mirror
 const given = value => value ?? undefined
 
 function openStream (key) {
@@ -93,6 +94,12 @@ const commands = {
     client.set(path, data, { ...limits, version: given(version), guard: grants.get(guard) }),
   delete: (limits, path) => client.delete(path, limits),
   children: (limits, path) => client.children(path, limits),
+  mirror (_, path, maxStaleness, maxBytes) { mirror = client.mirror(path, { maxStaleness, maxBytes: given(maxBytes) }) },
+  mirror_close: () => mirror.close(),
+  mirror_get: (limits, path) => mirror.get(path, limits).then(node => [node.data, node.mzxid]),
+  mirror_exists: (limits, path) => mirror.exists(path, limits),
+  mirror_children: (limits, path) => mirror.children(path, limits),
+  mirror_stats: () => ['localReads', 'serverReads', 'bytes', 'problem'].map(name => mirror.stats[name]),
   call: (limits, name, args, guard) => client.call(name, args, { ...limits, guard: grants.get(guard) }),
   unencodable: () => client.call('echo.back', { callback () {} }),
 

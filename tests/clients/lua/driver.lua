@@ -123,6 +123,36 @@ function commands.unencodable(scope)
   return commands.call(scope, "echo.back", { print })
 end
 
+-- --- mirrors ---
+
+local mirror
+
+function commands.mirror(_, path, staleness_ms, max_bytes)
+  mirror = must(c:mirror(path, { max_staleness_ms = staleness_ms, max_bytes = max_bytes }))
+end
+
+function commands.mirror_close()
+  mirror:close()
+end
+
+function commands.mirror_get(scope, path)
+  local data <const>, mzxid <const> = must(mirror:get(path, { scope = scope }))
+  return list(binary(data), mzxid)
+end
+
+function commands.mirror_exists(scope, path)
+  return (must(mirror:exists(path, { scope = scope })))
+end
+
+function commands.mirror_children(scope, path)
+  return list(table.unpack((must(mirror:children(path, { scope = scope })))))
+end
+
+function commands.mirror_stats()
+  local stats <const> = mirror:stats()
+  return list(stats.local_reads, stats.server_reads, stats.bytes, stats.problem)
+end
+
 -- --- grants ---
 
 local function keep(key, grant, item)

@@ -79,6 +79,7 @@ class WatchStream:
 class Commands:
     def __init__(self):
         self.client, self.grants, self.streams, self.running = None, {}, {}, {}
+        self.mirrored = None
 
     async def connect(self, where):
         options = dict(servers=where.get("servers", ""), access=where.get("access", ""),
@@ -133,6 +134,25 @@ class Commands:
 
     async def call(self, function, args, guard=None):
         return await invoke(self.client.call, function, args, guard=self.grants.get(guard))
+
+    async def mirror(self, path, staleness_ms, max_bytes):
+        self.mirrored = self.client.mirror(path, max_staleness=seconds(staleness_ms),
+                                           max_bytes=max_bytes)
+
+    async def mirror_close(self):
+        self.mirrored.close()
+
+    async def mirror_get(self, path):
+        return list(await invoke(self.mirrored.get, path))
+
+    async def mirror_exists(self, path):
+        return await invoke(self.mirrored.exists, path)
+
+    async def mirror_children(self, path):
+        return await invoke(self.mirrored.children, path)
+
+    async def mirror_stats(self):
+        return list(self.mirrored.stats)
 
     async def unencodable(self):
         return await self.call("echo.back", {"value": object()})

@@ -1,3 +1,3 @@
 """The rules that every client library follows. Importing a module registers its rules."""
 from . import (basics, retries, sessions, grants, cancellation, watches, recipes,  # noqa: F401
-               deadlines, security, failures, nearest, resources, deployment)
+               deadlines, security, failures, mirrors, nearest, resources, deployment)

@@ -11,7 +11,7 @@ import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../../lib"))
-from console import check_page  # noqa: E402
+from console import check_page, matches  # noqa: E402
 from lua_process import environment, sanitizer  # noqa: E402
 from tidelock import BIN, TIDELOCK, Cluster, begin, make_folder, rule, run, same  # noqa: E402
 
@@ -135,6 +135,14 @@ def each_calls_the_recipe() -> None:
         left -= 1
         words = start("recipe", language).split()
         same(words[:3], [str(left), "are", "left"], language)
+
+
+@rule
+def the_configuration_tutorial_prints_what_it_shows() -> None:
+    pages["configuration"] = os.path.join(ROOT, "docs/getting-started/configuration.md")
+    shell("configuration")
+    printed = start("configuration", "python")
+    assert matches(printed, blocks("configuration", "text")[0]), printed
 
 
 run(cluster.log_tails)

@@ -51,6 +51,46 @@ static void a_snapshot_is_told_then_ready_then_changes(void)
     client_core_free(rig_core);
 }
 
+static uint64_t mirror_watch(void)
+{
+    return client_core_watch(rig_core, rig_now,
+                             &(struct client_watch){ .path = BYTES_LIT("/a"),
+                                                     .recursive = true,
+                                                     .value = true,
+                                                     .snapshot = true,
+                                                     .for_mirror = true,
+                                                     .fn = rig_note,
+                                                     .ctx = (void *) (uintptr_t) "m" });
+}
+
+static void a_mirror_gets_a_whole_transaction_before_other_watches(void)
+{
+    struct buf b = { 0 };
+
+    rig_open_core();
+    const uint64_t other = tree("t");
+    rig_say_zxid(rig_newest(METHOD_WATCH)->msgid, 10);
+    const uint64_t mirror = mirror_watch();
+    rig_say_zxid(rig_newest(METHOD_WATCH)->msgid, 10);
+    rig_taken();
+    rpc_notification_begin(&b, "events");
+    pack_array(&b, 2);
+    pack_uint(&b, 11);
+    pack_array(&b, 2);
+    for (int i = 0; i < 2; i++) {
+        pack_array(&b, 4);
+        pack_array(&b, 2);
+        pack_uint(&b, other);
+        pack_uint(&b, mirror);
+        pack_cstr(&b, "changed");
+        pack_cstr(&b, i == 0 ? "/a/x" : "/a/y");
+        pack_bin(&b, BYTES_LIT("v"));
+    }
+    IS(rig_say(&b), 0);
+    STR(rig_taken(), "m changed 11=v; m changed 11=v; t changed 11=v; t changed 11=v; ");
+    client_core_free(rig_core);
+}
+
 static void one_that_is_ready_goes_on_where_it_was(void)
 {
     rig_open_core();
@@ -230,6 +270,7 @@ static void one_of_an_earlier_life_begins_there(void)
 int main(void)
 {
     TEST(a_snapshot_is_told_then_ready_then_changes);
+    TEST(a_mirror_gets_a_whole_transaction_before_other_watches);
     TEST(one_that_is_ready_goes_on_where_it_was);
     TEST(one_that_was_cut_off_is_told_anew);
     TEST(what_servers_forgot_is_told_anew);

@@ -17,6 +17,7 @@ from .request import Request
 
 if TYPE_CHECKING:
     from .engine import Engine
+    from .mirror import Replica
 
 # A watch whose application does not read is paused at this size, and later resumed from the log.
 UNREAD_BYTES_MAX, EVENT_OVERHEAD_BYTES = 64 << 20, 256
@@ -55,6 +56,7 @@ class Watches:
         self.engine = engine
         self.all: Dict[Subscription, None] = {}
         self.registered: Dict[int, Subscription] = {}
+        self.mirrors: Dict[int, Replica] = {}  # by the number of their watch
         self.zxid = 0
         self.numbers = 0
 
@@ -86,11 +88,15 @@ class Watches:
             self._register(watch)
 
     def disconnected(self) -> None:
+        for mirror in list(self.mirrors.values()):
+            mirror.discard("unreachable")
         for watch in list(self.registered.values()):
             self._forget(watch)
         self.zxid = 0
 
     def nodes(self, zxid: int, number: int, nodes: List[Any], more: bool) -> None:
+        if number in self.mirrors:
+            self.mirrors[number].page(nodes, more)
         watch = self.registered.get(number)
         if not watch:
             return
@@ -102,6 +108,8 @@ class Watches:
             watch.since = zxid
 
     def events(self, zxid: int, events: List[Any]) -> None:
+        if self.mirrors:  # first, so that a reader of these events finds them in its mirrors
+            self._update_mirrors(zxid, events)
         changed: Dict[Subscription, None] = {}
         for numbers, kind, path, *rest in events:
             for number in numbers if isinstance(numbers, list) else (numbers,):
@@ -128,11 +136,19 @@ class Watches:
     def lagged(self, numbers: List[int], connection: Connection) -> None:
         for number in numbers:
             watch = self.registered.get(number)
-            if watch:
+            if number in self.mirrors:
+                self.mirrors[number].discard("lagged")
+            elif watch:
                 self._forget(watch)
                 self._register(watch)
             else:
                 self.engine.grants.lagged(number, connection)
+
+    def _update_mirrors(self, zxid: int, events: List[Any]) -> None:
+        concerned = {number for numbers, *_ in events
+                     for number in (numbers if isinstance(numbers, list) else (numbers,))}
+        for number in concerned.intersection(self.mirrors):
+            self.mirrors[number].transaction(zxid, events)
 
     def _register(self, watch: Subscription) -> None:
         connection = self.engine.link.ready

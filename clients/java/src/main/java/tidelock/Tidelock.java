@@ -451,6 +451,17 @@ public final class Tidelock implements AutoCloseable {
     }
 
     /**
+     * Starts to mirror a subtree in memory.
+     *
+     * @param path the subtree, which need not exist
+     * @param options the staleness bound and the memory limit
+     * @return the mirror, which receives changes until it is closed
+     */
+    public Mirror mirror(String path, Mirror.Options options) {
+        return new Mirror(this, calls.engine(), path, options);
+    }
+
+    /**
      * Waits for a lock without a time limit. The lock is not re-entrant: a second acquisition waits for the first.
      *
      * @param path the lock's path

@@ -15,6 +15,8 @@ import java.util.Set;
 final class Watches {
     private static final Set<String> KINDS = Set.of("created", "changed", "deleted");
 
+    /** By the number of their watch. */
+    final Map<Long, MirrorLoader> mirrors = new HashMap<>();
     private final Engine engine;
     private final Set<Watcher> all = new LinkedHashSet<>();
     private final Map<Long, Watcher> byNumber = new HashMap<>();
@@ -33,6 +35,10 @@ final class Watches {
 
     boolean isEmpty() {
         return all.isEmpty();
+    }
+
+    long nextNumber() {
+        return ++lastNumber;
     }
 
     void add(Watcher watcher) {
@@ -68,6 +74,7 @@ final class Watches {
     }
 
     void disconnected() {
+        new ArrayList<>(mirrors.values()).forEach(mirror -> mirror.discard("unreachable"));
         all.forEach(this::detach);
         progress = 0;
     }
@@ -92,7 +99,7 @@ final class Watches {
                 watcher.hasDelivered = false;
             }
         }
-        long number = ++lastNumber;
+        long number = nextNumber();
         watcher.number = number;
         byNumber.put(number, watcher);
         link.send("watch", (result, error) -> {
@@ -153,6 +160,10 @@ final class Watches {
             byte[] data = event.size() > 3 && event.get(3) instanceof byte[] bytes ? bytes : null;
             List<?> numbers = event.get(0) instanceof List<?> several ? several : List.of(event.get(0));
             for (Object number : numbers) {
+                MirrorLoader mirror = mirrors.get(number);
+                if (mirror != null && KINDS.contains(event.get(1))) {
+                    mirror.event(event.get(1), (String) event.get(2), data, zxid);
+                }
                 Watcher watcher = byNumber.get(number);
                 if (watcher != null && KINDS.contains(event.get(1))) {
                     watcher.deliver((String) event.get(1), (String) event.get(2),
@@ -172,6 +183,10 @@ final class Watches {
 
     /** Handles [zxid, watch, [[path, mzxid, data], ...], more]. */
     void nodes(List<?> params) {
+        MirrorLoader mirror = mirrors.get(params.get(1));
+        if (mirror != null) {
+            mirror.page(Values.list(params.get(2)), Boolean.TRUE.equals(params.get(3)));
+        }
         Watcher watcher = byNumber.get(params.get(1));
         if (watcher == null) {
             return;
@@ -193,6 +208,9 @@ final class Watches {
     /** Handles [zxid, [watch, ...]]: the server has dropped these watches, and has sent their events up to zxid. */
     void lagged(List<?> params) {
         for (Object number : Values.list(params.get(1))) {
+            if (mirrors.containsKey(number)) {
+                mirrors.get(number).discard("lagged");
+            }
             Watcher watcher = byNumber.get(number);
             if (watcher != null) {
                 watcher.armed = false; // the connection's progress may be beyond what this watch has received

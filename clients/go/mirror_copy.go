@@ -1,0 +1,299 @@
+package tidelock
+
+import (
+	"sort"
+	"strings"
+	"time"
+)
+
+const (
+	mirrorNodeBytes   = 256 // what a node counts for in addition to its path and data
+	mirrorReadableMax = 4096
+	mirrorPauseMin    = 100 * time.Millisecond // before a reload; it doubles until a copy is confirmed
+	mirrorPauseMax    = time.Minute
+	pathBytesMax      = 1024
+
+	// The codes with which watch.many rejects a watch.
+	watchInUse        = -41
+	watchLagged       = -21
+	watchNotPermitted = -67
+)
+
+// mirrorCopy is the subtree as one registration of one watch on one link reports it, and is
+// discarded with that registration. docs/clients/writing-a-client.md explains the protocol.
+type mirrorCopy struct {
+	link   *link
+	number int64
+
+	nodes                map[string]*mirrorEntry
+	readable             map[string]bool // paths for which a server has returned no_node
+	bytes, readableBytes int
+	seesAll              bool // no permissions apply to this link
+
+	armedZxid   int64
+	since       int64     // for the next confirmation; 0 for the first
+	confirmedAt time.Time // when the last successful confirmation was sent
+	idle        bool      // the copy is confirmed, and no confirmation is in flight
+	checking    bool
+}
+
+type mirrorEntry struct {
+	data     []byte
+	mzxid    int64
+	children map[string]struct{}
+	sorted   []string // nil until it is requested
+}
+
+func (e *mirrorEntry) names() []string {
+	if e.sorted == nil {
+		for name := range e.children {
+			e.sorted = append(e.sorted, name)
+		}
+		sort.Strings(e.sorted)
+	}
+	return e.sorted
+}
+
+// parent returns nil for the root, and if the user may not read the parent.
+func (k *mirrorCopy) parent(path string) (parent *mirrorEntry, name string) {
+	slash := strings.LastIndexByte(path, '/')
+	switch {
+	case slash < 0 || path == "/":
+		return nil, ""
+	case slash == 0:
+		return k.nodes["/"], path[1:]
+	}
+	return k.nodes[path[:slash]], path[slash+1:]
+}
+
+func (k *mirrorCopy) put(path string, data []byte, mzxid int64) {
+	e := k.nodes[path]
+	if e == nil {
+		e = &mirrorEntry{}
+		k.nodes[path] = e
+		k.bytes += mirrorNodeBytes + len(path)
+		if parent, name := k.parent(path); parent != nil {
+			if parent.children == nil {
+				parent.children = map[string]struct{}{}
+			}
+			parent.children[name], parent.sorted = struct{}{}, nil
+		}
+	}
+	k.bytes += len(data) - len(e.data)
+	if e.data, e.mzxid = nil, mzxid; data != nil {
+		e.data = append([]byte{}, data...) // an application's watch may receive the same slice
+	}
+}
+
+func (k *mirrorCopy) remove(path string) {
+	if e := k.nodes[path]; e != nil {
+		k.bytes -= mirrorNodeBytes + len(path) + len(e.data)
+		delete(k.nodes, path)
+		if parent, name := k.parent(path); parent != nil {
+			delete(parent.children, name)
+			parent.sorted = nil
+		}
+	}
+}
+
+// age uses both clocks, because the monotonic clock stops while the machine is suspended.
+func (k *mirrorCopy) age(now time.Time) time.Duration {
+	monotonic, wall := now.Sub(k.confirmedAt), now.Round(0).Sub(k.confirmedAt.Round(0))
+	if wall > monotonic {
+		return wall
+	}
+	return monotonic
+}
+
+func isWithin(path, top string) bool {
+	return strings.HasPrefix(path, top) && (top == "/" || len(path) == len(top) || path[len(top)] == '/')
+}
+
+// isPlain is true only for valid paths: printable ASCII, and no name that is empty or starts with a
+// dot.
+func isPlain(path string) bool {
+	return len(path) <= pathBytesMax && !strings.HasSuffix(path, "/") &&
+		!strings.Contains(path, "//") && !strings.Contains(path, "/.") &&
+		strings.IndexFunc(path, func(r rune) bool { return r < ' ' || r > '~' }) < 0
+}
+
+// find returns nil for a missing node. If local is false, only a server can answer.
+func (m *Mirror) find(path string, lists bool) (entry *mirrorEntry, local bool) {
+	now := time.Now()
+	m.maintain(now)
+	k := m.copy
+	if k == nil || k.age(now) >= m.options.MaxStaleness || !isWithin(path, m.root) {
+		return nil, false
+	}
+	if lists && !k.seesAll && (path == "/" || isWithin(path, "/tidelock")) {
+		return nil, false // here, a server lists nodes that the user may not read
+	}
+	if entry = k.nodes[path]; entry != nil || k.readable[path] || k.seesAll && isPlain(path) {
+		return entry, true
+	}
+	m.check(k, path)
+	return nil, false
+}
+
+// maintain starts to load a copy, or to confirm it, if that is due.
+func (m *Mirror) maintain(now time.Time) {
+	l := m.client.link
+	if m.copy != nil && m.copy.link != l {
+		m.discard("unreachable")
+	}
+	if k := m.copy; k != nil {
+		if k.idle && k.age(now) >= m.options.MaxStaleness/3 {
+			m.confirm(k)
+		}
+	} else if l != nil && !now.Before(m.retryAt) {
+		m.load(l)
+	}
+}
+
+func (m *Mirror) load(l *link) {
+	l.lastWatch++
+	k := &mirrorCopy{link: l, number: l.lastWatch, nodes: map[string]*mirrorEntry{}, readable: map[string]bool{}}
+	if l.mirrors == nil {
+		l.mirrors = map[int64]*Mirror{}
+	}
+	m.copy, l.mirrors[k.number] = k, m
+	m.send(k, newUpkeep("watch", m.root, k.number, Map{"recursive": true, "value": true, "snapshot": true}),
+		func(result Map) { k.armedZxid = asInt(result["zxid"]) })
+}
+
+// send sends a request that may register the copy's watch.
+func (m *Mirror) send(k *mirrorCopy, r *request, succeeded func(Map)) {
+	r.insistent = false
+	r.then = func(r *request) {
+		switch {
+		case k != m.copy:
+			k.unwatch() // an earlier unwatch may have overtaken this request
+		case r.err != nil:
+			m.discard(Name(r.err))
+		default:
+			succeeded(r.result)
+		}
+	}
+	k.link.send(r)
+}
+
+func (k *mirrorCopy) unwatch() {
+	if k.link.err == nil {
+		k.link.send(newUpkeep("unwatch", k.number))
+	}
+}
+
+func (m *Mirror) discard(problem string) {
+	if k := m.copy; k != nil {
+		delete(k.link.mirrors, k.number)
+		k.unwatch()
+	}
+	m.copy, m.stats.Problem = nil, problem
+	if problem == "unreachable" { // reconnection has its own pauses
+		return
+	}
+	if m.pause *= 2; m.pause < mirrorPauseMin {
+		m.pause = mirrorPauseMin
+	} else if m.pause > mirrorPauseMax {
+		m.pause = mirrorPauseMax
+	}
+	m.retryAt = time.Now().Add(m.pause)
+}
+
+func (m *Mirror) confirm(k *mirrorCopy) {
+	sent := time.Now()
+	k.idle = false
+	m.send(k, newUpkeep("watch.many", []any{[]any{k.number, m.root}}, Map{"since": k.since}), func(result Map) {
+		switch code := asInt(at(asList(at(asList(result["refused"]), 0)), 1)); {
+		case code == watchInUse:
+			k.seesAll = k.seesAll || k.since == 0
+			k.since, k.confirmedAt, k.idle = asInt(result["zxid"]), sent, true
+			m.pause, m.stats.Problem = 0, ""
+		case code == watchLagged && k.since == 0 && k.armedZxid != 0:
+			k.since = k.armedZxid // the user has permissions, which were set at some time
+			m.confirm(k)
+		case code == watchNotPermitted:
+			m.discard("not_permitted")
+		default:
+			m.discard("lagged")
+		}
+	})
+}
+
+// check finds out whether a missing path is valid and readable, for later reads.
+func (m *Mirror) check(k *mirrorCopy, path string) {
+	if k.checking || len(path) > pathBytesMax {
+		return
+	}
+	k.checking = true
+	r := newUpkeep("stat", []byte(path)) // as bytes, because it may not be valid text
+	r.insistent = false
+	r.then = func(r *request) {
+		if k.checking = false; k == m.copy && r.err != nil && Name(r.err) == "no_node" {
+			k.readable[path] = true
+			k.readableBytes += mirrorNodeBytes + len(path)
+			m.enforceLimit(k)
+		}
+	}
+	k.link.send(r)
+}
+
+func (m *Mirror) enforceLimit(k *mirrorCopy) {
+	if k.bytes+k.readableBytes > m.options.MaxBytes || len(k.readable) > mirrorReadableMax {
+		k.readable, k.readableBytes = map[string]bool{}, 0
+	}
+	if k.bytes > m.options.MaxBytes {
+		m.discard("too_large")
+	}
+}
+
+// dispatchToMirrors runs under the client's mutex, so a read sees only whole transactions.
+func (l *link) dispatchToMirrors(notification string, params []any) {
+	switch notification {
+	case "nodes":
+		if m := l.mirrors[asInt(at(params, 1))]; m != nil {
+			m.receivePage(asList(at(params, 2)), at(params, 3) == true)
+		}
+	case "events":
+		for _, event := range asList(at(params, 1)) {
+			l.applyToMirrors(asInt(at(params, 0)), asList(event))
+		}
+	case "lagged":
+		for _, number := range asList(at(params, 1)) {
+			if m := l.mirrors[asInt(number)]; m != nil {
+				m.discard("lagged")
+			}
+		}
+	}
+}
+
+func (m *Mirror) receivePage(nodes []any, more bool) {
+	k := m.copy
+	for _, node := range nodes {
+		fields := asList(node)
+		k.put(asString(at(fields, 0)), asBytes(at(fields, 2)), asInt(at(fields, 1)))
+	}
+	if m.enforceLimit(k); !more && k == m.copy {
+		m.confirm(k)
+	}
+}
+
+func (l *link) applyToMirrors(zxid int64, event []any) {
+	numbers := asList(at(event, 0))
+	if numbers == nil {
+		numbers = []any{at(event, 0)}
+	}
+	for _, number := range numbers {
+		m := l.mirrors[asInt(number)]
+		if m == nil {
+			continue
+		}
+		switch path := asString(at(event, 2)); asString(at(event, 1)) {
+		case EventCreated, EventChanged:
+			m.copy.put(path, asBytes(at(event, 3)), zxid)
+			m.enforceLimit(m.copy)
+		case EventDeleted:
+			m.copy.remove(path)
+		}
+	}
+}

@@ -1,0 +1,185 @@
+package tidelock;
+
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+
+/**
+ * Loads and confirms the copies of one mirror, and decides whether a copy may serve a read. Callers hold the engine's
+ * lock. docs/clients/writing-a-client.md explains the protocol.
+ */
+final class MirrorLoader {
+    private static final int READABLE_MAX = 4096;
+    private static final long PAUSE_NANOS_MIN = TimeUnit.MILLISECONDS.toNanos(100);
+    private static final long PAUSE_NANOS_MAX = TimeUnit.MINUTES.toNanos(1);
+    // The codes with which watch.many rejects a watch.
+    private static final long IN_USE = -41;
+    private static final long LAGGED = -21;
+    private static final long NOT_PERMITTED = -67;
+
+    String problem;
+    private final Engine engine;
+    private final String root;
+    private final Mirror.Options options;
+    private MirrorCopy copy;
+    private long retryAt = System.nanoTime();
+    /** Precedes a reload, and doubles until a copy is confirmed. */
+    private long pauseNanos;
+
+    MirrorLoader(Engine engine, String root, Mirror.Options options) {
+        this.engine = engine;
+        this.root = root;
+        this.options = options;
+    }
+
+    long bytes() {
+        return copy == null ? 0 : copy.bytes + copy.readableBytes;
+    }
+
+    /** Returns the copy if it can answer for this path, and otherwise null. */
+    MirrorCopy copyFor(String path, boolean lists) {
+        maintain();
+        if (copy == null || copy.confirmedAt == null || copy.confirmedAt.ageNanos() >= options.maxStalenessNanos
+                || !isWithin(path, root)) {
+            return null;
+        }
+        if (lists && !copy.seesAll && (path.equals("/") || isWithin(path, "/tidelock"))) {
+            return null; // here, a server lists nodes that the user may not read
+        }
+        if (copy.nodes.containsKey(path) || copy.readable.contains(path)) {
+            return copy;
+        }
+        NodePaths.check(path);
+        if (copy.seesAll) {
+            return copy;
+        }
+        check(copy, path);
+        return null;
+    }
+
+    /** Starts to load a copy, or to confirm it, if that is due. */
+    void maintain() {
+        if (copy != null && copy.link != engine.link) {
+            discard("unreachable");
+        }
+        if (copy == null) {
+            if (engine.link != null && System.nanoTime() - retryAt >= 0) {
+                load();
+            }
+        } else if (!copy.confirming && copy.confirmedAt != null
+                && copy.confirmedAt.ageNanos() >= options.maxStalenessNanos / 3) {
+            confirm();
+        }
+    }
+
+    void discard(String cause) {
+        if (copy != null) {
+            engine.watches.mirrors.remove(copy.number);
+            if (copy.link == engine.link && !engine.closing) {
+                engine.control(copy.link, "unwatch", (result, error) -> { }, copy.number);
+            }
+        }
+        copy = null;
+        problem = cause;
+        if (!cause.equals("unreachable")) { // reconnection has its own pauses
+            pauseNanos = Math.min(Math.max(2 * pauseNanos, PAUSE_NANOS_MIN), PAUSE_NANOS_MAX);
+            retryAt = System.nanoTime() + pauseNanos;
+        }
+    }
+
+    /** Handles [[path, mzxid, data], ...]. */
+    void page(List<?> nodes, boolean more) {
+        for (Object element : nodes) {
+            List<?> node = Values.list(element);
+            copy.put((String) node.get(0), (byte[]) node.get(2), (Long) node.get(1));
+        }
+        enforceLimit();
+        if (!more && copy != null) {
+            confirm();
+        }
+    }
+
+    void event(Object kind, String path, byte[] data, long zxid) {
+        if (kind.equals("deleted")) {
+            copy.remove(path);
+        } else {
+            copy.put(path, data, zxid);
+            enforceLimit();
+        }
+    }
+
+    private static boolean isWithin(String path, String top) {
+        return path.startsWith(top)
+                && (top.length() == 1 || path.length() == top.length() || path.charAt(top.length()) == '/');
+    }
+
+    private void enforceLimit() {
+        if (bytes() > options.maxBytes || copy.readable.size() > READABLE_MAX) {
+            copy.readable.clear();
+            copy.readableBytes = 0;
+        }
+        if (copy.bytes > options.maxBytes) {
+            discard("too_large");
+        }
+    }
+
+    private void load() {
+        copy = new MirrorCopy(engine.link, engine.watches.nextNumber());
+        engine.watches.mirrors.put(copy.number, this);
+        send("watch", result -> copy.armedZxid = Values.number(result, "zxid"), root, copy.number,
+                Map.of("recursive", true, "value", true, "snapshot", true));
+    }
+
+    private void send(String method, Consumer<Map<String, Object>> succeeded, Object... params) {
+        MirrorCopy asking = copy;
+        copy.link.send(method, (result, error) -> {
+            if (asking == copy && error == null) {
+                succeeded.accept(result);
+            } else if (asking == copy) {
+                discard(error.name);
+            }
+        }, params);
+    }
+
+    private void confirm() {
+        var sent = MirrorCopy.Moment.now();
+        copy.confirming = true;
+        send("watch.many", result -> confirmed(result, sent), List.of(List.of(copy.number, root)),
+                Map.of("since", copy.since));
+    }
+
+    private void confirmed(Map<String, Object> result, MirrorCopy.Moment sent) {
+        List<?> refused = Values.list(result.get("refused"));
+        long code = refused.isEmpty() ? LAGGED : (Long) Values.list(refused.get(0)).get(1);
+        if (code == IN_USE) {
+            copy.seesAll |= copy.since == 0;
+            copy.since = Values.number(result, "zxid");
+            copy.confirmedAt = sent;
+            copy.confirming = false;
+            pauseNanos = 0;
+            problem = null;
+        } else if (code == LAGGED && !refused.isEmpty() && copy.since == 0 && copy.armedZxid != 0) {
+            copy.since = copy.armedZxid; // the user has permissions, which were set at some time
+            confirm();
+        } else {
+            discard(code == NOT_PERMITTED ? "not_permitted" : "lagged");
+        }
+    }
+
+    /** Finds out whether a missing path is readable, for later reads. */
+    private void check(MirrorCopy asking, String path) {
+        if (asking.checking) {
+            return;
+        }
+        asking.checking = true;
+        asking.link.send("stat", (result, error) -> {
+            asking.checking = false;
+            if (asking == copy && error instanceof TidelockException.NoNode) {
+                copy.readable.add(path);
+                copy.readableBytes += MirrorCopy.size(path, null);
+                enforceLimit();
+            }
+        }, path);
+    }
+}

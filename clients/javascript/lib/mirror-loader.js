@@ -1,0 +1,208 @@
+/**
+ * Loads and confirms the copies of one mirror. docs/clients/writing-a-client.md explains the protocol.
+ *
+ * Invariants:
+ *   1. A copy belongs to one registration of one watch on one link, and is discarded with it.
+ *   2. It is used only within `maxStaleness` of sending a confirmation that succeeded.
+ *   3. A path is reported as missing only if the user is known to be allowed to read it.
+ */
+'use strict'
+
+const { encodeBody } = require('./encode')
+const { now } = require('./time')
+
+const NODE_BYTES = 256 // what a node counts for in addition to its path and data
+const READABLE_MAX = 4096
+const PATH_BYTES_MAX = 1024
+const PAUSE_MS_MIN = 100 // before a reload; it doubles until a copy is confirmed
+const PAUSE_MS_MAX = 60000
+const [IN_USE, LAGGED, NOT_PERMITTED] = [-41, -21, -67] // the codes with which `watch.many` rejects a watch
+/** Only valid paths match: printable ASCII, and no name that is empty or starts with a dot. */
+const PLAIN_PATH = /^(\/(?!\.)[ -.0-~]+)+$/
+
+const wallClock = Date.now
+const moment = () => ({ monotonic: now(), wall: wallClock() })
+/** Uses both clocks, because the monotonic clock stops while the machine is suspended. */
+const ageOf = ({ monotonic, wall }) => Math.max(now() - monotonic, wallClock() - wall)
+
+const sizeOf = (path, data) => NODE_BYTES + Buffer.byteLength(path) + (data?.length ?? 0)
+const nameOf = path => path.slice(path.lastIndexOf('/') + 1)
+const isWithin = (path, top) => path.startsWith(top) && (top === '/' || (path[top.length] ?? '/') === '/')
+
+class Copy {
+  nodes = new Map()
+  readable = new Set() // paths for which a server has returned `no_node`
+  bytes = 0
+  readableBytes = 0
+  seesAll = false // no permissions apply to this link
+  armedZxid = 0
+  since = 0 // for the next confirmation; 0 for the first
+  confirmedAt = null // when the last successful confirmation was sent
+  isConfirming = false
+  isChecking = false
+
+  constructor (link, number) {
+    this.link = link
+    this.number = number
+  }
+
+  /** Keeps the data as a Latin-1 string, because a small buffer would keep a larger allocation alive. */
+  put (path, data, mzxid) {
+    let node = this.nodes.get(path)
+    if (node) {
+      this.bytes -= sizeOf(path, node.data)
+    } else {
+      const parent = this.#changeParent(path)
+      if (parent) (parent.children ??= new Set()).add(nameOf(path))
+      this.nodes.set(path, node = { data: null, mzxid, children: null, sorted: null })
+    }
+    this.bytes += sizeOf(path, data)
+    node.data = data?.toString('latin1') ?? null
+    node.mzxid = mzxid
+  }
+
+  remove (path) {
+    const node = this.nodes.get(path)
+    if (!node) return
+    this.bytes -= sizeOf(path, node.data)
+    this.nodes.delete(path)
+    this.#changeParent(path)?.children?.delete(nameOf(path))
+  }
+
+  #changeParent (path) {
+    const parent = path === '/' ? undefined : this.nodes.get(path.slice(0, path.lastIndexOf('/')) || '/')
+    if (parent) parent.sorted = null
+    return parent
+  }
+}
+
+class MirrorLoader {
+  /** The name of the error that discarded the copy, until a new copy works. */
+  problem = null
+  #core
+  #root
+  #maxStaleness
+  #maxBytes
+  #copy = null
+  #retryAt = -Infinity
+  #pause = 0
+
+  /** @param {import('./core').Core} core */
+  constructor (core, root, maxStaleness, maxBytes) {
+    this.#core = core
+    this.#root = root
+    this.#maxStaleness = maxStaleness
+    this.#maxBytes = maxBytes
+  }
+
+  get bytes () { return this.#copy ? this.#copy.bytes + this.#copy.readableBytes : 0 }
+
+  /** Returns the node, null if it does not exist, or undefined if only a server can answer. */
+  find (path, lists) {
+    this.maintain()
+    const copy = this.#copy
+    if (!copy?.confirmedAt || ageOf(copy.confirmedAt) >= this.#maxStaleness) return undefined
+    if (typeof path !== 'string' || !isWithin(path, this.#root)) return undefined
+    // Here, a server lists nodes that the user may not read.
+    if (lists && !copy.seesAll && (path === '/' || isWithin(path, '/tidelock'))) return undefined
+    const node = copy.nodes.get(path)
+    if (node || path.length > PATH_BYTES_MAX) return node
+    if (copy.readable.has(path) || (copy.seesAll && PLAIN_PATH.test(path))) return null
+    if (!copy.isChecking) this.#check(copy, path)
+    return undefined
+  }
+
+  /** Starts to load a copy, or to confirm it, if that is due. */
+  maintain () {
+    const { link } = this.#core
+    if (this.#copy && this.#copy.link !== link) this.discard('unreachable')
+    const copy = this.#copy
+    if (!copy) {
+      if (link && !this.#core.isClosed && now() >= this.#retryAt) this.#load(link)
+    } else if (copy.confirmedAt && !copy.isConfirming && ageOf(copy.confirmedAt) >= this.#maxStaleness / 3) {
+      this.#confirm(copy)
+    }
+  }
+
+  discard (problem) {
+    const copy = this.#copy
+    this.#copy = null
+    this.problem = problem
+    if (copy) this.#core.subscriptions.mirrors.delete(copy.number)
+    if (copy && !copy.link.error && !this.#core.isClosed) copy.link.post('unwatch', copy.number)
+    if (problem === 'unreachable') return // reconnection has its own pauses
+    this.#pause = Math.min(Math.max(2 * this.#pause, PAUSE_MS_MIN), PAUSE_MS_MAX)
+    this.#retryAt = now() + this.#pause
+  }
+
+  page (nodes, more) {
+    const copy = this.#copy
+    for (const [path, mzxid, data] of nodes) copy.put(path, data, mzxid)
+    this.#enforceLimit(copy)
+    if (!more && this.#copy) this.#confirm(copy)
+  }
+
+  event (kind, path, data, zxid) {
+    if (kind === 'deleted') this.#copy.remove(path)
+    else this.#copy.put(path, data, zxid)
+    this.#enforceLimit(this.#copy)
+  }
+
+  #enforceLimit (copy) {
+    if (this.bytes > this.#maxBytes || copy.readable.size > READABLE_MAX) {
+      copy.readable.clear()
+      copy.readableBytes = 0
+    }
+    if (copy.bytes > this.#maxBytes) this.discard('too_large')
+  }
+
+  #load (link) {
+    const { subscriptions } = this.#core
+    const copy = this.#copy = new Copy(link, subscriptions.nextNumber())
+    subscriptions.mirrors.set(copy.number, this)
+    const options = { recursive: true, value: true, snapshot: true }
+    this.#send(copy, 'watch', [this.#root, copy.number, options], ({ zxid }) => { copy.armedZxid = zxid })
+  }
+
+  #send (copy, method, params, succeeded) {
+    copy.link.send(encodeBody(method, params), null, (error, result) => {
+      if (copy !== this.#copy) return
+      if (error) this.discard(copy.link.error ? 'unreachable' : error.code)
+      else succeeded(result)
+    })
+  }
+
+  #confirm (copy) {
+    const sent = moment()
+    copy.isConfirming = true
+    this.#send(copy, 'watch.many', [[[copy.number, this.#root]], { since: copy.since }], ({ zxid, refused }) => {
+      const code = refused[0]?.[1]
+      if (code === IN_USE) {
+        copy.seesAll ||= copy.since === 0
+        Object.assign(copy, { since: zxid, confirmedAt: sent, isConfirming: false })
+        this.#pause = 0
+        this.problem = null
+      } else if (code === LAGGED && copy.since === 0 && copy.armedZxid !== 0) {
+        copy.since = copy.armedZxid // the user has permissions, which were set at some time
+        this.#confirm(copy)
+      } else {
+        this.discard(code === NOT_PERMITTED ? 'not_permitted' : 'lagged')
+      }
+    })
+  }
+
+  /** Finds out whether a missing path is valid and readable, for later reads. */
+  #check (copy, path) {
+    const body = encodeBody('stat', [path])
+    copy.isChecking = true
+    copy.link.send(body, null, error => {
+      copy.isChecking = false
+      if (copy !== this.#copy || error?.code !== 'no_node') return
+      copy.readable.add(path)
+      copy.readableBytes += sizeOf(path, null)
+      this.#enforceLimit(copy)
+    })
+  }
+}
+
+module.exports = { MirrorLoader }

@@ -1,0 +1,193 @@
+"""The copy of a subtree behind a mirror. docs/clients/writing-a-client.md explains the protocol.
+
+1. A copy belongs to one registration of one watch on one connection, and is discarded with it.
+2. It is used only within `max_staleness` of sending a confirmation that succeeded.
+3. A path is reported as missing only if the user is known to be allowed to read it.
+4. Only the engine changes a copy. Other threads read it without a lock, and check `Copy.changes`.
+"""
+from __future__ import annotations
+
+import functools
+import math
+import re
+from typing import TYPE_CHECKING, Any, Dict, List, Optional, Set
+
+from ..values import MirrorNode
+from .connection import Connection
+from .request import Request
+from .timers import clock
+
+if TYPE_CHECKING:
+    from .engine import Engine
+
+NODE_BYTES = 256  # what a node counts for in addition to its path and data
+READABLE_MAX = 4096
+PATH_BYTES_MAX = 1024
+PAUSE_S_MIN, PAUSE_S_MAX = 0.1, 60.0  # before a reload; it doubles until a copy is confirmed
+IN_USE, LAGGED, NOT_PERMITTED = -41, -21, -67  # the codes with which `watch.many` rejects a watch
+# Only valid paths match: printable ASCII, and no name that is empty or starts with a dot.
+PLAIN_PATH = re.compile(r"(/(?!\.)[ -.0-~]+)+")
+
+
+def is_within(path: str, top: str) -> bool:
+    return path.startswith(top) and (top == "/" or path[len(top):len(top) + 1] in ("", "/"))
+
+
+def _size(path: str, data: Optional[bytes] = None) -> int:
+    return NODE_BYTES + len(path.encode()) + len(data or b"")
+
+
+class Copy:
+    def __init__(self, connection: Connection, number: int) -> None:
+        self.connection, self.number = connection, number
+        self.nodes: Dict[str, MirrorNode] = {}
+        self.children: Dict[str, Set[str]] = {}
+        self.readable: Set[str] = set()  # paths for which a server has returned `no_node`
+        self.bytes = self.readable_bytes = 0
+        self.changes = 0  # odd while a transaction is being applied
+        self.sees_all = False  # no permissions apply to this connection
+        self.armed_zxid = 0
+        self.since = 0  # for the next confirmation; 0 for the first
+        self.refresh_at, self.expires_at = math.inf, -math.inf
+        self.checking = False
+
+    def put(self, path: str, data: Optional[bytes], mzxid: int) -> None:
+        old = self.nodes.get(path)
+        self.bytes += _size(path, data) - (_size(path, old.data) if old else 0)
+        self.nodes[path] = MirrorNode(data, mzxid)
+        parent, _, name = path.rpartition("/")
+        if name and not old:
+            self.children.setdefault(parent or "/", set()).add(name)
+
+    def remove(self, path: str) -> None:
+        old = self.nodes.pop(path, None)
+        if old:
+            self.bytes -= _size(path, old.data)
+            parent, _, name = path.rpartition("/")
+            siblings = self.children[parent or "/"]
+            siblings.discard(name)
+            if not siblings:
+                del self.children[parent or "/"]
+
+    def is_known_readable(self, path: str) -> bool:
+        return path in self.readable or self.sees_all and len(path) <= PATH_BYTES_MAX \
+            and PLAIN_PATH.fullmatch(path) is not None
+
+
+class Replica:
+    """Loads and confirms the copies of one mirror. The engine runs all its methods."""
+
+    def __init__(self, engine: Engine, root: str, max_staleness: float, max_bytes: int) -> None:
+        self.engine, self.root = engine, root
+        self.max_staleness, self.max_bytes = max_staleness, max_bytes
+        self.copy: Optional[Copy] = None
+        self.retry_at, self.pause = -math.inf, 0.0
+        self.problem: Optional[str] = None
+
+    def maintain(self) -> None:
+        """Starts to load a copy, or to confirm it, if that is due."""
+        connection = self.engine.link.ready
+        if self.copy and self.copy.connection is not connection:
+            self.discard("unreachable")
+        if self.copy:
+            if clock() >= self.copy.refresh_at:
+                self._confirm(self.copy)
+        elif connection and not self.engine.closing and clock() >= self.retry_at:
+            copy = self.copy = Copy(connection, self.engine.watches.next_number())
+            self.engine.watches.mirrors[copy.number] = self
+            connection.upkeep("watch", self.root, copy.number,
+                              {"recursive": True, "value": True, "snapshot": True},
+                              then=functools.partial(self._registered, copy))
+
+    def discard(self, problem: str) -> None:
+        copy, self.copy, self.problem = self.copy, None, problem
+        if copy:
+            copy.expires_at = -math.inf
+            del self.engine.watches.mirrors[copy.number]
+            self._unwatch(copy)
+        if problem != "unreachable":  # reconnection has its own pauses
+            self.pause = min(max(2 * self.pause, PAUSE_S_MIN), PAUSE_S_MAX)
+            self.retry_at = clock() + self.pause
+
+    def close(self) -> None:
+        self.discard("closed")
+        self.retry_at = math.inf
+
+    def page(self, nodes: List[Any], more: bool) -> None:
+        copy = self.copy
+        assert copy
+        for path, mzxid, data, *_ in nodes:
+            copy.put(path, data, mzxid)
+        self._enforce_limit(copy)
+        if not more and copy is self.copy:
+            self._confirm(copy)
+
+    def transaction(self, zxid: int, events: List[Any]) -> None:
+        copy = self.copy
+        assert copy
+        copy.changes += 1
+        for numbers, kind, path, *rest in events:
+            if copy.number not in (numbers if isinstance(numbers, list) else (numbers,)):
+                continue
+            if kind in ("created", "changed"):
+                copy.put(path, rest[0], zxid)
+            elif kind == "deleted":
+                copy.remove(path)
+        copy.changes += 1
+        self._enforce_limit(copy)
+
+    def check(self, copy: Copy, path: str) -> None:
+        """Finds out whether a missing path is valid and readable, for later reads."""
+        def answered(request: Request) -> None:
+            copy.checking = False
+            if copy is self.copy and request.error and request.error.name == "no_node":
+                copy.readable.add(path)
+                copy.readable_bytes += _size(path)
+                self._enforce_limit(copy)
+
+        if copy is self.copy and copy.connection is self.engine.link.ready and not copy.checking:
+            copy.checking = True
+            copy.connection.upkeep("stat", path, then=answered)
+
+    def _enforce_limit(self, copy: Copy) -> None:
+        if copy.bytes + copy.readable_bytes > self.max_bytes or len(copy.readable) > READABLE_MAX:
+            copy.readable, copy.readable_bytes = set(), 0
+        if copy.bytes > self.max_bytes:
+            self.discard("too_large")
+
+    def _unwatch(self, copy: Copy) -> None:
+        if copy.connection is self.engine.link.ready:
+            copy.connection.upkeep("unwatch", copy.number)
+
+    def _accepts(self, copy: Copy, request: Request) -> bool:
+        if copy is not self.copy:
+            self._unwatch(copy)  # a retry may have followed the first `unwatch`
+        elif request.error:
+            self.discard(request.error.name)
+        return copy is self.copy
+
+    def _registered(self, copy: Copy, request: Request) -> None:
+        if self._accepts(copy, request):
+            copy.armed_zxid = request.result["zxid"]
+
+    def _confirm(self, copy: Copy) -> None:
+        copy.refresh_at = math.inf
+        copy.connection.upkeep("watch.many", [[copy.number, self.root]], {"since": copy.since},
+                               then=functools.partial(self._confirmed, copy, clock()))
+
+    def _confirmed(self, copy: Copy, sent: float, request: Request) -> None:
+        if not self._accepts(copy, request):
+            return
+        refused = request.result["refused"]
+        code = refused[0][1] if refused else 0
+        if code == IN_USE:
+            copy.sees_all |= copy.since == 0
+            copy.since = request.result["zxid"]
+            copy.refresh_at = sent + self.max_staleness / 3
+            copy.expires_at = sent + self.max_staleness
+            self.pause, self.problem = 0.0, None
+        elif code == LAGGED and not copy.since and copy.armed_zxid:
+            copy.since = copy.armed_zxid  # the user has permissions, which were set at some time
+            self._confirm(copy)
+        else:
+            self.discard("not_permitted" if code == NOT_PERMITTED else "lagged")

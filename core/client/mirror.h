@@ -1,0 +1,50 @@
+/* mirror.h -- keeps a copy of a subtree current, and decides whether it may serve a read.
+ * mirror_api.c has the public functions. docs/clients/writing-a-client.md explains the protocol.
+ *
+ * Reads drive everything: there are no timers, and an unused mirror sends nothing. All functions
+ * run under the client's lock.
+ *
+ * Invariants:
+ * M1 The copy belongs to one registration of one watch on one connection, and is discarded with it.
+ *    Events precede responses, so the copy includes every write that this client has seen.
+ * M2 The copy is used only within `max_staleness_ms` of sending a confirmation that succeeded.
+ * M3 A path is reported as missing only if the user is known to be allowed to read it.
+ * M4 `nodes` and `readable` together stay within `max_bytes`. */
+#ifndef CORE_CLIENT_MIRROR_H
+#define CORE_CLIENT_MIRROR_H
+
+#include "core/client/client.h"
+#include "core/client/mirror_tree.h"
+
+struct tl_mirror {
+    struct object object;
+    struct buf root; /* with the client's prefix, like all paths here */
+    uint64_t max_staleness_ms, max_bytes;
+
+    struct mirror_tree nodes;
+    struct mirror_tree readable; /* paths for which a server has returned ERR_NO_NODE */
+    bool sees_all;               /* no permissions apply to this connection */
+
+    uint64_t watch; /* 0: there is no copy */
+    bool loaded;
+    uint64_t armed_zxid;
+    uint64_t since;        /* for the next confirmation; 0 for the first */
+    uint64_t confirmation; /* the request in flight, or 0 */
+    uint64_t sent_ms;      /* of that request */
+    uint64_t refresh_ms, expires_ms;
+    uint64_t check; /* the request in flight for `checked`, or 0 */
+    struct buf checked;
+
+    uint64_t retry_ms, pause_ms;
+    int problem;
+    uint64_t local_reads, server_reads;
+    struct buf path; /* work space */
+};
+
+/* Starts to load the copy, or to confirm it, if that is due. */
+void mirror_maintain(tl_mirror *m, uint64_t now_ms);
+void mirror_discard(tl_mirror *m, int problem);
+/* Returns 0 and the node, ERR_NO_NODE, or ERR_STALE if only a server can answer. */
+int mirror_find(tl_mirror *m, struct bytes path, bool lists, struct mirror_node **node);
+
+#endif
