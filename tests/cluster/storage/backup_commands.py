@@ -493,4 +493,14 @@ def restore_warns_that_revoked_keys_work_again():
           "revoke them again"))
 
 
+@rule
+def without_keep_no_backup_is_deleted_and_keep_takes_at_most_eight_rules():
+    os.mkdir("all")
+    os.link("before", "all/prod-20200102T000000Z.backup")
+    same(cli("backup", "save", "--dir", "all")[0], OK)
+    fails(USAGE, "--keep must list", "backup", "save", "--dir", "all", "--keep", "1h," * 8 + "1h")
+    same(len(os.listdir("all")), 2)
+    same(cli("backup", "save", "--dir", "all", "--keep", "1h," * 7 + "1h")[0], OK)
+
+
 run()
