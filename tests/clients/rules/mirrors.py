@@ -136,8 +136,11 @@ def a_mirror_discards_its_copy_with_its_watch(s: Context) -> None:
     s.write("node", b"0")
     open_mirror(s, LONG_MS)
     expect_local(s, "get", s.at("node"))
-    s.proxy.drop_watches(s.read("node")["zxid"], s.proxy.unwatch(s.path))
+    s.proxy.hidden.append("events")  # a resumed watch would be slow to catch up
+    zxid, numbers = s.read("node")["zxid"], s.proxy.unwatch(s.path)
     s.driver.do("set", s.at("node"), b"1", None, None)
+    s.proxy.drop_watches(zxid, numbers)
+    catch_up(s)
     expect_local(s, "get", s.at("node"))
     with s.proxy.outage():
         s.other.write("delete", s.at("node"))
@@ -192,3 +195,8 @@ def a_mirror_follows_the_permissions_of_its_user(s: Context) -> None:
     change("deny", s.path)
     for _ in range(3):
         same(ask(s, "children", s.path), "not_permitted", "the answer for the mirror's root")
+    s.driver.do("mirror_close")
+    cluster.cli("user", "allow", "reader", "read", "/")
+    s.driver.do("mirror", "/", LONG_MS, None)
+    expect_local(s, "exists", "/")
+    same(ask(s, "children", "/"), s.driver.do("children", "/"), "the children of the root")
