@@ -575,3 +575,37 @@ int uv_timer_start(uv_timer_t *timer, uv_timer_cb due, uint64_t after_ms, uint64
     world_at(p->server->world, 1000 * after_ms, timer_due, port_event(p));
     return 0;
 }
+
+/* --- work that continues in the next iteration --- */
+
+/* Work takes no simulated time, so the service's time budgets are never exhausted. */
+uint64_t uv_hrtime(void)
+{
+    return 0;
+}
+
+int uv_is_closing(const uv_handle_t *handle)
+{
+    return !port_of_loop(handle->loop)->server->up;
+}
+
+int uv_idle_init(uv_loop_t *loop, uv_idle_t *idle)
+{
+    idle->loop = loop;
+    idle->type = UV_IDLE;
+    return 0;
+}
+
+/* Only queued session opens get here. They need another iteration, but not the callback. */
+int uv_idle_start(uv_idle_t *idle, uv_idle_cb callback)
+{
+    (void) callback;
+    node_soon(port_of_loop(idle->loop)->server);
+    return 0;
+}
+
+int uv_idle_stop(uv_idle_t *idle)
+{
+    (void) idle;
+    return 0;
+}

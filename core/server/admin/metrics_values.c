@@ -144,14 +144,6 @@ static void put_timer_failures(struct metrics_out *o, const struct admin *a)
 
 /* --- what clients ask --- */
 
-static uint64_t sent_to_those_here(const struct service *s)
-{
-    uint64_t bytes = 0;
-
-    LIST_EACH(at, &s->conns) bytes += CONTAINER_OF(at, struct conn, member)->out.written;
-    return bytes;
-}
-
 /* A method that was never asked for, or never came to that, is not told. */
 static void put_answers(struct metrics_out *o,
                         const struct protocol_listener *protocol_listener)
@@ -355,7 +347,7 @@ void metrics_value(struct metrics_out *o, const struct admin *a)
     case METRIC_client_received_bytes:
         return put(o, counters.received_bytes);
     case METRIC_client_sent_bytes:
-        return put(o, counters.sent_bytes + sent_to_those_here(a->service));
+        return put(o, counters.sent_bytes);
     case METRIC_client_unread_bytes:
         return put(o, a->service->out_bytes);
     case METRIC_requests:

@@ -132,6 +132,7 @@ int auth_hello(struct conn *c, struct bytes key, const char **why)
     const int code = auth_is_unauthenticated(c) ? 0 : admission_decide(c, why);
 
     if (code != 0) return reject(c, code, *why);
+    c->protocol_listener->clients += !c->greeted && !c->closing;
     c->greeted = true;
     audit_log_login(c, "ok");
     return 0;

@@ -14,10 +14,12 @@ static void on_closed(uv_handle_t *handle)
 {
     struct conn *c = handle->data;
 
+    if (c->service->sweep_next == &c->member) c->service->sweep_next = c->member.next;
     list_remove(&c->member);
     list_remove(&c->wake);
+    list_remove(&c->opening);
     c->service->conns_count--;
-    counters.sent_bytes += c->out.written;
+    counters.sent_bytes += c->out.written - c->sent_counted;
     c->service->in_bytes -= c->in_counted;
     c->service->out_bytes -= c->out_counted;
     if (c->wire->conn_close != NULL) c->wire->conn_close(c);
@@ -31,6 +33,9 @@ void conn_close(struct conn *c)
 {
     if (c->closing) return;
     c->closing = true;
+    c->protocol_listener->clients -= c->greeted;
+    c->protocol_listener->jobs -= c->jobs;
+    list_remove(&c->opening);
     c->service->in_bytes -= c->in_counted;
     c->in_counted = 0;
     c->service->on_conn_close(c);

@@ -123,6 +123,10 @@ static void on_buffer(uv_handle_t *handle, size_t size, uv_buf_t *buf)
     struct conn *c = handle->data;
 
     (void) size;
+    if (!read_budget_take(&c->service->reads, &c->read_round)) {
+        *buf = uv_buf_init(NULL, 0); /* libuv then reports UV_ENOBUFS without reading */
+        return;
+    }
     *buf =
         uv_buf_init((char *) c->service->read_buffer,
                     load_reads_little(c) ? SERVICE_READ_LITTLE_BYTES : SERVICE_READ_BYTES);
@@ -132,7 +136,7 @@ static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
 {
     struct conn *c = stream->data;
 
-    if (got == 0) return;
+    if (got == 0 || got == UV_ENOBUFS) return;
     if (got < 0) {
         conn_close(c);
         return;
@@ -257,6 +261,7 @@ void conn_accept(struct entrance *e)
     c->opened_ms = c->moved_ms = uv_now(s->loop);
     list_init(&c->member);
     list_init(&c->wake);
+    list_init(&c->opening);
     list_init(&c->queued);
     list_init(&c->started);
     list_init(&c->confirmed);
@@ -321,9 +326,12 @@ void conn_flushed(struct conn *c)
     struct service *s = c->service;
     const size_t left = out_queued(&c->out);
 
+    counters.sent_bytes += c->out.written - c->sent_counted;
+    c->sent_counted = c->out.written;
     s->out_bytes += left - c->out_counted;
     c->out_counted = left;
     load_update(c);
+    if (s->conns_count > CONNS_KEEPING_BUFFERS) tls_accept_release_buffers(&c->tls_accept);
     if (s->out_bytes > SERVICE_OUT_MAX) close_fullest(s);
 }
 

@@ -80,6 +80,7 @@ static int start_read(struct job *j)
     if (j->kind == JOB_ATTACHES && c->sessions_count == CONN_SESSIONS_MAX) {
         return ERR_TOO_LARGE;
     }
+    if (j->kind == JOB_ATTACHES) open_queue_note_attach(&c->service->opens);
     int code = driver_read(c->service->driver, j->tag, j->renew);
     if (code == 0) c->reads++;
     return code;
@@ -208,9 +209,11 @@ static void confirmed_end(struct job *j)
     }
 }
 
-/* True: not now, but in the next turn. */
+/* True: not now, but in a later turn. */
 static bool is_put_off(struct job *j)
 {
+    if (j->kind == JOB_OPENS)
+        return !open_queue_admit(&j->conn->service->opens, &j->conn->opening);
     return !j->express &&
            (conn_is_tired(j->conn, j->class == JOB_LOCAL) || !load_may_answer(j));
 }
@@ -242,6 +245,7 @@ struct job *dispatch_job(struct conn *c)
 
     if (j == NULL) return NULL;
     c->jobs++;
+    c->protocol_listener->jobs += !c->closing;
     j->number = ++c->asked_count;
     j->came_us = service_now_us(c->service);
     j->leaders = (uint32_t) counters.leader_changes;

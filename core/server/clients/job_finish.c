@@ -24,6 +24,7 @@ static void job_over(struct job *j)
 
     if (j->number == c->last) conn_end(c);
     c->jobs--;
+    c->protocol_listener->jobs -= !c->closing;
     c->job_bytes -= j->held;
     job_free(&c->service->jobs, j);
     load_update(c);

@@ -56,6 +56,8 @@ struct client_protocol {
     void (*conn_close)(struct conn *c);         /* (opt) */
     /* (opt) once per loop iteration, for notifications to many clients. */
     void (*turn)(struct service *s, void *all);
+    /* (opt) about once a second, for each connection that can still receive output. */
+    void (*sweep)(struct conn *c);
     /* (opt) for every applied transaction, before its events and its response. */
     void (*txn)(struct service *s, void *all, const struct txn *t);
 

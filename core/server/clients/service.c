@@ -99,6 +99,14 @@ static void wakes_resume(struct service *s)
     list_splice(&s->wakes, &passed);
 }
 
+static void opens_resume(struct service *s)
+{
+    struct list *waiter;
+
+    while ((waiter = open_queue_release(&s->opens)) != NULL)
+        conn_resume(CONTAINER_OF(waiter, struct conn, opening));
+}
+
 static void on_turn(void *ctx)
 {
     struct service *s = ctx;
@@ -109,6 +117,7 @@ static void on_turn(void *ctx)
     query_queue_turn(s); /* the oldest first */
     user_loads_turn(s, conn_resume);
     wakes_resume(s);
+    opens_resume(s);
     feed_turn(&s->feed, driver_view(s->driver), driver_zxid(s->driver));
     audit_log_turn(s);
     handover_turn(s);
@@ -148,11 +157,37 @@ static void on_flushed(struct out *o, int code)
     }
 }
 
+/* libuv's clock, because the simulator replaces libuv. */
+static uint64_t budget_now_us(void)
+{
+    return uv_hrtime() / 1000;
+}
+
+static struct time_budget budget_of(uint64_t limit_us)
+{
+    return (struct time_budget){ .now_us = budget_now_us, .limit_us = limit_us };
+}
+
+static void on_backlog(uv_idle_t *idle);
+
+static void backlog_wake(struct service *s)
+{
+    if (!uv_is_closing((uv_handle_t *) &s->backlog)) uv_idle_start(&s->backlog, on_backlog);
+}
+
 static void on_flush(void *ctx)
 {
     struct service *s = ctx;
+    struct time_budget responses = budget_of(BUDGET_RESPONSES_US);
+    struct time_budget notifications = budget_of(BUDGET_NOTIFICATIONS_US);
 
-    out_flush_all(&s->dirties, on_flushed);
+    out_flush_dirty(&s->dirties, &responses, on_flushed);
+    out_flush_deferred(&s->deferred, &notifications, on_flushed);
+    if (!list_empty(&s->dirties) || !list_empty(&s->deferred) || !list_empty(&s->opens.waiting))
+        backlog_wake(s);
+    for (uint32_t i = 0; i < s->entrances_count; i++) time_budget_reset(&s->entrances[i].accepts);
+    read_budget_next_iteration(&s->reads);
+    open_queue_next_iteration(&s->opens);
     shares_next_turn(&s->shares);
     s->now_us = 0;
 }
@@ -197,24 +232,59 @@ struct driver_clients service_clients(struct service *s)
 
 static void on_connection(uv_stream_t *listener, int status)
 {
-    if (status == 0) conn_accept(listener->data);
+    struct entrance *e = listener->data;
+
+    if (status != 0) return;
+    e->paused = !time_budget_take(&e->accepts);
+    if (e->paused) {
+        backlog_wake(e->service);
+    } else {
+        conn_accept(e);
+    }
+}
+
+static void sweep_continue(struct service *s)
+{
+    struct time_budget budget = budget_of(BUDGET_SWEEP_US);
+    const uint64_t now_ms = uv_now(s->loop);
+
+    while (s->sweep_next != &s->conns && time_budget_take(&budget)) {
+        struct conn *c = CONTAINER_OF(s->sweep_next, struct conn, member);
+
+        s->sweep_next = c->member.next;
+        if (!c->closing) conn_sweep(c, now_ms);
+        if (!c->closing) watches_sweep(c, now_ms);
+        if (c->wire->sweep != NULL && s->driver != NULL && conn_hears(c)) c->wire->sweep(c);
+    }
+}
+
+/* Runs at the start of an iteration. Output and opens continue later in the iteration, and
+ * on_flush() restarts this handle if some of them are still left. */
+static void on_backlog(uv_idle_t *idle)
+{
+    struct service *s = idle->data;
+
+    for (uint32_t i = 0; i < s->entrances_count; i++) {
+        struct entrance *e = &s->entrances[i];
+
+        if (e->paused) conn_accept(e);
+        e->paused = false;
+    }
+    sweep_continue(s);
+    if (s->sweep_next == &s->conns) uv_idle_stop(idle);
 }
 
 static void on_sweep(uv_timer_t *timer)
 {
     struct service *s = timer->data;
-    uint64_t now_ms = uv_now(s->loop);
 
-    LIST_EACH_SAFE(at, after, &s->conns)
-    {
-        struct conn *c = CONTAINER_OF(at, struct conn, member);
-        conn_sweep(c, now_ms);
-        if (!c->closing) watches_sweep(c, now_ms);
-    }
+    if (s->sweep_next == &s->conns) s->sweep_next = s->conns.next;
+    sweep_continue(s);
+    if (s->sweep_next != &s->conns) backlog_wake(s);
     user_loads_sweep(s);
 }
 
-static const struct protocol_listener *protocol_listener_of(struct service *s, const struct client_protocol *wire)
+static struct protocol_listener *protocol_listener_of(struct service *s, const struct client_protocol *wire)
 {
     struct protocol_listener *protocol_listener = s->protocol_listeners;
 
@@ -233,6 +303,7 @@ static struct entrance *entrance_new(struct service *s, const struct client_prot
     CHECK(s->entrances_count < ENTRANCES_MAX);
     struct entrance *e = &s->entrances[s->entrances_count++];
     e->service = s;
+    e->accepts = budget_of(BUDGET_ACCEPTS_US);
     e->protocol_listener = protocol_listener_of(s, wire);
     return e;
 }
@@ -308,14 +379,19 @@ void service_init(struct service *s, uv_loop_t *loop, const struct config *confi
     list_init(&s->conns);
     list_init(&s->wakes);
     list_init(&s->dirties);
+    list_init(&s->deferred);
     list_init(&s->queries);
+    s->sweep_next = &s->conns;
+    s->reads = (struct read_budget){ .time = budget_of(BUDGET_READS_US), .round = 1 };
+    open_queue_init(&s->opens);
     admission_init(&s->admission);
     user_loads_init(s);
     jobs_init(&s->jobs);
     watches_init(s);
     s->read_buffer = mem_alloc(SERVICE_READ_BYTES);
     CHECK(uv_timer_init(loop, &s->sweep) == 0);
-    s->sweep.data = s;
+    CHECK(uv_idle_init(loop, &s->backlog) == 0);
+    s->sweep.data = s->backlog.data = s;
     uv_timer_start(&s->sweep, on_sweep, SWEEP_MS, SWEEP_MS);
 }
 
@@ -355,6 +431,7 @@ void service_close(struct service *s)
 {
     service_stop(s);
     uv_close((uv_handle_t *) &s->sweep, NULL);
+    uv_close((uv_handle_t *) &s->backlog, NULL);
     LIST_EACH_SAFE(at, after, &s->conns)
     {
         conn_close(CONTAINER_OF(at, struct conn, member));

@@ -7,11 +7,14 @@
 #include "core/access/denials.h"
 #include "core/access/principal.h"
 #include "core/access/user_shares.h"
+#include "core/server/clients/address_table.h"
 #include "core/server/clients/hot_paths.h"
 #include "core/server/clients/job.h"
+#include "core/server/clients/open_queue.h"
 #include "core/server/clients/protocol.h"
 #include "core/server/clients/share.h"
 #include "core/server/loop/driver.h"
+#include "core/server/net/read_budget.h"
 #include "core/server/net/tls_accept.h"
 #include "core/server/setup/audit_files.h"
 #include "core/watch/feed.h"
@@ -19,13 +22,15 @@
 enum {
     SERVICE_READ_BYTES = 256 << 10,
     SERVICE_READ_LITTLE_BYTES = 16 << 10, /* from a user who is at a limit */
-    CONNS_MAX = 10000,
+    CONNS_MAX = 1000000, /* even if the file descriptor limit allows more */
     CONNS_FILES_KEPT =
         1024, /* descriptors for the log, the state and peers; or half of all */
     CONNS_ADMIN_MORE = 64,           /* beyond all others, for administrators */
     CONNS_ADDRESS_PERCENT = 75,      /* of all connections, for one address */
     CONNS_PENDING_PERCENT = 25,      /* ... for those that have not authenticated yet, */
     CONNS_PENDING_MIN = 64,          /* and this many even on a full server */
+    CONNS_PENDING_MAX = 2500,        /* each may hold the buffers of a TLS handshake */
+    CONNS_KEEPING_BUFFERS = 1000,    /* with more, TLS buffers are freed after each write */
     SERVICE_IN_MAX = 64 << 20,       /* incomplete messages of all connections */
     SERVICE_OUT_MAX = 256 << 20,     /* unread output of all connections */
     CONN_JOBS_MAX = LIMIT(4096, 64), /* unanswered requests: then stop reading */
@@ -40,24 +45,24 @@ enum {
     CONN_PARTING_MS = 3000,  /* for the client to notice our shutdown */
 };
 
-struct pending_address;
+/* The time for each kind of per-connection work in one loop iteration. Together they stay
+ * below the default heartbeat interval, however many clients are connected. */
+enum {
+    BUDGET_ACCEPTS_US = 2000, /* for each listener */
+    BUDGET_READS_US = 10000,
+    BUDGET_RESPONSES_US = 10000,
+    BUDGET_NOTIFICATIONS_US = 3000,
+    BUDGET_SWEEP_US = 1000,
+};
 
 /* --- owned by admission.h --- */
 
 struct admission {
-    struct table by_address; /* of struct pending_address */
-    struct list addresses;
-    uint32_t pending, admitted;
+    struct address_table addresses;
     uint64_t evictions;
     uint64_t rejected_ms, evicted_ms;          /* of the latest one; 0: never */
     uint64_t rejected_log_ms, evicted_log_ms;  /* of the latest log line */
     char why[sizeof "busy: " + SHARE_WHY_MAX]; /* of the latest rejection */
-};
-
-struct conn_admission {
-    struct pending_address *pending; /* NULL: it is not pending */
-    struct list by_address;
-    bool admitted;
 };
 
 /* --- owned by attached.h --- */
@@ -177,6 +182,8 @@ struct protocol_listener {              /* a protocol that this server offers */
     const struct client_protocol *wire; /* NULL: free */
     void *all;                          /* the handler's per-server memory */
     uint64_t *answers; /* counts by method and code: protocol_listener_responses() */
+    uint32_t clients;  /* open connections that have completed the handshake */
+    uint32_t jobs;     /* of its open connections */
 };
 
 enum { CODES_MAX = 128 }; /* of core/base/errors.h, without their sign */
@@ -195,17 +202,20 @@ struct entrance { /* a listener and its protocol */
         uv_pipe_t pipe;
     };
     struct service *service;
-    const struct protocol_listener *protocol_listener;
+    struct protocol_listener *protocol_listener;
+    struct time_budget accepts;
+    bool paused; /* libuv holds a connection for us, and accepts no more until we take it */
 };
 
 struct conn {
     struct service *service;
     const struct client_protocol *wire;
-    const struct protocol_listener *protocol_listener;
-    void *all;          /* as in its protocol_listener */
-    struct list member; /* of service->conns */
-    struct list wake;   /* of service->wakes: it may be able to continue */
-    union {             /* a TCP connection or a Unix socket's */
+    struct protocol_listener *protocol_listener;
+    void *all;           /* as in its protocol_listener */
+    struct list member;  /* of service->conns */
+    struct list wake;    /* of service->wakes: it may be able to continue */
+    struct list opening; /* of service->opens */
+    union {              /* a TCP connection or a Unix socket's */
         uv_stream_t stream;
         uv_tcp_t tcp;
         uv_pipe_t pipe;
@@ -222,8 +232,10 @@ struct conn {
     size_t unread;                  /* the output that remained at that time */
     uint64_t written;               /* the bytes written before that time */
     size_t in_counted, out_counted; /* in the service's sums */
+    uint64_t sent_counted;          /* of out.written, in the metrics */
+    uint64_t read_round;            /* read_budget.h */
     struct share share;
-    struct conn_admission admission;
+    struct address_member admission;
     struct conn_load load;
     size_t job_bytes;            /* of its jobs, as counted in jobs.bytes */
     uint64_t number;             /* from 1: its flow (core/replica/fair.h) */
@@ -232,10 +244,11 @@ struct conn {
     bool was_doubted;
     /* Of the permissions that its watches were last checked against. */
     uint64_t reviewed_zxid;
-    uint8_t address[16]; /* of the client, without its port; 0: on this machine */
-    char name[64];       /* chosen by the client; usually program@host:pid */
-    uint64_t work;       /* in total, in units of share.h */
-    uint64_t parting_ms; /* since when it is only drained; 0 = not parting */
+    uint8_t address
+        [CLIENT_ADDRESS_BYTES]; /* of the client, without its port; 0: on this machine */
+    char name[64];              /* chosen by the client; usually program@host:pid */
+    uint64_t work;              /* in total, in units of share.h */
+    uint64_t parting_ms;        /* since when it is only drained; 0 = not parting */
     uv_shutdown_t parting;
     struct list queued, started, confirmed, answered; /* of jobs: J1 */
     uint64_t asked_count, answered_count;             /* totals */
@@ -261,6 +274,12 @@ struct service {
     struct protocol_listener protocol_listeners[ENTRANCES_MAX];
     uint32_t entrances_count; /* open */
     uv_timer_t sweep;
+    struct list
+        *sweep_next;   /* in `conns`; the head of that list: no sweep is in progress */
+    uv_idle_t backlog; /* keeps the loop awake while work waits for a budget */
+    struct read_budget reads;
+    struct open_queue opens;
+    struct list deferred;                  /* of outs that contain only notifications */
     void (*on_conn_close)(struct conn *c); /* releases what higher modules hold for it */
     uint64_t quarantine_log_ms; /* no rejection of a quarantined request is logged before */
     bool names_travel;          /* requests carry their principal: authenticate.h */

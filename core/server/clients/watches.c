@@ -59,6 +59,7 @@ static bool on_events(void *ctx, uint64_t owner, uint64_t zxid,
         if (count == 0) return true;
     }
     if (c->event_bytes > queued) c->event_bytes = queued; /* the rest was written */
+    const bool defers = !out_is_dirty(&c->out) && queued < CONN_DEFERRED_BYTES_MAX;
     struct buf *out = conn_out(c);
     const size_t before = out->len;
     c->wire->events(c, zxid, changes, f, count);
@@ -68,6 +69,7 @@ static bool on_events(void *ctx, uint64_t owner, uint64_t zxid,
         return false;
     }
     c->event_bytes += size;
+    if (defers) out_defer(&c->out, &s->deferred);
     return true;
 }
 

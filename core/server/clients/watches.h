@@ -3,7 +3,10 @@
  *
  * What a transaction fires goes into the connections' output at once, in one notification
  * each; what several connections hear is packed once. A connection with too many bytes of
- * events unread gets "lagged" in their place. */
+ * events unread gets "lagged" in their place.
+ *
+ * Only the socket write is deferred (out.h), so a connection's events always precede its
+ * later responses. */
 #ifndef CORE_SERVER_CLIENTS_WATCHES_H
 #define CORE_SERVER_CLIENTS_WATCHES_H
 
@@ -11,6 +14,9 @@
 
 enum {
     CONN_EVENT_BYTES_MAX = LIMIT(4 << 20, 64 << 10), /* events unread: then lagged */
+    /* A connection with more output is written in this iteration. This limits the memory
+     * that deferral takes, and keeps deferral from causing "lagged". */
+    CONN_DEFERRED_BYTES_MAX = LIMIT(64 << 10, 1024),
     WATCH_PROGRESS_MS = 5000, /* to those who hear nothing: how far that is all */
 };
 

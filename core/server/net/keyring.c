@@ -1,5 +1,6 @@
 #include "core/server/net/keyring.h"
 
+#include <sched.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 
@@ -14,6 +15,14 @@ enum {
     WARN_DAYS = 30,
     WARN_EVERY_MS = 86400 * 1000,
 };
+
+/* One core is left to the event loop. */
+static int spare_cores(void)
+{
+    cpu_set_t cores;
+
+    return sched_getaffinity(0, sizeof cores, &cores) == 0 ? CPU_COUNT(&cores) - 1 : 0;
+}
 
 static atomic_uint hang_ups, open_count; /* of the process */
 
@@ -129,6 +138,7 @@ struct keyring *keyring_open(uv_loop_t *loop, const struct keyring_config *confi
     }
     k->for_peers = handshake_thread_new(loop, 0);
     k->for_clients = handshake_thread_new(loop, CLIENTS_NICENESS);
+    handshake_thread_allow(k->for_clients, spare_cores());
     k->shake = handshake_thread_take;
     k->hang_ups = atomic_load(&hang_ups);
     CHECK(uv_timer_init(loop, &k->look) == 0);

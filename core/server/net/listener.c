@@ -14,7 +14,7 @@
 #include "core/base/errors.h"
 
 enum {
-    BACKLOG = 1024,
+    BACKLOG = 65535, /* for the clients of a failed server; net.core.somaxconn caps it */
     SILENT_S = 30, /* then TCP probes whether the other side is there, */
     PROBE_S = 10,  /* so often, */
     PROBES = 3,    /* and gives up behind so many without an answer */

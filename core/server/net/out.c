@@ -8,6 +8,7 @@ void out_init(struct out *o, uv_stream_t *stream, struct list *dirties)
 {
     *o = (struct out){ .stream = stream, .dirties = dirties };
     list_init(&o->dirty);
+    list_init(&o->deferred);
     o->request.data = o;
 }
 
@@ -15,6 +16,7 @@ void out_fini(struct out *o)
 {
     CHECK(!o->busy);
     list_remove(&o->dirty);
+    list_remove(&o->deferred);
     buf_fini(&o->pending);
     buf_fini(&o->writing);
     buf_fini(&o->wire);
@@ -110,6 +112,7 @@ int out_flush(struct out *o)
     struct buf *ready = o->holds ? &o->wire : &o->pending;
 
     list_remove(&o->dirty);
+    list_remove(&o->deferred);
     if (o->busy) return 0;
     if (!tls_pending(o)) return UV_EPROTO;
     if (ready->len == 0) return 0;
@@ -127,6 +130,31 @@ void out_flush_all(struct list *dirties, void (*each)(struct out *o, int code))
 {
     while (!list_empty(dirties)) {
         struct out *o = LIST_FIRST(dirties, struct out, dirty);
+        each(o, out_flush(o));
+    }
+}
+
+void out_defer(struct out *o, struct list *deferred)
+{
+    if (!out_is_dirty(o)) return;
+    list_remove(&o->dirty);
+    if (list_empty(&o->deferred)) list_push(deferred, &o->deferred);
+}
+
+void out_flush_dirty(struct list *dirties, struct time_budget *budget,
+                     void (*each)(struct out *o, int code))
+{
+    while (!list_empty(dirties) && time_budget_take(budget)) {
+        struct out *o = LIST_FIRST(dirties, struct out, dirty);
+        each(o, out_flush(o));
+    }
+}
+
+void out_flush_deferred(struct list *deferred, struct time_budget *budget,
+                        void (*each)(struct out *o, int code))
+{
+    while (!list_empty(deferred) && time_budget_take(budget)) {
+        struct out *o = LIST_FIRST(deferred, struct out, deferred);
         each(o, out_flush(o));
     }
 }

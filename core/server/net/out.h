@@ -8,6 +8,10 @@
  * With a seal, what the turn has gathered is one piece to be sealed, and records leave in
  * its place. Until the handshake is done what is appended waits.
  *
+ * Output that goes to many connections at once can be deferred: the out then waits in a
+ * second list, which the owner flushes within a time budget. Deferred bytes stay in the same
+ * buffer, so anything that is appended later flushes them too, and cannot overtake them.
+ *
  * Invariants: O1 bytes leave in the order they were appended. O2 at most one uv_write is
  * under way. O3 what was appended behind out_hold() never leaves but sealed. */
 #ifndef CORE_SERVER_NET_OUT_H
@@ -17,12 +21,14 @@
 
 #include "core/base/bytes.h"
 #include "core/base/list.h"
+#include "core/server/net/time_budget.h"
 #include "core/tls/tls.h"
 
 struct out {
     uv_stream_t *stream;  /* borrowed */
     struct list *dirties; /* the owner's list */
     struct list dirty;
+    struct list deferred; /* of the list given to out_defer() */
     struct buf pending; /* gathered since the last flush */
     struct buf writing; /* under way */
     struct buf wire;    /* records; only behind out_hold() */
@@ -54,5 +60,17 @@ struct buf *out_wire(struct out *o);
 int out_flush(struct out *o);
 /* Flushes every dirty one; `each` hears of it, with what out_flush() returned. */
 void out_flush_all(struct list *dirties, void (*each)(struct out *o, int code));
+
+static inline bool out_is_dirty(const struct out *o)
+{
+    return !list_empty(&o->dirty);
+}
+/* Moves a dirty out to `deferred`. An out that waits there already keeps its position. */
+void out_defer(struct out *o, struct list *deferred);
+/* Like out_flush_all(), oldest first, until the budget is exhausted. */
+void out_flush_dirty(struct list *dirties, struct time_budget *budget,
+                     void (*each)(struct out *o, int code));
+void out_flush_deferred(struct list *deferred, struct time_budget *budget,
+                        void (*each)(struct out *o, int code));
 
 #endif

@@ -96,6 +96,7 @@ static void shake(struct tls_accept *g, struct bytes received)
     s->tls_accept = g;
     s->shake.tls_conn = g->tls_conn;
     s->shake.from = source_of(g);
+    s->shake.continues = g->turned_ms != 0;
     s->shake.done = on_shaken;
     buf_put_bytes_raw(&s->shake.wire, received);
     g->shake = &s->shake;

@@ -14,15 +14,15 @@ enum { TURNS = 64 };
 struct handshake_thread {
     uv_poll_t poll;
     int fd; /* an eventfd: something is done */
-    pthread_t thread;
+    pthread_t threads[HANDSHAKE_THREADS_MAX];
+    unsigned threads_count, threads_max;
     int niceness;
-    bool has_thread;
     pthread_mutex_t lock;
     pthread_cond_t more;
     /* Under `lock`: */
     bool stopping;
     unsigned waiting, turn;
-    struct list queues[TURNS]; /* by `from` */
+    struct list fresh[TURNS], continuing[TURNS]; /* by `from` */
     struct list done;
 };
 
@@ -30,9 +30,14 @@ struct handshake_thread {
 
 static struct handshake *next(struct handshake_thread *h)
 {
-    while (list_empty(&h->queues[h->turn % TURNS])) h->turn++;
-    struct handshake *s =
-        LIST_FIRST(&h->queues[h->turn++ % TURNS], struct handshake, queued);
+    struct list *queue;
+
+    do {
+        const unsigned turn = h->turn++ % TURNS;
+
+        queue = list_empty(&h->continuing[turn]) ? &h->fresh[turn] : &h->continuing[turn];
+    } while (list_empty(queue));
+    struct handshake *s = LIST_FIRST(queue, struct handshake, queued);
 
     list_remove(&s->queued);
     h->waiting--;
@@ -99,6 +104,7 @@ struct handshake_thread *handshake_thread_new(uv_loop_t *loop, int niceness)
     struct handshake_thread *h = mem_zalloc(sizeof *h);
 
     h->niceness = niceness;
+    h->threads_max = 1;
     h->fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     CHECK(h->fd >= 0);
     CHECK(uv_poll_init(loop, &h->poll, h->fd) == 0);
@@ -107,29 +113,51 @@ struct handshake_thread *handshake_thread_new(uv_loop_t *loop, int niceness)
     CHECK(pthread_mutex_init(&h->lock, NULL) == 0);
     CHECK(pthread_cond_init(&h->more, NULL) == 0);
     list_init(&h->done);
-    for (int i = 0; i < TURNS; i++) list_init(&h->queues[i]);
+    for (int i = 0; i < TURNS; i++) {
+        list_init(&h->fresh[i]);
+        list_init(&h->continuing[i]);
+    }
     return h;
+}
+
+void handshake_thread_allow(struct handshake_thread *h, int count)
+{
+    if (count > HANDSHAKE_THREADS_MAX) count = HANDSHAKE_THREADS_MAX;
+    h->threads_max = count < 1 ? 1 : (unsigned) count;
+}
+
+/* If the system refuses a further thread, the existing threads do the work. */
+static void thread_add(struct handshake_thread *h)
+{
+    if (pthread_create(&h->threads[h->threads_count], NULL, run, h) == 0) {
+        h->threads_count++;
+    } else {
+        CHECK(h->threads_count > 0);
+        h->threads_max = h->threads_count;
+    }
 }
 
 void handshake_thread_take(struct handshake_thread *h, struct handshake *s)
 {
-    if (!h->has_thread) CHECK(pthread_create(&h->thread, NULL, run, h) == 0);
-    h->has_thread = true;
+    struct list *queues = s->continues ? h->continuing : h->fresh;
+
     list_init(&s->queued);
     pthread_mutex_lock(&h->lock);
-    list_push(&h->queues[s->from % TURNS], &s->queued);
-    h->waiting++;
+    list_push(&queues[s->from % TURNS], &s->queued);
+    const bool overloaded = ++h->waiting > h->threads_count * HANDSHAKES_PER_THREAD;
     pthread_cond_signal(&h->more);
     pthread_mutex_unlock(&h->lock);
+    if (overloaded && h->threads_count < h->threads_max) thread_add(h);
 }
 
 void handshake_thread_stop(struct handshake_thread *h)
 {
     pthread_mutex_lock(&h->lock);
     h->stopping = true;
-    pthread_cond_signal(&h->more);
+    pthread_cond_broadcast(&h->more);
     pthread_mutex_unlock(&h->lock);
-    if (h->has_thread) CHECK(pthread_join(h->thread, NULL) == 0);
+    for (unsigned i = 0; i < h->threads_count; i++)
+        CHECK(pthread_join(h->threads[i], NULL) == 0);
     uv_close((uv_handle_t *) &h->poll, NULL);
 }
 
@@ -145,7 +173,10 @@ static void drop_all(struct list *queue, void (*drop)(struct handshake *s))
 
 void handshake_thread_free(struct handshake_thread *h, void (*drop)(struct handshake *s))
 {
-    for (int i = 0; i < TURNS; i++) drop_all(&h->queues[i], drop);
+    for (int i = 0; i < TURNS; i++) {
+        drop_all(&h->fresh[i], drop);
+        drop_all(&h->continuing[i], drop);
+    }
     drop_all(&h->done, drop);
     pthread_cond_destroy(&h->more);
     pthread_mutex_destroy(&h->lock);

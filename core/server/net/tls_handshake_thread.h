@@ -1,9 +1,13 @@
 /* tls_handshake_thread.h -- runs TLS handshakes outside the event loop.
  *
- * A handshake costs as much CPU as about 100 requests. One low-priority thread runs one
- * step at a time, so a burst of new connections does not delay established connections.
- * Pending handshakes are served round-robin by source address, so a flood from one
- * address delays only that address. The thread starts with the first handshake. */
+ * A handshake costs as much CPU as about 100 requests. Low-priority threads run them, so a
+ * burst of new connections does not delay established connections. Pending handshakes are
+ * served round-robin by source address, so a flood from one address delays only that
+ * address. Within an address, handshakes that have begun come first. Otherwise, no handshake
+ * of a burst would finish before all of them had begun.
+ *
+ * The first thread starts with the first handshake. Further threads start when more than
+ * HANDSHAKES_PER_THREAD steps wait for each thread. */
 #ifndef CORE_SERVER_NET_TLS_HANDSHAKE_THREAD_H
 #define CORE_SERVER_NET_TLS_HANDSHAKE_THREAD_H
 
@@ -11,6 +15,8 @@
 
 #include "core/base/list.h"
 #include "core/tls/tls.h"
+
+enum { HANDSHAKE_THREADS_MAX = 8, HANDSHAKES_PER_THREAD = 256 };
 
 /* One step of a handshake: tls_open() on the received bytes. No other code may touch the
  * step or its TLS connection until it is done. */
@@ -20,6 +26,7 @@ struct handshake {
     struct buf wire;         /* the received bytes */
     struct buf said, answer; /* the output of tls_open() */
     bool works;
+    bool continues;                    /* this side has responded to an earlier step */
     uint64_t from;                     /* the round-robin key: any hash of an address */
     void (*done)(struct handshake *s); /* called in the loop; the caller owns `s` again */
 };
@@ -28,6 +35,8 @@ struct handshake_thread;
 
 /* `niceness` is the thread's nice value relative to the event loop's. */
 struct handshake_thread *handshake_thread_new(uv_loop_t *loop, int niceness);
+/* Allows up to `count` threads, within 1 and HANDSHAKE_THREADS_MAX. The default is 1. */
+void handshake_thread_allow(struct handshake_thread *h, int count);
 void handshake_thread_take(struct handshake_thread *h, struct handshake *s);
 /* No done() callback runs after this. */
 void handshake_thread_stop(struct handshake_thread *h);

@@ -68,7 +68,6 @@ struct zk_all {
     uint64_t refused_ms;   /* when a client without TLS was last logged */
     uint64_t ahead_ms;     /* when a client with a higher zxid was last logged */
     uint64_t anonymous_ms; /* the same for a client without a user */
-    uint64_t swept_ms;     /* when the sessions were last checked */
     uint64_t received, sent;
     struct zk_times times;
     struct legacy_acls legacy_acls; /* of the applied state */

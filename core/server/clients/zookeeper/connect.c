@@ -14,8 +14,7 @@
 #include "core/session/session.h"
 
 enum {
-    CONNECT_BYTES_MIN = 28, /* with a null password */
-    SWEEP_MS = 1000,
+    CONNECT_BYTES_MIN = 28,  /* with a null password */
     REFUSED_LINE_MS = 10000, /* between two lines about refused clients */
 };
 
@@ -247,7 +246,7 @@ int zk_connect_attached(struct buf *out, struct job *j)
 /* --- afterwards --- */
 
 /* No answer is waited for: a session that could not be renewed is seen to be over. */
-static void look_after(struct conn *c, bool leaderless)
+void zk_look_after(struct conn *c)
 {
     struct zk_conn *own = zk_conn_of(c);
     struct driver *d = c->service->driver;
@@ -256,28 +255,12 @@ static void look_after(struct conn *c, bool leaderless)
     if (own->session == 0) return;
     if (own->read_only) {
         zk_read_only_sweep(c);
-    } else if (leaderless) {
+    } else if (zk_is_leaderless(c->service)) {
         conn_end(c);
     } else if (!session_read(driver_view(d), own->session, &s)) {
         /* The response to closeSession follows the deletion of the last ephemeral node. */
         if (!attached_is_closing(c, own->session)) conn_end(c);
     } else if (own->spoke) {
         own->spoke = driver_read(d, 0, own->session) != 0;
-    }
-}
-
-void zk_look_after(struct service *s, void *all)
-{
-    struct zk_all *own = all;
-    const uint64_t now_ms = uv_now(s->loop);
-
-    zk_listings_turn(s, own);
-    if (now_ms - own->swept_ms < SWEEP_MS) return;
-    own->swept_ms = now_ms;
-    const bool leaderless = zk_is_leaderless(s);
-    LIST_EACH(at, &s->conns)
-    {
-        struct conn *c = CONTAINER_OF(at, struct conn, member);
-        if (c->all == all && conn_hears(c)) look_after(c, leaderless);
     }
 }

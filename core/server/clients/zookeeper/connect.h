@@ -32,8 +32,8 @@ void zk_fence_request(struct conn *c, struct request *r, bool ephemeral);
  * would then get the other write's result, so this closes the connection before the response. */
 void zk_fence_repeated(struct service *s, const struct zk_all *all, const struct txn *t);
 
-/* For client_protocol.turn: renews sessions, and disconnects the clients that this
- * server cannot serve. */
-void zk_look_after(struct service *s, void *all);
+/* For client_protocol.sweep: renews the session, or disconnects a client that this server
+ * cannot serve. */
+void zk_look_after(struct conn *c);
 
 #endif

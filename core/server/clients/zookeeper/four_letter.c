@@ -5,6 +5,7 @@
 #include <netinet/in.h>
 #include <pwd.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <sys/utsname.h>
 #include <unistd.h>
 
@@ -28,27 +29,6 @@ static const char not_serving[] =
     "This ZooKeeper instance is not currently serving requests\n";
 
 /* --- what several of them tell --- */
-
-static uint32_t count_conns(const struct conn *c)
-{
-    uint32_t count = 0;
-
-    LIST_EACH(at, &c->service->conns)
-    count += zk_is_of_port(c, CONTAINER_OF(at, struct conn, member));
-    return count;
-}
-
-static uint32_t count_jobs(const struct conn *c)
-{
-    uint32_t count = 0;
-
-    LIST_EACH(at, &c->service->conns)
-    {
-        const struct conn *other = CONTAINER_OF(at, struct conn, member);
-        if (zk_is_of_port(c, other)) count += other->jobs;
-    }
-    return count;
-}
 
 /* NULL: it does not serve. */
 static const char *mode_of(const struct conn *c)
@@ -101,7 +81,8 @@ static void put_server(struct buf *out, const struct conn *c)
     buf_printf(out, "Latency min/avg/max: %" PRIu64 "/%" PRIu64 "/%" PRIu64 "\n",
                all->times.min_ms, average(&all->times), all->times.max_ms);
     buf_printf(out, "Received: %" PRIu64 "\nSent: %" PRIu64 "\n", all->received, all->sent);
-    buf_printf(out, "Connections: %u\nOutstanding: %u\n", count_conns(c), count_jobs(c));
+    buf_printf(out, "Connections: %u\nOutstanding: %u\n", c->protocol_listener->clients,
+               c->protocol_listener->jobs);
     buf_printf(out, "Zxid: 0x%" PRIx64 "\nMode: %s\n", driver_zxid(d), mode_of(c));
     buf_printf(out, "Node count: %" PRIu64 "\n", driver_tally(d)->nodes);
 }
@@ -196,6 +177,11 @@ static void say_cons(struct buf *out, struct conn *c)
 
 static uint32_t count_files(void)
 {
+    struct stat folder;
+
+    /* Linux 6.2 and later report the count as the size, which spares listing every socket. */
+    if (stat("/proc/self/fd", &folder) == 0 && folder.st_size > 0)
+        return (uint32_t) folder.st_size;
     DIR *files = opendir("/proc/self/fd");
     uint32_t count = 0;
 
@@ -234,8 +220,8 @@ static void say_mntr(struct buf *out, struct conn *c)
     buf_printf(out, "zk_min_latency\t%" PRIu64 "\n", all->times.min_ms);
     buf_printf(out, "zk_packets_received\t%" PRIu64 "\n", all->received);
     buf_printf(out, "zk_packets_sent\t%" PRIu64 "\n", all->sent);
-    buf_printf(out, "zk_num_alive_connections\t%u\n", count_conns(c));
-    buf_printf(out, "zk_outstanding_requests\t%u\n", count_jobs(c));
+    buf_printf(out, "zk_num_alive_connections\t%u\n", c->protocol_listener->clients);
+    buf_printf(out, "zk_outstanding_requests\t%u\n", c->protocol_listener->jobs);
     buf_printf(out, "zk_znode_count\t%" PRIu64 "\n", driver_tally(d)->nodes);
     buf_printf(out, "zk_watch_count\t%zu\n", watch_count(&c->service->feed.watches));
     buf_printf(out, "zk_ephemerals_count\t%u\n", count_ephemerals(c));

@@ -197,7 +197,7 @@ static void moved(struct conn *c, uint64_t session)
 static void turn(struct service *s, void *all)
 {
     zk_config_node_refresh(s, all);
-    zk_look_after(s, all);
+    zk_listings_turn(s, all);
 }
 
 const struct client_protocol ZOOKEEPER_PROTOCOL = {
@@ -211,6 +211,7 @@ const struct client_protocol ZOOKEEPER_PROTOCOL = {
     .close = close_all,
     .conn_close = close_conn,
     .turn = turn,
+    .sweep = zk_look_after,
     .txn = follow_txn,
     .cut = cut,
     .must_wait = must_wait,

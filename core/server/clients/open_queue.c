@@ -1,0 +1,45 @@
+#include "core/server/clients/open_queue.h"
+
+void open_queue_init(struct open_queue *q)
+{
+    *q = (struct open_queue){ 0 };
+    list_init(&q->waiting);
+}
+
+void open_queue_note_attach(struct open_queue *q)
+{
+    q->attaches = true;
+}
+
+static bool has_room(const struct open_queue *q)
+{
+    const bool yields = q->attaches || q->attaches_before;
+
+    return q->started < (yields ? OPENS_DURING_ATTACHES : OPENS_PER_ITERATION);
+}
+
+bool open_queue_admit(struct open_queue *q, struct list *waiter)
+{
+    if (has_room(q) && (list_empty(&q->waiting) || waiter == q->released)) {
+        q->started++;
+        return true;
+    }
+    if (list_empty(waiter)) list_push(&q->waiting, waiter);
+    return false;
+}
+
+struct list *open_queue_release(struct open_queue *q)
+{
+    struct list *first = has_room(q) && !list_empty(&q->waiting) ? q->waiting.next : NULL;
+
+    if (first != NULL) list_remove(first);
+    q->released = first;
+    return first;
+}
+
+void open_queue_next_iteration(struct open_queue *q)
+{
+    q->attaches_before = q->attaches;
+    q->attaches = false;
+    q->started = 0;
+}

@@ -1,0 +1,41 @@
+/* time_budget.h -- limits the time that one kind of work takes in one loop iteration.
+ *
+ * The clock is read once for every TIME_BUDGET_BATCH items, and first after one batch. An
+ * iteration with few items therefore never reads it, and every iteration completes at least
+ * two batches, however slow the machine is. */
+#ifndef CORE_SERVER_NET_TIME_BUDGET_H
+#define CORE_SERVER_NET_TIME_BUDGET_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum { TIME_BUDGET_BATCH = 16 };
+
+struct time_budget {
+    uint64_t (*now_us)(void);
+    uint64_t limit_us;
+    uint64_t started_us;
+    uint32_t items;
+    bool exhausted;
+};
+
+static inline void time_budget_reset(struct time_budget *b)
+{
+    b->items = 0;
+    b->exhausted = false;
+}
+
+/* Call before each item. False: the item must wait until the budget is reset. */
+static inline bool time_budget_take(struct time_budget *b)
+{
+    if (b->exhausted) return false;
+    if (b->items == TIME_BUDGET_BATCH) {
+        b->started_us = b->now_us();
+    } else if (b->items > 0 && b->items % TIME_BUDGET_BATCH == 0) {
+        b->exhausted = b->now_us() - b->started_us >= b->limit_us;
+    }
+    b->items++;
+    return !b->exhausted;
+}
+
+#endif

@@ -1,0 +1,328 @@
+/* t_many_clients.c -- the budgets and orderings that keep the event loop responsive with many
+ * clients. Time is virtual: each item of work advances the clock by a fixed amount. */
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "core/base/check.h"
+#include "core/base/hash.h"
+#include "core/server/clients/address_table.h"
+#include "core/server/clients/open_queue.h"
+#include "core/server/net/out.h"
+#include "core/server/net/read_budget.h"
+#include "tests/lib/tap.h"
+
+enum { BATCH = TIME_BUDGET_BATCH, ITEM_US = 10, CLIENTS = 5 * BATCH };
+
+static uint64_t virtual_us, clock_readings;
+
+static uint64_t virtual_now_us(void)
+{
+    clock_readings++;
+    return virtual_us;
+}
+
+static struct time_budget budget_of(uint64_t limit_us)
+{
+    return (struct time_budget){ .now_us = virtual_now_us, .limit_us = limit_us };
+}
+
+/* --- time budgets --- */
+
+static int spend(struct time_budget *b, int items, uint64_t item_us)
+{
+    int done = 0;
+
+    for (; done < items && time_budget_take(b); done++) virtual_us += item_us;
+    return done;
+}
+
+static void a_budget_ends_one_batch_after_its_time_and_stays_exhausted(void)
+{
+    struct time_budget b = budget_of(10 * BATCH * ITEM_US);
+
+    IS(spend(&b, 100000, ITEM_US), 11 * BATCH);
+    IS(spend(&b, 100000, 0), 0);
+    time_budget_reset(&b);
+    IS(spend(&b, 100000, ITEM_US), 11 * BATCH);
+}
+
+static void a_slow_machine_still_completes_two_batches(void)
+{
+    struct time_budget b = budget_of(1000);
+
+    IS(spend(&b, 100000, 1000000), 2 * BATCH);
+}
+
+static void a_small_iteration_does_not_read_the_clock(void)
+{
+    struct time_budget b = budget_of(1000);
+
+    clock_readings = 0;
+    IS(spend(&b, BATCH, ITEM_US), BATCH);
+    IS(clock_readings, 0);
+}
+
+/* --- reads --- */
+
+static void connections_that_are_always_readable_do_not_starve_later_ones(void)
+{
+    struct read_budget b = { .time = budget_of(1), .round = 1 };
+    uint64_t rounds[CLIENTS] = { 0 };
+    int reads[CLIENTS] = { 0 };
+
+    for (int iteration = 0; iteration < 30; iteration++) {
+        int count = 0;
+
+        for (int i = 0; i < CLIENTS; i++) {
+            if (!read_budget_take(&b, &rounds[i])) continue;
+            virtual_us += ITEM_US;
+            reads[i]++;
+            count++;
+        }
+        OK(count > 0 && count <= 2 * BATCH);
+        read_budget_next_iteration(&b);
+    }
+    for (int i = 0; i < CLIENTS; i++) IS(reads[i], 10);
+}
+
+static void a_skipped_connection_that_closes_does_not_block_the_others(void)
+{
+    struct read_budget b = { .time = budget_of(0), .round = 1 };
+    uint64_t rounds[CLIENTS] = { 0 };
+
+    for (int i = 0; i < CLIENTS; i++) IS(read_budget_take(&b, &rounds[i]), i < 2 * BATCH);
+    read_budget_next_iteration(&b);
+    OK(!read_budget_take(&b, &rounds[0]));
+    read_budget_next_iteration(&b);
+    OK(read_budget_take(&b, &rounds[0]));
+    OK(read_budget_take(&b, &rounds[0]));
+}
+
+/* --- deferred output --- */
+
+static uv_loop_t loop;
+static struct list dirties, deferred;
+static struct client {
+    uv_pipe_t pipe;
+    struct out out;
+    int fd;
+} clients[CLIENTS];
+
+static void clients_open(void)
+{
+    CHECK(uv_loop_init(&loop) == 0);
+    list_init(&dirties);
+    list_init(&deferred);
+    for (struct client *c = clients; c < clients + CLIENTS; c++) {
+        int fds[2];
+
+        CHECK(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds) == 0);
+        CHECK(uv_pipe_init(&loop, &c->pipe, 0) == 0 && uv_pipe_open(&c->pipe, fds[0]) == 0);
+        out_init(&c->out, (uv_stream_t *) &c->pipe, &dirties);
+        c->fd = fds[1];
+    }
+}
+
+static void clients_close(void)
+{
+    for (int i = 0; i < CLIENTS; i++) uv_close((uv_handle_t *) &clients[i].pipe, NULL);
+    uv_run(&loop, UV_RUN_DEFAULT);
+    for (int i = 0; i < CLIENTS; i++) {
+        out_fini(&clients[i].out);
+        close(clients[i].fd);
+    }
+    OK(list_empty(&dirties) && list_empty(&deferred));
+    CHECK(uv_loop_close(&loop) == 0);
+}
+
+static void on_flushed(struct out *o, int code)
+{
+    (void) o;
+    IS(code, 0);
+    virtual_us += ITEM_US;
+}
+
+/* It writes two batches of each kind. */
+static void iterate(void)
+{
+    struct time_budget responses = budget_of(1), events = budget_of(1);
+
+    out_flush_dirty(&dirties, &responses, on_flushed);
+    out_flush_deferred(&deferred, &events, on_flushed);
+}
+
+static void send_event_to_all(const char *text)
+{
+    for (int i = 0; i < CLIENTS; i++) {
+        buf_put_text(out_buf(&clients[i].out), text);
+        out_defer(&clients[i].out, &deferred);
+    }
+}
+
+static const char *received(int client)
+{
+    static char text[64];
+    const ssize_t got = read(clients[client].fd, text, sizeof text - 1);
+
+    text[got < 0 ? 0 : got] = '\0';
+    return text;
+}
+
+static void a_fan_out_spreads_over_iterations_and_reaches_each_client_once(void)
+{
+    clients_open();
+    send_event_to_all("event");
+    for (int iteration = 0; iteration < 4; iteration++) {
+        iterate();
+        for (int i = 0; i < CLIENTS; i++)
+            STR(received(i), i / (2 * BATCH) == iteration ? "event" : "");
+    }
+    clients_close();
+}
+
+static void a_response_does_not_wait_for_a_fan_out_and_follows_its_own_events(void)
+{
+    clients_open();
+    send_event_to_all("event ");
+    buf_put_text(out_buf(&clients[CLIENTS - 1].out), "response");
+    iterate();
+    STR(received(CLIENTS - 1), "event response");
+    STR(received(CLIENTS - 2), "");
+    clients_close();
+}
+
+static void continuous_events_do_not_starve_the_last_watchers(void)
+{
+    clients_open();
+    send_event_to_all("a");
+    iterate();
+    send_event_to_all("b");
+    iterate();
+    send_event_to_all("c");
+    iterate();
+    STR(received(CLIENTS - 1), "abc");
+    clients_close();
+}
+
+static void responses_beyond_the_budget_are_written_first_in_the_next_iteration(void)
+{
+    clients_open();
+    for (int i = 0; i < CLIENTS; i++) buf_put_text(out_buf(&clients[i].out), "a");
+    iterate();
+    STR(received(0), "a");
+    STR(received(2 * BATCH), "");
+    buf_put_text(out_buf(&clients[0].out), "b");
+    iterate();
+    STR(received(2 * BATCH), "a");
+    STR(received(0), "");
+    clients_close();
+}
+
+/* --- opens and attaches --- */
+
+static int release_all(struct open_queue *q, const struct list *expected)
+{
+    int count = 0;
+
+    for (struct list *waiter; (waiter = open_queue_release(q)) != NULL; count++) {
+        OK(waiter == &expected[count]);
+        OK(open_queue_admit(q, waiter));
+    }
+    return count;
+}
+
+static void opens_yield_to_attaches_and_keep_their_order(void)
+{
+    enum { FEW = OPENS_DURING_ATTACHES, MANY = OPENS_PER_ITERATION, OPENS = 2 * MANY };
+    static struct list waiters[OPENS + 1];
+    struct open_queue q;
+
+    open_queue_init(&q);
+    for (int i = 0; i <= OPENS; i++) list_init(&waiters[i]);
+    open_queue_note_attach(&q);
+    for (int i = 0; i < OPENS; i++) IS(open_queue_admit(&q, &waiters[i]), i < FEW);
+    open_queue_next_iteration(&q);
+    OK(!open_queue_admit(&q, &waiters[OPENS])); /* there is room, but others came first */
+    OK(!open_queue_admit(&q, &waiters[FEW]));   /* a retry keeps its position */
+    IS(release_all(&q, waiters + FEW), FEW);
+    open_queue_next_iteration(&q);
+    IS(release_all(&q, waiters + 2 * FEW), MANY);
+    open_queue_next_iteration(&q);
+    IS(release_all(&q, waiters + 2 * FEW + MANY), MANY - 2 * FEW + 1);
+    OK(list_empty(&q.waiting));
+}
+
+/* --- addresses --- */
+
+enum { MEMBERS = 200, ADDRESSES = 40 };
+static struct address_member members[MEMBERS];
+
+static uint32_t count_by_scan(int member, bool admitted)
+{
+    uint32_t count = 0;
+
+    for (int i = member % ADDRESSES; i < MEMBERS; i += ADDRESSES)
+        count += members[i].entry != NULL && members[i].admitted == admitted;
+    return count;
+}
+
+static const struct address_member *victim_by_scan(void)
+{
+    const struct address_member *victim = NULL;
+    uint32_t most = 0;
+
+    for (int i = 0; i < MEMBERS; i++) {
+        if (members[i].entry == NULL || members[i].admitted) continue;
+        const uint32_t count = count_by_scan(i, false);
+
+        if (victim == NULL || count > most ||
+            (count == most && members[i].number < victim->number)) {
+            victim = &members[i];
+            most = count;
+        }
+    }
+    return victim;
+}
+
+static void the_address_table_agrees_with_a_scan_of_all_connections(void)
+{
+    const uint64_t seed = tap_seed(1);
+    struct address_table t = { .seed = seed };
+
+    for (uint64_t step = 0; step < 20000; step++) {
+        const uint64_t draw = hash_u64(step, seed);
+        const int i = (int) (draw % MEMBERS);
+        const uint8_t address[CLIENT_ADDRESS_BYTES] = { [15] = (uint8_t) (i % ADDRESSES) };
+
+        if (members[i].entry == NULL) {
+            address_table_add(&t, &members[i], address);
+        } else if (!members[i].admitted && (draw >> 32) % 2 == 0) {
+            address_table_admit(&t, &members[i]);
+        } else {
+            address_table_remove(&t, &members[i]);
+        }
+        OK(address_table_victim(&t) == victim_by_scan());
+        if (members[i].entry != NULL)
+            IS(members[i].entry->admitted_count, count_by_scan(i, true));
+    }
+    for (int i = 0; i < MEMBERS; i++) address_table_remove(&t, &members[i]);
+    IS(t.pending + t.admitted + t.entries.count, 0);
+    address_table_fini(&t);
+}
+
+int main(void)
+{
+    TEST(a_budget_ends_one_batch_after_its_time_and_stays_exhausted);
+    TEST(a_slow_machine_still_completes_two_batches);
+    TEST(a_small_iteration_does_not_read_the_clock);
+    TEST(connections_that_are_always_readable_do_not_starve_later_ones);
+    TEST(a_skipped_connection_that_closes_does_not_block_the_others);
+    TEST(a_fan_out_spreads_over_iterations_and_reaches_each_client_once);
+    TEST(a_response_does_not_wait_for_a_fan_out_and_follows_its_own_events);
+    TEST(continuous_events_do_not_starve_the_last_watchers);
+    TEST(responses_beyond_the_budget_are_written_first_in_the_next_iteration);
+    TEST(opens_yield_to_attaches_and_keep_their_order);
+    TEST(the_address_table_agrees_with_a_scan_of_all_connections);
+    return tap_done();
+}
