@@ -7,7 +7,7 @@
 #include "core/tree/path.h"
 #include "tests/sim/world.h"
 
-enum { ZXIDS_MAX = 1 << 15, PATHS_MAX = 1 << 15, NOTHING = UINT32_MAX };
+enum { ZXIDS_MAX = 1 << 15, PATHS_MAX = 1 << 16, NOTHING = UINT32_MAX };
 
 struct happened {
     enum hearing_kind kind;
