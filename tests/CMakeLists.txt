@@ -55,6 +55,10 @@ target_link_libraries(t_load_wires bench_load)
 add_executable(bench-mirror bench/mirror.c)
 target_link_libraries(bench-mirror tl_client)
 
+# The clients of tests/bench/many_clients.py.
+add_executable(bench-watchers bench/watchers/main.c bench/watchers/clients.c bench/watchers/raw_server.c)
+target_link_libraries(bench-watchers tl_server)
+
 # Prints the tables from which tests/docs/generate.py builds the reference pages.
 add_executable(doc-tables docs/tables.c)
 target_link_libraries(doc-tables tl_server tl_cli)
