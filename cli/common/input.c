@@ -20,6 +20,12 @@ static int fail(const struct options *o, const char *name, int code, const char 
     return report_error(o->command, code, detail);
 }
 
+static int fail_to_read(const struct options *o, const char *name, const char *why)
+{
+    report_note(o->command, "%s: cannot read %.200s: %s", error_name(ERR_IO), name, why);
+    return (int) report_exit_of(ERR_IO);
+}
+
 /* Of a file the size is known; of a pipe only that it is too much. */
 static int fail_large(const struct options *o, const char *name, int fd)
 {
@@ -53,7 +59,7 @@ static const char *input_error_text(int error)
 static int read_all(const struct options *o, const char *name, int fd, struct buf *data)
 {
     if (!os_read_all(fd, data, REQUEST_BYTES_MAX))
-        return fail(o, name, ERR_IO, input_error_text(errno));
+        return fail_to_read(o, name, input_error_text(errno));
     return data->len > REQUEST_BYTES_MAX ? fail_large(o, name, fd) : 0;
 }
 
@@ -63,7 +69,7 @@ int input_read(const struct options *o, const char *name, struct buf *data)
 
     if (input_is_stdin(name)) return read_all(o, "standard input", STDIN_FILENO, data);
     fd = open(name, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) return fail(o, name, ERR_IO, strerror(errno));
+    if (fd < 0) return fail_to_read(o, name, strerror(errno));
     status = read_all(o, name, fd, data);
     close(fd);
     return status;

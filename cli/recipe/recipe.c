@@ -262,7 +262,7 @@ int command_recipe_put(const struct options *o)
     }
     status = make_path(o, name, &path);
     if (status == 0) status = check_shipped(o, name, path.text);
-    if (status == 0) status = input_read(o, file, &source);
+    if (status == 0) status = recipe_read_file(o, file, &source, CLI_FAILED);
     if (status == 0 && !options_given(o, FLAG_UNTESTED)) {
         status = recipe_own_check(o, file, name, buf_bytes(&source));
     }

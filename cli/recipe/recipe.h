@@ -37,6 +37,10 @@ int recipe_own_check(const struct options *o, const char *file, struct bytes nam
 /* recipes/lock.lua has its tests in recipes/lock_test.lua. False: the name is too long. */
 bool recipe_tests_name(const char *file, char *out, size_t size);
 
+/* Reads a recipe's source. If the file has the tests of a recipe instead, it names that recipe's
+ * file and returns `if_tests`. Otherwise returns 0 or the exit status. */
+int recipe_read_file(const struct options *o, const char *file, struct buf *source, int if_tests);
+
 /* Runs the tests beside `file`, if there are any. Returns 0, or the exit status, and what
  * failed was told. */
 int recipe_own_tests(const struct options *o, const char *file, struct bytes name,

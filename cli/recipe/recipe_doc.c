@@ -2,7 +2,6 @@
  * `tidelock call RECIPE.FUNCTION --help`, which print a text made from declarations. */
 #include "cli/commands.h"
 #include "cli/common/ask.h"
-#include "cli/common/input.h"
 #include "cli/common/json.h"
 #include "cli/common/report.h"
 #include "cli/recipe/declarations.h"
@@ -22,7 +21,7 @@ static int read_file(const struct options *o, struct bytes name, struct buf *abo
     struct buf source = { 0 }, why = { 0 };
     struct libraries libraries;
     const struct host_beside beside = libraries_begin(&libraries, o->words[0]);
-    int status = input_read(o, o->words[0], &source);
+    int status = recipe_read_file(o, o->words[0], &source, CLI_FAILED);
 
     if (status == 0 && !host_about(name, buf_bytes(&source), beside, about, &why)) {
         report_note(o->command, "%s does not load: %.*s", o->words[0], (int) why.len,
@@ -136,9 +135,12 @@ int command_recipe_client(const struct options *o)
     return print_text(o, true, language, package);
 }
 
-/* --help always succeeds, so it falls back on the help of the command. */
+/* --help always succeeds. After an error, the whole help of the command would hide the message. */
 int command_call_help(const struct options *o)
 {
-    if (print_text(o, false, o->json ? NULL : "doc", NULL) != CLI_OK) options_print_help(o);
-    return CLI_OK;
+    if (print_text(o, false, o->json ? NULL : "doc", NULL) == CLI_OK) return CLI_OK;
+    return report_write(o->command,
+                        BYTES_LIT("usage: tidelock call RECIPE.FUNCTION [ARGS]\n"
+                                  "`tidelock recipe doc RECIPE` lists the functions, and "
+                                  "`tidelock call --help` the flags.\n"));
 }

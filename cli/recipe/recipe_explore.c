@@ -101,7 +101,7 @@ static int explore_single(struct exploring *e, const char *file)
     struct buf source = { 0 };
     struct trial_tests what = { .recipe_name = recipe_name_of_file(file),
                                 .beside = libraries_begin(&libraries, file) };
-    int status = input_read(e->o, file, &source);
+    int status = recipe_read_file(e->o, file, &source, CLI_USAGE);
 
     what.recipe = source.len > 0 ? buf_bytes(&source) : BYTES_LIT("");
     if (status == 0) status = read_old_version(e, what.recipe_name);

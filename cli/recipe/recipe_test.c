@@ -24,6 +24,30 @@ bool recipe_tests_name(const char *file, char *out, size_t size)
     return written > 0 && (size_t) written < size;
 }
 
+static bool has_line_starting_with(struct bytes source, struct bytes start)
+{
+    while (source.len > 0) {
+        if (bytes_begin_with(bytes_cut(&source, '\n'), start)) return true;
+    }
+    return false;
+}
+
+/* A recipe may itself have a name that ends in _test, but unlike a test file it returns a table. */
+int recipe_read_file(const struct options *o, const char *file, struct buf *source, int if_tests)
+{
+    static const char suffix[] = "_test.lua";
+    const size_t len = strlen(file), suffix_len = sizeof suffix - 1;
+    const int status = input_read(o, file, source);
+    const struct bytes text = buf_bytes(source);
+
+    if (status != 0 || len <= suffix_len || strcmp(file + len - suffix_len, suffix) != 0) return status;
+    if (has_line_starting_with(text, BYTES_LIT("return")) ||
+        !(has_line_starting_with(text, BYTES_LIT("test(")) || has_line_starting_with(text, BYTES_LIT("explore("))))
+        return 0;
+    report_note(o->command, "%s is a test file; pass its recipe, %.*s.lua", file, (int) (len - suffix_len), file);
+    return if_tests;
+}
+
 static int name_tests(const struct options *o, char *out, size_t size)
 {
     int written;
@@ -140,7 +164,7 @@ int command_recipe_test(const struct options *o)
     char tests_name[4096];
     int status = name_tests(o, tests_name, sizeof tests_name);
 
-    if (status == 0) status = input_read(o, o->words[0], &recipe);
+    if (status == 0) status = recipe_read_file(o, o->words[0], &recipe, CLI_FAILED);
     if (status == 0) status = input_read(o, tests_name, &tests);
     if (status == 0) {
         status = run(o, buf_bytes(&recipe), bytes_str(tests_name), buf_bytes(&tests));

@@ -20,7 +20,17 @@ declare_f() { # DECLARATION
 }
 
 prints "a built-in function has help without a server" 0 "at_least: integer" call counter.wait --help
-prints "other functions get the help of the command" 0 "usage: tidelock call" call mine.f --help
+prints "other functions get the usage of the command" 0 "usage: tidelock call" call mine.f --help
+prints "help names a function that does not exist" 0 "has no function ad" call counter.ad --help
+[ "$(wc -l < "$dir/out")" -le 4 ]
+result $? "... in a few lines" "$dir/out"
+echo 'explore("e", {})' > "$dir/y_test.lua"
+prints "client names the recipe of a test file" 1 "pass its recipe, $dir/y.lua" recipe client "$dir/y_test.lua" --lang go
+prints "so does explore" 2 "pass its recipe, $dir/y.lua" recipe explore "$dir/y_test.lua"
+prints "so does test" 1 "pass its recipe, $dir/y.lua" recipe test "$dir/y_test.lua"
+echo 'return { probe = function() end }' > "$dir/y_test.lua"
+prints "a recipe's name may end in _test" 0 "probe" recipe doc "$dir/y_test.lua"
+prints "a missing file is named" 1 "cannot read $dir/none.lua: No such file" recipe explore "$dir/none.lua"
 prints "doc fails without a server" 3 "unreachable" recipe doc mine
 prints "doc names a function that does not exist" 1 "has no function nope" recipe doc counter.nope
 "$tidelock" recipe doc tests/clients/generated/awkward.lua > "$dir/out" &&
