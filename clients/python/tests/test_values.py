@@ -62,6 +62,18 @@ def test_durations_and_guards_are_checked(client, path):
     client.lock(path, wait=0).release()
 
 
+def test_a_refusal_has_the_details_of_its_recipe(client, tmp_path):
+    (tmp_path / "refuser.lua").write_text("""return {
+      coded = function(tx) tx:fail("too_big", "too big", { limit = 100 }) end,
+      bare = function(tx) tx:fail("too_big", "too big") end,
+      uncoded = function(tx) tx:fail("it is too big", { limit = 100 }) end }""")
+    client.put_recipes(tmp_path)
+    for name, details in (("coded", {"limit": 100}), ("bare", None), ("uncoded", {"limit": 100})):
+        with pytest.raises(tidelock.Refused) as caught:
+            client.call("refuser." + name)
+        assert caught.value.recipe_details == details
+
+
 def test_errors_have_a_class_and_survive_pickling(client, path):
     client.counter(path).set(1)
     with pytest.raises(tidelock.Refused) as caught:

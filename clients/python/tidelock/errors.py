@@ -68,6 +68,14 @@ class Refused(Error):
         value = self.details.get("value")
         return value.get("code") if isinstance(value, dict) else None
 
+    @property
+    def recipe_details(self) -> Any:
+        """The details that were passed to ``tx:fail``, such as ``{"limit": 100}``, or None."""
+        value = self.details.get("value")
+        if isinstance(value, dict) and "code" in value and value.keys() <= {"code", "details"}:
+            return value.get("details")
+        return value
+
 
 class BadArgument(Error):
     """An argument, option or path is invalid, or cannot be encoded."""
