@@ -37,7 +37,10 @@ end
 local function check_errors(run)
   local kind <const>, message <const>, is_at_start <const> = host.take_error()
   if not kind or run.spec.ignored[kind] then return end
-  if is_at_start and run.spec.may_be_bad_argument and run.spec.may_be_bad_argument(message) then return end
+  if kind == "script_error" and run.spec.may_be_bad_argument and
+     run.spec.may_be_bad_argument(message, is_at_start) then
+    return
+  end
   return kind, message
 end
 
@@ -129,8 +132,9 @@ local function check_wakeups(run)
   host.advance(not by_write and has_timers() and TIMER_GRACE_MS or GRACE_MS)
   local indirect_kind, indirect
   for _, handle in ipairs(suspects) do
-    local outcome <const>, why <const>, again_ms <const>, paths <const> = host.rerun(handle)
-    local kind <const> = suspicion(run, outcome, again_ms, by_write)
+    local outcome <const>, why <const>, again_ms <const>, paths <const>, breaks <const> = host.rerun(handle)
+    -- The recipe may be unable to parse the value of an outside write.
+    local kind <const> = not (breaks and run.spec.has_outside_writes) and suspicion(run, outcome, again_ms, by_write)
     if kind and outcome == "ends" then
       return kind, describe_missed(handle, why == "" and "return" or "fail (" .. why .. ")", again_ms, paths)
     elseif kind and outcome == "writes" then

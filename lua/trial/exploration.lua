@@ -136,7 +136,8 @@ local KEYS <const> = {
   ignore = "table", args = "table", concurrent = "boolean", depth = "number", seeds = "number",
 }
 local FAULTS <const> = { "cancel", "timeout", "close", "expire", "new_leader", "time" }
-local CHECKS <const> = { "lost_wakeup", "late_wakeup", "not_idempotent", "script_error", "leftover" }
+local CHECKS <const> = { "lost_wakeup", "late_wakeup", "not_idempotent", "script_error", "leftover",
+                         "outside_writes" }
 
 local function keys_of(map)
   local keys <const> = {}
@@ -189,6 +190,7 @@ local function find_mistake(definition)
     end
   end
   for name, values in pairs(definition.args or NONE) do
+    if type(name) ~= "string" then return "args must map parameter names to lists of values" end
     if type(values) ~= "table" or #values == 0 then return "args." .. name .. " must be a list of values" end
   end
   if definition.steps and definition.args then return "args applies only to generated steps: remove args or steps" end
@@ -237,11 +239,14 @@ local function list_actions(spec)
   local actions <const> = {}
   local function add(name, step, client, is_fault)
     if is_fault and spec.steps[name] then return end
-    actions[#actions + 1] = { name = name, step = step, client = client, is_fault = is_fault }
+    actions[#actions + 1] = { name = name, step = step, client = client, is_fault = is_fault,
+                              calls = client > 0 and spec.calls[name] or nil }
   end
+  for name in pairs(spec.steps) do spec.calls[name] = {} end
   for client = 1, spec.clients do
     for name, step in pairs(spec.steps) do add(name, step, client, false) end
   end
+  if spec.write_outside then add("write", spec.write_outside, 0, false) end
   for name, step in pairs(spec.from and UPGRADE_STEPS or NONE) do add(name, step, 0, false) end
   for _, name in ipairs(spec.faults) do
     for client = 1, CLIENT_FAULTS[name] and spec.clients or 0 do add(name, CLIENT_FAULTS[name], client, true) end
@@ -251,12 +256,13 @@ local function list_actions(spec)
 end
 
 -- Completes a definition, and starts a cluster with its recipes. Without a name, all steps are
--- generated. `from` is nil, or the recipes to start with.
-local function prepare(name, from)
+-- generated. `from` is nil, or the recipes to start with. `outside` is nil, or the paths for outside writes.
+local function prepare(name, from, outside)
   local recipe <const>, recipes <const>, tests <const> = host.recipes()
   local definition <const> = name == nil and NONE or definitions[name]
   if not definition then error("replay: there is no exploration " .. literal(name) .. " in this file", 3) end
   local spec <const> = { name = name, recipe = recipe, from = from, clients = 3, faults = FAULTS, ignored = {},
+                         calls = {}, notes = {},
                          definition = definition, times = reads_clock(recipes) and { 1000, "long" } or NONE }
   for key, value in pairs(definition) do spec[key] = value end
   for _, kind in ipairs(spec.ignore or NONE) do spec.ignored[kind] = true end
@@ -264,6 +270,11 @@ local function prepare(name, from)
   spec.changed = from and changed_recipes(from, recipes)
   for _, one in ipairs(recipes) do
     if not spec.steps and one[1] == recipe then lib.generate(spec, recipe, one[2]) end
+  end
+  lib.check_completes(spec, recipes, tests)
+  if outside then
+    spec.write_outside = lib.outside_step(spec.code, outside)
+    lib.allow_outside_writes(spec)
   end
   spec.actions = list_actions(spec)
   -- Clients are interchangeable unless the exploration can tell them apart.
@@ -317,8 +328,11 @@ local function take_step(action, pick)
   local client <const> = run.clients[action.client]
   if client and not action.is_fault and not run.spec.concurrent and host.waiting(client.id) then return DISABLED end
   local requests <const> = host.requests()
+  lib.begin_step(action)
   local good <const>, result <const> = pcall(action.step, client, pick, world, run)
-  if (result == false or result == NO_CHOICE) and host.requests() == requests then return DISABLED end
+  local is_enabled <const> = result ~= false and result ~= NO_CHOICE or host.requests() ~= requests
+  lib.end_step(is_enabled and requests, run.is_old)
+  if not is_enabled then return DISABLED end
   if client and client.id ~= run.sessions[client] then
     error(("step %s changed c.id, which is the client's session: use another field"):format(action.name), 0)
   end
@@ -460,6 +474,12 @@ function replay_methods:call(client, name, args)
   run.calls[number] = run.calls[number] or { handle = 0, is_collected = true }
 end
 
+--- Takes a step that sets or creates the node from outside the recipe, or deletes it if `data` is nil.
+function replay_methods:write(path, data)
+  lib.allow_outside_writes(run.spec)
+  replay_action({ name = "write", client = 0, step = function() return lib.write_outside(path, data) end }, NONE)
+end
+
 --- The result of the Nth run:call(), or an empty table if it has none.
 function replay_methods:result(number)
   local state <const>, value <const> = host.state((run.calls[number] or { handle = 0 }).handle)
@@ -482,14 +502,26 @@ end
 -- --- for explore_run.c ---
 
 local spec
+local outside_paths -- for the next search
+
+-- Returns the notes and the paths for a search with outside writes, both as text.
+local function conclude()
+  if spec.write_outside then return "", "" end
+  lib.review_outcomes(spec)
+  outside_paths = spec.seen_paths and not spec.ignored.outside_writes and lib.outside_paths(spec) or nil
+  local lines <const> = {}
+  for i, note in ipairs(spec.notes) do lines[i] = "  note: " .. note:gsub("%c", " ") .. "\n" end
+  return table.concat(lines), outside_paths and table.concat(outside_paths, ", ") or ""
+end
 
 lib.explorer = {
   --- The name of exploration i, or nil. A file that has none gets a generated one, named "".
   name = function(i) return definitions[i] or i == 1 and "" or nil end,
   prepare = function(name, from)
-    spec = prepare(name ~= "" and name or nil, from)
+    spec, outside_paths = prepare(name ~= "" and name or nil, from, outside_paths), nil
     return spec
   end,
+  conclude = conclude,
   begin = function(is_random, describes) begin(spec, is_random, describes) end,
   step = function(action)
     if run.lines then return take_and_describe(spec.actions[action]) end

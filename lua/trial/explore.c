@@ -46,6 +46,7 @@ struct explorer {
     bool is_over;       /* after a failure that makes further ones uninteresting */
     bool is_incomplete; /* a limit ended the search within the next depth */
     unsigned failures;
+    struct buf outside_paths; /* not empty: a second search must write them */
 
     struct buf states; /* of struct search_state, in the order of their depth */
     uint64_t *seen;    /* an open hash table of fingerprints; 0: free */
@@ -523,20 +524,29 @@ static void search(struct explorer *s)
     search_at_random(s, seeds >= 0       ? (uint64_t) seeds
                         : has_time_limit ? UINT64_MAX
                                          : SEEDS_DEFAULT);
-    if (s->run->error.len > 0) return;
-    put_summary(s, is_exhausted);
+    struct buf notes = { 0 };
+
+    if (!has_ended(s)) explore_run_conclude(s->run, &notes, &s->outside_paths);
+    if (s->run->error.len == 0) put_summary(s, is_exhausted);
+    buf_put_bytes_raw(&s->report->text, buf_bytes(&notes));
+    buf_fini(&notes);
     s->report->run++;
     s->report->failed += s->failures > 0;
 }
 
-/* Returns whether the exploration had steps. */
-static bool explore_one(struct explorer s, struct bytes name)
+/* Returns whether the exploration had steps. `outside` names the paths of outside writes, if any. */
+static bool explore_one(const struct explorer *initial, struct bytes name,
+                        struct bytes outside)
 {
+    struct explorer s = *initial;
     const struct trial_tests *tests = s.run->file.tests;
     struct buf title = { 0 };
 
     buf_put_bytes_raw(&title, name.len > 0 ? name : tests->recipe_name);
-    if (name.len == 0) buf_put_text(&title, " (generated steps)");
+    if (outside.len > 0)
+        buf_printf(&title, " (outside writes to %.*s)", (int) outside.len,
+                   (const char *) outside.ptr);
+    else if (name.len == 0) buf_put_text(&title, " (generated steps)");
     s.progress.name = buf_bytes(&title);
     explore_run_prepare(s.run, name, s.options->from, s.options->from_count);
     const bool has_steps = s.run->error.len == 0 && s.run->has_steps;
@@ -555,6 +565,9 @@ static bool explore_one(struct explorer s, struct bytes name)
     buf_fini(&title);
     buf_fini(&s.states);
     free(s.seen);
+    if (s.outside_paths.len > 0)
+        (void) explore_one(initial, name, buf_bytes(&s.outside_paths));
+    buf_fini(&s.outside_paths);
     return has_steps;
 }
 
@@ -574,7 +587,7 @@ void explore_file(const struct trial_tests *tests, const struct explore_options 
     for (unsigned i = 1; explore_run_name(run, i, &name); i++) {
         if (tests->only.ptr != NULL && !bytes_equal(tests->only, buf_bytes(&name)))
             continue;
-        has_run = explore_one(s, buf_bytes(&name)) || has_run;
+        has_run = explore_one(&s, buf_bytes(&name), (struct bytes){ 0 }) || has_run;
     }
     buf_put_bytes_raw(&report->error, buf_bytes(&run->error));
     if (has_run && run->error.len == 0)

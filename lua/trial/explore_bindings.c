@@ -3,6 +3,7 @@
 #include <lauxlib.h>
 
 #include "core/base/check.h"
+#include "core/base/errors.h"
 #include "core/machine/resolver/wait_probe.h"
 #include "lua/host/shipped.h"
 #include "lua/sandbox/text.h"
@@ -264,19 +265,33 @@ static int session_of(lua_State *L)
     return 1;
 }
 
+static bool push_function_name(lua_State *L, struct request *q)
+{
+    const struct trial_call *c = trial_call_at(&file_of(L)->trial, handle_at(L, 1));
+
+    CHECK(request_decode(buf_bytes(&c->request), q) == 0);
+    if (q->kind != REQUEST_CALL) return false;
+    text_push(L, q->recipe);
+    lua_pushliteral(L, ".");
+    text_push(L, q->function);
+    lua_concat(L, 3);
+    return true;
+}
+
+/* The function name of a call; nothing for any other request. */
+static int function_of(lua_State *L)
+{
+    struct request q;
+
+    return push_function_name(L, &q);
+}
+
 /* The function name and arguments of a call; nothing for any other request. */
 static int request(lua_State *L)
 {
     struct request q;
 
-    CHECK(request_decode(
-              buf_bytes(&trial_call_at(&file_of(L)->trial, handle_at(L, 1))->request),
-              &q) == 0);
-    if (q.kind != REQUEST_CALL) return 0;
-    text_push(L, q.recipe);
-    lua_pushliteral(L, ".");
-    text_push(L, q.function);
-    lua_concat(L, 3);
+    if (!push_function_name(L, &q)) return 0;
     value_push(L, q.args);
     return 2;
 }
@@ -300,7 +315,8 @@ static void push_paths(lua_State *L, struct bytes paths)
 
 /* What a waiting call would do if it ran now: nothing if it would only wait again. Otherwise
  * "writes", "accumulates" or "ends", the detail of wait_probe_rerun(), the time until it runs again
- * by itself (0: never), and the paths that it waits for. */
+ * by itself (0: never), the paths that it waits for, and whether it would fail other than by
+ * tx:fail(). */
 static int rerun(lua_State *L)
 {
     static const char *const names[] = { [RERUN_WRITES] = "writes",
@@ -325,7 +341,8 @@ static int rerun(lua_State *L)
     text_push(L, buf_bytes(detail));
     lua_pushinteger(L, (lua_Integer) condition.again_in_ms);
     push_paths(L, buf_bytes(paths));
-    return 4;
+    lua_pushboolean(L, f->monitor.probe_code != 0 && f->monitor.probe_code != ERR_REFUSED);
+    return 5;
 }
 
 /* --- observations --- */
@@ -343,6 +360,25 @@ static int take_error(lua_State *L)
     lua_pushboolean(L, !is_endless && f->monitor.error_is_at_start);
     buf_clear(&f->monitor.error);
     return 3;
+}
+
+/* collect_paths(awaited, unawaited, written) adds the paths that runs have used since its last call
+ * to these sets, which are in the order of enum path_use. The first call starts the recording. */
+static int collect_paths(lua_State *L)
+{
+    struct monitor *m = &file_of(L)->monitor;
+    struct reader log = reader_of(buf_bytes(&m->paths));
+
+    while (reader_left(&log) > 0) {
+        const int set = read_u8(&log);
+
+        text_push(L, read_bytes(&log, SIZE_MAX));
+        lua_pushboolean(L, true);
+        lua_settable(L, set);
+    }
+    buf_clear(&m->paths);
+    m->logs_paths = true;
+    return 0;
 }
 
 /* The handle of the call if it has ended without a result, or else -1. */
@@ -423,7 +459,9 @@ static const luaL_Reg FUNCTIONS[] = {
     { "waiting", waiting },
     { "has_sent", has_sent },
     { "session_of", session_of },
+    { "function_of", function_of },
     { "request", request },
+    { "collect_paths", collect_paths },
     { "time_out", time_out },
     { "rerun", rerun },
     { "take_error", take_error },

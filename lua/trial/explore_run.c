@@ -514,6 +514,22 @@ void explore_run_describe(struct explore_run *r, struct buf *title, struct buf *
     (void) protect(&q, "the exploration");
 }
 
+static void conclude(lua_State *L, struct request_to_lua *q)
+{
+    lua_call(L, 0, 2);
+    buf_put_bytes_raw(q->out[0], text_at(L, 1));
+    buf_put_bytes_raw(q->out[1], text_at(L, 2));
+}
+
+void explore_run_conclude(struct explore_run *r, struct buf *notes, struct buf *paths)
+{
+    struct request_to_lua q = {
+        .run = r, .function = conclude, .name = "conclude", .out = { notes, paths }
+    };
+
+    (void) protect(&q, "the exploration");
+}
+
 void explore_run_ignore(struct explore_run *r)
 {
     struct request_to_lua q = { .run = r, .function = call_with_kind, .name = "ignore" };

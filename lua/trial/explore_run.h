@@ -65,6 +65,10 @@ uint64_t explore_run_fingerprint(struct explore_run *r);
 bool explore_run_save(struct explore_run *r);
 void explore_run_restore(struct explore_run *r);
 
+/* After a complete search: appends a line for each note, and sets `error` if a step is certainly
+ * wrong. If it appends `paths`, the next explore_run_prepare() adds outside writes to them. */
+void explore_run_conclude(struct explore_run *r, struct buf *notes, struct buf *paths);
+
 /* Appends the names of the test file's variables that have changed since explore_run_prepare(). */
 void explore_run_changed_variables(struct explore_run *r, struct buf *names);
 /* Appends the title of the latest failure, and a test that repeats the run. */

@@ -8,6 +8,7 @@ local host <const>, lib <const> = ...
 
 local NONE <const> = {}
 local POOL_MAX <const> = 3 -- values that are remembered for each field name
+local REPEATS_MAX <const> = 20
 
 local function set_of(words)
   local set <const> = {}
@@ -24,6 +25,7 @@ local PAYLOAD <const> = set_of "data payload body message text note reason"
 local CURSOR <const> = set_of "after since version revision generation"
 local PAIRED_PATH <const> = set_of "from to source target src dst destination other first second a b"
 local RELEASE <const> = set_of "release leave unlock done ack finish complete free back renew resign extend exit"
+local VALUE_ERRORS <const> = set_of "script_failed bad_params bad_path bad_option too_large"
 
 local function last_word(name)
   return name:match("([^_]*)$")
@@ -31,9 +33,27 @@ end
 
 -- --- values ---
 
-local function number_values(name, parameter, is_random)
+-- Small amounts never fill a capacity of 100, so an amount also gets the limits in the source and its
+-- own maximum. The exhaustive search gets only one of them. A loop count stays small.
+local function large_values(plan, name, parameter, is_random)
+  local values <const> = {}
+  local is_repeated <const> = plan.code:find("for [^\n]-=[^\n]-%." .. name:gsub("%p", "%%%0") .. "%f[^%w_][^\n]- do")
+  local ceiling <const> = is_repeated and REPEATS_MAX or 1 << 40
+  for _, limit in ipairs(plan.limits) do
+    limit = math.min(limit, parameter.max or limit)
+    if limit > 2 and limit <= ceiling and #values < (is_random and 3 or 1) then values[#values + 1] = limit end
+  end
+  if not is_random then return values end
+  if values[1] then values[#values + 1], values[#values + 2] = values[1] // 2 + 1, values[1] - 1 end
+  if parameter.max and parameter.max <= ceiling then values[#values + 1] = parameter.max end
+  return values
+end
+
+local function list_numbers(plan, name, parameter, is_random)
   local word <const> = last_word(name)
-  local all = is_random and { 1, 2, 3, 0, parameter.kind == "integer" and -1 or nil } or { 1, 2 }
+  local least <const> = math.max(1, parameter.min or 1)
+  local all = is_random and { least, least + 1, least + 2, 0, parameter.kind == "integer" and -1 or nil } or
+              { least, least + 1 }
   if DURATION[word] then
     all = is_random and { 5000, 100, 30000 } or { 5000 }
   elseif word == "seconds" or word == "s" then
@@ -42,6 +62,8 @@ local function number_values(name, parameter, is_random)
     all = { host.now() + 5000, host.now() }
   elseif CURSOR[word] and not is_random then
     all = { 0, 1 }
+  elseif not IDENTIFIER[word] then
+    for _, value in ipairs(large_values(plan, name, parameter, is_random)) do all[#all + 1] = value end
   end
   local values <const>, seen <const> = {}, {}
   for _, value in ipairs(all) do
@@ -49,6 +71,13 @@ local function number_values(name, parameter, is_random)
     if not seen[value] then values[#values + 1], seen[value] = value, true end
   end
   return values
+end
+
+local function number_values(plan, name, parameter, is_random)
+  if INSTANT[last_word(name)] then return list_numbers(plan, name, parameter, is_random) end
+  local key <const> = is_random and "random_values" or "values"
+  parameter[key] = parameter[key] or list_numbers(plan, name, parameter, is_random)
+  return parameter[key]
 end
 
 local values_of
@@ -77,7 +106,7 @@ function values_of(plan, name, parameter, is_random)
   if kind == "path" then return plan.paths[name] or { "/x" } end
   if kind == "boolean" then return parameter.optional and not is_random and { true } or { true, false } end
   if kind == "integer" or kind == "natural" or kind == "number" then
-    return number_values(name, parameter, is_random)
+    return number_values(plan, name, parameter, is_random)
   end
   if kind == "list" or kind == "map" or kind == "record" or kind == "table" then
     return container_values(plan, name, parameter, is_random)
@@ -191,25 +220,43 @@ end
 
 -- --- steps ---
 
+-- Counts the call for each value from the exploration's `args` that it has.
+local function record_given(plan, args, call)
+  for name in pairs(plan.args) do
+    if args[name] ~= nil then
+      local record <const> = lib.outcome_of(plan.given, ("args.%s = %s"):format(name, lib.literal(args[name])))
+      record.name = name
+      if not record.is_accepted then lib.add_outcome(record, host.state(call.handle)) end
+    end
+  end
+end
+
+local function is_uncertain(plan, f, parameter)
+  if plan.args[parameter.name] then return false end
+  return parameter.kind == "any" or parameter.kind == "table" or f.is_guessed and parameter.kind ~= "path"
+end
+
 local function make_step(plan, f)
   local optionals <const> = {}
   for _, parameter in ipairs(f.parameters) do
     if parameter.optional then optionals[#optionals + 1] = parameter end
   end
   return function(client, _, _, run)
-    local args = {}
+    local fields <const> = {}
     local chosen <const> = not run.is_random and #optionals > 0 and optionals[host.choose(#optionals + 1) - 1]
     local picks = 1
     for _, parameter in ipairs(f.parameters) do
       local can_pick <const> = picks < 28
       if not parameter.optional or parameter == chosen or run.is_random and can_pick and host.choose(3) == 3 then
         local choices <const> = choices_of(plan, run, f, parameter)
-        args[parameter.name] = choices[can_pick and host.choose(#choices) or 1]
+        fields[parameter.name] = choices[can_pick and host.choose(#choices) or 1]
       end
       picks = picks + (parameter.optional and not run.is_random and 1 or 2)
     end
-    if f.is_scalar then args = args[f.parameters[1].name] end
+    local args = fields
+    if f.is_scalar then args = fields[f.parameters[1].name] end
     run.calls[#run.calls + 1] = client:start(f.name, args)
+    record_given(plan, fields, run.calls[#run.calls])
     if run.lines then
       run.line = ("run:call(%d, %s, %s)"):format(client.number, lib.literal(f.name), lib.literal(args, run.origins))
     end
@@ -220,12 +267,55 @@ local function is_lua_mistake(message)
   return message:find("attempt to ", 1, true) or message:find("bad argument #", 1, true)
 end
 
---- Gives the exploration its steps, `after_step` and `may_be_bad_argument`.
+-- error() and assert() are common ways to reject an argument. A guessed value may break a call after it
+-- has waited, or be stored by one function and break another. Such an error is only a note.
+local function may_be_bad_argument(spec, has_guesses, uncertain, message, is_at_start)
+  if message:find("does not match its declaration", 1, true) then return false end
+  if is_at_start and not is_lua_mistake(message) then return true end
+  local code <const> = message:match("failed with ([%w_]+)")
+  if not (is_at_start and has_guesses or uncertain and VALUE_ERRORS[code]) then return false end
+  lib.note(spec, "guess " .. message:match("%S*"), message:match("[^\n]*") ..
+           ". The cause may be a guessed argument: declare the parameters' types, or list values in `args`")
+  return true
+end
+
+local function add_names(names, name, parameter)
+  names[name] = true
+  for key, field in pairs(parameter.fields or NONE) do add_names(names, key, field) end
+  if parameter.of then add_names(names, name, parameter.of) end
+end
+
+-- A name in `args` that the guesses have missed becomes a parameter, if the source mentions it.
+local function check_given_names(args, functions, code)
+  local names <const>, list <const> = {}, {}
+  for _, f in ipairs(functions) do
+    for _, parameter in ipairs(f.parameters) do add_names(names, parameter.name, parameter) end
+  end
+  for name in pairs(names) do list[#list + 1] = name end
+  for name in pairs(args) do
+    local is_known = names[name]
+    local is_mentioned <const> = not is_known and code:find("[.\"']" .. name:gsub("%p", "%%%0") .. "%f[^%w_]")
+    for _, f in ipairs(is_mentioned and functions or NONE) do
+      if f.is_guessed and not f.is_scalar then
+        f.parameters[#f.parameters + 1], is_known = { name = name, kind = "any" }, true
+      end
+    end
+    if not is_known then
+      error(("args: no function has a parameter %s; the parameters are: %s")
+            :format(name, #list > 0 and table.concat(list, ", ") or "none"), 0)
+    end
+  end
+end
+
+--- Gives the exploration its steps, `after_step`, `may_be_bad_argument`, `code`, `given` and `seen_paths`.
 function lib.generate(spec, recipe, source)
-  local functions <const> = lib.signatures(recipe, source)
-  local plan <const> = { args = spec.args or NONE, paths = plan_paths(functions), names = {} }
-  local has_guesses = false
-  spec.steps = {}
+  local functions <const>, code <const> = lib.signatures(recipe, source)
+  check_given_names(spec.args or NONE, functions, code)
+  local plan <const> = { args = spec.args or NONE, paths = plan_paths(functions), names = {}, given = {},
+                         code = code, limits = lib.limits_in(code) }
+  local seen <const> = { awaited = {}, unawaited = {}, written = {} }
+  local has_guesses, uncertain = false, false
+  spec.steps, spec.code, spec.given, spec.seen_paths = {}, code, plan.given, seen
   for _, f in ipairs(functions) do
     f.takes_grant = RELEASE[last_word(f.name:match("%.(.*)"))]
     for _, parameter in ipairs(f.parameters) do
@@ -233,16 +323,18 @@ function lib.generate(spec, recipe, source)
       plan.names[parameter.name] = true
       plan.has_identifiers = plan.has_identifiers or is_identifier
       f.takes_grant = f.takes_grant or not parameter.optional and last_word(parameter.name) == "token"
-      if parameter.kind == "any" or parameter.kind == "table" then has_guesses = true end
+      uncertain = uncertain or is_uncertain(plan, f, parameter)
     end
     plan.has_identifiers = plan.has_identifiers or f.takes_grant
-    has_guesses = has_guesses or f.is_guessed
+    has_guesses = has_guesses or uncertain or f.is_guessed
     spec.steps[f.name] = make_step(plan, f)
   end
-  spec.after_step = function(run) collect_results(plan, run) end
-  -- error() and assert() are common ways to reject an argument. A guessed value may be stored by one
-  -- function and break another.
-  spec.may_be_bad_argument = function(message)
-    return has_guesses or not is_lua_mistake(message)
+  host.collect_paths(seen.awaited, seen.unawaited, seen.written)
+  spec.after_step = function(run)
+    host.collect_paths(seen.awaited, seen.unawaited, seen.written)
+    collect_results(plan, run)
+  end
+  spec.may_be_bad_argument = function(message, is_at_start)
+    return may_be_bad_argument(spec, has_guesses, uncertain, message, is_at_start)
   end
 end

@@ -59,6 +59,37 @@ static void note_waiter_nodes(struct monitor *m, const struct script_call *call,
     }
 }
 
+static bool is_awaited(const struct script_result *out, struct bytes path)
+{
+    struct reader awaited = reader_of(buf_bytes(&out->paths));
+
+    while (reader_left(&awaited) > 0) {
+        if (bytes_equal(script_wait_path(read_bytes(&awaited, SIZE_MAX)), path))
+            return true;
+    }
+    return out->paths.len == 0;
+}
+
+static void log_paths(struct monitor *m, const struct tx *tx,
+                      const struct script_result *out)
+{
+    struct reader ops = reader_of(buf_bytes(&tx->ops));
+    struct reader reads = reader_of(buf_bytes(&tx->reads));
+    struct op op;
+
+    while (reader_left(&ops) > 0 && op_decode(&ops, &op) == 0) {
+        if (op.kind != OP_CREATE && op.kind != OP_SET && op.kind != OP_DELETE) continue;
+        buf_put_u8(&m->paths, PATH_WRITTEN);
+        buf_put_bytes(&m->paths, op.path);
+    }
+    while (out->outcome == SCRIPT_WAIT && reader_left(&reads) > 0) {
+        const struct bytes path = read_bytes(&reads, SIZE_MAX);
+
+        buf_put_u8(&m->paths, is_awaited(out, path) ? PATH_AWAITED : PATH_UNAWAITED);
+        buf_put_bytes(&m->paths, path);
+    }
+}
+
 bool monitor_next_node(struct reader *nodes, struct waiter_node *node)
 {
     if (reader_left(nodes) == 0) return false;
@@ -78,7 +109,11 @@ static void run(struct scripts *s, const struct script_call *call, struct tx *tx
     if (!m->is_probing && began >= m->coverage_from) sandbox_observe_lines(m->coverage);
     m->host->run(m->host, call, tx, out);
     sandbox_observe_lines(NULL);
-    if (m->is_probing) return;
+    if (m->is_probing) {
+        m->probe_code = out->outcome == SCRIPT_ERROR ? out->code : 0;
+        return;
+    }
+    if (m->logs_paths) log_paths(m, tx, out);
     if (m->error.len == 0 && indicates_bug(call, out)) note_error(m, call, out);
     if (out->outcome == SCRIPT_WAIT) note_waiter_nodes(m, call, tx);
     /* Each step of a migration ends the leader's turn, so that requests can arrive between steps. */
@@ -104,6 +139,8 @@ static bool has(struct scripts *s, struct tx *tx, uint32_t level, struct bytes n
 void monitor_attach(struct monitor *m, struct scripts *host)
 {
     m->host = host;
+    m->logs_paths = false;
+    buf_clear(&m->paths);
     m->scripts = (struct scripts){
         .run = run, .check = check, .has = has, .is_built_in = host->is_built_in
     };
@@ -119,5 +156,6 @@ void monitor_clear(struct monitor *m)
 void monitor_fini(struct monitor *m)
 {
     buf_fini(&m->error);
+    buf_fini(&m->paths);
     buf_fini(&m->waiter_nodes);
 }

@@ -14,17 +14,28 @@ struct waiter_node {
     struct bytes path;
 };
 
+/* How a run used a path. */
+enum path_use {
+    PATH_AWAITED = 1, /* it read the node, and then waited for it */
+    PATH_UNAWAITED,   /* it read the node, and then waited only for others */
+    PATH_WRITTEN,
+};
+
 struct monitor {
     struct scripts scripts; /* what the resolver calls */
     struct scripts *host;
     struct line_observer *coverage; /* may be NULL */
     uint64_t coverage_from;         /* only calls that began at or after this zxid count */
     bool is_probing;                /* the run will not be committed, and is not observed */
+    int probe_code;                 /* the error of the latest such run, or 0 */
 
     struct buf error; /* the first error that indicates a bug; empty: none */
-    bool
-        error_is_at_start; /* it ended the first run of a call, so the arguments may be wrong */
+    /* It ended the first run of a call, so the arguments may be wrong. */
+    bool error_is_at_start;
     struct buf waiter_nodes;
+
+    bool logs_paths;
+    struct buf paths; /* pairs of a path_use byte and a path; monitor_clear() keeps them */
 };
 
 void monitor_attach(struct monitor *m, struct scripts *host);

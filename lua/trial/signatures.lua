@@ -5,7 +5,8 @@
 
 local host <const>, lib <const> = ...
 
-local function load_recipe(name, source)
+--- The table that the recipe returns.
+function lib.load_recipe(name, source)
   local loaded <const> = {}
   local function require(library)
     if loaded[library] == nil then
@@ -74,6 +75,10 @@ local function compared_strings(source, name, use)
   return #found > 0 and found or nil
 end
 
+local function is_node_data(text, use)
+  return text:find("tx:create%([^,\n]*,%s*" .. use .. "%s*[,)]") or text:find("tx:set%([^,\n]*,%s*" .. use .. "%s*[,)]")
+end
+
 local function guess_kind(text, name, use)
   if name:find("path$") or name:find("dir$") or uses_as_path(text, use) then return "path" end
   if text:find("i?pairs%(%s*" .. use) then return "table" end
@@ -81,7 +86,7 @@ local function guess_kind(text, name, use)
      text:find(use .. "%s+or%s+%d") or text:find("tostring%(%s*" .. use) or name:find("ms$") then
     return "natural"
   end
-  if text:find(use .. "%s*%.%.") or text:find("%.%.%s*" .. use) then return "string" end
+  if text:find(use .. "%s*%.%.") or text:find("%.%.%s*" .. use) or is_node_data(text, use) then return "string" end
   if text:find("if%s+" .. use .. "%s+then") and not text:find("[=(,]%s*" .. use) then return "boolean" end
   return "any"
 end
@@ -123,10 +128,30 @@ local function split_source(module, source)
   return bodies, table.concat(others, "\n"), table.concat(lines, "\n")
 end
 
+local NUMBER <const> = "(%d+)%f[^%w_.]"
+local LIMIT_PATTERNS <const> = {
+  "[<>]=?%s*" .. NUMBER, "%f[%w_.](%d+)%s*[<>]", "%f[%w_]%u[%u%d_]*%s*=%s*" .. NUMBER,
+  "%f[^\n\0]local [%w_]+[%s<>%a]*=%s*" .. NUMBER, "%f[%w_]or%s+[\"']?" .. NUMBER, "[=(,]%s*(%d+)%s*%-%s*[%a_]",
+}
+
+--- The integers above 2 that the code compares with or gives a name, in their order. They are likely limits.
+function lib.limits_in(code)
+  local limits <const>, seen <const> = {}, {}
+  for _, pattern in ipairs(LIMIT_PATTERNS) do
+    for digits in code:gmatch(pattern) do
+      local limit <const> = math.tointeger(tonumber(digits))
+      if limit and limit > 2 and limit < 1 << 40 and not seen[limit] then
+        limits[#limits + 1], seen[limit] = limit, true
+      end
+    end
+  end
+  return limits
+end
+
 --- A list of {name = "RECIPE.FUNCTION", parameters, is_guessed, is_scalar}. A parameter is
--- {name, kind, optional, min, max, one_of, of, fields}.
+-- {name, kind, optional, min, max, one_of, of, fields}. The second result is the source without comments.
 function lib.signatures(recipe, source)
-  local module <const> = load_recipe(recipe, source)
+  local module <const> = lib.load_recipe(recipe, source)
   local bodies <const>, helpers <const>, code <const> = split_source(module, source)
   local functions <const> = {}
   for name, body in pairs(bodies) do
@@ -140,7 +165,8 @@ function lib.signatures(recipe, source)
       for field, parameter in pairs(fields) do
         parameter.name = field
         if (parameter.kind == "string" or parameter.kind == "any") and field:find("^[%w_]+$") then
-          local use <const> = "args%." .. field .. "%f[^%w_]"
+          local args <const> = body:match("%(%s*[%w_]+%s*,%s*([%w_]+)") or "args"
+          local use <const> = "%f[%w_]" .. args .. "%." .. field .. "%f[^%w_]"
           parameter.one_of = parameter.one_of or compared_strings(code, field, use)
           if field == "path" or code:find("tx:get%(" .. use .. "%)") then parameter.kind = "path" end
         end
@@ -149,5 +175,5 @@ function lib.signatures(recipe, source)
       functions[#functions + 1] = f
     end
   end
-  return functions
+  return functions, code
 end

@@ -161,6 +161,11 @@ function replay:step(...) end
 ---@param args? any
 function replay:call(number, name, args) end
 
+--- Takes a step that sets or creates a node from outside the recipe, or deletes it if `data` is nil.
+---@param path string
+---@param data? string
+function replay:write(path, data) end
+
 --- The result of the Nth `call`, or an empty table if it has none.
 ---@param n integer
 ---@return any

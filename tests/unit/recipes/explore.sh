@@ -146,6 +146,55 @@ invalid "state that outlives a run" "these variables outlive a run: count" \
 invalid "a global that outlives a run" "outlive a run: a global variable" \
     'explore("e", { steps = { add = function(c) N = (N or 0) + 1 c.n = N end } })'
 invalid "a step that overwrites the session" "changed c.id" 'explore("e", { steps = { s = function(c) c.id = 1 end } })'
+invalid "an unknown function in completes" "x has no function ad" 'explore("e", { completes = { "x.ad" } })'
+invalid "an unknown recipe in completes" "there is no recipe y" 'explore("e", { completes = { "y.add" } })'
+invalid "an unknown name in args" "no function has a parameter rar;" 'explore("e", { args = { rar = { 1 } } })'
+invalid "a step that calls an unknown function" "every call of x.ad in step s is invalid" \
+    'explore("e", { steps = { s = function(c) c:start("x.add", {}) c:start("x.ad", {}) end } })'
+invalid "a step that queries an unknown function" "every call of x.ad in step s is invalid" \
+    'explore("e", { steps = { s = function(c) c:query("x.ad", {}) end } })'
+
+# with_tests NAME RECIPE STATUS TEXT DEFINITION: explores a recipe of tests/recipes/explore with this definition.
+with_tests() {
+    cp "tests/recipes/explore/$2.lua" "$dir/guide"
+    echo "explore('e', { $5 })" > "$dir/guide/$2_test.lua"
+    explores "$1" "$3" "$4" "$dir/guide/$2.lua" --depth 2 --seeds 2
+}
+with_tests "a misspelled argument" weights 2 "every call of weights.acquire in step s is invalid" \
+    'steps = { s = function(c) c:start("weights.acquire", { path = "/x", wieght = 1 }) end }'
+with_tests "an invalid argument that the step expects" weights 0 "ok e" \
+    'steps = { s = function(c, _, t) t:refused(c:start("weights.acquire", {}), "path") end }'
+with_tests "an invalid path in args" weights 2 'every call with args.path = "x" is invalid' 'args = { path = { "/x", "x" } }'
+with_tests "a value in args that is out of range" weights 2 'args.weight = 101 is invalid' 'args = { weight = { 1, 101 } }'
+with_tests "a step that is never enabled" weights 0 "note: step no was never enabled" \
+    'steps = { no = function() return false end, yes = function(c) c:close() end }'
+with_tests "invariants do not apply to outside writes" setting 0 "ok e (outside writes to /config/max)" \
+    'always = function(t) return not t:exists("/config") end'
+with_tests "outside writes can be turned off" setting 0 "ok e" 'ignore = { "outside_writes" }'
+! grep -q "outside writes" "$dir/out"
+result $? "... and then do not run" "$dir/out"
+
+# generated NAME STATUS TEXT SOURCE
+generated() {
+    echo "$4" > "$dir/y.lua"
+    explores "$1" "$2" "$3" "$dir/y.lua" --depth 3 --seeds 5
+}
+generated "a function that waits without declaring it" 1 "waits = true" \
+    'return { about = { _declarations = 1, f = {} }, f = function(tx) return tx:wait("/x") end }'
+generated "a result that breaks the declaration" 1 "does not match its declaration" \
+    'return { about = { _declarations = 1, f = { args = { v = "any" }, result = "boolean" } }, f = function() return 1 end }'
+generated "a function that always fails" 0 "note: y.f never succeeded" 'return { f = function(tx) tx:fail("no") end }'
+generated "a guessed argument that fails after a wait" 0 "The cause may be a guessed argument" \
+    'return { open = function(tx) tx:create("/open") end,
+              pass = function(tx, args) return tx:exists("/open") and args.v:upper() or tx:wait("/open") end }'
+generated "a node that only unreached code writes gets no outside write" 0 "ok y" \
+    'local FLAG = "/y/flag"
+     return { pass = function(tx) return tx:exists(FLAG) or tx:wait("/y") end,
+              open = function(tx) if tx.zxid < 0 then tx:create(FLAG) end end }'
+! grep "outside writes to .*flag" "$dir/out"
+result $? "... although a waiting call reads it" "$dir/out"
+generated "an outside value that the recipe cannot parse is no failure" 0 "ok y (outside writes to /mode" \
+    'return { pass = function(tx) assert(not tx:get("/mode")) return tx:wait("/y") end }'
 
 echo "explore('e', { steps = { $add } }) explore('f', { steps = { $add }, keeps = {} })" > "$dir/x_test.lua"
 explores "--only selects an exploration, and the coverage names missed lines" 0 "(66%); not run: 4" \

@@ -1,0 +1,173 @@
+-- outside.lua -- writes from outside the recipe, such as an operator's change of a setting.
+--
+-- The search with generated steps collects the paths that waiting calls read and that the recipe
+-- writes. If a path is read but never written, a second search also writes it directly. Such a write
+-- may break any assumption of the recipe, so that search reports only lost wake-ups.
+
+local host <const>, lib <const> = ...
+
+local PATHS_MAX <const> = 4
+local VALUES_MAX <const> = 12
+local WRITES <const> = { create = true, set = true, delete = true, delete_tree = true, touch = true, enter = true }
+
+-- --- which nodes belong to someone else ---
+
+local function has_word(text, word)
+  return text:find("%f[%w_]" .. word:gsub("%p", "%%%0") .. "%f[^%w_]") ~= nil
+end
+
+local function has_any(text, words)
+  for word in pairs(words) do
+    if has_word(text, word) then return true end
+  end
+  return false
+end
+
+local function is_in_literal(code, name)
+  return code:find("[\"'/]" .. name:gsub("%p", "%%%0") .. "[\"'/]") ~= nil and not name:find("^%d+$")
+end
+
+local function split_at_commas(text)
+  local parts <const> = {}
+  for part in text:gsub("%b()", function(inner) return (inner:gsub(",", " ")) end):gmatch("[^,]+") do
+    parts[#parts + 1] = part
+  end
+  return parts
+end
+
+-- The name, and the variables and helper functions that build a path from it.
+local function aliases_of(code, name)
+  local words <const> = { [name] = true }
+  local helper
+  for line in code:gmatch("[^\n]+") do
+    helper = line:match("function%s+[%w_]-[.:]?([%w_]+)%s*%(") or helper
+    local returned <const> = line:match("return%s(.*)")
+    if helper and returned and not returned:find("tx:") and has_any(returned, words) then words[helper] = true end
+    local names <const>, values <const> = line:gsub("<const>", ""):match("^%s*([%w_,%s]-)=([^=].*)")
+    local expressions <const> = split_at_commas(values or "")
+    for i, variable in ipairs(split_at_commas(names or "")) do
+      local value <const> = expressions[i] or ""
+      if not value:find("tx:") and has_any(value, words) then words[variable:match("([%w_]*)%s*$")] = true end
+    end
+  end
+  words[""] = nil
+  return words
+end
+
+-- The search may not have reached the line that writes the node.
+local function source_writes(code, name)
+  local words <const> = aliases_of(code, name)
+  for method, arguments in code:gmatch("tx:([%w_]+)(%b())") do
+    if WRITES[method] and has_any(split_at_commas(arguments:sub(2, -2))[1] or "", words) then return true end
+  end
+  return false
+end
+
+-- `written` has the written paths and their ancestors.
+local function is_foreign(spec, path, written)
+  if written[path] or path == "/" or (path .. "/"):find("^/tidelock/") or path:find("%d%d%d%d%d%d") then
+    return false
+  end
+  while path ~= "" do
+    local parent <const>, name <const> = path:match("(.*)/(.*)")
+    if is_in_literal(spec.code, name) then return not source_writes(spec.code, name) end
+    if written[parent] then return false end -- it is one of the recipe's items
+    path = parent
+  end
+  return true -- the whole path is an argument
+end
+
+-- A function that never succeeded might have written the node, unless the source spells out its path.
+local function is_certain(spec, path)
+  return not spec.has_rejected_step or spec.code:find("[\"']" .. path:match("/[^/]*"):gsub("%p", "%%%0") .. "[\"'/]")
+end
+
+--- The paths for a second search, or nil. Those that a call reads without waiting for them come first.
+function lib.outside_paths(spec)
+  local seen <const>, written <const>, paths <const> = spec.seen_paths, {}, {}
+  host.collect_paths(seen.awaited, seen.unawaited, seen.written)
+  for path in pairs(seen.written) do
+    while path ~= "" and not written[path] do written[path], path = true, path:match("(.*)/") end
+  end
+  for _, read in ipairs { seen.unawaited, seen.awaited } do
+    for path in pairs(read) do
+      if not (read == seen.awaited and seen.unawaited[path]) and is_foreign(spec, path, written) then
+        if #paths < PATHS_MAX and is_certain(spec, path) then
+          paths[#paths + 1] = path
+        elseif read == seen.unawaited then
+          lib.note(spec, path, ("a call reads %s but does not wait for it, and no step writes it"):format(path))
+        end
+      end
+    end
+  end
+  return #paths > 0 and paths or nil
+end
+
+-- --- what to write ---
+
+-- JSON objects that have every field that the source mentions.
+local function json_values(code)
+  local fields <const>, values <const> = {}, {}
+  for field in code:gmatch("[%w_)]%.([%a_][%w_]*)") do fields[field] = true end
+  for i, value in ipairs { "0", "100", "true", "false" } do
+    local members <const> = {}
+    for field in pairs(fields) do
+      if not code:find("%." .. field .. "%s*%(") then members[#members + 1] = ('"%s":%s'):format(field, value) end
+    end
+    values[i] = "{" .. table.concat(members, ",") .. "}"
+  end
+  return values
+end
+
+local function plausible_values(code)
+  local values <const>, seen <const> = {}, { string = true, table = true, number = true }
+  local function add(value)
+    if not seen[value] and #values < VALUES_MAX then values[#values + 1], seen[value] = value, true end
+  end
+  add("0")
+  add("2")
+  if code:find("json%.decode") then
+    for _, value in ipairs(json_values(code)) do add(value) end
+  end
+  for word in code:gmatch("[=~]=%s*[\"']([%w_-]*)[\"']") do add(word) end
+  add(tostring(math.max(100, 2 * (lib.limits_in(code)[1] or 0))))
+  if not code:find("tonumber") then add("a") end
+  return values
+end
+
+--- Sets or creates the node, or deletes it if `data` is nil. Returns false if nothing would change.
+function lib.write_outside(path, data)
+  local current <const>, stat <const> = host.read(path)
+  if data == nil and not stat or data ~= nil and data == current then return false end
+  if data == nil then
+    host.delete(0, path)
+  elseif stat then
+    host.set(0, path, data)
+  else
+    host.create(0, path, data, { parents = true })
+  end
+end
+
+--- Turns off the checks that an outside write can fail in a correct recipe.
+function lib.allow_outside_writes(spec)
+  spec.always, spec.eventually, spec.finally, spec.keeps, spec.completes = nil, nil, nil, nil, nil
+  spec.ignored.script_error, spec.ignored.leftover, spec.ignored.not_idempotent = true, true, true
+  spec.ignored.late_wakeup, spec.has_outside_writes = true, true
+end
+
+--- A step that writes one of the paths, or a child of one if the recipe looks at children.
+function lib.outside_step(code, paths)
+  local values <const>, writes <const> = plausible_values(code), {}
+  for _, path in ipairs(paths) do
+    writes[#writes + 1] = { path }
+    for _, value in ipairs(values) do writes[#writes + 1] = { path, value } end
+    if code:find("tx:children") or code:find("tx:count") or code:find("tx:first") then
+      writes[#writes + 1], writes[#writes + 2] = { path .. "/a", "" }, { path .. "/a" }
+    end
+  end
+  return function(_, _, _, run)
+    local path <const>, data <const> = table.unpack(writes[host.choose(#writes)])
+    if run.lines then run.line = ("run:write(%s, %s)"):format(lib.literal(path), lib.literal(data)) end
+    return lib.write_outside(path, data)
+  end
+end
