@@ -90,7 +90,7 @@ limiter.about.take = {
     path = "path",
     rate = { "natural", min = 1, max = NUMBER_MAX,
              doc = "The tokens that the bucket gains every `per` milliseconds." },
-    per = { "natural?", min = 1, max = NUMBER_MAX, doc = "Milliseconds (default 1000)." },
+    per = { "natural?", min = 1, max = NUMBER_MAX, unit = "milliseconds", doc = "Milliseconds (default 1000)." },
     burst = { "natural?", min = 1, max = NUMBER_MAX, doc = "The capacity (default: `rate`)." },
     cost = { "natural?", min = 1, max = NUMBER_MAX, doc = "The tokens to take (default 1)." },
     wait = { "boolean?",

@@ -45,8 +45,9 @@ local PATHS_MAX <const> = 64
 local GRACE_MS <const>, DRIFT <const> = 250, 500
 
 local TRY <const> = { "boolean?", doc = "If true, the result is nil instead of waiting." }
-local DELAY <const> = { "natural?", max = DELAY_MS_MAX, doc = "The lock delay in milliseconds (default 5000)." }
-local MAX_HOLD <const> = { "natural?", min = MAX_HOLD_MS_MIN, max = MAX_HOLD_MS_MAX,
+local DELAY <const> = { "natural?", max = DELAY_MS_MAX, unit = "milliseconds",
+                        doc = "The lock delay in milliseconds (default 5000)." }
+local MAX_HOLD <const> = { "natural?", min = MAX_HOLD_MS_MIN, max = MAX_HOLD_MS_MAX, unit = "milliseconds",
                            doc = "The maximum hold time in milliseconds." }
 local REMAINING <const> = { "natural?", doc = "What is left of the maximum hold time, if the grant has one." }
 

@@ -47,13 +47,14 @@ local MOVES_MAX <const> = 50 -- due items, and failed items, that one call moves
 local MOVED_BYTES_BESIDE_MAX <const> = 300000 -- in a transaction that also claims the largest value
 local WAIT_MS_MAX <const> = 60000 -- the wall clock may be set forward meanwhile
 local PAGE_MAX <const>, DUE_COUNTED_MAX <const> = 200, 1000
+local ABANDONED <const> = "its lease ran out or its worker's session ended"
 local PARENTS <const> = { parents = true }
 local EPHEMERAL <const> = { ephemeral = true, parents = true }
 local ITEM <const> = { parents = true, sequential = true }
 
 local TRY <const> = { "boolean?", doc = "If true, the result is nil instead of waiting for an item." }
 local CLAIM_ARGS <const> = { path = "path", token = "integer", item = "string?", ["..."] = "any" }
-local ID_ARGS <const> = { path = "path", id = "string" }
+local ID_ARGS <const> = { path = "path", id = "name" }
 
 local function look_from(tx, path, item)
   local look <const> = path .. "/look"
@@ -219,7 +220,7 @@ local function find_tracked(tx, path)
       break
     end
     bytes = sum
-    fail_attempt(tx, path, record, "its lease ran out or its worker's session ended")
+    fail_attempt(tx, path, record, ABANDONED)
     look_from(tx, path, item)
     item, look = find_abandoned(tx, path, LOOKS_MAX // MOVES_MAX)
   end
@@ -244,7 +245,7 @@ end
 -- --- adding and taking ---
 
 local function check_id(tx, id)
-  if id == "" or #id > ID_BYTES_MAX or id:find("/") then
+  if #id > ID_BYTES_MAX then
     tx:fail("id must be a name without / of up to 255 bytes", { code = "bad_argument", argument = "id" })
   end
 end
@@ -265,8 +266,9 @@ queue.about.add = {
     priority = { "natural?", max = PRIORITY_MAX,
                  doc = "Items with lower numbers are delivered first (default 500)." },
     max = { "natural?", doc = "The call fails if the queue already has this many items." },
-    id = { "string?", doc = "A name of up to 255 bytes that contains no `/` and does not start with `#`." },
-    delay = { "natural?", max = TIME_MS_MAX, doc = "Milliseconds before the item can be delivered." },
+    id = { "name?", doc = "A name of up to 255 bytes that contains no `/` and does not start with `#`." },
+    delay = { "natural?", max = TIME_MS_MAX, unit = "milliseconds",
+              doc = "Milliseconds before the item can be delivered." },
     max_attempts = { "natural?", min = 1, doc = "The item becomes a dead letter when this attempt fails." },
   },
   result = {
@@ -379,7 +381,7 @@ queue.about.claim = {
   args = {
     path = "path",
     try = TRY,
-    lease = { "natural?", min = LEASE_MS_MIN, max = TIME_MS_MAX,
+    lease = { "natural?", min = LEASE_MS_MIN, max = TIME_MS_MAX, unit = "milliseconds",
               doc = "Milliseconds after which the claim ends." },
   },
   result = { "record?", doc = "Nil only with `try`.", fields = {
@@ -441,6 +443,7 @@ queue.about.give_back = {
     unused = { "boolean?", check = false,
                doc = "If true, a tracked item keeps its position, and the attempt does not count. The client " ..
                      "libraries pass it for a claim that the application never saw." },
+    error = { "bytes?", check = false, doc = "For a tracked item, the reason, as in `queue.retry`." },
     ["..."] = "any",
   },
   result = { returned = { "boolean", doc = "False if the claim had already ended." } },
@@ -448,7 +451,8 @@ queue.about.give_back = {
 function queue.give_back(tx, args)
   local item <const>, path <const>, record <const> = end_claim(tx, args)
   if record and not args.unused then
-    fail_attempt(tx, path, record, "it was given back")
+    local reason <const> = type(args.error) == "string" and args.error or "it was given back"
+    fail_attempt(tx, path, record, reason:sub(1, ERROR_BYTES_MAX))
   elseif item then
     look_from(tx, path, item)
   end
@@ -465,7 +469,7 @@ queue.about.retry = {
     path = "path",
     token = "integer",
     item = "string?",
-    delay = { "natural?", max = TIME_MS_MAX, doc = "Milliseconds before the next attempt." },
+    delay = { "natural?", max = TIME_MS_MAX, unit = "milliseconds", doc = "Milliseconds before the next attempt." },
     error = { "bytes?", doc = "The reason, of which the first 1,024 bytes are kept." },
     ["..."] = "any",
   },
@@ -500,6 +504,38 @@ end
 
 -- --- dead letters ---
 
+-- Whether an item's last attempt was abandoned, and no taker has moved it to the dead letters yet.
+local function is_unmoved_dead(tx, path, record)
+  local name <const> = record.node:match("^/claimed/(.*)")
+  return name ~= nil and is_exhausted(record) and not tx:exists(path .. "/claims/" .. name)
+end
+
+local function unmoved_dead_ids(tx, path, after)
+  local ids <const> = {}
+  if not has_tracked(tx, path) then return ids end
+  local abandoned, item = tx:count(path .. "/claimed") - tx:count(path .. "/claims"), tx:first(path .. "/claimed")
+  for _ = 1, LOOKS_MAX do
+    if not item or abandoned <= 0 then break end
+    if not tx:exists(path .. "/claims" .. item:sub(#path + #"/claimed" + 1)) then
+      local record <const> = failed_record(tx, path, item)
+      if record and is_exhausted(record) and record.id > (after or "") then ids[#ids + 1] = record.id end
+      abandoned = abandoned - 1
+    end
+    item = tx:next(item)
+  end
+  return ids
+end
+
+-- The sorted IDs that follow `after`. The first `count` of them have no gaps.
+local function dead_ids(tx, path, after, count)
+  local ids <const> = unmoved_dead_ids(tx, path, after)
+  if tx:exists(path .. "/.meta/dead") then
+    for _, id in ipairs(tx:children(path .. "/.meta/dead", after, count)) do ids[#ids + 1] = id end
+  end
+  table.sort(ids)
+  return ids
+end
+
 queue.about.dead = {
   doc = "Returns a page of dead letters.",
   args = {
@@ -515,14 +551,18 @@ queue.about.dead = {
 }
 function queue.dead(tx, args)
   tx:check_kind(args.path, "queue")
+  local limit <const> = args.limit or PAGE_MAX
   local items <const>, bytes = array {}, 0
-  for id, value in tx:each(args.path .. "/.meta/dead", args.after) do
-    bytes = bytes + #(value or "") + ID_BYTES_MAX + ERROR_BYTES_MAX
-    if #items == (args.limit or PAGE_MAX) or #items > 0 and bytes > VALUE_BYTES_MAX then
+  for _, id in ipairs(dead_ids(tx, args.path, args.after, limit + 1)) do
+    local record <const> = record_by_id(tx, args.path, id) or { attempts = 0 }
+    local unmoved <const> = record.node and is_unmoved_dead(tx, args.path, record)
+    local value <const> = tx:get(args.path .. (unmoved and record.node or "/.meta/dead/" .. id)) or ""
+    bytes = bytes + #value + ID_BYTES_MAX + ERROR_BYTES_MAX
+    if #items == limit or #items > 0 and bytes > VALUE_BYTES_MAX then
       return { items = items, more = true, after = items[#items].id }
     end
-    local record <const> = record_by_id(tx, args.path, id) or { attempts = 0 }
-    items[#items + 1] = { id = id, value = value or "", attempts = record.attempts, error = record.error }
+    items[#items + 1] = { id = id, value = value, attempts = record.attempts,
+                          error = unmoved and ABANDONED or record.error }
   end
   return { items = items, more = false }
 end
@@ -540,7 +580,9 @@ queue.about.requeue = {
 }
 function queue.requeue(tx, args)
   local record <const> = find_named(tx, args)
-  if not record or record.node ~= "/.meta/dead/" .. args.id then return { requeued = false } end
+  local is_dead <const> = record and (record.node == "/.meta/dead/" .. args.id or
+                                      is_unmoved_dead(tx, args.path, record))
+  if not is_dead then return { requeued = false } end
   record.attempts, record.error = 0, nil
   enqueue(tx, args.path, record, lift(tx, args.path, record))
   return { requeued = true }

@@ -244,7 +244,7 @@ registry.about.join = {
     take_over = { "boolean?",
                   doc = "If true, the call replaces a member that another session has registered with the " ..
                         "same ID." },
-    health_timeout = { "natural?", min = TIMEOUT_MS_MIN, max = TIMEOUT_MS_MAX,
+    health_timeout = { "natural?", min = TIMEOUT_MS_MIN, max = TIMEOUT_MS_MAX, unit = "milliseconds",
                        doc = "The member is marked as `down` after this many milliseconds without a " ..
                              "heartbeat." },
   },

@@ -251,9 +251,9 @@ static void read_parts(lua_State *L, struct schema *s, const struct about_place 
 static const char *keys_of(enum schema_kind kind)
 {
     static const char *const keys[SCHEMA_KINDS] = {
-        [SCHEMA_INTEGER] = "doc, check, min, max",
-        [SCHEMA_NATURAL] = "doc, check, min, max",
-        [SCHEMA_NUMBER] = "doc, check, min, max",
+        [SCHEMA_INTEGER] = "doc, check, min, max, unit",
+        [SCHEMA_NATURAL] = "doc, check, min, max, unit",
+        [SCHEMA_NUMBER] = "doc, check, min, max, unit",
         [SCHEMA_BYTES] = "doc, check, min, max",
         [SCHEMA_LIST] = "doc, check, min, max, of",
         [SCHEMA_MAP] = "doc, check, of",
@@ -262,6 +262,19 @@ static const char *keys_of(enum schema_kind kind)
     };
 
     return keys[kind] != NULL ? keys[kind] : "doc, check";
+}
+
+static void read_unit(lua_State *L, struct schema *s, const struct about_place *at,
+                      struct schema_type *t)
+{
+    const struct about_place unit = { at, "unit" };
+
+    t->has_unit = lua_getfield(L, -1, unit.key) != LUA_TNIL;
+    if (t->has_unit) {
+        expect_text(L, &unit);
+        t->unit = add_name(L, s, &unit, text_at(L, -1));
+    }
+    lua_pop(L, 1);
 }
 
 /* { "kind", option = ... } */
@@ -278,6 +291,7 @@ static void read_options(lua_State *L, struct schema *s, const struct about_plac
     t->has_max = read_bound(L, at, "max", &t->max);
     if (t->has_min && t->has_max && t->min > t->max)
         reject(L, at, "min is above max", NULL);
+    read_unit(L, s, at, t);
     read_parts(L, s, at, t);
 }
 

@@ -50,9 +50,9 @@ struct schema_type {
     bool optional;
     bool unchecked; /* `check = false` */
     bool open;      /* a record that may have other fields */
-    bool has_min, has_max;
+    bool has_min, has_max, has_unit;
     int64_t min, max;
-    uint32_t name; /* an offset in `names` */
+    uint32_t name, unit; /* offsets in `names` */
     struct schema_range parts;
 };
 

@@ -100,6 +100,18 @@ static const char *push_bounds(lua_State *L, const struct schema_type *t)
     return lua_pushfstring(L, "%I to %I", min, max);
 }
 
+static _Noreturn void out_of_bounds(const struct schema_checker *c,
+                                    const struct schema_type *t,
+                                    const struct value_place *at)
+{
+    const char *bounds = push_bounds(c->L, t);
+
+    if (t->has_unit) {
+        bounds = lua_pushfstring(c->L, "%s (%s)", bounds, schema_name(c->schema, t->unit));
+    }
+    mismatch(c, at, "%s must be %s", bounds);
+}
+
 static bool is_within(const struct schema_type *t, int64_t n)
 {
     return (!t->has_min || n >= t->min) && (!t->has_max || n <= t->max);
@@ -121,7 +133,7 @@ static bool check_integer(const struct schema_checker *c, const struct schema_ty
     if (!whole || (is_float && !c->is_input) || (t->kind == SCHEMA_NATURAL && n < 0)) {
         wrong_type(c, t, at);
     }
-    if (!is_within(t, n)) mismatch(c, at, "%s must be %s", push_bounds(L, t));
+    if (!is_within(t, n)) out_of_bounds(c, t, at);
     if (is_float) {
         lua_pop(L, 1);
         lua_pushinteger(L, n);
@@ -138,7 +150,7 @@ static void check_number(const struct schema_checker *c, const struct schema_typ
     /* The comparisons are negated so that NaN fails them. */
     if ((t->has_min && !(n >= (lua_Number) t->min)) ||
         (t->has_max && !(n <= (lua_Number) t->max))) {
-        mismatch(c, at, "%s must be %s", push_bounds(c->L, t));
+        out_of_bounds(c, t, at);
     }
 }
 

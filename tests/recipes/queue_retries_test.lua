@@ -184,6 +184,58 @@ test("a backlog of due and abandoned items is worked off in steps", function(t)
   t:equal({ waiter:waits(), state(t).dead, #dead(t).items, #dead(t, dead(t).after).items }, { true, count, 200, 30 })
 end)
 
+test("an abandoned last attempt is a dead letter before a taker moves it", function(t)
+  local ann <const>, bob <const> = t:session(), t:session()
+  for _, id in ipairs { "c", "b", "a", "held" } do add(t, id, { id = id, max_attempts = 1 }) end
+  add(t, "again", { id = "again", max_attempts = 2 })
+  claim(ann, 200)
+  retry(ann, claim(ann))
+  claim(bob)
+  claim(ann)
+  claim(bob)
+  bob:close()
+  t:advance(1000)
+  local listed, page = {}, {}
+  repeat
+    page = t:query("queue.dead", { path = "/q", after = page.after, limit = 1 }).value
+    listed[#listed + 1] = page.items[1].value
+  until not page.more
+  t:equal(listed, { "a", "b", "c" })
+  t:equal(dead(t).items[1].error, "its lease ran out or its worker's session ended")
+  for id, requeued in pairs { c = true, held = false, again = false } do
+    t:equal(t:call("queue.requeue", { path = "/q", id = id }).requeued, requeued, id)
+  end
+  local next <const> = claim(ann)
+  t:equal({ next.id, next.attempts, #dead(t).items, state(t).dead }, { "c", 1, 2, 2 })
+end)
+
+test("dead letters are listed while thousands of items are claimed", function(t)
+  local ann <const> = t:session()
+  for _ = 1, 1100 do
+    add(t, "x", { max_attempts = 1 })
+    claim(ann)
+  end
+  ann:close()
+  t:equal({ #dead(t).items, dead(t).more }, { 200, true })
+end)
+
+test("a dead letter keeps the reason of a give-back", function(t)
+  local ann <const> = t:session()
+  add(t, "a", { max_attempts = 1 })
+  local claimed <const> = claim(ann)
+  claimed.error = ("x"):rep(2000)
+  ann:call("queue.give_back", claimed)
+  t:equal(dead(t).items[1].error, ("x"):rep(1024))
+end)
+
+test("errors name the argument and its unit", function(t)
+  for _, id in ipairs { ".", "..", "a\n" } do
+    t:refused(t:start("queue.add", { path = "/q", value = "x", id = id }), "id must be a")
+    t:refused(t:start("queue.remove", { path = "/q", id = id }), "id must be a")
+  end
+  t:refused(t:session():start("queue.claim", { path = "/q", lease = 0 }), "(milliseconds)")
+end)
+
 test("an item that was deleted by hand frees its ID", function(t)
   t:delete("/q/items/" .. add(t, "a", { id = "job" }).item)
   t:equal(add(t, "b", { id = "job" }).added, true)

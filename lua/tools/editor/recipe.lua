@@ -12,7 +12,7 @@
 ---@alias tidelock.OptionalText "path?"|"name?"|"string?"|"bytes?"
 ---@alias tidelock.Optional tidelock.OptionalText|"integer?"|"natural?"|"number?"|"boolean?"|"table?"|"any?"
 
---- A kind, `{ KIND, doc =, min =, max =, one_of =, of =, fields =, check = }`, or the fields of a record.
+--- A kind, `{ KIND, doc =, min =, max =, unit =, one_of =, of =, fields =, check = }`, or the fields of a record.
 ---@alias tidelock.Type tidelock.Required|tidelock.Optional|table
 
 ---@class tidelock.Declaration

@@ -49,6 +49,8 @@ static void arguments_are_checked_by_type_and_range(void)
         { "{ 'natural', min = 1, max = 3 }", "1", "passed" },
         { "{ 'natural', min = 1, max = 3 }", "3", "passed" },
         { "{ 'natural', min = 1, max = 3 }", "4", "x must be 1 to 3" },
+        { "{ 'natural', max = 3, unit = 'days' }", "4", "x must be 0 to 3 (days)" },
+        { "{ 'number', min = 1, unit = 'days' }", "0.5", "x must be 1 or more (days)" },
         { "{ 'number', max = 1 }", "1.5", "x must be 1 or less" },
         { "{ 'number', min = 1 }", "0.5", "x must be 1 or more" },
         { "'boolean'", "false", "passed" },
