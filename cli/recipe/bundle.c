@@ -9,6 +9,7 @@
 
 #include "cli/common/input.h"
 #include "cli/common/report.h"
+#include "core/base/lua_requires.h"
 
 bool bundle_is(const char *path)
 {
@@ -28,26 +29,6 @@ static int is_recipe(const struct dirent *entry)
 {
     return entry->d_name[0] != '.' && ends_with(entry->d_name, ".lua") &&
            !ends_with(entry->d_name, "_test.lua");
-}
-
-/* require "name", require("name"): as text, so one in a comment counts too, and does no
- * harm. */
-static bool requires(const struct buf *source, const char *name)
-{
-    const struct bytes word = BYTES_LIT("require");
-    const size_t len = strlen(name);
-
-    for (size_t i = 0; i + word.len + len + 2 <= source->len; i++) {
-        if (memcmp(source->ptr + i, word.ptr, word.len) != 0) continue;
-        size_t at = i + word.len;
-
-        while (at < source->len && strchr(" (\t", source->ptr[at]) != NULL) at++;
-        if (at + len + 2 > source->len || strchr("\"'", source->ptr[at]) == NULL) continue;
-        if (memcmp(source->ptr + at + 1, name, len) == 0 &&
-            source->ptr[at + 1 + len] == source->ptr[at])
-            return true;
-    }
-    return false;
 }
 
 static int read_one(struct bundle *f, const char *file)
@@ -76,7 +57,13 @@ static int read_one(struct bundle *f, const char *file)
     snprintf(r->name, sizeof r->name, "%.*s", (int) name.len, (const char *) name.ptr);
     const int status = input_read(f->o, r->file, &r->source);
 
-    if (status == 0 && requires(&r->source, "tidelock")) { /* a client's program */
+    if (status == 0 && lua_source_requires(buf_bytes(&r->source), "tidelock")) {
+        if (!f->o->json) {
+            report_note(
+                f->o->command,
+                "skipped %s: it requires \"tidelock\", so it is a client application",
+                r->file);
+        }
         free(r->file);
         buf_fini(&r->source);
         *r = (struct bundle_recipe){ 0 };
@@ -92,7 +79,9 @@ static bool may_be_placed(const struct bundle *f, const struct bundle_recipe *r)
     for (size_t i = 0; i < f->count; i++) {
         const struct bundle_recipe *other = &f->read[i];
 
-        if (other != r && !other->placed && requires(&r->source, other->name)) return false;
+        if (other != r && !other->placed &&
+            lua_source_requires(buf_bytes(&r->source), other->name))
+            return false;
     }
     return true;
 }

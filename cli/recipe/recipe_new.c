@@ -127,6 +127,23 @@ static bool is_cycle(struct buf *findings)
     return strstr((const char *) findings->ptr, HOST_REQUIRE_CYCLE) != NULL;
 }
 
+/* An error message is one line. */
+static void report_not_stored(const struct options *o, struct bytes findings)
+{
+    struct buf line = { 0 };
+
+    for (size_t i = 0; i < findings.len; i++) {
+        if (findings.ptr[i] == '\n') buf_printf(&line, "; ");
+        else buf_put_u8(&line, findings.ptr[i]);
+    }
+    buf_put_u8(&line, 0);
+    report_note(o->command,
+                "%snot stored: fix the problems that `tidelock recipe check` "
+                "reports, or pass --untested to store the recipe anyway",
+                (const char *) line.ptr);
+    buf_fini(&line);
+}
+
 int recipe_own_check(const struct options *o, const char *file, struct bytes name,
                      struct bytes source)
 {
@@ -138,10 +155,7 @@ int recipe_own_check(const struct options *o, const char *file, struct bytes nam
     if (lint_loads(name, source, beside, &findings)
             ? lint_run(name, source, beside, &findings) > 0
             : is_cycle(&findings)) {
-        report_note(o->command,
-                    "%.*snot stored: fix the problems that `tidelock recipe check` "
-                    "reports, or pass --untested to store the recipe anyway",
-                    (int) findings.len, (const char *) findings.ptr);
+        report_not_stored(o, buf_bytes(&findings));
         status = CLI_FAILED;
     }
     libraries_fini(&libraries);

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"io/fs"
-	"regexp"
 	"strings"
 	"time"
 )
@@ -15,8 +14,6 @@ const (
 	putAttempts         = 3
 	migrationPoll       = 50 * time.Millisecond
 )
-
-var requirePattern = regexp.MustCompile(`require[ (\t]*["']([\w-]+)["']`)
 
 type recipeFile struct {
 	name   string
@@ -52,15 +49,6 @@ func mayBeRace(err error) bool {
 	return name == "bad_version" || name == "node_exists" || name == "no_node" || name == "refused"
 }
 
-func requires(source []byte, name string) bool {
-	for _, match := range requirePattern.FindAllSubmatch(source, -1) {
-		if string(match[1]) == name {
-			return true
-		}
-	}
-	return false
-}
-
 func readRecipes(directory fs.FS) (recipes []recipeFile, err error) {
 	entries, err := fs.ReadDir(directory, ".")
 	if err != nil {
@@ -75,7 +63,7 @@ func readRecipes(directory fs.FS) (recipes []recipeFile, err error) {
 		if err != nil {
 			return nil, withCause("bad_params", "a recipe cannot be read", err)
 		}
-		if !requires(source, "tidelock") {
+		if !requiredBy(source)["tidelock"] {
 			recipes = append(recipes, recipeFile{name: strings.TrimSuffix(file, ".lua"), source: source})
 		}
 	}
@@ -93,8 +81,9 @@ func librariesFirst(recipes []recipeFile) (ordered []recipeFile) {
 			return
 		}
 		visited[recipe.name] = true
+		required := requiredBy(recipe.source)
 		for _, library := range recipes {
-			if requires(recipe.source, library.name) {
+			if required[library.name] {
 				visit(library)
 			}
 		}

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "core/base/limits.h"
+#include "core/base/lua_requires.h"
 #include "core/base/os_file.h"
 #include "core/base/os_input.h"
 #include "core/client/call.h"
@@ -47,23 +48,6 @@ static __attribute__((format(printf, 2, 3))) int put_fail(int code, const char *
 
 /* --- the files --- */
 
-/* The source is followed by a zero byte. */
-static bool source_requires(const struct buf *source, const char *name)
-{
-    const size_t len = strlen(name);
-
-    for (const char *at = (const char *) source->ptr;
-         (at = strstr(at, "require")) != NULL;) {
-        at += strlen("require");
-        at += strspn(at, " (\t");
-        if ((*at == '"' || *at == '\'') && strncmp(at + 1, name, len) == 0 &&
-            at[len + 1] == *at) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool has_suffix(const char *text, const char *suffix)
 {
     const size_t len = strlen(text);
@@ -88,8 +72,6 @@ static int read_source(const char *path, struct buf *source)
     if (source->len > REQUEST_BYTES_MAX)
         return put_fail(ERR_TOO_LARGE, "%s exceeds 1 MiB", path);
     if (!done) return put_fail(ERR_BAD_PARAMS, "%s: %s", path, strerror(error));
-    buf_put_u8(source, 0);
-    source->len--;
     return 0;
 }
 
@@ -106,7 +88,7 @@ static int add_file(struct put_directory *d, const char *directory, const char *
     buf_put_u8(&path, 0);
     const int code = read_source((const char *) path.ptr, &f->source);
 
-    if (code == 0 && !source_requires(&f->source, "tidelock")) d->count++;
+    if (code == 0 && !lua_source_requires(buf_bytes(&f->source), "tidelock")) d->count++;
     else buf_fini(&f->source);
     buf_fini(&path);
     return code;
@@ -117,7 +99,8 @@ static void order_file(struct put_directory *d, size_t index)
     if (d->files[index].visited) return;
     d->files[index].visited = true;
     for (size_t i = 0; i < d->count; i++) {
-        if (source_requires(&d->files[index].source, d->files[i].name)) order_file(d, i);
+        if (lua_source_requires(buf_bytes(&d->files[index].source), d->files[i].name))
+            order_file(d, i);
     }
     d->order[d->ordered++] = index;
 }

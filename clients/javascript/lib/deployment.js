@@ -12,7 +12,26 @@ const [ATTEMPTS, POLL_MS] = [3, 50]
 // Another instance of the program may be storing the same files.
 const RACES = ['bad_version', 'node_exists', 'no_node', 'refused']
 
-const required = source => Array.from(source.toString('latin1').matchAll(/require[ (\t]*["']([\w-]+)["']/g), m => m[1])
+const LUA_TOKEN = new RegExp([
+  /(?<ignored>--\[(?<a>=*)\[[^]*?(?:\]\k<a>\]|$)|--[^\n]*|[\s(]+)/,
+  /\[(?<b>=*)\[(?<long>[^]*?)(?:\]\k<b>\]|$)/,
+  /"(?<double>(?:\\z\s*|\\\r\n|\\[^]|[^"\\\n])*)"?/,
+  /'(?<single>(?:\\z\s*|\\\r\n|\\[^]|[^'\\\n])*)'?/,
+  /\w+|[^]/
+].map(pattern => pattern.source).join('|'), 'g')
+
+/** Returns the names that follow the word `require`, except in comments and strings. */
+function required (source) {
+  const names = []
+  let previous = ''
+  for (const { 0: token, groups } of source.toString('latin1').matchAll(LUA_TOKEN)) {
+    if (groups.ignored) continue
+    const text = groups.long ?? groups.double ?? groups.single
+    if (text && previous === 'require') names.push(text)
+    previous = token
+  }
+  return names
+}
 
 async function readFiles (location) {
   const files = new Map()

@@ -18,10 +18,25 @@ _RECIPES, _MIGRATIONS = "/tidelock/recipes/", "/tidelock/migrations/"
 _ATTEMPTS = 3
 # Another instance of the program may be storing the same files.
 _RACES = ("bad_version", "node_exists", "no_node", "refused")
+_LUA_TOKEN = re.compile(rb"""
+    (?P<ignored> --\[(?P<a>=*)\[ .*? (?:\](?P=a)\]|\Z) | --[^\n]* | [\s(]+ )
+  | \[(?P<b>=*)\[ (?P<long>.*?) (?:\](?P=b)\]|\Z)
+  | " (?P<double> (?:\\z\s*|\\\r\n|\\.|[^"\\\n])* ) "?
+  | ' (?P<single> (?:\\z\s*|\\\r\n|\\.|[^'\\\n])* ) '?
+  | \w+ | .
+""", re.VERBOSE | re.DOTALL)
 
 
 def _required(source: bytes) -> List[str]:
-    return [name.decode() for name in re.findall(rb"""require[ (\t]*["']([\w-]+)["']""", source)]
+    """Returns the names that follow the word `require`, except in comments and strings."""
+    names, previous = [], b""
+    for token in _LUA_TOKEN.finditer(source):
+        if not token["ignored"]:
+            text = token["long"] or token["double"] or token["single"]
+            if text and previous == b"require":
+                names.append(text.decode(errors="replace"))
+            previous = token[0]
+    return names
 
 
 def _read_directory(directory: Directory) -> Dict[str, bytes]:

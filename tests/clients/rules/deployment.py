@@ -6,7 +6,8 @@ from context import Context, rule
 from tidelock import same
 
 # The migration takes 40 steps, and fails in the last one if the version is 3.
-RECIPE = """local library = require "%(name)s_z"
+RECIPE = """local _, library = "--[[", require( -- the answer
+  "%(name)s_z")
 return {
   on = %(version)d > 1 and { { version = %(version)d, migrate = "_m" } } or nil,
   _m = function(tx, event)
@@ -16,6 +17,18 @@ return {
   end,
   f = function(tx) return { library.answer, %(version)d, tx:count("%(path)s") } end,
 }"""
+
+
+# None of this makes a file a client application, or makes NAME_z depend on NAME_a.
+DECOYS = r"""-- call it with require("tidelock"); it's simple
+--[==[ ]] require "tidelock"
+require "%(name)s_a" ]==]
+local function my_require() end
+my_require "tidelock"
+local _ = { 'require "tidelock"', "\" require 'tidelock'", [[
+require "tidelock" ]], "\z
+  require 'tidelock'", "\\", "--" }
+"""
 
 
 @rule
@@ -37,10 +50,10 @@ def a_directory_of_recipes_is_stored_with_one_call(s: Context) -> None:
     s.connect()
     s.driver.fails("bad_params", "put_recipes", str(directory))
     s.driver.fails("bad_params", "put_recipes", str(directory / "absent"))
-    (directory / (name + "_z.lua")).write_text("return { answer = 42 }")
+    (directory / (name + "_z.lua")).write_text(DECOYS % {"name": name} + "return { answer = 42 }")
     (directory / (name + "_a_test.lua")).write_text("not Lua")
     (directory / ".hidden.lua").write_text("not Lua")
-    (directory / "program.lua").write_text("require('tidelock').connect {}")
+    (directory / "program.lua").write_text(DECOYS + "require('tidelock').connect {}")
     write(1)
     same(put(), 2, "the number of stored recipes")
     same([op[1].split("/")[-1] for op in s.requests("multi")[0].args[0]],
@@ -57,6 +70,10 @@ def a_directory_of_recipes_is_stored_with_one_call(s: Context) -> None:
     error = s.driver.fails("refused", "put_recipes", str(directory))
     assert "it is broken" in error.text, error.text
     same(query(), [42, 2, 40], "the result after a failed migration")
+
+    write(2)
+    (directory / "needy.lua").write_text('return require "%s_absent"' % name)
+    s.driver.fails("no_recipe", "put_recipes", str(directory))
 
     (directory / "latch.lua").write_text("return { f = function() end }")
     assert "built-in" in s.driver.fails("refused", "put_recipes", str(directory)).text

@@ -56,9 +56,23 @@ def libraries_are_stored_before_their_users_however_require_is_written():
 def tests_hidden_files_and_client_programs_are_no_recipes():
     folder = bundle(**{"only": recipe(1), "only_test": "test('t', function() end)", ".hidden": "x",
                        "program": 'require "tidelock"'})
-    prints("only stored\n", "recipe", "put", folder)
+    status, out, err = cli("recipe", "put", folder)
+    same((status, out, err.count("\n")), (OK, "only stored\n", 1), "the outcome")
+    assert "skipped %s/program.lua" % folder in err, err
     os.rename(folder + "/only.lua", folder + "/only.txt")
+    os.remove(folder + "/program.lua")
     fails(USAGE, "there is no recipe file", "recipe", "put", folder)
+
+
+@rule
+def a_require_in_a_comment_does_not_count():
+    folder = bundle(aa=recipe(1, '-- require("tidelock"), require "bb"\n'), bb=recipe(2))
+    prints("aa stored\nbb stored\n", "recipe", "put", folder)
+
+
+@rule
+def findings_are_reported_without_escapes():
+    fails(FAILED, "; not stored", "recipe", "put", bundle(undefined=recipe("nowhere")))
 
 
 @rule

@@ -11,10 +11,12 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /** Stores a directory of recipes, by the algorithm in docs/clients/writing-a-client.md. */
 final class Deployment {
@@ -22,7 +24,12 @@ final class Deployment {
     private static final String MIGRATIONS = "/tidelock/migrations/";
     private static final int ATTEMPTS = 3;
     private static final long POLL_MS = 50;
-    private static final Pattern REQUIRE = Pattern.compile("require[ (\\t]*[\"']([\\w-]+)[\"']");
+    private static final Pattern LUA_TOKEN = Pattern.compile(String.join("|",
+            "(?<ignored>--\\[(?<a>=*)\\[.*?(?:]\\k<a>]|\\z)|--[^\\n]*|[\\s(]+)",
+            "\\[(?<b>=*)\\[(?<long>.*?)(?:]\\k<b>]|\\z)",
+            "\"(?<double>(?:\\\\z\\s*|\\\\\\r\\n|\\\\.|[^\"\\\\\\n])*+)\"?",
+            "'(?<single>(?:\\\\z\\s*|\\\\\\r\\n|\\\\.|[^'\\\\\\n])*+)'?",
+            "\\w+|."), Pattern.DOTALL);
     // Another instance of the program may be storing the same files.
     private static final Set<String> RACES = Set.of("bad_version", "node_exists", "no_node", "refused");
 
@@ -42,8 +49,21 @@ final class Deployment {
         }
     }
 
+    /** Returns the names that follow the word require, except in comments and strings. */
     private static List<String> required(byte[] source) {
-        return REQUIRE.matcher(new String(source, StandardCharsets.ISO_8859_1)).results().map(m -> m.group(1)).toList();
+        var names = new ArrayList<String>();
+        var token = LUA_TOKEN.matcher(new String(source, StandardCharsets.ISO_8859_1));
+        boolean followsRequire = false;
+        while (token.find()) {
+            if (token.group("ignored") != null) {
+                continue;
+            }
+            if (followsRequire) {
+                Stream.of("long", "double", "single").map(token::group).filter(Objects::nonNull).forEach(names::add);
+            }
+            followsRequire = token.group().equals("require");
+        }
+        return names;
     }
 
     private static Map<String, byte[]> read(Path directory) {

@@ -1,0 +1,116 @@
+#include "core/base/lua_requires.h"
+
+#include <string.h>
+
+struct lua_scanner {
+    struct bytes source;
+    size_t at;
+};
+
+/* Returns -1 beyond the end. */
+static int peek(const struct lua_scanner *s, size_t ahead)
+{
+    return s->at + ahead < s->source.len ? s->source.ptr[s->at + ahead] : -1;
+}
+
+static bool is_space(int c)
+{
+    return c == ' ' || (c >= '\t' && c <= '\r');
+}
+
+static bool is_word(int c)
+{
+    return c == '_' || (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') ||
+           (c >= 'A' && c <= 'Z');
+}
+
+static struct bytes text_since(const struct lua_scanner *s, size_t start)
+{
+    return bytes_of(s->source.ptr + start, s->at - start);
+}
+
+/* The length of a long bracket such as [==[ at the current position, or 0. */
+static size_t bracket_length(const struct lua_scanner *s, int bracket)
+{
+    size_t len = 1;
+
+    if (peek(s, 0) != bracket) return 0;
+    while (peek(s, len) == '=') len++;
+    return peek(s, len) == bracket ? len + 1 : 0;
+}
+
+static struct bytes read_long_string(struct lua_scanner *s)
+{
+    const size_t len = bracket_length(s, '['), start = s->at + len;
+
+    for (s->at = start; peek(s, 0) >= 0 && bracket_length(s, ']') != len;) s->at++;
+    const struct bytes text = text_since(s, start);
+
+    s->at += len;
+    return text;
+}
+
+static void skip_escape(struct lua_scanner *s)
+{
+    const int kind = peek(s, 1);
+
+    s->at += kind < 0 ? 1 : 2;
+    if (kind == '\r' && peek(s, 0) == '\n') s->at++;
+    while (kind == 'z' && is_space(peek(s, 0))) s->at++;
+}
+
+static struct bytes read_quoted_string(struct lua_scanner *s)
+{
+    const int quote = peek(s, 0);
+    const size_t start = ++s->at;
+
+    for (int c; (c = peek(s, 0)) >= 0 && c != quote && c != '\n';) {
+        if (c == '\\') skip_escape(s);
+        else s->at++;
+    }
+    const struct bytes text = text_since(s, start);
+
+    s->at++;
+    return text;
+}
+
+static void skip_comment(struct lua_scanner *s)
+{
+    s->at += strlen("--");
+    if (bracket_length(s, '[') > 0) (void) read_long_string(s);
+    else
+        while (peek(s, 0) >= 0 && peek(s, 0) != '\n') s->at++;
+}
+
+/* Reads a word, or else one character. */
+static struct bytes read_other(struct lua_scanner *s)
+{
+    const size_t start = s->at;
+
+    while (is_word(peek(s, 0))) s->at++;
+    if (s->at == start) s->at++;
+    return text_since(s, start);
+}
+
+bool lua_source_requires(struct bytes source, const char *name)
+{
+    struct lua_scanner s = { .source = source };
+    bool follows_require = false;
+
+    for (int c; (c = peek(&s, 0)) >= 0;) {
+        if (c == '-' && peek(&s, 1) == '-') {
+            skip_comment(&s);
+        } else if (c == '(' || is_space(c)) {
+            s.at++;
+        } else if (c == '"' || c == '\'' || bracket_length(&s, '[') > 0) {
+            const struct bytes text =
+                c == '[' ? read_long_string(&s) : read_quoted_string(&s);
+
+            if (follows_require && bytes_equal(text, bytes_str(name))) return true;
+            follows_require = false;
+        } else {
+            follows_require = bytes_equal(read_other(&s), bytes_str("require"));
+        }
+    }
+    return false;
+}
