@@ -3,6 +3,7 @@ package tidelock
 import (
 	"context"
 	"fmt"
+	"math"
 	"time"
 )
 
@@ -27,6 +28,7 @@ type Grant struct {
 	ended           bool
 	closedWhileHeld bool
 	err             error
+	failure         []byte   // the error of a claim's task, which a dead letter keeps
 	release         *request // the only release, so that a second Release cannot end another hold
 	nodeWatch       int64    // the number of the watch on a server that lacks grant.watch
 }
@@ -43,14 +45,27 @@ func (g *Grant) Guard() Option {
 	if g == nil {
 		return With(failureKey, newError("guard_failed", "the grant is nil: check that the acquisition succeeded"))
 	}
-	return func(options Map) {
-		guards := asList(options["guard"])
-		guards = append(guards[:len(guards):len(guards)], []any{g.Path, g.Token})
-		for i := 1; i < len(g.paths); i++ {
-			guards = append(guards, []any{g.paths[i], g.Token})
-		}
-		options["guard"] = guards
+	if g.session == nil { // the application has built it from a path and a token
+		return func(options Map) { addGuard(options, g.Path, g.Token) }
 	}
+	return func(options Map) {
+		// The servers keep a grant for a short time after the client has reported its loss.
+		token := g.Token
+		switch loss := g.Err(); Name(loss) {
+		case "no_node":
+			options[failureKey] = newError("guard_failed", "the guard is no longer held (%v)", loss)
+		case "session_expired": // the write fails with this error unless it has another session
+			token = math.MaxInt64
+		}
+		for _, path := range g.paths {
+			addGuard(options, path, token)
+		}
+	}
+}
+
+func addGuard(options Map, path any, token int64) {
+	guards := asList(options["guard"])
+	options["guard"] = append(guards[:len(guards):len(guards)], []any{path, token})
 }
 
 // Held reports whether the grant is held. It is false once a release has started, the grant's node
@@ -133,7 +148,11 @@ func (g *Grant) startRelease(function string) *request {
 	g.checkDeadline()
 	wasHeld := g.session.live() && !g.ended
 	g.end(nil)
-	g.release = g.session.cleanUp(function, releaseArgs(function, g.Path, g.Token, g.paths, !g.delivered))
+	args := releaseArgs(function, g.Path, g.Token, g.paths, !g.delivered)
+	if g.failure != nil {
+		args["error"] = g.failure
+	}
+	g.release = g.session.cleanUp(function, args)
 	g.release.then = func(r *request) {
 		for _, outcome := range asMap(r.result["value"]) {
 			if wasHeld && outcome == false { // such as {released: false}

@@ -1,6 +1,9 @@
 package tidelock
 
-import "context"
+import (
+	"context"
+	"fmt"
+)
 
 // Queue is a priority queue. Items with the same priority are delivered in the order in which they
 // were added.
@@ -13,7 +16,7 @@ type Queue struct {
 // released or lost before [Claim.Done].
 type Claim struct {
 	*Grant
-	Item  string // the item's name, as returned by Queue.Add
+	Item  string // the item's name, which changes with each attempt of a tracked item
 	Value []byte
 
 	ID       string // of a tracked item; otherwise empty
@@ -23,10 +26,14 @@ type Claim struct {
 // Queue returns the queue at path. It sends no request.
 func (c *Client) Queue(path string) *Queue { return &Queue{c, path} }
 
-// Add adds an item and returns its name. It accepts [Priority], [Max], [Delay], [MaxAttempts] and
-// guards.
+// Add adds an item. It accepts [Priority], [Max], [Delay], [MaxAttempts] and guards. With a delay or
+// a limit of attempts, it returns the item's ID, for [Queue.Remove] and [Queue.Requeue]. Otherwise
+// it returns the item's name.
 func (q *Queue) Add(ctx context.Context, value []byte, with ...Option) (string, error) {
 	added, err := q.client.call(ctx, "queue.add", Map{"path": q.path, "value": value}, with)
+	if id := asString(added["id"]); id != "" {
+		return id, err
+	}
 	return asString(added["item"]), err
 }
 
@@ -111,14 +118,26 @@ func (c *Claim) Done(ctx context.Context) error {
 }
 
 // Do runs task as [Grant.Do] describes. If task returns nil, Do removes the item as [Claim.Done]
-// does, unless task has given it back. If task fails or panics, Do gives the item back.
+// does, unless task has given it back. If task fails or panics, Do gives the item back. A dead letter
+// keeps the text of the task's error.
 func (c *Claim) Do(ctx context.Context, task func(context.Context, *Grant) error) error {
 	return c.Grant.Do(ctx, func(taskCtx context.Context, g *Grant) error {
 		if err := task(taskCtx, g); err != nil || !g.Held() {
+			c.noteFailure(err)
 			return err
 		}
 		return c.Done(ctx)
 	})
+}
+
+func (c *Claim) noteFailure(err error) {
+	if err == nil {
+		return
+	}
+	text := []byte(fmt.Sprintf("%.1024v", err)) // the queue keeps no more
+	c.session.client.mu.Lock()
+	defer c.session.client.mu.Unlock()
+	c.failure = text
 }
 
 // Extend restarts the claim's [Lease]. It fails with [ErrLockLost] if the claim has ended.

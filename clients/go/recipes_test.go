@@ -127,3 +127,13 @@ func TestACancelledUntypedTakeLosesNoItemEvenIfTheClientCloses(t *testing.T) {
 	<-closing
 	equal(t, string(must(other.Queue(path).Take(ctx))), "\xff")
 }
+
+func TestADeadLetterHasTheIDFromAddAndTheErrorOfTheTask(t *testing.T) {
+	ctx, c, path := begin(t)
+	queue, failure := c.Queue(path), fmt.Errorf("no such address %d", 7)
+	id := must(queue.Add(ctx, []byte("x"), tidelock.MaxAttempts(1)))
+	expect(t, must(queue.Claim(ctx)).Do(ctx, func(context.Context, *tidelock.Grant) error { return failure }), failure)
+	letter := must(queue.DeadLetters(ctx))[0]
+	equal(t, letter.ID, id)
+	equal(t, letter.Reason, "no such address 7")
+}

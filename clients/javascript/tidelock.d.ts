@@ -373,7 +373,7 @@ export interface DeadLetter {
 
 export interface Queue {
   readonly path: string
-  /** Resolves to the item's name. */
+  /** With `delay` or `maxAttempts`, resolves to the item's ID, for `remove` and `requeue`. Otherwise resolves to its name. */
   add (data: Data, options?: ItemOptions): Promise<string>
   /** Adds an item with an ID. Resolves to false, and adds nothing, if an item with this ID is in the queue. */
   addOnce (id: string, data: Data, options?: ItemOptions): Promise<boolean>

@@ -106,6 +106,15 @@ const char *option_text(lua_State *L, int arg, const char *name)
     return lua_tostring(L, -1);
 }
 
+uint64_t guard_token(lua_State *L, uint64_t token)
+{
+    if (!luaL_callmeta(L, -1, "__lost")) return token;
+    const bool lost = lua_toboolean(L, -1);
+
+    lua_pop(L, 1);
+    return lost ? INT64_MAX : token;
+}
+
 const tl_guard *option_guard(lua_State *L, int arg, tl_guard *guard)
 {
     if (!option_push(L, arg, "guard")) return NULL;
@@ -114,6 +123,7 @@ const tl_guard *option_guard(lua_State *L, int arg, tl_guard *guard)
     if (!lua_isinteger(L, -1)) refuse(L, arg, "guard.token", "an integer", -1);
     guard->token = (uint64_t) lua_tointeger(L, -1);
     lua_pop(L, 1);
+    guard->token = guard_token(L, guard->token);
     lua_getfield(L, -1, "path");
     if (!is_text(L, -1)) refuse(L, arg, "guard.path", "a string", -1);
     guard->path = text_at(L, -1);

@@ -60,6 +60,10 @@ const char *option_text(lua_State *L, int arg, const char *name); /* NULL: not g
  * NULL: not given. */
 const tl_guard *option_guard(lua_State *L, int arg, tl_guard *guard);
 
+/* Returns `token`, or one that never matches if the table on top of the stack is a lost grant.
+ * The servers keep a grant for a short time after the client has reported its loss. */
+uint64_t guard_token(lua_State *L, uint64_t token);
+
 /* Options of one call: those of any that reads, and a time limit. */
 #define OPTIONS_OF_READS "reads", "max_lag_ms", "timeout_ms", "scope"
 void option_reads(lua_State *L, int arg, tl_call_options *how);

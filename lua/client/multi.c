@@ -108,6 +108,7 @@ static lua_Integer read_grant(lua_State *L, lua_Integer number, tl_op *out)
 {
     lua_getfield(L, -1, "token");
     out->token = token_of(L, number, "(guard) needs a lock, or a path and a token");
+    out->token = guard_token(L, out->token);
     lua_getfield(L, -1, "path");
     out->path = text_of(L, number, "(guard) needs a lock, or a path and a token");
     lua_pop(L, 1);

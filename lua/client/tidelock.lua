@@ -349,6 +349,9 @@ local releasing <const> = setmetatable({}, { __mode = "k" })
 -- By lock: when its maximum hold time ends, by clock_ms().
 local deadlines <const> = setmetatable({}, { __mode = "k" })
 
+-- By claim: the error that ended its block, which a dead letter keeps.
+local failures <const> = setmetatable({}, { __mode = "k" })
+
 -- Releases or resigns. A grant whose release was certainly rejected is still held.
 -- A release that may still take effect is not repeated, because it would end another re-entrant hold.
 local function give_back(grant, name, flag, options)
@@ -357,7 +360,9 @@ local function give_back(grant, name, flag, options)
   local _, lost = loss_watch[grant]:next(0)
   if lost.code == "session_expired" then return nil, lost end
   releasing[grant] = true
-  local done <const>, err <const> = grant.client:call(name, grant_of(grant), options)
+  local args <const> = grant_of(grant)
+  args.error = failures[grant]
+  local done <const>, err <const> = grant.client:call(name, args, options)
   releasing[grant] = nil
   if done or err.maybe_done then
     loss_watch[grant]:close()
@@ -384,6 +389,13 @@ local function held(self)
     return false, failure("no_node", "the maximum hold time has passed")
   end
   return true
+end
+
+-- The C half calls this for a guard.
+local function is_lost(grant)
+  if not loss_watch[grant] then return false end
+  local _, err = held(grant)
+  return err ~= nil and err.code ~= "closed"
 end
 
 --- Wait until a lock or a leadership ends.
@@ -425,7 +437,7 @@ end
 -- @function lock:release
 -- @return true, or nil, err
 local function grant_class(release_function)
-  local class <const> = { held = held, wait_lost = wait_lost }
+  local class <const> = { held = held, wait_lost = wait_lost, __lost = is_lost }
   class.__index = class
   function class:release(options)
     local done <const>, err <const> = give_back(self, release_function, "released", check_options(options, PLAIN))
@@ -557,7 +569,7 @@ end
 
 -- --- elections ---
 
-local leadership <const>, election <const> = { held = held, wait_lost = wait_lost }, {}
+local leadership <const>, election <const> = { held = held, wait_lost = wait_lost, __lost = is_lost }, {}
 leadership.__index, election.__index = leadership, election
 
 --- An election, by its directory.
@@ -828,6 +840,7 @@ queue.__index, claim.give_back = queue, claim.release
 local ADD <const> = accepts { priority = "integer", max = "integer", guard = "table", id = "string",
                               delay_ms = "integer", max_attempts = "integer" }
 local CLAIM <const> = accepts { wait_ms = "integer", try = "boolean", lease_ms = "integer" }
+local FAILURE_BYTES_MAX <const> = 1024 -- the queue keeps no more
 local RETRY <const> = accepts { delay_ms = "integer", error = "string" }
 
 --- A work queue, by its directory.
@@ -844,7 +857,8 @@ end
 -- @param options.max_attempts  after so many failed deliveries it becomes a dead letter
 -- @param options.id        while an item with this ID is in the queue, nothing is added
 -- @param options.guard     as in set
--- @return the item's name, and with options.id whether it was added; or nil, err
+-- @return the ID of an item with options.id, delay_ms or max_attempts, or the name of another item;
+--         and with options.id whether it was added. Or nil, err
 function queue:add(value, options)
   check(value, "string", "value")
   local given <const> = check_options(options, ADD)
@@ -853,8 +867,8 @@ function queue:add(value, options)
       delay = given.delay_ms, max_attempts = given.max_attempts },
     { scope = given.scope, guard = given.guard })
   if not added then return nil, err end
-  if given.id then return added.item, added.added end
-  return added.item
+  if given.id then return added.id, added.added end
+  return added.id or added.item
 end
 
 --- Wait for an item, which is delivered again unless claim:done() is called.
@@ -866,6 +880,11 @@ function queue:claim(options)
   local given <const> = check_options(options, CLAIM)
   return acquire(self.client, claim, "queue.claim", self.path, { lease = given.lease_ms }, given,
                  "the queue is empty")
+end
+
+function claim:__close(err)
+  if err ~= nil then failures[self] = tostring(err):sub(1, FAILURE_BYTES_MAX) end
+  self:release()
 end
 
 local function claim_ended()

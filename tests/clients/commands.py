@@ -44,7 +44,8 @@ class Failed(Exception):
 class Driver:
     """One driver process. Any thread may send commands."""
 
-    def __init__(self, command: str) -> None:
+    def __init__(self, command: str, name: str = "") -> None:
+        self.name = name
         log = os.path.join(make_folder(), "stderr")
         environment = {name: value for name, value in os.environ.items()
                        if name not in ("TIDELOCK_SERVERS", "TIDELOCK_ACCESS", "TIDELOCK_TLS",

@@ -61,7 +61,7 @@ class Worker:
             self.driver.kill()
 
     def check(self, function: Rule) -> None:
-        driver = self.driver = self.driver or Driver(self.command)
+        driver = self.driver = self.driver or Driver(self.command, self.name)
         started, note, faults = time.monotonic(), "", []
         try:
             driver.result(driver.begin("tasks"), START_S, "the driver's first command")

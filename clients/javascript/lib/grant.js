@@ -10,6 +10,9 @@ const { after, now, waitFor } = require('./time')
 
 // `lock.remaining` is called if an acquisition took more than one in so many of the maximum hold time.
 const HOLD_REFRESH_SHARE = 20
+const FAILURE_LENGTH_MAX = 1024 // the queue keeps no more
+
+const describe = error => Buffer.from((error instanceof Error ? String(error) : inspect(error)).slice(0, FAILURE_LENGTH_MAX))
 
 const lostError = (path, cause) => createError('lock_lost', `the grant ${path} was lost (${cause.message})`, undefined, { cause })
 
@@ -21,6 +24,7 @@ class Grant {
   #deadline = Infinity // of the maximum hold time
   #ending = null
   #hasFailed = false
+  #failure // what the work on a claim has thrown, which a dead letter keeps
   #lateLoss = null // a loss that only the response to the release has shown
 
   /**
@@ -91,6 +95,7 @@ class Grant {
       this.#checkLoss()
       result = await work(this)
     } catch (error) {
+      if (this.#releaseFunction === 'queue.give_back') this.#failure = describe(error)
       await this.release().catch(() => {}) // the error of the work is more informative
       // Work that passed the signal on has failed because of the loss.
       if (this.loss && [error, error?.cause].includes(this.loss)) this.#checkLoss()
@@ -141,7 +146,7 @@ class Grant {
     const { session } = this.#holding
     try {
       if (session.isOver) return false
-      if (await endGrant(this.#core, name, this.toJSON())) return true
+      if (await endGrant(this.#core, name, { ...this.toJSON(), ...(this.#failure && { error: this.#failure }) })) return true
       this.#lateLoss = deletedError(this.path)
     } catch (error) {
       if (session.isOver || this.#core.isClosed) return false // the grant ends with its session

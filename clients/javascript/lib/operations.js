@@ -10,6 +10,7 @@ const { duration, now } = require('./time')
 const WAIT_GRACE_MS = 500 // lets the server's response arrive, so that a wait of 0 still gets a free lock
 const WAIT_KEY_BYTES_MAX = 2048
 const NO_LIMITS = {}
+const IMPOSSIBLE_TOKEN = 2n ** 63n - 1n
 
 /** The built-in functions that return a grant, with the function that releases it. */
 const RELEASE_OF = new Map(Object.entries({
@@ -63,7 +64,14 @@ function read (core, method, args, allOptions) {
   return core.run(new Request(encodeBody(method, params)), { timeout, signal })
 }
 
-const guardsOf = grant => (Array.isArray(grant?.paths) ? grant.paths : [grant?.path]).map(path => [path, grant?.token])
+/** The servers keep a grant for a short time after the client has reported its loss. */
+function guardsOf (grant) {
+  const { loss } = grant ?? {}
+  if (loss?.code === 'no_node') throw createError('guard_failed', `the guard is no longer held (${loss.message})`)
+  // After an expiry, the write fails with `session_expired` unless it has another session.
+  const token = loss?.code === 'session_expired' ? IMPOSSIBLE_TOKEN : grant?.token
+  return (Array.isArray(grant?.paths) ? grant.paths : [grant?.path]).map(path => [path, token])
+}
 
 function createWrite (method, args, { guard = null, ...options }) {
   checkArguments(args)

@@ -146,3 +146,23 @@ async def test_done_fails_after_the_item_was_given_back(client, server, path):
     with pytest.raises(tidelock.LockLost):
         async with client.queue(path).claim() as claim:
             await client.delete(claim.path)
+
+
+@in_loop
+async def test_a_block_that_loses_one_of_its_locks_frees_the_others(client, server, path):
+    async with server.async_client() as other:
+        with pytest.raises(tidelock.LockLost):
+            async with client.lock_all([path + "/a", path + "/b"]):
+                await other.delete(path + "/b/holder")
+                await asyncio.sleep(30)
+        await other.lock(path + "/a", wait=20)
+
+
+@in_loop
+async def test_a_dead_letter_keeps_the_exception_of_the_block(client, server, path):
+    queue = client.queue(path)
+    await queue.add("x", max_attempts=1)
+    with pytest.raises(ValueError):
+        async with queue.claim():
+            raise ValueError("no such address")
+    assert [d.error for d in await queue.dead_letters()] == ["ValueError: no such address"]

@@ -160,3 +160,23 @@ def test_invalid_arguments_are_reported_in_the_terms_of_the_api(server, client, 
             call()
     assert not client.exists(path)
     client.lock(path, wait=2 * 86400, delay=60).release()
+
+
+def test_a_dead_letter_has_the_id_from_add_and_the_exception_of_the_block(client, path):
+    queue = client.queue(path)
+    item = queue.add("x", max_attempts=1)
+    with pytest.raises(ValueError), queue.claim():
+        raise ValueError("no such address")
+    assert [(d.id, d.error) for d in queue.dead_letters()] == [
+        (item, "ValueError: no such address")]
+    assert queue.remove(item)
+
+
+def test_a_negative_delay_is_rejected(client, path):
+    queue = client.queue(path)
+    queue.add("x")
+    with queue.claim() as claim:
+        for call in (lambda: queue.add("y", delay=-1), lambda: claim.retry(-1),
+                     lambda: client.lock(path + "-lock", delay=-1)):
+            with pytest.raises(tidelock.Error, match="delay must be 0 or more seconds"):
+                call()

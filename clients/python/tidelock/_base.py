@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import contextlib
+import traceback
 from typing import Any, Callable, Dict, Iterator, List, Optional, Tuple, Union
 
 from . import _operations as ops
@@ -16,6 +17,8 @@ from .errors import Error, copy_error, make_error
 from .values import Event, State
 
 Driver = Union[ThreadDriver, LoopDriver]
+
+_FAILURE_LENGTH_MAX = 1024  # the queue keeps no more
 
 
 class BaseClient:
@@ -177,6 +180,12 @@ class BaseClaim(BaseGrant):
     def attempts(self) -> int:
         """The deliveries of a tracked item, including this one. It is 0 for other items."""
         return int(self.result.get("attempts", 0))
+
+    def _note_failure(self, error: Optional[BaseException]) -> None:
+        """Makes the release record the exception, which a dead letter keeps."""
+        if error:
+            text = "".join(traceback.format_exception_only(type(error), error)).strip()
+            self._hold.failure = text[:_FAILURE_LENGTH_MAX].encode(errors="replace")
 
     def _retried(self) -> Tuple[Control, Callable[[], None]]:
         """A command that ends the claim locally, after `queue.retry` has deleted its node."""

@@ -27,6 +27,7 @@ SERVER_WAIT_S_MAX = 86400  # a longer wait is ended by the local timer
 SESSION_S_MIN, SESSION_S_MAX, DELAY_S_MAX = 1, 600, 60
 # `lock.remaining` is called if an acquisition took more than this share of the maximum hold time.
 HOLD_REFRESH_SHARE = 0.05
+IMPOSSIBLE_TOKEN = (1 << 63) - 1
 
 RELEASES = {
     "lock.acquire": "lock.release",
@@ -84,9 +85,20 @@ def client_options(session: Optional[float], reopen_session: bool, timeout: floa
                    request_timeout)
 
 
+def _guard_token(grant: Any) -> Any:
+    """The servers keep a grant for a short time after the client has reported its loss."""
+    error = getattr(grant, "error", None)
+    cause = error.name if isinstance(error, Error) else ""
+    if cause == "no_node":
+        raise make_error("guard_failed", f"the guard is no longer held ({error})")
+    # After an expiry, the write fails with `session_expired` unless it has another session.
+    return IMPOSSIBLE_TOKEN if cause == "session_expired" else grant.token
+
+
 def _guards(guard: Any) -> List[List[Any]]:
     if hasattr(guard, "token"):
-        return [[path, guard.token] for path in getattr(guard, "paths", None) or [guard.path]]
+        token = _guard_token(guard)
+        return [[path, token] for path in getattr(guard, "paths", None) or [guard.path]]
     if not isinstance(guard, (list, tuple)):
         raise make_error("bad_params", "a guard must be a grant or a (path, token) pair, not "
                                        + type(guard).__name__)
@@ -275,12 +287,19 @@ def _hold(request: Write) -> Operation[Optional[Hold]]:
         if hold.ended and not hold.error:
             raise make_error("closed", "the grant was released, or the client was closed")
         cause = loss(hold)
+        if len(hold.paths) > 1 and cause.name == "no_node":  # the other locks are still held
+            yield hold.release_call()
         raise cause if cause.name == "session_expired" else lock_lost(hold, cause)
     return hold
 
 
 def _milliseconds(name: str, value: Optional[float]) -> Optional[int]:
-    return None if value is None else round(min(seconds(name, value), FOREVER_S) * 1000)
+    if value is None:
+        return None
+    limited = min(seconds(name, value), FOREVER_S)
+    if value < 0:
+        raise make_error("bad_params", f"{name} must be 0 or more seconds, not {value!r}")
+    return round(limited * 1000)
 
 
 def lock_args(path: Optional[str], reentrant: bool, delay: Optional[float] = None,
@@ -403,8 +422,8 @@ def item_args(path: str, data: Data, priority: Optional[int], max_size: Optional
 
 
 def queue_add(args: Dict[str, Any], guard: Guard, timeout: Optional[float]) -> Operation[str]:
-    item: str = (yield from _update("queue.add", args, guard, timeout))["item"]
-    return item
+    added = yield from _update("queue.add", args, guard, timeout)
+    return as_text(added.get("id") or added["item"])
 
 
 def queue_by_id(function: str, outcome: str, args: Dict[str, Any], item_id: str, guard: Guard,

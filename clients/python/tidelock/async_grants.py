@@ -51,7 +51,7 @@ class AsyncGrant(BaseGrant):
         self._hold.subscribe(ended)
 
     async def release(self, *, timeout: Optional[float] = None) -> None:
-        """Releases the grant. It does nothing if the grant was already released or lost.
+        """Releases the grant. It is not an error if the grant was already released or lost.
 
         After a cancellation or a `Timeout`, the release continues in the background.
         """
@@ -74,6 +74,7 @@ class AsyncGrant(BaseGrant):
         """Ends a block. Returns the `LockLost` that takes the place of the block's outcome."""
         interrupted = self._blocks.pop().end()
         if isinstance(error, asyncio.CancelledError) and interrupted:
+            self._release_soon()  # after the loss of one of several locks, the others are held
             return ops.lock_lost(self._hold, ops.loss(self._hold))
         if not error:
             return await self._end(None, function)
@@ -217,6 +218,7 @@ class AsyncClaim(AsyncGrant, BaseClaim):
         return dead
 
     async def __aexit__(self, kind: object, error: Optional[BaseException], trace: object) -> None:
+        self._note_failure(error)
         lost = await self._leave(error, "queue.done")
         if lost:
             raise lost

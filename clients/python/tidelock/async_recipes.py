@@ -54,11 +54,12 @@ class AsyncQueue(_Recipe):
                   max_size: Optional[int] = None, delay: Optional[float] = None,
                   max_attempts: Optional[int] = None, guard: Guard = None,
                   timeout: Optional[float] = None) -> str:
-        """Adds an item and returns its name. Lower priorities (0 to 999, default 500) come first.
+        """Adds an item. Lower priorities (0 to 999, default 500) come first.
 
         It is first delivered after `delay` seconds, and becomes a dead letter when `max_attempts`
         deliveries have failed. If the queue already has `max_size` items, it raises `Refused` with
-        the code ``full``.
+        the code ``full``. With `delay` or `max_attempts`, it returns the item's ID, for `remove`
+        and `requeue`. Otherwise it returns the item's name.
         """
         args = ops.item_args(self.path, data, priority, max_size, delay, max_attempts)
         return await self.client._run(ops.queue_add(args, guard, timeout))

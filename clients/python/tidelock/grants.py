@@ -76,9 +76,10 @@ class Grant(BaseGrant):
         self._driver.post(self._hold.subscribe, ended)
 
     def release(self, *, timeout: Optional[float] = None) -> None:
-        """Releases the grant. It does nothing if the grant was already released or lost.
+        """Releases the grant. It is not an error if the grant was already released or lost.
 
-        After a `Timeout`, the release continues in the background.
+        If one lock of `lock_all` was lost, it frees the others. After a `Timeout`,
+        the release continues in the background.
         """
         self._end(timeout)
 
@@ -196,6 +197,7 @@ class Claim(Grant, BaseClaim):
 
     def __exit__(self, kind: object, error: Optional[BaseException], trace: object) -> None:
         if error:
+            self._note_failure(error)
             super().__exit__(kind, error, trace)
         elif self._needs_done():
             self.done()

@@ -170,3 +170,10 @@ test('connect rejects a misspelled option, and ignores the settings of the appli
   await assert.rejects(server.connect({ sessionTimeout: 5000 }), { code: 'bad_option', message: /use session$/ })
   assert.equal((await server.connect({ logLevel: 'debug', sessionTimeout: 5000, session: 5000 })).timeout, 5000)
 })
+
+test('a dead letter has the ID from add and the error of the work', async () => {
+  const queue = client.queue('/failing')
+  const id = await queue.add('x', { maxAttempts: 1 })
+  await assert.rejects((await queue.claim()).use(() => { throw new RangeError('no such address') }), RangeError)
+  assert.deepEqual((await queue.deadLetters()).map(letter => [letter.id, letter.error]), [[id, 'RangeError: no such address']])
+})

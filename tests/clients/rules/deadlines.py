@@ -86,6 +86,23 @@ def a_maximum_hold_time_ends_without_a_server(s: Context) -> None:
 
 
 @rule
+def a_lock_that_has_reported_its_loss_guards_no_write(s: Context) -> None:
+    """The servers keep a lock a little longer than its maximum hold time. In that interval, a write
+    with the lost grant as its guard must already fail. C has only guards of a path and a token."""
+    s.connect()
+    s.write("node", b"old")
+    path, token = s.driver.do("acquire", "lock", s.at("lock"), {"max_hold_ms": 2500})
+    s.expect_loss("lock", "no_node")
+    late = ["set", s.at("node"), b"late", None, s.at("lock")]
+    if s.driver.name != "c":
+        s.driver.fails("guard_failed", *late)
+        same([r for r in s.requests("set") if [path, token] in r.options["guard"]], [],
+             "the writes that were sent with the lost token")
+    wait_for(lambda: not s.holder("lock"), "the servers end the lock")
+    s.driver.fails("guard_failed", *late)
+
+
+@rule
 def a_grant_that_expired_on_its_way_is_not_returned(s: Context) -> None:
     """Never count the hold time from the arrival of a response, which may have been delayed."""
     s.connect()

@@ -53,7 +53,10 @@ class Queue {
     this.path = path
   }
 
-  async add (data, options) { return (await this.#add(undefined, data, options)).item }
+  async add (data, options) {
+    const { id, item } = await this.#add(undefined, data, options)
+    return id ?? item
+  }
 
   async addOnce (id, data, options) {
     if (typeof id !== 'string') throw createError('bad_params', 'the ID must be a string')

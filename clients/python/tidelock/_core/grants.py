@@ -32,6 +32,7 @@ class Hold:
         self.ended = False
         self.error: Optional[Error] = None  # stays None if this client ended the hold
         self.ended_with = ""  # the function that this client called to end it
+        self.failure = b""  # the exception that ended a claim's block
         self.converting = False  # an upgrade or downgrade is about to delete the node
         self.listeners: List[Callable[[], None]] = []
         self.watch = 0  # the number of its watch on a server without `grant.watch`
@@ -50,6 +51,8 @@ class Hold:
             args["item"] = self.value["item"]  # saves the recipe a search
             if unused:  # the application never saw the claim, so it costs no attempt
                 args["unused"] = True
+            if self.failure:
+                args["error"] = self.failure
         return cleanup_call(function or self.release, args)
 
     def deleted(self) -> Error:
@@ -104,7 +107,7 @@ class Grants:
         """Like `Engine.release`. After the loss of one of several locks, the others are held."""
         if hold.is_overdue():
             self.end(hold, hold.expired())
-        if hold.error and len(hold.paths) > 1 and not hold.ended_with and hold.session.is_alive():
+        if hold.ended and len(hold.paths) > 1 and not hold.ended_with and hold.session.is_alive():
             hold.ended_with = write.function
             self.engine.submit(write)
         else:

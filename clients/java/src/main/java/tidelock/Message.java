@@ -55,6 +55,7 @@ record Message(byte[] head, byte[] options, int optionCount, byte[] guard) {
         if (options.isEmpty()) {
             return new Message(head, NO_OPTIONS, 0, null);
         }
+        Guard.rejectLost(options.get("guard"));
         var names = options.keySet().stream().filter(name -> !SET_PER_COPY.contains(String.valueOf(name))).toList();
         byte[] encoded = Values.encode(BYTES_MAX - head.length, out -> {
             for (String name : names) {

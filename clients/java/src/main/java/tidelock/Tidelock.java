@@ -122,7 +122,7 @@ public final class Tidelock implements AutoCloseable {
 
         /** {@return the option that makes a write fail with {@code guard_failed} unless this grant is still held} */
         public final Map<String, Object> guard() {
-            return Map.of("guard", hold.paths.stream().map(node -> List.of(node, token)).toList());
+            return Map.of("guard", hold.paths.stream().map(node -> new Guard(this, node)).toList());
         }
 
         /** {@return false once the grant is released or lost, or its session's deadline has passed on this machine} */
@@ -157,7 +157,7 @@ public final class Tidelock implements AutoCloseable {
         }
 
         /**
-         * Releases the grant, also on an interrupted thread. Releasing twice or after a loss has no effect. If no
+         * Releases the grant, also on an interrupted thread. Releasing twice or after a loss is no error. If no
          * server responds within the client's timeout, the method returns and the release continues in the background.
          */
         public final void release() {

@@ -75,7 +75,8 @@ public final class Transaction {
         if (grant == null) {
             throw Values.rejected("the grant is null: check that the acquisition succeeded");
         }
-        return add("guard", grant.path, grant.token);
+        operations.add(new Guard(grant, "guard", grant.path));
+        return this;
     }
 
     /**
