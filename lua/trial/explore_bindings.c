@@ -362,7 +362,7 @@ static int take_error(lua_State *L)
     return 3;
 }
 
-/* collect_paths(awaited, unawaited, written) adds the paths that runs have used since its last call
+/* collect_paths(awaited, unawaited, read, written) adds the paths that runs have used since its last call
  * to these sets, which are in the order of enum path_use. The first call starts the recording. */
 static int collect_paths(lua_State *L)
 {

@@ -313,7 +313,7 @@ function lib.generate(spec, recipe, source)
   check_given_names(spec.args or NONE, functions, code)
   local plan <const> = { args = spec.args or NONE, paths = plan_paths(functions), names = {}, given = {},
                          code = code, limits = lib.limits_in(code) }
-  local seen <const> = { awaited = {}, unawaited = {}, written = {} }
+  local seen <const> = { awaited = {}, unawaited = {}, read = {}, written = {} }
   local has_guesses, uncertain = false, false
   spec.steps, spec.code, spec.given, spec.seen_paths = {}, code, plan.given, seen
   for _, f in ipairs(functions) do
@@ -329,9 +329,9 @@ function lib.generate(spec, recipe, source)
     has_guesses = has_guesses or uncertain or f.is_guessed
     spec.steps[f.name] = make_step(plan, f)
   end
-  host.collect_paths(seen.awaited, seen.unawaited, seen.written)
+  lib.collect_paths(seen)
   spec.after_step = function(run)
-    host.collect_paths(seen.awaited, seen.unawaited, seen.written)
+    lib.collect_paths(seen)
     collect_results(plan, run)
   end
   spec.may_be_bad_argument = function(message, is_at_start)

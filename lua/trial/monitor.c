@@ -82,10 +82,12 @@ static void log_paths(struct monitor *m, const struct tx *tx,
         buf_put_u8(&m->paths, PATH_WRITTEN);
         buf_put_bytes(&m->paths, op.path);
     }
-    while (out->outcome == SCRIPT_WAIT && reader_left(&reads) > 0) {
+    while (reader_left(&reads) > 0) {
         const struct bytes path = read_bytes(&reads, SIZE_MAX);
 
-        buf_put_u8(&m->paths, is_awaited(out, path) ? PATH_AWAITED : PATH_UNAWAITED);
+        buf_put_u8(&m->paths, out->outcome != SCRIPT_WAIT ? PATH_READ
+                              : is_awaited(out, path)     ? PATH_AWAITED
+                                                          : PATH_UNAWAITED);
         buf_put_bytes(&m->paths, path);
     }
 }

@@ -18,6 +18,7 @@ struct waiter_node {
 enum path_use {
     PATH_AWAITED = 1, /* it read the node, and then waited for it */
     PATH_UNAWAITED,   /* it read the node, and then waited only for others */
+    PATH_READ,        /* it read the node, and did not wait */
     PATH_WRITTEN,
 };
 

@@ -1,6 +1,6 @@
 -- outside.lua -- writes from outside the recipe, such as an operator's change of a setting.
 --
--- The search with generated steps collects the paths that waiting calls read and that the recipe
+-- The search with generated steps collects the paths that calls read and that the recipe
 -- writes. If a path is read but never written, a second search also writes it directly. Such a write
 -- may break any assumption of the recipe, so that search reports only lost wake-ups.
 
@@ -49,16 +49,35 @@ local function aliases_of(code, name)
       local value <const> = expressions[i] or ""
       if not value:find("tx:") and has_any(value, words) then words[variable:match("([%w_]*)%s*$")] = true end
     end
+    for field, value in line:gmatch("[{,]%s*([%a_][%w_]*)%s*=([^=][^,}]*)") do
+      if not value:find("tx:") and not (names or ""):find(",") and has_any(value, words) then words[field] = true end
+    end
   end
   words[""] = nil
   return words
 end
 
+-- Whether a function that gets `tx` is defined in the source, and neither writes nor passes `tx` on.
+local function only_reads(code, name)
+  local rest <const> = code:match("function%s+" .. name:gsub("%p", "%%%0") .. "%s*%b()(.*)")
+  if not rest then return false end
+  local body <const> = rest:match("^(.-)\n[%a ]*function%s") or rest
+  for method in body:gmatch("tx:([%w_]+)") do
+    if WRITES[method] then return false end
+  end
+  return not body:find("[(,]%s*tx%s*[,)]")
+end
+
 -- The search may not have reached the line that writes the node.
 local function source_writes(code, name)
   local words <const> = aliases_of(code, name)
-  for method, arguments in code:gmatch("tx:([%w_]+)(%b())") do
-    if WRITES[method] and has_any(split_at_commas(arguments:sub(2, -2))[1] or "", words) then return true end
+  for callee, at in code:gmatch("([%a_][%w_.:]*)()%(") do
+    local arguments <const> = (code:match("^%b()", at) or ""):sub(2, -2)
+    if WRITES[callee:match("tx:(.*)") or ""] then
+      if has_any(split_at_commas(arguments)[1] or "", words) then return true end
+    elseif arguments:find("^%s*tx%s*,") and has_any(arguments, words) and not only_reads(code, callee) then
+      return true
+    end
   end
   return false
 end
@@ -82,16 +101,25 @@ local function is_certain(spec, path)
   return not spec.has_rejected_step or spec.code:find("[\"']" .. path:match("/[^/]*"):gsub("%p", "%%%0") .. "[\"'/]")
 end
 
+--- Adds the paths that runs have used to the sets in `seen`.
+function lib.collect_paths(seen)
+  host.collect_paths(seen.awaited, seen.unawaited, seen.read, seen.written)
+end
+
 --- The paths for a second search, or nil. Those that a call reads without waiting for them come first.
 function lib.outside_paths(spec)
   local seen <const>, written <const>, paths <const> = spec.seen_paths, {}, {}
-  host.collect_paths(seen.awaited, seen.unawaited, seen.written)
+  local is_listed <const> = {}
+  if not spec.code:find("tx:wait") and not spec.code:find("require") then return nil end
+  lib.collect_paths(seen)
   for path in pairs(seen.written) do
     while path ~= "" and not written[path] do written[path], path = true, path:match("(.*)/") end
   end
-  for _, read in ipairs { seen.unawaited, seen.awaited } do
+  -- A flag such as "paused" may be read only by runs that then return, until it is set.
+  for _, read in ipairs { seen.unawaited, seen.awaited, seen.read } do
     for path in pairs(read) do
-      if not (read == seen.awaited and seen.unawaited[path]) and is_foreign(spec, path, written) then
+      if not is_listed[path] and is_foreign(spec, path, written) then
+        is_listed[path] = true
         if #paths < PATHS_MAX and is_certain(spec, path) then
           paths[#paths + 1] = path
         elseif read == seen.unawaited then

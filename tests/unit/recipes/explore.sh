@@ -193,6 +193,15 @@ generated "a node that only unreached code writes gets no outside write" 0 "ok y
               open = function(tx) if tx.zxid < 0 then tx:create(FLAG) end end }'
 ! grep "outside writes to .*flag" "$dir/out"
 result $? "... although a waiting call reads it" "$dir/out"
+generated "nor does one that a helper writes through a table of paths" 0 "ok y" \
+    'local function paths(p) return { done = p .. "/finished", bell = p .. "/bell" } end
+local function put(tx, p) tx:create(p) end
+return { pass = function(tx) local p = paths("/y") return tx:exists(p.done) or tx:wait(p.bell) end,
+         open = function(tx) local p = paths("/y") if tx.zxid < 0 then put(tx, p.done) put(tx, p.bell) end end }'
+generated "a flag that only returning runs read, through a helper" 1 'run:write("/paused", "yes")' \
+    'local function is_set(tx, path) return tx:get(path) == "yes" end
+local function pass(tx) return not is_set(tx, "/paused") or tx:wait("/y") end
+return { pass = pass }'
 generated "an outside value that the recipe cannot parse is no failure" 0 "ok y (outside writes to /mode" \
     'return { pass = function(tx) assert(not tx:get("/mode")) return tx:wait("/y") end }'
 
