@@ -411,7 +411,10 @@ static void slot_end(struct feed *f, bool kept)
 
 static void replays_turn(struct feed *f)
 {
-    for (int i = 0; i < FEED_SLOTS_A_TURN; i++) {
+    size_t replays = 0;
+
+    LIST_EACH(at, &f->replays) replays++;
+    for (size_t i = 0; i < FEED_SLOTS_A_TURN && i * replays < FEED_REPLAY_VISITS_A_TURN; i++) {
         const struct replay *next = replay_next(f);
 
         if (next == NULL) return;

@@ -49,6 +49,8 @@
 enum {
     FEED_HISTORY_SLOTS = LIMIT(65536, 64), /* how far back a watch may come from */
     FEED_SLOTS_A_TURN = LIMIT(256, 4),     /* of the log, for catching up */
+    /* Each slot visits every replay, and a failed server's clients all resume at once. */
+    FEED_REPLAY_VISITS_A_TURN = 16384,
     FEED_PAGES_A_TURN = 4,                 /* of all snapshots, each in its turn */
     FEED_PAGE_NODES = LIMIT(64, 4),
     FEED_PAGE_BYTES = LIMIT(64 << 10, 1024), /* a page ends as soon as it has so many */

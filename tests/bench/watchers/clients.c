@@ -266,8 +266,9 @@ static void on_notification(struct client *c, const struct rpc_message *m)
     const bool events = bytes_equal(m->method_name, BYTES_LIT("events"));
 
     if (bytes_equal(m->method_name, BYTES_LIT("session_ended"))) disconnect(c, LOST);
+    if (events || bytes_equal(m->method_name, BYTES_LIT("progress")))
+        c->zxid = rpc_uint(&m->params->via.array.ptr[0], 0);
     if (!events) return;
-    c->zxid = rpc_uint(&m->params->via.array.ptr[0], 0);
     totals.events++;
     totals.event_us = os_us(CLOCK_MONOTONIC);
 }

@@ -232,6 +232,21 @@ static void what_comes_while_one_catches_up_is_told_in_its_turn(void)
     end();
 }
 
+static void a_turn_reads_fewer_slots_when_many_watches_catch_up(void)
+{
+    enum { SLOTS_A_TURN = 4, WATCHERS = FEED_REPLAY_VISITS_A_TURN / SLOTS_A_TURN };
+    int turns = 0;
+
+    begin();
+    feed.watches_max = WATCHERS;
+    for (int i = 0; i <= 3 * SLOTS_A_TURN; i++) set("/b");
+    for (uint64_t owner = 1; owner <= WATCHERS; owner++) IS(arm_since(owner, 9, "/a", 1), FEED_LATER);
+    for (; feed_again(&feed); turns++) turn();
+    IS(turns, 3);
+    for (uint64_t owner = 1; owner <= WATCHERS; owner++) feed_forget(&feed, owner);
+    end();
+}
+
 static void an_owner_that_does_not_read_is_waited_for(void)
 {
     begin();
@@ -460,6 +475,7 @@ int main(void)
     TEST(a_watch_that_comes_back_hears_of_what_it_missed_then_ends_its_tag);
     TEST(void_batches_are_passed_over);
     TEST(what_comes_while_one_catches_up_is_told_in_its_turn);
+    TEST(a_turn_reads_fewer_slots_when_many_watches_catch_up);
     TEST(an_owner_that_does_not_read_is_waited_for);
     TEST(what_is_no_longer_kept_or_still_to_come_is_lagged);
     TEST(a_watch_that_cannot_be_told_more_is_gone_alone_and_its_owner_hears);
