@@ -151,7 +151,7 @@ static void connect_all(struct load *l)
     }
 }
 
-void load_ask(struct load *l, const struct load_request *r)
+static bool ask_once(struct load *l, const struct load_request *r)
 {
     struct conn *c = &l->conns[0];
     struct pollfd fd = { .fd = c->fd, .events = POLLIN };
@@ -166,7 +166,16 @@ void load_ask(struct load *l, const struct load_request *r)
     }
     conn_pending(c, a.id)->id = 0;
     buf_drop(&c->in, at);
-    if (a.outcome == LOAD_FAILED) load_fail("%s: could not be prepared", r->path);
+    return a.outcome != LOAD_FAILED;
+}
+
+/* A new cluster on a busy machine can change its leader during the preparation. */
+void load_ask(struct load *l, const struct load_request *r)
+{
+    for (int attempt = 1; !ask_once(l, r); attempt++) {
+        if (attempt == 20) load_fail("%s: could not be prepared", r->path);
+        usleep(100000);
+    }
 }
 
 void load_create(struct load *l, const char *path)
