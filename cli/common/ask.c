@@ -96,8 +96,8 @@ static int fail_long_path(const struct options *o, size_t len)
     char detail[200];
 
     snprintf(detail, sizeof detail,
-             "the path is too long: it has %zu bytes, and the limit is %u; use "
-             "shorter names, and store long text in the node's data",
+             "the path is too long: it has %zu bytes, and the limit is %u, except for an "
+             "existing node that a ZooKeeper client created; use shorter names",
              len, PATH_BYTES_MAX);
     return report_error(o->command, ERR_TOO_LARGE, detail);
 }

@@ -625,7 +625,10 @@ const struct config_key *config_key_find(const char *name)
 
 const char *config_key_nearest(const char *name)
 {
-    struct suggest n = suggest_of(name + strspn(name, "-"));
+    name += strspn(name, "-");
+    if (strcmp(name, "region") == 0 || strcmp(name, "datacenter") == 0) return "zone";
+    if (strcmp(name, "priority") == 0) return "lead-priority";
+    struct suggest n = suggest_of(name);
 
     for (size_t i = 0; i < KEYS_COUNT; i++) suggest_try(&n, keys[i].name);
     return n.word;

@@ -311,6 +311,8 @@ static void a_word_that_is_nearly_known_is_named(void)
     refused_at(2, "member is not a known key; did you mean members?");
     IS(read_flags("--id", "1", "--cleint", "a:1", NULL), ERR_CONFIG);
     STR(why, "--cleint is not a known flag; did you mean --client?");
+    STR(config_key_nearest("region"), "zone");
+    STR(config_key_nearest("--priority"), "lead-priority");
 }
 
 static void only_dev_may_let_the_system_choose_the_port(void)
