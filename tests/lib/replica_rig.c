@@ -296,6 +296,13 @@ static void io_stop(void *ctx, uint64_t slot, const char *why)
     n->stop_slot = slot;
 }
 
+static void io_level(void *ctx, uint32_t level)
+{
+    struct trio_node *n = ctx;
+
+    n->level_recorded = level;
+}
+
 static void io_members(void *ctx)
 {
     struct trio_node *n = ctx;
@@ -377,7 +384,7 @@ bool trio_restart(struct trio *t, uint32_t id)
         .incarnation = n->incarnation,
         .io = { n, io_send, io_write, io_read_log, io_txn, io_answer, io_ready, io_more,
                 io_role, io_applied, io_recalled, io_attached, io_members, io_removed,
-                NULL, io_stop, NULL, NULL, NULL },
+                io_level, io_stop, NULL, NULL, NULL },
         .store = memory_store_hooks(&n->store),
         .scripts = &t->scripts,
         .applied = &n->applied,

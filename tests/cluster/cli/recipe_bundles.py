@@ -76,6 +76,17 @@ def findings_are_reported_without_escapes():
 
 
 @rule
+def only_a_require_of_the_client_library_marks_a_client_program():
+    programs = ('require"tidelock"', "local t = require('tidelock')", 'require\t( "tidelock" )')
+    comments = ('about "tidelock"', "require tidelock", 'require "tidelocks"', "require 'tide'",
+                "require 'tidelock\"", "require")
+    folder = bundle(**{"p%d" % i: text for i, text in enumerate(programs)},
+                    **{"r%d" % i: recipe(1) + "\n-- " + text for i, text in enumerate(comments)})
+    same(cli("recipe", "put", folder)[:2],
+         (OK, "".join("r%d stored\n" % i for i in range(len(comments)))))
+
+
+@rule
 def a_bundle_with_one_mistake_stores_nothing():
     fails(USAGE, "a recipe name must", "recipe", "put",
           bundle(**{"1st": recipe(1), "good": recipe(1)}))

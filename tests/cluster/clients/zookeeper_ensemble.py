@@ -133,6 +133,14 @@ def a_session_resumes_read_only_and_is_never_reported_as_expired():
 
 
 @rule
+def a_password_of_the_wrong_length_resumes_no_session():
+    for client in (Reader(), owner):
+        for secret in (b"", client.secret[:-1], client.secret + b"x"):
+            assert is_rejected(client.session, secret), "%d bytes" % len(secret)
+        same(Reader(client.session, client.secret).session, client.session)
+
+
+@rule
 def read_only_clients_are_disconnected_when_the_quorum_returns():
     reader = Reader(owner.session, owner.secret)
     cluster.restart(others[0])

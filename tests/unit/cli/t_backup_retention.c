@@ -20,6 +20,14 @@ static void rules_are_numbers_with_a_period(void)
         OK(!retention_parse(wrong[i], &rules));
 }
 
+static void the_number_of_rules_is_limited(void)
+{
+    OK(retention_parse("1h,2h,3h,4h,5h,6h,7h,8h", &rules));
+    IS(rules.count, RETENTION_RULES_MAX);
+    OK(!retention_parse("1h,2h,3h,4h,5h,6h,7h,8h,9h", &rules));
+    OK(!retention_parse("4294967297h", &rules));
+}
+
 static void the_newest_of_each_period_stays(void)
 {
     const int64_t times[] = { noon + 1800, noon + 60, noon - 60, noon - 2 * HOUR,
@@ -66,5 +74,6 @@ int main(void)
     TEST(the_newest_of_each_period_stays);
     TEST(weeks_begin_on_mondays);
     TEST(a_year_of_hourly_backups_leaves_what_was_asked_for);
+    TEST(the_number_of_rules_is_limited);
     return tap_done();
 }

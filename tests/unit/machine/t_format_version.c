@@ -7,6 +7,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/machine/resolver/inside.h"
 #include "tests/lib/expect.h"
 #include "tests/lib/resolver_one.h"
 
@@ -217,6 +218,25 @@ static void the_level_moves_by_one_within_what_the_leader_supports(void)
     end();
 }
 
+static void a_cluster_that_enforces_access_rules_is_not_rolled_back_to_level_1(void)
+{
+    three_servers(7, 7);
+    IS(ask(2), 0);
+    g.resolver->permissions.mode = ACCESS_CLOSED;
+    HAS(refusal_of(1, ERR_NOT_PERMITTED), "requires the `admin` permission");
+    const uint64_t tag = rig_submit(&g, &(struct request){ .kind = REQUEST_LEVEL,
+                                                           .by = PRINCIPAL_ADMIN,
+                                                           .level.number = 1 });
+
+    rig_settle(&g);
+    IS(code(tag), ERR_BAD_PARAMS);
+    HAS(message(tag), "first restart the servers with `access = open`");
+    IS(g.machine.level.number, 2);
+    g.resolver->permissions.mode = ACCESS_WATCH;
+    IS(ask(1), 0);
+    end();
+}
+
 int main(void)
 {
     TEST(level_1_stores_no_level);
@@ -230,5 +250,6 @@ int main(void)
     TEST(a_recovery_is_counted_from_the_second_level_on);
     TEST(a_refusal_names_each_server_that_is_not_ready);
     TEST(the_level_moves_by_one_within_what_the_leader_supports);
+    TEST(a_cluster_that_enforces_access_rules_is_not_rolled_back_to_level_1);
     return tap_done();
 }

@@ -214,6 +214,36 @@ static void after_a_rollback_each_replica_names_the_last_slot_of_the_higher_leve
     end();
 }
 
+/* The recorded level is what keeps an older version from opening the data directory. */
+static void a_replica_records_a_level_when_it_accepts_data_of_that_level(void)
+{
+    const struct request q = { .kind = REQUEST_LEVEL,
+                               .level = { .number = 2, .founding = 9 } };
+
+    begin_at_level(1);
+    all_speak(2);
+    spread();
+    for (uint32_t id = 1; id <= 3; id++) IS(t->nodes[id - 1].level_recorded, 0);
+    hold_all(ACCEPTED);
+    trio_submit(t, 1, &q);
+    trio_settle(t);
+    IS(trio_status(t, 1).level.number, 1); /* the change is not chosen yet */
+    for (uint32_t id = 1; id <= 3; id++) IS(t->nodes[id - 1].level_recorded, 2);
+    end();
+}
+
+static void a_replica_stops_at_data_of_a_level_that_it_does_not_support(void)
+{
+    begin_at_level(1);
+    all_speak(2);
+    trio_replica(t, 3)->levels.newest = 1;
+    IS(finish(1), 0);
+    IS(t->nodes[2].stops, 1);
+    IS(t->nodes[2].level_recorded, 0);
+    IS(trio_status(t, 3).level_used, 1);
+    end();
+}
+
 int main(void)
 {
     TEST(a_new_cluster_starts_at_the_newest_level_of_its_oldest_member);
@@ -225,5 +255,7 @@ int main(void)
     TEST(an_upgrade_waits_for_a_learner_that_runs_an_older_version);
     TEST(an_upgrade_waits_for_a_learner_that_is_unreachable);
     TEST(after_a_rollback_each_replica_names_the_last_slot_of_the_higher_level);
+    TEST(a_replica_records_a_level_when_it_accepts_data_of_that_level);
+    TEST(a_replica_stops_at_data_of_a_level_that_it_does_not_support);
     return tap_done();
 }
