@@ -107,7 +107,7 @@ election.about.campaign = {
     value = { "bytes?", max = VALUE_BYTES_MAX, doc = "Published to observers, for example an address." },
     try = { "boolean?", doc = "If true, the result is nil instead of waiting for another leader or candidate." },
   },
-  result = { "record?", doc = "Nil only with `try`.", fields = {
+  result = { "record?", doc = "Nil if `try` is set and the call would have to wait.", fields = {
     path = "path", token = "integer", value = "bytes?",
   } },
 }
@@ -176,7 +176,7 @@ end
 election.about.resign = {
   doc = "Resigns, so that the next candidate is elected.",
   args = { path = "path", token = "integer", ["..."] = "any" },
-  result = { resigned = { "boolean", doc = "False if the token did not lead." } },
+  result = { resigned = { "boolean", doc = "False if the token was not the leader's." } },
 }
 function election.resign(tx, args)
   tx:check_kind(args.path, "election", args.token)

@@ -30,7 +30,7 @@ id.about.next = {
   doc = "Allocates consecutive numbers that are never reused. The first number is 1.",
   args = {
     path = "path",
-    count = { "natural?", min = 1, max = COUNT_MAX, doc = "How many numbers (default 1)." },
+    count = { "natural?", min = 1, max = COUNT_MAX, doc = "How many numbers to allocate (default 1)." },
   },
   result = { first = "natural", last = "natural" },
   errors = { overflow = { doc = "The sequence has run out of numbers.", fields = { last = "natural" } } },
@@ -71,7 +71,7 @@ id.about.lease = {
     size = { "natural", min = 1, max = SIZE_MAX },
     try = { "boolean?", doc = "If true, the result is nil instead of waiting for a free number." },
   },
-  result = { "record?", doc = "Nil only with `try`.", fields = {
+  result = { "record?", doc = "Nil if `try` is set and the call would have to wait.", fields = {
     number = "natural", path = "path", token = "integer",
   } },
 }

@@ -90,7 +90,8 @@ limiter.about.take = {
     path = "path",
     rate = { "natural", min = 1, max = NUMBER_MAX,
              doc = "The tokens that the bucket gains every `per` milliseconds." },
-    per = { "natural?", min = 1, max = NUMBER_MAX, unit = "milliseconds", doc = "Milliseconds (default 1000)." },
+    per = { "natural?", min = 1, max = NUMBER_MAX, unit = "milliseconds",
+            doc = "The refill interval in milliseconds (default 1000)." },
     burst = { "natural?", min = 1, max = NUMBER_MAX, doc = "The capacity (default: `rate`)." },
     cost = { "natural?", min = 1, max = NUMBER_MAX, doc = "The tokens to take (default 1)." },
     wait = { "boolean?",
@@ -144,7 +145,7 @@ limiter.about.state = {
   args = { path = "path" },
   result = { "record?", doc = "Nil if the path is unused.", fields = {
     left = { "integer", doc = "The tokens that remained after the last take." },
-    idle_ms = { "integer", doc = "The time since that take." },
+    idle_ms = { "integer", doc = "The milliseconds since the last take." },
     waiting = "natural",
   } },
 }

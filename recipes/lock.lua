@@ -49,7 +49,7 @@ local DELAY <const> = { "natural?", max = DELAY_MS_MAX, unit = "milliseconds",
                         doc = "The lock delay in milliseconds (default 5000)." }
 local MAX_HOLD <const> = { "natural?", min = MAX_HOLD_MS_MIN, max = MAX_HOLD_MS_MAX, unit = "milliseconds",
                            doc = "The maximum hold time in milliseconds." }
-local REMAINING <const> = { "natural?", doc = "What is left of the maximum hold time, if the grant has one." }
+local REMAINING <const> = { "natural?", doc = "Milliseconds until the maximum hold time ends, if one is set." }
 
 -- The session that holds the lock; nil: none does, also when the holder's node lingers.
 local function held_by(tx, holder)
@@ -111,7 +111,7 @@ lock.about.acquire = {
     delay = DELAY,
     max_hold = MAX_HOLD,
   },
-  result = { "record?", doc = "Nil only with `try`.", fields = {
+  result = { "record?", doc = "Nil if `try` is set and the call would have to wait.", fields = {
     path = "path", token = "integer", remaining = REMAINING,
   } },
   errors = { conflict = "A reentrant acquisition passed `max_hold`, but the session holds the lock without it." },
@@ -194,7 +194,7 @@ lock.about.acquire_all = {
     delay = DELAY,
     max_hold = MAX_HOLD,
   },
-  result = { "record?", doc = "Nil only with `try`.", fields = {
+  result = { "record?", doc = "Nil if `try` is set and the call would have to wait.", fields = {
     path = "path", paths = { "list", of = "path" }, token = "integer", remaining = REMAINING,
   } },
 }
@@ -243,7 +243,7 @@ lock.about.release = {
     paths = { "list?", of = "path", min = 1, max = PATHS_MAX },
     ["..."] = "any",
   },
-  result = { released = { "boolean", doc = "False unless the token held every lock." } },
+  result = { released = { "boolean", doc = "True only if the token held all of the locks." } },
 }
 function lock.release(tx, args)
   if not args.paths then return { released = release(tx, args.path, args.token) } end
@@ -253,7 +253,7 @@ function lock.release(tx, args)
 end
 
 lock.about.remaining = {
-  doc = "Returns what is left of the maximum hold time.",
+  doc = "Returns the time until the grant's maximum hold time ends.",
   args = { path = "path", token = "integer", ["..."] = "any" },
   result = {
     remaining = { "natural?",

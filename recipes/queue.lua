@@ -246,7 +246,7 @@ end
 
 local function check_id(tx, id)
   if #id > ID_BYTES_MAX then
-    tx:fail("id must be a name without / of up to 255 bytes", { code = "bad_argument", argument = "id" })
+    tx:fail("id must have 1 to 255 bytes and contain no /", { code = "bad_argument", argument = "id" })
   end
 end
 
@@ -349,7 +349,7 @@ queue.about.take = {
   doc = "Waits for the next item and removes it.",
   waits = true,
   args = { path = "path", try = TRY },
-  result = { "record?", doc = "Nil only with `try`.", fields = {
+  result = { "record?", doc = "Nil if `try` is set and the call would have to wait.", fields = {
     item = "string", value = "bytes", id = "string?", attempts = "natural?",
   } },
 }
@@ -384,7 +384,7 @@ queue.about.claim = {
     lease = { "natural?", min = LEASE_MS_MIN, max = TIME_MS_MAX, unit = "milliseconds",
               doc = "Milliseconds after which the claim ends." },
   },
-  result = { "record?", doc = "Nil only with `try`.", fields = {
+  result = { "record?", doc = "Nil if `try` is set and the call would have to wait.", fields = {
     item = "string",
     value = "bytes",
     path = "path",

@@ -110,7 +110,7 @@ rwlock.about.read = {
                   doc = "If true and the session is already a reader or the writer, the call acquires the " ..
                         "session's existing grant again." },
   },
-  result = { "record?", fields = GRANT, doc = "Nil only with `try`." },
+  result = { "record?", fields = GRANT, doc = "Nil if `try` is set and the call would have to wait." },
 }
 function rwlock.read(tx, args)
   return acquire(tx, args, "read")
@@ -126,7 +126,7 @@ rwlock.about.write = {
                   doc = "If true and the session is already the writer, the call acquires the session's " ..
                         "existing grant again." },
   },
-  result = { "record?", fields = GRANT, doc = "Nil only with `try`." },
+  result = { "record?", fields = GRANT, doc = "Nil if `try` is set and the call would have to wait." },
   errors = { deadlock = "The call is reentrant and the session is a reader, so it would wait for itself." },
 }
 function rwlock.write(tx, args)
@@ -166,7 +166,7 @@ rwlock.about.upgrade = {
   doc = "Turns a reader into the writer, ahead of all waiting calls. The result replaces the reader's grant.",
   waits = true,
   args = { path = "path", token = "integer", try = TRY, ["..."] = "any" },
-  result = { "record?", fields = GRANT, doc = "Nil only with `try`." },
+  result = { "record?", fields = GRANT, doc = "Nil if `try` is set and the call would have to wait." },
   errors = {
     deadlock = "Another reader is already upgrading, so the two would wait for each other.",
     not_held = NOT_HELD,

@@ -97,7 +97,7 @@ semaphore.about.acquire = {
     weight = { "natural?", min = 1, doc = "The permits to take (default 1)." },
     try = { "boolean?", doc = "If true, the result is nil instead of waiting for permits." },
   },
-  result = { "record?", fields = GRANT, doc = "Nil only with `try`." },
+  result = { "record?", fields = GRANT, doc = "Nil if `try` is set and the call would have to wait." },
   errors = {
     conflict = { doc = "The semaphore has a different limit.", fields = { limit = "natural" } },
     too_heavy = { doc = "`weight` exceeds the limit.", fields = { limit = "natural" } },

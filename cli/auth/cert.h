@@ -10,8 +10,9 @@
 
 /* clang-format off */
 #define CERT_ISSUE_HELP                                                                     \
-    "Signs with ca.key in the current directory, and writes HOST.pem for the first HOST.\n" \
-    "Use that file on one server in place of server.pem. The certificate also lists each\n" \
+    "Creates a certificate for one server, and signs it with ca.key from the current\n"     \
+    "directory. The file is named HOST.pem, after the first HOST.\n"                        \
+    "Use that file on the server in place of server.pem. The certificate also lists each\n" \
     "HOST, a DNS name or an IP address, for clients that verify host names."
 
 #define CERT_TRUST_HELP                                                                     \
@@ -21,16 +22,16 @@
     "file's own certificate is from a CA that would be removed."
 
 #define CERT_SHOW_HELP                                                                      \
-    "Prints each certificate's role, the start of its SHA-256 fingerprint and of its\n"     \
-    "issuer's, its expiry date, key type, subject and names. Without FILE, prints the\n"    \
-    "certificate and the trusted CAs that each server has loaded; the exit status is then\n" \
-    "1 if a server is missing from the list."
+    "Prints each certificate's role, expiry date, key type, subject and names. Also prints\n" \
+    "shortened SHA-256 fingerprints of the certificate and of its issuer. Without FILE,\n"  \
+    "prints the certificate and the trusted CAs that each server has loaded. The exit\n"    \
+    "status is then 1 if a server is missing from the list."
 
 #define ACCESS_REFRESH_HELP                                                                 \
-    "Connects with each access file, and replaces its server list with the addresses of\n"  \
-    "the current members, and its CAs with those that the server trusts. The key does not\n" \
-    "change, and no permission is needed. If none of the file's servers is left, name one\n" \
-    "with --servers."
+    "Connects to the cluster with each access file, and updates the file. The file then\n"  \
+    "lists the current members and the CAs that the server trusts. The key does not\n"      \
+    "change, and no permission is needed. If none of the servers in the file still exists,\n" \
+    "pass a current server with --servers."
 /* clang-format on */
 
 /* Creates all three files in `folder`, or none if any exists already. Prints any error,

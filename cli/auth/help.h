@@ -23,9 +23,10 @@
     "if at least one rule allows it and no rule denies it. On the path /, `backup` allows\n" \
     "taking backups, and `monitor` allows the read-only diagnostic commands.\n"       \
     "\n"                                                                                    \
-    "A name such as lock.acquire stands for one function of a recipe. `user allow NAME own\n" \
-    "RECIPES PATH` lets a team deploy the listed recipes, such as 'pay_*', and use PATH.\n" \
-    "These recipes act only within that user's permissions."
+    "To name a single function of a recipe, write for example lock.acquire.\n"              \
+    "\n"                                                                                    \
+    "`user allow NAME own RECIPES PATH` lets a team deploy the listed recipes, such as\n"   \
+    "'pay_*', and use PATH. These recipes act only within that user's permissions."
 
 #define USER_LIKE_HELP                                                                      \
     "NAME gets all allow and deny rules of the user ROLE, including those that ROLE\n"     \

@@ -96,8 +96,8 @@ static int fail_long_path(const struct options *o, size_t len)
     char detail[200];
 
     snprintf(detail, sizeof detail,
-             "the path is too long: it has %zu bytes, and the limit is %u, except for an "
-             "existing node that a ZooKeeper client created; use shorter names",
+             "the path is too long: it has %zu bytes, and the limit is %u; use shorter names. "
+             "Only ZooKeeper clients can create nodes with longer paths",
              len, PATH_BYTES_MAX);
     return report_error(o->command, ERR_TOO_LARGE, detail);
 }

@@ -124,9 +124,9 @@
     X(ANY, "any", NULL, SWITCH, 0, 0,                                                       \
       "read from the connected server without a quorum; the data may be stale")             \
     X(SEED, "seed", "N", NUMBER, 0, UINT32_MAX, "random seed for the tests (default 1)")    \
-    X(ONLY, "only", "NAME", TEXT, 0, 0, "run only the test with this name")                 \
+    X(ONLY, "only", "NAME", TEXT, 0, 0, "run only this test or exploration")                \
     X(STEPS, "depth", "N", NUMBER, 0, 64,                                                   \
-      "run all interleavings of up to N steps (default: the first 50000)")                  \
+      "run all interleavings of up to N steps (default: 50000 interleavings)")              \
     X(SEEDS, "seeds", "N", NUMBER, 0, 1000000000,                                           \
       "number of longer, random interleavings (default 2000)")                              \
     X(SEARCH_SECONDS, "seconds", "S", NUMBER, 1, 86400,                                     \

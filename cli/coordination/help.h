@@ -30,12 +30,12 @@
     "rejected.\n"                                                                           \
     "\n"                                                                                    \
     "With several PATHs (up to 64), all locks are acquired together, without deadlock.\n"   \
-    "They share the token. TIDELOCK_LOCK_PATH guards the lock with the smallest path, and\n" \
-    "PATH/holder guards any of them.\n"                                                     \
+    "They share one token. TIDELOCK_LOCK_PATH is the guard path of the lock whose path\n"   \
+    "sorts first. The guard path of any other lock is PATH/holder.\n"                       \
     "\n"                                                                                    \
     "--max-hold MS stops the command after MS milliseconds (TERM, then KILL), and the exit\n" \
-    "status is 1. If tidelock itself hangs, the servers end the lock a quarter of\n"        \
-    "--session-timeout later, and the lock delay follows.\n"                                \
+    "status is 1. If tidelock itself hangs, the servers wait a further quarter of\n"        \
+    "--session-timeout and then end the lock. The lock delay applies.\n"                    \
     "\n"                                                                                    \
     "Example of a write that succeeds only while the lock is held:\n"                       \
     "  tidelock lock /locks/report -- sh -c \\\n"                                           \

@@ -17,7 +17,7 @@
 
 #define EXPORT_ZOOKEEPER_HELP                                                               \
     "Copies data, ACLs and sequence counters while the cluster is in use, and warns about\n" \
-    "versions and times that ZooKeeper cannot take. Run it again to copy later changes.\n" \
+    "versions and times that ZooKeeper cannot set. Run it again to copy later changes.\n" \
     "--verify compares data, ACLs and sequence counters, and exits with 5 if they differ.\n\n" \
     ZOOKEEPER_HELP
 

@@ -39,9 +39,9 @@
     "`tidelock recipe doc`. Save the Java client of the recipe my_mail as MyMailClient.java."
 
 #define RECIPE_CHECK_HELP                                                                   \
-    "Checks that the recipe loads, as the servers require. Reports names that are\n"        \
-    "undefined in the sandbox, functions that do not exist in tx or in a library, and\n"    \
-    "assignments to globals."
+    "Checks that the recipe loads, because the servers reject a recipe that does not.\n"    \
+    "Also reports names that are undefined in the sandbox, calls to unknown functions of\n" \
+    "tx or of a library, and assignments to globals."
 
 #define RECIPE_HISTORY_HELP                                                                 \
     "A version is identified by the zxid of the transaction that stored it. The servers\n"  \
@@ -49,10 +49,11 @@
 
 #define RECIPE_ROLLBACK_HELP                                                                \
     "ZXID identifies a version, as shown by `tidelock recipe history`. The default is the\n" \
-    "most recently replaced version. The current version is added to the history. With\n"   \
-    "DIR, such as ./recipes, one transaction restores the versions that were in place\n"    \
-    "before the latest put of that directory, or those that were in place at ZXID. Recipes\n" \
-    "that were added since then are removed.\n"                                             \
+    "most recently replaced version. The current version is added to the history.\n"        \
+    "\n"                                                                                    \
+    "With DIR, such as ./recipes, the command undoes the latest put of that directory in\n" \
+    "one transaction. With DIR and ZXID, it restores the versions that were in place at\n"  \
+    "ZXID. In both cases, recipes that were added later are removed.\n"                     \
     "\n"                                                                                    \
     "During a data migration, a rollback aborts the migration and restores the previous\n"  \
     "sources and data. After a migration has failed, a rollback without ZXID changes\n"     \
@@ -65,14 +66,14 @@
     "For triggers, the last error is also shown. -o json prints all fields."
 
 #define RECIPE_LOG_HELP                                                                     \
-    "Each server keeps the last 256 runs that called tx:log() or failed. Prints their log\n" \
-    "lines, their errors with stack traces, and their arguments if these are short. NAME\n" \
-    "is a recipe or a function."
+    "Each server keeps the last 256 runs that called tx:log() or failed. For each run, the\n" \
+    "command prints the log lines and any error with its stack trace. It also prints the\n" \
+    "arguments if they are short. NAME is a recipe or a function."
 
 #define RECIPE_WAITING_HELP                                                                 \
-    "For each call, prints since when it has been waiting on the current leader, the\n"     \
-    "recipe version that it runs (see `tidelock recipe history`), and the paths that it\n"  \
-    "waits for."
+    "For each call, prints when it started to wait on the current leader, and the paths\n"  \
+    "that it waits for. Also prints the recipe version that the call runs (see\n"           \
+    "`tidelock recipe history`)."
 
 #define RECIPE_TEST_HELP                                                                    \
     "TESTS defaults to NAME_test.lua next to NAME.lua. Each test gets its own in-memory\n"  \
@@ -80,10 +81,11 @@
     "DIR, runs all tests in the directory, with all of its recipes loaded."
 
 #define RECIPE_EXPLORE_HELP                                                                 \
-    "Runs calls, cancellations, timeouts, session ends, leader changes and the passage of\n" \
-    "time in every order, and then in longer random orders, on an in-memory cluster. Finds\n" \
+    "Runs the recipe on an in-memory cluster, and tries different orders of steps. A step\n" \
+    "is a call, a cancellation, a timeout, a session end, a leader change or the passage of\n" \
+    "time. The command tries all short sequences, and then longer ones at random. It finds\n" \
     "lost wake-ups, script errors, leftover nodes, endless work and violated invariants.\n" \
-    "Prints the shortest failing sequence as a test to paste, and the line coverage.\n"     \
+    "It prints the shortest failing sequence as a test, and then the line coverage.\n"      \
     "\n"                                                                                    \
     "The steps come from the explore() blocks in TESTS, which defaults to NAME_test.lua next\n" \
     "to NAME.lua. If there are none, they are generated from the recipe's functions. With\n" \

@@ -55,8 +55,8 @@ static int read_old_version(struct exploring *e, struct bytes name)
         return status;
     }
     if (name.ptr == NULL)
-        return report_usage(e->o->command,
-                            "--from must be a directory to explore a directory");
+        return report_usage(
+            e->o->command, "when you explore a directory, --from must also be a directory");
     status = input_read(e->o, path, &e->old_source);
     e->old_recipe = (struct trial_recipe){ name, buf_bytes(&e->old_source) };
     e->options.from = &e->old_recipe;

@@ -219,7 +219,7 @@ static bool read_like(struct rule_reader *r, struct bytes rest)
             rule_shown(r->rule.like, text));
     }
     if (!rule_word(&rest, &more)) return true;
-    return rule_mistake(r, "`%s`: like takes one name; write another line for it",
+    return rule_mistake(r, "`%s`: like takes one name; write a separate line for each name",
                         rule_shown(more, text));
 }
 

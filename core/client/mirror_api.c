@@ -36,7 +36,8 @@ static const char *options_wrong(const tl_mirror_options *o)
 {
     if (o == NULL || o->max_staleness_ms == 0) return "max_staleness_ms must be at least 1";
     for (size_t i = 0; i < sizeof o->reserved / sizeof o->reserved[0]; i++) {
-        if (o->reserved[i] != 0) return "an option of the mirror needs a newer library";
+        if (o->reserved[i] != 0)
+            return "a mirror option is unknown to this library: upgrade it";
     }
     return NULL;
 }
@@ -110,8 +111,9 @@ static int read_end(tl_mirror *m, int code)
     client_unlock(m->object.client);
     if (code == 0) return 0;
     return client_fail(
-        code, code == ERR_STALE ? "the mirror cannot answer from memory: read from a server"
-                                : NULL);
+        code, code == ERR_STALE
+                  ? "the mirror cannot serve this read from memory: read from a server"
+                  : NULL);
 }
 
 static char *copy_or_null(const void *from, size_t size)

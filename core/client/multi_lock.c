@@ -10,7 +10,8 @@ static const char *check_arguments(const char *const *paths, size_t count,
     if (o->size != sizeof *o) return "options.size must be sizeof(tl_lock_options)";
     if (count > 1 && (o->flags & TL_REENTRANT) != 0)
         return "only a single lock can be reentrant";
-    if (o->max_hold_ms != 0 && watcher == NULL) return "max_hold_ms needs a watcher";
+    if (o->max_hold_ms != 0 && watcher == NULL)
+        return "max_hold_ms requires a non-NULL watcher";
     return NULL;
 }
 

@@ -44,7 +44,7 @@ enum { STAT_FIELDS_COUNT = 13 };
     F("bin_text", "names, paths and other texts may be sent as bin")                       \
     F("hello_options", "hello ignores options that the server does not know")              \
     F("session_ack", "session.ack acknowledges later results while a call still waits")    \
-    F("abandon", "a write with the option abandon uses up its seq without taking effect")  \
+    F("abandon", "a write with the option abandon consumes its seq but has no effect")     \
     F("grant_watch", "grant.watch reports the deletion of a session's ephemeral nodes")    \
     F("session_ended", "the notification session_ended reports the end of a session")
 
@@ -75,9 +75,9 @@ enum method_needs {
       "user and is accepted only over TLS or a Unix socket; a wrong key fails with bad_key " \
       "after one second and closes the connection. This is the only method that ignores unknown" \
       " options. In the result, `level` is the cluster's format level. From level 2 on, " \
-      "`founding` is the cluster ID and `recoveries` counts disaster recoveries: of two states " \
-      "with the same ID, the one with more recoveries is current. A member has `zone` only if it is " \
-      "known. `zone_count` is the number of different zones, or 0 if some member's zone is not " \
+      "`founding` is the cluster ID and `recoveries` counts disaster recoveries. If two servers " \
+      "have the same cluster ID, the server with more recoveries is current. A member has " \
+      "`zone` only if it is known. `zone_count` is the number of different zones, or 0 if some member's zone is not " \
       "known. `ready` is true if the server has a leader, is caught up, has disk space and is not " \
       "stopping.") \
     M(PING, "ping", NOTHING, , , \
@@ -92,8 +92,8 @@ enum method_needs {
       "leader has processed.") \
     M(SESSION_RENEW, "session.renew", NAME, V(id, u), , \
       "{timeout_ms, zxid}", \
-      "Renews an attached session. It then lives for timeout_ms from the time this request was " \
-      "sent.") \
+      "Renews an attached session. The session is then valid for `timeout_ms`, counted from " \
+      "when this request was sent.") \
     M(SESSION_CLOSE, "session.close", NAME, V(id, u), , \
       "{zxid}", \
       "Closes an attached session and deletes its ephemeral nodes. Up to 1000 nodes are deleted" \
@@ -101,20 +101,20 @@ enum method_needs {
       "them are deleted.") \
     M(SESSION_ACK, "session.ack", NAME, V(id, u) V(through, u) V(except, n), , \
       "{zxid}", \
-      "Acknowledges every result of an attached session up to the seq through, except those " \
-      "listed in ascending order (8192 at most). Use it when a waiting call keeps ack from " \
-      "advancing, and after a large result.") \
+      "Acknowledges the results of an attached session up to the sequence number `through`. " \
+      "`except` lists up to 8192 sequence numbers to skip, in ascending order. Use this method " \
+      "after a large result, and when a waiting call keeps `ack` from advancing.") \
     M(GRANT_WATCH, "grant.watch", NAME, V(session, u) V(path, p) V(token, u), , \
       "{held}", \
       "Returns whether the node exists, has this token as its czxid and belongs to the attached" \
       " session. From then on the connection receives ephemeral_deleted for every node of that " \
-      "session. It needs no permission on the node.") \
+      "session. The request needs no permission on the node.") \
     M(CREATE, "create", NODES, V(path, p) V(data, d), WRITES V(ephemeral, b) V(sequential, b) V(parents, b) V(container, b) V(ttl_ms, u) V(linger_ms, u), \
       "{path, zxid, stat}", \
       "Creates a node and returns its final path. An `ephemeral` node is deleted when its " \
-      "session ends. If the session expires, an empty node without an owner replaces it for " \
-      "`linger_ms` (60000 at most). A `container` is deleted in the same transaction as its " \
-      "last child. A node with `ttl_ms` is deleted when it has no children and was not changed " \
+      "session ends. If the session expires, an empty node without an owner reserves the " \
+      "path for `linger_ms` milliseconds (60000 at most). A `container` is deleted in the same " \
+      "transaction as its last child. A node with `ttl_ms` is deleted when it has no children and was not changed " \
       "or touched for that long.") \
     M(SET, "set", NODES, V(path, p) V(data, d), WRITES V(version, i), \
       "{zxid, stat}", \
@@ -151,10 +151,10 @@ enum method_needs {
       " [\"copy\", path, to], [\"sequence\", path, next], [\"acl\", path], " \
       "[\"restore\", path, {version, aversion, ctime, mtime, sequence, acl}]. " \
       "Trailing elements may be omitted. " \
-      "`acl` is a `get` whose data is the node's ZooKeeper ACL in Jute encoding, or nil if the " \
-      "node is open to all. `restore` overwrites all six fields of a node, fires no watch, " \
-      "returns a `stat` and needs format level 3; an omitted field is 0 or open. Both need " \
-      "`admin` on the node. " \
+      "`acl` works like `get`, but returns the node's ZooKeeper ACL in Jute encoding, or nil if " \
+      "the node is open to all. `restore` overwrites all six fields of a node and returns a " \
+      "`stat`. An omitted number becomes 0, and an omitted ACL becomes open. `restore` fires no " \
+      "watch and needs format level 3. `acl` and `restore` need `admin` on the node. " \
       "`sequence` raises the number of the node's next sequential child; it needs `create` on " \
       "the node and format level 3. `get` and `stat` see the " \
       "effects of the ops before them. `stat` returns nil for a missing node.") \
@@ -177,9 +177,10 @@ enum method_needs {
       "{nodes: [{path, stat, data}], more, zxid}", \
       "Returns one page of a subtree, with parents before their children and children in byte " \
       "order. `after` is the last path of the previous page. `depth` limits the number of " \
-      "levels, `data` includes the nodes' data, and `limit` is at most 1000. A node whose " \
-      "sequence counter exceeds 31 bits has it in `sequence`. `partial` is true if the page " \
-      "omits nodes that the user may not read, and `partial_data` if one is outside /tidelock.") \
+      "levels, `data` includes the nodes' data, and `limit` is at most 1000. If a node's " \
+      "sequence counter exceeds 31 bits, the field `sequence` contains the counter. `partial` is " \
+      "true if the page omits nodes that the user may not read. `partial_data` is true if any " \
+      "omitted node is outside /tidelock.") \
     M(WATCH, "watch", NODES, V(path, p) V(watch, u), V(data, b) V(children, b) V(once, b) V(since, u) V(value, b) V(consistency, s) V(recursive, b) V(snapshot, b), \
       "{zxid, stat}", \
       "Sets a watch under a number that the client chooses. See Watches.") \
@@ -226,9 +227,10 @@ enum method_needs {
       "`next`, pass it as `after` to get the next page.") \
     M(SESSION_LIST, "session.list", MONITOR, , V(after, u) V(all, b) V(optional, b), \
       "{node, sessions: [{id, name, address, user, key}], next}", \
-      "The sessions that are attached at this server, and whose they are. next: as above. With " \
-      "all, every session of the cluster instead, attached or not, as {id, user, key}. With " \
-      "`optional`, a denial is not recorded for user.refused or the audit log.") \
+      "Lists the sessions that are attached to this server, with their clients and users. If the " \
+      "result has `next`, pass it as `after` to get the next page. With `all`, it lists every " \
+      "session of the cluster, attached or not, as {id, user, key}. With `optional`, a denied " \
+      "request is not recorded in user.refused or in the audit log.") \
     M(SESSION_END, "session.end", ADMIN, V(id, u), , \
       "{zxid}", \
       "Ends any session: its ephemeral nodes are deleted, and its locks are free after their " \
@@ -253,8 +255,8 @@ enum method_needs {
       "`skipped_triggers` lists the triggers whose owner may not read and write their path.") \
     M(RECIPE_WAITING, "recipe.waiting", OWNER, , , \
       "{calls: [{function, args, session, seq, since_ms, version, replaced, paths: [path]}]}", \
-      "Lists the waiting calls. Only the leader has any. `since_ms` is the UTC time since which" \
-      " the call has waited on this leader. `version` is the zxid of the recipe source that the" \
+      "Lists the waiting calls. Only the leader has waiting calls. `since_ms` is the UTC " \
+      "time at which the call started to wait on this leader. `version` is the zxid of the recipe source that the" \
       " call runs, or 0 for a built-in recipe. An owner gets only the calls of its recipes.") \
     M(RECIPE_LOG, "recipe.log", OWNER, , , \
       "{runs: [{function, time_ms, zxid, session, seq, fuel, args, said: [text], error, message, stack}]}", \

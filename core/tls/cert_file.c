@@ -144,9 +144,10 @@ static bool choose_kept(struct edit *e)
     if (own != NULL) return keep_own_chain(e, own);
     for (int i = 0; i < sk_X509_num(e->file.certificates); i++) {
         if (certificate_is_ca(sk_X509_value(e->file.certificates, i))) continue;
-        return bundle_fail(&e->file, e->text.name,
-                           "contains a certificate that is not a CA, without its private "
-                           "key: name the file of the CAs, or remove that certificate");
+        return bundle_fail(
+            &e->file, e->text.name,
+            "contains a certificate that is not a CA, without its private key: pass a file "
+            "with only CA certificates, or remove that certificate");
     }
     e->kept = sk_X509_new_null();
     CHECK(e->kept != NULL);

@@ -401,7 +401,7 @@ static enum node_life parents_life(const struct tx *t, unsigned flags)
 static int resolve_lease(struct tx *t, const struct tx_creation *how, struct op *op)
 {
     if ((how->flags & TX_EPHEMERAL) == 0 || how->lease_ms > TTL_MS_MAX) {
-        tx_why(t, "only ephemeral nodes can have a lease, of up to 100 years");
+        tx_why(t, "a lease requires an ephemeral node, and must not exceed 100 years");
         return ERR_BAD_OPTION;
     }
     if (t->level < LEVEL_0_3) {

@@ -163,8 +163,10 @@ static int store_acl(struct tx *t, struct bytes path, struct node_acl acl)
     if (err != 0) return err;
     acl.list = acl_stored_form(acl.list);
     if (tx_append_acl(t, path, acl)) return 0;
-    tx_why(t,
-           "a node that is not an ACL is in the way below " STORED_ACL_ROOT ": delete it");
+    tx_why(
+        t,
+        "an ACL cannot be stored, because an unrelated node exists below " STORED_ACL_ROOT
+        ": delete it");
     return ERR_RESERVED;
 }
 

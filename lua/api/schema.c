@@ -422,7 +422,8 @@ static void read_entry(lua_State *L, struct schema *s, int module, const struct 
     if (name->str[0] == '_') return; /* settings, and the author's own notes */
     if (lua_getfield(L, module, name->str) != LUA_TFUNCTION || !can_be_called(name)) {
         reject(L, &at,
-               "the recipe has no public function with this name; start other keys with _",
+               "the recipe has no public function with this name; keys that are not "
+               "functions must start with _",
                NULL);
     }
     lua_getfield(L, -3, name->str);

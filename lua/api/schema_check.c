@@ -182,8 +182,8 @@ static void check_name(const struct schema_checker *c, struct bytes name,
         return;
     }
     mismatch(c, at,
-             "%s must be a valid node name: not empty, . or .., and without / or control "
-             "characters",
+             "%s must be a valid node name: it cannot be empty, `.` or `..`, or contain / "
+             "or control characters",
              NULL);
 }
 

@@ -630,7 +630,8 @@ static struct script_result *begin_wait(lua_State *L, const char *what,
     if (lua_gettop(L) - 1 > TX_WAIT_PATHS_MAX) {
         fault_raise(
             L, ERR_TOO_LARGE,
-            "%s: more than %d paths: wait for one node that changes whenever they do", what,
+            "%s: more than %d paths: wait for a single node that changes whenever any of "
+            "them changes", what,
             TX_WAIT_PATHS_MAX);
     }
     run->waits = true;

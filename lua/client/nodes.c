@@ -297,10 +297,13 @@ static int client_put_recipes(lua_State *L)
     const char *directory = argument_text(L, 2, "directory");
     size_t stored = 0;
 
-    if (lua_istable(L, 1)) return luaL_error(L, "put_recipes blocks: use a client from tidelock.connect");
+    if (lua_istable(L, 1))
+        return luaL_error(
+            L, "put_recipes is a blocking call: use a client from tidelock.connect");
     options_check(L, 3, names);
     tl_client *tl = ask_begin(L, 3);
-    const int code = ask_end(L, tl == NULL ? TL_CLOSED : tl_put_recipes(tl, directory, &stored));
+    const int code =
+        ask_end(L, tl == NULL ? TL_CLOSED : tl_put_recipes(tl, directory, &stored));
 
     if (code != 0) return fail(L, code);
     lua_pushinteger(L, (lua_Integer) stored);
@@ -325,18 +328,11 @@ static int client_quota(lua_State *L)
 }
 
 const luaL_Reg NODE_METHODS[] = {
-    { "get", client_get },
-    { "set", client_set },
-    { "create", client_create },
-    { "delete", client_delete },
-    { "stat", client_stat },
-    { "children", client_children },
-    { "touch", client_touch },
-    { "delete_tree", client_delete_tree },
-    { "copy", client_copy },
-    { "tree", client_tree },
-    { "multi", client_multi },
-    { "put_recipes", client_put_recipes },
-    { "quota", client_quota },
-    { NULL, NULL },
+    { "get", client_get },       { "set", client_set },
+    { "create", client_create }, { "delete", client_delete },
+    { "stat", client_stat },     { "children", client_children },
+    { "touch", client_touch },   { "delete_tree", client_delete_tree },
+    { "copy", client_copy },     { "tree", client_tree },
+    { "multi", client_multi },   { "put_recipes", client_put_recipes },
+    { "quota", client_quota },   { NULL, NULL },
 };

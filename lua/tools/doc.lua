@@ -32,7 +32,7 @@ end
 
 local function arguments_note(args)
   if not args then return "The arguments are not declared." end
-  if args.open then return "Other arguments are accepted." end
+  if args.open then return "Additional arguments are allowed." end
   return #args.fields == 0 and "The function takes no arguments." or nil
 end
 

@@ -95,7 +95,7 @@ end
 local function describe_missed(handle, would, again_ms, paths)
   local timer <const> = again_ms > 0 and (", and otherwise runs again only in %d ms"):format(again_ms) or ""
   return ("%s still waits, although it would %s if it ran again. It waits for %s%s. Pass everything " ..
-          "that its result depends on to tx:wait, and `within` if it depends on the time")
+          "that its result depends on to tx:wait. If it depends on the time, also pass `within`")
          :format(lib.describe_call(handle), would, #paths > 0 and table.concat(paths, ", ") or "nothing", timer)
 end
 
@@ -119,7 +119,7 @@ local function check_wakeups(run)
     local kind <const> = suspicion(run, outcome, again_ms, by_write)
     if kind == "not_idempotent" then
       return kind, ("%s writes something new to %s each time it runs, and a waiting call can run any " ..
-                    "number of times. Look up what its earlier runs wrote by tx.id")
+                    "number of times. Use tx.id to find what the call's earlier runs wrote")
                    :format(lib.describe_call(handle), path)
     end
     if kind then

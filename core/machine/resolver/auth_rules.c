@@ -98,7 +98,7 @@ bool rules_have_heir(struct resolver *r, struct bytes user, struct buf *why)
     }
     if (found) {
         buf_printf(why,
-                   "the user %.*s inherits these rules and would lose their denials: "
+                   "the user %.*s inherits these rules, so its deny rules would be lost: "
                    "first run `tidelock user like %.*s %.*s --remove`",
                    (int) name.len, (const char *) name.ptr, (int) name.len,
                    (const char *) name.ptr, (int) user.len, (const char *) user.ptr);

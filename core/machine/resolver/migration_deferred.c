@@ -85,7 +85,8 @@ static bool enqueue(struct resolver *r, struct tx *t, struct bytes entry)
 static void report_lost(struct resolver *r, struct bytes recipe, struct bytes function)
 {
     buf_clear(&r->out.message);
-    buf_put_text(&r->out.message, "its input is too large to be kept during a migration");
+    buf_put_text(&r->out.message,
+                 "its input is too large to store until the migration ends");
     script_undone(r, recipe, function);
 }
 

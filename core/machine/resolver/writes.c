@@ -88,7 +88,7 @@ static struct bytes refusal_of(struct resolver *r, const struct want *w, int cod
         buf_put_bytes_raw(text, BYTES_LIT("the client abandoned this request"));
     } else if (w->kind == WANT_ALIVE || w->kind == WANT_ZOOKEEPER) {
         buf_put_bytes_raw(
-            text, BYTES_LIT("the session that must be alive has expired or was closed"));
+            text, BYTES_LIT("the session named by `alive` has expired or was closed"));
     } else if (r->tx.why.len > 0) {
         buf_put_bytes_raw(text, BYTES_LIT(": "));
         buf_put_bytes_raw(text, buf_bytes(&r->tx.why));

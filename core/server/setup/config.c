@@ -353,8 +353,8 @@ static int place_complete(struct config *c, char *why)
 {
     if (c->id == 0 && c->found_or_join) c->id = id_of_host();
     if (c->found_or_join && c->join[0] != '\0') {
-        return fail(why, "bootstrap = auto (found-or-join) finds the other servers through "
-                         "members: remove join");
+        return fail(why, "bootstrap = auto (found-or-join) cannot be combined with `join`, "
+                         "because it finds the other servers through `members`: remove join");
     }
     bootstrap_read(c);
     if (c->found_or_join) c->id_found = c->id;

@@ -547,8 +547,8 @@ static const struct config_key keys[] = {
       "disabled",
       .set = set_archive, .expected = "a directory", .explain = explain_path },
     { "scrub-interval", CONFIG_NUMBER,
-      "Hours in which the server reads its entire on-disk state once and verifies the "
-      "checksum; 0 disables scrubbing. Default: 24",
+      "Interval between scrubs, in hours. A scrub reads the entire on-disk state and "
+      "verifies its checksum; 0 disables scrubbing. Default: 24",
       AT(audit_hours), .max = AUDIT_HOURS_MAX, .alias = "audit-hours" },
     { "heartbeat-ms", CONFIG_NUMBER,
       "Interval between the leader's heartbeats. Default: 50", AT(heartbeat_ms), .min = 10,

@@ -78,7 +78,7 @@ static int session_ack_ask(struct requests *q, struct rpc_values *v, struct job 
     if (!session_list_is_valid(r.except)) {
         return requests_refuse(
             v, ERR_BAD_PARAMS,
-            "except must list at most 8192 seq numbers in ascending order");
+            "`except` must list at most 8192 seq numbers in ascending order");
     }
     job_build_write(j, &r);
     return 0;
