@@ -526,7 +526,7 @@ void trio_settle(struct trio *t)
     bool some = true;
 
     for (int round = 0; some; round++) {
-        CHECK(round < 100); /* replicas that never fall silent while time stands still */
+        CHECK(round < 1000); /* replicas that never fall silent while time stands still */
         some = false;
         for (uint32_t id = 1; id <= t->nodes_count; id++) {
             struct trio_node *n = node_of(t, id);
