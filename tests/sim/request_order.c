@@ -3,6 +3,8 @@
 #include <msgpack.h>
 #include <string.h>
 
+#include "core/rpc/rpc.h"
+
 void request_order_begin(struct request_order *t)
 {
     t->count = 0;
@@ -26,6 +28,16 @@ static bool is_one_of(const msgpack_object *method, const char *const names[])
     return false;
 }
 
+/* Such a request changes nothing. It can only return the result of an earlier copy, so the
+ * server lets it pass other requests. */
+static bool abandons(const msgpack_object *m)
+{
+    const msgpack_object_array *params = &m->via.array.ptr[3].via.array;
+
+    return params->size > 0 &&
+           rpc_is_true(rpc_member(&params->ptr[params->size - 1], "abandon"));
+}
+
 static void request_sent(struct request_order *t, const msgpack_object *m)
 {
     static const char *const reads[] = { "get", "stat", "children", NULL };
@@ -33,7 +45,7 @@ static void request_sent(struct request_order *t, const msgpack_object *m)
     const msgpack_object *method = &m->via.array.ptr[2];
     const bool is_read = is_one_of(method, reads);
 
-    if (!is_read && !is_one_of(method, writes)) return;
+    if (!is_read && (!is_one_of(method, writes) || abandons(m))) return;
     if (t->count == REQUEST_ORDER_MAX) return;
     t->asked[t->count++] = (struct turn){ (uint32_t) m->via.array.ptr[1].via.u64, is_read };
 }

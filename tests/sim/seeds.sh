@@ -9,6 +9,6 @@ else
     echo "not ok 1 - $seeds seeds break no rule"
     status=1
 fi
-sed 's/^/# /' "${TMPDIR:-/tmp}/sim.$$"
+sed '/^time=/d; s/^/# /' "${TMPDIR:-/tmp}/sim.$$"
 rm -f "${TMPDIR:-/tmp}/sim.$$"
 exit $status
