@@ -71,7 +71,8 @@ class ThreadDriver(Inheritable):
         if self.ended:  # a stopped engine only fails what it is given
             self._run_commands()
         elif sleep is not None and sleep is not self.interrupted_sleep:
-            with self.wake_lock, contextlib.suppress(BlockingIOError):
+            # If the thread is ending, its side is closed, but it still runs the command.
+            with self.wake_lock, contextlib.suppress(BlockingIOError, ConnectionError):
                 if self.waker:
                     self.waker.send(b"\0")
             self.interrupted_sleep = sleep

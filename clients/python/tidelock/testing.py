@@ -1,6 +1,7 @@
 """A real server for the tests of an application. `tidelock.pytest_plugin` provides fixtures."""
 from __future__ import annotations
 
+import contextvars
 import os
 import shutil
 import signal
@@ -65,13 +66,17 @@ class Server:
         session = client if isinstance(client, int) else client.session_id
         if session is None:
             raise make_error("session_expired", "the client has no session to expire")
-        with self._admin(START_S) as admin:
-            admin.read("session.end", session, timeout=START_S)
+        # In an empty context, the loss of a term that the caller holds cannot cancel the request.
+        contextvars.Context().run(self._end_session, session)
         limit = time.monotonic() + START_S
         while isinstance(client, Client) and client.session_id == session:
             if time.monotonic() > limit:
                 raise make_error("timeout", "the client has not noticed the end of its session")
             time.sleep(0.002)
+
+    def _end_session(self, session: int) -> None:
+        with self._admin(START_S) as admin:
+            admin.read("session.end", session, timeout=START_S)
 
     def pause(self) -> None:
         """Freezes the server, so that connections stay open but get no responses."""
