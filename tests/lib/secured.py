@@ -8,7 +8,7 @@ import urllib.request
 from typing import Any, Dict, List, Optional, Tuple
 
 from tidelock import (TIDELOCK, Closed, Connection, Refused, Server, free_port, make_folder,
-                      wait_for)
+                      refusal, wait_for)
 
 
 class Client(Connection):
@@ -79,7 +79,8 @@ class Secured:
             self.keys[name] = re.findall(r"^key = (\S+)", file.read(), re.M)[0]
         for server in range(len(self.servers)):
             with self.root(server) as root:
-                root.call("stat", "/")
+                # A server that has just started may not know the leader yet.
+                wait_for(lambda: refusal(root, "stat", "/") == "ok", "the server serves reads")
 
     def connect(self, user: str, server: int = 0, source: str = "127.0.0.1") -> Client:
         return Client(self.addresses[server], self.tls, self.keys[user], source)
