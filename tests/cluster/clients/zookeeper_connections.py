@@ -17,7 +17,7 @@ import zk_client as zk  # noqa: E402
 
 begin(120)
 CHILDREN2, MULTI_READ, SET_WATCHES2, ADD_WATCH = 12, 22, 105, 106
-SYSTEM_ERROR, BAD_BYTES, UNIMPLEMENTED = -1, -5, -6
+SYSTEM_ERROR, BAD_BYTES, UNIMPLEMENTED, BAD_ARGUMENTS = -1, -5, -6, -8
 CREATED, DELETED, CHANGED, CHILDREN_CHANGED = 1, 2, 3, 4
 NAMES_AT_ONCE, LISTINGS_MAX, WATCHES_MAX = 2000, 4, 6
 END = struct.pack(">i?i", -1, True, -1)
@@ -272,6 +272,86 @@ def only_the_newest_large_listings_are_kept_and_they_follow_changes():
     reader.drop()
     writer.do(zk.CREATE, zk.create("/l1/new"))
     same(names(writer.do(zk.CHILDREN, zk.seen("/l1"))[1]), children + ["new"])
+
+
+@rule
+def the_latency_of_pipelined_requests_is_at_most_the_time_that_they_took():
+    client = connect()
+    same([statistics(client)[key] for key in ("llat", "minlat", "avglat", "maxlat")], ["0"] * 4)
+    started = time.monotonic()
+    requests = [struct.pack(">ii", xid, zk.SYNC) + zk.text(b"/") for xid in range(1, 9)]
+    client.sock.sendall(b"".join(map(zk.text, requests)))
+    for xid in range(1, 9):
+        same(client.answer(xid)[0], zk.OK)
+    got = statistics(client)
+    assert int(got["maxlat"]) <= (time.monotonic() - started) * 1000 + 2, got
+    same([got[key] for key in ("queued", "recved", "sent", "lcxid")], ["0", "9", "8", "0x8"])
+
+
+@rule
+def a_write_over_a_quota_is_an_error_and_keeps_the_connection():
+    client = connect()
+    native.call("create", "/limited", b"")
+    native.call("quota.set", "/limited", bytes=200)
+    same(client.do(zk.CREATE, zk.create("/limited/a", bytes(300))), (zk.QUOTA_EXCEEDED, b""))
+    same(client.do(zk.CREATE, zk.create("/limited/a"))[0], zk.OK)
+
+
+@rule
+def pipelined_ephemeral_creates_and_multis_each_get_their_own_result():
+    client = connect()
+    client.do(zk.CREATE, zk.create("/own"))
+    requests, expected = [], []
+    for i in range(1, 13):
+        path = "/own/" + "n" * i
+        create = zk.create(path, flags=zk.EPHEMERAL)
+        if i % 3 == 0:
+            requests.append((zk.MULTI, multi(zk.CREATE, [create])))
+            expected.append((zk.OK, struct.pack(">i?i", zk.CREATE, False, 0)
+                             + zk.text(path.encode()) + END))
+        else:
+            requests += [(zk.CREATE, create)] * 2
+            expected += [(zk.OK, zk.text(path.encode())), (zk.NODE_EXISTS, b"")]
+    client.sock.sendall(b"".join(zk.text(struct.pack(">ii", xid, kind) + body)
+                                 for xid, (kind, body) in enumerate(requests, 100)))
+    same([client.answer(100 + i) for i in range(len(requests))], expected)
+    same(client.do(zk.CLOSE)[0], zk.OK)
+
+
+@rule
+def a_create_with_an_invalid_name_reports_the_state_of_its_parent_first():
+    client = connect()
+    read_only = struct.pack(">ii", 1, 1) + zk.text(b"world") + zk.text(b"anyone")
+    same(client.do(zk.CREATE, zk.text(b"/fixed") + zk.text(b"") + read_only + bytes(4))[0], zk.OK)
+    client.do(zk.CREATE, zk.create("/free"))
+    same([client.do(zk.CREATE, zk.create(parent + "/a\1"))[0]
+          for parent in ("/free", "/fixed", "/absent")], [BAD_ARGUMENTS, zk.NO_AUTH, zk.NO_NODE])
+
+
+@rule
+def dump_and_mntr_stop_at_10000_ephemeral_nodes():
+    client = connect()
+    client.sock.settimeout(60)
+    client.do(zk.CREATE, zk.create("/e"))
+    for _ in range(11):
+        client.do(zk.MULTI, multi(zk.CREATE, [zk.create("/e/", flags=3)] * 910))
+    same(len(names(client.do(zk.CHILDREN, zk.seen("/e"))[1])), 10010)
+    same((command("dump").count("\n\t/"), metric("ephemerals_count")), (10000, 10000))
+
+
+@rule
+def a_listing_of_more_than_32_mib_is_an_error_and_sets_no_watch():
+    client = connect()
+    client.sock.settimeout(60)
+    client.do(zk.CREATE, zk.create("/big"))
+    long_name = zk.create("/big/" + "n" * 1000, flags=zk.SEQUENTIAL)
+    for _ in range(43):
+        error, body = client.do(zk.MULTI, multi(zk.CREATE, [long_name] * 800))
+        same((error, body[:9]), (zk.OK, struct.pack(">i?i", zk.CREATE, False, 0)))
+    for _ in range(2):
+        same(client.do(zk.CHILDREN, zk.seen("/big", True)), (SYSTEM_ERROR, b""))
+        same(client.do(zk.CREATE, long_name)[0], zk.OK)
+    same(client.events, [])
 
 
 run()

@@ -127,6 +127,34 @@ def logins_are_in_the_audit_log() -> None:
 
 
 @rule
+def a_connection_is_audited_once_for_each_key_and_only_a_wrong_key_as_bad() -> None:
+    def logins() -> List[Tuple[str, str]]:
+        text = ""
+        for path in sorted(glob.glob(os.path.join(cluster.folder, "1", "audit", "*"))):
+            with open(path, encoding="utf-8") as file:
+                text += file.read()
+        return re.findall(r"user=(\S+) .*server=2 do=page.login from=127\S+ result=(\w+)", text)
+    connection = http.client.HTTPConnection(cluster.admin_ports[1], timeout=20)
+    same(get("/api/cluster", server=1)[0], 401)
+    for user in ("web", "web", "oncall", "oncall", "web"):
+        connection.request("GET", "/api/cluster", headers={"Authorization": bearer(user)})
+        response = connection.getresponse()
+        same(json.loads(response.read())["user"], user)
+        same(response.will_close, False)
+    connection.close()
+    wait_for(lambda: len(logins()) >= 3, "the logins")
+    same(logins(), [("web", "ok"), ("oncall", "ok"), ("web", "ok")])
+    wait_for(lambda: get("/", "Bearer wrong", 1)[0] == 401 and len(logins()) > 3, "the wrong key")
+    same(logins()[3][1], "bad_key")
+
+
+@rule
+def a_missing_key_and_a_wrong_key_have_different_explanations() -> None:
+    assert "requires authentication: send the key" in get("/api/cluster")[1]
+    assert "unknown, has expired or was deleted" in get("/api/cluster", "Bearer wrong")[1]
+
+
+@rule
 def a_deleted_key_stops_working_at_once() -> None:
     cluster.cli("user", "remove", "web", check=True)
     same(get("/api/cluster", bearer("web"))[0], 401)

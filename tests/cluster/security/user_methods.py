@@ -193,4 +193,16 @@ def certificates_returns_the_public_part_of_the_servers_files():
     assert response["certificate"].count("BEGIN") == 1
 
 
+@rule
+def the_list_explains_rules_that_a_change_of_an_inherited_user_made_invalid():
+    root.call("create", USERS + "a-role", b"", parents=True)
+    root.call("multi", [["create", USERS + "u%d" % i, b""] for i in range(1000)])
+    root.call("create", USERS + "a-heir", b"like a-role")
+    root.call("set", USERS + "a-role", b"".join(b"like u%d\n" % i for i in range(1000)))
+    for users in (root.call("user.list")["users"][:2], listed("a-heir") + listed("a-role")):
+        assert "at most 1000 users" in users[0].pop("problem")
+        same(users[0], {"name": "a-heir", "rules": ["like a-role"], "keys": []})
+        same(sorted(users[1]), ["keys", "name", "rules"])
+
+
 run(cluster.log_tails)

@@ -105,4 +105,51 @@ def rejected_clients_are_logged_once_for_each_reason():
         assert cluster.servers[0].text().count(line) <= 1 + (time.monotonic() - started) // 10
 
 
+def children_of(client, path):
+    """The error of a listing, and the number of names if it has none."""
+    error, body = client.do(zk.CHILDREN, zk.seen(path))
+    return error, struct.unpack_from(">i", body)[0] if body else None
+
+
+def watch_count():
+    return int(first_bytes(b"wchs", USERS["server"]).split(b":")[-1])
+
+
+@rule
+def a_denied_child_is_missing_from_listings_also_at_the_root():
+    for path in ("/apps/some", "/apps/some/a", "/apps/some/b", "/apps/some/c", "/private"):
+        root.call("create", path, b"")
+    root.call("user.allow", "bob", "read /")
+    for path in ("/apps/some/b", "/private", "/zookeeper"):
+        root.call("user.deny", "bob", "read " + path)
+    same(bob.do(zk.CHILDREN, zk.seen("/apps/some")), (zk.OK, pack(2, "a", "c")))
+    error, body = bob.do(zk.CHILDREN, zk.seen("/"))
+    same((error, [pack(name) in body for name in ("apps", "private", "zookeeper")]),
+         (zk.OK, [True, False, True]))
+
+
+@rule
+def losing_the_permission_drops_a_large_listing_but_keeps_the_connection():
+    for client in (ann, bob):
+        client.sock.settimeout(30)
+    root.call("create", "/apps/many", b"")
+    for first in range(0, 2100, 700):
+        root.call("multi", [["create", "/apps/many/%d" % (first + i), b""] for i in range(700)])
+    same(children_of(ann, "/apps/many"), (zk.OK, 2100))
+    root.call("user.deny", "ann", "read /apps/many")
+    wait_for(lambda: watch_count() == 0, "the listing's watch to end")
+    root.call("create", "/apps/many/new", b"")
+    same(children_of(bob, "/apps/many"), (zk.OK, 2101))
+    same(children_of(ann, "/apps/many"), (zk.NO_AUTH, None))
+
+
+@rule
+def losing_the_permission_for_a_watched_node_ends_the_connection():
+    client = zk.Client(cluster.zookeeper[:], 30000, USERS["ann"])
+    client.sock.settimeout(30)
+    client.get("/apps/some/a", watch=True)
+    root.call("user.deny", "ann", "read /apps/some/a")
+    same(client.sock.recv(1), b"")
+
+
 run(cluster.log_tails)

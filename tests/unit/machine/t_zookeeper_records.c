@@ -414,6 +414,23 @@ static void on_a_full_disk_an_acl_may_not_grow_and_no_record_is_moved(void)
     end();
 }
 
+static void a_rejected_acl_or_restore_is_explained(void)
+{
+    struct want want = { .kind = WANT_SET_ACL,
+                         .path = BYTES_LIT("/n"),
+                         .version = -1,
+                         .acl = BYTES_LIT("not a list") };
+
+    begin_at(LEVEL_0_2);
+    rig_create(&g, id(0, 0), "/n", 0);
+    HAS(as_text(submit(&want, 1)->message),
+        formatted("the ACL must be a Jute-encoded list of at most %d bytes",
+                  ACL_BYTES_MAX));
+    want = (struct want){ .kind = WANT_RESTORE, .path = BYTES_LIT("/n") };
+    HAS(as_text(submit(&want, 1)->message), "run `tidelock upgrade finish` first");
+    end();
+}
+
 static void a_restore_needs_real_versions_and_a_counter_of_ten_digits(void)
 {
     static const struct {
@@ -552,5 +569,6 @@ int main(void)
     TEST(resuming_a_session_fences_its_earlier_epoch_from_level_3_on);
     TEST(a_step_of_the_upgrade_is_limited_in_nodes_and_in_bytes);
     TEST(a_stray_node_among_the_records_is_examined_only_once);
+    TEST(a_rejected_acl_or_restore_is_explained);
     return tap_done();
 }

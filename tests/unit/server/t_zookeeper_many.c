@@ -10,8 +10,10 @@
 
 #include "core/base/check.h"
 #include "core/base/rng.h"
+#include "core/server/clients/zookeeper/conn_state.h"
 #include "core/server/clients/zookeeper/large_listing.h"
 #include "tests/lib/zk_pair.h"
+#include "tests/sim/port.h"
 #include "tests/sim/scenarios/scenarios.h"
 
 enum {
@@ -20,6 +22,8 @@ enum {
     MOVES_MAX = 20000,
     MOVED = 5, /* pairs in each */
     LISTS = 8,
+    BURST = 500,
+    NO_REPLY = -1000,
 };
 
 static struct rng rng;
@@ -219,10 +223,152 @@ static void several_clients_list_the_same(void)
     end();
 }
 
+/* --- limits --- */
+
+/* Creates `count` sequential children of `parent`. */
+static void add_children(const char *parent, uint32_t count, int32_t flags)
+{
+    char path[64];
+
+    snprintf(path, sizeof path, "%s/n", parent);
+    zk_ask(&other, JUTE_CREATE, "sdai", parent, "", 0);
+    (void) zk_receive(&other, 1);
+    while (count > 0) {
+        struct buf ops = { 0 };
+
+        for (int i = 0; i < 100 && count > 0; i++, count--) {
+            jute_put_head(&ops, JUTE_CREATE, false, -1);
+            jute_put_bytes(&ops, bytes_str(path));
+            jute_put_bytes(&ops, BYTES_LIT(""));
+            jute_put_int(&ops, 1);
+            jute_put_int(&ops, 31);
+            jute_put_bytes(&ops, BYTES_LIT("world"));
+            jute_put_bytes(&ops, BYTES_LIT("anyone"));
+            jute_put_int(&ops, flags);
+        }
+        send_multi(&other, &ops);
+        (void) zk_receive(&other, 1);
+    }
+}
+
+/* The number of names in the next reply, or its error, or NO_REPLY. */
+static int32_t names_received(struct zk_sim_client *g)
+{
+    const char *error = strchr(zk_receive(g, 1), ':');
+    struct reader r = reader_of(buf_bytes(&g->body));
+
+    if (error == NULL) return NO_REPLY;
+    if (strcmp(error, ":0") != 0) return (int32_t) strtol(error + 1, NULL, 10);
+    const struct jute_list names = jute_strings(&r);
+
+    OK(!r.bad && reader_left(&r) == 0);
+    return (int32_t) names.count;
+}
+
+static int32_t list(struct zk_sim_client *g, const char *path)
+{
+    zk_ask(g, JUTE_GET_CHILDREN, "sw", path, 0);
+    return names_received(g);
+}
+
+/* The same through multiRead, which does not gather names in steps. */
+static int32_t list_in_multi(const char *path)
+{
+    zk_ask(&one, JUTE_MULTI_READ, "iwiswiwi", JUTE_GET_CHILDREN, 0, -1, path, 0, -1, 1, -1);
+    OK(strstr(zk_receive(&one, 1), ":0") != NULL);
+    struct reader r = reader_of(buf_bytes(&one.body));
+
+    (void) jute_head_read(&r);
+    return jute_int(&r);
+}
+
+static void begin_with_two_clients(void)
+{
+    begin(4);
+    join(&one, 1);
+    join(&other, 1);
+}
+
+/* Gathering names in steps needs a watch. */
+static void join_without_room_for_a_watch(struct zk_sim_client *g)
+{
+    scene_node(world, 1)->front->config.zookeeper_watches_max = 1;
+    join(g, 1);
+    zk_ask(g, JUTE_EXISTS, "sw", "/absent", 1);
+    STR(zk_receive(g, 1), "1:-101");
+}
+
+static void reads_that_take_one_step_have_a_limit_of_names(void)
+{
+    static struct zk_sim_client limited;
+
+    begin_with_two_clients();
+    add_children("/p", ZK_NAMES_MAX, JUTE_EPHEMERAL_SEQUENTIAL);
+    IS(list_in_multi("/p"), ZK_NAMES_MAX);
+    join_without_room_for_a_watch(&limited);
+    IS(list(&limited, "/p"), ZK_NAMES_MAX);
+    zk_ask(&other, JUTE_GET_EPHEMERALS, "s", "/p");
+    IS(names_received(&other), ZK_NAMES_MAX);
+    add_children("/p", 1, JUTE_EPHEMERAL_SEQUENTIAL);
+    IS(list_in_multi("/p"), JUTE_SYSTEM_ERROR);
+    zk_ask(&other, JUTE_GET_EPHEMERALS, "s", "/p");
+    IS(names_received(&other), JUTE_SYSTEM_ERROR);
+    IS(list(&limited, "/p"), NO_REPLY);
+    OK(limited.ended);
+    zk_forget(&limited);
+    IS(list(&one, "/p"), ZK_NAMES_MAX + 1);
+    IS(list_in_multi("/p"), ZK_NAMES_MAX + 1); /* the gathered names are still there */
+    end();
+}
+
+static void more_lists_than_the_server_keeps_wait_for_their_turn(void)
+{
+    enum { CLIENTS = ZK_LISTINGS_MAX + 2 };
+    static struct zk_sim_client many[CLIENTS];
+    char paths[CLIENTS][16];
+
+    begin_with_two_clients();
+    for (int i = 0; i < CLIENTS; i++) {
+        snprintf(paths[i], sizeof paths[i], "/p%d", i);
+        add_children(paths[i], (uint32_t) (ZK_NAMES_AT_ONCE + 1 + i), JUTE_SEQUENTIAL);
+        join(&many[i], 1);
+    }
+    for (int i = 0; i < CLIENTS; i++)
+        zk_ask(&many[i], JUTE_GET_CHILDREN, "sw", paths[i], 0);
+    for (int i = 0; i < CLIENTS; i++)
+        IS(names_received(&many[i]), ZK_NAMES_AT_ONCE + 1 + i);
+    for (int i = 0; i < CLIENTS; i++) zk_forget(&many[i]);
+    end();
+}
+
+static void create_a_burst(void)
+{
+    struct buf ops = { 0 };
+
+    for (uint32_t pair = 0; pair < BURST; pair++) put_change(&ops, pair, false, true);
+    send_multi(&other, &ops);
+    (void) zk_receive(&other, 1);
+}
+
+static void a_kept_list_follows_a_transaction_of_many_creates(void)
+{
+    begin_with_two_clients();
+    add_children("/many", ZK_NAMES_AT_ONCE + 1, JUTE_SEQUENTIAL);
+    IS(list(&one, "/many"), ZK_NAMES_AT_ONCE + 1);
+    create_a_burst();
+    IS(list(&one, "/many"), ZK_NAMES_AT_ONCE + 1 + BURST);
+    add_children("/many", 1, JUTE_SEQUENTIAL);
+    IS(list(&one, "/many"), ZK_NAMES_AT_ONCE + 2 + BURST);
+    end();
+}
+
 int main(void)
 {
     TEST(a_long_list_is_of_one_moment);
     TEST(requests_around_a_long_list_keep_their_order);
     TEST(several_clients_list_the_same);
+    TEST(reads_that_take_one_step_have_a_limit_of_names);
+    TEST(more_lists_than_the_server_keeps_wait_for_their_turn);
+    TEST(a_kept_list_follows_a_transaction_of_many_creates);
     return tap_done();
 }
