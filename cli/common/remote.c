@@ -247,6 +247,9 @@ static int explain(struct remote *r, bool write)
     if (client_core_ready(r->connection.core) == 0 && trouble != 0) {
         return fail(r, trouble, "the session could not be opened in time");
     }
+    if (r->connection.full_why[0] != '\0') { /* the time can run out during the next attempt */
+        return fail(r, ERR_UNREACHABLE, r->connection.full_why);
+    }
     if (r->connection.dial.state != DIAL_UP) {
         return fail(r, ERR_UNREACHABLE, r->connection.dial.why);
     }

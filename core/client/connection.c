@@ -9,6 +9,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "core/base/close_reasons.h"
 #include "core/base/errors.h"
 #include "core/client/access_file.h"
 
@@ -116,6 +117,9 @@ static void connection_ended(struct connection *c, uint64_t now_ms)
 static void connection_lost(struct connection *c, uint64_t now_ms, const char *why)
 {
     dial_drop(&c->dial, now_ms, client_core_served(c->core), why);
+    const bool full = strstr(c->dial.why, CLOSE_REASON_FULL) != NULL;
+
+    snprintf(c->full_why, sizeof c->full_why, "%.399s", full ? c->dial.why : "");
     connection_ended(c, now_ms);
 }
 
@@ -199,7 +203,10 @@ static void core_input(struct connection *c, uint64_t now_ms, struct bytes said)
     if (!is_up(c)) return; /* a callback has forked, and this is the child */
     if (code == 0) {
         dial_heard(&c->dial);
-        if (client_core_let_in(c->core)) c->shut_out = 0;
+        if (client_core_let_in(c->core)) {
+            c->shut_out = 0;
+            c->full_why[0] = '\0';
+        }
         return;
     }
     const bool is_shut_out = code == ERR_BAD_KEY || code == ERR_BUSY;

@@ -34,9 +34,10 @@ struct connection {
     unsigned shut_out;           /* so many servers, in a row, did not let the user in: */
     int shut_out_code;           /* ERR_BAD_KEY, or ERR_BUSY at its limit of connections */
     char shut_out_why[256]; /* that server's message, which outlasts the next attempt */
-    bool alone;             /* asks none but the servers that it was given */
-    bool anonymous;   /* sends no key, and so does not count against a user's limits */
-    uint64_t next_ms; /* it wants its tick then; 0: at once */
+    char full_why[400]; /* the same if the latest server had no connection slot; else "" */
+    bool alone;         /* asks none but the servers that it was given */
+    bool anonymous;     /* sends no key, and so does not count against a user's limits */
+    uint64_t next_ms;   /* it wants its tick then; 0: at once */
     uint64_t awaited_serial; /* of dial.fd, when an epoll was told of it */
     uint32_t awaited_events;
 };
