@@ -29,7 +29,9 @@ protected: List[bytes] = []
 
 
 def client(node: int, login: bytes = b"", of: Mixed = cluster) -> zk.Client:
-    c = zk.Client([re.findall(r" zookeeper=(\S+)", of.text(node))[-1]], 40000)
+    # The log is written asynchronously, and also has the lines of earlier processes.
+    line = r" zookeeper=(\S+) .* pid=%d\n" % of.running[node].pid
+    c = zk.Client(wait_for(lambda: re.findall(line, of.text(node)), "the server listens"), 40000)
     if login:
         same(c.do(zk.AUTH, bytes(4) + zk.text(b"digest") + zk.text(login))[0], zk.OK)
     same(c.do(zk.SYNC, zk.text(b"/"))[0], zk.OK)

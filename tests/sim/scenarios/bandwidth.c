@@ -402,6 +402,7 @@ static void value_written_during_a_snapshot_is_sent_once(struct world *w)
 
     scene_start(w, follower);
     while (!status_of(w, follower).installing) scene_run(w, 1);
+    scene_run(w, 20); /* until the leader knows */
     await(w, &b, send_value(w, b.leader, 1000));
     const uint64_t slot = status_of(w, b.leader).chosen;
 

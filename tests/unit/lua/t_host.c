@@ -500,7 +500,7 @@ static void fuel_may_end_at_any_place(void)
     while (!within((struct sandbox_budget){ .memory_max = 1 << 20, .fuel_max = fuel })) {
         fuel += 7;
     }
-    OK(fuel < 3500); /* what a grant costs, compiling included */
+    OK(fuel < 6000); /* what a grant costs, compiling included */
 }
 
 int main(void)

@@ -263,7 +263,7 @@ static void the_previous_source_aborts_it_and_other_changes_are_rejected(void)
     const struct recipe_stamp stamp = recipe_stamp_read(trial_view(&t), BYTES_LIT("r"));
 
     OK(stamp.source_zxid != 0 && stamp.source_zxid < stamp.source_mzxid);
-    OK(stamp.source_ms != 0 && stamp.migrated_zxid == stamp.source_mzxid);
+    OK(stamp.source_ms != 0 && stamp.migrated_zxid == 0); /* none has succeeded */
     end();
 }
 
