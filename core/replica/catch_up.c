@@ -43,6 +43,7 @@ static void offer_snapshot(struct replica *r, uint32_t node)
     struct learn_series *s = &r->catch_up.to[node - 1];
 
     s->offered_at = paxos_ballot(r->paxos);
+    s->chosen_at_offer = paxos_peer_chosen(r->paxos, node);
     r->catch_up.offered |= node_bit(node);
     install_offer(r, node, s->first);
 }
@@ -120,10 +121,11 @@ bool catch_up_again(const struct replica *r)
 static bool awaits_snapshot(const struct replica *r, uint32_t node)
 {
     const struct learn_series *s = &r->catch_up.to[node - 1];
+    const uint64_t chosen = paxos_peer_chosen(r->paxos, node);
 
     return paxos_role(r->paxos) == PAXOS_LEADING &&
            ballot_cmp(s->offered_at, paxos_ballot(r->paxos)) == 0 &&
-           paxos_peer_chosen(r->paxos, node) < s->first;
+           (chosen < s->first || chosen == s->chosen_at_offer);
 }
 
 nodes_set catch_up_too_far_behind(const struct replica *r, uint64_t slot)

@@ -20,7 +20,9 @@ struct catch_up {
         uint64_t last; /* 0: not decided yet */
         uint64_t sent_ms;
         struct ballot offered_at;
-    } to[NODES_MAX]; /* by id - 1 */
+        uint64_t
+            chosen_at_offer; /* after a crash, it can exceed what the server still has */
+    } to[NODES_MAX];         /* by id - 1 */
 };
 
 void catch_up_request(struct replica *r, uint32_t node, uint64_t slot_first);
