@@ -327,7 +327,8 @@ static void check_owner(struct kv_view *v, struct bytes path, uint64_t owner)
 static void check_expiry(struct kv_view *v, struct bytes path, const struct node *n)
 {
     const bool expires_empty =
-        n->life == NODE_TTL || (n->life == NODE_GRACE_CONTAINER && n->created > 0);
+        n->life == NODE_TTL || n->life == NODE_LEASED ||
+        (n->life == NODE_GRACE_CONTAINER && n->created > 0);
     struct buf key = { 0 };
     struct bytes value;
 

@@ -144,12 +144,12 @@ struct replica_time node_time(const struct server *n)
                                   .wall_ms = (int64_t) ms + n->wall_offset_ms };
 }
 
-/* A turn takes time, so that a server that is never idle cannot stop the clock. */
 int node_strong_read(struct server *n, uint64_t tag, uint64_t session)
 {
     return replica_read(n->replica, node_time(n), tag, session);
 }
 
+/* A turn takes time, so that a server that is never idle cannot stop the clock. */
 void node_soon(struct server *n)
 {
     if (!n->turning) schedule(n, 10, on_turn);
