@@ -43,6 +43,7 @@ static void begin(struct remote *r, const struct servers *servers, uint32_t time
     connection_open(&r->connection, servers, config);
     r->connection.access = access_file_path(NULL);
     connection_prefer_nearest(&r->connection);
+    r->connection.nearest.races = servers->count > 1;
 }
 
 static int open_with(struct remote *r, const struct options *o,

@@ -16,6 +16,7 @@ enum {
     SURVEY_MS_MAX = 10000,
     LEAVE_WITHIN_MS = 1000,
     PROBES_MAX = 8,
+    HEAD_START_MS = 5, /* of the first server in a race */
 };
 
 #define UNMEASURED UINT64_MAX
@@ -31,7 +32,8 @@ struct survey {
     int fd;      /* an epoll over the probes */
     int poll_fd; /* the epoll that contains fd; -1: none */
     size_t count;
-    struct distance_probe *probes[PROBES_MAX]; /* the first measures the current server */
+    struct distance_probe
+        *probes[PROBES_MAX]; /* except in a race, the first is the current server */
 };
 
 static uint64_t now_us(void)
@@ -90,7 +92,7 @@ static void survey_add(struct survey *s, struct connection *c, const struct serv
 }
 
 /* NULL: the process has no descriptor left. */
-static struct survey *survey_new(struct connection *c)
+static struct survey *survey_new(struct connection *c, bool with_current)
 {
     const struct server *current = dial_server(&c->dial);
     const int fd = fd_above_standard(epoll_create1(EPOLL_CLOEXEC));
@@ -101,7 +103,7 @@ static struct survey *survey_new(struct connection *c)
 
     s->fd = fd;
     s->poll_fd = -1;
-    survey_add(s, c, current);
+    if (with_current) survey_add(s, c, current);
     servers_shuffle(&listed, &c->dial.rng);
     for (size_t i = 0; i < listed.count && s->count < PROBES_MAX; i++) {
         const struct server *other = &listed.at[i];
@@ -236,7 +238,7 @@ static void ping_current(struct connection *c, uint64_t now_ms)
         n->wait_ms = CHECK_RETRY_MS;
         return;
     }
-    n->survey = survey_new(c);
+    n->survey = survey_new(c, true);
     n->state = NEAREST_SURVEYING;
     n->due_ms = now_ms + SURVEY_MS_MAX;
     if (n->survey == NULL) check_later(c, now_ms, false);
@@ -254,11 +256,55 @@ static void measure_others(struct connection *c, uint64_t now_ms)
     n->survey = NULL;
 }
 
+/* --- the race --- */
+
+static void race_begin(struct connection *c)
+{
+    struct nearest *n = &c->nearest;
+
+    n->races = false;
+    n->survey = survey_new(c, false);
+    if (n->survey == NULL) return;
+    n->state = NEAREST_RACING;
+    for (size_t i = 0; i < n->survey->count; i++)
+        n->survey->probes[i]->pings.answered = PINGS;
+}
+
+/* True: another server is ready before the first has responded to `hello`. The connection has
+ * sent no request yet, so it can move. */
+static bool race_is_lost(struct connection *c, uint64_t now_ms)
+{
+    struct nearest *n = &c->nearest;
+    const uint64_t begin_ms = c->dial.at_ms + HEAD_START_MS;
+
+    if (client_core_let_in(c->core) || server_is_path(dial_server(&c->dial))) {
+        n->races = false;
+        nearest_reset(n);
+        return false;
+    }
+    if (n->races && now_ms < begin_ms) c->next_ms = least(c->next_ms, begin_ms);
+    else if (n->races) race_begin(c);
+    if (n->state != NEAREST_RACING) return false;
+    c->next_ms = least(c->next_ms, survey_step(n->survey, now_ms));
+    for (size_t i = 0; i < n->survey->count; i++) {
+        const struct connection *probe = &n->survey->probes[i]->connection;
+
+        if (!client_core_server(probe->core).is_ready) continue;
+        n->destination = probe->dial.given.at[0];
+        return true;
+    }
+    return false;
+}
+
 const struct server *nearest_tick(struct connection *c, uint64_t now_ms)
 {
     struct nearest *n = &c->nearest;
 
     if (!n->is_enabled || n->state == NEAREST_STAYING || c->alone) return NULL;
+    if (n->races || n->state == NEAREST_RACING) {
+        if (race_is_lost(c, now_ms)) return &n->destination;
+        if (n->state == NEAREST_RACING) return NULL;
+    }
     if (n->state == NEAREST_UNCONNECTED) {
         if (!client_core_can_ping(c->core)) return NULL;
         n->pings = (struct pings){ .shortest_us = UNMEASURED };

@@ -4,6 +4,8 @@
  * current server is near. Only if it is not, a survey measures the listed servers on
  * connections of their own. connection.c calls all of this, and performs the move.
  *
+ *     UNCONNECTED -> RACING    `races` is set, and the first server is slow to respond
+ *     RACING -> UNCONNECTED    it has responded, or another server has done so first
  *     UNCONNECTED -> WAITING   the connection is ready, and a nearer server may exist
  *     UNCONNECTED -> STAYING   the connection is ready, and none can exist
  *     WAITING -> PINGING       the check is due
@@ -25,6 +27,7 @@ struct survey;
 
 enum nearest_state {
     NEAREST_UNCONNECTED = 0,
+    NEAREST_RACING,
     NEAREST_STAYING,
     NEAREST_WAITING,
     NEAREST_PINGING,
@@ -40,11 +43,13 @@ struct pings {
 
 struct nearest {
     bool is_enabled;
+    bool
+        races; /* for programs that end before a survey could; cleared by the first `hello` */
     enum nearest_state state;
     uint64_t due_ms;  /* the end of WAITING, SURVEYING and LEAVING */
     uint64_t wait_ms; /* before the next check, unless a survey settles the question */
     struct pings pings;
-    struct survey *survey; /* while SURVEYING */
+    struct survey *survey; /* while RACING or SURVEYING */
     struct server destination;
 };
 

@@ -87,7 +87,8 @@ class Secured:
 
     def cli(self, *words: str, user: Optional[str] = None, check: bool = False) -> Tuple[int, str]:
         """The exit status and all output of a command, run as `user` or else as root."""
-        env = {k: v for k, v in os.environ.items() if not k.startswith("TIDELOCK_")}
+        env = {k: v for k, v in os.environ.items()
+               if not k.startswith("TIDELOCK_") or k == "TIDELOCK_IGNORE_DISTANCE"}
         if user is None:
             env["TIDELOCK_SERVERS"] = self.socket_of(0)
         else:

@@ -117,6 +117,17 @@ def the_preferred_server_leads_again():
 
 
 @rule
+def a_single_command_uses_the_near_server():
+    wait_for(lambda: ask(PREFERRED, "hello", 2).get("ready"), "the near server is ready", 60)
+    relays = [SlowRelay(ports[i], Shape(one_way_seconds=0.45)) for i in (1, 2)]
+    listed = ",".join([*(relay.address for relay in relays), clients[PREFERRED]])
+    for number in range(8):
+        subprocess.run([TIDELOCK, "create", "/near%d" % number, "v" * 50000, "--servers", listed],
+                       capture_output=True, timeout=60, check=True)
+    assert sum(relay.carried for relay in relays) < 50000, "a value went to a distant server"
+
+
+@rule
 def a_restart_with_default_settings_removes_the_zone():
     servers[1].end()
     servers[1] = start(1)

@@ -134,7 +134,8 @@ def documented() -> Dict[str, str]:
 
 
 def start(command: str, has_key: bool = True) -> "subprocess.Popen[str]":
-    env = {k: v for k, v in os.environ.items() if not k.startswith("TIDELOCK_")}
+    env = {k: v for k, v in os.environ.items()
+           if not k.startswith("TIDELOCK_") or k == "TIDELOCK_IGNORE_DISTANCE"}
     env.update({"TIDELOCK_ACCESS": "tester.access"} if has_key else
                {"TIDELOCK_TLS": "ca.pem", "TIDELOCK_SERVERS": cluster.addresses[0]})
     return subprocess.Popen([TIDELOCK, *command.split()], cwd=cluster.folder, env=env, text=True,

@@ -16,7 +16,8 @@ from tidelock import (TIDELOCK, TIDELOCKD, Server, begin, free_port, make_folder
 begin(90)
 folder = make_folder()
 os.chdir(folder)
-ENV = {k: v for k, v in os.environ.items() if not k.startswith("TIDELOCK_")}
+ENV = {k: v for k, v in os.environ.items()
+       if not k.startswith("TIDELOCK_") or k == "TIDELOCK_IGNORE_DISTANCE"}
 KEYS = {"rsa": ["rsa:2048"], "ecdsa": ["ec", "-pkeyopt", "ec_paramgen_curve:P-256"],
         "ed25519": ["ed25519"]}
 CA = ["basicConstraints=critical,CA:TRUE", "keyUsage=keyCertSign"]

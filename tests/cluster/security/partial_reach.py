@@ -22,7 +22,8 @@ begin(180)
 cluster = Secured(3, "--election-min-ms", "1500", "--election-max-ms", "2000")
 cluster.add_user("ann", "admin /")
 os.chdir(cluster.folder)
-ENV = {k: v for k, v in os.environ.items() if not k.startswith("TIDELOCK_")}
+ENV = {k: v for k, v in os.environ.items()
+       if not k.startswith("TIDELOCK_") or k == "TIDELOCK_IGNORE_DISTANCE"}
 
 
 def follower() -> int:

@@ -56,7 +56,8 @@ def the_commands_of_the_manual_work() -> None:
         text = page.read()
     write("pay_mail", re.findall(r"^```lua\n(.*?)^```", text, re.M | re.S)[0])
     script = "".join(re.findall(r"^```sh\n(.*?)^```", text, re.M | re.S))
-    env = {k: v for k, v in os.environ.items() if not k.startswith("TIDELOCK_")}
+    env = {k: v for k, v in os.environ.items()
+           if not k.startswith("TIDELOCK_") or k == "TIDELOCK_IGNORE_DISTANCE"}
     env.update(TIDELOCK_ACCESS="ann.access", PATH=os.path.dirname(TIDELOCK) + ":" + env["PATH"])
     done = subprocess.run(["sh", "-ec", script], cwd=cluster.folder, env=env, text=True,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=60, check=False)

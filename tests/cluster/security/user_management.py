@@ -30,7 +30,8 @@ def parsed(*words: str, user: Optional[str] = None) -> Any:
 
 
 def without_key(*words: str, servers: str = cluster.addresses[0], ca: str = "ca.pem") -> Any:
-    env = {k: v for k, v in os.environ.items() if not k.startswith("TIDELOCK_")}
+    env = {k: v for k, v in os.environ.items()
+           if not k.startswith("TIDELOCK_") or k == "TIDELOCK_IGNORE_DISTANCE"}
     return subprocess.run([TIDELOCK, *words, "--servers", servers], cwd=cluster.folder, text=True,
                           env={**env, **({"TIDELOCK_TLS": ca} if ca else {})},
                           capture_output=True, timeout=60, check=False)
