@@ -36,7 +36,7 @@ static int fail_large(const struct options *o, const char *name, int fd)
         return fail(o, name, ERR_TOO_LARGE, REQUEST_BYTES_TOLD);
     }
     snprintf(why, sizeof why,
-             "it has %lld bytes, and " REQUEST_BYTES_TOLD
+             "it has %lld bytes, but " REQUEST_BYTES_TOLD
              "; split the data, or store it elsewhere and keep only a reference "
              "in the node",
              (long long) file.st_size);

@@ -24,7 +24,7 @@
 #define PATH_BYTES_MAX    1024u
 #define LONG_PATH_BYTES_MAX 4096u /* of a stored node: see core/tree/path.h */
 #define REQUEST_BYTES_MAX (1u << 20) /* default for one request: data, paths and options */
-#define REQUEST_BYTES_TOLD "a request has 1 MiB at most, data and paths together"
+#define REQUEST_BYTES_TOLD "a request is limited to 1 MiB, including data and paths"
 #define MULTI_OPS_MAX     1024u      /* ops of one multi, guards included */
 #define TX_BYTES_MAX      (3u << 20) /* resolved ops of one multi or run: twice a request and
                                         more, since a path can resolve to many */

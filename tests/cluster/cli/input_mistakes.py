@@ -194,7 +194,7 @@ def a_reworded_comment_makes_no_other_data_directory() -> None:
 def a_limit_is_told_with_what_to_do() -> None:
     fails(FAILED, "it has 2001 bytes, and the limit is 1024", "create", "/" + "x" * 2000)
     large = file("large", b"x" * 1100000)
-    fails(FAILED, "it has 1100000 bytes, and a request has 1 MiB at most", "set", "/", "--file",
+    fails(FAILED, "it has 1100000 bytes, but a request is limited to 1 MiB", "set", "/", "--file",
           large)
     fails(FAILED, "split the data", "recipe", "put", large, "large")
     fails(USAGE, "from 1 to 16, not '17'", "dev", "start", "--nodes", "17")
