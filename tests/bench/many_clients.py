@@ -1,9 +1,11 @@
 """many_clients.py -- fan-out, a reconnect storm and memory with many connected clients.
 
-    TIDELOCK_BUILD=build python3 tests/bench/many_clients.py [--clients N] [--tls] [--doc FILE]
+    TIDELOCK_BUILD=build python3 tests/bench/many_clients.py [--clients N] [--tls]
+        [--kill-leader] [--doc FILE]
 
 Needs the build target bench-watchers. docs/internals/benchmarks.md describes the method.
-The exit status is 1 if a session or an event was lost, or if there was an election."""
+The exit status is 1 if a session or an event was lost, or if there was an election
+other than the one that replaces a killed leader."""
 import argparse
 import contextlib
 import json
@@ -143,21 +145,22 @@ def spread(samples: List[float]) -> str:
     return "%.0f ms (%.0f to %.0f)" % (statistics.median(samples), min(samples), max(samples))
 
 
-def measure(count: int, session_ms: int, tls: bool) -> Tuple[Rows, bool]:
-    """The table, and whether the cluster kept its leader and all sessions."""
+def measure(count: int, session_ms: int, tls: bool, kill_leader: bool) -> Tuple[Rows, bool]:
+    """The table, and whether the cluster kept all sessions and had no needless election."""
     servers = max(3, math.ceil(count / connections_per_process()) + 1)
     raw = raw_fan_outs_ms(count, servers)
     cluster, credentials = start_cluster(servers, tls)
     leader = cluster.leader()
+    witness = (leader + 1) % servers if kill_leader else leader  # a server that survives
 
     def memory() -> int:
         return sum(resident_bytes(server.pid) for server in cluster.servers)
 
     def elections() -> int:
-        return cluster.metric("leader_changes_total", leader)
+        return cluster.metric("leader_changes_total", witness)
 
     def change() -> None:
-        with cluster.root(leader) as root:
+        with cluster.root(witness) as root:
             root.call("set", PATH, b"x")
 
     ports = [address.rsplit(":", 1)[1] for address in cluster.addresses]
@@ -169,7 +172,8 @@ def measure(count: int, session_ms: int, tls: bool) -> Tuple[Rows, bool]:
         counted.append(elections())
         client_bytes = (memory() - idle_bytes) / count
 
-        victim = next(i for i in range(servers) if i not in (leader, cluster.leader()))
+        victim = leader if kill_leader else next(
+            i for i in range(servers) if i not in (leader, cluster.leader()))
         moving = cluster.status(victim)["connections"] - 1
         before, killed = clients.totals(), now_us()
         cluster.servers[victim].end(signal.SIGKILL)
@@ -186,12 +190,13 @@ def measure(count: int, session_ms: int, tls: bool) -> Tuple[Rows, bool]:
         ("Raw socket writes and reads, without TLS", spread(raw)),
         ("Ratio of the medians", "%.2f" % (statistics.median(fan_outs) / statistics.median(raw))),
         ("Server memory per client", "%.1f KB" % (client_bytes / 1000)),
-        ("Clients of the killed server", "{:,}".format(moving)),
+        ("Clients of the killed " + ("leader" if kill_leader else "follower"),
+         "{:,}".format(moving)),
         ("All of them have reconnected after", "%.1f s" % ((after["ready_us"] - killed) / 1e6)),
         ("Failed connection attempts", "{:,}".format(after["retries"] - before["retries"])),
         ("Elections while connecting, notifying, reconnecting", ", ".join(map(str, changes))),
         ("Lost sessions", "{:,}".format(lost)),
-    ], lost == 0 and not any(changes)
+    ], lost == 0 and changes == [0, 0, int(kill_leader)]
 
 
 def write_doc(path: str, name: str, table: str) -> None:
@@ -210,17 +215,20 @@ def main() -> int:
     parser.add_argument("--clients", type=int, default=100000)
     parser.add_argument("--session-ms", type=int, default=30000)
     parser.add_argument("--tls", action="store_true", help="use TLS and access = closed")
+    parser.add_argument("--kill-leader", action="store_true",
+                        help="kill the leader instead of a follower")
     parser.add_argument("--doc", help="write the table into this Markdown file")
     options = parser.parse_args()
     if not 100 <= options.clients <= min(200000, 15 * connections_per_process()):
         parser.error("--clients must be from 100 to 200000, and fit on 15 servers (ulimit -Hn)")
     begin(300)
-    rows, kept = measure(options.clients, options.session_ms, options.tls)
+    rows, kept = measure(options.clients, options.session_ms, options.tls, options.kill_leader)
     table = "| Measurement | %s |\n|---|--:|\n" % ("TLS" if options.tls else "Plaintext")
     table += "".join("| %s | %s |\n" % row for row in rows)
     print(table, end="")
     if options.doc:
-        write_doc(options.doc, "many_clients.py" + " --tls" * options.tls, table)
+        flags = " --tls" * options.tls + " --kill-leader" * options.kill_leader
+        write_doc(options.doc, "many_clients.py" + flags, table)
     return 0 if kept else 1
 
 

@@ -26,6 +26,7 @@ static void on_closed(uv_handle_t *handle)
     tls_accept_fini(&c->tls_accept);
     out_fini(&c->out);
     buf_fini(&c->in);
+    free(c->parting);
     free(c);
 }
 
@@ -68,7 +69,8 @@ void conn_part(struct conn *c)
 {
     if (c->closing || c->parting_ms != 0) return;
     c->parting_ms = uv_now(c->service->loop);
-    if (out_flush(&c->out) != 0 || uv_shutdown(&c->parting, &c->stream, NULL) != 0) {
+    if (c->parting == NULL) c->parting = mem_zalloc(sizeof *c->parting);
+    if (out_flush(&c->out) != 0 || uv_shutdown(c->parting, &c->stream, NULL) != 0) {
         conn_close(c);
     }
 }

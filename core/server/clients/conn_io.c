@@ -321,6 +321,12 @@ static void close_fullest(struct service *s)
     if (fullest != NULL) conn_doom(fullest);
 }
 
+static void release_buffers(struct conn *c)
+{
+    out_release_buffers(&c->out);
+    tls_accept_release_buffers(&c->tls_accept);
+}
+
 void conn_flushed(struct conn *c)
 {
     struct service *s = c->service;
@@ -331,14 +337,14 @@ void conn_flushed(struct conn *c)
     s->out_bytes += left - c->out_counted;
     c->out_counted = left;
     load_update(c);
-    if (s->conns_count > CONNS_KEEPING_BUFFERS) tls_accept_release_buffers(&c->tls_accept);
+    if (s->conns_count > CONNS_KEEPING_BUFFERS) release_buffers(c);
     if (s->out_bytes > SERVICE_OUT_MAX) close_fullest(s);
 }
 
 void conn_sweep(struct conn *c, uint64_t now_ms)
 {
     auth_sweep(c, now_ms);
-    if (now_ms - c->heard_ms > CONN_RESTS_MS) tls_accept_release_buffers(&c->tls_accept);
+    if (now_ms - c->heard_ms > CONN_RESTS_MS) release_buffers(c);
     if (c->parting_ms != 0) {
         if (now_ms - c->parting_ms > CONN_PARTING_MS) conn_close(c);
     } else if (!c->greeted &&

@@ -30,7 +30,7 @@ enum {
     CONNS_PENDING_PERCENT = 25,      /* ... for those that have not authenticated yet, */
     CONNS_PENDING_MIN = 64,          /* and this many even on a full server */
     CONNS_PENDING_MAX = 2500,        /* each may hold the buffers of a TLS handshake */
-    CONNS_KEEPING_BUFFERS = 1000,    /* with more, TLS buffers are freed after each write */
+    CONNS_KEEPING_BUFFERS = 1000,    /* with more, buffers are freed after each write */
     SERVICE_IN_MAX = 64 << 20,       /* incomplete messages of all connections */
     SERVICE_OUT_MAX = 256 << 20,     /* unread output of all connections */
     CONN_JOBS_MAX = LIMIT(4096, 64), /* unanswered requests: then stop reading */
@@ -171,7 +171,7 @@ struct conn_load {
     struct load_paused {
         struct list link;
         struct conn *conn; /* NULL: it is not paused */
-    } paused[PAUSES];
+    } * paused;            /* by enum load_pause; NULL until it is first paused */
 };
 
 /* --- connections and the service --- */
@@ -249,7 +249,7 @@ struct conn {
     char name[64];              /* chosen by the client; usually program@host:pid */
     uint64_t work;              /* in total, in units of share.h */
     uint64_t parting_ms;        /* since when it is only drained; 0 = not parting */
-    uv_shutdown_t parting;
+    uv_shutdown_t *parting;     /* NULL: not parting */
     struct list queued, started, confirmed, answered; /* of jobs: J1 */
     uint64_t asked_count, answered_count;             /* totals */
     uint64_t last; /* the number of the job that ends it (job.ends); 0: none */

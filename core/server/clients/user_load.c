@@ -89,7 +89,8 @@ void load_assign(struct conn *c, struct user_load *user)
     const struct load_charge nothing = { 0 };
 
     if (c->load.user != NULL) charge_change(c->load.user, &c->load.charged, &nothing);
-    for (int i = 0; i < PAUSES; i++) unpause(&c->load.paused[i]);
+    for (int i = 0; c->load.paused != NULL && i < PAUSES; i++) unpause(&c->load.paused[i]);
+    free(c->load.paused);
     c->load = (struct conn_load){ .user = user };
     load_update(c);
 }
@@ -146,10 +147,13 @@ static bool has_room_or_pause(struct conn *c, enum load_pause why)
 {
     struct service *s = c->service;
     struct user_load *u = c->load.user;
-    struct load_paused *p = &c->load.paused[why];
 
     if (has_room(s, u, why)) return true;
     if (why == PAUSE_WORK) s->user_shares.pausing = true;
+    if (c->load.paused == NULL)
+        c->load.paused = mem_zalloc(PAUSES * sizeof *c->load.paused);
+    struct load_paused *p = &c->load.paused[why];
+
     if (p->conn != NULL) return false;
     p->conn = c;
     list_push(&u->paused[why], &p->link);

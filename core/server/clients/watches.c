@@ -63,9 +63,9 @@ static bool on_events(void *ctx, uint64_t owner, uint64_t zxid,
     struct buf *out = conn_out(c);
     const size_t before = out->len;
     c->wire->events(c, zxid, changes, f, count);
-    const size_t size = out->len - before;
+    const size_t size = out_queued(&c->out) - queued;
     if (c->event_bytes + size > CONN_EVENT_BYTES_MAX) {
-        out->len = before;
+        out_truncate(&c->out, before);
         return false;
     }
     c->event_bytes += size;

@@ -2,8 +2,7 @@
  * where the rules stand. An owner is a connection.
  *
  * What a transaction fires goes into the connections' output at once, in one notification
- * each; what several connections hear is packed once. A connection with too many bytes of
- * events unread gets "lagged" in their place.
+ * each. A connection with too many bytes of events unread gets "lagged" in their place.
  *
  * Only the socket write is deferred (out.h), so a connection's events always precede its
  * later responses. */

@@ -1,15 +1,49 @@
 #include "core/server/net/out.h"
 
+#include <stdlib.h>
+
 #include "core/base/check.h"
 
 enum { KEEP_BYTES = 64 << 10 }; /* of an idle connection's buffers */
+
+struct out_shared {
+    struct out_shared *older;
+    struct blob *blob;
+    size_t at; /* the length of `pending` when it was appended */
+};
+
+static void shared_pop(struct out *o)
+{
+    struct out_shared *newest = o->shared;
+
+    o->shared = newest->older;
+    o->shared_bytes -= newest->blob->len;
+    blob_unref(newest->blob);
+    free(newest);
+}
+
+/* Works from the end, so that each byte of `pending` moves once. */
+static void shared_insert(struct out *o)
+{
+    size_t end = o->pending.len;
+
+    buf_reserve(&o->pending, o->shared_bytes);
+    o->pending.len += o->shared_bytes;
+    for (; o->shared != NULL; shared_pop(o)) {
+        const struct blob *blob = o->shared->blob;
+        uint8_t *at = o->pending.ptr + o->shared->at;
+
+        memmove(at + o->shared_bytes, at, end - o->shared->at);
+        memcpy(at + o->shared_bytes - blob->len, blob->data, blob->len);
+        end = o->shared->at;
+    }
+}
 
 void out_init(struct out *o, uv_stream_t *stream, struct list *dirties)
 {
     *o = (struct out){ .stream = stream, .dirties = dirties };
     list_init(&o->dirty);
     list_init(&o->deferred);
-    o->request.data = o;
 }
 
 void out_fini(struct out *o)
@@ -17,6 +51,9 @@ void out_fini(struct out *o)
     CHECK(!o->busy);
     list_remove(&o->dirty);
     list_remove(&o->deferred);
+    out_drop(o);
+    free(o->request);
+    o->request = NULL;
     buf_fini(&o->pending);
     buf_fini(&o->writing);
     buf_fini(&o->wire);
@@ -33,9 +70,33 @@ struct buf *out_buf(struct out *o)
     return &o->pending;
 }
 
+void out_put_shared(struct out *o, struct blob *blob)
+{
+    struct out_shared *newest = mem_alloc(sizeof *newest);
+
+    CHECK(blob->len > 0);
+    *newest = (struct out_shared){ o->shared, blob_ref(blob), out_buf(o)->len };
+    o->shared = newest;
+    o->shared_bytes += blob->len;
+}
+
+void out_truncate(struct out *o, size_t len)
+{
+    CHECK(len <= o->pending.len);
+    while (o->shared != NULL && o->shared->at > len) shared_pop(o);
+    o->pending.len = len;
+}
+
 size_t out_queued(const struct out *o)
 {
-    return o->pending.len + o->writing.len + o->wire.len;
+    return o->pending.len + o->shared_bytes + o->writing.len + o->wire.len;
+}
+
+void out_release_buffers(struct out *o)
+{
+    if (o->pending.len == 0) buf_fini(&o->pending);
+    if (o->wire.len == 0) buf_fini(&o->wire);
+    if (!o->busy) buf_fini(&o->writing);
 }
 
 void out_hold(struct out *o)
@@ -60,6 +121,7 @@ struct buf *out_wire(struct out *o)
 
 void out_drop(struct out *o)
 {
+    while (o->shared != NULL) shared_pop(o);
     buf_clear(&o->pending);
 }
 
@@ -91,7 +153,9 @@ static int write_rest(struct out *o, struct buf *ready, size_t done)
     o->writing = taken;
     const uv_buf_t rest =
         uv_buf_init((char *)taken.ptr + done, (unsigned)(taken.len - done));
-    int code = uv_write(&o->request, o->stream, &rest, 1, on_written);
+    if (o->request == NULL) o->request = mem_zalloc(sizeof *o->request);
+    o->request->data = o;
+    int code = uv_write(o->request, o->stream, &rest, 1, on_written);
     o->busy = code == 0;
     if (code != 0) forget(&o->writing);
     return code;
@@ -114,6 +178,7 @@ int out_flush(struct out *o)
     list_remove(&o->dirty);
     list_remove(&o->deferred);
     if (o->busy) return 0;
+    if (o->shared != NULL) shared_insert(o);
     if (!tls_pending(o)) return UV_EPROTO;
     if (ready->len == 0) return 0;
     const uv_buf_t all = uv_buf_init((char *)ready->ptr, (unsigned)ready->len);

@@ -12,6 +12,9 @@
  * second list, which the owner flushes within a time budget. Deferred bytes stay in the same
  * buffer, so anything that is appended later flushes them too, and cannot overtake them.
  *
+ * A large value that goes to many connections can be shared: it is copied into the buffer only
+ * by the flush, so the copying falls under the same budget.
+ *
  * Invariants: O1 bytes leave in the order they were appended. O2 at most one uv_write is
  * under way. O3 what was appended behind out_hold() never leaves but sealed. */
 #ifndef CORE_SERVER_NET_OUT_H
@@ -19,6 +22,7 @@
 
 #include <uv.h>
 
+#include "core/base/blob.h"
 #include "core/base/bytes.h"
 #include "core/base/list.h"
 #include "core/server/net/time_budget.h"
@@ -36,7 +40,9 @@ struct out {
     bool holds;         /* nothing leaves as it is any more */
     bool busy;
     uint64_t written; /* bytes, of all time */
-    uv_write_t request;
+    uv_write_t *request;      /* NULL until the kernel first takes only part of a flush */
+    struct out_shared *shared; /* what belongs into `pending`, newest first */
+    size_t shared_bytes;
 };
 
 void out_init(struct out *o, uv_stream_t *stream, struct list *dirties);
@@ -45,7 +51,14 @@ void out_fini(struct out *o);
 
 /* To append to; the out becomes dirty. */
 struct buf *out_buf(struct out *o);
+/* Appends the blob's bytes by reference. They count in out_queued(), but not in the length of
+ * out_buf(). */
+void out_put_shared(struct out *o, struct blob *blob);
+/* Cuts out_buf() back to `len`, and removes the blobs that were appended at a greater length. */
+void out_truncate(struct out *o, size_t len);
 size_t out_queued(const struct out *o);
+/* Frees the buffers that are empty. */
+void out_release_buffers(struct out *o);
 /* Forgets what is not yet under way: for a reader too slow to be worth it. */
 void out_drop(struct out *o);
 

@@ -81,6 +81,22 @@ def an_event_precedes_every_response_that_shows_its_change() -> None:
 
 
 @rule
+def watchers_of_large_values_get_them_intact_and_before_later_responses() -> None:
+    watchers = clients[:20]
+    values = [("/large/a", b"a" * 200000), ("/large/b", b"b"), ("/large/c", b"c" * 300)]
+    writer.call("create", "/large", b"")
+    for client in watchers:
+        client.call("watch", "/large", 2, recursive=True, value=True)
+    writer.call("multi", [["create", path, value] for path, value in values])
+    writer.call("set", "/large/a", b"A" * 70000)
+    for client in watchers:
+        client.notes.clear()
+        client.call("get", "/large")
+        events = [e for name, params in client.notes if name == "events" for e in params[1]]
+        assert [(e[2], e[3]) for e in events] == values + [("/large/a", b"A" * 70000)]
+
+
+@rule
 def connections_that_close_together_are_all_released() -> None:
     with stopped():
         for client in clients:

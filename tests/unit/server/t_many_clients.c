@@ -7,6 +7,7 @@
 #include "core/base/check.h"
 #include "core/base/hash.h"
 #include "core/server/clients/address_table.h"
+#include "core/server/clients/msgpack/event_values.h"
 #include "core/server/clients/open_queue.h"
 #include "core/server/net/out.h"
 #include "core/server/net/read_budget.h"
@@ -219,6 +220,93 @@ static void responses_beyond_the_budget_are_written_first_in_the_next_iteration(
     clients_close();
 }
 
+static void an_idle_connection_keeps_no_output_buffer(void)
+{
+    struct out *o = &clients[0].out;
+
+    clients_open();
+    buf_put_text(out_buf(o), "a");
+    out_release_buffers(o);
+    iterate();
+    STR(received(0), "a");
+    out_release_buffers(o);
+    IS(o->pending.cap + o->writing.cap + o->wire.cap, 0);
+    clients_close();
+}
+
+/* --- shared values --- */
+
+static void put_shared(struct out *o, const char *text)
+{
+    struct blob *blob = blob_new(bytes_str(text));
+
+    out_put_shared(o, blob);
+    blob_unref(blob);
+}
+
+static void shared_bytes_are_sent_in_their_place_unless_truncated(void)
+{
+    struct out *o = &clients[0].out;
+
+    clients_open();
+    put_shared(o, "ONE");
+    buf_put_text(out_buf(o), " and ");
+    put_shared(o, "TWO");
+    put_shared(o, "3");
+    buf_put_text(out_buf(o), " not ");
+    put_shared(o, "FOUR");
+    out_truncate(o, strlen(" and "));
+    buf_put_text(out_buf(o), " at last.");
+    IS(out_queued(o), strlen("ONE and TWO3 at last."));
+    iterate();
+    STR(received(0), "ONE and TWO3 at last.");
+    IS(out_queued(o), 0);
+    put_shared(o, "never sent");
+    clients_close();
+}
+
+enum { VALUE_BYTES = 200, PACKED_BYTES = 2 + VALUE_BYTES };
+
+/* A transaction with two events, whose values consist of `letter` and of the next letter. */
+static void send_values_to_all(struct event_values *values, uint64_t zxid, char letter)
+{
+    char data[VALUE_BYTES];
+
+    for (int i = 0; i < CLIENTS; i++) {
+        event_values_begin(values, zxid);
+        for (uint32_t event = 0; event < 2; event++) {
+            memset(data, letter + (int) event, sizeof data);
+            event_values_put(values, &clients[i].out, 3 * event,
+                             bytes_of(data, sizeof data));
+        }
+    }
+}
+
+static void a_large_value_is_not_copied_for_each_watcher_before_the_flush(void)
+{
+    struct event_values values = { 0 };
+    uint8_t got[4 * PACKED_BYTES + 1];
+    size_t copied = 0;
+
+    clients_open();
+    send_values_to_all(&values, 7, 'a');
+    send_values_to_all(&values, 8, 'c');
+    event_values_clear(&values);
+    for (int i = 0; i < CLIENTS; i++) copied += clients[i].out.pending.len;
+    IS(copied, EVENT_VALUE_COPIES * 4 * PACKED_BYTES);
+    out_flush_all(&dirties, on_flushed);
+    for (int i = 0; i < CLIENTS; i++) {
+        IS(read(clients[i].fd, got, sizeof got), 4 * PACKED_BYTES);
+        for (int k = 0; k < 4; k++) {
+            const uint8_t *packed = got + k * PACKED_BYTES;
+
+            OK(packed[0] == 0xc4 && packed[1] == VALUE_BYTES);
+            OK(packed[2] == 'a' + k && packed[PACKED_BYTES - 1] == 'a' + k);
+        }
+    }
+    clients_close();
+}
+
 /* --- opens and attaches --- */
 
 static int release_all(struct open_queue *q, const struct list *expected)
@@ -322,6 +410,9 @@ int main(void)
     TEST(a_response_does_not_wait_for_a_fan_out_and_follows_its_own_events);
     TEST(continuous_events_do_not_starve_the_last_watchers);
     TEST(responses_beyond_the_budget_are_written_first_in_the_next_iteration);
+    TEST(an_idle_connection_keeps_no_output_buffer);
+    TEST(shared_bytes_are_sent_in_their_place_unless_truncated);
+    TEST(a_large_value_is_not_copied_for_each_watcher_before_the_flush);
     TEST(opens_yield_to_attaches_and_keep_their_order);
     TEST(the_address_table_agrees_with_a_scan_of_all_connections);
     return tap_done();

@@ -21,10 +21,16 @@ static size_t alike(const struct watch_firing *f, size_t count)
     return n;
 }
 
+static struct event_values *event_values_of(const struct conn *c)
+{
+    return &((struct msgpack_all *) c->all)->event_values;
+}
+
 /* [watch, kind, path, data], with an array of watches where several hear of the same. */
-static void put_event(struct buf *out, const struct changes *changes,
+static void put_event(struct conn *c, const struct changes *changes,
                       const struct watch_firing *f, size_t watches)
 {
+    struct buf *out = out_buf(&c->out);
     const struct event *e = changes_at(changes, f->event);
     const bool data = f->value && (e->kind == EVENT_CREATED || e->kind == EVENT_CHANGED);
 
@@ -33,7 +39,7 @@ static void put_event(struct buf *out, const struct changes *changes,
     for (size_t i = 0; i < watches; i++) pack_uint(out, f[i].id);
     pack_cstr(out, event_name(e->kind));
     pack_str(out, e->path);
-    if (data) pack_bin(out, e->data);
+    if (data) event_values_put(event_values_of(c), &c->out, f->event, e->data);
 }
 
 void notify_events(struct conn *c, uint64_t zxid, const struct changes *changes,
@@ -42,12 +48,13 @@ void notify_events(struct conn *c, uint64_t zxid, const struct changes *changes,
     struct buf *out = begin(c, "events", 2);
     uint32_t events = 0;
 
+    event_values_begin(event_values_of(c), zxid);
     for (size_t i = 0; i < count; i += alike(firings + i, count - i)) events++;
     pack_uint(out, zxid);
     pack_array(out, events);
     for (size_t i = 0, n; i < count; i += n) {
         n = alike(firings + i, count - i);
-        put_event(out, changes, firings + i, n);
+        put_event(c, changes, firings + i, n);
     }
 }
 

@@ -41,6 +41,7 @@ static void close_all(void *own)
     msgpack_zone_destroy(&all->zone);
     buf_fini(&all->scratch);
     backups_fini(&all->backups);
+    event_values_clear(&all->event_values);
 }
 
 static void turn(struct service *s, void *own)
@@ -49,6 +50,7 @@ static void turn(struct service *s, void *own)
 
     greet_turn(s, all);
     backups_turn(s, &all->backups);
+    event_values_clear(&all->event_values);
 }
 
 static void open_conn(struct conn *c)
