@@ -145,24 +145,26 @@ static const struct command commands[] = {
       "warnings, 2 for urgent problems and 3 if no server responds.", 0, 0, 0, false, command_doctor },
     { TOPIC_DIAGNOSTICS, "why", "PATH|slow",
       "show a node's lock holder, waiters and last change, or slow requests",
-      "Recognizes the built-in recipes by their nodes. Clients appear as program@host:pid\n"
-      "unless they set their own name. `tidelock why slow` lists the slowest requests of\n"
-      "the last ten minutes, with likely causes.", FLAG_BIT(ANY), 1, 1, false, command_why },
+      "If PATH is a lock, an election or another built-in recipe, shows which clients hold\n"
+      "it and which are waiting. A client is shown as program@host:pid unless it has set\n"
+      "its own name. `tidelock why slow` lists the slowest requests of the last ten\n"
+      "minutes, with likely causes.", FLAG_BIT(ANY), 1, 1, false, command_why },
     { TOPIC_DIAGNOSTICS, "top", "", "show the busiest clients, paths and recipes",
       "Shows each client's activity in the last second. The work column is the client's\n"
       "share of server time. Paths are grouped by their first three components. On a\n"
       "terminal, the display refreshes until interrupted.", FLAG_BIT(BY),
       0, 0, false, command_top },
     { TOPIC_DIAGNOSTICS, "session list", "", "list sessions and their clients",
-      "A detached session has no connection, and expires after its timeout. Its key is the\n"
-      "one that opened it.", FLAG_BIT(SESSION_USER) | FLAG_BIT(SESSION_KEY),
+      "A detached session has no connection to any server. It expires after its timeout\n"
+      "unless its client reconnects. The key shown for a session is the user key with which\n"
+      "the session was opened.", FLAG_BIT(SESSION_USER) | FLAG_BIT(SESSION_KEY),
       0, 0, false, command_session_list },
     { TOPIC_DIAGNOSTICS, "session end", "[ID]",
       "close a session; its locks are released after their lock delay",
       "Use this command when a client hangs while holding a lock. The client is notified\n"
-      "that its session has expired. With --user or --key instead of ID, it ends all\n"
-      "matching sessions and prints their IDs. Remove a leaked key first, or its clients can\n"
-      "open new sessions.", FLAG_BIT(SESSION_USER) | FLAG_BIT(SESSION_KEY),
+      "that its session has expired. Pass --user or --key instead of ID to close all\n"
+      "matching sessions and print their IDs. If a key has leaked, first remove it with\n"
+      "`tidelock user remove`; otherwise its clients can open new sessions.", FLAG_BIT(SESSION_USER) | FLAG_BIT(SESSION_KEY),
       0, 1, false, command_session_end },
     { TOPIC_CLUSTER, "transfer", "", "transfer leadership to another server", TRANSFER_HELP,
       FLAG_BIT(NEXT_LEADER), 0, 0, false, command_transfer },

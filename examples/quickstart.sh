@@ -52,11 +52,11 @@ fail() {
 
 tell_how_to_talk() {
     cat <<END
-the cluster is running; to talk to it:
+the cluster is running; to use it:
   export PATH="$build/bin:\$PATH" TIDELOCK_SERVERS=$TIDELOCK_SERVERS
   tidelock status
   tidelock ls /ledger
-  tidelock lock /jobs/lock -- sh -c 'echo "mine under token \$TIDELOCK_LOCK_TOKEN"'
+  tidelock lock /jobs/lock -- sh -c 'echo "lock acquired with token \$TIDELOCK_LOCK_TOKEN"'
 and to stop it:
   tidelock dev stop --dir "$work/cluster" && rm -r "$work"
 END
@@ -72,7 +72,7 @@ clean_up() {
     [ -z "$started" ] || tidelock dev stop --dir "$work/cluster" >/dev/null 2>&1
     if [ -n "$failed" ] && [ -n "$work" ]; then
         echo "quickstart: the logs are in $work" >&2
-        echo "quickstart: SEED=$SEED kills at the same moments, as far as it can" >&2
+        echo "quickstart: to repeat the run with the same kill schedule, set SEED=$SEED" >&2
     elif [ -n "$work" ]; then
         rm -rf "$work"
     fi
@@ -93,7 +93,7 @@ start_workers() {
     for n in 1 2; do
         for language in c lua sh; do worker $language lock $language-$n; done
     done
-    say "six workers, in C, Lua and shell, take one lock in turn and write a ledger"
+    say "started six workers (C, Lua, shell) that take turns with a lock and write to a ledger"
 }
 
 start_services() {
@@ -101,9 +101,9 @@ start_services() {
     start observer-c "$build/bin/example-watch" $leader_node
     start observer-lua lua5.4 "$root/examples/lua/watch.lua" $leader_node
     start observer-sh tidelock watch --value $leader_node
-    for one in c lua sh; do await "observer $one" is_armed $one; done
+    for one in c lua sh; do await "observer $one is watching" is_armed $one; done
     for language in c lua sh; do worker $language election $language; done
-    say "three services elect a leader, again and again; three observers watch who leads"
+    say "started three services that hold repeated elections, and three observers of the leader"
 }
 
 is_armed() { grep -q armed "$work/logs/observer-$1.out"; }
@@ -113,7 +113,7 @@ start_publisher() {
     start watcher-lua lua5.4 "$root/examples/lua/config_watch.lua" /config
     start watcher-sh tidelock config watch /config
     start publisher sh "$quickstart/publisher.sh" /config "$work/lock"
-    say "versions of a configuration are published, and watched by three others"
+    say "started a publisher of configuration versions, and three clients that watch them"
 }
 
 # All workers and services put money into one till and take some out, at any time.
@@ -141,14 +141,14 @@ end
 function till.move(tx, args)
   local sum <const> = add(tx, "/till", args.amount)
   add(tx, "/till/" .. args.by, 1)
-  if sum < 0 or sum > LIMIT then tx:fail("the till would hold " .. sum) end -- undoes all
+  if sum < 0 or sum > LIMIT then tx:fail("balance out of range: " .. sum) end -- undoes all
   return sum
 end
 
 return till
 END
-    tidelock recipe put "$work/till.lua" >/dev/null || fail "the recipe was refused"
-    say "a recipe that stands in this script is put; they all keep their till by it"
+    tidelock recipe put "$work/till.lua" >/dev/null || fail "the recipe was rejected"
+    say "deployed a Lua recipe that updates a shared balance (/till) atomically"
 }
 
 # --- what goes on ---
@@ -194,15 +194,15 @@ stop_the_service() {
 }
 
 kill_the_service() {
-    await "a service in C or Lua leads" stop_the_service
+    await "a C or Lua service becomes the leader" stop_the_service
     killed_ms=$(now_ms)
     kill -s KILL "$pid"
     wait "$pid" 2>/dev/null
     forget "election-$language"
     echo "$killed_ms killed ${line#* enter }" >>"$work/election/journal"
-    say "killed the service in $language, which led under token ${line##* }, with -9"
-    await "another service leads" is_led_by_another
-    say "the next one led after $(($(now_ms) - killed_ms)) ms, when the session had ended"
+    say "killed the leading service ($language, token ${line##* }) with SIGKILL"
+    await "another service becomes the leader" is_led_by_another
+    say "its session expired, and another service took over after $(($(now_ms) - killed_ms)) ms"
     worker "$language" election "$language"
 }
 
@@ -213,7 +213,7 @@ stream_since() {
     [ "${last:-0}" -gt "$1" ] || has_ended "$(pids_of streams)"
 }
 
-await_streams() { await "the streams flow" stream_since "$(now_ms)"; }
+await_streams() { await "the stream writers make progress" stream_since "$(now_ms)"; }
 
 # have PATTERN FILE...: whether each of them has such a line
 have() {
@@ -228,7 +228,7 @@ start_all() {
     mkdir "$work/lock" "$work/election" "$work/logs"
     : >"$work/lock/journal"
     start_servers
-    say "three servers on loopback, node $(leader) leads; SEED=$SEED"
+    say "started three local servers; server $(leader) is the leader; SEED=$SEED"
     put_recipe
     start_workers
     start_services
@@ -257,12 +257,12 @@ stop_all() {
     finish publisher
     token=$(awk '$2 == "enter" && $4 > last { last = $4 } END { print last }' \
         "$work/election/journal")
-    await "observers saw the last leader" have "^$token created" "$work/logs"/observer-*.out
+    await "observers see the last leader" have "^$token created" "$work/logs"/observer-*.out
     version=$(tail -n 1 "$work/logs/publisher.out")
     await "watchers have version $version" have "^$version " "$work/logs"/watcher-*.out
     stop observer
     stop watcher
-    say "all have stopped"
+    say "all clients have stopped"
 }
 
 case ${1:-} in
@@ -283,4 +283,4 @@ start_all
 kill_servers
 stop_all
 run_checks
-say "all of it held"
+say "all checks passed"

@@ -97,7 +97,7 @@ function counter.set(tx, args)
   tx:reserve(args.path)
   local before <const> = read(tx, args.path)
   if args.if_is and args.if_is ~= before then
-    tx:fail("it is " .. before .. ", not " .. args.if_is,
+    tx:fail("the value is " .. before .. ", not " .. args.if_is,
             { code = "conflict", value = before })
   end
   write(tx, args.path, args.value)

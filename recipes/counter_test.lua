@@ -27,7 +27,7 @@ test("set replaces, and only what it was told to replace", function(t)
   t:equal(t:call("counter.set", { path = "/c", value = 7 }), { value = 7, before = 0 })
   t:equal(t:call("counter.set", { path = "/c", value = 8, if_is = 7 }),
           { value = 8, before = 7 })
-  t:refused(t:start("counter.set", { path = "/c", value = 9, if_is = 7 }), "it is 8, not 7")
+  t:refused(t:start("counter.set", { path = "/c", value = 9, if_is = 7 }), "the value is 8, not 7")
 end)
 
 test("who waits for a number is answered when it is reached, not before", function(t)

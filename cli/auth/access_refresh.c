@@ -98,8 +98,8 @@ static int rewrite(const struct options *o, struct refresh *r)
     put_content(r);
     if (r->content.len > ACCESS_BYTES_MAX) {
         report_note(o->command,
-                    "%s would be too large for an access file: remove the CAs that the "
-                    "cluster does not need from `tls`",
+                    "%s would exceed the size limit of an access file: remove unused CA "
+                    "certificates from the servers' `tls` files",
                     r->path);
         return CLI_FAILED;
     }

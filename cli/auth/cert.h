@@ -18,14 +18,14 @@
 #define CERT_TRUST_HELP                                                                     \
     "Adds the CA certificates in CA to each FILE, which is a server's PEM file, a CA file\n" \
     "or an access file. Keys and other certificates are never copied. Each FILE is replaced\n" \
-    "atomically and keeps its owner, its mode and its other content. --only fails if the\n" \
-    "file's own certificate is from a CA that would be removed."
+    "atomically and keeps its owner, its mode and its other content. --only fails if it\n" \
+    "would remove the CA that issued the file's own certificate."
 
 #define CERT_SHOW_HELP                                                                      \
     "Prints each certificate's role, expiry date, key type, subject and names. Also prints\n" \
-    "shortened SHA-256 fingerprints of the certificate and of its issuer. Without FILE,\n"  \
-    "prints the certificate and the trusted CAs that each server has loaded. The exit\n"    \
-    "status is then 1 if a server is missing from the list."
+    "shortened SHA-256 fingerprints of the certificate and of its issuer. Without FILE,\n" \
+    "prints the certificate and the trusted CAs that each server has loaded. In that case,\n" \
+    "the exit status is 1 if a server could not be queried."
 
 #define ACCESS_REFRESH_HELP                                                                 \
     "Connects to the cluster with each access file, and updates the file. The file then\n"  \

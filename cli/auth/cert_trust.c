@@ -63,7 +63,10 @@ int command_cert_trust(const struct options *o)
         if (status == CLI_OK) {
             status = apply(o, o->words[i], &changes[i]);
             if (status != CLI_OK && i + 1 < o->words_count)
-                report_note(o->command, "the files after %s were not changed", o->words[i]);
+                report_note(o->command,
+                            "stopped at %s; the remaining files were not "
+                            "changed",
+                            o->words[i]);
         }
         tls_wipe(&changes[i].content);
     }

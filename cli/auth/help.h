@@ -18,15 +18,15 @@
 
 #define RULE_HELP                                                                           \
     "RIGHTS is a comma-separated list of permissions (read, create, write, delete, admin)\n" \
-    "or of recipe names, such as lock. A recipe name stands for permission to call that\n"  \
-    "recipe on PATH. In PATH, * matches any one path component. An operation is allowed\n"  \
+    "or of recipe names, such as lock. A recipe name grants permission to call that\n" \
+    "recipe on PATH. In PATH, * matches any one path component. An operation is allowed\n" \
     "if at least one rule allows it and no rule denies it. On the path /, `backup` allows\n" \
-    "taking backups, and `monitor` allows the read-only diagnostic commands.\n"       \
-    "\n"                                                                                    \
-    "To name a single function of a recipe, write for example lock.acquire.\n"              \
-    "\n"                                                                                    \
-    "`user allow NAME own RECIPES PATH` lets a team deploy the listed recipes, such as\n"   \
-    "'pay_*', and use PATH. These recipes act only within that user's permissions."
+    "taking backups, and `monitor` allows the read-only diagnostic commands.\n\n" \
+    "To name a single function of a recipe, write for example lock.acquire.\n\n" \
+    "To let a team deploy its own recipes, run `tidelock user allow NAME own RECIPES PATH`.\n" \
+    "RECIPES lists recipe names or prefixes, such as 'pay_*'. The user NAME may then deploy\n" \
+    "those recipes, and read and write the nodes under PATH. The recipes can access only\n" \
+    "the nodes that NAME can access."
 
 #define USER_LIKE_HELP                                                                      \
     "NAME gets all allow and deny rules of the user ROLE, including those that ROLE\n"     \

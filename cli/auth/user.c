@@ -153,9 +153,9 @@ static int write_file(const struct options *o, struct remote *remote,
     }
     if (added->ca.len == 0) {
         report_note(o->command,
-                    "the servers do not use TLS, and a key is never sent unencrypted, "
-                    "so %s works only over Unix sockets. Set `tls` on the servers, "
-                    "then create a new access file",
+                    "the servers do not use TLS, so %s works only over Unix sockets (keys "
+                    "are never sent unencrypted). Set `tls` on the servers, then create a "
+                    "new access file",
                     f->path);
     } else if (servers.count == 0) {
         report_note(o->command,
@@ -195,7 +195,8 @@ static int ask_level_up(const struct options *o, struct remote *remote)
     if (code == 0 && !options_given(o, FLAG_QUIET)) {
         report_note(
             o->command,
-            "raised the cluster's format level to 2, which the first user requires");
+            "raised the cluster's format level to 2, because user accounts require that "
+            "level");
     }
     return code;
 }
@@ -249,9 +250,10 @@ int command_user_add(const struct options *o)
     }
     if (options_given(o, FLAG_CERT) && options_given(o, FLAG_ACCESS_TO)) {
         return report_usage(o->command,
-                            "--cert creates no key and no access file: omit --to, and put "
-                            "the user's certificate, its private key, the servers' CA and "
-                            "a `servers = ...` line into a file yourself");
+                            "--to cannot be combined with --cert, which creates no access "
+                            "file. Create the file yourself, with the user's certificate "
+                            "and private key, the servers' CA certificate and a `servers = "
+                            "...` line");
     }
     if (options_given(o, FLAG_CERT)) return add(o, NULL); /* there is no key */
     int status = user_access_file_make(o, o->words[0], &f);

@@ -50,7 +50,7 @@ static void put_json(struct buf *text, const struct backup_head *h)
 static void put_plain(struct buf *text, const struct backup_head *h)
 {
     buf_printf(text, "cluster   %s, ID %016" PRIx64 "\n", h->cluster, h->founding);
-    buf_printf(text, "time      %s, of the newest change\n",
+    buf_printf(text, "time      %s (last change in the backup)\n",
                report_time((uint64_t) h->time_ms).text);
     buf_printf(text, "zxid      %" PRIu64 "\nslot      %" PRIu64 "\n", h->zxid, h->slot);
     buf_printf(text, "digest    %016" PRIx64 "\n", h->digest);

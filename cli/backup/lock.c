@@ -79,7 +79,7 @@ static int await_release(struct backup_lock *t)
     struct pollfd fd;
     int code = 0;
 
-    report_note(t->o->command, "waiting for a backup that another process has started");
+    report_note(t->o->command, "waiting for another process to finish its backup");
     while (code == 0 && held != 0) {
         const uint64_t until_ms = clock_now_ms() + RETRY_MS;
 

@@ -227,7 +227,7 @@ static int save_in_turn(const struct options *o, const struct retention_rules *r
 
     s->o = o;
     if (status == 0 && saved) {
-        report_note(o->command, "skipped: the other process has saved the backup");
+        report_note(o->command, "backup skipped: another process has just saved one");
     } else if (status == 0) {
         status = save_named(s);
         backup_lock_end(&s->lock, status == 0 ? s->note : NULL);

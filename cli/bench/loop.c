@@ -287,8 +287,7 @@ static void end_measuring(struct bench *b)
     if (is_open_loop(b) && !keys_are_used_up(b)) {
         bench_count_failures(
             b->result, b->counted_under_way + arrivals_max(b) - b->pace.taken, ERR_TIMEOUT,
-            "the operation was scheduled during the measurement but did not "
-            "complete within --timeout");
+            "the operation did not complete within --timeout");
     }
     b->result->measured_us = b->now_us - b->measured_since_us;
     enter(b, BENCH_END);

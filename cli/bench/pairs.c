@@ -63,7 +63,7 @@ static enum bench_verdict lock_granted(struct bench *b, struct bench_slot *s,
     s->token = rpc_uint(rpc_member(value, "token"), 0);
     if (s->token <= lock->token) {
         snprintf(b->broken, sizeof b->broken,
-                 "a lock was granted with token %llu after token %llu",
+                 "fencing tokens are out of order: token %llu was granted after token %llu",
                  (unsigned long long)s->token, (unsigned long long)lock->token);
         return BENCH_FAILED;
     }

@@ -17,8 +17,8 @@
 #define UPGRADE_ROLLBACK_HELP                                                               \
     "Lowers the format level from 2 to 1, which version 0.1.0 can read. Level 1 has no users.\n" \
     "Wait until `tidelock upgrade status` shows that every server stores level 1. Fails at\n" \
-    "level 3. To undo an upgrade that is not finished, do not run this command: reinstall the\n" \
-    "previous version, one server at a time.\n"
+    "level 3. If you have not run `tidelock upgrade finish` yet, you do not need this command:\n" \
+    "reinstall the previous version, one server at a time.\n"
 
 #define TRANSFER_HELP                                                                       \
     "Transfers leadership to --node N, or by default to any up-to-date server. Requests\n"  \

@@ -268,8 +268,9 @@ static int remove_member(const struct options *o)
 
     if (status != CLI_OK || o->json) return status;
     report_note(o->command,
-                "run `systemctl disable tidelockd` on the machine of server %s: if it starts "
-                "with an empty data directory, it can join the cluster again",
+                "run `systemctl disable tidelockd` on the machine of server %s; otherwise "
+                "that server could rejoin the cluster if it starts with an empty data "
+                "directory",
                 o->words[0]);
     return status;
 }

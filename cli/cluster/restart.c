@@ -90,10 +90,10 @@ static int find(struct restart *r)
         count++;
     }
     if (count == 1) return 0;
-    return report_usage(
-        r->o->command, "%s; specify the server's address: tidelock restart HOST:PORT",
-        count == 0 ? "no server of the cluster has an address of this machine"
-                   : "several servers run on this machine");
+    return report_usage(r->o->command,
+                        "%s; specify the server's address: tidelock restart HOST:PORT",
+                        count == 0 ? "no server of the cluster runs on this machine"
+                                   : "several servers run on this machine");
 }
 
 /* --- whose turn it is --- */
@@ -214,8 +214,8 @@ static int await_back(struct restart *r, uint64_t began_ms)
     }
     if (p.rejection != 0) {
         report_note(r->o->command,
-                    "%s is running, but rejects this client (%s), so it is unknown whether "
-                    "it has caught up: " PROBE_CREDENTIALS_ADVICE,
+                    "%s is running but rejects this client (%s), so its progress cannot be "
+                    "checked: " PROBE_CREDENTIALS_ADVICE,
                     name, error_name(p.rejection));
         return (int) report_exit_of(p.rejection);
     }

@@ -250,9 +250,9 @@ void status_checks_print(const struct status_checks *a, const char *command)
     tell_differing(a, command);
     if (name(a, a->foreign, names, sizeof names)) {
         report_note(command,
-                    "two clusters: %s belong%s to a different cluster than the leader, "
-                    "server %u. This can happen after `tidelockd recover`. Stop the "
-                    "servers of the obsolete cluster and rejoin them with empty data "
+                    "two clusters were found: %s belong%s to a different cluster than the "
+                    "leader, server %u. This can happen after `tidelockd recover`. Stop "
+                    "the servers of the obsolete cluster and rejoin them with empty data "
                     "directories",
                     names, is_one(names) ? "s" : "", (unsigned) a->at[a->leader].node);
     }

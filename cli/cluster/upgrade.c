@@ -101,10 +101,10 @@ static void put_summary(struct buf *text, const struct upgrade_standing *s)
 {
     buf_printf(text, "the cluster is at level %u", s->level);
     if (s->next == 0) {
-        buf_put_bytes_raw(text, BYTES_LIT(": no upgrade is open\n"));
+        buf_put_bytes_raw(text, BYTES_LIT(": no upgrade is in progress\n"));
         return;
     }
-    buf_printf(text, "; an upgrade to level %u is open for ", s->next);
+    buf_printf(text, "; an upgrade to level %u has been in progress for ", s->next);
     put_duration(text, s->open_ms);
     if (s->missing == 0) {
         buf_put_bytes_raw(text,
@@ -261,7 +261,8 @@ int command_upgrade_finish(const struct options *o)
         if (level > s.level + 1) {
             char note[80];
 
-            snprintf(note, sizeof note, "the cluster was raised to level %u only",
+            snprintf(note, sizeof note,
+                     "the format level could only be raised to %u",
                      level - 1);
             report_note(o->command, "%s", note);
         }

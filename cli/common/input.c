@@ -51,8 +51,8 @@ bool input_is_stdin(const char *name)
 /* cli/shell/run.c gives the commands of a script an input that cannot be read. */
 static const char *input_error_text(int error)
 {
-    return error == EBADF ? "it cannot be read, as in a script of `tidelock shell`; pass an "
-                            "argument or a file"
+    return error == EBADF ? "it is not available here (for example, in a `tidelock shell` "
+                            "script); pass the data as an argument or with --file"
                           : strerror(error);
 }
 

@@ -47,11 +47,11 @@
     X(DELAY, "delay", "MS", NUMBER, 0, 60000,                                               \
       "keep the lock unavailable this long if the session expires (default 5000)")          \
     X(MAX_HOLD, "max-hold", "MS", NUMBER, 100, 2500000000,                                  \
-      "stop the command and give up the lock after this time (default: no limit)")          \
+      "stop the command and release the lock after this time (default: no limit)")          \
     X(SESSION_TIMEOUT, "session-timeout", "MS", NUMBER, 1000, 600000,                       \
       "session timeout (default 10000)")                                                    \
     X(STOP_TIMEOUT, "stop-timeout", "MS", NUMBER, 0, UINT32_MAX,                            \
-      "kill the command this long after INT, TERM or QUIT (default 20000)")                 \
+      "time from SIGINT, SIGTERM or SIGQUIT until SIGKILL (default 20000)")                 \
     X(CONFLICT_STATUS, "conflict-status", "N", NUMBER, 0, 255,                              \
       "exit status if another client is the holder (default 5)")                            \
     X(QUIET, "quiet", NULL, SWITCH, 0, 0, "print nothing if another client is the holder")  \
@@ -65,7 +65,7 @@
     X(BACKUP_KEEP, "keep", "24h,14d,8w", TEXT, 0, 0,                                        \
       "number of hourly, daily and weekly backups to keep in --dir")                        \
     X(BACKUP_ARCHIVE, "archive", "D", TEXT, 0, 0,                                           \
-      "delete files in this archive that predate the oldest kept backup")                   \
+      "also delete this archive's files that are older than all kept backups")                   \
     X(NODE, "node", "N|leader", TEXT, 0, 0, "the server to act on")                         \
     X(NEXT_LEADER, "node", "N", NUMBER, 1, NODES_MAX,                                       \
       "the server that should become leader")                                               \
@@ -107,7 +107,7 @@
     X(NEWEST, "version", "N", NUMBER, 0, UINT32_MAX,                                        \
       "fail unless N is the newest version (0: no version exists yet)")                     \
     X(MEMBER, "member", "NAME", TEXT, 0, 0,                                                 \
-      "print the value that this member should use, following rollouts")                    \
+      "print the value for this member, including a rollout in progress")                    \
     X(CONTEXT, "context", "N", NUMBER, 0, 100,                                              \
       "lines of context around each change (default 3)")                                    \
     X(LEVELS, "depth", "N", NUMBER, 0, 1024, "descend at most N levels (default: all)")     \
@@ -132,7 +132,7 @@
     X(SEARCH_SECONDS, "seconds", "S", NUMBER, 1, 86400,                                     \
       "search for S seconds in each exploration")                                           \
     X(FROM, "from", "FILE|DIR", TEXT, 0, 0,                                                 \
-      "start with this old version, and make the upgrade a step")                           \
+      "also explore upgrading from this older version of the recipe")                           \
     X(COVERAGE, "coverage", NULL, SWITCH, 0, 0, "print the source lines that never ran")    \
     X(CONTAINER, "container", NULL, SWITCH, 0, 0,                                           \
       "delete the node when its last child is deleted")                                     \
@@ -156,10 +156,10 @@
     X(MIRROR, "mirror", NULL, SWITCH, 0, 0,                                                 \
       "delete destination nodes that are not in the source")                                \
     X(FOLLOW, "follow", NULL, SWITCH, 0, 0,                                                 \
-      "keep copying changes; on INT or TERM, copy the last ones and exit")                  \
+      "keep copying changes until interrupted, then finish the copy")                  \
     X(VERIFY, "verify", NULL, SWITCH, 0, 0, "only compare the source and the destination")  \
     X(ZOOKEEPER_TLS, "zookeeper-tls", "FILE,...", TEXT, 0, 0,                               \
-      "use TLS to ZooKeeper; PEM files with its CA, and a client key if needed")            \
+      "connect to ZooKeeper over TLS, with these PEM files (CA, client key)")            \
     X(BY, "by", "WHAT", TEXT, 0, 0,                                                         \
       "group by clients, watches, paths or recipes (default clients)")                      \
     X(MAN_DIR, "dir", "D", TEXT, 0, 0, "write all pages to this directory")                 \
@@ -167,7 +167,7 @@
     X(ADMIN, "admin", NULL, SWITCH, 0, 0, "grant the user all permissions")                 \
     X(NOTE, "note", "TEXT", TEXT, 0, 0, "a description of the key")                         \
     X(CERT, "cert", "NAME", TEXT, 0, 0,                                                     \
-      "authenticate by this URI or DNS name in a client certificate, not by key")           \
+      "identify the user by this URI or DNS name in a client certificate")           \
     X(KEY_TTL, "ttl", "MS", NUMBER, 1, TTL_MS_MAX, "the key expires after this time")       \
     X(ACCESS_TO, "to", "FILE|-", TEXT, 0, 0,                                                \
       "where to write the access file (default NAME.access)")                               \
@@ -175,11 +175,11 @@
       "apply the rule to the node only, not to its descendants")                            \
     X(CA_ONLY, "only", NULL, SWITCH, 0, 0, "also remove all other CAs")                     \
     X(REMOVE, "remove", NULL, SWITCH, 0, 0, "remove the rule")                              \
-    X(SESSION_USER, "user", "NAME", TEXT, 0, 0, "all sessions of this user")                \
+    X(SESSION_USER, "user", "NAME", TEXT, 0, 0, "select all sessions of this user")                \
     X(SESSION_KEY, "key", "N", NUMBER, 3, INT64_MAX,                                        \
-      "all sessions of this key, numbered as in `tidelock user list`")                      \
+      "select all sessions opened with key N (see `tidelock user list`)")                      \
     X(KEY, "key", "N", NUMBER, 2, INT64_MAX,                                                \
-      "remove only this key, numbered as in `tidelock user list`")                          \
+      "remove only key N (see `tidelock user list`)")                          \
     X(FILE, "file", "F", TEXT, 0, 0, "read the data from this file")
 /* clang-format on */
 

@@ -39,8 +39,8 @@ static void say_what_is_missing(struct watching *w, const tl_version *v)
     }
     if (v->skipped) {
         report_note(o->command,
-                    "versions after %llu and before %llu were skipped because they are "
-                    "no longer stored",
+                    "versions between %llu and %llu were skipped because they are no "
+                    "longer stored",
                     (unsigned long long) w->number, (unsigned long long) v->number);
     }
 }

@@ -6,39 +6,33 @@
 
 /* clang-format off */
 #define LOCK_HELP                                                                           \
-    "Waits for the lock and runs the command. The lock is released when the command and\n"  \
-    "all processes that it started, including daemons, have exited. The exit status is\n"   \
-    "the command's, or 128 + the signal number if a signal killed it. INT, TERM and HUP\n"  \
-    "are forwarded; processes still running --stop-timeout after INT or TERM are killed.\n" \
-    "\n"                                                                                    \
-    "The command gets these environment variables:\n"                                       \
-    "  TIDELOCK_LOCK_PATH   the path to pass to --guard\n"                                  \
-    "  TIDELOCK_LOCK_TOKEN  the fencing token, for --guard and for other services\n"        \
-    "  TIDELOCK_SERVERS     the server list\n"                                              \
-    "\n"                                                                                    \
-    "If the session cannot be renewed, or tidelock is stopped or killed, the command's\n"   \
+    "Waits for the lock and runs the command. The lock is released when the command and\n" \
+    "all processes that it started, including daemons, have exited. The exit status is\n" \
+    "the command's, or 128 + the signal number if a signal killed it. INT, TERM and HUP\n" \
+    "are forwarded; processes still running --stop-timeout after INT or TERM are killed.\n\n" \
+    "The command gets these environment variables:\n" \
+    "  TIDELOCK_LOCK_PATH   the path to pass to --guard\n" \
+    "  TIDELOCK_LOCK_TOKEN  the fencing token, for --guard and for other services\n" \
+    "  TIDELOCK_SERVERS     the server list\n\n" \
+    "If the session cannot be renewed, or tidelock is stopped or killed, the command's\n" \
     "processes are stopped (TERM, then KILL) before another client can acquire the lock,\n" \
-    "and the exit status is 1. Processes of another user (sudo) cannot be killed:\n"        \
-    "tidelock reports them and holds the lock while they run and the servers are\n"         \
-    "reachable.\n"                                                                          \
-    "\n"                                                                                    \
-    "--wait MS limits the wait for the lock, and --wait 0 does not wait. If another\n"      \
-    "client still holds the lock, the exit status is 5 (or --conflict-status); --quiet\n"   \
-    "suppresses the message. --limit N allows N holders at a time. --shared allows any\n"   \
-    "number of holders, except while one holds the lock with --exclusive. A PATH supports\n" \
-    "one kind of lock (plain, --limit, or --shared and --exclusive); the other kinds are\n" \
-    "rejected.\n"                                                                           \
-    "\n"                                                                                    \
-    "With several PATHs (up to 64), all locks are acquired together, without deadlock.\n"   \
-    "They share one token. TIDELOCK_LOCK_PATH is the guard path of the lock whose path\n"   \
-    "sorts first. The guard path of any other lock is PATH/holder.\n"                       \
-    "\n"                                                                                    \
+    "and the exit status is 1. Processes of another user (sudo) cannot be killed:\n" \
+    "tidelock reports them and holds the lock while they run and the servers are\n" \
+    "reachable.\n\n" \
+    "--wait MS limits the wait for the lock, and --wait 0 does not wait. If another\n" \
+    "client still holds the lock, the exit status is 5 (or --conflict-status); --quiet\n" \
+    "suppresses the message. --limit N allows N holders at a time. --shared allows any\n" \
+    "number of holders, except while one holds the lock with --exclusive. All clients of a\n" \
+    "PATH must use the same kind of lock: a plain lock, a semaphore (--limit) or a\n" \
+    "read-write lock (--shared and --exclusive).\n\n" \
+    "With several PATHs (up to 64), all locks are acquired together, without deadlock.\n" \
+    "They share one token. TIDELOCK_LOCK_PATH is the guard path of the lock whose path\n" \
+    "sorts first. The guard path of any other lock is PATH/holder.\n\n" \
     "--max-hold MS stops the command after MS milliseconds (TERM, then KILL), and the exit\n" \
-    "status is 1. If tidelock itself hangs, the servers wait a further quarter of\n"        \
-    "--session-timeout and then end the lock. The lock delay applies.\n"                    \
-    "\n"                                                                                    \
-    "Example of a write that succeeds only while the lock is held:\n"                       \
-    "  tidelock lock /locks/report -- sh -c \\\n"                                           \
+    "status is 1. If the tidelock process hangs, the servers revoke the lock after MS plus\n" \
+    "a quarter of --session-timeout. The lock delay then applies.\n\n" \
+    "Example of a write that succeeds only while the lock is held:\n" \
+    "  tidelock lock /locks/report -- sh -c \\\n" \
     "    'tidelock create /report done --guard \"$TIDELOCK_LOCK_PATH:$TIDELOCK_LOCK_TOKEN\"'"
 
 #define ELECT_HELP                                                                          \

@@ -88,8 +88,8 @@ static int end_matching(const struct options *o)
     if (status == CLI_OK && rows.undecided > 0) {
         report_note(
             o->command,
-            "%zu other sessions may belong to this key, but the servers did not record "
-            "their key; find them with `tidelock session list`, or use --user alone",
+            "%zu more sessions may have been opened with this key, but their key was not "
+            "recorded; check `tidelock session list`, or pass --user without --key",
             rows.undecided);
         status = CLI_FAILED;
     } else if (status == CLI_OK && rows.count == 0) {

@@ -28,8 +28,8 @@ static void on_stats(void *ctx, const msgpack_object *result)
         buf_printf(&names, ", and %u more", (unsigned) (count - NAMED_MAX));
     findings_add(
         ctx, FINDING_WARN, "triggers",
-        "let the owner read and write the trigger's path, give the recipe another owner, "
-        "or remove it",
+        "give the recipe's owner read and write permission on the trigger's path, change "
+        "the recipe's owner, or remove the recipe",
         "these triggers do not run, because their owner lacks permission for the path: "
         "%.*s",
         PRINTED(names));

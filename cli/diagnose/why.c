@@ -136,8 +136,7 @@ static void put_holder(struct why *w, const struct layout *l, const struct node_
     buf_printf(out, "%s for ", l->verb);
     put_age(out, age_of(w, n->since_ms));
     if (n->owner == 0) {
-        buf_printf(out, " by no session: the holder's session has expired, and the lock "
-                        "delay is still running\n");
+        buf_printf(out, " by an expired session, until the lock delay ends\n");
         return;
     }
     buf_printf(out, " by session %llu", (unsigned long long) n->owner);
@@ -162,7 +161,7 @@ static void put_queue(struct why *w, const char *path)
         snprintf(below, sizeof below, "/%s", first.at[0]);
         const struct node_stat next = stat_of(w, at, below);
         if (next.there && next.owner != 0) {
-            buf_printf(&w->text, ", the first in line for ");
+            buf_printf(&w->text, "; the first has waited ");
             put_age(&w->text, age_of(w, next.since_ms));
             buf_printf(&w->text, ", session %llu", (unsigned long long) next.owner);
             session_owners_put(&w->who, next.owner, &w->text);

@@ -59,7 +59,7 @@ int event_handler_run(const struct options *o, int input)
     const struct guardian_config config = {
         .command = o->command,
         .what = "the watch",
-        .meanwhile = "the next event waits",
+        .meanwhile = "later events are delayed",
         .argv = argv,
         .input = input,
         .stop_ms = STOP_MS,

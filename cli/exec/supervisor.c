@@ -335,7 +335,7 @@ static uint64_t earlier(uint64_t a, uint64_t b)
 static const char *why_lease_ends(const struct guardian_shared *page)
 {
     if (page->deadline_ms == page->limit_ms) return "the maximum hold time has passed";
-    if (page->revoked) return "another client deleted the grant";
+    if (page->revoked) return "another client deleted the node that held the grant";
     return page->over ? "the session has expired" : "the session could not be renewed";
 }
 

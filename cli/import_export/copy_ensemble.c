@@ -302,7 +302,8 @@ static bool advance_version(struct copy_ensemble *s, const struct copy_change *c
     }
     if (error != JUTE_NO_AUTH) return error == JUTE_OK || failed(s, n->path, error);
     report_note(s->o->command,
-                "%s: the version is not preserved, because the ACL denies writes",
+                "%s: the node's version number was not copied, because its ACL denies "
+                "writes",
                 escape_text(bytes_str(n->path)).text);
     return true;
 }

@@ -141,8 +141,8 @@ static bool finish(struct follower *f)
     if (f->nodes <= FINAL_SCAN_NODES_MAX) return scan_all(f);
     add_counts(&f->counts, &f->scan.counts);
     report_note(f->copy->o->command,
-                "ZooKeeper does not report setACL calls, so those of the last %llu seconds "
-                "may be missing; if there were any, import again",
+                "ACL changes from the last %llu seconds may be missing, because ZooKeeper "
+                "does not report them; if you changed an ACL in that time, import again",
                 (unsigned long long) (clock_now_ms() - f->checked_ms) / 1000 + 1);
     return true;
 }
@@ -153,8 +153,9 @@ static bool follow_connection(struct follower *f)
 
     if (!copy_ensemble_watch(f->source, f->copy->top)) return false;
     if (!scan_all(f) || !copy_events(f, &wrote)) return false;
-    report_note(f->copy->o->command, "following the source. To finish, stop its clients, "
-                                     "then press Ctrl-C or send SIGTERM");
+    report_note(f->copy->o->command,
+                "following the source for changes. To finish, stop ZooKeeper's clients, "
+                "then press Ctrl-C or send SIGTERM");
     while (!finish_requested) {
         if (!copy_events(f, &wrote) || !scan_in_background(f)) return false;
         copy_cluster_wait(f->cluster, POLL_MS);
@@ -165,7 +166,7 @@ static bool follow_connection(struct follower *f)
 static bool reconnect(struct follower *f)
 {
     report_note(f->copy->o->command, "reconnecting to compare the whole tree again; do not "
-                                     "stop the clients of the source yet");
+                                     "stop ZooKeeper's clients yet");
     do {
         copy_cluster_wait(f->cluster, RECONNECT_MS);
         if (copy_ensemble_reconnect(f->source)) return true;

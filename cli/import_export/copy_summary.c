@@ -45,13 +45,12 @@ static void note_count(const struct copy *c, uint64_t count, const char *text)
 
 static void warn_of_losses(const struct copy *c, const struct copy_counts *n)
 {
-    note_count(
-        c, n->created + n->changed,
-        "nodes have the time of the export as their ctime or mtime, because ZooKeeper "
-        "cannot set times");
+    note_count(c, n->created + n->changed,
+               "nodes got a new ctime or mtime, because ZooKeeper does not allow setting "
+               "timestamps");
     note_count(c, n->other_version,
-               "nodes have a different version or aversion in ZooKeeper, which cannot set "
-               "them; check whether your applications store these numbers");
+               "nodes got a different version or aversion, because ZooKeeper does not "
+               "allow setting them; check whether your applications store these numbers");
     note_count(c, n->ttl,
                "TTL nodes and their descendants were skipped, because ZooKeeper rejects "
                "them by default");

@@ -4,10 +4,11 @@
 
 /* clang-format off */
 #define ZOOKEEPER_HELP                                                                      \
-    "The first argument is a ZooKeeper connect string. A chroot selects the subtree, PATH is\n" \
-    "relative to it, and nodes keep their full paths. Ephemeral nodes are skipped. To log\n" \
-    "in, set TIDELOCK_ZOOKEEPER_AUTH (digest) or TIDELOCK_ZOOKEEPER_SASL to NAME:PASSWORD,\n" \
-    "preferably of the super user. See docs/operations/migrate-from-zookeeper.md."
+    "The first argument is a ZooKeeper connect string. If it ends with a chroot, PATH is\n" \
+    "relative to that chroot. Copied nodes keep their full paths, including the chroot.\n" \
+    "Ephemeral nodes are skipped. To log in, set TIDELOCK_ZOOKEEPER_AUTH (digest) or\n" \
+    "TIDELOCK_ZOOKEEPER_SASL to NAME:PASSWORD. Use ZooKeeper's super user if you can.\n" \
+    "See docs/operations/migrate-from-zookeeper.md."
 
 #define IMPORT_ZOOKEEPER_HELP                                                               \
     "Copies data, ACLs, versions, times and sequence counters while the ensemble is in use.\n" \
@@ -24,9 +25,9 @@
 #define EXPORT_JSON_HELP                                                                    \
     "Prints {\"path\", \"zxid\", \"nodes\": [{\"path\", \"data\" (or \"data_base64\")}]}\n" \
     "with one node per line, for `tidelock import json`. Ephemeral nodes are skipped, and\n" \
-    "an export of / skips /tidelock. Nodes are read in consistent pages of 1,000; the\n"    \
-    "command warns if the tree changed between pages. \"sequences\" lists the sequence\n" \
-    "counters that the exported children alone do not reproduce."
+    "an export of / skips /tidelock. Nodes are read in consistent pages of 1,000; the\n" \
+    "command warns if the tree changed between pages. The field \"sequences\" lists the\n" \
+    "sequence counters that cannot be derived from the names of the exported nodes."
 
 #define IMPORT_JSON_HELP                                                                    \
     "By default, creates missing nodes and replaces data that differs, but deletes\n"       \

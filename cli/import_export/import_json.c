@@ -273,8 +273,8 @@ static int report_input(const struct options *o, const struct os_input *in, cons
     }
     if (in->status == OS_INPUT_TOO_LARGE) {
         report_note(o->command,
-                    "%s: the input exceeds %" PRIu64
-                    " bytes, a third of the memory; import its subtrees one by one",
+                    "%s: the input is larger than %" PRIu64 " bytes (one third of the "
+                    "memory); import one subtree at a time",
                     o->words[0], in->bytes_max);
         return CLI_FAILED;
     }
@@ -312,8 +312,8 @@ static int tell_result(struct importing *im)
                    dry ? "true" : "false");
     } else {
         buf_printf(&im->text,
-                   "%s%" PRIu64 " created, %" PRIu64 " changed, %" PRIu64
-                   " as they were, %" PRIu64 " deleted\n",
+                   "%s%" PRIu64 " created, %" PRIu64 " changed, %" PRIu64 " unchanged, "
+                   "%" PRIu64 " deleted\n",
                    dry ? "would be: " : "", im->created, im->changed, im->same,
                    im->deleted);
     }

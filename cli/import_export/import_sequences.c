@@ -49,7 +49,8 @@ static int continue_without_counters(const struct options *o, struct remote *rem
         return ERR_BAD_OPTION;
     }
     report_note(o->command, "sequence counters were not imported, because that requires "
-                            "`tidelock upgrade finish`; no imported name is affected");
+                            "`tidelock upgrade finish`; the names of the imported nodes "
+                            "are not affected");
     return 0;
 }
 

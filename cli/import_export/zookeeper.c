@@ -28,8 +28,8 @@ static int check_flags(const struct options *o)
         return report_usage(o->command, "--verify and --follow cannot be combined");
     }
     if (follows && !options_given(o, FLAG_MIRROR)) {
-        return report_usage(o->command, "--follow deletes the nodes that the source lacks: "
-                                        "pass --mirror as well");
+        return report_usage(o->command, "--follow requires --mirror, because it deletes "
+                                        "nodes that are not in the source");
     }
     return CLI_OK;
 }

@@ -47,7 +47,7 @@ const char *zookeeper_address_parse(const char *text, struct zookeeper_address *
     if (a->chroot.len > 0 && a->chroot.ptr[a->chroot.len - 1] == '/') a->chroot.len--;
     if (strchr(text + servers_len, ',') != NULL &&
         strchr(text + servers_len, ':') != NULL) {
-        return "the chroot must appear once, after the last server";
+        return "the chroot must appear only once, after the last server";
     }
     for (struct bytes rest = bytes_of(text, servers_len); rest.len > 0;) {
         const struct bytes server = trim(bytes_cut(&rest, ','));
@@ -58,5 +58,5 @@ const char *zookeeper_address_parse(const char *text, struct zookeeper_address *
 
         if (why != NULL) return why;
     }
-    return a->count == 0 ? "it names no server" : NULL;
+    return a->count == 0 ? "it contains no server address" : NULL;
 }

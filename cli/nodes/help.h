@@ -26,21 +26,18 @@
 
 #define WATCH_HELP                                                                          \
     "Prints one line per event, \"ZXID KIND PATH\", until interrupted. The node does not\n" \
-    "have to exist. Events are neither lost nor duplicated when servers fail. KIND is\n"    \
-    "created, changed, deleted, children, or one of:\n"                                     \
-    "  armed   the first line: all changes after this zxid will be reported\n"              \
-    "  lagged  changes up to this zxid may be missing; read the data again\n"               \
-    "\n"                                                                                    \
-    "--recursive also watches all descendants of PATH. --snapshot first prints one line\n"  \
-    "of kind node for each existing node, with the zxid of its last change, and then a\n"   \
+    "have to exist. Events are neither lost nor duplicated when servers fail. KIND is\n" \
+    "created, changed, deleted, children, or one of:\n" \
+    "  armed   the first line: all changes after this zxid will be reported\n" \
+    "  lagged  changes up to this zxid may be missing; read the data again\n\n" \
+    "--recursive also watches all descendants of PATH. --snapshot first prints one line\n" \
+    "of kind node for each existing node, with the zxid of its last change, and then a\n" \
     "line of kind ready. The lines up to ready describe the tree at that zxid, and every\n" \
-    "later change follows. With --snapshot, lagged means that the snapshot is printed\n"    \
-    "again. --since ZXID resumes an earlier run that printed all events up to ZXID.\n"      \
-    "\n"                                                                                    \
-    "--value appends the data as JSON. -o json prints one object per line: {\"zxid\",\n"    \
-    "\"kind\", \"path\"}, plus \"data\" (or \"data_base64\") with --value.\n"               \
-    "\n"                                                                                    \
-    "--exec runs a command for every event except armed, with TIDELOCK_EVENT_ZXID,\n"       \
+    "later change follows. After a lagged line, the snapshot is printed again. To resume\n" \
+    "an earlier run, pass --since with the last zxid whose events were all printed.\n\n" \
+    "--value appends the data as JSON. -o json prints one object per line: {\"zxid\",\n" \
+    "\"kind\", \"path\"}, plus \"data\" (or \"data_base64\") with --value.\n\n" \
+    "--exec runs a command for every event except armed, with TIDELOCK_EVENT_ZXID,\n" \
     "TIDELOCK_EVENT_KIND and TIDELOCK_EVENT_PATH in its environment. Commands run one at\n" \
     "a time: the next event waits for the previous command and its background processes.\n" \
     "Processes that are still running when the watch exits are stopped."

@@ -61,7 +61,8 @@ static int read_one(struct bundle *f, const char *file)
         if (!f->o->json) {
             report_note(
                 f->o->command,
-                "skipped %s: it requires \"tidelock\", so it is a client application",
+                "skipped %s: it calls require \"tidelock\", so it is a client application "
+                "and not a recipe",
                 r->file);
         }
         free(r->file);

@@ -114,9 +114,8 @@ static void warn_if_unchecked(const struct options *o, struct remote *remote,
     if (level >= LEVEL_OF_DECLARATIONS) return;
     report_note(
         o->command,
-        "warning: %.*s: the cluster's upgrade is not finished, and servers of release 0.2 "
-        "ignore declarations; keep the recipe's tx:check calls until `tidelock upgrade "
-        "finish`",
+        "warning: %.*s: servers that still run release 0.2 ignore argument declarations; "
+        "keep the recipe's tx:check calls until you have run `tidelock upgrade finish`",
         PRINTED(name));
 }
 

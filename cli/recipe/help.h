@@ -6,21 +6,17 @@
 
 /* clang-format off */
 #define RECIPE_PUT_HELP                                                                     \
-    "Stores the recipe, then prints its name and the node's version. The recipe takes\n"    \
-    "effect with the next call. NAME defaults to the file name without .lua. Pass - as\n"   \
-    "FILE to read standard input.\n"                                                        \
-    "\n"                                                                                    \
-    "A recipe is rejected if it does not load, or if its tests (NAME_test.lua next to\n"    \
+    "Stores the recipe, then prints its name and the node's version. The recipe takes\n" \
+    "effect with the next call. NAME defaults to the file name without .lua. Pass - as\n" \
+    "FILE to read standard input.\n\n" \
+    "A recipe is rejected if it does not load, or if its tests (NAME_test.lua next to\n" \
     "NAME.lua) fail. Overriding a built-in recipe for the first time requires --shipped,\n" \
-    "because other clients may rely on it. With DIR, all recipes in the directory are\n"    \
-    "stored in one transaction; if any test fails, none is stored.\n"                       \
-    "\n"                                                                                    \
+    "because other clients may rely on it. With DIR, all recipes in the directory are\n" \
+    "stored in one transaction; if any test fails, none is stored.\n\n" \
     "The command warns if the new declarations (`about`) can break callers of the stored\n" \
-    "version. With --compatible, it then stores nothing and exits with status 5.\n"         \
-    "\n"                                                                                    \
-    "A library is rejected if a stored recipe would no longer load with it. If the put\n"   \
-    "starts a data migration, the command waits for it and prints its progress.\n"          \
-    "\n"                                                                                    \
+    "version. With --compatible, it then stores nothing and exits with status 5.\n\n" \
+    "A library is rejected if a stored recipe would no longer load with it. If the new\n" \
+    "version starts a data migration, the command waits for it and prints its progress.\n\n"                                                                                    \
     WRITE_HELP
 
 #define RECIPE_NEW_HELP                                                                     \
@@ -29,14 +25,16 @@
     ".luarc.json if that file does not exist."
 
 #define RECIPE_DOC_HELP                                                                     \
-    "Prints the arguments, results and errors that the recipe declares in its `about` table.\n"\
-    "NAME is a deployed or built-in recipe, or RECIPE.FUNCTION for one function. FILE must\n"\
-    "end with .lua or contain a slash, and needs no server. -o json prints the declarations."
+    "Prints the arguments, results and errors that the recipe declares in its `about` table.\n" \
+    "NAME is a deployed or built-in recipe, or RECIPE.FUNCTION for one function. An argument\n" \
+    "that ends with .lua or contains a slash is read as a FILE, without contacting a server.\n" \
+    "-o json prints the declarations."
 
 #define RECIPE_CLIENT_HELP                                                                  \
-    "Prints one source file with a typed method for each function of the recipe. The code\n"\
-    "uses the client library of its language. NAME and FILE are the same as for\n"          \
-    "`tidelock recipe doc`. Save the Java client of the recipe my_mail as MyMailClient.java."
+    "Prints one source file with a typed method for each function of the recipe. The code\n" \
+    "uses the client library of its language. NAME and FILE are the same as for\n" \
+    "`tidelock recipe doc`. In Java, the file name must match the class name: for a recipe\n" \
+    "named my_mail, save the output as MyMailClient.java."
 
 #define RECIPE_CHECK_HELP                                                                   \
     "Checks that the recipe loads, because the servers reject a recipe that does not.\n"    \
@@ -48,21 +46,21 @@
     "keep the 20 most recent versions that were replaced or removed."
 
 #define RECIPE_ROLLBACK_HELP                                                                \
-    "ZXID identifies a version, as shown by `tidelock recipe history`. The default is the\n" \
-    "most recently replaced version. The current version is added to the history.\n"        \
-    "\n"                                                                                    \
-    "With DIR, such as ./recipes, the command undoes the latest put of that directory in\n" \
-    "one transaction. With DIR and ZXID, it restores the versions that were in place at\n"  \
-    "ZXID. In both cases, recipes that were added later are removed.\n"                     \
-    "\n"                                                                                    \
-    "During a data migration, a rollback aborts the migration and restores the previous\n"  \
-    "sources and data. After a migration has failed, a rollback without ZXID changes\n"     \
-    "nothing.\n" WRITE_HELP
+    "Restores the version ZXID, as shown by `tidelock recipe history`. Without ZXID, restores\n" \
+    "the previous version. The version that it replaces is added to the history.\n\n" \
+    "With a directory, such as ./recipes, the command undoes the latest `tidelock recipe put`\n" \
+    "of that directory in one transaction. If you also pass ZXID, it restores the versions\n" \
+    "that were deployed at that zxid. In both cases, recipes that were added later are\n" \
+    "removed.\n\n" \
+    "If a data migration is running, the command aborts it and restores the previous code\n" \
+    "and data. If the latest migration has failed, the servers have already rolled it back,\n" \
+    "so the command changes nothing unless you pass ZXID.\n" WRITE_HELP
 
 #define RECIPE_STATS_HELP                                                                   \
-    "The counts start when each server starts. A blocking call runs more than once. Fuel\n" \
-    "measures the work of a run; 1000000 fuel is about 10 ms. A function that repeatedly\n" \
-    "exceeds its budget is throttled: its calls fail with `resting` for the time shown.\n"  \
+    "Each server counts from the time that it started. A call that waits runs its function\n" \
+    "again each time it is woken, so there can be more runs than calls. Fuel measures CPU\n" \
+    "work; 1000000 fuel is about 10 ms. A function that repeatedly exceeds its budget is\n" \
+    "throttled: its calls fail with `resting` for the time shown.\n" \
     "For triggers, the last error is also shown. -o json prints all fields."
 
 #define RECIPE_LOG_HELP                                                                     \

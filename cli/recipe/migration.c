@@ -79,14 +79,15 @@ int migration_reject_late_abort(const struct options *o, struct remote *remote,
     if (code != 0) return ask_fail(o, code, remote->message);
     struct buf advice = { 0 };
 
-    buf_put_text(&advice, "the latest put of ");
+    buf_put_text(&advice, "the latest deployment of ");
     buf_put_bytes_raw(&advice, name);
-    buf_put_text(&advice,
-                 " has failed in its migration, and the servers undo it by themselves");
+    buf_put_text(&advice, " failed during its data migration, and the servers roll it back "
+                          "automatically");
     if (zxid != 0) {
         buf_printf(
             &advice,
-            "; to also undo the put before it, run `tidelock recipe rollback %s %llu`",
+            "; to also undo the deployment before it, run `tidelock recipe rollback %s "
+            "%llu`",
             o->words[0], (unsigned long long) zxid);
     }
     report_note(o->command, "nothing was changed: %.*s", (int) advice.len,
@@ -146,8 +147,8 @@ static int report_unknown(const struct options *o, struct remote *remote, struct
                           int code)
 {
     report_note(o->command,
-                "%.*s was stored, but its migration, if it has one, cannot be followed; "
-                "see `tidelock doctor`",
+                "%.*s was stored, but the command could not check whether a data migration "
+                "is running; run `tidelock doctor`",
                 (int) name.len, (const char *) name.ptr);
     return code == ERR_NOT_PERMITTED ? 0 : ask_fail(o, code, remote->message);
 }

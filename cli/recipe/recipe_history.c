@@ -146,7 +146,7 @@ static void put_line(const struct options *o, struct buf *text, const struct ver
         buf_printf(text, "%llu removed\n", zxid);
     } else {
         buf_printf(text, "%llu %llu bytes, %s %s\n", zxid, bytes,
-                   newest ? "the newest, put" : "replaced", since.text);
+                   newest ? "the newest, stored" : "replaced", since.text);
     }
 }
 

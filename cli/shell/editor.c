@@ -286,8 +286,8 @@ enum shell_read shell_edit_read(struct shell_edit *e, const char *prompt, const 
     if (text == NULL || count <= 0) return SHELL_END;
     if (e->has_invalid_bytes) {
         report_note("shell",
-                    "the line was not run, because the terminal sent bytes that are "
-                    "invalid in this locale: set LANG to the terminal's encoding");
+                    "the line was not run, because it is not valid text in the current "
+                    "locale: set LANG to match the terminal's encoding");
         return SHELL_CANCELLED;
     }
     buf_clear(&e->line);

@@ -290,8 +290,7 @@ static int report_input(const struct os_input *in)
     }
     if (in->status == OS_INPUT_NOT_TEXT) {
         return report_usage(
-            "shell",
-            "the script contains a NUL byte, as UTF-16 text does: save it as UTF-8");
+            "shell", "the script contains a NUL byte and may be UTF-16: save it as UTF-8");
     }
     return report_usage("shell",
                         "a line or Lua statement of the script is longer than %d bytes",

@@ -44,11 +44,11 @@ var (
 // These errors match a rejection by a recipe that has the corresponding [Code]. Such a rejection
 // also matches [ErrRefused].
 var (
-	ErrConflict    error = refusal("conflict", "the current version, value or limit is different")
+	ErrConflict    error = refusal("conflict", "the current version, value or limit differs from the expected one")
 	ErrFull        error = refusal("full", "the queue is full")
 	ErrTaken       error = refusal("taken", "another session has registered this ID")
-	ErrOutOfBounds error = refusal("out_of_bounds", "the counter would leave its bounds")
-	ErrNotLeader   error = refusal("not_leader", "the term has ended")
+	ErrOutOfBounds error = refusal("out_of_bounds", "the result would be below the counter's minimum or above its maximum")
+	ErrNotLeader   error = refusal("not_leader", "the leadership term has ended")
 	ErrDeadlock    error = refusal("deadlock", "the call would wait forever")
 )
 

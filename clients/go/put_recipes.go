@@ -143,7 +143,7 @@ func (r recipeFile) operation(builtIn []any) ([]any, error) {
 	}
 	for _, name := range builtIn {
 		if asString(name) == r.name {
-			return nil, newError("refused", "%s is a built-in recipe; rename the file, or replace the recipe once "+
+			return nil, newError("refused", "%s is a built-in recipe; rename the file, or first override the recipe "+
 				"with `tidelock recipe put --shipped`", r.name)
 		}
 	}

@@ -67,7 +67,7 @@ func newRequest(method string, args []any, options Map) (*request, error) {
 	defer requestEncoders.Put(e)
 	e.buffer.Reset()
 	if len(method) > 255 {
-		return nil, newError("unknown_method", "the method name has %d bytes", len(method))
+		return nil, newError("unknown_method", "the method name is too long: %d bytes", len(method))
 	}
 	for _, arg := range args {
 		if err := e.value(arg, argumentDepth); err != nil {

@@ -128,7 +128,8 @@ static bool check_characters(struct rule_reader *r, struct bytes line)
         return rule_mistake(
             r,
             "the rule contains U+%04X, which is invisible or looks like an ASCII "
-            "character: retype it, or put \\ before it inside \"quotes\"",
+            "character: retype the rule; if the character is intended, quote the name and "
+            "put \\ before the character",
             c);
     }
     return true;
@@ -219,7 +220,9 @@ static bool read_like(struct rule_reader *r, struct bytes rest)
             rule_shown(r->rule.like, text));
     }
     if (!rule_word(&rest, &more)) return true;
-    return rule_mistake(r, "`%s`: like takes one name; write a separate line for each name",
+    return rule_mistake(r,
+                        "unexpected `%s`: `like` takes one user name; write a separate "
+                        "line for each user",
                         rule_shown(more, text));
 }
 
@@ -270,7 +273,7 @@ bool rule_next(struct rule_reader *r)
     }
     r->rule.kind = bytes_equal(first, BYTES_LIT("allow")) ? RULE_ALLOW : RULE_DENY;
     if (r->rule.kind == RULE_DENY && !bytes_equal(first, BYTES_LIT("deny"))) {
-        return rule_mistake(r, "a rule begins with allow, deny or like, not with `%s`",
+        return rule_mistake(r, "a rule must begin with allow, deny or like, not with `%s`",
                             rule_shown(first, text));
     }
     return read_rule(r, line);

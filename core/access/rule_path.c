@@ -47,8 +47,8 @@ static bool check_plain(struct rule_reader *r, struct bytes rest)
         return true;
     }
     return rule_mistake(r,
-                        "unexpected `%c` in the path: write one path per rule, and put a "
-                        "name that really contains `%c` in \"quotes\"",
+                        "unexpected `%c` in the path: write one path per rule; if a node "
+                        "name contains `%c`, put that name in \"quotes\"",
                         c, c);
 }
 
@@ -59,15 +59,15 @@ static bool check_quoted(struct rule_reader *r, struct bytes rest)
 
     if (c == '*' && r->rule.kind == RULE_DENY) {
         return rule_mistake(r,
-                            "* is not a wildcard inside quotes: quote single names, as in "
+                            "* is not a wildcard inside quotes: leave it unquoted, as in "
                             "/apps/*/\"my secrets\", or write \\* for a literal star");
     }
     if (!(ends_name && is_one_of(c, ",; ")) && !(c == ' ' && at_name_start(&r->rule.path)))
         return true;
     return rule_mistake(
         r,
-        "unexpected `%c` at the edge of a name: write one path per rule, or "
-        "`\\%c` inside \"quotes\" if the name really has it",
+        "unexpected `%c` at the start or end of a node name: write one path per rule; if "
+        "the character is part of the name, write `\\%c` inside \"quotes\"",
         c, c);
 }
 
@@ -95,9 +95,8 @@ static bool read_item(struct rule_reader *r, struct bytes *rest, bool quoted)
     if (quoted && rest->ptr[0] == '\\' && rest->len > 1) {
         rule_skip(rest, 1);
     } else if (r->strict && looks_like_variable(*rest)) {
-        return rule_mistake(r,
-                            "unknown variable in the path: the only one is " USER_VARIABLE
-                            "; write \\$ inside \"quotes\" for a literal $");
+        return rule_mistake(r, "unknown variable in the path: only " USER_VARIABLE " is "
+                               "supported; for a literal $, write \\$ inside \"quotes\"");
     } else if (r->strict && !(quoted ? check_quoted(r, *rest) : check_plain(r, *rest))) {
         return false;
     }

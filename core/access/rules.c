@@ -491,13 +491,13 @@ static bool own_read(const struct rule_reader *reader, const struct rules_source
     const char *wrong = source->before_level_3 ? LEVEL_TOO_LOW : NULL;
 
     if (l->denies) {
-        wrong = "cannot be denied: remove the rule that allows it, or deny `admin` on "
-                "/tidelock/recipes/NAME";
+        wrong = "cannot be used in a deny rule: remove the rule that allows it, or deny "
+                "`admin` on /tidelock/recipes/NAME";
     }
     while (wrong == NULL && rule_word(&names, &name)) {
         if (own_name_is_valid(name)) continue;
         wrong = "is not a recipe name or a prefix such as pay_*: write `allow own NAME... "
-                "PATH`, and other permissions in another rule";
+                "PATH`, and put other permissions in a separate rule";
     }
     if (wrong != NULL) tell(reader, why, wrong, name);
     l->words = PERMISSION_DATA;
@@ -518,7 +518,8 @@ static const char *unknown_word(struct bytes word)
     if (names_function(word))
         return "is not a function that clients can call: check its name";
     if (bytes_equal(word, BYTES_LIT("own")))
-        return "comes first and takes recipe names, as in `allow own pay_* /apps/pay`";
+        return "must directly follow `allow` and be followed by recipe names, as in `allow "
+               "own pay_* /apps/pay`";
     return "is not a permission or a recipe: use read, create, write, delete, admin, own, "
            "backup, monitor, or a name from `tidelock recipe list`";
 }
@@ -540,8 +541,8 @@ static bool words_read(struct rules *r, const struct rule_reader *reader,
 
         if (!known && cluster_permission_find(word, &cluster)) {
             tell(reader, why,
-                 "is not a recipe: write the permission of that name with an @, as in "
-                 "`allow @backup /`",
+                 "is not a recipe: to grant the permission with this name, prefix it with "
+                 "@, as in `allow @backup /`",
                  word);
             return false;
         }
@@ -576,7 +577,8 @@ static bool fits_reserved(const struct rule_reader *reader, const struct line *l
 {
     if (!path_is_reserved(l->path) || l->words == PERMISSION_ADMIN) return true;
     tell(reader, why,
-         "is reserved for the servers: only the admin permission applies there", l->path);
+         "is reserved for the servers: only the `admin` permission can be granted on it",
+         l->path);
     return false;
 }
 
@@ -670,8 +672,8 @@ static bool ancestry_add(struct ancestry *a, struct bytes name, unsigned line)
         if (!bytes_equal(name, bytes_str(ancestor_at(a, i)->name))) continue;
         return i > 0 || !a->strict ||
                ancestry_fail(a, line, name,
-                             "is the user being edited: a user cannot inherit its own "
-                             "rules, directly or through other users");
+                             "would create an inheritance cycle: a user cannot inherit its "
+                             "own rules, directly or through other users");
     }
     if (ancestors_count(a) > RULES_INHERITED_MAX) {
         return ancestry_fail(

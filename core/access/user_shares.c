@@ -37,7 +37,8 @@ void share_hit(struct user_shares *s, const struct user_usage *u, enum share_kin
     memcpy(hits->user, u->name, sizeof hits->user);
     if (why == NULL) return;
     snprintf(why, SHARE_WHY_MAX,
-             "limit %s reached: user %s may have %" PRIu64 " %s; %s, or raise the limit",
+             "limit %s reached: user %s is limited to %" PRIu64 " %s; %s, or raise the "
+             "limit",
              kinds[kind].key, u->name, s->max[kind], kinds[kind].what, kinds[kind].remedy);
 }
 

@@ -141,7 +141,7 @@ static const char *judge_cells(struct backup_in *in, struct bytes cells)
         in->bytes += key.len + value.len;
         if (!machine_place_peek(key, value, &slot)) continue;
         if (slot != in->head.slot) {
-            return "the slot of the state does not match the backup header";
+            return "the state's log position (slot) does not match the backup header";
         }
         in->place_seen = true;
     }

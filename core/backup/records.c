@@ -82,7 +82,7 @@ static int read_whole(struct records_in *r, size_t len)
 
     if (code != 0 || got == len) return code;
     snprintf(why, sizeof why,
-             "the %s is truncated: the record that begins here is cut off at byte %llu",
+             "the %s is truncated: it ends at byte %llu, in the middle of this record",
              r->what, (unsigned long long) (r->at + r->body.len));
     return records_refuse(r, why);
 }

@@ -15,7 +15,9 @@
     X(BAD_VERSION,       -3, "bad_version",       "the node has a different version")          \
     X(NOT_EMPTY,         -4, "not_empty",         "the node has children")                     \
     X(EPHEMERAL_PARENT,  -5, "ephemeral_parent",  "an ephemeral node cannot have children")    \
-    X(GUARD_FAILED,      -6, "guard_failed",      "the lock is lost: the guard's node was deleted or granted again, or its session has ended") \
+    X(GUARD_FAILED,      -6, "guard_failed",      "the lock is no longer held: the guard's " \
+                                                  "node was deleted or recreated, or its " \
+                                                  "session has ended") \
     X(BAD_PATH,          -7, "bad_path",          "the path is not valid")                     \
     X(TOO_LARGE,         -8, "too_large",         "the request or its result exceeds a size limit") \
     X(SESSION_EXPIRED,   -9, "session_expired",   "the session has expired or was closed: open a new one") \
@@ -30,7 +32,8 @@
     X(NO_CALL,          -18, "no_call",           "no such call is waiting")                   \
     X(REFUSED,          -19, "refused",           "the recipe rejected the call")              \
     X(RESERVED,         -20, "reserved",          "this path is reserved for the server")      \
-    X(LAGGED,           -21, "lagged",            "the requested events are no longer kept: read the current state again") \
+    X(LAGGED,           -21, "lagged",            "the requested events are no longer " \
+                                                  "available: read the current state again") \
     X(READ_ONLY,        -22, "read_only",         "a query cannot write or wait: use a call instead") \
     X(NO_MEMBER,        -23, "no_member",         "the cluster has no such member")            \
     X(MEMBER_EXISTS,    -24, "member_exists",     "another member already has this ID or address") \
@@ -47,7 +50,8 @@
     X(NOT_LEADER,       -34, "not_leader",        "this server is not the leader: send the request to the leader") \
     X(STALE,            -35, "stale",             "this server's data may be older than the read allows: try another server") \
     X(NOT_ALL_READY,    -39, "not_all_ready",     "a server does not support the next format level yet: see `tidelock upgrade status`") \
-    X(QUARANTINED,      -36, "quarantined",       "this request crashed a server and is not executed again") \
+    X(QUARANTINED,      -36, "quarantined",       "this request crashed a server earlier, " \
+                                                  "so it is not executed again") \
     /* Broken requests. */                                                                     \
     X(UNKNOWN_METHOD,   -40, "unknown_method",    "the method does not exist")                 \
     X(BAD_PARAMS,       -41, "bad_params",        "a parameter is missing or has the wrong type") \
@@ -61,7 +65,8 @@
     X(IO,               -60, "io",                "a system call failed")                      \
     X(DAMAGED,          -61, "damaged",           "stored data does not match its checksum")   \
     X(DISK_FULL,        -62, "disk_full",         "no space is left on the disk")              \
-    X(IN_USE,           -63, "in_use",            "it is in use by another process")           \
+    X(IN_USE,           -63, "in_use",            "the resource is in use by another " \
+                                                  "process")           \
     X(CONFIG,           -64, "config",            "the configuration is invalid")              \
     X(UNREACHABLE,      -65, "unreachable",       "no server could be reached")                \
     X(CLOSED,           -66, "closed",            "the client or connection was closed")       \
@@ -83,7 +88,7 @@ enum error {
 
 /* The message of ERR_DISK_FULL when every server would return it. */
 #define ERROR_CLUSTER_FULL                                                                 \
-    "no space is left on the disks of a majority of servers: delete nodes or add disk space"
+    "a majority of the servers have no disk space left: delete nodes or add disk space"
 
 /* The wire name ("no_node") and the text of a code; "unknown" for a code not in the table.
  * Both are static strings. */

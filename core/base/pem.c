@@ -40,8 +40,7 @@ const char *pem_wrong_format(struct bytes file)
         return "the file is a Java keystore: export it to PEM with `keytool`";
     }
     if (bytes_begin_with(file, BYTES_LIT("LS0tLS1CRUdJTi"))) { /* BEGIN */
-        return "the file is PEM that was encoded in Base64 again: decode it with "
-               "`base64 -d`";
+        return "the file is a Base64-encoded PEM file: decode it with `base64 -d`";
     }
     if (!is_der(file)) return NULL;
     return "the file is in a binary format (PKCS#12, PKCS#7 or DER): convert it to PEM "
@@ -109,8 +108,8 @@ static bool check_text(struct pem_reader *r, struct bytes line)
     if (line.len == 0) return true;
     if (memchr(line.ptr, '\0', line.len) != NULL) {
         return fail(r,
-                    "the line contains NUL bytes, as UTF-16 text does: save all parts of "
-                    "the file as UTF-8 or ASCII");
+                    "the line contains NUL bytes and may be UTF-16: save the whole file as "
+                    "UTF-8 or ASCII");
     }
     if (line.ptr[0] == '#' || line.ptr[0] == ';') return true;
     if (find(line, BEGIN) != NULL) {

@@ -60,8 +60,8 @@ static const char *read_plain(struct setting *s)
         }
         if (after_blank &&
             (rest.ptr[0] == ';' || (at > 0 && bytes_begin_with(rest, BYTES_LIT("//"))))) {
-            return "has a ; or // after a space: begin a comment with #, or quote a value "
-                   "that contains these characters";
+            return "contains ; or // after a space: use # to begin a comment, or quote the "
+                   "value if these characters are part of it";
         }
         after_blank = blank > 0;
         at += after_blank ? blank : 1;

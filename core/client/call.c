@@ -536,8 +536,9 @@ void calls_interrupt(tl_client *c)
 
 const char *call_cannot_wait(const tl_client *c)
 {
-    if (!c->has_thread) return "this client has no background thread: use the _async calls";
-    return c->in_turn ? "a callback must not block: use the _async calls" : NULL;
+    if (!c->has_thread) return "blocking calls are not available, because this client has "
+                               "no background thread: use the _async functions";
+    return c->in_turn ? "a callback must not make blocking calls: use the _async functions" : NULL;
 }
 
 int call_wait(struct client_call *call, const struct call_out *out)

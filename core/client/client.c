@@ -323,7 +323,7 @@ static const char *options_wrong(const tl_options *o)
 
     if (session_ms != 0 &&
         (session_ms < SESSION_TIMEOUT_MIN_MS || session_ms > SESSION_TIMEOUT_MAX_MS)) {
-        return "session_timeout_ms must be 0 or 1000 .. 600000";
+        return "session_timeout_ms must be 0 (the default) or between 1000 and 600000";
     }
     if (o->reads < TL_READS_STRONG || o->reads > TL_READS_BOUNDED ||
         (o->reads == TL_READS_BOUNDED) != (o->max_lag_ms > 0)) {

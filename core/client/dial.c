@@ -208,7 +208,7 @@ void dial_move(struct dial *d, uint64_t now_ms, const struct server *to)
     char name[SERVER_TEXT_MAX];
 
     CHECK(d->state == DIAL_UP);
-    snprintf(d->why, sizeof d->why, "the client is moving to the nearer server %s",
+    snprintf(d->why, sizeof d->why, "the client is switching to the nearer server %s",
              server_text(to, name));
     dial_down(d);
     dial_begin_with(d, to);

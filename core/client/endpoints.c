@@ -41,7 +41,9 @@ static bool any_address(const struct servers *s)
 static void tell_of_readers(const struct access_file *f, const char *path)
 {
     if (!f->is_open_to_all || getenv("TIDELOCK_DEBUG") == NULL) return;
-    fprintf(stderr, "libtidelock: every user of this machine can read %s: chmod 600\n",
+    fprintf(stderr,
+            "libtidelock: %s is readable by every user of this machine: restrict "
+            "it with chmod 600\n",
             path);
 }
 

@@ -89,7 +89,8 @@ static const char *flags_refusal(unsigned flags, uint64_t since)
 {
     client_warn_flags("a watch", flags & ~(unsigned) FLAGS_KNOWN);
     if ((flags & TL_WATCH_RECURSIVE) != 0 && (flags & TL_WATCH_CHILDREN) != 0) {
-        return "a recursive watch already reports each child as a node: omit CHILDREN";
+        return "CHILDREN cannot be combined with a recursive watch, which already reports "
+               "every child";
     }
     if ((flags & TL_WATCH_SNAPSHOT) != 0 &&
         ((flags & (TL_WATCH_CHILDREN | TL_WATCH_ONCE)) != 0 || since != 0)) {

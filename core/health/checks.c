@@ -54,7 +54,7 @@ static void report_unenforced(struct findings *f, const struct cluster_facts *c,
                       : "add the rules that `tidelock user refused` lists, then set "
                         "`access = closed` on every server and restart them one at a time",
                  "permissions are not enforced on server%s %.*s (access = %s): users and "
-                 "rules exist, but any client there can read and write all data",
+                 "rules exist, but any client can read and write all data",
                  count > 1 ? "s" : "", (int) ids.len, (const char *) ids.ptr,
                  open ? "open" : "permissive");
     buf_fini(&ids);
@@ -119,7 +119,7 @@ static void check_disk(struct findings *f, const struct server_facts *s)
     if (s->state_corrupt) {
         findings_add(f, FINDING_BAD, "state",
                      "check that disk; the server repairs itself with a snapshot from "
-                     "another server, and a single server needs a backup restored",
+                     "another server; in a single-server cluster, restore a backup",
                      "the on-disk state of server %" PRIu32 " is corrupt", s->node);
     }
     if (s->disk_full) {
@@ -129,8 +129,8 @@ static void check_disk(struct findings *f, const struct server_facts *s)
     }
     if (s->disk_us > CHECK_SLOW_DISK_US) {
         findings_add(f, FINDING_WARN, "disk_latency",
-                     "every write waits for a majority of the disks; check whether other "
-                     "processes use this disk",
+                     "a slow disk delays writes; check whether other processes use this "
+                     "disk",
                      "the disk of server %" PRIu32 " takes %" PRIu32 " ms per write",
                      s->node, s->disk_us / 1000);
     }
@@ -142,8 +142,9 @@ void check_server(struct findings *f, const struct server_facts *s)
     if (s->quarantined > 0) {
         findings_add(
             f, FINDING_WARN, "quarantine",
-            "search the logs for 'quarantined', stop the sender and report the bug",
-            "server %" PRIu32 " rejects a request that crashed a server in the "
+            "search the logs for 'quarantined', stop the client that sends the request, "
+            "and report the bug",
+            "server %" PRIu32 " has quarantined a request that crashed a server in the "
             "last 10 minutes",
             s->node);
     }
@@ -215,8 +216,8 @@ static void check_archive(struct findings *f, const struct server_facts *s)
     if (s->archive_gap) {
         findings_add(f, FINDING_WARN, "archive",
                      "take a new backup: systemctl start tidelock-backup",
-                     "the archive of server %" PRIu32 " has a gap that a point-in-time "
-                     "restore cannot cross",
+                     "the archive of server %" PRIu32 " has a gap, so a point-in-time "
+                     "restore cannot go past that gap",
                      s->node);
     }
 }

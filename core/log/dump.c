@@ -138,13 +138,14 @@ static int judge(const struct dump *d, const struct log_walked *end, char *why,
     if (damage->places == 0) return 0;
     if (!damage->proven) {
         return log_why(why, why_size, ERR_DAMAGED,
-                       "%s; a promise or a vote may be lost, so no server may vote with "
-                       "this log (damaged places: %u)",
+                       "%s; Paxos promises or votes may have been lost, so it is not safe "
+                       "to start a server with this log (damaged places: %u)",
                        damage->last, damage->places);
     }
     return log_why(why, why_size, ERR_DAMAGED,
-                   "%s; harmless if the server's state includes slot %" PRIu64
-                   "; otherwise no server may vote with this log (damaged places: %u)",
+                   "%s; this is harmless if the server's state includes slot %" PRIu64 "; "
+                   "otherwise it is not safe to start a server with this log (damaged "
+                   "places: %u)",
                    damage->last, damage->slot_max, damage->places);
 }
 

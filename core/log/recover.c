@@ -89,7 +89,7 @@ static const char *on_record(void *ctx, const struct log_scan *scan,
 
     (void)batch;
     base_merge(&rec->base, &(struct log_base){ r->promised, r->chosen, r->boot });
-    if (!log_index_note(&l->index, r, e)) return "a vote outside the window";
+    if (!log_index_note(&l->index, r, e)) return "a vote for a slot outside the valid range";
     if (r->vote.slot > s->slot_max) s->slot_max = r->vote.slot;
     if (r->kind == LOG_VOTE && r->vote.slot > l->index.chosen) {
         rec->votes[r->vote.slot % WINDOW_MAX].slot = r->vote.slot;
@@ -168,9 +168,9 @@ static int wrong_identity(const struct log_recovery *rec, char *why, size_t why_
     const struct log_config *c = &rec->log->config;
 
     return log_why(why, why_size, ERR_WRONG_CLUSTER,
-                   "%s: this log belongs to node %u of cluster %016" PRIx64
-                   ", and this is node %u of cluster %016" PRIx64
-                   "; check the data directory and the configuration",
+                   "%s: this log belongs to server %u of cluster %016" PRIx64 ", but this "
+                   "is server %u of cluster %016" PRIx64 "; check the data directory and "
+                   "the configuration",
                    rec->log->files.dir, h->node, h->cluster, c->node, c->cluster);
 }
 
@@ -179,12 +179,12 @@ static int must_not_vote(const struct log_damage *d, char *why, size_t why_size)
     char held[64] = "";
 
     if (d->proven) {
-        snprintf(held, sizeof held, " (unless the state holds slot %" PRIu64 ")",
+        snprintf(held, sizeof held, " (unless the state includes slot %" PRIu64 ")",
                  d->slot_max);
     }
     return log_why(why, why_size, ERR_DAMAGED,
-                   "%s; a promise or a vote may be lost%s, so this server must not vote "
-                   "with this log" LOG_DAMAGE_ADVICE,
+                   "%s; Paxos promises or votes may have been lost%s, so the server cannot "
+                   "safely start with this log" LOG_DAMAGE_ADVICE,
                    d->last, held);
 }
 
@@ -197,9 +197,9 @@ static void skip_damage(struct log_recovery *rec, const struct log_damage *d,
     if (d->slot_max > rec->base.chosen) rec->base.chosen = d->slot_max;
     log_index_forget(&rec->log->index, d->slot_max);
     snprintf(recovered->skipped, sizeof recovered->skipped,
-             "%s; harmless, because the state includes all affected slots, up to %" PRIu64
-             " (places: %u); the damaged files are deleted once the state includes their "
-             "other slots",
+             "%s; no data is lost, because the state includes all affected slots, up to "
+             "%" PRIu64 " (damaged places: %u); the damaged files will be deleted "
+             "automatically",
              d->last, d->slot_max, d->places);
 }
 

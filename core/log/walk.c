@@ -75,8 +75,8 @@ static int other_version(struct log_walk *w, uint64_t generation)
 
     log_files_name(generation, name);
     return log_why(w->why, w->why_size, ERR_OTHER_VERSION,
-                   "%s/%s: written by another version of Tidelock, which this one cannot "
-                   "read; use that version",
+                   "%s/%s: the file was written by an incompatible version of Tidelock; "
+                   "start that version instead",
                    w->files->dir, name);
 }
 
@@ -93,15 +93,15 @@ static int judge_chain(struct log_walk *w, uint64_t generation, const struct log
                        "a segment that does not follow the one before it");
     }
     if (before->torn_bytes > 0) {
-        note_damage(w, before->generation, before->at, "a damaged group");
+        note_damage(w, before->generation, before->at, "a damaged group of records");
     } else if (h->group_first > before->number + 1) {
         if (!w->header_lost) {
             note_damage(w, before->generation, before->at,
-                        "groups that precede the next segment are missing or damaged");
+                        "missing or damaged records at the end of the segment");
         }
     } else if (h->sum_before != before->sum) {
         return damaged(w, generation, 40,
-                       "a segment whose checksum does not follow from the previous one");
+                       "a segment whose checksum does not match the previous segment");
     }
     note_lost(w, h->group_first);
     return 0;
@@ -126,7 +126,7 @@ static void end_at(struct log_walk *w, const struct log_scan *s)
 static bool walk_over(struct log_walk *w, struct log_scan *s)
 {
     end_at(w, s);
-    note_damage(w, s->header.generation, s->at, "a damaged group");
+    note_damage(w, s->header.generation, s->at, "a damaged group of records");
     if (!log_scan_skip(s)) return false;
     note_lost(w, s->number + 1);
     return true;

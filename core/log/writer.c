@@ -120,7 +120,7 @@ static void write_mark(struct log *l, int (*write)(struct log *l))
 {
     const int err = make_room(l, LOG_MARK_BYTES) ? write(l) : ERR_DISK_FULL;
 
-    if (err != 0 && err != ERR_DISK_FULL) log_stop_process(l, "a mark could not be written", err);
+    if (err != 0 && err != ERR_DISK_FULL) log_stop_process(l, "a sync marker could not be written", err);
     l->tail.marked = true;
 }
 

@@ -12,9 +12,9 @@ static void deny(struct script_result *out, const char *user,
     out->outcome = SCRIPT_ERROR;
     out->code = ERR_NOT_PERMITTED;
     buf_printf(&out->message,
-               "user %s has no permission for this function of the recipe `%.*s`; an "
-               "administrator grants it with `tidelock user allow %s %.*s PATH`, or with "
-               "%.*s.FUNCTION for one function",
+               "user %s has no permission for this function of the recipe `%.*s`; ask an "
+               "administrator to run `tidelock user allow %s %.*s PATH` (or to allow only "
+               "%.*s.FUNCTION)",
                user, len, name, user, len, name, len, name);
 }
 

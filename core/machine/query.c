@@ -109,7 +109,7 @@ bool queries_run(struct queries *q, const struct query *query, struct result *re
 {
     *result = (struct result){ .index = -1, .zxid = q->machine->zxid };
     if (q->scripts == NULL) {
-        refuse(q, result, ERR_NO_RECIPE, BYTES_LIT("this server runs no recipes"));
+        refuse(q, result, ERR_NO_RECIPE, BYTES_LIT("this server cannot run recipes"));
         return true;
     }
     run_script(q, query);

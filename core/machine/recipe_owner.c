@@ -217,15 +217,16 @@ static enum owner_verdict judge(const struct owner_scope *s, const struct script
     if (source.replaced_version != 0 && source.replaced_version < s->owner.since) { /* O4 */
         buf_printf(
             deny(out),
-            "the recipe `%.*s` changed its owner while this call waited: call it again",
+            "the owner of the recipe `%.*s` changed while this call was waiting: retry the "
+            "call",
             PRINTED(call->recipe));
         return OWNER_DENIES;
     }
     if (!calling_owner_may_call(s, call)) {
         buf_printf(
             deny(out),
-            "user %s, who owns the calling recipe, has no permission for `%.*s.%.*s`; "
-            "an administrator grants it with `tidelock user allow %s %.*s.%.*s PATH`",
+            "user %s, who owns the calling recipe, has no permission for `%.*s.%.*s`; ask "
+            "an administrator to run `tidelock user allow %s %.*s.%.*s PATH`",
             s->calling->owner.name, PRINTED(call->recipe), PRINTED(call->function),
             s->calling->owner.name, PRINTED(call->recipe), PRINTED(call->function));
         return OWNER_DENIES;
@@ -235,15 +236,15 @@ static enum owner_verdict judge(const struct owner_scope *s, const struct script
         !owner_may_observe(s->rules, call->recipe, call->event->path)) { /* O2 */
         buf_printf(
             deny(out),
-            "the trigger was skipped because its owner %s may not read and write the "
-            "changed node",
+            "the trigger was skipped because its owner %s lacks read and write permission "
+            "on the changed node",
             owner);
         return OWNER_IGNORES;
     }
     if (s->rules != NULL) return OWNER_RUNS;
     buf_printf(deny(out),
-               "the recipe `%.*s` belongs to %s, who is not a user; an administrator can "
-               "store the recipe again or remove it",
+               "the recipe `%.*s` is owned by %s, but that user does not exist; ask an "
+               "administrator to deploy the recipe again or to remove it",
                PRINTED(call->recipe), owner);
     return OWNER_DENIES;
 }
@@ -309,8 +310,8 @@ static bool pass_waits(struct owner_scope *s, struct tx *t, const struct script_
 static void report_denial(const struct owner_scope *s, struct script_result *out)
 {
     buf_printf(deny(out),
-               "the recipe acts within the permissions of its owner %s, who lacks the `%s` "
-               "permission on %.*s",
+               "the recipe is limited to the permissions of its owner %s, who lacks the "
+               "`%s` permission on %.*s",
                s->owner.name, right_name(s->ask.denied), PRINTED(s->ask.denied_at));
 }
 

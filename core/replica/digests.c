@@ -116,8 +116,8 @@ void digests_tick(struct replica *r)
     if (r->time.now_ms - d->since_ms > DOUBT_MS) {
         if (d->doubts) {
             replica_stop(r, d->slot,
-                         "this server's state differs from the leader's, and no majority "
-                         "was reachable to decide which is correct");
+                         "this server's state differs from the leader's, and too few "
+                         "servers are reachable to determine which is correct");
         }
         *d = (struct digests){ 0 };
     } else if (r->time.now_ms - d->asked_ms >= RESEND_MS) {

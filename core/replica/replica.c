@@ -45,7 +45,7 @@ static void apply(struct replica *r, uint64_t slot, const struct proposal *p)
     if (r->stopped) return;
     if (machine_apply(&r->machine, p, txn_applied, r, &counted) != 0) {
         replica_stop(r, slot,
-                     "the batch is malformed or does not follow from this server's state");
+                     "the log entry is malformed or does not match this server's state");
         return;
     }
     if (resolver_started(r->resolver)) resolver_applied(r->resolver, r->machine.zxid);
@@ -461,7 +461,8 @@ static int replay(struct replica *r, uint64_t chosen, char *why, size_t why_size
         if (code != 0) {
             snprintf(why, why_size,
                      "slot %llu of the log cannot be applied to the stored state (%s): the "
-                     "log and the state do not belong together, or one of them is damaged",
+                     "log and the state are from different servers or times, or one is "
+                     "damaged",
                      (unsigned long long) slot, error_text(code));
             return code;
         }

@@ -180,8 +180,8 @@ uint64_t replica_level_slot(const struct replica *r);
 void replica_level_settle(struct replica *r);
 /* What io.stop says when the cluster stands at a level that this program does not speak. */
 #define REPLICA_OTHER_LEVEL                                                                  \
-    "the cluster stands at a level that this program does not speak: install the version "    \
-    "that the other servers run"
+    "this binary does not support the cluster's format level: install the version that " \
+    "the other servers run"
 
 /* Inputs. */
 void replica_tick(struct replica *r, struct replica_time time);

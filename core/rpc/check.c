@@ -186,7 +186,8 @@ static int options_check(const struct spec *spec, const msgpack_object *map,
                          struct rpc_values *values)
 {
     if (map->type != MSGPACK_OBJECT_MAP) {
-        return refuse(values, ERR_BAD_PARAMS, "after its %u arguments %s takes a map only",
+        return refuse(values, ERR_BAD_PARAMS, "the %u arguments of %s may be followed only "
+                                              "by a map of options",
                       spec->arguments_count, spec->name.ptr);
     }
     for (uint32_t i = 0; i < map->via.map.size; i++) {

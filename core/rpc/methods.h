@@ -44,7 +44,7 @@ enum { STAT_FIELDS_COUNT = 13 };
     F("bin_text", "names, paths and other texts may be sent as bin")                       \
     F("hello_options", "hello ignores options that the server does not know")              \
     F("session_ack", "session.ack acknowledges later results while a call still waits")    \
-    F("abandon", "a write with the option abandon consumes its seq but has no effect")     \
+    F("abandon", "a write with the option `abandon` uses up its seq but has no effect")     \
     F("grant_watch", "grant.watch reports the deletion of a session's ephemeral nodes")    \
     F("session_ended", "the notification session_ended reports the end of a session")
 
@@ -106,9 +106,10 @@ enum method_needs {
       "after a large result, and when a waiting call keeps `ack` from advancing.") \
     M(GRANT_WATCH, "grant.watch", NAME, V(session, u) V(path, p) V(token, u), , \
       "{held}", \
-      "Returns whether the node exists, has this token as its czxid and belongs to the attached" \
-      " session. From then on the connection receives ephemeral_deleted for every node of that " \
-      "session. The request needs no permission on the node.") \
+      "Returns whether a grant is still held: the node exists, its czxid equals the " \
+      "token, and it belongs to the attached session. The call also subscribes the " \
+      "connection to the notification ephemeral_deleted for all nodes of that session. " \
+      "It needs no permission on the node.") \
     M(CREATE, "create", NODES, V(path, p) V(data, d), WRITES V(ephemeral, b) V(sequential, b) V(parents, b) V(container, b) V(ttl_ms, u) V(linger_ms, u), \
       "{path, zxid, stat}", \
       "Creates a node and returns its final path. An `ephemeral` node is deleted when its " \
@@ -183,7 +184,7 @@ enum method_needs {
       "omitted node is outside /tidelock.") \
     M(WATCH, "watch", NODES, V(path, p) V(watch, u), V(data, b) V(children, b) V(once, b) V(since, u) V(value, b) V(consistency, s) V(recursive, b) V(snapshot, b), \
       "{zxid, stat}", \
-      "Sets a watch under a number that the client chooses. See Watches.") \
+      "Sets a watch. The client chooses a number that identifies it. See Watches.") \
     M(WATCH_MANY, "watch.many", NODES, V(watches, w), V(since, u), \
       "{zxid, refused: [[watch, code]]}", \
       "Sets several watches in one request. Each is [watch, path, {data, children, recursive, " \
@@ -191,8 +192,8 @@ enum method_needs {
       "rejected. All others are set.") \
     M(UNWATCH, "unwatch", NAME, V(watch, u), , \
       "nil", \
-      "Removes a watch. No event for it follows the response. It also succeeds if the watch " \
-      "does not exist.") \
+      "Removes a watch. The server sends no events for the watch after the response. The " \
+      "request succeeds even if the watch does not exist.") \
     M(CALL, "call", NODES, V(function, s) V(args, v), WRITES V(timeout_ms, u), \
       "{value, zxid}", \
       "Runs a recipe function, such as \"lock.acquire\", as one transaction. The call may wait," \
@@ -233,13 +234,13 @@ enum method_needs {
       "request is not recorded in user.refused or in the audit log.") \
     M(SESSION_END, "session.end", ADMIN, V(id, u), , \
       "{zxid}", \
-      "Ends any session: its ephemeral nodes are deleted, and its locks are free after their " \
-      "lock delay.") \
+      "Closes a session, which may belong to another client. Its ephemeral nodes are " \
+      "deleted, and its locks become free after their lock delay.") \
     M(TOP, "top", MONITOR, , , \
       "{node, within_ms, paths: [{path, requests}]}", \
-      "Returns the paths that this server's clients requested most in the last full ten " \
-      "seconds, grouped by their first three components. The counts are estimated from every " \
-      "sixteenth request.") \
+      "Returns the paths that this server's clients requested most in the last completed " \
+      "10-second interval, grouped by their first three components. The counts are " \
+      "estimated from every sixteenth request.") \
     M(SLOW, "slow", MONITOR, , , \
       "{node, requests: [{method, about, name, user, address, ago_ms, took_us, queued_us, disk_us, leader_changes, stalls, call, result}]}", \
       "Returns this server's slowest requests of the last ten minutes. `queued_us` is the time " \
@@ -256,13 +257,14 @@ enum method_needs {
     M(RECIPE_WAITING, "recipe.waiting", OWNER, , , \
       "{calls: [{function, args, session, seq, since_ms, version, replaced, paths: [path]}]}", \
       "Lists the waiting calls. Only the leader has waiting calls. `since_ms` is the UTC " \
-      "time at which the call started to wait on this leader. `version` is the zxid of the recipe source that the" \
-      " call runs, or 0 for a built-in recipe. An owner gets only the calls of its recipes.") \
+      "time at which the call started to wait on this leader. `version` is the zxid of " \
+      "the recipe source that the call runs, or 0 for a built-in recipe. A recipe owner " \
+      "sees only the calls of its own recipes.") \
     M(RECIPE_LOG, "recipe.log", OWNER, , , \
       "{runs: [{function, time_ms, zxid, session, seq, fuel, args, said: [text], error, message, stack}]}", \
-      "Returns this server's most recent recipe runs that called tx:log() or failed. `args` is " \
-      "nil if the arguments are long. A trigger has `path` instead. An owner gets only the " \
-      "runs of its recipes.") \
+      "Returns this server's most recent recipe runs that called tx:log() or failed. " \
+      "`args` is nil if the arguments are long. For a trigger, `path` replaces `args`. A " \
+      "recipe owner sees only the runs of its own recipes.") \
     M(TRANSFER, "transfer", ADMIN, , V(node, u), \
       "{leader}", \
       "Transfers leadership to the server `node`, or by default to any server that is up to " \
@@ -310,9 +312,9 @@ enum method_needs {
       " invalid from the returned zxid on, and their connections are closed.") \
     M(USER_LIST, "user.list", ADMIN, , READS V(user, s), \
       "{users: [{name, problem, rules: [text], keys: [{number, created_ms, until_ms, note, cert}]}], zxid}", \
-      "Lists all users, or one user, with their rules and keys. It never returns a secret. " \
-      "`until_ms` is the UTC time at which a key expires. `problem` is present if the stored " \
-      "rules would be rejected today.") \
+      "Lists all users, or one user, with their rules and keys. It never returns a " \
+      "secret. `until_ms` is the UTC time at which a key expires. `problem` is present " \
+      "if the user's stored rules are no longer valid.") \
     M(USER_ALLOW, "user.allow", NODES, V(name, s) V(rule, s), WRITES V(remove, b), \
       "{zxid}", \
       "Adds a rule, such as \"read,write /apps/web\", \"lock /locks/web\" or \"read /apps " \
@@ -324,10 +326,10 @@ enum method_needs {
       "overrides every allow rule.") \
     M(USER_CAN, "user.can", NAME, V(name, s) V(right, s) V(path, p), READS, \
       "{can, exists, rule, needs, zxid}", \
-      "Returns whether a user has a permission on a path, or may call a recipe there. `rule` is" \
-      " the rule that decides it, or nil. `needs` is the missing rule, or nil. Administrators " \
-      "may check any user, and other users only themselves. `exists` is false for an unknown " \
-      "user.") \
+      "Returns whether a user has a permission on a path, or may call a recipe there. " \
+      "`rule` is the rule that allows or denies the operation, or nil. `needs` is the " \
+      "rule that would have to be added, or nil. Administrators may check any user, and " \
+      "other users only themselves. `exists` is false for an unknown user.") \
     M(USER_REFUSED, "user.refused", MONITOR, , V(user, s), \
       "{node, refused: [{time_ms, user, key, do, path, count, needs}]}", \
       "Lists the requests that this server has denied since it started, newest first, including" \

@@ -77,15 +77,16 @@ static const char *header_judge(const struct rpc_scan *s, const struct header *h
     const bool front_array = format == 0xdc || format == 0xdd || format >> 4 == 9;
 
     if (format == 0xc1) return "byte 0xc1 is not MessagePack";
-    if (s->at == 0 && !front_array) return "a message is an array";
+    if (s->at == 0 && !front_array) return "a message must be an array";
     if (h->len > room) return "the message is too long";
     if (!h->whole) return NULL;
     if (h->content > room - h->len) return "the message is too long";
-    if (h->elements > room - h->len) return "more elements than the message can hold";
+    if (h->elements > room - h->len) return "the element count exceeds the message size "
+                                            "limit";
     if (s->at == 0 && (h->elements < 3 || h->elements > 4)) {
-        return "a message is an array of 3 or 4 elements";
+        return "a message must be an array of 3 or 4 elements";
     }
-    if (h->elements > 0 && s->depth == RPC_DEPTH_MAX) return "nested too deep";
+    if (h->elements > 0 && s->depth == RPC_DEPTH_MAX) return "the message is nested too deeply";
     return NULL;
 }
 

@@ -49,7 +49,7 @@ const char *spec_type_text(char type)
     case 'u':
         return "an unsigned integer";
     case 'i':
-        return "an integer of 64 bits";
+        return "a 64-bit integer";
     case 's':
         return "a str";
     case 'b':

@@ -105,8 +105,8 @@ static void check_identity(struct check *k)
         report(k, ERROR, "%s", why);
     } else if (found > 0 && identity.removed) {
         report(k, ERROR,
-               "data: %s belongs to a server that was removed from the cluster: "
-               "set join and rejoin to add the server again",
+               "data: %s belongs to a server that was removed from the cluster: set `join` "
+               "and `rejoin` to add the server again",
                c->data);
     }
 }
@@ -199,14 +199,13 @@ static void check_certificate(struct check *k, const struct tls_keys *keys)
         report(
             k, WARNING,
             "tls: the certificate is not valid for %s, so clients that connect to it will "
-            "fail: set advertise to a name in the certificate",
+            "fail: set `advertise` to a name in the certificate",
             host->host);
     }
     if (config_has_peers(c) && !tls_keys_match_peers(keys)) {
-        report(
-            k, WARNING,
-            "tls-peers lists no name in this server's certificate: other servers with the "
-            "same setting will reject this server");
+        report(k, WARNING,
+               "tls-peers matches none of the names in this server's certificate, so other "
+               "servers with the same setting will reject this server");
     }
     if (tls_keys_have_crl(keys)) report(k, WARNING, KEYRING_CRL_IGNORED);
 }

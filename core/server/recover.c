@@ -119,7 +119,8 @@ static int apply_all(struct recovery *r)
     int code = refound_apply(&r->machine, &log, &r->adopted);
 
     if (code == 0) return 0;
-    return refuse(r, code, "the log cannot be read, or does not continue from the state");
+    return refuse(r, code, "the log cannot be read, or there is a gap between the state "
+                           "and the log");
 }
 
 static void drop_votes(struct recovery *r)
@@ -307,7 +308,8 @@ static void tell(const struct recovery *r, struct buf *say)
              "%s"
              "start this server, then start the other servers with empty data directories\n",
              (unsigned) r->config.id, stamp,
-             r->adopted > 0 ? "its newest writes may not have been acknowledged, and were kept\n"
+             r->adopted > 0 ? "its newest writes were kept, although they may never have "
+                              "been acknowledged\n"
                             : "");
     buf_put_bytes_raw(say, bytes_str(text));
 }

@@ -93,8 +93,8 @@ static int apply(struct replaying *r, uint64_t slot, struct proposal *p)
     const int code = machine_apply(&r->machine, p, NULL, NULL, &counted);
     if (code != 0 || r->machine.differs_slot != 0) {
         return refuse(r, ERR_DAMAGED,
-                      "slot %" PRIu64 " of the archive does not continue from the backup: "
-                      "the digests of slot %" PRIu64 " differ",
+                      "the archive does not match the backup at slot %" PRIu64 ": the "
+                      "digests of slot %" PRIu64 " differ",
                       slot, r->machine.differs_slot);
     }
     state_turn(r->state, slot);
@@ -220,9 +220,9 @@ static int expect_archive(struct replaying *r)
                       strerror(error));
     }
     return refuse(r, ERR_BAD_OPTION,
-                  "the archive %.500s has no file of this backup's cluster (%016" PRIx64
-                  "-*.archive): check the path and that it is mounted, or omit --archive, "
-                  "--to-time and --to-zxid to restore only the backup",
+                  "the archive %.500s contains no files from this backup's cluster "
+                  "(%016" PRIx64 "-*.archive): check the path and that it is mounted, or "
+                  "omit --archive, --to-time and --to-zxid to restore only the backup",
                   r->ask->archive, r->head->founding);
 }
 
@@ -256,10 +256,10 @@ static int expect_reached(struct replaying *r)
     }
     return refuse(
         r, ERR_BAD_OPTION,
-        "the archive ends at zxid %" PRIu64 " (%s), before the target of %s: add "
-        "any newer archive files from the other servers; if there are none, for example "
-        "because the cluster was idle, restore up to that end "
-        "with --archive %.500s and without %s",
+        "the archive ends at zxid %" PRIu64 " (%s), before the target given by %s. Add any "
+        "newer archive files from the other servers. If there are none (for example, "
+        "because the cluster was idle), restore to the end of the archive: pass --archive "
+        "%.500s and omit %s",
         r->machine.zxid, end, flag, ask->archive, flag);
 }
 

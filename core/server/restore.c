@@ -67,7 +67,7 @@ static int expect_cluster(struct restoring *r)
     if (!c->cluster_given || strcmp(c->cluster, r->in.head.cluster) == 0) return 0;
     snprintf(r->why, CONFIG_WHY_MAX,
              "%.300s is a backup of the cluster %s, but this server is configured for %s: "
-             "pass another file, or set cluster",
+             "pass another file, or change the `cluster` setting",
              r->ask->from, r->in.head.cluster, c->cluster);
     return ERR_WRONG_CLUSTER;
 }
@@ -221,9 +221,9 @@ static void put_warnings(const struct restoring *r, const char *stamp, struct bu
     if (r->at.keys == 0) return;
     snprintf(
         text, sizeof text,
-        "warning: users, rules and keys (%llu) are as they were at %s, so any key or "
-        "permission that was revoked since then works again: check `tidelock user list`, "
-        "and revoke them again\n",
+        "warning: users, rules and keys (%llu) were restored to their state at %s. Keys "
+        "and permissions that were revoked after that time are valid again: check "
+        "`tidelock user list`, and revoke them again\n",
         (unsigned long long) r->at.keys, stamp);
     buf_put_bytes_raw(say, bytes_str(text));
 }

@@ -160,13 +160,14 @@ static bool read_config(struct config *c, int count, char **arguments, char *why
     }
     if (code == 0 && c->join[0] != '\0') {
         snprintf(why, CONFIG_WHY_MAX,
-                 "a restore creates a new cluster: replace join by id = 1 on this server");
+                 "`join` cannot be used, because a restore creates a new cluster: remove "
+                 "`join`, and set id = 1");
         return false;
     }
     if (code == 0 && c->data[0] == '\0') {
-        snprintf(
-            why, CONFIG_WHY_MAX,
-            "data is missing: pass --data DIR, or set `data` in the configuration file");
+        snprintf(why, CONFIG_WHY_MAX,
+                 "no data directory specified: pass --data DIR, or set `data` in the "
+                 "configuration file");
         return false;
     }
     return code == 0;

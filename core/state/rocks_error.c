@@ -47,14 +47,14 @@ const char *rocks_error_advice(int code)
 {
     switch (code) {
     case ERR_IN_USE:
-        return "this state is in use by another process";
+        return "the state database is in use by another process";
     case ERR_DAMAGED:
-        return "this state is damaged";
+        return "the state database is damaged";
     case ERR_DISK_FULL:
         return "no space is left on the disk";
     case ERR_NOT_PERMITTED:
         return "permission denied; check the directory's owner and mode";
     default:
-        return "this state cannot be opened";
+        return "the state database cannot be opened";
     }
 }

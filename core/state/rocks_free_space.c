@@ -21,7 +21,7 @@ void rocks_set_full(struct rocks *r, bool full)
     if (atomic_exchange(&r->full, full) == full) return;
     log_line(full ? LOG_ERROR : LOG_INFO, "state", "msg=\"%s\"",
              full ? "no space left on the disk; writes are rejected until space is freed"
-                  : "space on the disk again");
+                  : "disk space is available again; writes are accepted");
 }
 
 static void set_nearly_full(struct rocks *r, bool nearly_full)

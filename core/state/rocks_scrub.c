@@ -15,7 +15,9 @@ static void set_differs(struct rocks *r, const char *why)
 {
     if (atomic_exchange(&r->differs, true)) return;
     log_line(LOG_ERROR, "state",
-             "msg=\"the state at rest is not what was written there\" why=\"%s\"", why);
+             "msg=\"the state at rest is not what was written there\" text=\"the on-disk "
+             "state is corrupt: check the disk\" why=\"%s\"",
+             why);
 }
 
 /* What cannot be read is damage, too; false: there was an error. */

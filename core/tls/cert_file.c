@@ -132,8 +132,8 @@ static bool keep_own_chain(struct edit *e, X509 *own)
         return true;
     }
     return bundle_fail(&e->file, e->text.name,
-                       "its own certificate is from a CA that would be removed: install a "
-                       "certificate from the new CA first");
+                       "its certificate was issued by a CA that would be removed: install "
+                       "a certificate from the new CA first");
 }
 
 /* Without its key, a certificate may be this side's own or a trusted one. */
@@ -146,8 +146,8 @@ static bool choose_kept(struct edit *e)
         if (certificate_is_ca(sk_X509_value(e->file.certificates, i))) continue;
         return bundle_fail(
             &e->file, e->text.name,
-            "contains a certificate that is not a CA, without its private key: pass a file "
-            "with only CA certificates, or remove that certificate");
+            "contains a non-CA certificate without its private key: remove that "
+            "certificate, or pass a file that contains only CA certificates");
     }
     e->kept = sk_X509_new_null();
     CHECK(e->kept != NULL);

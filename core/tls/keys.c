@@ -161,8 +161,8 @@ static bool check_chain_size(const struct load *l)
         if (i == 0 || !certificate_is_root(x)) bytes += i2d_X509(x, NULL) + OVERHEAD_BYTES;
     }
     return bytes <= CHAIN_BYTES_MAX ||
-           refuse(l, "its certificate chain is larger than the 32 KiB that the other side "
-                     "accepts: remove the topmost intermediates");
+           refuse(l, "its certificate chain exceeds the limit of 32 KiB: remove the "
+                     "intermediate certificates that are closest to the root");
 }
 
 /* --- the context of all connections --- */

@@ -107,8 +107,8 @@ static bool judge_peer(struct tls_conn *s, X509 *x)
     judge_cluster(x, cluster);
     if (cluster[0] != '\0' && s->keys->cluster[0] != '\0') {
         snprintf(text, sizeof text,
-                 "belongs to cluster %.64s, but this server's belongs to cluster %s: give "
-                 "both servers the same file",
+                 "belongs to cluster %.64s, but this server's certificate belongs to "
+                 "cluster %s: give both servers the same file",
                  escape_text(bytes_str(cluster)).text, s->keys->cluster);
         refuse(s, text);
     } else {

@@ -161,7 +161,7 @@ const char *path_mistake(struct bytes path)
     if (path.ptr[0] != '/') return "it does not start with /";
     if (path.len > PATH_BYTES_MAX) return "it is longer than 1024 bytes";
     if (forbidden != ALL_LEGAL) return character_mistake(forbidden);
-    if (memmem(path.ptr, path.len, "//", 2) != NULL) return "it has an empty component: //";
+    if (memmem(path.ptr, path.len, "//", 2) != NULL) return "it has an empty component (//)";
     if (path.ptr[path.len - 1] == '/') return "it ends with /";
     return "it has a . or .. component";
 }

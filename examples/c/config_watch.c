@@ -20,7 +20,7 @@ static int print_version(const void *answer, size_t len, int64_t *after)
         !tl_value_text(answer, len, "data", &data, &data_len)) {
         return TL_BAD_MESSAGE;
     }
-    if (*after > following) printf("(some before it are gone)\n");
+    if (*after > following) printf("(earlier versions are no longer stored)\n");
     printf("%" PRId64 " %.*s\n", *after, (int) data_len, data);
     fflush(stdout);
     return 0;

@@ -41,7 +41,7 @@ static int work(tl_client *c, const char *name, const tl_guard *term)
                                TL_SEQUENTIAL | TL_PARENTS, term, &created, NULL);
 
     if (code == 0) {
-        printf("%s leads by token %" PRIu64 ": %s\n", name, term->token, created);
+        printf("%s is the leader with token %" PRIu64 ": %s\n", name, term->token, created);
     }
     tl_free(created);
     return code;

@@ -42,10 +42,10 @@ static void on_term(void *ctx, const tl_term *t)
     leads = t->leads;
     term = t->guard;
     if (leads) {
-        printf("%s leads by token %" PRIu64 "\n", name, term.token);
+        printf("%s is the leader with token %" PRIu64 "\n", name, term.token);
         uv_timer_start(&work_timer, work, 0, WORK_MS);
     } else {
-        printf("%s leads no more: %s\n", name, t->message);
+        printf("%s is no longer the leader: %s\n", name, t->message);
         uv_timer_stop(&work_timer);
         if (t->code == TL_NO_NODE) tl_election_stand(election);
     }

@@ -31,7 +31,7 @@ static void tell(int id)
 
     printf("acceptor %d: ", id);
     if (out.sends_count == 0) {
-        printf("silent: another value was proposed at this ballot\n");
+        printf("no response: another value was proposed at this ballot\n");
     } else if (m->kind == PAXOS_NACK) {
         printf("no, I promised %lu.%u\n", (unsigned long) m->promised.round,
                m->promised.node);
@@ -117,7 +117,8 @@ int main(void)
     while (fgets(line, sizeof line, stdin) != NULL) {
         if (line[strspn(line, " \t\r\n")] == '\0' || line[0] == '#') continue;
         if (!obey(line)) {
-            printf("write: prepare 1.1 to 1 2 3, or: accept 1.1 red to 1 2\n");
+            printf("usage: enter a line such as `prepare 1.1 to 1 2 3` or `accept 1.1 red "
+                   "to 1 2`\n");
         }
         fflush(stdout);
     }

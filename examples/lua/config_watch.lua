@@ -13,7 +13,7 @@ local version = 0 -- the one that we have
 
 local function print_version(found)
   if found.skipped then
-    print(("(versions %d to %d are gone)"):format(version + 1, found.version - 1))
+    print(("(versions %d to %d are no longer stored)"):format(version + 1, found.version - 1))
   end
   print(found.version .. " " .. found.data)
   io.stdout:flush()

@@ -23,14 +23,14 @@ read_nodes() {
 
 run_checks() {
     for parent in ledger terms streams till; do read_nodes $parent; done
-    balance=$(tidelock get /till) || fail "the till cannot be read"
+    balance=$(tidelock get /till) || fail "the shared balance cannot be read"
     logs=$work/logs
 
-    check turns unit=turns what="the lock" "$work/lock/journal"
-    check entries unit=entries "$work/lock/journal" "$work/lock"/*.acknowledged \
+    check turns unit="lock acquisitions" what="the lock" "$work/lock/journal"
+    check entries unit="ledger entries" "$work/lock/journal" "$work/lock"/*.acknowledged \
         "$work/ledger.nodes"
-    check turns unit=terms what="the leadership" "$work/election/journal"
-    check entries unit="works of leaders" "$work/election/journal" \
+    check turns unit="leadership terms" what="the leadership" "$work/election/journal"
+    check entries unit="writes by leaders" "$work/election/journal" \
         "$work/election"/*.acknowledged "$work/terms.nodes"
     check leaders "$work/election/journal" "$logs"/observer-*.out
     check versions "$logs/publisher.out" "$logs"/watcher-*.out

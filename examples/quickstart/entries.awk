@@ -24,12 +24,12 @@ FILENAME ~ /acknowledged$/ {
     if ($5 < last) problem($1 " with token " $5 " was written after token " last)
     last = $5
     if (granted[$5] != $4) problem($1 " was written by " $4 " without a grant")
-    if (mine in present) problem(mine " is there twice: " present[mine] " and " $1)
+    if (mine in present) problem(mine " is stored twice: " present[mine] " and " $1)
     present[mine] = $1
     if (!($1 in entry)) {
-        if (!($5 in unknown)) problem($1 " is there, but nobody was told of it")
+        if (!($5 in unknown)) problem($1 " is stored, but was never acknowledged")
     } else if (entry[$1] != mine) {
-        problem($1 " is " mine ", acknowledged was " entry[$1])
+        problem($1 " is " mine ", but the acknowledged value is " entry[$1])
     }
     delete entry[$1]
 }

@@ -29,14 +29,14 @@ FNR == 1 {
     last = $1
 }
 $2 == "created" {
-    if (leads) problem(observer[observers] " saw " $1 " lead while " leads " did")
+    if (leads) problem(observer[observers] " saw " $1 " become the leader during the term of " leads)
     leads = $1
     saw[observers, $1] = 1
     terms[$1] = 1
     next
 }
 $2 == "deleted" { leads = 0; next }
-{ problem(observer[observers] " says " $2 " " $1) }
+{ problem(observer[observers] " reported an unexpected event: " $2 " " $1) }
 
 function in_gap(who, token, g) {
     for (g = 1; g <= gaps; g++) {
@@ -53,13 +53,13 @@ END {
         for (i = 1; i <= observers; i++) {
             if ((i, t) in saw || in_gap(i, t)) continue
             missed++
-            problem(observer[i] " missed the leader of token " t)
+            problem(observer[i] " missed the leader with token " t)
         }
     }
-    if (!observers) problem("nobody observed")
+    if (!observers) problem("no observer produced output")
     printf "%d leaders were seen in order by %d observers, %d missed", count, observers,
         missed
-    if (gaps) printf ", %d gaps were told", gaps
+    if (gaps) printf ", %d gaps were reported", gaps
     printf "\n"
     for (i = 1; i <= problems_count; i++) print problems[i]
 }

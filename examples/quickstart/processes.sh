@@ -57,7 +57,7 @@ await() {
         "$@" && return
         sleep 0.1
     done
-    fail "not within 30 s: $what"
+    fail "timed out after 30 s waiting until: $what"
 }
 
 tell_failure() {
@@ -68,7 +68,7 @@ tell_failure() {
 finish() {
     ending=$(pids_of "$1")
     # shellcheck disable=SC2086  # a list of numbers
-    end_within 40 $ending || fail "$1 did not end within 40 s"
+    end_within 40 $ending || fail "$1 did not exit within 40 s"
     for pid in $ending; do
         wait "$pid" || tell_failure "one of the $1 programs failed" "$1"
     done
@@ -79,7 +79,7 @@ finish() {
 stop() {
     ending=$(pids_of "$1")
     for pid in $ending; do
-        ! has_ended "$pid" || tell_failure "one of the $1 programs ended by itself" "$1"
+        ! has_ended "$pid" || tell_failure "one of the $1 programs exited unexpectedly" "$1"
     done
     # shellcheck disable=SC2086  # a list of numbers
     kill -s TERM $ending 2>/dev/null

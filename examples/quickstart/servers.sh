@@ -5,7 +5,7 @@ build_programs() {
     [ -z "${TIDELOCK_PREBUILT:-}" ] || return 0
     sh "$root/.ci/packages" build quickstart || fail "the packages could not be installed"
     if ! mkdir -p "$build" || ! [ -w "$build" ]; then
-        fail "cannot write to $build; set TIDELOCK_BUILD to a folder of your own"
+        fail "cannot write to $build; set TIDELOCK_BUILD to a writable directory"
     fi
     {
         CMAKE_GENERATOR="${CMAKE_GENERATOR:-Ninja}" cmake -S "$root" -B "$build" &&
@@ -22,7 +22,7 @@ start_servers() {
     TIDELOCK_SERVERS=$(LD_LIBRARY_PATH=$build/examples LD_PRELOAD=${1:+lib$1.so} \
         SLOW_SYNC_MS=10 tidelock dev start --nodes 3 --dir "$work/cluster" \
         2>"$work/start.log") ||
-        fail "the servers do not start: $(head -n 1 "$work/start.log")"
+        fail "the servers did not start: $(head -n 1 "$work/start.log")"
     export TIDELOCK_SERVERS
     started=yes
 }
@@ -39,16 +39,16 @@ leader() {
 
 kill_the_leader() {
     await_moment
-    old=$(leader) || fail "no server leads"
+    old=$(leader) || fail "the cluster has no leader"
     killed_ms=$(now_ms)
-    tidelock dev kill --node "$old" --dir "$work/cluster" || fail "node $old was not killed"
-    say "killed node $old, the leader, with -9"
-    new=$(leader "$old") || fail "no server leads after node $old was killed"
+    tidelock dev kill --node "$old" --dir "$work/cluster" || fail "cannot kill server $old"
+    say "killed the leader, server $old, with SIGKILL"
+    new=$(leader "$old") || fail "no leader was elected after server $old was killed"
     await_turn "$(now_ms)"
     sleep 1
-    say "node $new leads; the lock did not pass on for $(pause_since "$killed_ms") ms"
+    say "server $new is the new leader; locking paused for $(pause_since "$killed_ms") ms"
     tidelock dev restart --node "$old" --dir "$work/cluster" ||
-        fail "node $old does not start"
+        fail "server $old did not restart"
 }
 
 # kill_all_servers [slow_sync]: they find such a disk when they start again
@@ -56,14 +56,14 @@ kill_all_servers() {
     await_streams
     await_moment
     pids=$(tidelock dev status --dir "$work/cluster" | awk 'NR > 1 { print $5 }')
-    case $pids in *-*) fail "a server ended that nobody killed" ;; esac
+    case $pids in *-*) fail "a server exited unexpectedly" ;; esac
     # shellcheck disable=SC2086  # a list of numbers
     if ! kill -s KILL $pids || ! end_within 10 $pids; then
-        fail "not all servers are gone after kill -9"
+        fail "some servers are still running after SIGKILL"
     fi
     killed_ms=$(now_ms)
     start_servers "$@"
     await_turn "$(now_ms)"
-    say "killed all with -9${1:+, started on a slow disk}; the lock passed on after $(
+    say "killed and restarted all servers${1:+ on a slow disk}; locking paused for $(
         pause_since "$killed_ms") ms"
 }

@@ -10,10 +10,10 @@ NR == FNR { version[$1] = $3; content[$1] = $4; next }
     lost = $2 - version[$1]
     if (lost > 0) {
         missing += lost
-        problem($1 " misses " lost " acknowledged writes")
+        problem($1 " is missing " lost " acknowledged writes")
     }
-    if (-lost > $3) problem($1 " was written " -lost " times more than asked")
-    if (content[$1] != version[$1]) problem($1 " is not what was written last")
+    if (-lost > $3) problem($1 " was written " -lost " more times than requested")
+    if (content[$1] != version[$1]) problem($1 " does not contain the last value written")
 }
 END {
     if (!acknowledged) problem("no stream was written")

@@ -21,14 +21,14 @@ FILENAME ~ /moves$/ {
     sub(/.*\//, "", name)
     said = moves[name, "done"] + 0
     if ($4 < said || $4 > said + moves[name, "unsure"]) {
-        problem("the till counted " $4 " moves of " name ", who made " said)
+        problem("the recipe counted " $4 " updates by " name ", but it made " said)
     }
 }
 END {
-    if (!done || !refused) problem("the till was not put to the test")
-    if (balance < 0 || balance > 100) problem("the till holds " balance)
-    if (balance != sum && !unsure) problem("the till holds " balance ", moved were " sum)
-    printf "%d moves of the till and %d refused; it holds %d of %d\n", done, refused,
-        balance, sum
+    if (!done || !refused) problem("the run needs at least one applied and one rejected update")
+    if (balance < 0 || balance > 100) problem("the balance is out of range: " balance)
+    if (balance != sum && !unsure) problem("the balance is " balance ", but should be " sum)
+    printf "%d balance updates applied, %d rejected; the balance is %d (expected %d)\n",
+        done, refused, balance, sum
     for (i = 1; i <= problems_count; i++) print problems[i]
 }

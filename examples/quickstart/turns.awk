@@ -28,7 +28,7 @@ function enter(line) {
 END {
     for (i = 1; i <= NR; i++) {
         if (what_came[i] == "refused") {
-            problem(name[i] " was refused under token " token[i] " in its session")
+            problem(name[i] " had a write rejected while it held token " token[i])
         }
         if (what_came[i] == "enter") {
             enter(i)
@@ -39,7 +39,7 @@ END {
     if (!count) problem("there was no grant of " what)
     for (t in lost) ended++
     printf "%d %s", count, unit
-    if (ended) printf ", %d ended with their session", ended
-    printf ", %d at once with another; tokens from %d to %d\n", doubles, first, last
+    if (ended) printf ", %d ended by session expiry", ended
+    printf ", %d overlapping; tokens from %d to %d\n", doubles, first, last
     for (i = 1; i <= problems_count; i++) print problems[i]
 }

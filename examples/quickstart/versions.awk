@@ -8,7 +8,7 @@ function problem(text) { problems[++problems_count] = text }
 function close_watcher() {
     if (watchers && wanted <= published) {
         missed += published - wanted + 1
-        problem(watcher " has no version " wanted ", the last one is " published)
+        problem(watcher " missed version " wanted "; the latest is " published)
     }
 }
 

@@ -41,7 +41,7 @@ end)
 test("a batch begins once, and has parts", function(t)
   t:refused(t:start("batch.begin", { path = "/b", parts = {} }), "parts must be 1 to 100")
   t:call("batch.begin", { path = "/b", parts = { "one" } })
-  t:refused(t:start("batch.begin", { path = "/b", parts = { "one" } }), "there is a batch")
+  t:refused(t:start("batch.begin", { path = "/b", parts = { "one" } }), "already exists")
   local many <const> = {}
   for i = 1, 100 do many[i] = "part " .. i end
   t:call("batch.begin", { path = "/many", parts = many })

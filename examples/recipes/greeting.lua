@@ -15,7 +15,7 @@ local greeting <const> = {}
 
 local function node_of(tx, args)
   if type(args) ~= "table" or type(args.name) ~= "string" or args.name:find "/" then
-    tx:fail("name is missing: who is to be greeted") -- the caller sees code "refused"
+    tx:fail("name is missing: pass the name to greet") -- the caller sees code "refused"
   end
   return "/greetings/" .. args.name
 end

@@ -59,6 +59,6 @@ test("a partition changes hands when it was given back, and its token rises", fu
 end)
 
 test("what is wrong is told", function(t)
-  t:refused(t:session():start("partitions.next", { path = "/none" }), "partitions.set has not made /none")
-  t:refused(t:start("partitions.set", { path = "/p", count = 0 }), "count is 1 to 1000")
+  t:refused(t:session():start("partitions.next", { path = "/none" }), "first call partitions.set for /none")
+  t:refused(t:start("partitions.set", { path = "/p", count = 0 }), "count must be 1 to 1000")
 end)

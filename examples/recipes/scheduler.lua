@@ -57,7 +57,7 @@ local function read_field(tx, text, field)
     local is_good <const> = first and field.first <= first and first <= last and
                             last <= field.last and step > 0
     if not is_good then
-      tx:fail(("cron: %s is %s: it must be *, or numbers of %d to %d such as 1,3-5 or */2")
+      tx:fail(("cron: %s is %s: it must be *, or numbers from %d to %d such as 1,3-5 or */2")
               :format(field.name, text, field.first, field.last))
     end
     for number = first, last, step do set[number] = true end
@@ -69,7 +69,7 @@ local function read_cron(tx, text)
   local cron <const>, words <const> = {}, {}
   for word in text:gmatch("%S+") do words[#words + 1] = word end
   if #words ~= #FIELDS then
-    tx:fail("cron must be 5 fields, minute hour day month weekday, not " .. #words)
+    tx:fail("cron must have 5 fields (minute hour day month weekday), not " .. #words)
   end
   for i, field in ipairs(FIELDS) do cron[field.name] = read_field(tx, words[i], field) end
   cron.weekday[0] = cron.weekday[0] or cron.weekday[7]
@@ -139,7 +139,7 @@ local function put_in(tx, path, name, times)
 end
 
 local function check_name(tx, args)
-  if args.name == "" or args.name:find("/") then tx:fail("name must be one without /") end
+  if args.name == "" or args.name:find("/") then tx:fail("name must not be empty or contain /") end
 end
 
 --- Put a job, or change one: it is due at its next time.
@@ -156,8 +156,8 @@ function scheduler.put(tx, args)
   tx:check(args, { path = "path", name = "string", cron = "string?", every = "natural?",
                    data = "string?" })
   check_name(tx, args)
-  if not args.cron == not args.every then tx:fail("give one of cron and every") end
-  if args.every and args.every < 1000 then tx:fail("every must be 1000 or more") end
+  if not args.cron == not args.every then tx:fail("pass exactly one of `cron` and `every`") end
+  if args.every and args.every < 1000 then tx:fail("`every` must be at least 1000 ms") end
 
   local path <const>, data <const> = args.path, args.path .. "/data/" .. args.name
   take_out(tx, path, args.name)

@@ -50,10 +50,10 @@ end)
 
 test("cron: what makes no sense is refused with what it is", function(t)
   for cron, text in pairs {
-    ["0 3 * *"] = "cron must be 5 fields, minute hour day month weekday, not 4",
-    ["60 * * * *"] = "minute is 60: it must be *, or numbers of 0 to 59",
+    ["0 3 * *"] = "cron must have 5 fields (minute hour day month weekday), not 4",
+    ["60 * * * *"] = "minute is 60: it must be *, or numbers from 0 to 59",
     ["0 5-3 * * *"] = "hour is 5-3",
-    ["0 3 0 * *"] = "day is 0: it must be *, or numbers of 1 to 31",
+    ["0 3 0 * *"] = "day is 0: it must be *, or numbers from 1 to 31",
     ["0 3 * JAN *"] = "month is JAN",
     ["0 3 * * 1,,2"] = "weekday is 1,,2",
     ["*/0 * * * *"] = "minute is */0",

@@ -17,7 +17,7 @@ local PARENTS <const> = { parents = true }
 local MINE <const> = { ephemeral = true, parents = true }
 
 local function stages_of(tx, path)
-  return json.decode(tx:get(path) or tx:fail("no_train", "train.make has not made " .. path))
+  return json.decode(tx:get(path) or tx:fail("no_train", "first call train.make for " .. path))
 end
 
 --- Lay the track.

@@ -68,7 +68,7 @@ test("the deployment of one that died is begun again", function(t)
 end)
 
 test("what is wrong is told", function(t)
-  t:refused(t:start("train.board", { path = "/none", release = "v1" }), "train.make has not made /none")
+  t:refused(t:start("train.board", { path = "/none", release = "v1" }), "first call train.make for /none")
   begin(t)
   t:refused(next_at(t:session(), "moon"), "there is no stage moon")
 end)

@@ -22,7 +22,7 @@ while [ "$i" -lt "$count" ]; do
     tidelock set --timeout 30000 \
         --guard "$TIDELOCK_ELECTION_PATH:$TIDELOCK_ELECTION_TOKEN" \
         /examples/pulse "$name $i" >/dev/null
-    echo "$name beats $i by token $TIDELOCK_ELECTION_TOKEN"
+    echo "$name sent heartbeat $i with token $TIDELOCK_ELECTION_TOKEN"
 done'
 
 # Two candidates may both try to make the node: one of them finds that it is there.

@@ -25,7 +25,7 @@ static void check_component(lua_State *L, struct tx_run *run, struct bytes path)
     text_push(L, path);
     text_push(L, path_parent(path));
     text_push(L, path_name(path));
-    lua_pushfstring(L, "%s is part of the %s %s: use a path without the name \"%s\"",
+    lua_pushfstring(L, "%s is reserved by the %s at %s: use a path without the name \"%s\"",
                     lua_tostring(L, -3), recipe, lua_tostring(L, -2), lua_tostring(L, -1));
     kinds_refuse(L);
 }

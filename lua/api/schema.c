@@ -290,7 +290,7 @@ static void read_options(lua_State *L, struct schema *s, const struct about_plac
     t->has_min = read_bound(L, at, "min", &t->min);
     t->has_max = read_bound(L, at, "max", &t->max);
     if (t->has_min && t->has_max && t->min > t->max)
-        reject(L, at, "min is above max", NULL);
+        reject(L, at, "min is greater than max", NULL);
     read_unit(L, s, at, t);
     read_parts(L, s, at, t);
 }

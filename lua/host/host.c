@@ -60,7 +60,7 @@ static void tell_version(const struct recipe_source *source, struct script_resul
 
     if (out->outcome != SCRIPT_ERROR || out->code == ERR_REFUSED || source->version == 0) return;
     snprintf(text, sizeof text,
-             " (in version %llu of the recipe, with which this call began to wait)",
+             " (in version %llu of the recipe, which was current when this call started)",
              (unsigned long long)source->version);
     buf_put_bytes_raw(&out->message, bytes_str(text));
 }

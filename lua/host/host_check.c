@@ -19,8 +19,8 @@ enum { MODULE = 2, LIST }; /* places on the stack */
 static _Noreturn void raise_no_list(lua_State *L)
 {
     fault_raise(L, ERR_SCRIPT_FAILED,
-                "on must be a list of tables, such as { { path = \"/ports/*\", validate = "
-                "\"_port\" } }");
+                "`on` must be a list of tables, such as { { path = \"/ports/*\", validate "
+                "= \"_port\" } }");
 }
 
 /* A path whose parts may each be a star; at the end there may be two. */
@@ -113,13 +113,14 @@ static bool put_time(lua_State *L, struct buf *out)
     if (every_ms == 0 && at_ms == 0 && b.function.ptr == NULL) return false;
     if (every_ms < SCRIPT_EVERY_MS_MIN || at_ms < 0 || at_ms >= every_ms) {
         fault_raise(L, ERR_SCRIPT_FAILED,
-                    "on: every must be at least %d ms, and at must be less than every",
+                    "on: `every` must be at least %d ms, and `at` must be less than `every`",
                     SCRIPT_EVERY_MS_MIN);
     }
     if (b.function.ptr == NULL || lua_getfield(L, -1, "path") != LUA_TNIL) {
         fault_raise(
             L, ERR_SCRIPT_FAILED,
-            "on: a scheduled entry requires run (a function name) and takes no path");
+            "on: a scheduled entry requires `run` (a function name) and must not have a "
+            "`path`");
     }
     lua_pop(L, 1);
     snprintf(pattern, sizeof pattern, "/../%" PRId64 "/%" PRId64, every_ms, at_ms);
@@ -149,8 +150,8 @@ static bool put_version(lua_State *L, struct buf *out)
     if (version == 0 && b.function.ptr == NULL) return false;
     if (version < 2 || b.function.ptr == NULL) {
         fault_raise(L, ERR_SCRIPT_FAILED,
-                    "on: version must be 2 or higher, and migrate must name the function "
-                    "that migrates the data from the previous version");
+                    "on: `version` must be 2 or higher, and `migrate` must name the "
+                    "function that migrates the data from the previous version");
     }
     if (lua_getfield(L, -1, "path") != LUA_TNIL) {
         fault_raise(L, ERR_SCRIPT_FAILED, "on: a version entry takes no path");
@@ -223,7 +224,7 @@ static void check_about(lua_State *L)
     if (!lua_istable(L, -1)) {
         fault_raise(
             L, ERR_SCRIPT_FAILED,
-            "about is reserved for a table that describes the recipe; it must not be a %s",
+            "`about` is reserved for a table that describes the recipe; it must not be a %s",
             lua_typename(L, lua_type(L, -1)));
     }
     buf_clear(room);

@@ -253,7 +253,7 @@ void host_undone(struct scripts *scripts, const struct script_call *call,
     struct host_record *r = record_make(h, call, &(struct script_result){ 0 });
     struct buf message = { 0 };
 
-    buf_put_bytes_raw(&message, BYTES_LIT("what it wrote was undone: "));
+    buf_put_bytes_raw(&message, BYTES_LIT("its writes were rolled back: "));
     buf_put_bytes_raw(&message, why);
     host_note_undone(h, call, tx, buf_bytes(&message));
     if (r != NULL && call->steps == NULL) {

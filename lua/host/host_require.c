@@ -116,7 +116,7 @@ static int require(lua_State *L)
     if (!s->loading) {
         fault_raise(
             L, ERR_SCRIPT_FAILED,
-            "require must be called at the top level of a recipe, not in a function");
+            "require() must be called at the top level of a recipe, not in a function");
     }
     push_loaded(L);
     lua_pushvalue(L, 1);
@@ -134,8 +134,9 @@ static int require(lua_State *L)
                            bytes_str(lua_tostring(L, 1)))) {
         fault_raise(
             L, ERR_NOT_PERMITTED,
-            "require: the library %s belongs to another user than %s, and would run with "
-            "the wrong permissions: give both the same owner, or use tx:call()",
+            "require: the library %s and the recipe %s have different owners, so the "
+            "library would run with the wrong permissions: give both the same owner, or "
+            "use tx:call()",
             lua_tostring(L, 1), s->name);
     }
     if (lua_rawlen(L, 2) == LIBRARIES_MAX) {

@@ -104,7 +104,7 @@ bool run_has_function(lua_State *L, struct bytes name)
 static void take_result(lua_State *L, const struct host_call *c)
 {
     if (tx_object_is_wait(L, -1)) {
-        if (c->call->cancel) fault_raise(L, ERR_SCRIPT_FAILED, "cancel cannot wait");
+        if (c->call->cancel) fault_raise(L, ERR_SCRIPT_FAILED, "the `cancel` function must not wait");
         c->out->outcome = SCRIPT_WAIT;
         return;
     }

@@ -222,15 +222,17 @@ void sandbox_describe_over(const struct sandbox *s, struct buf *out)
 
     switch (s->over) {
     case SANDBOX_FUEL:
-        len = snprintf(text, sizeof(text), "fuel: more than %llu (about 10 ms of work)",
+        len = snprintf(text, sizeof(text), "fuel: the call used more than %llu units "
+                                           "(about 10 ms of work)",
                        (unsigned long long) s->budget.fuel_max);
         break;
     case SANDBOX_MEMORY:
-        len = snprintf(text, sizeof(text), "memory: more than %zu bytes",
+        len = snprintf(text, sizeof(text), "memory: the call used more than %zu bytes",
                        s->budget.memory_max);
         break;
     case SANDBOX_TIME:
-        len = snprintf(text, sizeof(text), "time: more than %llu ms of CPU time",
+        len = snprintf(text, sizeof(text), "time: the call used more than %llu ms of CPU "
+                                           "time",
                        (unsigned long long) s->budget.cpu_ms_max);
         break;
     case SANDBOX_PUT_OFF:

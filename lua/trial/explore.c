@@ -145,8 +145,8 @@ static void fail_as_nondeterministic(struct explorer *s)
         buf_put_text(error,
                      "the steps are not deterministic: the same sequence gave two results");
         if (names.len > 0)
-            buf_printf(error, ", and these variables outlive a run: %.*s", (int) names.len,
-                       (const char *) names.ptr);
+            buf_printf(error, ", and these variables keep their values between runs: %.*s",
+                       (int) names.len, (const char *) names.ptr);
         buf_put_text(error,
                      ". Keep all state in the client or in t.model, or reset it in setup");
     }
@@ -556,7 +556,8 @@ static bool explore_one(const struct explorer *initial, struct bytes name,
     } else if (s.run->error.len == 0) {
         put_heading(&s, "skipped");
         buf_put_text(&s.report->text,
-                     "the recipe has no public function; write steps for it\n");
+                     "the recipe has no public function, so no steps can be generated; "
+                     "write the steps yourself\n");
     }
     if (s.run->error.len > 0) {
         buf_put_bytes_raw(&s.report->error, s.progress.name);

@@ -274,7 +274,7 @@ local function tell_notes()
   end
   for _, note in ipairs(host.notes()) do
     for _, line in ipairs(note.said) do tell(note["function"] .. ": " .. line) end
-    local undone <const> = note.error and note.message:find("^what it wrote was undone")
+    local undone <const> = note.error and note.message:find("^its writes were rolled back")
     if note.error and (note.path or undone) then
       local written <const> = note.path and note.path:sub(1, 1) == "/" -- not a timer or a migration
       local stack <const> = note.stack ~= "" and ", at " .. note.stack or ""

@@ -87,7 +87,7 @@ end)
 
 test("versions are named once, in order, with the function that leads there", function(t)
   for entry, why in pairs {
-    ["{ version = 1, migrate = 'f' }"] = "version must be 2 or higher", ["{ version = 2 }"] = "migrate must name",
+    ["{ version = 1, migrate = 'f' }"] = "must be 2 or higher", ["{ version = 2 }"] = "`migrate` must name",
     ["{ version = 'a', migrate = 'f' }"] = "version must be an integer",
     ["{ version = 2, migrate = 'f', path = '/x' }"] = "a version entry takes no path",
     ["{ version = 2, migrate = 'f' }, { version = 2, migrate = 'f' }"] = "version 2 is listed twice",

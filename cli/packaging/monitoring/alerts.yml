@@ -170,4 +170,4 @@ groups:
         expr: tidelock_quarantined_requests > 0
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} rejects a request that crashed a server."
+          summary: "{{ $labels.instance }} has quarantined a request that crashed a server."

@@ -90,7 +90,7 @@ async function store (client, recipes, limits) {
   const { shipped } = await client.read('status', [], limits())
   const builtIn = changed.find(({ name, node }) => !node && shipped.includes(name))
   if (builtIn) {
-    throw createError('refused', `${builtIn.name} is a built-in recipe; rename the file, or replace the recipe once ` +
+    throw createError('refused', `${builtIn.name} is a built-in recipe; rename the file, or first override the recipe ` +
       'with `tidelock recipe put --shipped`')
   }
   const writes = changed.map(({ name, source, node }) =>

@@ -110,7 +110,7 @@ class Deployment:
         for name in (yield ops.read_request("status", (), {}, self._until))["shipped"]:
             if name in changed and not changed[name]:
                 raise make_error("refused", f"{name} is a built-in recipe; rename the file, or "
-                                 "replace the recipe once with `tidelock recipe put --shipped`")
+                                 "first override the recipe with `tidelock recipe put --shipped`")
         writes = [["set", _RECIPES + name, self._sources[name], node["stat"]["version"]] if node
                   else ["create", _RECIPES + name, self._sources[name], {"parents": True}]
                   for name, node in changed.items()]

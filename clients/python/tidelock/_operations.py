@@ -258,7 +258,7 @@ def acquire(function: str, args: Any, wait: Optional[float], release: str = "",
     request = _waiting_call(function, args, wait)
     request.release, request.opens_session = release or request.release, opens_session
     if not request.release:
-        raise make_error("bad_params", f"pass the function that releases a grant of {function}")
+        raise make_error("bad_params", f"specify the function that releases grants of {function}")
     hold = yield from _hold(request)
     if not hold:
         raise make_error("timeout", f"{function} returned no grant")

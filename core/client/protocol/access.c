@@ -52,8 +52,8 @@ static bool take_servers(struct access_parser *p, struct bytes value)
     char text[SERVERS_MAX * 64], why[SERVERS_WHY_MAX];
 
     if (value.len >= sizeof text || memchr(value.ptr, '\0', value.len) != NULL) {
-        return refuse(p, "the server list is too long: one server is enough, because the "
-                         "client discovers the others");
+        return refuse(p, "the server list is too long: shorten it; the client discovers "
+                         "the other servers by itself");
     }
     snprintf(text, sizeof text, "%.*s", (int) value.len, (const char *) value.ptr);
     if (servers_parse_why(text, &p->a->servers, why) == 0) return true;

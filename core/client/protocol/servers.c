@@ -131,8 +131,9 @@ static const char *mistake_of(struct bytes text)
         return "a Unix socket address must be unix:/path, with at most 107 characters";
     }
     if (text.len >= 6 && memcmp(text.ptr, "local:", 6) == 0) {
-        return "an in-process server works only from C and Lua, and cannot be listed with "
-               "other servers; for commands, start tidelockd --dev --data DIR";
+        return "an in-process server is available only in the C and Lua libraries, and "
+               "cannot be listed with other servers; on the command line, start a server "
+               "with tidelockd --dev --data DIR";
     }
     if (memmem(text.ptr, text.len, "://", 3) != NULL) {
         return "remove the scheme (the part up to ://)";
@@ -170,7 +171,8 @@ int servers_parse_why(const char *text, struct servers *s, char why[SERVERS_WHY_
 
         if (s->count == SERVERS_MAX) {
             return refuse(why, item,
-                          "the list can have at most 64 servers, and one is enough");
+                          "the list has more than 64 servers: shorten it; the client "
+                          "discovers the other servers");
         }
         if (!server_parse(item, &s->at[s->count]) &&
             (is_in_sentence(text + item.len) || !host_parse(item, &s->at[s->count]))) {

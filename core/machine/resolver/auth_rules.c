@@ -98,7 +98,7 @@ bool rules_have_heir(struct resolver *r, struct bytes user, struct buf *why)
     }
     if (found) {
         buf_printf(why,
-                   "the user %.*s inherits these rules, so its deny rules would be lost: "
+                   "the user %.*s inherits these rules and would lose their deny rules: "
                    "first run `tidelock user like %.*s %.*s --remove`",
                    (int) name.len, (const char *) name.ptr, (int) name.len,
                    (const char *) name.ptr, (int) user.len, (const char *) user.ptr);
@@ -147,8 +147,8 @@ int rules_stored_check(struct resolver *r, const struct want *w)
     }
     if (bytes_equal(user, BYTES_LIT(PRINCIPAL_ADMIN_NAME))) {
         return refuse(r, ERR_BAD_PARAMS,
-                      "rules do not apply to `admin`, which is root on a server's "
-                      "machine: choose another user name");
+                      "the name `admin` is reserved for root on a server's machine and "
+                      "cannot have rules: choose another user name");
     }
     if (!access_name_fits(user) || (w->flags & TX_SEQUENTIAL) != 0) {
         return refuse(r, ERR_BAD_PATH,

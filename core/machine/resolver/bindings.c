@@ -252,8 +252,9 @@ int bindings_admit(struct resolver *r)
     r->out.outcome = SCRIPT_ERROR;
     r->out.code = ERR_OVER_QUOTA;
     buf_printf(&r->out.message,
-               "a cluster is limited to %d validating and reacting triggers, and this put would "
-               "make it %" PRId64 ": combine patterns with * or remove unused recipes",
+               "a cluster is limited to %d validating and reacting triggers, and this "
+               "deployment would raise the total to %" PRId64 ": combine patterns with * "
+               "or remove unused recipes",
                EVENT_BINDINGS_MAX, count);
     return r->out.code;
 }

@@ -471,7 +471,7 @@ int call_start(struct resolver *r, const struct asker *a, struct bytes request)
     int code;
 
     if (r->scripts == NULL) {
-        txn_refuse(r, a, ERR_NO_RECIPE, BYTES_LIT("this server runs no recipes"), -1);
+        txn_refuse(r, a, ERR_NO_RECIPE, BYTES_LIT("this server cannot run recipes"), -1);
         return 0;
     }
     c = call_new(a, request);

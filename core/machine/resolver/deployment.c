@@ -121,6 +121,6 @@ void deployment_reject_own_hold(struct resolver *r)
     buf_printf(
         &r->out.message,
         "this request starts a data migration of %.*s, and also fires a trigger that "
-        "cannot run during that migration: store the recipe in a request of its own",
+        "cannot run during that migration: deploy the recipe in a separate request",
         (int) name.len, (const char *) name.ptr);
 }

@@ -215,8 +215,8 @@ int migration_check_pinned(struct resolver *r, struct bytes names, struct buf *w
                  names_overlap(plan_read(v, buf_bytes(&lead), true), names, &name);
     }
     if (pinned) {
-        buf_printf(why, "a rollback would need the current %.*s, and ", (int) name.len,
-                   (const char *) name.ptr);
+        buf_printf(why, "a rollback would need the current version of %.*s, and ",
+                   (int) name.len, (const char *) name.ptr);
         (void) migration_check_member(r, buf_bytes(&lead), why);
     }
     buf_fini(&lead);
@@ -363,7 +363,7 @@ int migration_begin(struct resolver *r, struct bytes names, struct buf *why)
         return ERR_NOT_ALL_READY;
     }
     if (plan_create(r, lead, names)) return 0;
-    buf_put_text(why, "a put that starts a migration may change at most 1024 recipes and "
-                      "replace 1.5 MiB of sources: deploy fewer recipes together");
+    buf_put_text(why, "a deployment that starts a migration is limited to 1024 recipes and "
+                      "1.5 MiB of replaced source code: deploy fewer recipes together");
     return ERR_TOO_LARGE;
 }

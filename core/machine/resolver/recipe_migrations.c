@@ -40,9 +40,8 @@ static int check_progress(struct resolver *r, struct migration_state *s, bool sa
     if (!same_at || (summary->changes_data && s->repeats <= REPEATS_MAX)) return 0;
     return reject(
         r, ERR_REFUSED,
-        "the migration never finishes, because its function returns the `event.at` "
-        "that it received and makes no progress: continue after `event.at`, as in "
-        "tx:each(path, event.at)");
+        "the migration would never finish, because its function returned `event.at` "
+        "unchanged: continue after `event.at`, as in tx:each(path, event.at)");
 }
 
 /* Stores the undo records and the progress of a step whose function returned `at`. `member` may be

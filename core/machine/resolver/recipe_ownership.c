@@ -183,8 +183,9 @@ static int check_patterns(struct resolver *r, struct bytes recipe, const char *o
 
         if (!has_path || owner_covers_pattern(rules, recipe, b.pattern)) continue;
         buf_printf(&r->tx.why,
-                   "the trigger %.*s.%.*s is bound to %.*s, but its owner %s may not read "
-                   "and write there: bind it to a path of the owner's `own` rule",
+                   "the trigger %.*s.%.*s is bound to %.*s, but its owner %s lacks read "
+                   "and write permission there: bind it to a path that the owner's `own` "
+                   "rule covers",
                    PRINTED(recipe), PRINTED(b.function), PRINTED(b.pattern), owner);
         return ERR_NOT_PERMITTED;
     }

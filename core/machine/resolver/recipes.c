@@ -97,8 +97,9 @@ static int history_admit(struct resolver *r, uint64_t versions)
     if (versions <= SCRIPT_HISTORY_PINNED_MAX) return 0;
     buf_clear(&r->tx.why);
     buf_printf(&r->tx.why,
-               "a waiting call still uses a version from %d puts ago: find it with `tidelock "
-               "recipe waiting`, and cancel it or end its session",
+               "the recipe's history is full, because a waiting call still uses a version "
+               "that is %d deployments old: find the call with `tidelock recipe waiting`, "
+               "and cancel it or end its session",
                SCRIPT_HISTORY_PINNED_MAX);
     return ERR_OVER_QUOTA;
 }

@@ -133,7 +133,7 @@ static void chain_run(struct chain *c, const struct binding *b,
 static bool chain_join(struct following *f, struct chain *c, const struct binding *b)
 {
     if (c->endless) {
-        undone(f->r, b, "its writes fire triggers that fire each other in a loop");
+        undone(f->r, b, "its writes started an endless loop of triggers");
         return true;
     }
     f->written += c->tx.ops.len;

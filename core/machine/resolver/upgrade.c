@@ -52,8 +52,8 @@ static int judge(struct resolver *r, uint32_t to, char *why)
     }
     if (to < from && r->permissions.mode == ACCESS_CLOSED) {
         snprintf(why, REASON_BYTES_MAX,
-                 "format level 1 has no users, so a rollback would lock out every client: "
-                 "first restart the servers with `access = open`");
+                 "rolling back to format level 1 would lock out every client, because that "
+                 "level has no users: first restart the servers with `access = open`");
         return ERR_BAD_PARAMS;
     }
     if (to < from) return 0;

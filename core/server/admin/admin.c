@@ -207,12 +207,12 @@ void admin_answer(struct http_conn *v, const struct http_request *r,
 
     if (!is_own_host(a->config, r->host)) {
         answer_line(reply, 421,
-                    "the Host header does not name this server: use its IP address, or a "
+                    "the Host header does not match this server: use its IP address, or a "
                     "host name from its configuration");
     } else if (is_path(r, "/livez") || is_path(r, "*")) {
         answer_line(reply, 200, "ok");
     } else if (a->driver == NULL) {
-        answer_line(reply, 503, "opening the state");
+        answer_line(reply, 503, "loading the stored state");
     } else if (is_path(r, "/readyz") || is_path(r, "/leader")) {
         answer_ready(a, r, reply);
     } else if (is_path(r, "/metrics")) {

@@ -147,7 +147,7 @@ static void check_quorum(const struct cluster_health *c, const struct health *ow
             __builtin_popcount(sets.responding & voters), __builtin_popcount(voters));
     } else if (!ready) {
         findings_add(f, FINDING_BAD, "ready",
-                     "if this lasts, read the warnings on the Maintenance tab, and run "
+                     "if this persists, read the warnings on the Maintenance tab, and run "
                      "`tidelock doctor` to check the other servers",
                      "this server is not ready: %s", why);
     } else if (known) {

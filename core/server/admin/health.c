@@ -57,8 +57,9 @@ int health_leads(const struct health *h, char line[HEALTH_LINE_MAX])
 {
     if (is_absent(h, line)) return 503;
     if (h->leads && is_cut_off(h, line)) return 503;
-    snprintf(line, HEALTH_LINE_MAX, "%s", h->leads ? "ok" : "another server leads");
-    if (!h->leads && !h->leader_known) snprintf(line, HEALTH_LINE_MAX, "no server leads");
+    snprintf(line, HEALTH_LINE_MAX, "%s", h->leads ? "ok" : "another server is the leader");
+    if (!h->leads && !h->leader_known)
+        snprintf(line, HEALTH_LINE_MAX, "there is no leader");
     return h->leads ? 200 : 503;
 }
 
@@ -77,12 +78,12 @@ void health_list(const struct health *h, struct buf *out)
         bool good;
     } checks[] = {
         { "runs", !h->stopping },
-        { "knows all members", h->joined },
-        { "has a state of its own", !h->copies },
-        { "hears a leader", h->leaderless_ms == 0 },
-        { "answers strong reads", h->lag_ms < HEALTH_LATE_MS },
-        { "has room for writes", !h->disk_full },
-        { "has on its disk what was written there", !h->differs },
+        { "has contacted all members", h->joined },
+        { "is not installing a snapshot", !h->copies },
+        { "is in contact with a leader", h->leaderless_ms == 0 },
+        { "serves linearizable reads", h->lag_ms < HEALTH_LATE_MS },
+        { "has disk space for writes", !h->disk_full },
+        { "has intact on-disk state", !h->differs },
     };
 
     for (size_t i = 0; i < sizeof checks / sizeof checks[0]; i++) {

@@ -13,7 +13,7 @@ static const struct {
     { "writer", "rwlock, written" },
     { "readers/", "rwlock, read" },
     { "holders/", "semaphore" },
-    { "claims/", "queue, an item" },
+    { "claims/", "queue item" },
     { "members/", "registry" },
 };
 

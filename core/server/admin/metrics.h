@@ -33,7 +33,9 @@
     M(GAUGE, failures_tolerated, "",                                                       \
       "Leader only. Number of additional voters that can fail. Below 1, the next "         \
       "failure causes an outage.")                                                         \
-    M(COUNTER, chosen_slots, "", "Log slots that this server has learned are chosen.")     \
+    M(COUNTER, chosen_slots, "",                                                           \
+      "Log slots that this server knows to be committed "                                  \
+      "(chosen).")                                                                         \
     M(COUNTER, applied_slots, "", "Log slots that this server has applied.")               \
     M(GAUGE, peer_connected, "peer, direction",                                            \
       "1 if the connection to or from this peer is established.")                          \
@@ -50,14 +52,14 @@
       "Moving average of the time to write and sync the Paxos log.")                       \
     M(GAUGE, log_bytes, "", "Size of the Paxos log.")                                      \
     M(GAUGE, log_history_seconds, "",                                                      \
-      "Age of the oldest change in the log. A watch that is disconnected for longer "      \
-      "cannot resume.")                                                                    \
+      "Age of the oldest change in the log. A watch cannot resume after a disconnection "  \
+      "that is longer than this.")                                                         \
     M(GAUGE, state_bytes, "", "Size of the on-disk state.")                                \
     M(GAUGE, disk_free_bytes, "", "Free space on the file system of the data directory.")  \
     M(GAUGE, disk_full, "",                                                                \
       "1 if this server rejects writes that grow the tree because its disk is full.")      \
     M(GAUGE, quarantined_requests, "",                                                     \
-      "Requests that are rejected because they crashed a server in the last 10 minutes.")  \
+      "Number of quarantined requests, which crashed a server in the last 10 minutes.")    \
     M(GAUGE, state_corrupt, "",                                                            \
       "1 if the on-disk state failed its checksum and has not yet been replaced from a "   \
       "peer.")                                                                             \
@@ -67,7 +69,8 @@
     M(COUNTER, connections_evicted, "",                                                    \
       "Unauthenticated connections closed to free capacity for other clients.")            \
     M(COUNTER, user_limit_hits, "limit",                                                   \
-      "Times that a user was rejected or paused at a limit, by configuration key.")        \
+      "Number of times that a user reached a per-user limit. The label names the limit's " \
+      "configuration key.")                                                                \
     M(COUNTER, connections_ended, "",                                                      \
       "Client connections that the server closed because of invalid input, an "            \
       "incomplete message or unread output.")                                              \
@@ -75,8 +78,8 @@
     M(COUNTER, client_sent_bytes, "", "Bytes sent to clients.")                            \
     M(GAUGE, client_unread_bytes, "", "Buffered output that clients have not read yet.")   \
     M(COUNTER, requests, "wire, method, result",                                           \
-      "Completed requests by protocol, method and result. Requests that access no "        \
-      "state are not counted.")                                                            \
+      "Completed requests by protocol, method and result. Requests that do not access "    \
+      "the replicated state are not counted.")                                             \
     M(HISTOGRAM, request_seconds, "class",                                                 \
       "Time from the arrival of a request to its response. The class is read, write, "     \
       "call or session.")                                                                  \
@@ -117,7 +120,7 @@
     M(GAUGE, archive_failing, "",                                                          \
       "1 if this server cannot write to its archive. Absent if no archive is configured.") \
     M(GAUGE, archive_gap, "",                                                              \
-      "1 if the archive lacks changes that are newer than the latest scheduled backup.")   \
+      "1 if the archive has a gap after the latest scheduled backup.")                     \
     M(GAUGE, permissions_unenforced, "",                                                   \
       "1 if users or rules exist, but this server does not have access = closed.")         \
     M(GAUGE, tls_cert_expiry_timestamp_seconds, "",                                        \

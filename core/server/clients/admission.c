@@ -86,11 +86,10 @@ static void evict(struct conn *c)
     a->evicted_ms = uv_now(s->loop);
     if (log_is_due(s, &a->evicted_log_ms)) {
         address_of_caller(&c->stream, address);
-        log_line(
-            LOG_WARN, "clients",
-            "msg=\"a connection was refused: too many have not authenticated\" address=%s "
-            "of_address=%u limit=%u",
-            address, c->admission.entry->pending_count, pending_max(s));
+        log_line(LOG_WARN, "clients",
+                 "msg=\"a connection was refused: too many unauthenticated connections\" "
+                 "address=%s of_address=%u limit=%u",
+                 address, c->admission.entry->pending_count, pending_max(s));
     }
     conn_close(c);
 }

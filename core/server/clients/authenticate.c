@@ -181,9 +181,8 @@ bool auth_is_unauthenticated(const struct conn *c)
 const char *auth_why_unauthenticated(const struct conn *c)
 {
     if (tls_accept_has_certificate(&c->tls_accept)) {
-        return "the certificate matches no user: `tidelock user add --cert` needs one of "
-               "its "
-               "subject alternative names, not the common name";
+        return "the certificate matches no user: register one of its subject alternative "
+               "names with `tidelock user add --cert` (the common name is ignored)";
     }
     return "authentication required: pass an access file (--access FILE or "
            "TIDELOCK_ACCESS) "

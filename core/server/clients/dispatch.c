@@ -199,7 +199,8 @@ static void job_start(struct job *j)
 static void confirmed_end(struct job *j)
 {
     if (is_too_old(j)) {
-        job_fail(j, ERR_STALE, "no server has this zxid yet");
+        job_fail(j, ERR_STALE, "the requested zxid is newer than the cluster's latest "
+                               "transaction");
     } else if (j->kind == JOB_QUERIES) {
         query_queue_due(j);
     } else if (job_read_now(j)) {

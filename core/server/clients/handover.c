@@ -16,7 +16,7 @@ static void refuse(struct job *j, int code, uint32_t leader)
     if (code == ERR_NOT_LEADER && leader == j->conn->service->config->id) {
         snprintf(why, sizeof why, "this server has only just become the leader: retry");
     } else if (code == ERR_NOT_LEADER && leader != 0) {
-        snprintf(why, sizeof why, "this server is not the leader; server %u is", leader);
+        snprintf(why, sizeof why, "this server is not the leader; the leader is server %u", leader);
     } else if (code == ERR_BAD_PARAMS) {
         snprintf(why, sizeof why, "the target must be another voting server");
     } else if (code != ERR_NOT_LEADER) {

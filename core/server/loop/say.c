@@ -21,8 +21,8 @@ void say_role(const struct replica_status *s)
 void say_leaderless(void)
 {
     log_line(LOG_WARN, "paxos",
-             "msg=\"no server leads\" why=\"no majority of voters can be reached: writes "
-             "and strong reads fail\"");
+             "msg=\"no server leads\" why=\"the cluster has no leader, because a majority "
+             "of the voters cannot be reached: writes and strong reads fail\"");
 }
 
 void say_timer_failures(struct resolver *resolver)

@@ -13,8 +13,8 @@
 #include "core/server/net/tls_handshake_thread.h"
 
 #define KEYRING_CRL_IGNORED                                                                \
-    "the files in tls contain a revocation list, which is not checked: to revoke a "       \
-    "certificate, remove its user or replace its CA"
+    "the `tls` files contain a certificate revocation list, which Tidelock ignores: to "   \
+    "revoke a certificate, remove its user or replace its CA"
 
 struct keyring_config {
     const char *files; /* `tls`: comma-separated */

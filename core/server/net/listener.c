@@ -117,8 +117,8 @@ static int path_clear(const char *path, const char **taken)
         *taken = strerror(errno);
         return code_of(-errno);
     default:
-        *taken = "a socket exists there, and this user may not check whether it is in use: "
-                 "remove it, or use another path";
+        *taken = "a socket already exists at this path, and this user lacks permission to "
+                 "check whether it is in use: remove it, or use another path";
         return ERR_NOT_PERMITTED;
     }
 }

@@ -43,11 +43,11 @@ static const char *reason_of(int code)
                "tidelockd` before you delete its data directory, or " PEER_COMES_BACK;
     }
     if (code == ERR_WRONG_CLUSTER) {
-        return "another cluster has a member at this address with a different data "
-               "directory: " PEER_STRANGER_ADVICE;
+        return "another cluster already has a member at this address, with a different "
+               "data directory: " PEER_STRANGER_ADVICE;
     }
-    return "this data directory is not the one that the cluster has on record, or is an "
-           "older copy of it, so the server must not vote: " PEER_STRANGER_ADVICE;
+    return "this data directory was replaced or is an outdated copy, so the server cannot "
+           "safely vote: " PEER_STRANGER_ADVICE;
 }
 
 void membership_twin(const struct identity *i, uint32_t node)

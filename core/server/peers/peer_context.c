@@ -74,7 +74,7 @@ void peer_complain_stranger(struct peer_context *c, uint32_t node, int code)
         (unsigned) node, error_name(code), (unsigned) node,
         removed ? "is not a member of this cluster: keep it stopped, or " PEER_COMES_BACK
                 : "restarted with a different data directory or an older copy of it, so it "
-                  "must not vote: " PEER_STRANGER_ADVICE);
+                  "cannot safely vote: " PEER_STRANGER_ADVICE);
 }
 
 void peer_complain_level(struct peer_context *c, const struct wire_hello *theirs)
@@ -113,7 +113,7 @@ void peer_complain_twin(struct peer_context *c, uint32_t node)
     if (!is_time(c, &c->twin_ms)) return;
     log_line(LOG_ERROR, "peers",
              "msg=\"peer refused\" node=%u why=%s text=\"two processes are running as "
-             "server %u, with a data directory and a copy of it: stop one of them\"",
+             "server %u, because its data directory was copied: stop one of them\"",
              (unsigned) node, error_name(ERR_IN_USE), (unsigned) node);
 }
 
@@ -140,8 +140,7 @@ static void complain_superseded(struct peer_context *c, uint32_t node)
 {
     if (!is_time(c, &c->superseded_ms)) return;
     log_line(LOG_ERROR, "peers",
-             "msg=\"peer refused\" node=%u why=%s text=\"server %u belongs to the cluster "
-             "as it was "
+             "msg=\"peer refused\" node=%u why=%s text=\"server %u still has data from "
              "before `tidelockd recover`: stop it, and " PEER_COMES_BACK "\"",
              (unsigned) node, error_name(ERR_WRONG_CLUSTER), (unsigned) node);
 }

@@ -257,7 +257,7 @@ static bool join(struct peers *p)
         return false;
     }
     know(p);
-    log_line(LOG_INFO, "peers", "msg=\"all members know each other\"");
+    log_line(LOG_INFO, "peers", "msg=\"all members have contacted each other\"");
     greet_again(p);
     return false;
 }

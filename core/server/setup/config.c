@@ -302,7 +302,7 @@ static int members_complete(struct config *c, char *why)
         c->members_count = 1;
     }
     if (!address_given(&c->members[c->id - 1])) {
-        snprintf(why, CONFIG_WHY_MAX, "members does not include this server's id %u",
+        snprintf(why, CONFIG_WHY_MAX, "`members` does not include this server's id %u",
                  (unsigned) c->id);
         return ERR_CONFIG;
     }
@@ -319,12 +319,12 @@ static int join_complete(struct config *c, char *why)
         c->advertise_peer = c->members[c->id - 1]; /* as a founder is found */
     if (c->id != 0) c->places[c->id - 1] = (struct address){ 0 };
     if (!address_given(&c->peer)) {
-        return fail(why, "peer is missing: join requires the address at which other "
-                         "servers reach this server (--peer HOST:PORT)");
+        return fail(why, "peer is missing: --join requires the address at which other "
+                         "servers can reach this server; pass --peer HOST:PORT");
     }
     if (address_is_everywhere(&c->peer) && !address_given(&c->advertise_peer)) {
-        return fail(why, "peer must be an address that other servers can connect to; "
-                         "otherwise set advertise-peer");
+        return fail(why, "`peer` must be an address that other servers can connect to, "
+                         "unless you also set `advertise-peer`");
     }
     c->id = c->members_count = 0;
     c->members_given = false;
@@ -359,8 +359,8 @@ static int place_complete(struct config *c, char *why)
     bootstrap_read(c);
     if (c->found_or_join) c->id_found = c->id;
     if (c->join[0] != '\0') return join_complete(c, why);
-    if (c->learner) return fail(why, "learner requires join");
-    if (c->rejoin) return fail(why, "rejoin requires join");
+    if (c->learner) return fail(why, "`learner` requires `join`");
+    if (c->rejoin) return fail(why, "`rejoin` requires `join`");
     if (c->id == 0) {
         return fail(why, "id is missing: pass this server's member id (--id 1), or start a "
                          "single development server with --dev");
@@ -378,8 +378,8 @@ static int literal_check(const struct config *c, char *why)
     if (literal[0] == '\0' || stat(literal, &folder) != 0 || !S_ISDIR(folder.st_mode))
         return 0;
     int len = snprintf(why, CONFIG_WHY_MAX,
-                       "data is now read as %s, but release 0.1.0 used the whole line, %s, "
-                       "and that directory exists: rename it to %s",
+                       "`data` is now parsed as %s, but release 0.1.0 parsed it as %s, and "
+                       "that directory exists: rename the directory to %s",
                        c->data, literal, c->data);
     if (strchr(literal, quote) == NULL && len < CONFIG_WHY_MAX) {
         snprintf(why + len, CONFIG_WHY_MAX - (size_t) len,
@@ -411,15 +411,16 @@ static int complete(struct config *c, char *why)
     if (c->data[0] == '\0' && !c->dev) {
         return fail(
             why,
-            "data is missing: pass --data DIR, or set `data` in the configuration file");
+            "no data directory specified: pass --data DIR, or set `data` in the "
+            "configuration file");
     }
     code = literal_check(c, why);
     if (code != 0) return code;
     if (c->dev && c->members_count > 1) {
-        return fail(why, "dev supports only a single server");
+        return fail(why, "--dev supports only a single server");
     }
     if (address_given(&c->client) && c->client.port == 0 && !c->dev) {
-        return fail(why, "client must specify a port; port 0 is allowed only with --dev");
+        return fail(why, "`client` must specify a port; port 0 is allowed only with --dev");
     }
     if (c->election_max_ms < c->election_min_ms ||
         c->election_min_ms < 3 * c->heartbeat_ms) {
@@ -427,8 +428,9 @@ static int complete(struct config *c, char *why)
                          "election-max-ms");
     }
     if (c->tls[0] == '\0' && (c->tls_peers[0] != '\0' || c->is_watching)) {
-        return fail(why, c->is_watching ? "access = permissive (watch) requires tls: it is "
-                                          "meant for the migration to TLS"
+        return fail(why, c->is_watching ? "access = permissive (watch) requires the `tls` "
+                                          "setting, because this mode exists to migrate "
+                                          "clients to TLS"
                                         : "tls-peers requires tls");
     }
     if (!tls_names_check(c->tls_peers, why, CONFIG_WHY_MAX)) return ERR_CONFIG;

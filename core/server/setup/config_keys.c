@@ -80,7 +80,8 @@ static void explain_path(const char *value, char text[CONFIG_EXPECTED_MAX])
 static void explain_data(const char *value, char text[CONFIG_EXPECTED_MAX])
 {
     if (is_ended(value)) {
-        snprintf(text, CONFIG_EXPECTED_MAX, "is %.100s: lines end without a semicolon here",
+        snprintf(text, CONFIG_EXPECTED_MAX, "is %.100s: remove the semicolon at the end of "
+                                            "the line",
                  value);
     }
     explain_path(value, text);
@@ -286,8 +287,8 @@ static void explain_members(const char *value, char text[CONFIG_EXPECTED_MAX])
     if (!sound && count > NODES_MAX) {
         snprintf(
             text, CONFIG_EXPECTED_MAX,
-            "names %u servers, and a cluster has %u at most: three or five are usual, and "
-            "any number of clients use them",
+            "lists %u servers, but the limit is %u: list only the servers (usually three "
+            "or five), not the clients",
             (unsigned) count, (unsigned) NODES_MAX);
     } else if (!sound && entry[0] != '\0') {
         snprintf(text + strlen(text), CONFIG_EXPECTED_MAX - strlen(text), ", not '%.100s'",
@@ -458,9 +459,9 @@ static const struct config_key keys[] = {
       .set = set_join,
       .expected = "\"host:port,...\", the client addresses of running servers" },
     { "bootstrap", CONFIG_PARSED,
-      "What a server with an empty data directory does. new: start a new cluster with "
-      "the servers in members. auto: join the cluster if it already exists, otherwise "
-      "start it; id then defaults to N + 1 on a host named NAME-N. Default: new",
+      "What a server with an empty data directory does. new: start a new cluster with the "
+      "servers in members. auto: join the cluster if it already exists, otherwise start "
+      "it. With auto, a host named NAME-N gets the id N + 1 by default. Default: new",
       .set = set_bootstrap, .expected = "new or auto" },
     { "found-or-join", CONFIG_SWITCH, "Older name for bootstrap = auto. Default: no",
       AT(found_or_join) },
@@ -526,8 +527,9 @@ static const struct config_key keys[] = {
       "access = closed; 0 means no limit. Default: 200000",
       AT(user_max[SHARE_RATE]), .max = USER_SHARE_MAX },
     { "user-work-percent", CONFIG_NUMBER,
-      "Maximum share of this server's time per user while other users are active. Applies to "
-      "non-administrators with access = closed; 0 means no limit. Default: 50",
+      "Maximum percentage of this server's time that one user may consume while other "
+      "users are active. Applies to non-administrators with access = closed; 0 means no "
+      "limit. Default: 50",
       AT(user_max[SHARE_WORK]), .max = 100 },
     { "log-segment-bytes", CONFIG_NUMBER,
       "Size of each file of the Paxos log. Default: 64 MiB", AT(log_segment_bytes),

@@ -104,7 +104,7 @@ static int log_expect(const struct datadir *d, const struct config *c, char *why
     if (!d->identity.joined || d->identity.is_new) return 0;
     if (config_is_alone(c) || !is_empty(d->log)) return 0;
     snprintf(why, CONFIG_WHY_MAX,
-             "%s is missing or empty, and this server must not vote without its log: "
+             "%s is missing or empty, and this server cannot safely vote without its log: "
              "restore the log, or " COME_BACK,
              d->log);
     return ERR_DAMAGED;

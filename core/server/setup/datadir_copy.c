@@ -38,8 +38,8 @@ int datadir_copy_expect_whole(const char *folder, char why[CONFIG_WHY_MAX])
         snprintf(path, sizeof path, "%s/%s", folder, e->d_name);
         if (!is_data(path)) continue;
         snprintf(why, CONFIG_WHY_MAX,
-                 "%.300s is a data directory nested in another one (`cp -a` does this when "
-                 "the target exists): move it out and pass it to --from",
+                 "%.300s is a data directory inside another data directory, as created by "
+                 "`cp -a` when the target exists: move it out and pass it to --from",
                  path);
         code = ERR_CONFIG;
     }

@@ -310,7 +310,7 @@ static int members_compare(struct identity *i, struct config *c, const char *kno
         i->superseded = true;
     } else if (!config_members_adopt(c, known) || !fits(c, configured)) {
         snprintf(why, CONFIG_WHY_MAX,
-                 "%.100s: members was %.150s at the first start, but is now %.*s: remove "
+                 "%.100s: `members` was %.150s at the first start, but is now %.*s: remove "
                  "the setting, and change the membership with `tidelock member`",
                  i->folder, known, (int) (members.len < 150 ? members.len : 150),
                  (const char *) members.ptr);

@@ -127,7 +127,7 @@ def a_wrong_flag_is_named_with_what_is_expected():
             (("--id must be a number",), ["--id", "-1"]),
             (("--id", "needs a value"), ["--id"]),
             (("id is missing",), ["--data", base[3]]),
-            (("data is missing",), ["--id", "1"]),
+            (("no data directory specified",), ["--id", "1"]),
             (("--client must be host:port",), base + ["--client", "127.0.0.1"]),
             (("--client must be host:port",), base + ["--client", "127.0.0.1:99999"]),
             (("--client must be host:port",), base + ["--client", "[::1:7400"]),

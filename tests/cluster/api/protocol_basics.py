@@ -195,8 +195,8 @@ def a_call_before_hello_is_told_what_to_do() -> None:
 @rule
 def whoever_is_disconnected_hears_why() -> None:
     for sent, part in ((msgpack.packb([0, 7, "get", {"path": "/"}]), "parameters"),
-                       (msgpack.packb({"method": "hello"}), "a message is an array"),
-                       (b"GET / HTTP/1.1\r\n\r\n", "a message is an array")):
+                       (msgpack.packb({"method": "hello"}), "a message must be an array"),
+                       (b"GET / HTTP/1.1\r\n\r\n", "a message must be an array")):
         with Plain() as c:
             c.socket.sendall(sent)
             last = c.receive()

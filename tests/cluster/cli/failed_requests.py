@@ -113,13 +113,14 @@ def a_rollback_is_conditional_on_versions_and_on_a_running_migration():
 @rule
 def a_rollback_after_a_failed_migration_advises_the_version_before_it():
     reset({MIGRATIONS + "b.failed": (b"", {"mzxid": 21})})
-    fails(CONFLICT, "nothing was changed: the latest put of b has failed in its migration, and the "
-          "servers undo it by themselves; to also undo the put before it, run "
+    fails(CONFLICT, "nothing was changed: the latest deployment of b failed during its data "
+          "migration, and the servers roll it back automatically; to also undo the "
+          "deployment before it, run "
           "`tidelock recipe rollback ./d 19`\n", "recipe", "rollback", "./d")
     reset({MIGRATIONS + "b.failed": (b"", {"mzxid": 20})})
     same(cli("recipe", "rollback", "./d")[0], OK)
     reset({MIGRATIONS + "b.failed": (b"", {"mzxid": 21})})
-    fails(CONFLICT, "by themselves\n", "recipe", "rollback", "b")
+    fails(CONFLICT, "roll it back automatically\n", "recipe", "rollback", "b")
     # The stamp says that the source of `b` is still the version of zxid 5.
     reset({HISTORY + "b": (b"20 5 0 0 0", {})})
     prints("a put back\nb unchanged\n", "recipe", "rollback", "./d")
@@ -143,7 +144,7 @@ def a_put_reports_how_its_migration_ended():
         reset()
         reject(MIGRATIONS + "a", error)
         got, _, err = cli("recipe", "put", "d")
-        same((got, "a was stored, but its migration" in err), (status, True), err)
+        same((got, "a was stored, but the command could not" in err), (status, True), err)
 
 
 def migration(lead, phase=1):

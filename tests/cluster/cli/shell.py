@@ -178,7 +178,7 @@ def a_script_stops_at_the_first_failure() -> None:
                        ("get /none", "node does not exist"), ("lua x y", "syntax error"),
                        ("lua error('oh')", "oh"), ("shell", "already in the tidelock shell"),
                        ("lua c:delete('/none')", "no_node"), ("exit now", "status from 0"),
-                       ("set /apple -", "in a script"), ("txn", "in a script"),
+                       ("set /apple -", "not available here"), ("txn", "not available here"),
                        ("create /a\u00a0b", "no-break space"),
                        ("lua for i = 1, 2 do", "middle of a statement"),
                        ("get " + 5000 * "x", "the limit is 1024")):
@@ -218,7 +218,7 @@ def without_a_locale_typed_text_is_stored_exactly_or_rejected() -> None:
             os.write(ours, line)
         shell.wait(30)
     same(cli("get", "/typed"), "Zürich-€5", "the value")
-    assert b"invalid in this locale" in shown, shown
+    assert b"not valid text in the current locale" in shown, shown
 
 
 class Terminal:

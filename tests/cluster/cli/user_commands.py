@@ -57,7 +57,7 @@ def add_prints_the_file_name_as_text_or_json_or_the_file_itself():
     same(answers("user", "add", "ann", "--cert", "a.b"), {"name": "ann", "number": 4, "file": None})
     same(last_request(cluster, "user.add"), (["ann"], {"cert": "a.b"}))
     prints("", "user", "add", "ann", "--cert", "a.b")
-    fails(USAGE, "omit --to", "user", "add", "ann", "--cert", "a.b", "--to", "b")
+    fails(USAGE, "--to cannot be", "user", "add", "ann", "--cert", "a.b", "--to", "b")
     status, out, _ = cli("user", "add", "ann", "--to", "-")
     same((status, out.splitlines()[1:]),
          (OK, ["cluster = prod", "servers = " + cluster.addresses, "key = KEY", "CA"]))

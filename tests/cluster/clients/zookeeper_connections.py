@@ -230,7 +230,7 @@ def restoring_too_many_watches_ends_the_connection_without_a_reply():
         client.ask(zk.SET_WATCHES,
                    bytes(8) + paths([], ["/no%d" % i for i in range(WATCHES_MAX + 1)], []))
         same(client.sock.recv(1), b"")
-    wait_for(lambda: "it has too many watches" in server.text(), "the log line")
+    wait_for(lambda: "client has too many watches" in server.text(), "the log line")
     assert server.text().count("too many watches") <= 1 + (time.monotonic() - started) // 1
 
 

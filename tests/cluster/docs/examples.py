@@ -54,7 +54,7 @@ def tidelock(*words):
 def two_candidates_lead_one_after_the_other():
     both = [start(program("example-election"), name) for name in ("ann", "bob")]
     told = "".join(output(p) for p in both)
-    tokens = dict(re.findall(r"^(\w+) leads by token (\d+): /examples/terms/\d{10}$", told,
+    tokens = dict(re.findall(r"^(\w+) is the leader with token (\d+): /examples/terms/\d{10}$", told,
                              re.M))
     same(sorted(tokens), ["ann", "bob"])
     assert tokens["ann"] != tokens["bob"], told
@@ -201,7 +201,7 @@ def two_shells_lead_one_after_the_other():
     both = [start("sh", script, name, "3") for name in ("ann", "bob")]
     told = [output(p) for p in both]
     for name, text in zip(("ann", "bob"), told):
-        tokens = re.findall(r"^%s beats [123] by token (\d+)$" % name, text, re.M)
+        tokens = re.findall(r"^%s sent heartbeat [123] with token (\d+)$" % name, text, re.M)
         same(len(tokens), 3, "beats of " + name)
         same(len(set(tokens)), 1, "terms of " + name)
     same(tidelock("get", "/examples/pulse").split()[1], "3")

@@ -39,7 +39,7 @@ run() {
 
 run
 rule it_succeeds $?
-grep -q "all of it held" "$room/output"
+grep -q "all checks passed" "$room/output"
 rule it_says_so $?
 [ -z "$(ls -A "$room/tmp")" ]
 rule it_leaves_no_file $?
@@ -54,7 +54,7 @@ rule an_unknown_flag_is_a_mistake $?
 (cd "$room" && TMPDIR=$room/tmp exec timeout 100 sh "$script") >"$room/output" 2>&1 &
 pid=$!
 for _ in $(seq 300); do
-    grep -q "are published" "$room/output" && break
+    grep -q "started a publisher" "$room/output" && break
     sleep 0.1
 done
 kill -s TERM "$pid"

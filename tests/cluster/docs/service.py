@@ -44,7 +44,7 @@ class Service(threading.Thread):
         """Of its term; 0 when it does not lead."""
         for line in reversed(self.lines):
             if "leads" in line:
-                told = re.match(r"\w+ leads by token (\d+)$", line)
+                told = re.match(r"\w+ is the leader with token (\d+)$", line)
                 return int(told.group(1)) if told else 0
         return 0
 
@@ -151,7 +151,7 @@ def a_service_that_slept_through_its_session_ends_and_another_leads():
     sleeper.process.send_signal(signal.SIGCONT)
     sleeper.process.wait(20)
     sleeper.join(20)
-    same("leads no more" in sleeper.lines[-1], True, "it says so: %r" % sleeper.lines[-1:])
+    same("no longer the leader" in sleeper.lines[-1], True, "output: %r" % sleeper.lines[-1:])
     services.remove(sleeper)
 
 

@@ -122,7 +122,7 @@ def only_the_leader_hands_over_and_only_to_another_server():
             raise AssertionError("a follower handed over")
         except Refused as e:
             same(e.name, "not_leader")
-            assert "not the leader; server %d is" % leader in e.message, e
+            assert "not the leader; the leader is server %d" % leader in e.message, e
     with cluster.connect(leader) as c:
         same(c.call("transfer", node=leader), {"leader": leader})
         for node in (0, 9, 1 << 40):

@@ -27,7 +27,7 @@ def the_cluster_can_go_to_the_next_level() -> None:
     same(told(leader)["level_stored"], 1, "the level without a report from server 3")
     assert "has not reported its format level" in log_of(leader)
     cuts[3 - leader].set()
-    wait_for(lambda: "all members know each other" in log_of(3), "server 3 joins")
+    wait_for(lambda: "all members have contacted each other" in log_of(3), "server 3 joins")
     cuts[leader].set()
     with Connection(clients[leader]) as c:
         wait_for(lambda: refusal(c, "upgrade", 2) == "ok", "all are known to speak level 2")

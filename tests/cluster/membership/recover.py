@@ -116,7 +116,7 @@ def a_server_with_a_damaged_log_is_told_how_to_come_back_and_does():
     cluster.kill(node)
     damage_log(node)
     said = dev_fails("restart", node)
-    assert "must not vote" in said and "--rejoin" in said, said
+    assert "cannot safely" in said and "--rejoin" in said, said
     number = members(cluster.leader())["number"]
     cluster.dev("add", "--node", str(node))
     wait_voters(node, 3)
@@ -132,7 +132,7 @@ def a_server_without_its_log_is_told_how_to_come_back():
     cluster.kill(node)
     shutil.rmtree(os.path.join(data_of(node), "log"))
     said = dev_fails("restart", node)
-    assert "must not vote without its log" in said and "--rejoin" in said, said
+    assert "cannot safely vote without its log" in said and "--rejoin" in said, said
     cluster.dev("add", "--node", str(node))
     wait_voters(node, 3)
 

@@ -68,7 +68,7 @@ def check_ends_as_forgetful(node):
     wait_for(lambda: ended.process.poll() is not None, "the wiped server ends")
     same(servers.pop(node).end(), 1, "exit status")
     last = [line for line in log_of(node).splitlines() if "level=error" in line][-1]
-    assert "so the server must not vote" in last, last
+    assert "so the server cannot safely vote" in last, last
     assert "restore its original data directory, or rejoin" in last, last
 
 
@@ -111,7 +111,7 @@ def members_that_met_different_directories_of_a_third_form_no_cluster():
     check_refuses(3, NEVER_S / 2)
     check_refuses(1, 0.1)
     for node in IDS:
-        assert "all members know each other" not in log_of(node), "%d has joined" % node
+        assert "all members have contacted each other" not in log_of(node), "%d has joined" % node
     wipe_all()
 
 

@@ -68,7 +68,7 @@ def clients_are_listed_by_their_names() -> None:
 
 @rule
 def recipes_are_told_with_their_errors() -> None:
-    show("recipes", "Functions that this server ran", "lock.acquire")
+    show("recipes", "Recipe functions run on this server", "lock.acquire")
 
 
 @rule

@@ -51,7 +51,7 @@ def the_oldest_unauthenticated_connection_of_the_largest_address_is_closed() -> 
     same((closed(few), closed(many)), ([], list(range(11))))
     same(cluster.metric("connections_evicted_total"), 11)
     same(cluster.metric("connections_refused_total"), 11)
-    assert 'too many have not authenticated" address=127.0.0.3' in cluster.servers[0].text()
+    assert 'unauthenticated connections" address=127.0.0.3' in cluster.servers[0].text()
     close(few, many)
     assert "the limit on unauthenticated connections" in cluster.cli("doctor")[1]
 

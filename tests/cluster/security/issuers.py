@@ -184,14 +184,14 @@ def a_certificate_that_can_never_work_is_rejected_with_the_reason() -> None:
 def a_peer_name_that_can_never_match_is_rejected() -> None:
     for name in ("10.0.0.1:7401", "db:7401", "10.0.0.0/24", "db*.example", "*", "DNS:db"):
         is_rejected(check("rsa.pem", "127.0.0.1," + name), "'%s' can never match" % name)
-    assert "lists no name in this server's certificate" in check("rsa.pem", "*.0.0.1")[1]
+    assert "matches none of the names in this server's" in check("rsa.pem", "*.0.0.1")[1]
 
 
 @rule
 def the_ca_of_a_files_own_certificate_cannot_be_removed() -> None:
     before = read("web.access", "ann.access")
     status, text = call(TIDELOCK, "cert", "trust", "--only", "other.crt", "ann.access", "rsa.pem")
-    assert status == 1 and "from a CA that would be removed" in text, text
+    assert status == 1 and "by a CA that would be removed" in text, text
     assert "no file was changed" in text, text
     same(read("web.access", "ann.access"), before, "the other files")
 

@@ -160,7 +160,7 @@ def a_restore_that_cannot_reach_its_target_fails():
     same(site.restore(), "ab", "the nodes up to the end of the archive")
     site.source = ()
     assert "needs an archive" in site.restore(*later)
-    for directory, text in ((site.backups, "has no file of"), (site.folder + "/no", "cannot read")):
+    for directory, text in ((site.backups, "no files from"), (site.folder + "/no", "cannot read")):
         site.source = ("--archive", directory)
         assert text in site.restore(*later) and text in site.restore()
 
@@ -196,7 +196,7 @@ def a_restore_warns_that_revoked_keys_work_again():
         output = subprocess.run([TIDELOCKD, "restore", "--from", backup,
                                  "--data", f"{site.folder}/{expected}"],
                                 capture_output=True, text=True, check=True).stdout
-        same("revoked since then works again" in output, expected, output)
+        same("after that time are valid again" in output, expected, output)
         with Connection(site.address) as c:
             c.call("user.add", "leaver")
     site.stop()

@@ -57,7 +57,7 @@ def save_show_and_verify_describe_the_backup_alike():
     same({key: head[key] for key in expected}, expected)
     when = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(head["time_ms"] // 1000))
     prints(("cluster   prod, ID {founding}\n"
-            "time      {when}, of the newest change\nzxid      {zxid}\n"
+            "time      {when} (last change in the backup)\nzxid      {zxid}\n"
             "slot      {slot}\ndigest    {digest}\ntree      9 nodes, {bytes} bytes, 1 quotas\n"
             "written   by server 2, version {version}, level {level}\n"
             "server 2  voter   peer {peer}, client {address}\n")
@@ -330,7 +330,7 @@ def restore_takes_its_addresses_and_archive_from_the_configuration():
                                            ("r3", ("--from=conf",), FAILED,
                                             "not a Tidelock backup"),
                                            ("r3", ("--join", address, "--peer", peer), USAGE,
-                                            "replace join by id = 1"),
+                                            "remove `join`, and set id = 1"),
                                            ("r3", ("--nonsense", "1"), USAGE, "nonsense")):
         got, said = restored(directory, *flags)
         same((got, text in said), (status, True), said)
@@ -488,8 +488,9 @@ def restore_warns_that_revoked_keys_work_again():
     status, said = restored("r4", "--from=users")
     when = re.search(r" as of (\S+):", said).group(1)
     same((status, said.splitlines()[-1]),
-         (OK, f"warning: users, rules and keys (1) are as they were at {when}, so any key or "
-          "permission that was revoked since then works again: check `tidelock user list`, and "
+         (OK, f"warning: users, rules and keys (1) were restored to their state at {when}. "
+          "Keys and permissions that were revoked after that time are valid again: "
+          "check `tidelock user list`, and "
           "revoke them again"))
 
 

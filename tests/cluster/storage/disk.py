@@ -355,7 +355,7 @@ def damage_that_cost_nothing_is_skipped_and_other_damage_refused():
     nodes.end_all()
     nodes.start(1)
     nodes.servers[1].wait_serving(nodes.clients[1])
-    said = [s for s in nodes.text(1).splitlines() if "harmless, because the state" in s]
+    said = [s for s in nodes.text(1).splitlines() if "no data is lost, because" in s]
     same(len(said), 1, "lines about it, of two starts")
     with Connection(nodes.clients[1]) as c:
         check_there(c, range(201))
@@ -369,7 +369,7 @@ def damage_that_cost_nothing_is_skipped_and_other_damage_refused():
     wait_for(lambda: server.process.poll() is not None, "it refuses to start")
     same(server.end(), 1, "its status")
     last = server.text().splitlines()[-1]
-    for part in ("a damaged group at offset", "must not vote", "nothing was changed"):
+    for part in ("a damaged group of records at", "cannot safely start", "nothing was changed"):
         assert part in last, last
 
 

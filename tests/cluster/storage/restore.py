@@ -209,7 +209,7 @@ def a_copy_that_landed_inside_is_refused() -> None:
     done = subprocess.run([TIDELOCKD, "recover", "--data", data, "--i-lost-the-majority"],
                           capture_output=True, text=True, check=False)
     same(done.returncode, 1, "exit status")
-    assert "nested in another one" in done.stderr and "--from" in done.stderr, done.stderr
+    assert "inside another data directory" in done.stderr and "--from" in done.stderr, done.stderr
 
 
 def tails() -> None:

@@ -40,7 +40,7 @@ def status_lists_each_server_as_text_and_as_json():
         {"id": 2, "client": cluster[2].address, "newest": 2, "stored": 1, "version": "9.2"},
         {"id": 0, "client": cluster[3].address}]}, "the report")
     same([" ".join(line.split()) for line in upgrade(cluster, "status")[1].splitlines()],
-         ["the cluster is at level 2; an upgrade to level 3 is open for 5 min: "
+         ["the cluster is at level 2; an upgrade to level 3 has been in progress for 5 min: "
           "2 of 3 servers are missing",
           "id client version speaks stores",
           f"1 {cluster[1].address} 9.1 3 level 2",
@@ -55,7 +55,7 @@ def an_upgrade_is_ready_only_if_all_servers_support_a_higher_level():
         report = answers("upgrade", "status", "--servers", cluster.addresses)
         same((report["next"], report["ready"]), (following, ready), "next and ready")
         same(summary(cluster).rsplit(": ", 1)[1],
-             "complete it with `tidelock upgrade finish`" if ready else "no upgrade is open")
+             "complete it with `tidelock upgrade finish`" if ready else "no upgrade is in progress")
 
 
 @rule
@@ -63,7 +63,7 @@ def an_upgrade_has_been_open_for_the_longest_uptime_of_a_new_server():
     cluster = ScriptedCluster(level_newest=2, uptime_ms=MINUTE)
     for minutes, text in ((119, "119 min"), (120, "2 h"), (2879, "47 h"), (2880, "2 days")):
         cluster[2].status["uptime_ms"] = minutes * MINUTE
-        assert f"open for {text}:" in summary(cluster), summary(cluster)
+        assert f"in progress for {text}:" in summary(cluster), summary(cluster)
 
 
 @rule
@@ -73,13 +73,13 @@ def finish_requests_each_level_from_the_leader_and_prints_the_result():
     for _ in range(2):  # the second run has nothing to do
         status, out, err = upgrade(cluster, "finish")
         same((status, out.splitlines()[0], err),
-             (OK, "the cluster is at level 3: no upgrade is open", ""))
+             (OK, "the cluster is at level 3: no upgrade is in progress", ""))
         same(requested(cluster), [(2, 2), (2, 3)], "the requests")
 
 
 @rule
 def finish_reports_a_partial_result_only_if_it_raised_the_level():
-    for errors, notes in ((["not_all_ready"], []), ([None, "not_all_ready"], ["level 2 only"])):
+    for errors, notes in ((["not_all_ready"], []), ([None, "not_all_ready"], ["2"])):
         cluster = ScriptedCluster(level_newest=3)
         cluster[3].status["level_newest"] = len(errors)
         cluster.errors["upgrade"] = list(errors)

@@ -233,7 +233,7 @@ tests:
         alertname: TidelockRequestIsQuarantined
         exp_alerts:
           - exp_labels: { severity: ticket, instance: a }
-            exp_annotations: { summary: "a rejects a request that crashed a server." }
+            exp_annotations: { summary: "a has quarantined a request that crashed a server." }
 
   - name: an ordinary day
     interval: 1m

@@ -194,10 +194,10 @@ static void each_mistake_has_its_own_message(void)
         { "allow read /a/ only", "/a/: " },
         { "allow/a", "not with `allow/a`" },
         { "like broken", " (in the rules of broken)" },
-        { "allow backup /", "with an @" },
+        { "allow backup /", "prefix it with @" },
         { "allow @backup /a", "use the path /" },
         { "allow x.f /", "is not a function" },
-        { "allow read own /", "comes first" },
+        { "allow read own /", "must directly follow" },
         { "allow own 1x /", "`1x` is not a recipe name" },
         { "deny own x /", "`own` cannot be denied" },
     };

@@ -131,12 +131,12 @@ static void an_owner_writes_its_sources_and_only_reads_their_records(void)
 
 static void rules_that_would_not_do_what_they_say_are_rejected(void)
 {
-    OK(rejected("allow own /apps", false, "takes recipe names"));
-    OK(rejected("allow read own mail /apps", false, "comes first"));
-    OK(rejected("allow own mail read /apps", false, "another rule"));
+    OK(rejected("allow own /apps", false, "followed by recipe names"));
+    OK(rejected("allow read own mail /apps", false, "must directly follow"));
+    OK(rejected("allow own mail read /apps", false, "a separate rule"));
     OK(rejected("allow own *_mail /apps", false, "a prefix such as"));
     OK(rejected("allow own mail /tidelock", false, "reserved"));
-    OK(rejected("deny own mail /apps", false, "cannot be denied"));
+    OK(rejected("deny own mail /apps", false, "cannot be used in a deny rule"));
     OK(rejected("deny shop.typo /shop", false, "is not a function"));
     OK(rejected("allow own mail /apps", true, "upgrade finish"));
     OK(rejected("deny shop.buy /shop", true, "upgrade finish"));

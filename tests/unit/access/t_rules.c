@@ -275,7 +275,7 @@ static void a_mistake_says_where_and_what(void)
     } cases[] = {
         { "# rules\n\nallow raed /apps", "line 3: `raed` is not a permission or a recipe" },
         { "permit read /apps",
-          "line 1: a rule begins with allow, deny or like, not with `permit`" },
+          "line 1: a rule must begin with allow, deny or like, not with `permit`" },
         { "allow read apps", "the path is missing" },
         { "allow /apps", "the permission is missing" },
         { "allow read", "the path is missing" },
@@ -288,12 +288,12 @@ static void a_mistake_says_where_and_what(void)
         { "allow read \"/apps", "not closed" },
         { "allow read \"\"", "invalid path" },
         { "allow read /a\001", "invalid path" },
-        { "allow read /tidelock/recipes", "only the admin permission applies there" },
+        { "allow read /tidelock/recipes", "only the `admin` permission can be granted" },
         { "like", "`like` requires a user name" },
         { "like nobody", "line 1: `nobody` is not a user: add it first" },
         { "like web", "a user cannot inherit its own rules" },
         { "like a/b", "is not a valid user name" },
-        { "like readers others", "like takes one name" },
+        { "like readers others", "`like` takes one user name" },
         { "allow read /\xff", "UTF-8" },
         { "\xff\xfe"
           "a",
@@ -317,9 +317,9 @@ static void a_mistake_says_where_and_what(void)
         { "# why\xe2\x80\xa8"
           "deny read /a",
           "U+2028" },
-        { "allow backup /", "with an @" },
+        { "allow backup /", "prefix it with @" },
         { "allow @backup /a", "use the path /" },
-        { "\nlike heir", "line 2: `web` is the user being edited" },
+        { "\nlike heir", "line 2: `web` would create an inheritance cycle" },
         { "like orphan", "`removed` is not a user" },
         { "like broken", "(in the rules of broken)" },
     };

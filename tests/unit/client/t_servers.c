@@ -137,9 +137,9 @@ static void a_server_that_is_none_is_named_with_what_is_wrong(void)
         { "http://a:1", "'http://a:1' is not a valid server address: remove the scheme (the part up to ://)" },
         { "a\x1b[1m:1", "'a\\x1b[1m:1' is not a valid server address: it must be host:port, with a port from 1 to "
                         "65535" },
-        { "local:", "'local:' is not a valid server address: an in-process server works only "
-                    "from C and Lua, and cannot be listed with other servers; "
-                    "for commands, start tidelockd --dev --data DIR" },
+        { "local:", "'local:' is not a valid server address: an in-process server is available "
+                    "only in the C and Lua libraries, and cannot be listed with other servers; "
+                    "on the command line, start a server with tidelockd --dev --data DIR" },
         { "unix:run", "'unix:run' is not a valid server address: a Unix socket address must "
                       "be unix:/path, with at most 107 characters" },
     };

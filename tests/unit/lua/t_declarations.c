@@ -157,7 +157,7 @@ static void an_invalid_declaration_is_rejected_with_its_position(void)
         { "args = { x = 'int' }", "about.f.args.x: unknown type \"int\"" },
         { "args = { 'x' }", "about.f.args: expected a table whose keys are names" },
         { "args = { x = { 'boolean', min = 1 } }", "about.f.args.x.min: unknown key" },
-        { "args = { x = { 'integer', min = 2, max = 1 } }", "min is above max" },
+        { "args = { x = { 'integer', min = 2, max = 1 } }", "min is greater than max" },
         { "args = { x = 'list' }", "write { \"list\", of = TYPE }" },
         { "args = { x = { 'list' } }", "about.f.args.x.of: expected a type" },
         { "args = { x = { 'string', one_of = {} } }", "expected a list of strings" },

@@ -448,7 +448,7 @@ static void cancel_runs_with_the_name_of_the_function(void)
         "cancel = function(tx) return tx:wait('/v') end }"));
     handle = bench_call(&b, 7, "r.f", "nil");
     bench_cancel(&b, handle);
-    OK(has(bench_text(&b, handle), "cancel cannot wait"));
+    OK(has(bench_text(&b, handle), "the `cancel` function must not wait"));
     bench_fini(&b);
 }
 

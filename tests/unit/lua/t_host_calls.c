@@ -150,10 +150,10 @@ static void all_live_on_one_budget(void)
                  "return tx:call('loop.keep') + #s end, "
                  "ops = function(tx) for i = 1, 600 do tx:call('w.f', i) end end");
     put("w", "f = function(tx, i) tx:create('/n' .. i) tx:create('/m' .. i) end");
-    OK(has(call("outer.f", "nil"), "over_budget: fuel: more than 1000000 (about 10 ms of work), at line 1"));
-    OK(has(call("outer.g", "nil"), "over_budget: fuel: more than 1000000 (about 10 ms of work), at line 1"));
-    OK(has(call("outer.h", "nil"), "over_budget: fuel: more than 1000000 (about 10 ms of work), at line 1"));
-    OK(has(call("outer.m", "nil"), "over_budget: memory: more than 8388608 bytes"));
+    OK(has(call("outer.f", "nil"), "over_budget: fuel: the call used more than 1000000 units (about 10 ms of work), at line 1"));
+    OK(has(call("outer.g", "nil"), "over_budget: fuel: the call used more than 1000000 units (about 10 ms of work), at line 1"));
+    OK(has(call("outer.h", "nil"), "over_budget: fuel: the call used more than 1000000 units (about 10 ms of work), at line 1"));
+    OK(has(call("outer.m", "nil"), "over_budget: memory: the call used more than 8388608 bytes"));
     b.ops_max = 1000;
     OK(has(call("outer.ops", "nil"), "too_large: "));
     OK(!exists("/n1"));

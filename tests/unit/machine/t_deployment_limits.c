@@ -95,7 +95,7 @@ static void a_library_cannot_give_its_dependent_too_many_triggers(void)
            0);
     }
     IS(put_source("last", "return { on = { { path = '/x', react = 'f' } }, f = type }"), 0);
-    HAS(replace("lib", "return { n = 16 }"), "this put would make it 1025");
+    HAS(replace("lib", "return { n = 16 }"), "would raise the total to 1025");
     HAS(replace("lib", "return { n = 16 }"), formatted("%d", EVENT_BINDINGS_MAX));
     STR(replace("lib", "return { n = 15 }"), "");
     end();
@@ -156,7 +156,7 @@ static void a_step_that_could_not_be_undone_fails_its_migration(void)
           "version 2: one migration step overwrites more than 1 MiB" },
         { "return ('x'):rep(1024 * 1023)",
           "version 2: one migration step writes too much" },
-        { "tx:set('/ttl', 'x') return 1", "version 2: the migration never finishes" },
+        { "tx:set('/ttl', 'x') return 1", "version 2: the migration would never finish" },
     };
 
     for (size_t i = 0; i < COUNT_OF(cases); i++) {
@@ -396,7 +396,7 @@ static void the_triggers_of_one_expired_node_have_limits(void)
         { "while true do end", "5", "earlier triggers used the whole budget" },
         { "tx:create('/', ('x'):rep(1000000), { sequential = true })", "4",
           "its writes are too large for the transaction" },
-        { "tx:create('/e') tx:delete('/e')", "1", "fire each other in a loop" },
+        { "tx:create('/e') tx:delete('/e')", "1", "an endless loop of triggers" },
     };
 
     for (size_t i = 0; i < COUNT_OF(cases); i++) {

@@ -264,10 +264,10 @@ static const char *failure_of(const char *body)
 static void a_migration_that_makes_no_progress_fails(void)
 {
     prepare();
-    OK(strstr(failure_of("return 'again'"), "never finishes") != NULL);
-    OK(strstr(failure_of("tx:set('/v', 'same') return 'v'"), "never finishes") != NULL);
+    OK(strstr(failure_of("return 'again'"), "would never finish") != NULL);
+    OK(strstr(failure_of("tx:set('/v', 'same') return 'v'"), "would never finish") != NULL);
     OK(strstr(failure_of("for i = 1, 2000 do tx:set('/v', tostring(i)) end return 'v'"),
-              "never finishes") != NULL);
+              "would never finish") != NULL);
     STR(data("/v"), "old");
     end();
 }
@@ -307,7 +307,7 @@ static void a_multi_that_its_own_migration_would_hold_is_rejected_as_final(void)
     const size_t multi = send_wants(wants, 2);
 
     IS(answer(multi)->code, ERR_REFUSED);
-    OK(message_has(multi, "a request of its own"));
+    OK(message_has(multi, "a separate request"));
     OK(!migrates("r"));
     end();
 }

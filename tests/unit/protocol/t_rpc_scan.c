@@ -164,7 +164,7 @@ static void nesting_is_let_in_to_the_limit_and_no_deeper(void)
     b.len = limit;
     pack_array(&b, 1);
     IS(scan_front(&b, b.len, RPC_BYTES_MAX), RPC_SCAN_BAD);
-    STR(scan.why, "nested too deep");
+    STR(scan.why, "the message is nested too deeply");
     buf_fini(&b);
 }
 

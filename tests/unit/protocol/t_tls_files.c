@@ -237,7 +237,7 @@ static void the_largest_accepted_chain_completes_a_handshake(void)
         "");
     o.padding++;
     HAS(mistake(with_key(issue(o), formatted("%s%s", middle, root)), SERVER),
-        "larger than the 32 KiB");
+        "exceeds the limit of 32 KiB");
 }
 
 static void a_failed_handshake_names_the_cause_on_both_sides(void)
@@ -396,7 +396,7 @@ static void trusting_only_a_ca_keeps_the_chain_up_to_it(void)
 
     STR(trust(all, root, true), formatted("+0 -1 %s%s%s", leaf, middle, root));
     STR(trust(all, middle, true), formatted("+0 -2 %s%s", leaf, middle));
-    HAS(trust(all, other, true), "its own certificate is from a CA that would be removed");
+    HAS(trust(all, other, true), "was issued by a CA that would be removed");
     STR(trust(formatted("%s%s", other, root), middle, true), formatted("+1 -2 %s", middle));
     HAS(trust(formatted("%s%s", root, ISSUE(.name = "leaf")), root, true),
         "without its private key");

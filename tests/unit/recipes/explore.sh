@@ -141,7 +141,7 @@ invalid "no enabled step" "no step is enabled" 'explore("e", { steps = { no = fu
 invalid "a failing setup" "setup failed: " 'explore("e", { setup = function() error("no") end })'
 invalid "an endless step" "spin does not finish: look for an endless loop at line 1" \
     'explore("e", { steps = { spin = function() while true do end end } })'
-invalid "state that outlives a run" "these variables outlive a run: count" \
+invalid "state that outlives a run" "keep their values between runs: count" \
     'local count = 0 explore("e", { steps = { add = function(c) count = count + 1 c.n = count end } })'
 invalid "a global that outlives a run" "outlive a run: a global variable" \
     'explore("e", { steps = { add = function(c) N = (N or 0) + 1 c.n = N end } })'

@@ -61,7 +61,7 @@ says "calls that wake each other forever fail the test" 1 "the work never finish
 echo 'return { on = { { version = 2, migrate = "_m" } }, _m = function() return 1 end }' \
     > "$dir/x.lua"
 echo 'test("t", function(t) t:migrate("x", 1) end)' > "$dir/x_test.lua"
-says "an endless migration fails the test" 1 "the migration never finishes"
+says "an endless migration fails the test" 1 "the migration would never finish"
 echo 'return 5' > "$dir/x.lua"
 echo 'test("any", function() end)' > "$dir/x_test.lua"
 says "a recipe that does not load fails every test" 1 "a recipe must return a table of functions"

@@ -149,10 +149,10 @@ static void what_is_missing_is_named(void)
     STR(why, "id is missing: pass this server's member id (--id 1), or start a single "
              "development server with --dev");
     IS(read_flags("--id", "1", NULL), ERR_CONFIG);
-    STR(why, "data is missing: pass --data DIR, or set `data` in the configuration file");
+    STR(why, "no data directory specified: pass --data DIR, or set `data` in the configuration file");
     IS(read_flags("--id", "4", "--data", "/d", "--members", "1=a:1,2=b:2", NULL),
        ERR_CONFIG);
-    STR(why, "members does not include this server's id 4");
+    STR(why, "`members` does not include this server's id 4");
 }
 
 static void members_name_each_id_and_each_address_once(void)
@@ -182,8 +182,8 @@ static void too_many_members_are_counted(void)
         snprintf(members + strlen(members), sizeof members - strlen(members), "%d=h%d:1,", id, id);
     }
     IS(read_flags("--id", "1", "--data", "/d", "--members", members, NULL), ERR_CONFIG);
-    STR(why, "--members names 17 servers, and a cluster has 16 at most: three or five are usual, "
-             "and any number of clients use them");
+    STR(why, "--members lists 17 servers, but the limit is 16: list only the servers "
+             "(usually three or five), not the clients");
 }
 
 static void lists_may_be_written_as_people_have_them(void)
@@ -264,8 +264,8 @@ static void what_could_be_a_comment_or_a_value_is_refused(void)
     refused_at(2, "data has text after its closing quote: only a comment (#) may follow");
     for (int i = 0; i < 2; i++) {
         IS(read_text(i == 0 ? "data = /a ; b\n" : "data = //a // b\n"), ERR_CONFIG);
-        refused_at(1, "data has a ; or // after a space: begin a comment with #, or quote a value "
-                      "that contains these characters");
+        refused_at(1, "data contains ; or // after a space: use # to begin a comment, or quote "
+                  "the value if these characters are part of it");
     }
     IS(read_text("data = \xe2\x80\x9c/srv/a\xe2\x80\x9d\n"), ERR_CONFIG);
     refused_at(1, "data begins with a typographic quote: use \" or ', or no quotes");
@@ -291,8 +291,8 @@ static void a_directory_with_the_old_literal_name_is_not_left_behind(void)
     OK(mkdir(literal, 0700) == 0);
     IS(read_text(text), ERR_CONFIG);
     snprintf(want, sizeof want,
-             "data is now read as %s/a, but release 0.1.0 used the whole line, %s, and that "
-             "directory exists: rename it to %s/a, or write data = \"%s\" to keep using it",
+             "`data` is now parsed as %s/a, but release 0.1.0 parsed it as %s, and that "
+             "directory exists: rename the directory to %s/a, or write data = \"%s\" to keep using it",
              folder, literal, folder, literal);
     STR(why, want);
     IS(read_flags("--config", file, "--data", "/d", NULL), 0);
@@ -320,7 +320,7 @@ static void only_dev_may_let_the_system_choose_the_port(void)
     IS(read_flags("--dev", "--client", "127.0.0.1:0", NULL), 0);
     IS(read_flags("--id", "1", "--data", "/d", "--client", "127.0.0.1:0", NULL),
        ERR_CONFIG);
-    STR(why, "client must specify a port; port 0 is allowed only with --dev");
+    STR(why, "`client` must specify a port; port 0 is allowed only with --dev");
 }
 
 static void clients_may_come_by_a_unix_socket_too_or_only(void)
@@ -437,7 +437,7 @@ static void the_hash_of_a_cluster_tells_names_and_members_apart(void)
 static void a_line_that_ends_as_elsewhere_is_told(void)
 {
     IS(read_text("id = 1\ndata = /none/state;\n"), ERR_CONFIG);
-    refused_at(2, "data is /none/state;: lines end without a semicolon here");
+    refused_at(2, "data is /none/state;: remove the semicolon at the end of the line");
 }
 
 static const char *host = "machine";
@@ -521,7 +521,7 @@ static void what_goes_with_tls_is_refused_without_it(void)
     STR(c.tls, "/a/key.pem, /a/ca.pem");
     OK(c.is_watching);
     IS(read_text("dev = true\naccess = watch\n"), ERR_CONFIG);
-    OK(strstr(why, "access = permissive (watch) requires tls") != NULL);
+    OK(strstr(why, "access = permissive (watch) requires the `tls` setting") != NULL);
     IS(read_text("dev = true\ntls-peers = *.a.b\n"), ERR_CONFIG);
     OK(strstr(why, "tls-peers requires tls") != NULL);
     IS(read_text("access = shut\n"), ERR_CONFIG);

@@ -262,7 +262,7 @@ static void whoever_joined_is_refused_without_its_log(void)
     IS(identity_join(&dir.identity, why), 0);
     datadir_close(&dir);
     IS(open_dir(), ERR_DAMAGED);
-    OK(strstr(why, "must not vote without its log") != NULL);
+    OK(strstr(why, "cannot safely vote without its log") != NULL);
     make_log("p");
     IS(open_dir(), 0);
     datadir_close(&dir);

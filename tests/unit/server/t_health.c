@@ -58,7 +58,7 @@ static void only_who_serves_as_leader_says_so(void)
     struct health h = good;
 
     IS(health_leads(&h, line), 503);
-    STR(line, "another server leads");
+    STR(line, "another server is the leader");
     h.leads = true;
     IS(health_leads(&h, line), 200);
     h.lag_ms =

@@ -379,8 +379,8 @@ static void an_error_names_the_record_and_the_byte(void)
     write_records("hpte");
     for (size_t len = second; len < second + 20; len++) {
         STR(error_of(bytes_of(file.ptr, len), ERR_DAMAGED),
-            formatted("at byte %zu: the backup is truncated: the record that begins here "
-                      "is cut off at byte %zu",
+            formatted("at byte %zu: the backup is truncated: it ends at byte %zu, "
+                      "in the middle of this record",
                       second, len));
     }
     for (size_t len = 0; len <= file.len; len++) {

@@ -204,7 +204,7 @@ static void a_dump_walks_over_damage_and_says_when_it_is_harmless(void)
     OK(strstr(rig.why, "harmless if the server's state includes slot") != NULL);
     log_rig_flip(0, (off_t)g.at[g.count - 2] + 60);
     IS(log_dump(rig.dir, &to, rig.why, sizeof rig.why), ERR_DAMAGED);
-    OK(strstr(rig.why, "no server may vote with this log") != NULL);
+    OK(strstr(rig.why, "not safe to start a server with this log") != NULL);
     OK(strstr(rig.why, "harmless") == NULL);
 }
 
@@ -233,11 +233,11 @@ static void damage_is_skipped_iff_the_state_holds_all_that_it_can_have_cost(void
     lose_vote(3);
     rig.config.slot_at_rest = 3 + WINDOW_MAX - 1;
     IS(log_rig_try_open(), ERR_DAMAGED);
-    OK(strstr(rig.why, "a promise or a vote may be lost") != NULL);
+    OK(strstr(rig.why, "promises or votes may have been lost") != NULL);
     OK(strstr(rig.why, "keep this server stopped") != NULL);
     rig.config.slot_at_rest = 3 + WINDOW_MAX;
     log_rig_reopen();
-    OK(strstr(rig.got.skipped, "a damaged group at offset") != NULL);
+    OK(strstr(rig.got.skipped, "a damaged group of records at offset") != NULL);
     OK(strchr(rig.got.skipped, '\n') == NULL);
     IS(rig.got.chosen, 3 + WINDOW_MAX);
     IS(rig.got.slot_first, 0);

@@ -180,7 +180,7 @@ static void without_an_archive_only_the_backups_own_zxid_is_reached(void)
     HAS(why, "cannot read the archive");
     IS(archived_probe(folder), 0);
     IS(replay(folder, 0, 0), ERR_BAD_OPTION);
-    HAS(why, "has no file of this backup's cluster (0000000000000009-*.archive)");
+    HAS(why, "contains no files from this backup's cluster (0000000000000009-*.archive)");
 }
 
 static void a_gap_matters_only_before_the_target(void)
@@ -214,7 +214,7 @@ static void a_file_that_is_foreign_or_damaged_is_named(void)
     scratch_wipe(folder);
     (void) add_file(3, "32", FOUNDING);
     IS(replay(folder, 0, 0), ERR_DAMAGED);
-    HAS(why, "slot 3 of the archive does not continue from the backup");
+    HAS(why, "the archive does not match the backup at slot 3");
     scratch_wipe(folder);
 }
 

@@ -308,7 +308,7 @@ static void a_damaged_state_is_refused(void)
     snprintf(command, sizeof command, "for f in %s/MANIFEST-*; do echo X >$f; done", dir);
     IS(system(command), 0);
     IS(state_open(&config, &s, why, sizeof why), ERR_DAMAGED);
-    OK(strstr(why, "this state is damaged") != NULL);
+    OK(strstr(why, "the state database is damaged") != NULL);
 }
 
 static void a_path_that_is_no_directory_is_refused(void)

@@ -160,7 +160,7 @@ static void what_is_wrong_with_a_path_is_named(void)
     STR(path_mistake(BYTES_LIT("")), "it is empty; the root is /");
     STR(path_mistake(BYTES_LIT("a")), "it does not start with /");
     STR(path_mistake(BYTES_LIT("/a/")), "it ends with /");
-    STR(path_mistake(BYTES_LIT("/a//")), "it has an empty component: //");
+    STR(path_mistake(BYTES_LIT("/a//")), "it has an empty component (//)");
     STR(path_mistake(BYTES_LIT("/a/../b")), "it has a . or .. component");
     STR(path_mistake(BYTES_LIT("/a\n")), "it has a control character");
     STR(path_mistake(BYTES_LIT("/a\0")), "it has a control character");

@@ -165,7 +165,7 @@ class Engine:
         """Starts to track a grant that an untyped call has returned."""
         error = self._obstacle(cleanup_call(release, {}))
         if error or not self.session:
-            request.finish(None, error or self._expiry("it has not been replaced yet"))
+            request.finish(None, error or self._expiry("a new session is not open yet"))
         else:
             hold = Hold(self.session, value, release)
             self.grants.add(hold)
@@ -355,7 +355,7 @@ class Engine:
         elif self.expiry_reported or not request.reports_expiry:
             return None
         self.expiry_reported = True
-        return copy_error(self.expired) if self.expired else self._expiry("none is open")
+        return copy_error(self.expired) if self.expired else self._expiry("no new session is open")
 
     def _limit_reads(self, error: Error) -> None:
         """Reads without a deadline were limited by the session, which has ended."""
@@ -460,7 +460,7 @@ class Engine:
             if not session or session.id != request.session:
                 return
             if error and error.name == "session_expired":
-                self.end_session("a server reported its end")
+                self.end_session("the server reported that it expired")
             else:
                 session.answered(request, connection, error, result, size)
         elif request.upkeep:
@@ -497,7 +497,7 @@ class Engine:
         elif what == "ephemeral_deleted":
             self.grants.node_deleted(*params[1:4])
         elif what == "session_ended" and not self.closing:
-            self.end_session("a server reported its end")
+            self.end_session("the server reported that it expired")
 
     # --- state ---
 

@@ -143,7 +143,8 @@ static const char *judge(const struct service *s, const struct backups *b,
     }
     *code = ERR_STALE;
     if (slot != 0 && (b->reader != c || slot != b->slot)) {
-        return "that snapshot is no longer available: start again without a slot";
+        return "the backup's snapshot is no longer available: restart the backup by "
+               "omitting `slot`";
     }
     return NULL;
 }

@@ -8,7 +8,7 @@
 
 /* What a client is told that asks for something else first. */
 #define HELLO_FIRST                                                                        \
-    "the first request of a connection must be hello: [0, 1, \"hello\", []]; see "         \
+    "the first request on a connection must be hello: [0, 1, \"hello\", []]; see " \
     "tidelockd --print-protocol"
 
 /* Answers, and marks the connection as greeted when the two sides fit. */

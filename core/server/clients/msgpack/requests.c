@@ -52,7 +52,8 @@ static int session_ask(struct rpc_values *v, struct job *j)
 {
     const uint64_t id = v->SESSION_RENEW.id.number; /* all have it first */
 
-    if (id == 0) return requests_refuse(v, ERR_BAD_PARAMS, "session ids start at 1");
+    if (id == 0)
+        return requests_refuse(v, ERR_BAD_PARAMS, "a session ID must be 1 or higher");
     if (j->method == METHOD_SESSION_ATTACH) return session_attach(v, j);
     if (j->method == METHOD_SESSION_RENEW) {
         job_build_renew(j, id);
@@ -69,7 +70,8 @@ static int session_ack_ask(struct requests *q, struct rpc_values *v, struct job 
                          .session = v->SESSION_ACK.id.number,
                          .target_seq = v->SESSION_ACK.through.number };
 
-    if (r.session == 0) return requests_refuse(v, ERR_BAD_PARAMS, "session ids start at 1");
+    if (r.session == 0)
+        return requests_refuse(v, ERR_BAD_PARAMS, "a session ID must be 1 or higher");
     buf_clear(&q->args);
     for (uint32_t i = 0; i < except->size; i++)
         buf_put_u64(&q->args, except->ptr[i].via.u64);

@@ -17,7 +17,8 @@ static bool split(struct bytes name, struct bytes *recipe, struct bytes *functio
 static int refuse_name(struct rpc_values *v)
 {
     return requests_refuse(v, ERR_BAD_PARAMS,
-                           "function must be recipe.function, as in lock.acquire");
+                           "the function name must have the form recipe.function, such as "
+                           "lock.acquire");
 }
 
 int requests_call(struct requests *q, struct rpc_values *v, struct job *j)
@@ -45,7 +46,7 @@ int requests_cancel(struct rpc_values *v, struct job *j)
                                .target_seq = v->CALL_CANCEL.seq.number };
 
     if (r.session == 0 || r.target_seq == 0) {
-        return requests_refuse(v, ERR_BAD_PARAMS, "session and seq start at 1");
+        return requests_refuse(v, ERR_BAD_PARAMS, "session and seq must be 1 or higher");
     }
     job_build_write(j, &r);
     return 0;

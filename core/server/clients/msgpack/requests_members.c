@@ -36,7 +36,7 @@ static int read_number(struct rpc_values *v, const struct rpc_value *number,
                        struct member_ask *m)
 {
     if (number->number > UINT32_MAX) {
-        return refuse(v, "number must be a configuration number");
+        return refuse(v, "`number` must be the number of a membership configuration");
     }
     m->number = (uint32_t) number->number;
     return 0;

@@ -226,7 +226,7 @@ int requests_multi(struct requests *q, struct rpc_values *v, struct job *j)
     for (uint32_t i = 0; i < ops->via.array.size; i++) {
         const msgpack_object *op = &ops->via.array.ptr[i];
         if (op->type != MSGPACK_OBJECT_ARRAY || !op_read(op, &w)) {
-            return op_refuse(v, i, "is malformed: see multi in the protocol");
+            return op_refuse(v, i, "is malformed: see `multi` in the protocol reference");
         }
         if ((w.flags & TX_EPHEMERAL) != 0 && r.session == 0) {
             return op_refuse(v, i, "creates an ephemeral node, which needs a session");

@@ -6,13 +6,16 @@
 /* Why these do not go together; NULL: they do. */
 static const char *misfit(const struct watch_args *a)
 {
-    if (!a->data && !a->children) return "a watch must include data, children or both";
+    if (!a->data && !a->children)
+        return "a watch needs at least one of the options `data` "
+               "and `children`";
     if (a->recursive && a->children) {
-        return "a recursive watch already reports each child as a node: omit children";
+        return "`children` cannot be combined with a recursive watch, which already "
+               "reports every child";
     }
-    if (a->recursive && !a->data) return "a recursive watch must include data";
+    if (a->recursive && !a->data) return "a recursive watch requires the option `data`";
     if (a->snapshot && (a->children || a->once || a->resumes)) {
-        return "snapshot cannot be combined with children, once or since";
+        return "`snapshot` cannot be combined with `children`, `once` or `since`";
     }
     return NULL;
 }
@@ -36,7 +39,8 @@ int requests_watch(struct rpc_values *v, struct job *j)
     if (code != 0) return code;
     if (why != NULL) return requests_refuse(v, ERR_BAD_OPTION, why);
     if (since->given && j->class == JOB_LOCAL) {
-        return requests_refuse(v, ERR_BAD_OPTION, "since requires consistency \"strong\"");
+        return requests_refuse(v, ERR_BAD_OPTION,
+                               "`since` requires consistency \"strong\"");
     }
     job_build_watch(j, JOB_WATCHES, &args);
     return 0;

@@ -14,10 +14,10 @@ static int read_session(struct rpc_values *v, const struct rpc_write_options *o,
     if (session->given != seq->given || (ack->given && !session->given)) {
         return requests_refuse(
             v, ERR_BAD_OPTION,
-            "session and seq must be given together, and ack requires both");
+            "`session` and `seq` must be given together, and `ack` requires both");
     }
     if (session->given && (session->number == 0 || seq->number == 0)) {
-        return requests_refuse(v, ERR_BAD_OPTION, "session and seq start at 1");
+        return requests_refuse(v, ERR_BAD_OPTION, "session and seq must be 1 or higher");
     }
     r->session = session->number;
     r->seq = seq->number;

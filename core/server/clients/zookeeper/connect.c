@@ -74,8 +74,9 @@ static void log_if_unauthenticated(const struct conn *c)
     all->anonymous_ms = now_ms;
     log_line(
         LOG_WARN, "clients",
-        "msg=\"rejected a ZooKeeper client that has no user's certificate. Give it one, or "
-        "admit such clients with `tidelock user allow anybody PERMISSIONS PATH`\"");
+        "msg=\"rejected a ZooKeeper client whose certificate is missing or matches no "
+        "user. Give it a user's certificate, or admit such clients with `tidelock user "
+        "allow anybody PERMISSIONS PATH`\"");
 }
 
 bool zk_connect_request(struct conn *c, struct bytes message)

@@ -60,7 +60,7 @@ static bool arm(struct conn *c, struct bytes path, enum zk_watch kind)
         zk_log_limit(c, "the server has too many watches: raise zookeeper-watches-max",
                      s->feed.watches_max);
     } else {
-        zk_log_limit(c, "it has too many watches: raise zookeeper-watches-max",
+        zk_log_limit(c, "the client has too many watches: raise zookeeper-watches-max",
                      wish.owner_max);
     }
     return false;

@@ -76,7 +76,7 @@ final class Endpoints {
         long newFounding = Values.number(hello, "founding");
         long newRecoveries = Values.number(hello, "recoveries");
         if (newFounding != 0 && newFounding == founding && newRecoveries < recoveries) {
-            throw TidelockException.of("wrong_cluster", "the server has the state from before a disaster recovery");
+            throw TidelockException.of("wrong_cluster", "the server's data predates a disaster recovery");
         }
         cluster = (String) hello.get("cluster");
         discover(hello.get("members"));

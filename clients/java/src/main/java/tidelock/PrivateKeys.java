@@ -30,7 +30,7 @@ final class PrivateKeys {
             case "EC PRIVATE KEY" -> pkcs8(element(SEQUENCE, EC_ALGORITHM, curve(der)), der);
             default -> der;
         });
-        var failure = new InvalidKeySpecException("no algorithm accepts the key");
+        var failure = new InvalidKeySpecException("the private key uses an unsupported algorithm");
         for (String algorithm : List.of("EC", "RSA", "EdDSA", "RSASSA-PSS")) {
             try {
                 return KeyFactory.getInstance(algorithm).generatePrivate(spec);
