@@ -52,9 +52,14 @@ record Calls(Engine engine, long timeoutNanos, boolean limitsWaiting) {
         if (Thread.currentThread().isInterrupted()) {
             throw interrupted();
         }
-        engine.requests.submit(request);
+        long limit = limitOf(request);
+        long deadline = System.nanoTime() + limit;
+        var outcome = engine.exchange(limit, () -> {
+            engine.requests.submit(request);
+            return request.outcome;
+        });
         try {
-            return request.outcome.get(limitOf(request), TimeUnit.NANOSECONDS);
+            return outcome.get(deadline - System.nanoTime(), TimeUnit.NANOSECONDS);
         } catch (TimeoutException e) {
             engine.requests.timeOut(request);
         } catch (InterruptedException e) {

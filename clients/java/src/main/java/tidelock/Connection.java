@@ -8,6 +8,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Proxy;
 import java.net.Socket;
+import java.net.SocketTimeoutException;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;
@@ -18,19 +19,19 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Consumer;
-import org.msgpack.core.MessageInsufficientBufferException;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
 import org.msgpack.core.MessagePack;
 import org.msgpack.core.MessagePacker;
-import org.msgpack.core.buffer.MessageBuffer;
-import org.msgpack.core.buffer.MessageBufferInput;
 
 /**
- * One connection to a server. Callers of {@link #send} and {@link #dispatch} hold the engine's lock.
+ * One connection to a server. Callers of {@link #send}, {@link #dispatch} and the methods that pass the turn hold the
+ * engine's lock.
  *
  * <p>Sending never blocks: one thread writes the queued requests in order, and one thread reads. Waking the writing
  * thread costs more than a request, so a sender writes the queue itself if the socket certainly has room for it and
- * no further request is about to follow.
+ * no further request is about to follow. For the same reason, a blocking caller may read its own response: see
+ * {@link ReadTurn}.
  */
 final class Connection {
     private static final int BUFFER_BYTES = 64 << 10;
@@ -58,13 +59,16 @@ final class Connection {
     private final Closeable transport;
     private final Map<Integer, Frame> unanswered = new HashMap<>();
     private final ArrayDeque<Frame> outgoing = new ArrayDeque<>(); // guarded by its own monitor
-    private final List<Received> incoming = new ArrayList<>(); // used only by the reading thread
-    private Consumer<List<Received>> receiver;
+    private final ReadTurn turn = new ReadTurn(ReadTurn.GAP_NANOS);
     private int lastId;
     private volatile String closeReason;
     private volatile boolean pipelined;
-    private Input source;
-    private Decoder in;
+    /** Null for a Unix socket, whose reads have no timeout. */
+    private Socket socket;
+    private InputStream input;
+    private Inbox inbox;
+    /** Why a caller stopped reading. The reading thread reports it. */
+    private volatile Throwable callerFailure;
     /** An upper limit for the bytes in the queue and in the socket's send buffer. */
     private long unansweredBytes;
 
@@ -82,8 +86,6 @@ final class Connection {
         void handle(Map<String, Object> result, TidelockException error);
     }
 
-    record Received(List<?> message, int bytes) { }
-
     private record Frame(int id, Message message, Message.Stamp stamp, Handler handler) {
         int bytesMax() {
             return HEADER_BYTES_MAX + message.size() + (stamp == null ? 0 : STAMP_BYTES_MAX);
@@ -98,13 +100,12 @@ final class Connection {
 
     /** Blocks until the connection is established or another thread closes it. */
     void open(Tls tls, int round) throws IOException {
-        InputStream input;
         OutputStream out;
         if (transport instanceof Socket plain) {
             var resolved = InetAddress.getAllByName(address.host());
             plain.connect(new InetSocketAddress(resolved[Math.floorMod(round, resolved.length)], address.port()));
             plain.setTcpNoDelay(true);
-            Socket socket = tls == null ? plain : tls.secure(plain, address);
+            socket = tls == null ? plain : tls.secure(plain, address);
             input = socket.getInputStream();
             out = socket.getOutputStream();
         } else {
@@ -115,8 +116,6 @@ final class Connection {
         }
         packer = new MessagePack.PackerConfig().withBufferSize(BUFFER_BYTES).withBufferFlushThreshold(BUFFER_BYTES)
                 .newPacker(out);
-        source = new Input(input);
-        in = new Decoder(MessagePack.newDefaultUnpacker(source));
     }
 
     void send(String method, Handler handler, Object... params) {
@@ -128,6 +127,7 @@ final class Connection {
         var frame = new Frame(++lastId, message, stamp, handler);
         unanswered.put(frame.id, frame);
         unansweredBytes += frame.bytesMax();
+        turn.recall();
         synchronized (outgoing) {
             // An interrupt of the sender would close a channel.
             socketHasRoom = unansweredBytes <= DIRECT_BYTES_MAX && transport instanceof Socket;
@@ -244,45 +244,72 @@ final class Connection {
         return batch;
     }
 
-    /**
-     * The body of the reading thread. It passes messages on in batches, because taking the engine's lock and waking
-     * another thread cost more than a message. A batch never waits for further input.
-     */
-    void readUntilClosed(Consumer<List<Received>> batchReceiver) throws IOException {
-        receiver = batchReceiver;
+    /** The body of the reading thread. */
+    void readUntilClosed(Inbox.Receiver receiver) throws IOException {
+        inbox = new Inbox(input, () -> receivedAt = System.nanoTime(), (batch, isDrained) -> {
+            pipelined = batch.size() >= PIPELINED_MIN;
+            receiver.receive(batch, isDrained);
+        });
         while (!isClosed()) {
-            incoming.add(receive());
-        }
-    }
-
-    private void passOnBatch() {
-        if (!incoming.isEmpty()) {
-            pipelined = incoming.size() >= PIPELINED_MIN;
-            receiver.accept(incoming);
-            incoming.clear();
-        }
-    }
-
-    private Received receive() throws IOException {
-        long before = in.bytesRead();
-        try {
-            List<?> get = in.hasNext() ? matchGet((int) (before - source.bytesBefore)) : null;
-            if ((get != null ? get : in.read()) instanceof List<?> message && message.size() >= 3) {
-                return new Received(message, (int) (in.bytesRead() - before));
+            inbox.drain();
+            turn.await();
+            if (callerFailure instanceof IOException failure) {
+                throw failure;
+            } else if (callerFailure != null) {
+                throw new IOException(callerFailure);
             }
-        } catch (MessageInsufficientBufferException e) {
-            throw new IOException("the server closed the connection", e);
         }
-        throw new IOException("the peer does not use Tidelock's client protocol: check the port");
     }
 
-    private List<?> matchGet(int offset) throws IOException {
-        var response = new GetResponse(source.buffer, offset, source.length);
-        List<?> message = response.match();
-        if (message != null) {
-            in.skip(response.end() - offset);
+    /** Lets the next blocking call read, unless a response is due. The inbox must be drained. */
+    void offerTurn() {
+        if (unanswered.isEmpty()) {
+            turn.offer();
         }
-        return message;
+    }
+
+    /** Returns true if the caller may use {@link #readUntilDone}. It must then call {@link #returnTurn}. */
+    boolean borrowTurn() {
+        return socket != null && turn.borrow();
+    }
+
+    void returnTurn(boolean expectsEvents) {
+        turn.giveBack(!expectsEvents && unanswered.isEmpty() && inbox.isDrained() && callerFailure == null
+                && !isClosed());
+    }
+
+    /**
+     * Reads on the caller's thread, without the engine's lock. A read ignores interrupts, so the reading thread gets
+     * whatever takes longer than {@link ReadTurn#GAP_NANOS}, and any message that arrives in parts.
+     */
+    void readUntilDone(Future<?> outcome) {
+        long deadline = System.nanoTime() + ReadTurn.GAP_NANOS;
+        try {
+            while (!outcome.isDone() && fillBefore(deadline) && inbox.hasWholeMessages()) {
+                inbox.drain();
+            }
+        } catch (IOException | RuntimeException e) {
+            callerFailure = e;
+        } catch (Error e) {
+            callerFailure = e; // a message may be half handled
+            throw e;
+        }
+    }
+
+    private boolean fillBefore(long deadline) throws IOException {
+        int leftMs = (int) TimeUnit.NANOSECONDS.toMillis(deadline - System.nanoTime());
+        if (leftMs <= 0) {
+            return false;
+        }
+        socket.setSoTimeout(leftMs);
+        try {
+            inbox.fill();
+            return true;
+        } catch (SocketTimeoutException e) {
+            return false;
+        } finally {
+            socket.setSoTimeout(0);
+        }
     }
 
     /** Passes a response to its handler. */
@@ -317,39 +344,12 @@ final class Connection {
             }
             outgoing.notifyAll();
         }
+        turn.recall();
         try {
             transport.close();
         } catch (IOException e) {
             return; // the descriptor is released even so
         }
-    }
-
-    private final class Input implements MessageBufferInput {
-        final byte[] buffer = new byte[BUFFER_BYTES];
-        int length;
-        /** The number of bytes that were received before those in the buffer. */
-        long bytesBefore;
-        private final InputStream stream;
-
-        Input(InputStream stream) {
-            this.stream = stream;
-        }
-
-        @Override
-        public MessageBuffer next() throws IOException {
-            passOnBatch();
-            int count = stream.read(buffer);
-            receivedAt = System.nanoTime();
-            if (count < 0) {
-                return null;
-            }
-            bytesBefore += length;
-            length = count;
-            return MessageBuffer.wrap(buffer, 0, count);
-        }
-
-        @Override
-        public void close() { } // the connection owns the stream
     }
 
     /** In Java 17, the streams of java.nio.channels.Channels cannot read and write at the same time. */

@@ -3,6 +3,7 @@ package tidelock;
 import java.io.EOFException;
 import java.io.IOException;
 import java.net.SocketException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -12,6 +13,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
 import javax.net.ssl.SSLException;
 
 /**
@@ -205,7 +207,7 @@ final class Engine {
                 connection.send("hello", (hello, error) -> greeted(connection, hello, error), 2,
                         endpoints.helloOptions(target));
             }
-            connection.readUntilClosed(batch -> threads.completeAfter(() -> receive(connection, batch), connection));
+            connection.readUntilClosed((batch, isDrained) -> receive(connection, batch, isDrained));
         } catch (IOException | RuntimeException e) {
             failed(connection, e);
         }
@@ -250,7 +252,51 @@ final class Engine {
         sessions.connected(connection);
     }
 
-    private synchronized void receive(Connection connection, List<Connection.Received> batch) {
+    /**
+     * Starts a request for which the caller is about to wait, and tries to read the response on the caller's thread.
+     * Returns within {@link ReadTurn#GAP_NANOS} and within the caller's limit, whether or not the future is done.
+     */
+    <T> CompletableFuture<T> exchange(long limitNanos, Supplier<CompletableFuture<T>> start) {
+        Connection borrowed = limitNanos > ReadTurn.GAP_NANOS && Threads.mayReadSocket() ? borrowTurn() : null;
+        if (borrowed == null) {
+            return start.get();
+        }
+        try {
+            var outcome = start.get();
+            borrowed.readUntilDone(outcome);
+            return outcome;
+        } finally {
+            synchronized (this) {
+                borrowed.returnTurn(expectsEvents());
+            }
+        }
+    }
+
+    private synchronized Connection borrowTurn() {
+        return link != null && link.borrowTurn() ? link : null;
+    }
+
+    /** Events must not wait for a vacant turn. */
+    private boolean expectsEvents() {
+        return !watches.isEmpty() || !watches.mirrors.isEmpty();
+    }
+
+    /** Offers the turn before it releases the lock, so that a caller that it has woken finds the turn vacant. */
+    private void receive(Connection connection, List<Inbox.Received> batch, boolean isDrained) {
+        var completions = new ArrayList<Runnable>();
+        try {
+            synchronized (this) {
+                threads.collect(completions, () -> handleAll(connection, batch));
+                if (isDrained && completions.isEmpty() && !expectsEvents()) {
+                    connection.offerTurn();
+                }
+            }
+        } finally {
+            threads.completeAll(completions, connection);
+        }
+    }
+
+    private void handleAll(Connection connection, List<Inbox.Received> batch) {
         for (var received : batch) {
             if (connection.isClosed()) {
                 return;

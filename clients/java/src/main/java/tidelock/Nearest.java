@@ -158,9 +158,9 @@ final class Nearest {
             }
         }
 
-        private void receive(List<Connection.Received> batch) {
+        private void receive(List<Inbox.Received> batch, boolean isDrained) {
             synchronized (engine) {
-                batch.stream().map(Connection.Received::message).filter(message -> message.get(0).equals(1L))
+                batch.stream().map(Inbox.Received::message).filter(message -> message.get(0).equals(1L))
                         .forEach(connection::dispatch);
             }
         }

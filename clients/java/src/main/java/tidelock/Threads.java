@@ -1,11 +1,11 @@
 package tidelock;
 
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.ForkJoinPool;
+import java.util.concurrent.ForkJoinWorkerThread;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
@@ -29,7 +29,7 @@ final class Threads {
         return thread;
     }, null, true);
     private volatile Thread collector;
-    private final List<Runnable> collected = new ArrayList<>(); // used only by the collector
+    private List<Runnable> collected; // used only by the collector
 
     Threads() {
         timer.setRemoveOnCancelPolicy(true);
@@ -73,22 +73,33 @@ final class Threads {
     }
 
     /**
-     * Runs an action of the reading thread, and only then starts the completions that it has caused. Continuations
-     * usually send requests, so before that they would wait for the engine's lock. Their requests form a batch.
+     * Runs an action under the engine's lock, and adds the completions that it causes to the list. Continuations
+     * usually send requests, so they would only wait for the lock if they started earlier.
      */
-    void completeAfter(Runnable action, Connection connection) {
+    void collect(List<Runnable> tasks, Runnable action) {
+        collected = tasks;
         collector = Thread.currentThread();
         try {
             action.run();
         } finally {
             collector = null;
-            if (collected.size() > 1) {
-                collected.add(0, connection::beginBatch);
-                collected.add(connection::endBatch);
-            }
-            collected.forEach(this::complete);
-            collected.clear();
+            collected = null;
         }
+    }
+
+    /** Starts the collected completions. The requests of their continuations form a batch. */
+    void completeAll(List<Runnable> tasks, Connection connection) {
+        if (tasks.size() > 1) {
+            tasks.add(0, connection::beginBatch);
+            tasks.add(connection::endBatch);
+        }
+        tasks.forEach(this::complete);
+    }
+
+    /** A pool would not replace a worker that reads, and an interrupt of a virtual thread would close the socket. */
+    static boolean mayReadSocket() {
+        Thread thread = Thread.currentThread();
+        return !(thread instanceof ForkJoinWorkerThread) && !thread.getClass().getName().endsWith("VirtualThread");
     }
 
     void shutDown() {

@@ -162,8 +162,10 @@ public final class Tidelock implements AutoCloseable {
          */
         public final void release() {
             closed.set(true);
-            var released = calls.engine().holds.release(hold, hold.releaseFunction);
-            Threads.awaitUninterruptibly(released, calls.timeoutNanos());
+            long deadline = System.nanoTime() + calls.timeoutNanos();
+            var released = calls.engine().exchange(calls.timeoutNanos(),
+                    () -> calls.engine().holds.release(hold, hold.releaseFunction));
+            Threads.awaitUninterruptibly(released, deadline - System.nanoTime());
             try {
                 if (released.isDone()) {
                     Calls.resultOf(released);
