@@ -63,7 +63,7 @@ test("cron: what makes no sense is refused with what it is", function(t)
   } do
     t:refused(t:start("scheduler.put", { path = "/s", name = "bad", cron = cron }), text)
   end
-  t:refused(t:start("scheduler.put", { path = "/s", name = "bad" }), "one of cron and")
+  t:refused(t:start("scheduler.put", { path = "/s", name = "bad" }), "exactly one of `cron` and")
 end)
 
 test("a job is due at its time, and then at the next", function(t)

@@ -435,7 +435,7 @@ def a_watch_far_behind_tells_what_is_kept_and_says_what_is_missing():
          ['%d "%d"\n' % (i, i) for i in range(6, 26)], "the versions that are kept")
     watch.send_signal(signal.SIGINT)
     _, _, err = finish(watch)
-    assert "after 2 and before 6 were skipped" in err, err
+    assert "between 2 and 6 were skipped" in err, err
 
 
 @rule

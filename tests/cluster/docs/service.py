@@ -43,7 +43,7 @@ class Service(threading.Thread):
     def token(self):
         """Of its term; 0 when it does not lead."""
         for line in reversed(self.lines):
-            if "leads" in line:
+            if "the leader" in line:
                 told = re.match(r"\w+ is the leader with token (\d+)$", line)
                 return int(told.group(1)) if told else 0
         return 0

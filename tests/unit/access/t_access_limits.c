@@ -199,7 +199,7 @@ static void each_mistake_has_its_own_message(void)
         { "allow x.f /", "is not a function" },
         { "allow read own /", "must directly follow" },
         { "allow own 1x /", "`1x` is not a recipe name" },
-        { "deny own x /", "`own` cannot be denied" },
+        { "deny own x /", "`own` cannot be used in a deny rule" },
     };
 
     for (size_t i = 0; i < COUNT_OF(cases); i++) HAS(mistake(cases[i][0]), cases[i][1]);

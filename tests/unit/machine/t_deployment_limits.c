@@ -661,13 +661,13 @@ static void an_owners_triggers_count_together_and_may_always_shrink(void)
     t.resolver->shares = &shares;
     STR(as_user(team, want(WANT_SET, SCRIPT_DIRECTORY "/pay_a", with_triggers(3))), "");
     HAS(as_user(team, want(WANT_CREATE, SCRIPT_DIRECTORY "/pay_b", with_triggers(3))),
-        "user pay may have 5 triggers");
+        "user pay is limited to 5 triggers");
     STR(as_user(team, want(WANT_CREATE, SCRIPT_DIRECTORY "/pay_b", with_triggers(2))), "");
     shares.max[SHARE_BINDINGS] = 1;
     STR(as_user(team, want(WANT_SET, SCRIPT_DIRECTORY "/pay_b", with_triggers(2))), "");
     IS(put_source("pay_c", with_triggers(1)), 0);
     HAS(as_user(team, want(WANT_SET, SCRIPT_DIRECTORY "/pay_c", with_triggers(1))),
-        "user pay may have 1");
+        "user pay is limited to 1");
     STR(as_user(team, want(WANT_DELETE, SCRIPT_DIRECTORY "/pay_a", NULL)), "");
     IS(write_node(WANT_SET, RECIPE_OWNERS "/pay_b", "other"), 0);
     STR(as_user(team, want(WANT_SET, SCRIPT_DIRECTORY "/pay_c", with_triggers(1))), "");

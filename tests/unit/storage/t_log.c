@@ -295,7 +295,7 @@ static void a_log_of_another_cluster_or_node_is_refused(void)
     log_close(rig.log);
     rig.config.cluster = 6;
     IS(log_rig_try_open(), ERR_WRONG_CLUSTER);
-    OK(strstr(rig.why, "node 1 of cluster 0000000000000005") != NULL);
+    OK(strstr(rig.why, "server 1 of cluster 0000000000000005") != NULL);
     rig.config.cluster = 5;
     rig.config.node = 2;
     IS(log_rig_try_open(), ERR_WRONG_CLUSTER);

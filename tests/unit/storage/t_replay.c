@@ -129,7 +129,7 @@ static void every_zxid_is_a_target_and_its_state_is_flushed(void)
     }
     IS(replay(folder, SLOTS * PER_SLOT + 1, 0), ERR_BAD_OPTION);
     HAS(why, "the archive ends at zxid 12 (");
-    HAS(why, "without --to-zxid");
+    HAS(why, "omit --to-zxid");
     IS(replay(folder, PER_SLOT - 1, 0), ERR_BAD_OPTION);
     HAS(why, "the backup is at zxid 3, which is after the requested zxid 2");
     scratch_wipe(folder);
@@ -146,7 +146,7 @@ static void a_time_includes_its_batch_and_needs_a_later_one(void)
         IS(done.zxid, slot * PER_SLOT);
     }
     IS(replay(folder, 0, times_ms[SLOTS]), ERR_BAD_OPTION);
-    HAS(why, "without --to-time");
+    HAS(why, "omit --to-time");
     IS(replay(folder, 0, times_ms[1] - 1001), ERR_BAD_OPTION);
     HAS(why, "up to 2 s after the requested time");
     scratch_wipe(folder);
