@@ -171,9 +171,13 @@ func (c *Client) Close() {
 		for w := range c.watches {
 			w.end(c.closed)
 		}
+		if c.link != nil {
+			c.link.discardMirrors("closed")
+		}
 		if c.session != nil {
 			c.session.close(ctx)
 		}
+		c.flushLeases(ctx)
 		c.dropLink(c.link, c.closed)
 		for c.reads.Len() > 0 {
 			c.finish(front(&c.reads), nil, c.closed)

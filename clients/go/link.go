@@ -42,6 +42,7 @@ type link struct {
 	lastWatch    int64
 	watches      map[int64]*Watch
 	mirrors      map[int64]*Mirror
+	leased       bool // a mirror has requested a lease
 	grantWatches map[int64]*Grant
 	eventsZxid   int64 // all events up to this zxid have arrived for the established watches
 }
@@ -160,6 +161,8 @@ func (c *Client) dispatch(l *link, m *message) {
 			key := grantKey{asString(at(m.params, 1)), asInt(at(m.params, 2))}
 			l.session.grantDeleted(key, at(m.params, 3) == true)
 		}
+	case "recall":
+		l.recall(asInt(at(m.params, 0)), asInt(at(m.params, 1)))
 	case "nodes", "events", "progress", "lagged":
 		l.dispatchToWatches(m.notification, m.params)
 	}
@@ -199,6 +202,7 @@ func (c *Client) dropLink(l *link, cause error) {
 	for _, w := range l.watches {
 		w.detach()
 	}
+	l.discardMirrors("unreachable")
 	unanswered := requests(&l.upkeep)
 	for _, r := range l.pending {
 		unanswered = append(unanswered, r)

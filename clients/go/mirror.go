@@ -8,11 +8,15 @@ import (
 
 const defaultMirrorBytes = 64 << 20
 
-// MirrorOptions configure a [Mirror].
+// MirrorOptions configure a [Mirror]. Set either MaxStaleness or Linearizable.
 type MirrorOptions struct {
-	// MaxStaleness is required. A read includes every write that was acknowledged at least this
-	// long before the read started.
+	// With MaxStaleness, a read includes every write that was acknowledged at least this long before
+	// the read started.
 	MaxStaleness time.Duration
+
+	// With Linearizable, a read includes every acknowledged write. Such reads come from memory only
+	// after an administrator has run "tidelock mirror enable" for the subtree.
+	Linearizable bool
 
 	// MaxBytes limits the mirror's memory. A larger subtree is read from a server. The default is
 	// 64 MiB.
@@ -50,7 +54,10 @@ type Mirror struct {
 // Mirror starts to load a subtree, which need not exist. Call [Mirror.Close] when the mirror is no
 // longer needed.
 func (c *Client) Mirror(path string, options MirrorOptions) (*Mirror, error) {
-	if options.MaxStaleness < time.Millisecond || options.MaxBytes < 0 {
+	if options.Linearizable == (options.MaxStaleness != 0) {
+		return nil, newError("bad_option", "set either MaxStaleness or Linearizable")
+	}
+	if !options.Linearizable && options.MaxStaleness < time.Millisecond || options.MaxBytes < 0 {
 		return nil, newError("bad_option", "MaxStaleness must be at least 1 ms, and MaxBytes must not be negative")
 	}
 	if !strings.HasPrefix(path, "/") || len(path) > pathBytesMax {

@@ -30,11 +30,13 @@ type mirrorCopy struct {
 	bytes, readableBytes int
 	seesAll              bool // no permissions apply to this link
 
-	armedZxid   int64
-	since       int64     // for the next confirmation; 0 for the first
-	confirmedAt time.Time // when the last successful confirmation was sent
-	idle        bool      // the copy is confirmed, and no confirmation is in flight
-	checking    bool
+	armedZxid    int64
+	since        int64         // for the next confirmation; 0 for the first
+	confirmedAt  time.Time     // when the last successful confirmation or lease request was sent
+	validFor     time.Duration // the copy serves reads up to this age
+	refreshAfter time.Duration // the age at which a read starts the next confirmation
+	idle         bool          // the copy is confirmed, and no confirmation is in flight
+	checking     bool
 }
 
 type mirrorEntry struct {
@@ -122,7 +124,7 @@ func (m *Mirror) find(path string, lists bool) (entry *mirrorEntry, local bool) 
 	now := time.Now()
 	m.maintain(now)
 	k := m.copy
-	if k == nil || k.age(now) >= m.options.MaxStaleness || !isWithin(path, m.root) {
+	if k == nil || k.age(now) >= k.validFor || !isWithin(path, m.root) {
 		return nil, false
 	}
 	if lists && !k.seesAll && (path == "/" || isWithin(path, "/tidelock")) {
@@ -138,11 +140,8 @@ func (m *Mirror) find(path string, lists bool) (entry *mirrorEntry, local bool) 
 // maintain starts to load a copy, or to confirm it, if that is due.
 func (m *Mirror) maintain(now time.Time) {
 	l := m.client.link
-	if m.copy != nil && m.copy.link != l {
-		m.discard("unreachable")
-	}
 	if k := m.copy; k != nil {
-		if k.idle && k.age(now) >= m.options.MaxStaleness/3 {
+		if k.idle && k.age(now) >= k.refreshAfter {
 			m.confirm(k)
 		}
 	} else if l != nil && !now.Before(m.retryAt) {
@@ -203,12 +202,16 @@ func (m *Mirror) discard(problem string) {
 func (m *Mirror) confirm(k *mirrorCopy) {
 	sent := time.Now()
 	k.idle = false
+	if m.options.Linearizable {
+		m.requestLease(k, sent)
+		return
+	}
 	m.send(k, newUpkeep("watch.many", []any{[]any{k.number, m.root}}, Map{"since": k.since}), func(result Map) {
 		switch code := asInt(at(asList(at(asList(result["refused"]), 0)), 1)); {
 		case code == watchInUse:
 			k.seesAll = k.seesAll || k.since == 0
-			k.since, k.confirmedAt, k.idle = asInt(result["zxid"]), sent, true
-			m.pause, m.stats.Problem = 0, ""
+			k.since = asInt(result["zxid"])
+			m.renew(k, sent, m.options.MaxStaleness)
 		case code == watchLagged && k.since == 0 && k.armedZxid != 0:
 			k.since = k.armedZxid // the user has permissions, which were set at some time
 			m.confirm(k)
@@ -218,6 +221,11 @@ func (m *Mirror) confirm(k *mirrorCopy) {
 			m.discard("lagged")
 		}
 	})
+}
+
+func (m *Mirror) renew(k *mirrorCopy, sent time.Time, validFor time.Duration) {
+	k.confirmedAt, k.validFor, k.refreshAfter, k.idle = sent, validFor, validFor/3, true
+	m.pause, m.stats.Problem = 0, ""
 }
 
 // check finds out whether a missing path is valid and readable, for later reads.
@@ -244,6 +252,12 @@ func (m *Mirror) enforceLimit(k *mirrorCopy) {
 	}
 	if k.bytes > m.options.MaxBytes {
 		m.discard("too_large")
+	}
+}
+
+func (l *link) discardMirrors(problem string) {
+	for _, m := range l.mirrors {
+		m.discard(problem)
 	}
 }
 

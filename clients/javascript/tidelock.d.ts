@@ -454,12 +454,21 @@ export class Watch implements AsyncIterable<WatchEvent> {
   [Symbol.dispose] (): void
 }
 
-export interface MirrorOptions {
-  /** A read includes every write that was acknowledged at least this many milliseconds before it started. */
-  maxStaleness: number
+export type MirrorOptions = {
   /** A larger subtree is read from a server. Default: 64 MiB. */
   maxBytes?: number
-}
+} & ({
+  /** A read includes every write that was acknowledged at least this many milliseconds before it started. */
+  maxStaleness: number
+  linearizable?: false
+} | {
+  /**
+   * A read includes every acknowledged write. Such reads come from memory only after an administrator has run
+   * `tidelock mirror enable` for the subtree. While the event loop is blocked, writers wait for up to one lease.
+   */
+  linearizable: true
+  maxStaleness?: undefined
+})
 
 /** Reads a subtree from memory, or from a server if memory could be too stale. */
 export class Mirror {

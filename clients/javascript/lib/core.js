@@ -305,7 +305,7 @@ class Core {
     if (this.#isInUse) return this.#checkServer()
     this.#heartbeat.unref()
     // Applications replace an expired client without closing it, so it must not keep a connection.
-    if (this.#expiryReason) this.#rest(new Error('the client is idle'))
+    if (this.#expiryReason && this.subscriptions.mirrors.size === 0) this.#rest(new Error('the client is idle'))
     else this.#checkServer()
   }
 
@@ -347,6 +347,8 @@ class Core {
     const { link } = this
     this.#heartbeat?.ref()
     if (link) await this.#opening
+    // `unwatch` releases a mirror's lease, but closing the connection could discard that request.
+    if (!this.session && link?.isLeased) await link.ask('ping')
     if (!this.session) return
     const request = Object.assign(new Request(encodeBody('session.close', [this.session.id])), { insists: true, hasLimit: true })
     await new Promise((resolve, reject) => this.dispatcher.submit(Object.assign(request, { resolve, reject })))

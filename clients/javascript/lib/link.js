@@ -21,6 +21,8 @@ class Link {
   features = new Set()
   /** The number of zones, from `hello`. Earlier releases do not report it. */
   zoneCount = 1
+  /** Whether a mirror has requested a lease. */
+  isLeased = false
   /** Why the link has closed, or null while it is open. */
   error = null
   #socket

@@ -3,7 +3,8 @@
  *
  * Invariants:
  *   1. A copy belongs to one registration of one watch on one link, and is discarded with it.
- *   2. It is used only within `maxStaleness` of sending a confirmation that succeeded.
+ *   2. It is used only within `maxStaleness` of sending a confirmation that succeeded. The confirmation of a
+ *      linearizable mirror is a lease, which also ends with a recall.
  *   3. A path is reported as missing only if the user is known to be allowed to read it.
  */
 'use strict'
@@ -38,6 +39,8 @@ class Copy {
   armedZxid = 0
   since = 0 // for the next confirmation; 0 for the first
   confirmedAt = null // when the last successful confirmation was sent
+  validFor = 0 // the copy serves reads up to this age
+  refreshAfter = 0 // the age at which a read starts the next confirmation
   isConfirming = false
   isChecking = false
 
@@ -81,7 +84,7 @@ class MirrorLoader {
   problem = null
   #core
   #root
-  #maxStaleness
+  #maxStaleness // undefined: the mirror is linearizable
   #maxBytes
   #copy = null
   #retryAt = -Infinity
@@ -101,7 +104,7 @@ class MirrorLoader {
   find (path, lists) {
     this.maintain()
     const copy = this.#copy
-    if (!copy?.confirmedAt || ageOf(copy.confirmedAt) >= this.#maxStaleness) return undefined
+    if (!copy?.confirmedAt || ageOf(copy.confirmedAt) >= copy.validFor) return undefined
     if (typeof path !== 'string' || !isWithin(path, this.#root)) return undefined
     // Here, a server lists nodes that the user may not read.
     if (lists && !copy.seesAll && (path === '/' || isWithin(path, '/tidelock'))) return undefined
@@ -119,7 +122,7 @@ class MirrorLoader {
     const copy = this.#copy
     if (!copy) {
       if (link && !this.#core.isClosed && now() >= this.#retryAt) this.#load(link)
-    } else if (copy.confirmedAt && !copy.isConfirming && ageOf(copy.confirmedAt) >= this.#maxStaleness / 3) {
+    } else if (copy.confirmedAt && !copy.isConfirming && ageOf(copy.confirmedAt) >= copy.refreshAfter) {
       this.#confirm(copy)
     }
   }
@@ -129,11 +132,14 @@ class MirrorLoader {
     this.#copy = null
     this.problem = problem
     if (copy) this.#core.subscriptions.mirrors.delete(copy.number)
-    if (copy && !copy.link.error && !this.#core.isClosed) copy.link.post('unwatch', copy.number)
+    if (copy && !copy.link.error) copy.link.post('unwatch', copy.number)
     if (problem === 'unreachable') return // reconnection has its own pauses
     this.#pause = Math.min(Math.max(2 * this.#pause, PAUSE_MS_MIN), PAUSE_MS_MAX)
     this.#retryAt = now() + this.#pause
   }
+
+  /** Stops the reads from memory until a new lease is granted. */
+  recall () { this.#copy.validFor = this.#copy.refreshAfter = 0 }
 
   page (nodes, more) {
     const copy = this.#copy
@@ -164,24 +170,25 @@ class MirrorLoader {
     this.#send(copy, 'watch', [this.#root, copy.number, options], ({ zxid }) => { copy.armedZxid = zxid })
   }
 
+  /** Uses no promise, because a lease that was applied after a later recall would be revived. */
   #send (copy, method, params, succeeded) {
     copy.link.send(encodeBody(method, params), null, (error, result) => {
-      if (copy !== this.#copy) return
-      if (error) this.discard(copy.link.error ? 'unreachable' : error.code)
-      else succeeded(result)
+      if (copy === this.#copy && error) this.discard(copy.link.error ? 'unreachable' : error.code)
+      else if (copy === this.#copy) succeeded(result)
+      else if (!error) copy.link.post('unwatch', copy.number) // an earlier `unwatch` may have overtaken this request
     })
   }
 
   #confirm (copy) {
     const sent = moment()
     copy.isConfirming = true
+    if (this.#maxStaleness === undefined) return this.#requestLease(copy, sent)
     this.#send(copy, 'watch.many', [[[copy.number, this.#root]], { since: copy.since }], ({ zxid, refused }) => {
       const code = refused[0]?.[1]
       if (code === IN_USE) {
         copy.seesAll ||= copy.since === 0
-        Object.assign(copy, { since: zxid, confirmedAt: sent, isConfirming: false })
-        this.#pause = 0
-        this.problem = null
+        copy.since = zxid
+        this.#renew(copy, sent, this.#maxStaleness)
       } else if (code === LAGGED && copy.since === 0 && copy.armedZxid !== 0) {
         copy.since = copy.armedZxid // the user has permissions, which were set at some time
         this.#confirm(copy)
@@ -189,6 +196,21 @@ class MirrorLoader {
         this.discard(code === NOT_PERMITTED ? 'not_permitted' : 'lagged')
       }
     })
+  }
+
+  #requestLease (copy, sent) {
+    copy.link.isLeased = true
+    this.#send(copy, 'mirror.lease', [copy.number], result => {
+      copy.seesAll = result.sees_all
+      this.#renew(copy, sent, result.lease_ms)
+      if (result.lease_ms === 0) copy.refreshAfter = ageOf(sent) + result.retry_ms
+    })
+  }
+
+  #renew (copy, sent, validFor) {
+    Object.assign(copy, { confirmedAt: sent, validFor, refreshAfter: validFor / 3, isConfirming: false })
+    this.#pause = 0
+    this.problem = null
   }
 
   /** Finds out whether a missing path is valid and readable, for later reads. */

@@ -25,9 +25,12 @@ class Mirror {
   #isClosed = false
 
   constructor (client, path, options) {
-    const { maxStaleness, maxBytes = 64 << 20, ...unknown } = checkOptions(options)
-    if (!(Number.isFinite(maxStaleness) && maxStaleness > 0 && maxBytes > 0) || Object.keys(unknown).length > 0) {
-      throw createError('bad_option', 'a mirror takes the positive numbers maxStaleness and, optionally, maxBytes')
+    const { maxStaleness, linearizable = false, maxBytes = 64 << 20, ...unknown } = checkOptions(options)
+    if (linearizable !== (maxStaleness === undefined) || Object.keys(unknown).length > 0) {
+      throw createError('bad_option', 'a mirror takes either maxStaleness or `linearizable: true` and, optionally, maxBytes')
+    }
+    if (!((linearizable || (Number.isFinite(maxStaleness) && maxStaleness > 0)) && maxBytes > 0)) {
+      throw createError('bad_option', 'maxStaleness and maxBytes must be positive numbers')
     }
     checkPath(path)
     this.path = path

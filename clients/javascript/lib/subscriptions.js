@@ -85,6 +85,7 @@ class Subscriptions {
   }
 
   endAll (error) {
+    for (const mirror of [...this.mirrors.values()]) mirror.discard(error.code)
     for (const subscription of [...this.#registrations.keys()]) {
       this.remove(subscription)
       subscription.end(error)
@@ -105,6 +106,7 @@ class Subscriptions {
     if (name === 'events') this.#deliver(zxid, params[1])
     if (name === 'nodes') this.#page(this.#byNumber.get(params[1]), params[2], zxid, params[3])
     if (name === 'nodes') this.mirrors.get(params[1])?.page(params[2], params[3])
+    if (name === 'recall') this.#recall(params[0], params[1])
     if (name !== 'lagged') return
     for (const number of params[1]) {
       this.mirrors.get(number)?.discard('lagged')
@@ -119,12 +121,28 @@ class Subscriptions {
     registration.subscription.page?.(nodes, zxid, more)
   }
 
-  #deliver (zxid, events) {
-    const receivers = new Set()
+  /** A write is waiting for the acknowledgement, so the local reads must stop first. */
+  #recall (number, serial) {
+    this.mirrors.get(number)?.recall()
+    this.#core.link?.post('mirror.release', number, serial)
+  }
+
+  #updateMirrors (zxid, events) {
     for (const [numbers, kind, path, data] of events) {
       if (!EVENT_KINDS.has(kind)) continue
       for (const number of Array.isArray(numbers) ? numbers : [numbers]) {
         this.mirrors.get(number)?.event(kind, path, data, zxid)
+      }
+    }
+  }
+
+  #deliver (zxid, events) {
+    // A subscription can abort a signal, whose listeners run at once and may read a mirror.
+    if (this.mirrors.size > 0) this.#updateMirrors(zxid, events)
+    const receivers = new Set()
+    for (const [numbers, kind, path, data] of events) {
+      if (!EVENT_KINDS.has(kind)) continue
+      for (const number of Array.isArray(numbers) ? numbers : [numbers]) {
         const subscription = this.#byNumber.get(number)?.subscription
         subscription?.event(kind, path, data, zxid)
         receivers.add(subscription)

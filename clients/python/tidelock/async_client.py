@@ -137,13 +137,15 @@ class AsyncClient(BaseClient):
         """Watches a node, or with `recursive` a subtree. The node need not exist."""
         return AsyncWatch(self._current(), path, recursive, True)
 
-    def mirror(self, path: str, *, max_staleness: float,
-               max_bytes: Optional[int] = None) -> AsyncMirror:
+    def mirror(self, path: str, *, max_staleness: Optional[float] = None,
+               linearizable: bool = False, max_bytes: Optional[int] = None) -> AsyncMirror:
         """Mirrors a subtree in memory, up to `max_bytes` (default 64 MiB).
 
         A read includes every write that was acknowledged `max_staleness` seconds before it started.
+        With `linearizable` instead, it includes every acknowledged write. Such reads come from
+        memory only after an administrator has run `tidelock mirror enable` for the subtree.
         """
-        return AsyncMirror(self._current(), path, max_staleness, max_bytes)
+        return AsyncMirror(self._current(), path, max_staleness, linearizable, max_bytes)
 
     # --- locks ---
 

@@ -151,13 +151,15 @@ class Client(BaseClient):
         """Watches a node, or with `recursive` a subtree. The node need not exist."""
         return Watch(self._current(), path, recursive, True)
 
-    def mirror(self, path: str, *, max_staleness: float,
-               max_bytes: Optional[int] = None) -> Mirror:
+    def mirror(self, path: str, *, max_staleness: Optional[float] = None,
+               linearizable: bool = False, max_bytes: Optional[int] = None) -> Mirror:
         """Mirrors a subtree in memory, up to `max_bytes` (default 64 MiB).
 
         A read includes every write that was acknowledged `max_staleness` seconds before it started.
+        With `linearizable` instead, it includes every acknowledged write. Such reads come from
+        memory only after an administrator has run `tidelock mirror enable` for the subtree.
         """
-        return Mirror(self._current(), path, max_staleness, max_bytes)
+        return Mirror(self._current(), path, max_staleness, linearizable, max_bytes)
 
     # --- locks ---
 

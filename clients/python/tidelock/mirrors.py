@@ -19,10 +19,12 @@ _ASK_SERVER = object()
 
 
 class _BaseMirror(Generic[D]):
-    def __init__(self, driver: D, path: str, max_staleness: float,
+    def __init__(self, driver: D, path: str, max_staleness: Optional[float], linearizable: bool,
                  max_bytes: Optional[int]) -> None:
         max_bytes = 64 << 20 if max_bytes is None else max_bytes
-        if not 0 < max_staleness < math.inf or max_bytes <= 0:
+        if bool(linearizable) == (max_staleness is not None):
+            raise make_error("bad_option", "pass either max_staleness or linearizable=True")
+        if max_staleness is not None and not 0 < max_staleness < math.inf or max_bytes <= 0:
             raise make_error("bad_option", "max_staleness and max_bytes must be positive numbers")
         if not isinstance(path, str) or not path.startswith("/"):
             raise make_error("bad_path", "the path must be a string that starts with a slash")
@@ -70,10 +72,10 @@ class _BaseMirror(Generic[D]):
             return _ASK_SERVER
         if lists and not copy.sees_all and (path == "/" or is_within(path, "/tidelock")):
             return _ASK_SERVER  # here, a server lists nodes that the user may not read
-        changes = copy.changes
+        changes = engine.watches.changes
         node = copy.nodes.get(path)
         found = sorted(copy.children.get(path, ())) if node and lists else node
-        if changes % 2 or changes != copy.changes:
+        if changes % 2 or changes != engine.watches.changes:
             return _ASK_SERVER
         if node or copy.is_known_readable(path):
             return found
@@ -127,7 +129,10 @@ class Mirror(_BaseMirror[ThreadDriver]):
 
 
 class AsyncMirror(_BaseMirror[LoopDriver]):
-    """The `Mirror` of an `AsyncClient`. A read from memory does not yield to the event loop."""
+    """The `Mirror` of an `AsyncClient`. A read from memory does not yield to the event loop.
+
+    While the event loop is blocked, a linearizable mirror delays writers until its lease expires.
+    """
 
     async def get(self, path: str, *, timeout: Optional[float] = None) -> MirrorNode:
         """Returns a node, or raises `NoNode`."""

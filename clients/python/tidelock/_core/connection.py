@@ -23,6 +23,7 @@ class Connection:
         self.limit: Optional[Timer] = None  # drops the connection if the server stays silent
         self.heartbeat: Optional[Timer] = None
         self.reads = 0  # in flight
+        self.leased = False  # a mirror has requested a lease
         self.unpacker = new_unpacker()
         self.consumed = 0
         self.msgid = 0

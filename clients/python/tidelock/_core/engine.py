@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import collections
+import functools
 import math
 from typing import Any, Callable, Deque, Dict, List, NamedTuple, Optional
 
@@ -189,6 +190,7 @@ class Engine:
             self.watches.end_all(_closed())
             self._fail_waiters(_closed())
             self.timers.after(CLOSE_S, self.stop)
+            self._flush_leases()
             self._close_session()
         self.waiters.append(request)
         self._stop_if_done()
@@ -488,6 +490,8 @@ class Engine:
             self.watches.progress(params[0])
         elif what == "lagged":
             self.watches.lagged(params[1], connection)
+        elif what == "recall":
+            self.watches.recall(params[0], params[1], connection)
         elif what == "members":
             self.link.discover(params[0])
         elif what == "closing":  # the error for a rejected `hello` may still follow
@@ -508,8 +512,18 @@ class Engine:
         if self.session and self.link.ready:
             self.link.ready.upkeep("session.close", self.session.id, then=lambda _: self.stop())
 
+    def _flush_leases(self) -> None:
+        """`unwatch` releases a mirror's lease, but closing the connection could discard it."""
+        def delivered(connection: Connection, _: Request) -> None:
+            connection.leased = False
+            self._stop_if_done()
+
+        if self.link.ready and self.link.ready.leased:
+            self.link.ready.upkeep("ping", then=functools.partial(delivered, self.link.ready))
+
     def _stop_if_done(self) -> None:
-        if self.closing and not self.session and not self.link.opening:
+        if self.closing and not self.session and not self.link.opening \
+                and not (self.link.ready and self.link.ready.leased):
             self.stop()
 
     def _report(self) -> None:

@@ -1,9 +1,10 @@
 """The copy of a subtree behind a mirror. docs/clients/writing-a-client.md explains the protocol.
 
 1. A copy belongs to one registration of one watch on one connection, and is discarded with it.
-2. It is used only within `max_staleness` of sending a confirmation that succeeded.
+2. It is used only within `max_staleness` of sending a confirmation that succeeded. The confirmation
+   of a linearizable mirror is a lease, which also ends with a recall.
 3. A path is reported as missing only if the user is known to be allowed to read it.
-4. Only the engine changes a copy. Other threads read it without a lock, and check `Copy.changes`.
+4. Only the engine changes a copy. Other threads read it without a lock: see `Watches.changes`.
 """
 from __future__ import annotations
 
@@ -44,11 +45,11 @@ class Copy:
         self.children: Dict[str, Set[str]] = {}
         self.readable: Set[str] = set()  # paths for which a server has returned `no_node`
         self.bytes = self.readable_bytes = 0
-        self.changes = 0  # odd while a transaction is being applied
         self.sees_all = False  # no permissions apply to this connection
         self.armed_zxid = 0
         self.since = 0  # for the next confirmation; 0 for the first
         self.refresh_at, self.expires_at = math.inf, -math.inf
+        self.confirming = True  # or waiting for the snapshot, which the first confirmation follows
         self.checking = False
 
     def put(self, path: str, data: Optional[bytes], mzxid: int) -> None:
@@ -77,9 +78,10 @@ class Copy:
 class Replica:
     """Loads and confirms the copies of one mirror. The engine runs all its methods."""
 
-    def __init__(self, engine: Engine, root: str, max_staleness: float, max_bytes: int) -> None:
-        self.engine, self.root = engine, root
-        self.max_staleness, self.max_bytes = max_staleness, max_bytes
+    def __init__(self, engine: Engine, root: str, max_staleness: Optional[float],
+                 max_bytes: int) -> None:
+        self.engine, self.root, self.max_bytes = engine, root, max_bytes
+        self.max_staleness = max_staleness  # None: the mirror is linearizable
         self.copy: Optional[Copy] = None
         self.retry_at, self.pause = -math.inf, 0.0
         self.problem: Optional[str] = None
@@ -90,7 +92,7 @@ class Replica:
         if self.copy and self.copy.connection is not connection:
             self.discard("unreachable")
         if self.copy:
-            if clock() >= self.copy.refresh_at:
+            if not self.copy.confirming and clock() >= self.copy.refresh_at:
                 self._confirm(self.copy)
         elif connection and not self.engine.closing and clock() >= self.retry_at:
             copy = self.copy = Copy(connection, self.engine.watches.next_number())
@@ -113,6 +115,11 @@ class Replica:
         self.discard("closed")
         self.retry_at = math.inf
 
+    def recall(self) -> None:
+        """Stops the reads from memory until a new lease is granted."""
+        assert self.copy
+        self.copy.expires_at = self.copy.refresh_at = -math.inf
+
     def page(self, nodes: List[Any], more: bool) -> None:
         copy = self.copy
         assert copy
@@ -125,7 +132,6 @@ class Replica:
     def transaction(self, zxid: int, events: List[Any]) -> None:
         copy = self.copy
         assert copy
-        copy.changes += 1
         for numbers, kind, path, *rest in events:
             if copy.number not in (numbers if isinstance(numbers, list) else (numbers,)):
                 continue
@@ -133,7 +139,6 @@ class Replica:
                 copy.put(path, rest[0], zxid)
             elif kind == "deleted":
                 copy.remove(path)
-        copy.changes += 1
         self._enforce_limit(copy)
 
     def check(self, copy: Copy, path: str) -> None:
@@ -171,11 +176,30 @@ class Replica:
             copy.armed_zxid = request.result["zxid"]
 
     def _confirm(self, copy: Copy) -> None:
-        copy.refresh_at = math.inf
-        copy.connection.upkeep("watch.many", [[copy.number, self.root]], {"since": copy.since},
-                               then=functools.partial(self._confirmed, copy, clock()))
+        copy.confirming, copy.refresh_at, sent = True, math.inf, clock()
+        if self.max_staleness is None:
+            copy.connection.leased = True
+            copy.connection.upkeep("mirror.lease", copy.number,
+                                   then=functools.partial(self._leased, copy, sent))
+        else:
+            copy.connection.upkeep(
+                "watch.many", [[copy.number, self.root]], {"since": copy.since},
+                then=functools.partial(self._confirmed, copy, sent, self.max_staleness))
 
-    def _confirmed(self, copy: Copy, sent: float, request: Request) -> None:
+    def _renew(self, copy: Copy, refresh_at: float, expires_at: float) -> None:
+        copy.refresh_at, copy.expires_at, copy.confirming = refresh_at, expires_at, False
+        self.pause, self.problem = 0.0, None
+
+    def _leased(self, copy: Copy, sent: float, request: Request) -> None:
+        if not self._accepts(copy, request):
+            return
+        copy.sees_all, lease = request.result["sees_all"], request.result["lease_ms"] / 1000
+        if lease:
+            self._renew(copy, sent + lease / 3, sent + lease)
+        else:
+            self._renew(copy, clock() + request.result["retry_ms"] / 1000, -math.inf)
+
+    def _confirmed(self, copy: Copy, sent: float, bound: float, request: Request) -> None:
         if not self._accepts(copy, request):
             return
         refused = request.result["refused"]
@@ -183,9 +207,7 @@ class Replica:
         if code == IN_USE:
             copy.sees_all |= copy.since == 0
             copy.since = request.result["zxid"]
-            copy.refresh_at = sent + self.max_staleness / 3
-            copy.expires_at = sent + self.max_staleness
-            self.pause, self.problem = 0.0, None
+            self._renew(copy, sent + bound / 3, sent + bound)
         elif code == LAGGED and not copy.since and copy.armed_zxid:
             copy.since = copy.armed_zxid  # the user has permissions, which were set at some time
             self._confirm(copy)

@@ -57,6 +57,9 @@ class Watches:
         self.all: Dict[Subscription, None] = {}
         self.registered: Dict[int, Subscription] = {}
         self.mirrors: Dict[int, Replica] = {}  # by the number of their watch
+        # Odd while a transaction is being applied. It covers all mirrors, so that a thread that has
+        # seen a transaction in one mirror also sees it in the others.
+        self.changes = 0
         self.zxid = 0
         self.numbers = 0
 
@@ -80,6 +83,8 @@ class Watches:
             watch.deliver(watch.error)
 
     def end_all(self, error: Error) -> None:
+        for mirror in list(self.mirrors.values()):
+            mirror.discard(error.name)
         for watch in list(self.all):
             self.end(watch, error)
 
@@ -90,6 +95,7 @@ class Watches:
     def disconnected(self) -> None:
         for mirror in list(self.mirrors.values()):
             mirror.discard("unreachable")
+        self.changes += self.changes % 2  # an invalid message can interrupt an update
         for watch in list(self.registered.values()):
             self._forget(watch)
         self.zxid = 0
@@ -144,11 +150,19 @@ class Watches:
             else:
                 self.engine.grants.lagged(number, connection)
 
+    def recall(self, number: int, serial: int, connection: Connection) -> None:
+        """A write is waiting for the acknowledgement, so the local reads must stop first."""
+        if number in self.mirrors:
+            self.mirrors[number].recall()
+        connection.upkeep("mirror.release", number, serial)
+
     def _update_mirrors(self, zxid: int, events: List[Any]) -> None:
         concerned = {number for numbers, *_ in events
                      for number in (numbers if isinstance(numbers, list) else (numbers,))}
+        self.changes += 1
         for number in concerned.intersection(self.mirrors):
             self.mirrors[number].transaction(zxid, events)
+        self.changes += 1
 
     def _register(self, watch: Subscription) -> None:
         connection = self.engine.link.ready

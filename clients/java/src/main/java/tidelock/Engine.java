@@ -278,7 +278,7 @@ final class Engine {
 
     /** Events must not wait for a vacant turn. */
     private boolean expectsEvents() {
-        return !watches.isEmpty() || !watches.mirrors.isEmpty();
+        return !watches.isEmpty();
     }
 
     /** Offers the turn before it releases the lock, so that a caller that it has woken finds the turn vacant. */
@@ -317,6 +317,7 @@ final class Engine {
             case "nodes" -> watches.nodes(params);
             case "progress" -> watches.progress(params);
             case "lagged" -> watches.lagged(params);
+            case "recall" -> watches.recall(connection, params);
             case "ephemeral_deleted" -> holds.deleted(params);
             case "session_ended" -> sessions.endedByServer((Long) params.get(0));
             case "members" -> endpoints.discover(params.get(0));
@@ -354,7 +355,7 @@ final class Engine {
     }
 
     void terminateIfDone() {
-        if (closing && !sessions.needsConnection()) {
+        if (closing && !sessions.needsConnection() && !watches.isLeased) {
             terminate();
         }
     }

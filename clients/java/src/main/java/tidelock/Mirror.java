@@ -21,13 +21,17 @@ public final class Mirror implements AutoCloseable {
 
     /** The settings of a mirror. Instances are immutable. */
     public static final class Options {
+        private static final long BYTES_DEFAULT = 64 << 20;
+
+        final boolean isLinearizable;
         final long maxStalenessNanos;
         final long maxBytes;
 
-        private Options(long maxStalenessNanos, long maxBytes) {
-            if (maxStalenessNanos <= 0 || maxBytes <= 0) {
+        private Options(boolean isLinearizable, long maxStalenessNanos, long maxBytes) {
+            if (!isLinearizable && maxStalenessNanos <= 0 || maxBytes <= 0) {
                 throw TidelockException.of("bad_option", "maxStaleness and maxBytes must be positive");
             }
+            this.isLinearizable = isLinearizable;
             this.maxStalenessNanos = maxStalenessNanos;
             this.maxBytes = maxBytes;
         }
@@ -38,7 +42,15 @@ public final class Mirror implements AutoCloseable {
          * @param bound a read includes every write that was acknowledged at least this long before the read started
          */
         public static Options maxStaleness(Duration bound) {
-            return new Options(TimeUnit.NANOSECONDS.convert(bound), 64 << 20);
+            return new Options(false, TimeUnit.NANOSECONDS.convert(bound), BYTES_DEFAULT);
+        }
+
+        /**
+         * {@return the options of a mirror whose reads include every acknowledged write} Such reads come from memory
+         * only after an administrator has run {@code tidelock mirror enable} for the subtree.
+         */
+        public static Options linearizable() {
+            return new Options(true, 0, BYTES_DEFAULT);
         }
 
         /**
@@ -47,7 +59,7 @@ public final class Mirror implements AutoCloseable {
          * @param limit a larger subtree is read from a server. The default is 64 MiB
          */
         public Options maxBytes(long limit) {
-            return new Options(maxStalenessNanos, limit);
+            return new Options(isLinearizable, maxStalenessNanos, limit);
         }
     }
 

@@ -31,6 +31,10 @@ final class MirrorCopy {
     long since;
     /** When the last successful confirmation was sent, or null. */
     Moment confirmedAt;
+    /** The copy serves reads up to this age. */
+    long validNanos;
+    /** The age at which a read starts the next confirmation. */
+    long refreshNanos;
     boolean confirming;
     boolean checking;
 

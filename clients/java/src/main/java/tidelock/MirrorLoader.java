@@ -40,7 +40,7 @@ final class MirrorLoader {
     /** Returns the copy if it can answer for this path, and otherwise null. */
     MirrorCopy copyFor(String path, boolean lists) {
         maintain();
-        if (copy == null || copy.confirmedAt == null || copy.confirmedAt.ageNanos() >= options.maxStalenessNanos
+        if (copy == null || copy.confirmedAt == null || copy.confirmedAt.ageNanos() >= copy.validNanos
                 || !isWithin(path, root)) {
             return null;
         }
@@ -67,8 +67,7 @@ final class MirrorLoader {
             if (engine.link != null && System.nanoTime() - retryAt >= 0) {
                 load();
             }
-        } else if (!copy.confirming && copy.confirmedAt != null
-                && copy.confirmedAt.ageNanos() >= options.maxStalenessNanos / 3) {
+        } else if (!copy.confirming && copy.confirmedAt != null && copy.confirmedAt.ageNanos() >= copy.refreshNanos) {
             confirm();
         }
     }
@@ -76,9 +75,7 @@ final class MirrorLoader {
     void discard(String cause) {
         if (copy != null) {
             engine.watches.mirrors.remove(copy.number);
-            if (copy.link == engine.link && !engine.closing) {
-                engine.control(copy.link, "unwatch", (result, error) -> { }, copy.number);
-            }
+            unwatch(copy);
         }
         copy = null;
         problem = cause;
@@ -86,6 +83,12 @@ final class MirrorLoader {
             pauseNanos = Math.min(Math.max(2 * pauseNanos, PAUSE_NANOS_MIN), PAUSE_NANOS_MAX);
             retryAt = System.nanoTime() + pauseNanos;
         }
+    }
+
+    /** Stops the reads from memory until a new lease is granted. */
+    void recall() {
+        copy.validNanos = 0;
+        copy.refreshNanos = 0;
     }
 
     /** Handles [[path, mzxid, data], ...]. */
@@ -131,6 +134,12 @@ final class MirrorLoader {
                 Map.of("recursive", true, "value", true, "snapshot", true));
     }
 
+    private void unwatch(MirrorCopy discarded) {
+        if (discarded.link == engine.link) {
+            engine.control(discarded.link, "unwatch", (result, error) -> { }, discarded.number);
+        }
+    }
+
     private void send(String method, Consumer<Map<String, Object>> succeeded, Object... params) {
         MirrorCopy asking = copy;
         copy.link.send(method, (result, error) -> {
@@ -138,6 +147,8 @@ final class MirrorLoader {
                 succeeded.accept(result);
             } else if (asking == copy) {
                 discard(error.name);
+            } else if (error == null) {
+                unwatch(asking); // an earlier unwatch may have overtaken this request
             }
         }, params);
     }
@@ -145,8 +156,30 @@ final class MirrorLoader {
     private void confirm() {
         var sent = MirrorCopy.Moment.now();
         copy.confirming = true;
-        send("watch.many", result -> confirmed(result, sent), List.of(List.of(copy.number, root)),
-                Map.of("since", copy.since));
+        if (options.isLinearizable) {
+            engine.watches.isLeased = true;
+            send("mirror.lease", result -> leased(result, sent), copy.number);
+        } else {
+            send("watch.many", result -> confirmed(result, sent), List.of(List.of(copy.number, root)),
+                    Map.of("since", copy.since));
+        }
+    }
+
+    private void leased(Map<String, Object> result, MirrorCopy.Moment sent) {
+        copy.seesAll = Values.flag(result, "sees_all");
+        renew(sent, TimeUnit.MILLISECONDS.toNanos(Values.number(result, "lease_ms")));
+        if (copy.validNanos == 0) {
+            copy.refreshNanos = sent.ageNanos() + TimeUnit.MILLISECONDS.toNanos(Values.number(result, "retry_ms"));
+        }
+    }
+
+    private void renew(MirrorCopy.Moment sent, long validNanos) {
+        copy.confirmedAt = sent;
+        copy.validNanos = validNanos;
+        copy.refreshNanos = validNanos / 3;
+        copy.confirming = false;
+        pauseNanos = 0;
+        problem = null;
     }
 
     private void confirmed(Map<String, Object> result, MirrorCopy.Moment sent) {
@@ -155,10 +188,7 @@ final class MirrorLoader {
         if (code == IN_USE) {
             copy.seesAll |= copy.since == 0;
             copy.since = Values.number(result, "zxid");
-            copy.confirmedAt = sent;
-            copy.confirming = false;
-            pauseNanos = 0;
-            problem = null;
+            renew(sent, options.maxStalenessNanos);
         } else if (code == LAGGED && !refused.isEmpty() && copy.since == 0 && copy.armedZxid != 0) {
             copy.since = copy.armedZxid; // the user has permissions, which were set at some time
             confirm();

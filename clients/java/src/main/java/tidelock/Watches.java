@@ -17,6 +17,8 @@ final class Watches {
 
     /** By the number of their watch. */
     final Map<Long, MirrorLoader> mirrors = new HashMap<>();
+    /** Whether a mirror may have a lease on the current connection. */
+    boolean isLeased;
     private final Engine engine;
     private final Set<Watcher> all = new LinkedHashSet<>();
     private final Map<Long, Watcher> byNumber = new HashMap<>();
@@ -34,7 +36,7 @@ final class Watches {
     }
 
     boolean isEmpty() {
-        return all.isEmpty();
+        return all.isEmpty() && mirrors.isEmpty();
     }
 
     long nextNumber() {
@@ -67,6 +69,17 @@ final class Watches {
 
     void closeAll(TidelockException cause) {
         new ArrayList<>(all).forEach(watcher -> remove(watcher, cause));
+        new ArrayList<>(mirrors.values()).forEach(mirror -> mirror.discard(cause.name));
+        if (isLeased) { // unwatch releases a lease, but closing the connection could discard that request
+            engine.link.send("ping", (result, error) -> leasesEnded());
+        }
+    }
+
+    private void leasesEnded() {
+        if (isLeased) {
+            isLeased = false;
+            engine.terminateIfDone();
+        }
     }
 
     void connected() {
@@ -77,6 +90,7 @@ final class Watches {
         new ArrayList<>(mirrors.values()).forEach(mirror -> mirror.discard("unreachable"));
         all.forEach(this::detach);
         progress = 0;
+        leasesEnded();
     }
 
     /** Starts every watch from a new snapshot, because the cluster's history was replaced. */
@@ -203,6 +217,15 @@ final class Watches {
 
     void progress(List<?> params) {
         progress = Math.max(progress, (Long) params.get(0));
+    }
+
+    /** Handles [watch, number]. A write is waiting for the acknowledgement, so the local reads must stop first. */
+    void recall(Connection connection, List<?> params) {
+        MirrorLoader mirror = mirrors.get(params.get(0));
+        if (mirror != null) {
+            mirror.recall();
+        }
+        engine.control(connection, "mirror.release", (result, error) -> { }, params.get(0), params.get(1));
     }
 
     /** Handles [zxid, [watch, ...]]: the server has dropped these watches, and has sent their events up to zxid. */
