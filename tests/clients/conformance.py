@@ -3,7 +3,7 @@
 usage: TIDELOCK_BUILD=build python3 tests/clients/conformance.py [OPTION...] DRIVER...
 
 DRIVER is c, lua, python, javascript, go, java, or the command that starts any other driver (see
-README.md). All drivers run concurrently.
+README.md). "python --blocking" selects the blocking client. All drivers run concurrently.
 
   --secured        use a cluster with TLS and `access = closed` for every rule
   --part WORD,...  for the following drivers, run only the modules of rules/ with these names and
@@ -114,9 +114,10 @@ def parse(args: List[str]) -> List[Tuple[str, List[Rule]]]:
 def workers(number: int, driver: str, selected: List[Rule], cluster: Servers,
             report: Report) -> List[threading.Thread]:
     name = "%d-%s" % (number, os.path.basename(shlex.split(driver)[-1]))
-    if driver in LANGUAGES:
+    language, *flags = driver.split()
+    if language in LANGUAGES:
         try:
-            name, driver = driver, run_script(driver, "driver")
+            name, driver = driver, run_script(language, "driver", *flags)
         except Skipped as e:
             for function in selected:
                 report.add("%s: %s" % (driver, function.__name__), "SKIP %s" % e, [])

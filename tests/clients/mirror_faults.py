@@ -49,7 +49,7 @@ class Run:
         self.seen = 0  # the client has seen this state
         self.record()
         s.connect(timeout_ms=60000)
-        s.driver.do("mirror", s.path, int(BOUND_S * 1000), None)
+        s.driver.do("mirror", s.path, int(BOUND_S * 1000), None, False)
 
     def record(self) -> None:
         now = time.monotonic()
@@ -171,7 +171,7 @@ def a_mirror_returns_the_restored_state_after_a_restore() -> None:
         s.write("node", b"lost")
         s.write("later", b"lost")
         s.connect(session_ms=0)
-        driver.do("mirror", s.path, 600000, None)
+        driver.do("mirror", s.path, 600000, None, False)
         wait_for(lambda: driver.do("mirror_exists", s.path) and driver.do("mirror_stats")[0],
                  "the mirror is loaded")
         cluster.kill(0)

@@ -687,6 +687,7 @@ static const struct {
     COMMAND(mirror_get),
     COMMAND(mirror_exists),
     COMMAND(mirror_children),
+    COMMAND(mirror_sizes),
     COMMAND(mirror_stats),
     COMMAND(connect),
     COMMAND(close),

@@ -49,6 +49,7 @@ int run_mirror_close(struct command *m);
 int run_mirror_get(struct command *m);
 int run_mirror_exists(struct command *m);
 int run_mirror_children(struct command *m);
+int run_mirror_sizes(struct command *m);
 int run_mirror_stats(struct command *m);
 
 /* --- tables.c --- */

@@ -1,4 +1,5 @@
 /* mirror.c -- the driver's commands for its one mirror. See driver.h. */
+#include <sched.h>
 #include <string.h>
 
 #include "driver.h"
@@ -56,6 +57,26 @@ int run_mirror_children(struct command *m)
         put_text(&m->out, name);
     }
     tl_free(names);
+    return code;
+}
+
+int run_mirror_sizes(struct command *m)
+{
+    const char *path = text_of(m, m->args[0]);
+    size_t least = SIZE_MAX, most = 0, count;
+    char *names;
+    int code;
+
+    while ((code = tl_mirror_children(mirror, path, &names, &count)) == 0) {
+        tl_free(names);
+        if (count == 0) break;
+        if (count < least) least = count;
+        if (count > most) most = count;
+        sched_yield(); /* a mutex is not fair */
+    }
+    msgpack_pack_array(&m->out, 2);
+    msgpack_pack_uint64(&m->out, least);
+    msgpack_pack_uint64(&m->out, most);
     return code;
 }
 

@@ -13,6 +13,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.TreeSet;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
@@ -124,10 +125,9 @@ public final class Driver {
             }
             case "mirror_exists" -> mirror.exists(path);
             case "mirror_children" -> mirror.children(path);
-            case "mirror_stats" -> {
-                Mirror.Stats stats = mirror.stats();
-                yield Arrays.asList(stats.localReads(), stats.serverReads(), stats.bytes(), stats.problem());
-            }
+            case "mirror" -> openMirror(c, path, second, (Long) third, (Boolean) args.get(3));
+            case "mirror_sizes" -> mirrorSizes(path);
+            case "mirror_stats" -> mirrorStats();
             case "call" -> c.call(path, second, guard(third));
             case "lock" -> keep(path, c.lock(path, ms(second)));
             case "lead" -> keep(path, c.lead(path, (String) second, ms(third)));
@@ -170,15 +170,34 @@ public final class Driver {
             case "queue_add" -> c.queue(path).add(second, third == null ? 500 : ((Long) third).intValue());
             case "watch" -> watch(c, path, (Boolean) second);
             case "follow" -> follow(c, path);
-            case "mirror" -> {
-                var options = Mirror.Options.maxStaleness(ms(second));
-                mirror = c.mirror(path, third == null ? options : options.maxBytes((Long) third));
-            }
             case "mirror_close" -> mirror.close();
             case "while_leading" -> whileLeading(c, path, (String) second);
             case "stop" -> streams.get(path).subscription().close();
             default -> throw new Failure("unknown_order");
         }
+    }
+
+    private Object openMirror(Tidelock c, String path, Object stalenessMs, Long maxBytes, boolean linearizable) {
+        if (linearizable == (stalenessMs != null)) {
+            throw new Failure("bad_option"); // Mirror.Options cannot express both kinds, or neither
+        }
+        var options = linearizable ? Mirror.Options.linearizable() : Mirror.Options.maxStaleness(ms(stalenessMs));
+        mirror = c.mirror(path, maxBytes == null ? options : options.maxBytes(maxBytes));
+        return null;
+    }
+
+    private List<?> mirrorStats() {
+        Mirror.Stats stats = mirror.stats();
+        return Arrays.asList(stats.localReads(), stats.serverReads(), stats.bytes(), stats.problem());
+    }
+
+    private List<Integer> mirrorSizes(String path) {
+        var sizes = new TreeSet<Integer>();
+        for (var names = mirror.children(path); !names.isEmpty(); names = mirror.children(path)) {
+            sizes.add(names.size());
+            Thread.yield(); // a monitor is not fair
+        }
+        return List.of(sizes.first(), sizes.last());
     }
 
     private void connect(Map<String, Object> options) {

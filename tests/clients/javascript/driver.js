@@ -94,11 +94,18 @@ const commands = {
     client.set(path, data, { ...limits, version: given(version), guard: grants.get(guard) }),
   delete: (limits, path) => client.delete(path, limits),
   children: (limits, path) => client.children(path, limits),
-  mirror (_, path, maxStaleness, maxBytes) { mirror = client.mirror(path, { maxStaleness, maxBytes: given(maxBytes) }) },
+  mirror (_, path, maxStaleness, maxBytes, linearizable) {
+    mirror = client.mirror(path, { maxStaleness: given(maxStaleness), maxBytes: given(maxBytes), linearizable })
+  },
   mirror_close: () => mirror.close(),
   mirror_get: (limits, path) => mirror.get(path, limits).then(node => [node.data, node.mzxid]),
   mirror_exists: (limits, path) => mirror.exists(path, limits),
   mirror_children: (limits, path) => mirror.children(path, limits),
+  async mirror_sizes (_, path) {
+    const sizes = new Set()
+    for (let size; (size = (await mirror.children(path)).length) > 0; await new Promise(setImmediate)) sizes.add(size)
+    return [Math.min(...sizes), Math.max(...sizes)]
+  },
   mirror_stats: () => ['localReads', 'serverReads', 'bytes', 'problem'].map(name => mirror.stats[name]),
   call: (limits, name, args, guard) => client.call(name, args, { ...limits, guard: grants.get(guard) }),
   unencodable: () => client.call('echo.back', { callback () {} }),

@@ -148,6 +148,16 @@ function commands.mirror_children(scope, path)
   return list(table.unpack((must(mirror:children(path, { scope = scope })))))
 end
 
+function commands.mirror_sizes(scope, path)
+  local least, most = math.maxinteger, 0
+  while true do
+    local size <const> = #must(mirror:children(path, { scope = scope }))
+    if size == 0 then return list(least, most) end
+    least, most = math.min(least, size), math.max(most, size)
+    await(function() return false end, 1)
+  end
+end
+
 function commands.mirror_stats()
   local stats <const> = mirror:stats()
   return list(stats.local_reads, stats.server_reads, stats.bytes, stats.problem)

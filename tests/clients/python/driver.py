@@ -135,9 +135,9 @@ class Commands:
     async def call(self, function, args, guard=None):
         return await invoke(self.client.call, function, args, guard=self.grants.get(guard))
 
-    async def mirror(self, path, staleness_ms, max_bytes):
+    async def mirror(self, path, staleness_ms, max_bytes, linearizable):
         self.mirrored = self.client.mirror(path, max_staleness=seconds(staleness_ms),
-                                           max_bytes=max_bytes)
+                                           max_bytes=max_bytes, linearizable=linearizable)
 
     async def mirror_close(self):
         self.mirrored.close()
@@ -150,6 +150,17 @@ class Commands:
 
     async def mirror_children(self, path):
         return await invoke(self.mirrored.children, path)
+
+    async def mirror_sizes(self, path):
+        sizes = set()
+        if BLOCKING:
+            await invoke(lambda: sizes.update(map(len, iter(
+                lambda: self.mirrored.children(path), []))))
+        else:
+            while names := await self.mirrored.children(path):
+                sizes.add(len(names))
+                await asyncio.sleep(0)
+        return [min(sizes), max(sizes)]
 
     async def mirror_stats(self):
         return list(self.mirrored.stats)

@@ -1,6 +1,6 @@
 """Mirrors of subtrees."""
 import time
-from typing import Any, Dict
+from typing import Any, Dict, List
 
 from commands import Failed
 from context import Context, rule
@@ -9,11 +9,12 @@ from tidelock import Refused, same, wait_for
 
 LONG_MS = 600000  # no rule lasts this long, so only the order of messages keeps a mirror current
 SHORT_MS = 400
+CHILDREN = 150  # a reader has time to overtake a transaction that replaces so many
 
 
 def open_mirror(s: Context, staleness_ms: int, max_bytes: Any = None) -> None:
     s.connect()
-    s.driver.do("mirror", s.path, staleness_ms, max_bytes)
+    s.driver.do("mirror", s.path, staleness_ms, max_bytes, False)
 
 
 def stats(s: Context) -> Dict[str, Any]:
@@ -86,24 +87,26 @@ def a_mirror_answers_from_memory_as_the_server_would(s: Context) -> None:
         expect(s, "get", path)
     s.driver.do("mirror_close")
     wait_for(lambda: s.requests("unwatch"), "the client removes the mirror's watch")
-    s.driver.fails("bad_option", "mirror", s.path, 0, None)
+    s.driver.fails("bad_option", "mirror", s.path, 0, None, False)
 
 
 @rule
 def a_mirror_shows_own_writes_and_whole_transactions(s: Context) -> None:
     """Apply all events of a notification at once, before handling the next message."""
-    for i in range(40):
-        s.write("0-%d" % i, b"")
+    def ops(kind: str, turn: int, *data: bytes) -> List[Any]:
+        return [[kind, s.at("%d-%d" % (turn, i)), *data] for i in range(CHILDREN)]
+
+    s.other.write("multi", ops("create", 0, b""))
     open_mirror(s, LONG_MS)
     expect_local(s, "children", s.path)
-    for turn in range(5):
-        reads = [s.driver.begin("mirror_children", s.path) for _ in range(4)]
-        s.other.write("multi", [["delete", s.at("%d-%d" % (turn, i))] for i in range(40)] +
-                      [["create", s.at("%d-%d" % (turn + 1, i)), b""] for i in range(40)])
-        for number in reads:
-            same(len(s.driver.result(number)), 40, "the children during a transaction")
+    before, sizes = stats(s)["local"], s.driver.begin("mirror_sizes", s.path)
+    wait_for(lambda: stats(s)["local"] > before, "the driver starts to read")
+    for turn in range(3):
+        s.other.write("multi", ops("create", turn + 1, b"") + ops("delete", turn))
         s.driver.do("set", s.path, b"%d" % turn, None, None)
         same(ask(s, "get", s.path)[0], b"%d" % turn, "the client's own write")
+    s.other.write("multi", ops("delete", 3))
+    same(s.driver.result(sizes), [CHILDREN, CHILDREN], "the numbers of children that reads saw")
 
 
 @rule
@@ -197,6 +200,6 @@ def a_mirror_follows_the_permissions_of_its_user(s: Context) -> None:
         same(ask(s, "children", s.path), "not_permitted", "the answer for the mirror's root")
     s.driver.do("mirror_close")
     cluster.cli("user", "allow", "reader", "read", "/")
-    s.driver.do("mirror", "/", LONG_MS, None)
+    s.driver.do("mirror", "/", LONG_MS, None, False)
     expect_local(s, "exists", "/")
     same(ask(s, "children", "/"), s.driver.do("children", "/"), "the children of the root")

@@ -2,4 +2,5 @@
 # conformance.sh -- every client library follows the rules in tests/clients/rules.
 set -eu
 tests=$(dirname "$0")/../../clients
-exec python3 -B "$tests/conformance.py" --secured c lua python javascript go java
+exec python3 -B "$tests/conformance.py" --secured c lua python javascript go java \
+    --part mirrors 'python --blocking'

@@ -80,7 +80,7 @@ func execute(ctx context.Context, name string, args []any) (any, error) {
 		return nodeCommand(ctx, c, name, path, args[1:])
 	case "lock", "lead", "acquire", "release", "done", "held", "lost", "item", "extend", "retry", "heartbeat":
 		return grantCommand(ctx, c, name, path, args[1:])
-	case "mirror", "mirror_get", "mirror_exists", "mirror_children", "mirror_stats", "mirror_close":
+	case "mirror", "mirror_get", "mirror_exists", "mirror_children", "mirror_sizes", "mirror_stats", "mirror_close":
 		return mirrorCommand(ctx, c, name, path, args[1:])
 	case "watch", "follow", "while_leading", "next", "stop":
 		return streamCommand(ctx, c, name, path, args[1:])

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"math"
 	"sync/atomic"
 
 	tidelock "tidelock.invalid/tidelock.git/clients/go"
@@ -14,7 +15,11 @@ func mirrorCommand(ctx context.Context, c *tidelock.Client, name, path string, a
 	switch name {
 	case "mirror":
 		maxBytes, _ := args[1].(int64)
-		m, err := c.Mirror(path, tidelock.MirrorOptions{MaxStaleness: duration(args[0]), MaxBytes: int(maxBytes)})
+		options := tidelock.MirrorOptions{MaxBytes: int(maxBytes), Linearizable: args[2] == true}
+		if args[0] != nil {
+			options.MaxStaleness = duration(args[0])
+		}
+		m, err := c.Mirror(path, options)
 		mirror.Store(m)
 		return nil, err
 	case "mirror_get":
@@ -28,6 +33,8 @@ func mirrorCommand(ctx context.Context, c *tidelock.Client, name, path string, a
 	case "mirror_children":
 		names, err := m.Children(ctx, path)
 		return append([]string{}, names...), err
+	case "mirror_sizes":
+		return mirrorSizes(ctx, m, path)
 	case "mirror_stats":
 		stats := m.Stats()
 		var problem any
@@ -38,4 +45,19 @@ func mirrorCommand(ctx context.Context, c *tidelock.Client, name, path string, a
 	}
 	m.Close()
 	return nil, nil
+}
+
+func mirrorSizes(ctx context.Context, m *tidelock.Mirror, path string) (any, error) {
+	for least, most := math.MaxInt, 0; ; {
+		names, err := m.Children(ctx, path)
+		if len(names) == 0 {
+			return []any{least, most}, err
+		}
+		if len(names) < least {
+			least = len(names)
+		}
+		if len(names) > most {
+			most = len(names)
+		}
+	}
 }
