@@ -44,7 +44,7 @@ static bool is_better(const struct probe *a, const struct probe *b)
 {
     const bool leads = a->leader == a->node, other_leads = b->leader == b->node;
 
-    if (b->node == 0 || leads != other_leads) return b->node == 0 || !leads;
+    if (leads != other_leads) return !leads;
     return a->applied > b->applied;
 }
 
@@ -59,7 +59,6 @@ static int choose(const struct options *o, struct servers *servers, unsigned ski
         return report_error(o->command, ERR_CONFIG, why);
     }
     (void) probe_all(probes, servers, o->timeout_ms < PROBE_MS ? o->timeout_ms : PROBE_MS);
-    *best = 0;
     for (size_t i = 0; i < servers->count; i++) {
         if (probes[i].node == 0) continue;
         if (!found || is_better(&probes[i], &probes[*best])) *best = i;

@@ -44,8 +44,7 @@ static int read_one(struct bundle *f, const char *file)
             BUNDLE_RECIPES_MAX);
     }
     f->count++;
-    r->file = malloc(room);
-    if (r->file == NULL) return CLI_FAILED;
+    r->file = mem_alloc(room);
     snprintf(r->file, room, "%s/%s", f->path, file);
     if (!recipe_name_is_legal(name)) {
         return report_usage(

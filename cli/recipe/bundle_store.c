@@ -288,12 +288,8 @@ static int finish(struct folder_store *s, int code)
 static struct folder_store *begin(const struct options *o, const struct bundle *f,
                                   int *status)
 {
-    struct folder_store *s = calloc(1, sizeof *s);
+    struct folder_store *s = mem_zalloc(sizeof *s);
 
-    if (s == NULL) {
-        *status = CLI_FAILED;
-        return NULL;
-    }
     s->o = o;
     s->f = f;
     const int code = remote_open(&s->remote, o, SESSION_TIMEOUT_DEFAULT_MS);

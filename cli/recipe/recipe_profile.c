@@ -240,11 +240,10 @@ static int profile(struct profile_of *p, struct ask *a)
 
 int command_recipe_profile(const struct options *o)
 {
-    struct profile_of *p = calloc(1, sizeof *p);
+    struct profile_of *p = mem_zalloc(sizeof *p);
     struct ask a;
     int status;
 
-    if (p == NULL) return CLI_FAILED;
     p->o = o;
     ask_init(&a, o, METHOD_QUERY, false);
     pack_cstr(&a.params, o->words[0]);

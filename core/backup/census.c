@@ -34,7 +34,6 @@ static int add_node(struct census *c, struct bytes key, struct bytes value)
 int census_add(struct census *c, struct bytes key, struct bytes value)
 {
     if (key.ptr[0] == 'n') return add_node(c, key, value);
-    if (key.ptr[0] == 's') c->sessions++;
     if (key.ptr[0] != 'q') return 0;
     c->tally.quotas++;
     if (!c->counts) kv_put(&c->stated, key, value, 0);
@@ -59,7 +58,6 @@ bool census_again(struct census *c)
     buf_fini(&path);
     c->counts = c->tally.quotas > 0;
     c->tally = (struct tree_tally){ 0 };
-    c->sessions = 0;
     return c->counts;
 }
 

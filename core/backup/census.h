@@ -10,8 +10,7 @@
 #include "core/tree/quota.h"
 
 struct census {
-    struct tree_tally tally; /* of the current pass */
-    uint64_t sessions;
+    struct tree_tally tally;  /* of the current pass */
     struct kv_overlay stated; /* the quotas as recorded */
     struct kv_overlay found;  /* the quotas as counted */
     bool counts;              /* this is the second pass */

@@ -35,7 +35,6 @@ static int judge(struct resolver *r, uint32_t to, char *why)
     const uint32_t from = r->level.number;
     struct roster roster;
 
-    why[0] = '\0';
     if (to < from && from > LEVEL_REVERSIBLE_MAX) {
         snprintf(why, REASON_BYTES_MAX,
                  "format level %u cannot be rolled back: to run an older version, restore "

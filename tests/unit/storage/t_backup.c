@@ -172,7 +172,7 @@ static void one_that_was_cut_anywhere_is_refused(void)
         if (read_all(bytes_of(file.ptr, len), NULL) == ERR_DAMAGED) continue;
         IS(len, -1);
     }
-    OK(strstr(in.records.why, "cut") != NULL);
+    OK(strstr(in.records.why, "truncated") != NULL);
     OK(strstr(in.records.why, "at byte") != NULL);
 }
 
@@ -417,9 +417,8 @@ static void only_well_formed_cells_are_written_or_counted(void)
     OK(census_add(&census, BYTES_LIT("n"), BYTES_LIT("")) != 0);
     for (const char *kind = "sx"; *kind != '\0'; kind++)
         IS(census_add(&census, bytes_of(kind, 1), BYTES_LIT("")), 0);
-    IS(census_add(&census, BYTES_LIT("s"), BYTES_LIT("")), 0);
-    OK(census.sessions == 2 && census.tally.nodes == 0 && census.tally.quotas == 0);
-    OK(!census_again(&census) && census.sessions == 0);
+    OK(census.tally.nodes == 0 && census.tally.quotas == 0);
+    OK(!census_again(&census));
     census_fini(&census);
 }
 
