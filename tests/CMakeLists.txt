@@ -15,6 +15,21 @@ foreach(source ${unit_tests})
   target_link_libraries(${name} fakes)
   add_test(NAME ${name} COMMAND ${name})
 endforeach()
+# These replace single functions of the server: lib/fake_service.h.
+foreach(name t_authenticate t_zookeeper_port)
+  target_link_options(${name} PRIVATE LINKER:--allow-multiple-definition)
+endforeach()
+function(wrap_functions name)
+  list(TRANSFORM ARGN PREPEND LINKER:--wrap=)
+  target_link_options(${name} PRIVATE ${ARGN})
+endfunction()
+wrap_functions(t_handshake_queue pthread_create pthread_join pthread_mutex_lock pthread_mutex_unlock
+               pthread_cond_signal pthread_cond_wait setpriority sched_getaffinity tls_open tls_accept_drop)
+foreach(name t_backup_commands t_cluster_commands t_key_commands t_recipe_commands)
+  wrap_functions(${name} malloc calloc realloc free) # lib/fake_remote.h
+endforeach()
+wrap_functions(t_key_commands credentials_take)
+wrap_functions(t_tls_library OPENSSL_init_ssl OPENSSL_cleanse SSL_new SSL_write_ex)
 add_dependencies(t_local tidelock-local)
 add_dependencies(t_lock_watch tidelock-local)
 target_link_libraries(tidelock-sim tl_jute) # for its ZooKeeper clients

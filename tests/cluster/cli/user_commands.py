@@ -150,6 +150,12 @@ def refused_merges_the_servers_reports_and_lists_the_newest_first():
     same(answers("user", "refused", "nobody"), {"refused": []})
 
 
+@rule
+def refused_lists_at_most_10000_denials():
+    start().respond("user.refused", {"refused": [{"key": key} for key in range(10001)]})
+    same(len(answers("user", "refused")["refused"]), 10000)
+
+
 def with_rules(**texts):
     cluster = start()
     cluster.respond("get", lambda path, *_: {"data": texts[os.path.basename(path)].encode(),

@@ -237,6 +237,47 @@ static void a_cluster_that_enforces_access_rules_is_not_rolled_back_to_level_1(v
     end();
 }
 
+static void a_member_that_has_never_started_does_not_delay_an_upgrade(void)
+{
+    struct roster roster = {
+        .number = 1,
+        .count = 2,
+        .at = { { .id = 1, .kind = MEMBER_VOTER, .incarnation = 1, .peer = "h:1" },
+                { .id = 2, .kind = MEMBER_LEARNER, .peer = "h:2" } }
+    };
+
+    rig_init_at_level(&g, 1, &g.scripts, LEVEL_FIRST);
+    resolver_found(g.resolver, &roster, &(struct format_version){ .number = LEVEL_FIRST },
+                   g.now);
+    rig_settle(&g);
+    resolver_peers(g.resolver, &(struct resolver_peers){ 1, 1, LEVEL_NEWEST });
+    IS(ask(2), 0);
+    end();
+}
+
+static void a_request_for_the_current_level_changes_nothing_and_the_cluster_id_stays(void)
+{
+    three_servers(7, 7);
+    IS(ask(1), 0);
+    OK(!has_cell());
+    IS(ask(2), 0);
+    STR(refusal_of(3, 0), "");
+    STR(refusal_of(3, 0), "");
+    OK(g.machine.level.founding == FOUNDING);
+    end();
+}
+
+static void a_rollback_to_level_1_forgets_the_recoveries(void)
+{
+    three_servers(7, 7);
+    IS(ask(2), 0);
+    g.resolver->level.recoveries = 1;
+    IS(ask(1), 0);
+    IS(ask(2), 0);
+    IS(g.machine.level.recoveries, 0);
+    end();
+}
+
 int main(void)
 {
     TEST(level_1_stores_no_level);
@@ -251,5 +292,8 @@ int main(void)
     TEST(a_refusal_names_each_server_that_is_not_ready);
     TEST(the_level_moves_by_one_within_what_the_leader_supports);
     TEST(a_cluster_that_enforces_access_rules_is_not_rolled_back_to_level_1);
+    TEST(a_member_that_has_never_started_does_not_delay_an_upgrade);
+    TEST(a_request_for_the_current_level_changes_nothing_and_the_cluster_id_stays);
+    TEST(a_rollback_to_level_1_forgets_the_recoveries);
     return tap_done();
 }

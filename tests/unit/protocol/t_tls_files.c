@@ -635,6 +635,97 @@ static void buffers_are_released_only_between_records_and_again_after_each_use(v
     buf_fini(&wire);
 }
 
+/* One subject alternative name with any content, as the value of an extension. */
+static const char *raw_name(unsigned tag, struct bytes name)
+{
+    const char *text = formatted("DER:30%02zx%02x%02zx", name.len + 2, tag, name.len);
+
+    for (size_t i = 0; i < name.len; i++) text = formatted("%s%02x", text, name.ptr[i]);
+    return text;
+}
+
+static void a_role_with_a_null_byte_or_in_a_dns_name_is_skipped(void)
+{
+    enum { DNS = 0x82, URI = 0x86, IP = 0x87 };
+    static const struct {
+        unsigned tag;
+        struct bytes name;
+        const char *cluster;
+        bool is_name;
+    } cases[] = {
+        { URI, BYTES_LIT(TLS_ROLE "p"), "p", true },
+        { URI, BYTES_LIT(TLS_ROLE "p\0x"), "", true },
+        { DNS, BYTES_LIT(TLS_ROLE "p"), "", true },
+        { IP, BYTES_LIT("12345"), "", false },
+    };
+
+    for (size_t i = 0; i < COUNT_OF(cases); i++) {
+        struct tls_keys *k = load(
+            with_key(ISSUE(.names = raw_name(cases[i].tag, cases[i].name)), root), SERVER);
+
+        STR(tls_keys_cluster(k), cases[i].cluster);
+        IS(certificate_has_names(SSL_CTX_get0_certificate(k->context)), cases[i].is_name);
+        tls_keys_drop(k);
+    }
+    struct tls_keys *k = load(
+        with_key(ISSUE(.names = "DNS:a,URI:tidelock:client:prod,URI:" TLS_ROLE "p"), root),
+        SERVER);
+
+    STR(tls_keys_cluster(k), "p");
+    tls_keys_drop(k);
+}
+
+static void an_rsa_key_is_described_with_its_size_and_rejected_if_it_is_too_weak(void)
+{
+    EVP_PKEY *usual = keys[LEAF_KEY];
+    BIO *bio = BIO_new(BIO_s_mem());
+    struct buf out = { 0 };
+
+    keys[LEAF_KEY] = EVP_PKEY_Q_keygen(NULL, NULL, "RSA", (size_t) 512);
+    PEM_write_bio_PrivateKey(bio, keys[LEAF_KEY], NULL, NULL, 0, NULL, NULL);
+    const char *file = formatted("%s%s%s", text_of_bio(bio), ISSUE(.name = "leaf"), root);
+
+    OK(tls_cert_each((struct tls_text){ "f", bytes_str(file) }, describe, &out, why));
+    HAS(as_text(buf_bytes(&out)), "0 RSA-512 CN=leaf");
+    ERR_raise(ERR_LIB_SSL, SSL_R_NO_SHARED_CIPHER);
+    HAS(mistake(file, SERVER), "key too small");
+    EVP_PKEY_free(keys[LEAF_KEY]);
+    keys[LEAF_KEY] = usual;
+    buf_fini(&out);
+}
+
+static void a_chain_of_cas_that_issue_each_other_ends(void)
+{
+    const char *cas = formatted(
+        "%s%s", ISSUE(.name = "x", .issuer = "y", .is_ca = true, .signer = MIDDLE_KEY),
+        ISSUE(.name = "y", .issuer = "x", .is_ca = true, .key = MIDDLE_KEY));
+    struct tls_bundle b;
+
+    bundle_init(&b, why);
+    OK(bundle_read_text(&b, "f", bytes_str(with_key(ISSUE(.issuer = "x"), cas))));
+    STACK_OF(X509) *chain = bundle_chain(&b, bundle_own(&b));
+
+    IS(sk_X509_num(chain), 3);
+    sk_X509_free(chain);
+    bundle_fini(&b);
+}
+
+static void of_two_certificates_with_the_same_dates_the_first_is_used(void)
+{
+    struct tls_bundle b;
+
+    bundle_init(&b, why);
+    OK(bundle_read_text(&b, "f",
+                        bytes_str(with_key(ISSUE(.name = "a"), ISSUE(.name = "b")))));
+    X509 *first = sk_X509_value(b.certificates, 0);
+
+    IS(X509_set1_notAfter(sk_X509_value(b.certificates, 1), X509_get0_notAfter(first)), 1);
+    OK(bundle_own(&b) == first);
+    IS(ASN1_STRING_set(X509_getm_notAfter(first), "invalid", -1), 1);
+    IS(certificate_expiry_s(first), 0);
+    bundle_fini(&b);
+}
+
 int main(void)
 {
     for (int i = 0; i < KEYS; i++) {
@@ -664,6 +755,10 @@ int main(void)
     TEST(the_other_sides_own_dates_are_not_blamed_on_its_ca);
     TEST(empty_input_changes_nothing_and_a_failed_connection_stays_failed);
     TEST(buffers_are_released_only_between_records_and_again_after_each_use);
+    TEST(a_role_with_a_null_byte_or_in_a_dns_name_is_skipped);
+    TEST(an_rsa_key_is_described_with_its_size_and_rejected_if_it_is_too_weak);
+    TEST(a_chain_of_cas_that_issue_each_other_ends);
+    TEST(of_two_certificates_with_the_same_dates_the_first_is_used);
     for (int i = 0; i < KEYS; i++) EVP_PKEY_free(keys[i]);
     tls_rig_wipe();
     return tap_done();

@@ -4,6 +4,8 @@
  * Method: three replicas (replica_rig.h), each told what the programs of the others speak,
  * as hellos tell it. */
 #include "core/base/errors.h"
+#include "core/machine/resolver/inside.h"
+#include "core/replica/internal.h"
 #include "tests/lib/replica_one.h"
 
 static void all_speak(uint32_t newest)
@@ -244,6 +246,72 @@ static void a_replica_stops_at_data_of_a_level_that_it_does_not_support(void)
     end();
 }
 
+static void each_peer_is_judged_by_the_level_that_it_has_reported(void)
+{
+    static struct replica r;
+
+    r.self = 1;
+    r.config.level_newest = r.config.level_used = 2;
+    levels_init(&r);
+    OK(r.levels.newest == 2 && r.levels.used == 2);
+    for (uint32_t id = 2; id <= NODES_MAX; id++) OK(replica_speaks(&r, id, 2));
+    OK(!replica_speaks(&r, NODES_MAX, 1) && replica_speaks(&r, 2, 0) &&
+       replica_speaks(&r, 3, 3));
+    IS(levels_deaf(&r), node_bit(2) | node_bit(NODES_MAX));
+    OK(replica_speaks(&r, 1, 3) && replica_speaks(&r, NODES_MAX, 3));
+    IS(levels_speakers(&r, 3), node_bit(3) | node_bit(NODES_MAX));
+    for (uint32_t level = 1; level <= 3; level++) {
+        r.machine.level.number = level;
+        IS(levels_in_effect(&r), level == 1 ? 1 : 2);
+    }
+}
+
+static void the_last_slot_of_a_higher_level_is_the_highest_that_was_used(void)
+{
+    static struct replica r;
+
+    r.config.level_used = LEVEL_NEWEST;
+    levels_init(&r);
+    levels_use(&r, 9, LEVEL_NEWEST);
+    levels_use(&r, 8, LEVEL_NEWEST);
+    levels_use(&r, 20, 1);
+    r.machine.level.number = 1;
+    IS(replica_level_slot(&r), 9);
+    levels_use(&r, 10, 2);
+    IS(replica_level_slot(&r), 10);
+    r.machine.level.number = 2;
+    IS(replica_level_slot(&r), 9);
+    r.stopped = true;
+    levels_use(&r, 30, LEVEL_NEWEST + 1);
+    OK(r.levels.used == LEVEL_NEWEST && r.levels.speaks[0] == 0);
+    r.levels.used = 1;
+    levels_use(&r, 31, 2);
+    IS(r.levels.used, 1);
+}
+
+static void only_a_cluster_that_begins_above_level_1_has_a_lineage(void)
+{
+    static struct replica r;
+
+    r.config.founding = 7;
+    for (uint32_t level = 1; level <= LEVEL_NEWEST; level++) {
+        r.levels.newest = level;
+        IS(levels_initial(&r).founding, level == 1 ? 0 : 7);
+        IS(levels_initial(&r).created_at_0_3, level == LEVEL_0_3);
+    }
+}
+
+static void the_server_with_the_highest_id_can_follow_an_upgrade(void)
+{
+    begin_at_level(1);
+    struct replica *r = trio_replica(t, 1);
+
+    OK(replica_speaks(r, NODES_MAX, 2));
+    levels_turn(r);
+    IS(r->resolver->peers.able & (node_bit(2) | node_bit(NODES_MAX)), node_bit(NODES_MAX));
+    end();
+}
+
 int main(void)
 {
     TEST(a_new_cluster_starts_at_the_newest_level_of_its_oldest_member);
@@ -257,5 +325,9 @@ int main(void)
     TEST(after_a_rollback_each_replica_names_the_last_slot_of_the_higher_level);
     TEST(a_replica_records_a_level_when_it_accepts_data_of_that_level);
     TEST(a_replica_stops_at_data_of_a_level_that_it_does_not_support);
+    TEST(each_peer_is_judged_by_the_level_that_it_has_reported);
+    TEST(the_last_slot_of_a_higher_level_is_the_highest_that_was_used);
+    TEST(only_a_cluster_that_begins_above_level_1_has_a_lineage);
+    TEST(the_server_with_the_highest_id_can_follow_an_upgrade);
     return tap_done();
 }

@@ -223,6 +223,58 @@ static void only_a_server_with_keys_detects_tls_and_only_some_ports_accept_versi
     }
 }
 
+static const char *peer_address;
+
+/* The port differs in each call. */
+int uv_tcp_getpeername(const uv_tcp_t *handle, struct sockaddr *name, int *len)
+{
+    static int port;
+
+    (void) handle;
+    (void) len;
+    if (peer_address == NULL) return UV_ENOTCONN;
+    return strchr(peer_address, ':') == NULL
+               ? uv_ip4_addr(peer_address, ++port, (struct sockaddr_in *) name)
+               : uv_ip6_addr(peer_address, ++port, (struct sockaddr_in6 *) name);
+}
+
+static void the_steps_of_one_address_share_a_queue_and_later_steps_are_marked(void)
+{
+    static const char *const addresses[] = { "127.0.0.1", "127.0.0.2", "::1", "::2", NULL };
+    uint64_t queues[COUNT_OF(addresses)];
+
+    for (size_t i = 0; i < COUNT_OF(addresses); i++) {
+        peer_address = addresses[i];
+        begin(TLS_SERVICE, ca);
+        send_to_server();
+        OK(!step->continues);
+        queues[i] = step->from;
+        run_step();
+        IS(out_flush(&out), 0);
+        receive();
+        send_to_server();
+        OK(step->continues && step->from == queues[i]);
+        for (size_t k = 0; k < i; k++) OK(queues[k] != queues[i]);
+        tls_accept_close(&server);
+        tls_accept_fini(&server);
+        tls_accept_drop(step);
+        server.shake = step = NULL;
+        end();
+    }
+    IS(queues[COUNT_OF(addresses) - 1], TLS_SERVICE);
+}
+
+static void a_closed_connection_has_no_identity(void)
+{
+    begin(TLS_PEER_ACCEPTS, keyring.keys);
+    for (int i = 0; i < 2; i++) (void) exchange();
+    OK(tls_accept_is_server(&server) && tls_accept_has_certificate(&server));
+    tls_accept_close(&server);
+    OK(!tls_accept_is_server(&server) && !tls_accept_has_certificate(&server));
+    OK(!tls_accept_names(&server, NULL, NULL));
+    end();
+}
+
 int main(void)
 {
     struct tls_rig_ca made;
@@ -246,6 +298,8 @@ int main(void)
     TEST(a_step_of_a_closed_connection_reaches_no_owner);
     TEST(nothing_leaves_unencrypted_during_a_handshake);
     TEST(only_a_server_with_keys_detects_tls_and_only_some_ports_accept_version_1_2);
+    TEST(the_steps_of_one_address_share_a_queue_and_later_steps_are_marked);
+    TEST(a_closed_connection_has_no_identity);
     tls_keys_drop(keyring.keys);
     tls_keys_drop(ca);
     buf_fini(&keyring.room);
