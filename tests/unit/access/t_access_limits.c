@@ -409,6 +409,64 @@ static void work_is_paid_for_at_its_exact_price(void)
     STR(s.hits[SHARE_RATE].user, "ann");
 }
 
+static void a_quote_counts_only_at_the_start_of_a_word_or_a_name(void)
+{
+    static const char *const cases[][2] = {
+        { "like a\"b # c", "like a\"b" },
+        { "like a/\"b # c\" # d", "like a/\"b # c\"" },
+        { "like \"a\\\" # b\" # c", "like \"a\\\" # b\"" },
+        { "like a\\ # b", "like a\\" },
+        { "like a,# b", "like a," },
+    };
+    struct rule_reader r;
+
+    for (size_t i = 0; i < COUNT_OF(cases); i++) {
+        rule_reader_init(&r, bytes_str(cases[i][0]), BYTES_LIT("web"));
+        (void) rule_next(&r);
+        BYTES(r.rule.text, cases[i][1]);
+        rule_reader_fini(&r);
+    }
+}
+
+static void a_reader_stops_at_its_first_mistake_and_reads_nothing_after_its_text(void)
+{
+    static const struct bytes texts[] = { BYTES_LIT("alow read /\nallow read /"),
+                                          BYTES_LIT("allow read /a\0b"),
+                                          BYTES_LIT("allow read /a # \xe2\x80\xa9") };
+    struct rule_reader r;
+    char text[RULE_SHOWN_MAX + 4];
+
+    for (size_t i = 0; i < COUNT_OF(texts); i++) {
+        rule_reader_init(&r, texts[i], BYTES_LIT("web"));
+        r.strict = true;
+        OK(!rule_next(&r) && !rule_next(&r));
+        HAS(r.mistake, i == 0 ? "alow" : i == 1 ? "UTF-8" : "U+2029");
+        rule_reader_fini(&r);
+    }
+    rule_reader_init(&r, bytes_of("allow read #", 11), BYTES_LIT("web"));
+    OK(!rule_next(&r));
+    HAS(r.mistake, "path is missing");
+    rule_reader_fini(&r);
+    STR(rule_shown(BYTES_LIT("a\x7f"), text), "a...");
+    STR(rule_shown(bytes_of("ab", 1), text), "a");
+    STR(right_name(0), "");
+    OK(!access_name_fits(BYTES_LIT("a\0b")));
+}
+
+static void a_secret_or_a_number_with_a_stray_byte_is_no_key(void)
+{
+    struct access_key key = { .name = BYTES_LIT("a"), .number = 3 };
+
+    buf_clear(&out);
+    key_put(&out, &key);
+    out.ptr[10] = '\0';
+    OK(!key_read(buf_bytes(&out), &key));
+    OK(!key_read(bytes_str(formatted("a.18446744073709551619.%s", repeated("A", 43))),
+                 &key));
+    OK(!key_read(bytes_str(formatted("a.184467440737095516130.%s", repeated("A", 43))),
+                 &key));
+}
+
 int main(void)
 {
     TEST(the_longest_key_is_accepted);
@@ -429,6 +487,9 @@ int main(void)
     TEST(a_deny_rule_that_blocks_a_word_is_named);
     TEST(a_row_that_is_reused_has_only_its_new_path);
     TEST(work_is_paid_for_at_its_exact_price);
+    TEST(a_quote_counts_only_at_the_start_of_a_word_or_a_name);
+    TEST(a_reader_stops_at_its_first_mistake_and_reads_nothing_after_its_text);
+    TEST(a_secret_or_a_number_with_a_stray_byte_is_no_key);
     rules_free(rules);
     buf_fini(&out);
     buf_fini(&created);

@@ -290,6 +290,114 @@ static void only_an_administrator_changes_the_level(void)
     end();
 }
 
+static struct user_ask with_certificate(const char *name, const char *cert)
+{
+    return (struct user_ask){ .action = USER_ADD,
+                              .name = bytes_str(name),
+                              .cert = bytes_str(cert) };
+}
+
+static void the_certificate_of_an_expired_key_can_be_given_to_another_user(void)
+{
+    struct user_ask ask = with_certificate("web", "host");
+
+    begin_at(2);
+    ask.ttl_ms = 1000;
+    (void) number(submit(0, id(0, 0), ask));
+    rig_pass(&g, 2000);
+    rig_settle(&g);
+    const uint64_t key = number(submit(0, id(0, 0), with_certificate("ann", "host")));
+
+    IS(principal_cert_find(applied(), ask.cert), key);
+    const uint64_t tag = submit(0, id(0, 0), with_certificate("ann", ".."));
+
+    IS(code(tag), ERR_BAD_PARAMS);
+    OK(strstr(message(tag), "certificate name") != NULL);
+    end();
+}
+
+static void removing_a_key_leaves_a_certificate_that_names_another_key(void)
+{
+    begin_at(2);
+    const uint64_t key = number(submit(0, id(0, 0), with_certificate("web", "host")));
+
+    rig_set(&g, id(0, 0), ACCESS_CERTS "/host", "99");
+    IS(code(submit(0, id(0, 0),
+                   (struct user_ask){
+                       .action = USER_REMOVE, .name = BYTES_LIT("web"), .number = key })),
+       0);
+    OK(text_is(ACCESS_CERTS "/host", "99"));
+    end();
+}
+
+static void a_user_stays_whole_if_one_of_its_nodes_cannot_be_deleted(void)
+{
+    for (int blocks_key = 0; blocks_key <= 1; blocks_key++) {
+        char child[100] = ACCESS_CERTS "/host/child";
+
+        begin_at(2);
+        const uint64_t key = number(submit(0, id(0, 0), with_certificate("web", "host")));
+        const uint64_t second = number(submit(0, id(0, 0), add("web", 1)));
+
+        if (blocks_key)
+            snprintf(child, sizeof child, ACCESS_KEYS "/%" PRIu64 "/child", key);
+        rig_create(&g, id(0, 0), child, 0);
+        IS(code(submit(
+               0, id(0, 0),
+               (struct user_ask){ .action = USER_REMOVE, .name = BYTES_LIT("web") })),
+           ERR_NOT_EMPTY);
+        STR(name_of(key), "web");
+        STR(name_of(second), "web");
+        end();
+    }
+}
+
+static void only_an_administrator_adds_a_key_or_repeats_its_creation(void)
+{
+    begin_at(2);
+    const uint64_t key = number(submit(0, id(a, 1), add("web", 1)));
+
+    g.resolver->permissions.mode = ACCESS_CLOSED;
+    IS(code(submit(PRINCIPAL_ANYBODY, id(0, 0), add("web", 2))), ERR_NOT_PERMITTED);
+    (void) submit(PRINCIPAL_ANYBODY, id(a, 1), add("web", 2));
+    OK(!opens(key, 2));
+    end();
+}
+
+static void a_repeat_adds_each_secret_once_and_only_to_a_key_that_its_request_created(void)
+{
+    struct key_record record;
+    char path[100];
+
+    begin_at(2);
+    const uint64_t key = number(submit(0, id(a, 1), add("web", 1)));
+
+    for (int i = 0; i < 3; i++) (void) submit(0, id(a, 1), add("web", 2));
+    OK(principal_key_read(applied(), key, &record) && record.hashes_count == 2);
+    for (int i = 3; i <= KEY_HASHES_MAX + 1; i++) (void) submit(0, id(a, 1), add("web", i));
+    for (int i = 1; i <= KEY_HASHES_MAX + 1; i++) IS(opens(key, i), i > 1);
+    for (int i = 0; i < 2; i++)
+        IS(code(submit(0, id(a, 2), add("admin", i))), ERR_BAD_PARAMS);
+    snprintf(path, sizeof path, ACCESS_KEYS "/%" PRIu64, key);
+    rig_set(&g, id(0, 0), path, "user ann\n");
+    (void) submit(0, id(a, 1), add("web", 12));
+    OK(text_is(path, "user ann\n"));
+    end();
+}
+
+static void a_cluster_has_at_most_10000_keys(void)
+{
+    begin_at(2);
+    (void) number(submit(0, id(0, 0), add("web", 1)));
+    for (int i = 2; i < 10000; i++) {
+        rig_create(&g, id(0, 0), ACCESS_KEYS "/x", TX_SEQUENTIAL);
+        if (i % 100 == 0) rig_settle(&g);
+    }
+    IS(code(submit(0, id(0, 0), add("web", 2))), 0);
+    IS(code(submit(0, id(0, 0), add("web", 3))), ERR_TOO_LARGE);
+    end();
+}
+
 int main(void)
 {
     TEST(a_user_gets_a_key_and_further_ones);
@@ -304,5 +412,11 @@ int main(void)
     TEST(a_session_records_its_key_from_level_3_on);
     TEST(a_closed_cluster_is_not_rolled_back_to_a_level_without_users);
     TEST(only_an_administrator_changes_the_level);
+    TEST(the_certificate_of_an_expired_key_can_be_given_to_another_user);
+    TEST(removing_a_key_leaves_a_certificate_that_names_another_key);
+    TEST(a_user_stays_whole_if_one_of_its_nodes_cannot_be_deleted);
+    TEST(only_an_administrator_adds_a_key_or_repeats_its_creation);
+    TEST(a_repeat_adds_each_secret_once_and_only_to_a_key_that_its_request_created);
+    TEST(a_cluster_has_at_most_10000_keys);
     return tap_done();
 }
