@@ -145,7 +145,7 @@ end
 local function check_hold(tx, args)
   local node <const> = find_grant(tx, args)
   if not node then
-    tx:fail("token " .. args.token .. " does not hold " .. args.path .. " (any more)",
+    tx:fail("token " .. args.token .. " is not a current holder of " .. args.path,
             { code = "not_held" })
   end
   local times <const> = tx:get(node)

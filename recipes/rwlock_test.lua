@@ -77,7 +77,7 @@ test("a writer becomes a reader, and readers come in", function(t)
   t:ok(down.token > w:value().token)
   t:ok(not r:waits() and later:waits())
   t:refused(s:start("rwlock.downgrade", down), "not a write lock")
-  t:refused(s:start("rwlock.downgrade", w:value()), "(any more)")
+  t:refused(s:start("rwlock.downgrade", w:value()), "is not a current holder")
 end)
 
 test("the dead hold nothing and hold nobody up", function(t)

@@ -26,7 +26,7 @@ static const struct layout {
     { "/writer", "a read-write lock", "written", false },
     { "/readers", "a read-write lock", "read", true },
     { "/holders", "a semaphore", "held", true },
-    { "/claims", "a queue", "worked on", true },
+    { "/claims", "a queue", "claimed", true },
     { "/members", "a group", "joined", true },
 };
 

@@ -174,7 +174,7 @@ static void date_of(const ASN1_TIME *time, char text[16])
     struct tm t = { 0 };
 
     if (ASN1_TIME_to_tm(time, &t) != 1 || strftime(text, 16, "%Y-%m-%d", &t) == 0) {
-        strcpy(text, "another day");
+        strcpy(text, "an unknown date");
     }
 }
 
@@ -209,7 +209,7 @@ void judge_explain(int error, X509 *certificate, const char *whose, char text[TE
                  whose);
         break;
     default:
-        snprintf(text, TEXT_MAX, "%s is refused: %s", whose,
+        snprintf(text, TEXT_MAX, "%s was rejected: %s", whose,
                  X509_verify_cert_error_string(error));
     }
 }

@@ -203,7 +203,7 @@ static bool may_be_called(lua_State *L, const struct key *key)
            lua_type(L, -1) == LUA_TFUNCTION;
 }
 
-/* Pushes "; there is acquire, release" of the module on top, or "". */
+/* Pushes "; available functions: acquire, release" for the module on top, or "". */
 static void push_functions(lua_State *L)
 {
     const int module = lua_gettop(L);
@@ -212,7 +212,7 @@ static void push_functions(lua_State *L)
     keys_gather(L, module, &keys);
     lua_pushliteral(L, "");
     for (size_t i = 0; !keys.sequence && i < keys.count; i++) {
-        const char *before = lua_rawlen(L, -1) == 0 ? "; there is " : ", ";
+        const char *before = lua_rawlen(L, -1) == 0 ? "; available functions: " : ", ";
 
         key_push(L, &keys.at[i]);
         lua_rawget(L, module);

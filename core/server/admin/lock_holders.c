@@ -8,12 +8,9 @@
 static const struct {
     const char *name, *kind;
 } layouts[] = {
-    { "holder", "lock" },
-    { "leader", "election" },
-    { "writer", "rwlock, written" },
-    { "readers/", "rwlock, read" },
-    { "holders/", "semaphore" },
-    { "claims/", "queue item" },
+    { "holder", "lock" },          { "leader", "election" },
+    { "writer", "rwlock, write" }, { "readers/", "rwlock, read" },
+    { "holders/", "semaphore" },   { "claims/", "queue item" },
     { "members/", "registry" },
 };
 

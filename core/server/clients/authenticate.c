@@ -120,7 +120,7 @@ int auth_hello(struct conn *c, struct bytes key, const char **why)
     if (conn_must_encrypt(c)) return ERR_TLS_REQUIRED;
     if (key.ptr != NULL && !is_socket && tls_accept_is_plain(&c->tls_accept)) {
         *why = "keys are accepted only over TLS or a Unix socket; this key was sent "
-               "unencrypted, so delete it";
+               "unencrypted, so revoke it";
         return end(c, ERR_TLS_REQUIRED);
     }
     uint64_t number = auth_identify(view, &c->stream, &c->tls_accept, key);

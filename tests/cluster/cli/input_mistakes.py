@@ -119,7 +119,7 @@ def a_word_that_is_nearly_right_is_named() -> None:
     fails(USAGE, "did you mean --recursive?", "delete", "/x", "-r")
     fails(USAGE, "see tidelock --help", "frobnicate")
     fails(NOT_FOUND, "did you mean lock?", "call", "lok.acquire", "{}")
-    fails(NOT_FOUND, "there is acquire", "call", "lock.aquire", "{}")
+    fails(NOT_FOUND, "functions: acquire", "call", "lock.aquire", "{}")
     fails(NOT_FOUND, "did you mean counter?", "recipe", "show", "cuonter")
 
 

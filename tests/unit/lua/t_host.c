@@ -62,7 +62,7 @@ static void an_unknown_recipe_or_function_is_refused_by_name(void)
     OK(has(call("r.", "nil"), "no_function: "));
     bench_recipe_put(&b, "s", bytes_str("return { release = pairs, acquire = pairs, _a = pairs, "
                                         "cancel = pairs, size = 5 }"));
-    STR(call("s.aquire", "nil"), "no_function: aquire; there is acquire, release");
+    STR(call("s.aquire", "nil"), "no_function: aquire; available functions: acquire, release");
     bench_fini(&b);
 }
 

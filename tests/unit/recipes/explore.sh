@@ -143,7 +143,7 @@ invalid "an endless step" "spin does not finish: look for an endless loop at lin
     'explore("e", { steps = { spin = function() while true do end end } })'
 invalid "state that outlives a run" "keep their values between runs: count" \
     'local count = 0 explore("e", { steps = { add = function(c) count = count + 1 c.n = count end } })'
-invalid "a global that outlives a run" "outlive a run: a global variable" \
+invalid "a global that outlives a run" "keep their values between runs: a global variable" \
     'explore("e", { steps = { add = function(c) N = (N or 0) + 1 c.n = N end } })'
 invalid "a step that overwrites the session" "changed c.id" 'explore("e", { steps = { s = function(c) c.id = 1 end } })'
 invalid "an unknown function in completes" "x has no function ad" 'explore("e", { completes = { "x.ad" } })'
