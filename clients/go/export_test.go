@@ -9,3 +9,13 @@ func MatchGetResponse(response []byte) (data []byte, stat Map, ok bool) {
 	ok = m.node(&fields)
 	return fields.data, fields.node().Stat, ok
 }
+
+// MatchSetResponse is like MatchGetResponse.
+func MatchSetResponse(response []byte) (stat Map, ok bool) {
+	m := matcher{rest: response}
+	m.literal("\x94\x01")
+	m.integer()
+	var fields nodeFields
+	ok = m.set(&fields)
+	return fields.node().Stat, ok
+}

@@ -15,13 +15,13 @@ import (
 	tidelock "tidelock.invalid/tidelock.git/clients/go"
 )
 
-// rawGet returns a server's response to get.
-func rawGet(path string) []byte {
+// rawResponse returns the bytes of a server's response.
+func rawResponse(method string, args ...any) []byte {
 	conn := must(net.Dial("tcp", shared.Address))
 	defer conn.Close()
 	var received bytes.Buffer
 	in := bufio.NewReader(io.TeeReader(conn, &received))
-	for _, request := range [][]any{{0, 1, "hello", []any{2}}, {0, 70000, "get", []any{path}}} {
+	for _, request := range [][]any{{0, 1, "hello", []any{2}}, {0, 70000, method, args}} {
 		received.Reset()
 		must(conn.Write(tidelock.Pack(nil, request)))
 		must(tidelock.Unpack(in))
@@ -31,9 +31,9 @@ func rawGet(path string) []byte {
 
 func TestTheDecoderForGetAgreesWithTheGeneralDecoder(t *testing.T) {
 	ctx, client, path := begin(t)
-	response := rawGet(must(client.Create(ctx, path, make([]byte, 300), tidelock.Ephemeral())))
+	response := rawResponse("get", must(client.Create(ctx, path, make([]byte, 300), tidelock.Ephemeral())))
 	if _, _, ok := tidelock.MatchGetResponse(response); !ok {
-		t.Fatal("the server's response has changed, which makes Get slow: update get.go")
+		t.Fatal("the server's response has changed, which makes Get slow: update matcher.go")
 	}
 	for size := range response {
 		if _, _, ok := tidelock.MatchGetResponse(response[:size]); ok {
@@ -54,6 +54,32 @@ func TestTheDecoderForGetAgreesWithTheGeneralDecoder(t *testing.T) {
 		if !reflect.DeepEqual(data, want["data"]) || !reflect.DeepEqual(stat, want["stat"]) {
 			t.Fatalf("%x gives %v instead of %v", changed, stat, want["stat"])
 		}
+	}
+}
+
+func TestTheDecoderForSetAgreesWithTheGeneralDecoder(t *testing.T) {
+	ctx, client, path := begin(t)
+	response := rawResponse("set", must(client.Create(ctx, path, "", tidelock.Ephemeral())), "new")
+	if _, ok := tidelock.MatchSetResponse(response); !ok {
+		t.Fatal("the server's response has changed, which makes Set slow: update matcher.go")
+	}
+	for at := range response {
+		if _, ok := tidelock.MatchSetResponse(response[:at]); ok {
+			t.Fatalf("the first %d bytes were accepted", at)
+		}
+		for _, value := range []byte{0, 0x7f, 0x80, 0xc0, 0xcc, 0xcd, 0xce, 0xcf, 0xd3, 0xff} {
+			changed := append([]byte(nil), response...)
+			changed[at] = value
+			if stat, ok := tidelock.MatchSetResponse(changed); ok {
+				want := must(tidelock.Unpack(bufio.NewReader(bytes.NewReader(changed)))).([]any)[3].(tidelock.Map)
+				if !reflect.DeepEqual(stat, want["stat"]) {
+					t.Fatalf("%x gives %v instead of %v", changed, stat, want["stat"])
+				}
+			}
+		}
+	}
+	if version := must(client.Set(ctx, path, "newer")); version != 2 {
+		t.Fatalf("Set returned version %d instead of 2", version)
 	}
 }
 

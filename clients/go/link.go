@@ -115,7 +115,7 @@ func (c *Client) read(l *link) {
 			c.dropLink(l, err)
 		} else if l.err == nil {
 			c.dispatch(l, &m)
-			c.finishGets(l)
+			c.finishMatched(l)
 		}
 		alive = l.err == nil
 		c.mu.Unlock()
@@ -130,7 +130,7 @@ func (c *Client) awaitInput(l *link) bool {
 	if err != nil {
 		c.dropLink(l, l.explain(err))
 	}
-	c.finishGets(l)
+	c.finishMatched(l)
 	return l.err == nil
 }
 

@@ -35,8 +35,16 @@ func (c *Client) Create(ctx context.Context, path string, data any, with ...Opti
 
 // Set replaces a node's data and returns its new version. data is a string, a []byte or nil.
 func (c *Client) Set(ctx context.Context, path string, data any, with ...Option) (int64, error) {
-	result, err := c.Write(ctx, "set", []any{path, data}, with...)
-	return asInt(asMap(result["stat"])["version"]), err
+	r, err := newWrite("set", []any{path, data}, applyOptions(with))
+	if err != nil {
+		return 0, err
+	}
+	r.fields = new(nodeFields)
+	result, err := c.do(ctx, r)
+	if err != nil || result != nil {
+		return asInt(asMap(result["stat"])["version"]), err
+	}
+	return r.fields.stat[statVersion], nil
 }
 
 // Delete deletes a node that has no children.

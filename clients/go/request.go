@@ -58,7 +58,7 @@ type request struct {
 	delivered bool
 	result    Map
 	err       error
-	fields    *nodeFields // of a getRequest, whose done receives one value instead of being closed
+	fields    *nodeFields // receives the result of Get or Set if result stays nil
 }
 
 func newRequest(method string, args []any, options Map) (*request, error) {
@@ -252,8 +252,8 @@ func (r *request) deliver(result Map, err error) {
 		return
 	}
 	r.delivered, r.result, r.err = true, result, err
-	if r.fields != nil {
-		r.done <- struct{}{}
+	if r.fields != nil && !r.isWrite {
+		r.done <- struct{}{} // a getRequest reuses its channel
 	} else {
 		close(r.done)
 	}
