@@ -2,7 +2,7 @@
 'use strict'
 
 const { DecodeError, Decoder } = require('@msgpack/msgpack')
-const { GetResponseMatcher } = require('./get-response')
+const { ResponseMatcher } = require('./matcher')
 
 const MESSAGE_BYTES_MAX = 64 << 20 // far above what a server sends
 const [UINT64, INT64, STR8, STR32] = [0xcf, 0xd3, 0xd9, 0xdb]
@@ -91,7 +91,7 @@ class MessageReader {
   #chunks = []
   #buffered = 0
   #needed = 1
-  #gets = new GetResponseMatcher()
+  #matcher = new ResponseMatcher()
 
   /** Calls `receive(message, size)` for each message that the chunk completes. */
   push (chunk, receive) {
@@ -102,9 +102,9 @@ class MessageReader {
     let at = 0
     let end
     for (; ; at = end) {
-      const response = this.#gets.match(data, at)
+      const response = this.#matcher.match(data, at)
       const extent = response ? null : scan(data, at)
-      end = response ? this.#gets.end : extent.end
+      end = response ? this.#matcher.end : extent.end
       if (end > data.length) break
       receive(response ?? decode(data, at, extent), end - at)
     }

@@ -1,38 +1,51 @@
 /**
- * Recognizes the usual response to `get`. The general decoder spends most of its time on the 16 keys of this
- * message, and `get` is the only method that is limited by the client rather than by the servers' disks.
+ * Recognizes the usual responses to `get` and `set`. The general decoder spends most of its time on the 13 keys of
+ * their `stat`.
  * A message that is incomplete or has any other form is left to the general decoder.
  */
 'use strict'
 
 const [BIN8, BIN16, UINT8, UINT16, UINT32, UINT64] = [0xc4, 0xc5, 0xcc, 0xcd, 0xce, 0xcf]
 
-const latin1 = text => Uint8Array.from(Buffer.from(text, 'latin1'))
-const key = name => latin1(String.fromCharCode(0xa0 + name.length) + name)
+/** Prepares at least four bytes for a comparison in words. The last word may overlap the one before it. */
+function literal (text) {
+  const bytes = Buffer.from(text, 'latin1')
+  const words = []
+  for (let at = 0; at < bytes.length - 4; at += 4) words.push(bytes.readInt32LE(at))
+  return { size: bytes.length, words: Int32Array.from(words), last: bytes.readInt32LE(bytes.length - 4) }
+}
 
-const RESPONSE = latin1('\x94\x01')
-const DATA = latin1('\xc0\x83\xa4data')
-const STAT = latin1('\xa4stat\x8d')
+const key = name => literal(String.fromCharCode(0xa0 + name.length) + name)
+
+const GET = literal('\xc0\x83\xa4data')
+const SET = literal('\xc0\x82\xa4zxid')
+const STAT = literal('\xa4stat\x8d')
 const ZXID = key('zxid')
 const STAT_KEYS = [
   'czxid', 'mzxid', 'pzxid', 'ctime', 'mtime', 'version', 'cversion', 'aversion', 'ephemeralOwner', 'dataLength',
   'numChildren', 'ttl', 'container'
 ].map(key)
 
-class GetResponseMatcher {
+class ResponseMatcher {
   /** The offset after the message that was matched last. */
   end = 0
   #input = Buffer.alloc(0)
+  #view = new DataView(new ArrayBuffer(0))
   #failed = false
 
   /** Returns the message that starts at the offset, or null. */
   match (input, offset) {
+    if (offset + 2 >= input.length || input[offset] !== 0x94 || input[offset + 1] !== 1) return null
+    if (input !== this.#input) this.#view = new DataView(input.buffer, input.byteOffset, input.length)
     this.#input = input
     this.#failed = false
-    this.end = offset
-    const msgid = this.#integerAfter(RESPONSE)
-    this.#literal(DATA)
-    if (this.#failed) return null
+    this.end = offset + 2
+    const msgid = this.#integer()
+    const result = this.#failed ? null : this.#accept(GET) ? this.#get() : this.#set()
+    return this.#failed ? null : [1, msgid, null, result]
+  }
+
+  #get () {
     const size = this.#binaryLength()
     const start = this.end
     this.end += size
@@ -40,12 +53,17 @@ class GetResponseMatcher {
     const zxid = this.#integerAfter(ZXID)
     if (this.#failed) return null
     const data = Buffer.allocUnsafe(size) // a view of the input would retain other messages
-    input.copy(data, 0, start, start + size)
-    return [1, msgid, null, { data, stat, zxid }]
+    this.#input.copy(data, 0, start, start + size)
+    return { data, stat, zxid }
+  }
+
+  #set () {
+    const zxid = this.#integerAfter(SET)
+    return this.#failed ? null : { zxid, stat: this.#stat() }
   }
 
   #stat () {
-    this.#literal(STAT)
+    if (!this.#accept(STAT)) this.#fail()
     return {
       czxid: this.#integerAfter(STAT_KEYS[0]),
       mzxid: this.#integerAfter(STAT_KEYS[1]),
@@ -69,18 +87,19 @@ class GetResponseMatcher {
   }
 
   /** Every literal is followed by a value, so this also checks that the value's first byte is there. */
-  #literal (expected) {
-    const input = this.#input
+  #accept ({ size, words, last }) {
+    const view = this.#view
     const at = this.end
-    if (at + expected.length >= input.length) return this.#fail()
-    for (let i = 0; i < expected.length; i++) if (input[at + i] !== expected[i]) return this.#fail()
-    this.end = at + expected.length
+    if (at + size >= this.#input.length || view.getInt32(at + size - 4, true) !== last) return false
+    for (let i = 0; i < words.length; i++) if (view.getInt32(at + 4 * i, true) !== words[i]) return false
+    this.end = at + size
+    return true
   }
 
+  #integerAfter (expected) { return this.#accept(expected) ? this.#integer() : this.#fail() }
+
   /** Matches an unsigned integer below 2^53. */
-  #integerAfter (expected) {
-    this.#literal(expected)
-    if (this.#failed) return 0
+  #integer () {
     const type = this.#input[this.end++]
     if (type < 0x80) return type
     if (type === UINT8) return this.#bigEndian(1)
@@ -97,14 +116,11 @@ class GetResponseMatcher {
   }
 
   #bigEndian (size) {
-    const input = this.#input
-    const end = this.end + size
-    if (end > input.length) return this.#fail()
-    let value = 0
-    for (let at = this.end; at < end; at++) value = value * 256 + input[at]
-    this.end = end
-    return value
+    const at = this.end
+    if (at + size > this.#input.length) return this.#fail()
+    this.end = at + size
+    return size === 4 ? this.#view.getUint32(at) : size === 2 ? this.#view.getUint16(at) : this.#input[at]
   }
 }
 
-module.exports = { GetResponseMatcher }
+module.exports = { ResponseMatcher }

@@ -1,4 +1,4 @@
-/** `get` has its own encoder and decoder, which must agree with the general ones. */
+/** The special encoder for `get` and the matcher for `get` and `set` must agree with the general ones. */
 'use strict'
 
 const assert = require('node:assert/strict')
@@ -7,20 +7,21 @@ const net = require('node:net')
 const { test } = require('node:test')
 const { pack, unpack } = require('tidelock')
 const { encodeBody } = require('../../../clients/javascript/lib/encode')
-const { GetResponseMatcher } = require('../../../clients/javascript/lib/get-response')
+const { ResponseMatcher } = require('../../../clients/javascript/lib/matcher')
 const { setUp } = require('./support')
 
-/** Returns the bytes of a server's response to `get`. */
-async function rawGet (server, path) {
+/** Returns the bytes of a server's responses to `get` and `set`. */
+async function rawResponses (server, path) {
   const [host, port] = server.servers.split(':')
   const socket = net.connect(Number(port), host)
-  let response
-  for (const request of [[0, 1, 'hello', [2]], [0, 70000, 'get', [path]]]) {
-    socket.write(pack(request))
-    response = (await once(socket, 'data'))[0]
+  const ask = async (method, ...params) => {
+    socket.write(pack([0, 70000, method, params]))
+    return (await once(socket, 'data'))[0]
   }
+  await ask('hello', 2)
+  const responses = [await ask('get', path), await ask('set', path, 'new')]
   socket.destroy()
-  return response
+  return responses
 }
 
 test('a path is encoded unchanged', () => {
@@ -32,10 +33,14 @@ test('a path is encoded unchanged', () => {
 
 test('a response is decoded as by the general decoder, or not at all', async t => {
   const { server, client } = await setUp(t)
-  const matcher = new GetResponseMatcher()
+  const matcher = new ResponseMatcher()
+  const responses = []
   for (const size of [0, 300]) {
-    const response = await rawGet(server, await client.create(`/${size}`, Buffer.alloc(size, 7), { ephemeral: true }))
-    assert.deepEqual([matcher.match(response, 0), matcher.end], unpack(response), 'update get-response.js')
+    const path = await client.create(`/${size}`, Buffer.alloc(size, 7), { ephemeral: true })
+    responses.push(...await rawResponses(server, path))
+  }
+  for (const response of responses) {
+    assert.deepEqual([matcher.match(response, 0), matcher.end], unpack(response), 'update matcher.js')
     for (let at = 0; at < response.length; at++) {
       assert.equal(matcher.match(response.subarray(0, at), 0), null)
       for (const byte of [0, 0x1f, 0x20, 0x7f, 0x80, 0xc0, 0xc4, 0xc5, 0xcc, 0xcd, 0xce, 0xcf, 0xd3, 0xff]) {
