@@ -11,7 +11,7 @@ from typing import (Any, Dict, Generator, Iterable, List, Optional, Protocol, Se
 
 from ._core.engine import Options
 from ._core.grants import Hold
-from ._core.request import Batch, Control, Request, Write
+from ._core.request import Batch, Control, Get, Request, Write
 from ._core.timers import clock
 from .errors import Error, copy_error, make_error
 from .values import Data, DeadLetter, Leader, Member, Node, Version
@@ -169,8 +169,7 @@ def connect(timeout: float) -> Operation[None]:
 
 def get_request(path: str, options: Dict[str, Any], timeout: Optional[float]) -> Request:
     """`get` is not an operation, because a generator would cost a tenth of its throughput."""
-    request = Request("get", (path,), options)
-    request.reports_expiry = True
+    request = read_request("get", (path,), options, None) if options else Get(path)
     if timeout is not None:
         request.deadline = deadline(timeout)
     return request
@@ -357,8 +356,9 @@ def loss_before_release(hold: Hold, release: Write) -> Optional[Error]:
     value = release.result and release.result.get("value")
     if error and error.name != "closed":
         hold.error = error
-    elif isinstance(value, dict) and any(
-            value.get(field) is False for field in ("released", "resigned", "returned", "done")):
+    elif isinstance(value, dict) and (
+            value.get("released") is False or value.get("resigned") is False
+            or value.get("returned") is False or value.get("done") is False):
         hold.error = hold.deleted()
     return lock_lost(hold, loss(hold)) if hold.error else None
 

@@ -7,7 +7,6 @@ they are needed, because gevent may replace them after this module was imported.
 from __future__ import annotations
 
 import collections
-import contextlib
 import functools
 import logging
 import selectors
@@ -46,6 +45,7 @@ class ThreadDriver(Inheritable):
         self.interrupted_sleep: Optional[object] = None
         self.wake_lock = threading.RLock()  # keeps the descriptor from being closed and reused
         self.waker: Optional[socket.socket] = None
+        self.is_alarmed = False  # the waker's bytes have not been read yet
         self.connection: Optional[Connection] = None
         self.unsent = memoryview(b"")
         self.interest = 0
@@ -72,9 +72,12 @@ class ThreadDriver(Inheritable):
             self._run_commands()
         elif sleep is not None and sleep is not self.interrupted_sleep:
             # If the thread is ending, its side is closed, but it still runs the command.
-            with self.wake_lock, contextlib.suppress(BlockingIOError, ConnectionError):
-                if self.waker:
-                    self.waker.send(b"\0")
+            with self.wake_lock:
+                try:
+                    if self.waker:
+                        self.waker.send(b"\0")
+                except (BlockingIOError, ConnectionError):
+                    pass
             self.interrupted_sleep = sleep
 
     def run(self, operation: Operation[T]) -> T:
@@ -169,6 +172,8 @@ class ThreadDriver(Inheritable):
         self._run_commands()
         self.engine.poll()
         self._send()
+        if self.is_alarmed:  # only now, because a caller is waiting for the request to be sent
+            self._clear_alarm()
         if self.connection is not self.engine.link.connection:
             self._replace_connection()
         if self.engine.stopped:
@@ -179,10 +184,16 @@ class ThreadDriver(Inheritable):
         self.sleep = None
         for key, events in () if self.forked else ready:
             if key.fileobj is self.alarm:
-                with contextlib.suppress(BlockingIOError):
-                    self.alarm.recv(4096)
+                self.is_alarmed = True
             elif events & selectors.EVENT_READ:
                 self._receive()
+
+    def _clear_alarm(self) -> None:
+        self.is_alarmed = False
+        try:
+            self.alarm.recv(4096)
+        except BlockingIOError:
+            pass
 
     def _replace_connection(self) -> None:
         if self.socket:

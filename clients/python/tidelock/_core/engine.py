@@ -17,8 +17,8 @@ from .backlog import Backlog
 from .connection import Connection
 from .grants import Grants, Hold
 from .link import Link
-from .request import (RETRY_HERE, Batch, Control, Request, Write, cleanup_call, is_temporary,
-                      retry_delay)
+from .request import (PLAIN_READS, RETRY_HERE, Batch, Control, Request, Write, cleanup_call,
+                      is_temporary, retry_delay)
 from .session import Session
 from .timers import Timers, clock
 from .watches import Subscription, Watches
@@ -70,7 +70,7 @@ class Engine:
                 start, connection.consumed = connection.consumed, unpacker.tell()
                 if message[0] != 1:
                     self._notification(connection, message[1], message[2])
-                elif message[2] or type(pending[message[1]]) is not Request:
+                elif message[2] or type(pending[message[1]]) not in PLAIN_READS:
                     self._response(connection, message, connection.consumed - start)
                 else:  # the most frequent case: a successful read
                     read = pending.pop(message[1])
@@ -95,7 +95,7 @@ class Engine:
         if request.finished:
             return
         # A read needs no look at the clock here: the session is checked before the next I/O.
-        is_read, session = type(request) is Request, self.session
+        is_read, session = type(request) in PLAIN_READS, self.session
         if self.closing or not session or not (is_read or session.is_alive()):
             error = self._obstacle(request)
             if error:

@@ -72,6 +72,21 @@ class Request:
             self.callback(self)
 
 
+class Get(Request):
+    """A `get` without options. CPython reads slots much faster than defaults in the class."""
+
+    __slots__ = ("body", "deadline", "timer", "callback", "future", "finished", "result", "error")
+    method, reports_expiry = "get", True
+
+    def __init__(self, path: str) -> None:
+        self.body = encode_get(path)
+        self.deadline = self.timer = self.callback = self.future = self.result = self.error = None
+        self.finished = False
+
+
+PLAIN_READS = frozenset((Request, Get))
+
+
 class Batch(Request):
     """Several reads with one deadline. The result lists their results, or None for `no_node`."""
 
