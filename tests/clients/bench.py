@@ -27,7 +27,8 @@ PAGE = HERE.parents[1] / "docs/internals/benchmarks.md"
 PAGE_START, PAGE_END = "<!-- client figures -->", "<!-- end of client figures -->"
 DEPTH = 64  # also in the load programs
 WARMUP_S = {"go": 0.3, "java": 4, "javascript": 2, "python": 0.3}  # for JIT compilers
-ZOOKEEPER_WARMUP_S = 12
+# A JVM optimizes code after a number of calls, so a fixed time would favour the faster side.
+LOCK_WARMUP_CYCLES = 10_000  # for each lock load
 
 PIPELINED = {  # operation: language, API in the load program, title
     "get": [("go", "get", "Go, `Get`"),
@@ -199,16 +200,21 @@ def compare_pipelined(operation: str, loads: Dict[str, Load]) -> None:
         print_row(row[2], rate(samples), ratio(samples, reference), cpu(samples))
 
 
+def warm_up_locks(load: Load, api: str, involves_cold_jvm: bool) -> None:
+    for paths in LOCK_LOADS.values():
+        cycles = load.measure(api, 1, paths).rate
+        while involves_cold_jvm and cycles < LOCK_WARMUP_CYCLES:
+            cycles += load.measure(api, 1, paths).rate
+
+
 def compare_locks(loads: Dict[str, Load]) -> None:
     print_line()
     print_row("Lock and release", "Tidelock, per second", "ZooKeeper, per second", "Ratio",
               "Client CPU (µs), Tidelock", "Client CPU (µs), ZooKeeper")
     print_line("|---|--:|--:|--:|--:|--:|")
     for number, (language, load) in enumerate(loads.items()):
-        for paths in LOCK_LOADS.values():
-            load.measure("lock", WARMUP_S[language] / 2, paths)
-            load.measure("zookeeper_lock", max(WARMUP_S[language] / 2, 0 if number else
-                                               ZOOKEEPER_WARMUP_S / len(LOCK_LOADS)), paths)
+        warm_up_locks(load, "lock", language == "java")
+        warm_up_locks(load, "zookeeper_lock", language == "java" or number == 0)
         for title, paths in LOCK_LOADS.items():
             ours, theirs = zip(*([load.measure(api, 1, paths) for api in ("lock", "zookeeper_lock")]
                                  for _ in range(options.rounds)))
