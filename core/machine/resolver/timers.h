@@ -96,7 +96,8 @@ void timer_set_failures(struct resolver *r, struct timer *t, uint64_t failures, 
 
 /* Replaces the recipe's scheduled timers by those among these bindings. */
 void schedules_load(struct resolver *r, struct bytes recipe, struct bytes bindings);
-/* In the transaction of a put: deletes the records of the functions whose schedule changes. */
+/* In the transaction of a put: deletes the records of the functions whose schedule changes. The
+ * other functions keep their runs that are due. */
 int schedules_forget(struct resolver *r, struct bytes recipe, struct bytes old_bindings,
                      struct bytes new_bindings);
 void schedule_step(struct resolver *r, struct timer *t);

@@ -144,6 +144,43 @@ static bool schedules_stay(struct bytes function, struct bytes old_bindings,
     return new.count > 0 && old.count == new.count;
 }
 
+/* A function that has no record yet starts from the time of the latest put (schedule_step()). This
+ * put replaces that time, so the record is created now. A failure recurs in the step, which reports
+ * it. */
+static void record_keep_start(struct resolver *r, struct bytes recipe,
+                              struct bytes function, struct bytes bindings)
+{
+    struct buf directory = { 0 }, path = { 0 };
+    struct schedules all;
+    struct node put, record;
+    char text[24];
+
+    path_join(&path, BYTES_LIT(SCRIPT_EVENTS), recipe);
+    const bool was_put = node_read(&r->tx.over.view, buf_bytes(&path), &put);
+
+    path_join(&directory, BYTES_LIT(SCRIPT_TIMES), recipe);
+    path_join(&path, buf_bytes(&directory), function);
+    if (was_put && !node_read(&r->tx.over.view, buf_bytes(&path), &record)) {
+        schedules_of(bindings, function, &all);
+        snprintf(text, sizeof text, "%" PRId64, schedules_latest_ms(&all, put.mtime));
+        (void) timer_store(r, buf_bytes(&path), bytes_str(text), NODE_STAYS);
+    }
+    buf_fini(&directory);
+    buf_fini(&path);
+}
+
+static void records_keep_starts(struct resolver *r, struct bytes recipe,
+                                struct bytes old_bindings, struct bytes new_bindings)
+{
+    struct reader reader = reader_of(old_bindings);
+    struct script_binding b;
+
+    for (int i = 0; i < SCRIPT_BINDINGS_MAX && script_binding_next(&reader, &b); i++) {
+        if (schedules_stay(b.function, old_bindings, new_bindings))
+            record_keep_start(r, recipe, b.function, old_bindings);
+    }
+}
+
 /* A record of another schedule would make the function catch up on a time before the put. */
 int schedules_forget(struct resolver *r, struct bytes recipe, struct bytes old_bindings,
                      struct bytes new_bindings)
@@ -168,6 +205,7 @@ int schedules_forget(struct resolver *r, struct bytes recipe, struct bytes old_b
     }
     if (exists && code == 0 && !some_stay)
         code = tx_delete(&r->tx, buf_bytes(&directory), -1);
+    if (code == 0) records_keep_starts(r, recipe, old_bindings, new_bindings);
     buf_fini(&directory);
     buf_fini(&prefix);
     buf_fini(&key);

@@ -193,6 +193,27 @@ static void the_time_that_an_older_leader_stored_ends_a_round(void)
     end();
 }
 
+static void a_second_put_before_the_first_step_keeps_the_run_that_is_due(void)
+{
+    static const char *const busy[] = { "a", "b", "c", "d", "e", "f" };
+    static const char body[] = "tx:create('/runs/', nil, { sequential = true })";
+
+    begin();
+    IS(write_node(WANT_CREATE, "/runs", ""), 0);
+    for (size_t i = 0; i < sizeof busy / sizeof *busy; i++)
+        IS(put_timer(busy[i], "for i = 1, 600000 do end"), 0);
+    t.rounds_max = 1;
+    next_minute(); /* the other timers now delay the first step of `r` */
+    IS(put_timer("r", body), 0);
+    IS(children("/tidelock/times/r"), 0);
+    trial_leap(&t, 60000);
+    IS(put_timer("r", body), 0);
+    t.rounds_max = 0;
+    trial_advance(&t, 1);
+    IS(children("/runs"), 1);
+    end();
+}
+
 static void a_put_runs_and_examines_no_other_timer(void)
 {
     char name[16];
@@ -324,6 +345,7 @@ int main(void)
     TEST(a_long_run_does_not_hold_up_other_timers);
     TEST(a_full_tree_does_not_repeat_a_run);
     TEST(the_time_that_an_older_leader_stored_ends_a_round);
+    TEST(a_second_put_before_the_first_step_keeps_the_run_that_is_due);
     TEST(a_put_runs_and_examines_no_other_timer);
     TEST(each_recipe_has_its_own_share_of_one_shot_timers);
     TEST(one_shot_timers_need_level_3);
