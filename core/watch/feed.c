@@ -68,6 +68,7 @@ static void lag(struct feed *f, uint64_t owner, uint64_t zxid,
         if (!firings[i].once) watch_remove(&f->watches, owner, id);
         buf_put(&f->ids, &id, sizeof id);
     }
+    if (f->ids.len == 0) return;
     f->io.lagged(f->io.ctx, owner, zxid, (const uint64_t *) (const void *) f->ids.ptr,
                  f->ids.len / sizeof(uint64_t));
 }
@@ -292,20 +293,31 @@ void feed_unarm(struct feed *f, uint64_t owner, uint64_t id)
 
 struct review {
     struct feed *f;
-    bool (*keeps)(void *ctx, struct bytes path);
+    bool (*keeps)(void *ctx, const struct watch_spec *spec);
     void *ctx;
 };
 
-static bool review_one(void *ctx, uint64_t id, struct bytes path)
+static void replay_fail(struct feed *f, const struct watch_run *run)
+{
+    LIST_EACH(at, &f->replays) {
+        struct replay *r = CONTAINER_OF(at, struct replay, all);
+
+        r->failed |= r->run == run;
+    }
+}
+
+/* The owner does not know yet that a watch that catches up is armed, and would ignore io.lagged. */
+static void review_one(void *ctx, const struct watch_spec *spec)
 {
     struct review *r = ctx;
 
-    if (!r->keeps(r->ctx, path)) buf_put(&r->f->ids, &id, sizeof id);
-    return true;
+    if (r->keeps(r->ctx, spec)) return;
+    if (spec->run != NULL && !spec->run->live) replay_fail(r->f, spec->run);
+    else buf_put(&r->f->ids, &spec->id, sizeof spec->id);
 }
 
 void feed_review(struct feed *f, uint64_t owner, uint64_t zxid,
-                 bool (*keeps)(void *ctx, struct bytes path), void *ctx)
+                 bool (*keeps)(void *ctx, const struct watch_spec *spec), void *ctx)
 {
     struct review r = { .f = f, .keeps = keeps, .ctx = ctx };
 
@@ -316,6 +328,12 @@ void feed_review(struct feed *f, uint64_t owner, uint64_t zxid,
 
     for (size_t i = 0; i < count; i++) watch_remove(&f->watches, owner, ids[i]);
     if (count > 0) f->io.lagged(f->io.ctx, owner, zxid, ids, count);
+}
+
+void feed_each_loading(struct feed *f, void (*each)(uint64_t owner))
+{
+    LIST_EACH(at, &f->replays) each(CONTAINER_OF(at, struct replay, all)->owner);
+    LIST_EACH(at, &f->snapshots) each(CONTAINER_OF(at, struct snapshot, all)->owner);
 }
 
 void feed_read(struct feed *f, uint64_t owner)
@@ -372,7 +390,7 @@ static void slot_begin(struct feed *f, uint64_t slot)
     LIST_EACH(at, &f->replays) {
         struct replay *r = CONTAINER_OF(at, struct replay, all);
 
-        r->run->now = r->slot == slot && !f->io.waits(f->io.ctx, r->owner);
+        r->run->now = !r->failed && r->slot == slot && !f->io.waits(f->io.ctx, r->owner);
     }
 }
 

@@ -56,7 +56,7 @@ enum {
     FEED_PAGE_BYTES = LIMIT(64 << 10, 1024), /* a page ends as soon as it has so many */
 };
 
-/* Effects. None may call back into the feed. */
+/* Effects. None may call back into the feed, except as feed_review() allows. */
 struct feed_io {
     void *ctx;
     /* What one transaction means to one owner; borrowed. False: it has too much unread, and
@@ -131,9 +131,13 @@ bool feed_listens(const struct feed *f); /* some watch is armed */
 bool feed_armed(const struct feed *f, uint64_t owner, uint64_t id);
 size_t feed_count_of(const struct feed *f, uint64_t owner); /* its watches */
 void feed_unarm(struct feed *f, uint64_t owner, uint64_t id);
-/* Ends those watches of the owner whose path `keeps` is false of, and tells it so: lagged. */
+/* Ends the watches of the owner for which `keeps` is false, with io.lagged. A watch that is still
+ * catching up ends with ERR_LAGGED in a later feed_turn() instead. io.events may call this
+ * function for a live transaction. */
 void feed_review(struct feed *f, uint64_t owner, uint64_t zxid,
-                 bool (*keeps)(void *ctx, struct bytes path), void *ctx);
+                 bool (*keeps)(void *ctx, const struct watch_spec *spec), void *ctx);
+/* Calls `each` with the owners that feed_turn() may serve. It may call feed_review(). */
+void feed_each_loading(struct feed *f, void (*each)(uint64_t owner));
 void feed_forget(struct feed *f, uint64_t owner); /* all of it, tags too */
 void feed_read(struct feed *f, uint64_t owner);   /* it has read all that it was told */
 

@@ -316,15 +316,22 @@ void watch_drop(struct watch_table *t, uint64_t owner)
 }
 
 void watch_owner_each(const struct watch_table *t, uint64_t owner,
-                      bool (*each)(void *ctx, uint64_t id, struct bytes path), void *ctx)
+                      void (*each)(void *ctx, const struct watch_spec *spec), void *ctx)
 {
     const struct watch_owner *o = owner_find(t, owner);
-    bool more = true;
 
-    for (uint32_t place = o == NULL ? 0 : o->watches.first; more && place != 0;) {
+    for (uint32_t place = o == NULL ? 0 : o->watches.first; place != 0;) {
         const struct watch *w = watch_at(t, place);
 
-        more = each(ctx, w->id, bytes_of(w->path->bytes, w->path->len));
+        each(ctx, &(struct watch_spec){ .owner = owner,
+                                        .id = w->id,
+                                        .path = bytes_of(w->path->bytes, w->path->len),
+                                        .what = w->what,
+                                        .once = w->once,
+                                        .value = w->value,
+                                        .since = w->since,
+                                        .run = w->run,
+                                        .account = o->account });
         place = w->next[OF_OWNER];
     }
 }

@@ -105,9 +105,9 @@ bool watch_armed(const struct watch_table *t, uint64_t owner, uint64_t id);
 void watch_remove(struct watch_table *t, uint64_t owner, uint64_t id); /* none: fine */
 void watch_drop(struct watch_table *t, uint64_t owner);                /* all of them */
 
-/* All of one owner: while `each` is true. The path is borrowed for the call. */
+/* All watches of one owner. The spec and its path are borrowed for the call. */
 void watch_owner_each(const struct watch_table *t, uint64_t owner,
-                      bool (*each)(void *ctx, uint64_t id, struct bytes path), void *ctx);
+                      void (*each)(void *ctx, const struct watch_spec *spec), void *ctx);
 
 /* The owner has read all that it was told. */
 void watch_owner_read(struct watch_table *t, uint64_t owner);

@@ -7,6 +7,7 @@ struct buf *reply_begin(struct job *j)
 {
     struct service *s = j->conn->service;
 
+    if (j->conn->who.key > PRINCIPAL_ADMIN) s->before_reply(j->conn);
     if (reply_is_due(j) && conn_hears(j->conn)) return conn_out(j->conn);
     buf_clear(&s->early);
     return &s->early;

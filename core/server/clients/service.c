@@ -118,7 +118,7 @@ static void on_turn(void *ctx)
     user_loads_turn(s, conn_resume);
     wakes_resume(s);
     opens_resume(s);
-    feed_turn(&s->feed, driver_view(s->driver), driver_zxid(s->driver));
+    watches_turn(s);
     audit_log_turn(s);
     handover_turn(s);
     for (uint32_t i = 0; i < ENTRANCES_MAX && s->protocol_listeners[i].wire != NULL; i++) {

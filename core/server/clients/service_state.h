@@ -281,6 +281,7 @@ struct service {
     struct open_queue opens;
     struct list deferred;                  /* of outs that contain only notifications */
     void (*on_conn_close)(struct conn *c); /* releases what higher modules hold for it */
+    void (*before_reply)(struct conn *c);  /* watches_review() */
     uint64_t quarantine_log_ms; /* no rejection of a quarantined request is logged before */
     bool names_travel;          /* requests carry their principal: authenticate.h */
     uint64_t keys_changed;      /* the last zxid that created or deleted a key */

@@ -22,6 +22,55 @@ static struct conn *conn_of(uint64_t owner)
     return (struct conn *) (uintptr_t) owner;
 }
 
+/* --- changes of permissions --- */
+
+/* A client resumes a watch with any zxid that its connection has received. */
+static bool resumes_watches(const struct conn *c)
+{
+    return c->wire->progress != NULL;
+}
+
+/* Nodes of a tree may have become visible or hidden without an event. A client that resumed the
+ * watch with a zxid after the change would never learn that. */
+static bool may_keep(void *ctx, const struct watch_spec *w)
+{
+    const struct conn *c = ctx;
+
+    if (resumes_watches(c) && w->what == WATCH_TREE && w->since < conn_permissions_since(c))
+        return false;
+    return permission_check(conn_authorize(c), PERMISSION_READ, w->path);
+}
+
+/* The zxid of `lagged` is below the change, so that arm() rejects an attempt to resume. */
+static void review(struct conn *c)
+{
+    struct service *s = c->service;
+    const uint64_t changed = driver_tally(s->driver)->access_zxid;
+
+    if (c->reviewed_zxid == changed) return;
+    c->reviewed_zxid = changed;
+    if (watches_count(c) == 0 || conn_authorize(c) == NULL) return;
+    const uint64_t since = conn_permissions_since(c);
+
+    feed_review(&s->feed, owner_of(c), (since != 0 ? since : changed) - 1, may_keep, c);
+}
+
+void watches_review(struct conn *c)
+{
+    if (c->who.key > PRINCIPAL_ADMIN && resumes_watches(c) && conn_hears(c)) review(c);
+}
+
+static void review_owner(uint64_t owner)
+{
+    watches_review(conn_of(owner));
+}
+
+void watches_turn(struct service *s)
+{
+    if (s->config->access == ACCESS_CLOSED) feed_each_loading(&s->feed, review_owner);
+    feed_turn(&s->feed, driver_view(s->driver), driver_zxid(s->driver));
+}
+
 /* --- notifications --- */
 
 /* What the client may be told of it, by the state of which it is told. False: it lost a
@@ -48,10 +97,12 @@ static bool on_events(void *ctx, uint64_t owner, uint64_t zxid,
                       size_t count)
 {
     struct conn *c = conn_of(owner);
-    const size_t queued = out_queued(&c->out);
     struct service *s = ctx;
 
     if (!conn_hears(c)) return true;
+    watches_review(c);
+    const size_t queued = out_queued(&c->out);
+
     if (conn_authorize(c) != NULL) {
         if (!choose(c, changes, &s->chosen, f, count)) return false;
         f = (const struct watch_firing *) (const void *) s->chosen.ptr;
@@ -255,6 +306,7 @@ void watches_init(struct service *s)
     const size_t needed = 2 * (size_t) s->config->zookeeper_watches_max;
 
     feed_init(&s->feed, &io, os_random());
+    s->before_reply = watches_review;
     if (needed > s->feed.watches_max) s->feed.watches_max = needed;
 }
 
@@ -372,22 +424,6 @@ size_t watches_count(const struct conn *c)
 void watches_forget(struct conn *c)
 {
     feed_forget(&c->service->feed, owner_of(c));
-}
-
-static bool may_watch(void *ctx, struct bytes path)
-{
-    return permission_check(conn_authorize(ctx), PERMISSION_READ, path);
-}
-
-/* Nobody waits in silence for what it may not hear of any more. */
-static void review(struct conn *c)
-{
-    const uint64_t changed = driver_tally(c->service->driver)->access_zxid;
-
-    if (c->reviewed_zxid == changed || conn_authorize(c) == NULL) return;
-    c->reviewed_zxid = changed;
-    feed_review(&c->service->feed, owner_of(c), driver_zxid(c->service->driver), may_watch,
-                c);
 }
 
 /* Whoever has not read what it was told will hear of it anyway. */

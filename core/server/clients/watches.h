@@ -39,6 +39,10 @@ void watches_unarm(struct conn *c,
                    uint64_t id);     /* a wire does, when it answers an UNWATCHES */
 void watches_forget(struct conn *c); /* it closes */
 size_t watches_count(const struct conn *c);
+/* Ends the watches that a change of permissions has invalidated. Call it before the connection is
+ * sent a message that can contain a zxid. */
+void watches_review(struct conn *c);
+void watches_turn(struct service *s); /* continues catching up and snapshots */
 void watches_written(struct conn *c);                /* some of its output */
 void watches_sweep(struct conn *c, uint64_t now_ms); /* now and then */
 

@@ -160,6 +160,34 @@ def a_watch_ends_with_its_right() -> None:
 
 
 @rule
+def a_recursive_watch_ends_before_any_message_that_follows_a_change_of_permissions() -> None:
+    """The client would otherwise resume the watch after the change, and keep an outdated tree."""
+    top = "/apps/web/secrets"
+
+    def first_note_since(zxid: int) -> Any:
+        while True:
+            name, params = ears.notes.pop(0) if ears.notes else ears.receive()[1:]
+            if name == "lagged" or params[0] >= zxid:
+                return name, params
+
+    with user("ears3", "allow read /apps") as ears:
+        ears.call("watch", "/apps/web", 1, data=True)
+        for cause in "get", "status", "event", "progress":
+            ears.call("watch", top, 2, recursive=True)
+            rules = "allow read /apps\ndeny read %s/%s" % (top, cause)
+            changed = root.call("set", "/tidelock/access/users/ears3", rules.encode())["zxid"]
+            if cause == "event":
+                root.call("set", "/apps/web", b"1")
+            elif cause != "progress":
+                ears.call(cause, *["/apps"] * (cause == "get"))
+                assert "lagged" in repr(ears.notes), "the response to %s came first" % cause
+            name, (since, *rest) = first_note_since(changed)
+            same((name, rest), ("lagged", [[2]]), cause)
+            same(refusal(ears, "watch", top, 2, recursive=True, since=since), "lagged", cause)
+            same("changed" in repr(heard(ears)), cause == "event", "the watch on one node fires")
+
+
+@rule
 def a_lock_takes_one_rule_and_is_safe_from_others() -> None:
     with user("ann", "allow lock /locks") as ann, user("bob", "allow lock /locks") as bob:
         ids = [c.call("session.open")["id"] for c in (ann, bob)]

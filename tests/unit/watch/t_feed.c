@@ -190,6 +190,28 @@ static void an_armed_watch_hears_of_what_comes(void)
     end();
 }
 
+static bool is_not_on_a(void *ctx, const struct watch_spec *spec)
+{
+    (void) ctx;
+    return !bytes_equal(spec->path, BYTES_LIT("/a"));
+}
+
+static void a_review_fails_a_watch_that_catches_up_and_reports_a_live_one(void)
+{
+    begin();
+    set("/a");
+    set("/a");
+    IS(arm(1, 1, "/a"), 0);
+    IS(arm(1, 2, "/b"), 0);
+    IS(arm_since(1, 3, "/a", 1), FEED_LATER);
+    feed_review(&feed, 1, 1, is_not_on_a, NULL);
+    run();
+    set("/a");
+    set("/b");
+    STR(told(), "1 lagged 1: 1; tag 3 -21; 1@4: 2 changed /b; ");
+    end();
+}
+
 static void a_watch_that_comes_back_hears_of_what_it_missed_then_ends_its_tag(void)
 {
     begin();
@@ -480,6 +502,7 @@ int main(void)
     TEST(what_is_no_longer_kept_or_still_to_come_is_lagged);
     TEST(a_watch_that_cannot_be_told_more_is_gone_alone_and_its_owner_hears);
     TEST(a_watch_with_too_much_unread_lags_alone_until_its_owner_has_read);
+    TEST(a_review_fails_a_watch_that_catches_up_and_reports_a_live_one);
     TEST(an_id_stands_once_and_a_bad_path_not_at_all);
     TEST(what_is_forgotten_is_told_nothing_and_ends_no_tag);
     TEST(every_client_hears_of_every_change_once_in_a_storm);

@@ -20,6 +20,7 @@
 #include "core/server/clients/audit_log.h"
 #include "core/server/clients/authenticate.h"
 #include "core/server/clients/early_error.h"
+#include "core/server/clients/watches.h"
 
 enum { ZONE_BYTES = 16 << 10 };
 
@@ -168,6 +169,7 @@ static bool answered_at_once(struct conn *c, const struct rpc_message *m)
         rpc_response_begin(out, m->msgid);
         pack_nil(out);
     } else if (m->method == METHOD_STATUS) {
+        watches_review(c);
         greet_status(c, m->msgid, out);
     } else if (m->method == METHOD_CLIENT_NAME) {
         clients_name(c, m->msgid, &all->values, out);
