@@ -85,6 +85,30 @@ static void check_versions(struct findings *f)
                  first->version);
 }
 
+static void check_preferred_leader(struct findings *f)
+{
+    if (!has_quorum()) return;
+    const struct probe *leader = &probes[statuses.leader], *best = leader;
+    char to_do[256];
+
+    for (const struct probe *p = probes; p < probes + servers.count; p++) {
+        const bool votes = p->node >= 1 && p->node <= NODES_MAX &&
+                           !statuses.foreign[p - probes] &&
+                           (statuses.at[statuses.leader].voters >> (p->node - 1) & 1) != 0;
+
+        if (votes && p->lead_priority > best->lead_priority) best = p;
+    }
+    if (best == leader) return;
+    snprintf(to_do, sizeof to_do,
+             "this is normal for a minute after a restart or an election; after a manual "
+             "transfer, it lasts until you run `tidelock transfer --node %u`: " MANUAL
+             "operations/zones.md",
+             (unsigned) best->node);
+    findings_add(f, FINDING_WARN, "leader", to_do,
+                 "server %u is the leader, although server %u has a higher lead-priority",
+                 (unsigned) leader->node, (unsigned) best->node);
+}
+
 /* --- each address --- */
 
 static bool has_responded(uint32_t node)
@@ -318,6 +342,7 @@ int command_doctor(const struct options *o)
     check_quorum(&f);
     check_servers(&f, o);
     check_versions(&f);
+    check_preferred_leader(&f);
     certificate_check(&f, o);
     /* The check needs `admin` or an `own` rule, and a needless attempt would be recorded as a denial. */
     if (has_quorum() && statuses.at[statuses.leader].has_migrations) migration_check(&f, o);

@@ -8,17 +8,29 @@
 
 enum { ANSWER_MS = 3000 }; /* an answer is due then, whatever became of it */
 
+static void explain_target(const struct job *j, char *why, size_t size)
+{
+    const struct roster *roster = driver_roster(j->conn->service->driver);
+
+    if (j->node == 0) {
+        snprintf(why, size, "the cluster has no other voting server to transfer leadership to");
+    } else {
+        snprintf(why, size, "server %u is not a %s: choose a voter from `tidelock member list`",
+                 j->node, roster_find(roster, j->node) == NULL ? "member of this cluster" : "voter");
+    }
+}
+
 /* Names the leader, so that the caller can go there. */
 static void refuse(struct job *j, int code, uint32_t leader)
 {
-    char why[64] = "the cluster has no leader";
+    char why[160] = "the cluster has no leader";
 
     if (code == ERR_NOT_LEADER && leader == j->conn->service->config->id) {
         snprintf(why, sizeof why, "this server has only just become the leader: retry");
     } else if (code == ERR_NOT_LEADER && leader != 0) {
         snprintf(why, sizeof why, "this server is not the leader; the leader is server %u", leader);
     } else if (code == ERR_BAD_PARAMS) {
-        snprintf(why, sizeof why, "the target must be another voting server");
+        explain_target(j, why, sizeof why);
     } else if (code != ERR_NOT_LEADER) {
         snprintf(why, sizeof why, "a leadership transfer is already in progress");
     }

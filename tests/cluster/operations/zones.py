@@ -117,6 +117,28 @@ def the_preferred_server_leads_again():
 
 
 @rule
+def doctor_reports_that_a_manual_transfer_overrides_the_preference():
+    def findings():
+        return [line for line in cli("doctor").splitlines() if "lead-priority" in line]
+
+    def transfer(node):
+        wait_for(lambda: cli("transfer", "--node", str(node)), "the transfer", 60)
+
+    transfer(1)
+    wait_for(lambda: findings() == ["warn  server 1 is the leader, although server 3 has a higher "
+                                    "lead-priority"], "the warning", 60)
+    transfer(PREFERRED)
+    wait_for(lambda: not findings(), "the warning ends", 60)
+
+
+@rule
+def a_transfer_to_a_server_that_is_no_member_says_so():
+    done = subprocess.run([TIDELOCK, "transfer", "--node", "9", "--servers", clients[PREFERRED]],
+                          capture_output=True, text=True, timeout=60, check=False)
+    assert done.returncode != 0 and "server 9 is not a member" in done.stderr, done.stderr
+
+
+@rule
 def a_single_command_uses_the_near_server():
     wait_for(lambda: ask(PREFERRED, "hello", 2).get("ready"), "the near server is ready", 60)
     relays = [SlowRelay(ports[i], Shape(one_way_seconds=0.45)) for i in (1, 2)]
