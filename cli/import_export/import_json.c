@@ -12,6 +12,7 @@
 
 #include "cli/common/ask.h"
 #include "cli/commands.h"
+#include "cli/common/clock.h"
 #include "cli/import_export/import_sequences.h"
 #include "cli/common/report.h"
 #include "cli/common/nodes_walk.h"
@@ -26,8 +27,9 @@ enum {
 struct importing {
     const struct options *o;
     struct json_tree tree;
-    size_t next;     /* the first node of the file that is not dealt with */
-    struct buf ops;  /* each as buf_put_bytes() */
+    size_t next; /* the first node of the file that is not dealt with */
+    struct buf
+        ops; /* for each change, its number of ops (u8), and those as buf_put_bytes() */
     struct buf gone; /* nodes to be deleted: path as buf_put_bytes(), version */
     struct buf text; /* of a dry run */
     uint64_t created, changed, same, deleted, kept;
@@ -41,14 +43,33 @@ static void tell(struct importing *im, const char *what, struct bytes path)
     buf_printf(&im->text, "%s %.*s\n", what, (int) path.len, (const char *) path.ptr);
 }
 
-static void add_op(struct importing *im, struct buf *op)
+/* The ops of one change are sent in the same transaction. */
+static void add_ops(struct importing *im, struct buf *ops, uint8_t count)
 {
-    buf_put_bytes(&im->ops, buf_bytes(op));
-    buf_fini(op);
+    buf_put_u8(&im->ops, count);
+    buf_put_bytes(&im->ops, buf_bytes(ops));
+    buf_fini(ops);
+}
+
+/* Only a transaction with a `restore` may create a long path (core/tree/path.h). This `restore`
+ * sets the values that a new node has anyway. */
+static void put_restore(struct buf *ops, struct bytes path)
+{
+    const uint64_t now_ms = clock_utc_ms();
+
+    pack_array(ops, 3);
+    pack_cstr(ops, "restore");
+    pack_str(ops, path);
+    pack_map(ops, 2);
+    pack_cstr(ops, "ctime");
+    pack_uint(ops, now_ms);
+    pack_cstr(ops, "mtime");
+    pack_uint(ops, now_ms);
 }
 
 static void create(struct importing *im, const struct json_node *n)
 {
+    const bool is_long = n->path.len > PATH_BYTES_MAX;
     struct buf op = { 0 };
 
     pack_array(&op, 4);
@@ -66,7 +87,8 @@ static void create(struct importing *im, const struct json_node *n)
         pack_cstr(&op, "ttl_ms");
         pack_uint(&op, n->ttl_ms);
     }
-    add_op(im, &op);
+    if (is_long) put_restore(&op, n->path);
+    add_ops(im, &op, is_long ? 2 : 1);
     tell(im, "create", n->path);
     im->created++;
 }
@@ -80,7 +102,7 @@ static void change(struct importing *im, const struct json_node *n, uint64_t ver
     pack_str(&op, n->path);
     pack_bin(&op, n->data);
     pack_uint(&op, version);
-    add_op(im, &op);
+    add_ops(im, &op, 1);
     tell(im, "set", n->path);
     im->changed++;
 }
@@ -144,15 +166,16 @@ static int flush(struct importing *im, struct remote *remote, bool all)
     if (options_given(im->o, FLAG_DRY_RUN)) buf_clear(&im->ops);
     if (im->ops.len == 0 || (!all && im->ops.len < OPS_BYTES)) return 0;
     while (reader_left(&r) > 0 && code == 0) {
+        const uint8_t more = read_u8(&r);
         const struct bytes op = read_bytes(&r, im->ops.len);
 
-        if (count == OPS_MAX || (count > 0 && batch.len + op.len > OPS_BYTES)) {
+        if (count + more > OPS_MAX || (count > 0 && batch.len + op.len > OPS_BYTES)) {
             code = send_ops(im, remote, buf_bytes(&batch), count);
             buf_clear(&batch);
             count = 0;
         }
         buf_put_bytes_raw(&batch, op);
-        count++;
+        count += more;
     }
     if (code == 0) code = send_ops(im, remote, buf_bytes(&batch), count);
     buf_clear(&im->ops);
@@ -198,7 +221,7 @@ static void delete_extras(struct importing *im)
         pack_cstr(&op, "delete");
         pack_str(&op, e->path);
         pack_uint(&op, e->version);
-        add_op(im, &op);
+        add_ops(im, &op, 1);
     }
     buf_fini(&list);
 }
@@ -217,6 +240,12 @@ static void put_top(const struct importing *im, struct buf *top)
     buf_put_u8(top, '\0');
 }
 
+/* A long path without a node fails with ERR_TOO_LARGE. */
+static bool is_missing(int code, const char *path)
+{
+    return code == ERR_NO_NODE || (code == ERR_TOO_LARGE && strlen(path) > PATH_BYTES_MAX);
+}
+
 static int import_all(struct importing *im, struct remote *remote)
 {
     struct buf top = { 0 };
@@ -229,7 +258,7 @@ static int import_all(struct importing *im, struct remote *remote)
 
     do {
         code = nodes_walk_page(&walk, remote);
-        if (code == ERR_NO_NODE) code = 0; /* all of it is new */
+        if (is_missing(code, walk.path)) code = 0; /* all of it is new */
         if (code == 0) code = flush(im, remote, false);
     } while (code == 0 && walk.more);
     for (; code == 0 && im->next < im->tree.count; im->next++)

@@ -6,7 +6,7 @@
 #include "cli/common/report.h"
 #include "core/base/errors.h"
 
-enum { OPS_MAX = 200 }; /* fits into one request with the longest paths */
+enum { OPS_MAX = 100 }; /* fits into one request with the longest paths */
 
 static int raise_counters(const struct options *o, struct remote *remote,
                           const struct json_sequence *at, size_t count)

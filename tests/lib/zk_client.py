@@ -97,16 +97,16 @@ class Client:
 
     def exactly(self, size: int) -> bytes:
         """So many bytes; Lost when they do not come."""
-        got = b""
+        got = bytearray()
         while len(got) < size:
             try:
-                part = self.sock.recv(size - len(got))
+                part = self.sock.recv(min(size - len(got), 1 << 16))
             except OSError as why:
                 raise Lost from why
             if not part:
                 raise Lost
             got += part
-        return got
+        return bytes(got)
 
     def frame(self) -> bytes:
         """The next message."""

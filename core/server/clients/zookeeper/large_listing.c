@@ -286,6 +286,8 @@ bool zk_listing_on_event(struct conn *c, uint64_t id, uint64_t zxid,
     if (l->zxid == zxid || l->too_large) return true; /* several of its watch's events */
     l->zxid = zxid;
     for (size_t i = 0; i < changes_count(changes); i++) take_in(l, changes_at(changes, i));
+    /* The next request then reads the names again, and fails if they still exceed the limit. */
+    l->lost |= l->names.bytes > ZK_LISTING_BYTES_MAX;
     return true;
 }
 
