@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/server/setup/config.h"
 #include "core/server/setup/config_keys.h"
@@ -30,12 +31,18 @@ static int read_flags(const char *first, ...)
     return config_read(&c, argc, argv, why);
 }
 
-static int read_text(const char *text)
+static void write_file(const char *text)
 {
     FILE *f = fopen(file, "w");
 
-    fputs(text, f);
-    fclose(f);
+    CHECK(f != NULL);
+    CHECK(fputs(text, f) >= 0);
+    CHECK(fclose(f) == 0);
+}
+
+static int read_text(const char *text)
+{
+    write_file(text);
     return read_flags("--config", file, NULL);
 }
 
@@ -71,12 +78,8 @@ static void flags_take_their_value_after_a_blank_or_an_equals_sign(void)
 
 static void a_file_is_read_and_flags_win(void)
 {
-    FILE *f = fopen(file, "w");
-
-    fputs("# a comment\n\nid = 3\n  data =  /x y  \nclient=[::]:7500\nlog-level = debug\n"
-          "members = 1=a:1, 2=b:2, 3=c:3\n",
-          f);
-    fclose(f);
+    write_file("# a comment\n\nid = 3\n  data =  /x y  \nclient=[::]:7500\nlog-level = debug\n"
+          "members = 1=a:1, 2=b:2, 3=c:3\n");
     IS(read_flags("--id", "1", "--config", file, "--cluster", "blue", NULL), 0);
     IS(c.id, 1);
     STR(c.data, "/x y");
@@ -548,7 +551,9 @@ static void what_goes_with_tls_is_refused_without_it(void)
 
 int main(void)
 {
-    close(mkstemp(file));
+    const int fd = mkstemp(file);
+
+    CHECK(fd >= 0 && close(fd) == 0);
     TEST(dev_needs_nothing_else);
     TEST(flags_take_their_value_after_a_blank_or_an_equals_sign);
     TEST(a_file_is_read_and_flags_win);
