@@ -15,14 +15,13 @@ enum {
     /* Most recipes need less. A mapping for each of thousands would cost address space, page
      * faults at every load, and a huge page each where the system uses those. */
     BEFORE_SHELF_BYTES = 160 << 10,
+    SKIPPED_MIN = 128, /* fewer free bytes are cheaper to copy than to skip */
 };
 
 struct heap_chunk {
     struct list by_heap;
     bool is_kept;  /* it is to be again as it was */
     bool in_shelf;
-    uint8_t *copy; /* of the first `copy_len` bytes; NULL: the shelf has them */
-    size_t copy_len;
     size_t len;
     _Alignas(HEAP_STEP) uint8_t bytes[];
 };
@@ -89,7 +88,6 @@ static struct heap_chunk *chunk_add(struct heap *h, size_t len)
     if (!in_shelf) c = mem_alloc(sizeof *c + len);
     c->in_shelf = in_shelf;
     c->is_kept = false;
-    c->copy = NULL;
     c->len = len;
     list_push(&h->chunks, &c->by_heap);
     return c;
@@ -98,7 +96,6 @@ static struct heap_chunk *chunk_add(struct heap *h, size_t len)
 static void chunk_free(struct heap_chunk *c)
 {
     list_remove(&c->by_heap);
-    free(c->copy);
     if (!c->in_shelf) free(c);
 }
 
@@ -114,6 +111,8 @@ void heap_fini(struct heap *h)
     LIST_EACH_SAFE(at, after, &h->chunks) chunk_free(chunk_of(at));
     LIST_EACH_SAFE(at, after, &h->copied) chunk_free(chunk_of(at));
     shelf_free(&h->shelf);
+    buf_fini(&h->spans);
+    free(h->copy);
     heap_init(h);
 }
 
@@ -188,12 +187,85 @@ static size_t len_in_use(const struct heap *h, const struct heap_chunk *c)
     return h->cut.end == c->bytes + c->len ? (size_t) (h->cut.next - c->bytes) : c->len;
 }
 
+/* A stretch of a chunk that is copied. */
+struct heap_span {
+    uint8_t *at;
+    size_t len;
+};
+
+static void span_add(struct heap *h, uint8_t *at, size_t len)
+{
+    const struct heap_span span = { at, len };
+
+    if (len > 0) buf_put(&h->spans, &span, sizeof span);
+    h->copy_len += len;
+}
+
+/* Sets the flag of each step of the chunk that belongs to a free block. */
+static void mark_free(const struct heap *h, const struct heap_chunk *c, bool *is_free)
+{
+    for (size_t i = 0; i < HEAP_SIZES; i++) {
+        for (void *block = h->cut.idle[i]; block != NULL; memcpy(&block, block, sizeof block)) {
+            const uintptr_t offset = (uintptr_t) block - (uintptr_t) c->bytes;
+
+            if (offset < c->len) memset(is_free + offset / HEAP_STEP, true, i + 1);
+        }
+    }
+}
+
+/* The compiler's garbage leaves a third of a chunk free, mostly in long stretches. */
+static void spans_add_used(struct heap *h, struct heap_chunk *c)
+{
+    bool is_free[CHUNK_BYTES / HEAP_STEP] = { false };
+    const size_t len = len_in_use(h, c);
+    size_t begin = 0, end = 0;
+
+    mark_free(h, c, is_free);
+    for (size_t at = 0; at < len; at += HEAP_STEP) {
+        if (is_free[at / HEAP_STEP]) continue;
+        if (at - end >= SKIPPED_MIN) {
+            span_add(h, c->bytes + begin, end - begin);
+            begin = at;
+        }
+        end = at + HEAP_STEP;
+    }
+    span_add(h, c->bytes + begin, end - begin);
+}
+
+static const struct heap_span *spans_of(const struct heap *h, size_t *count)
+{
+    *count = h->spans.len / sizeof(struct heap_span);
+    return (const struct heap_span *) h->spans.ptr;
+}
+
+static void spans_save(struct heap *h)
+{
+    size_t count, offset = 0;
+    const struct heap_span *spans = spans_of(h, &count);
+
+    h->copy = mem_alloc(h->copy_len);
+    for (size_t i = 0; i < count; offset += spans[i++].len) {
+        memcpy(h->copy + offset, spans[i].at, spans[i].len);
+    }
+}
+
+static void spans_restore(const struct heap *h)
+{
+    size_t count, offset = 0;
+    const struct heap_span *spans = spans_of(h, &count);
+
+    for (size_t i = 0; i < count; offset += spans[i++].len) {
+        memcpy(spans[i].at, h->copy + offset, spans[i].len);
+    }
+}
+
 /* Every chunk is marked before the shelf is frozen with it. */
 void heap_keep(struct heap *h)
 {
     h->is_kept = true;
     LIST_EACH(at, &h->chunks) chunk_of(at)->is_kept = true;
-    const bool frozen = h->shelf.before + h->shelf.used > COPIED_MAX && shelf_freeze(&h->shelf);
+    const bool is_large = h->shelf.before + h->shelf.used > COPIED_MAX;
+    const bool frozen = is_large && shelf_freeze(&h->shelf);
 
     LIST_EACH_SAFE(at, after, &h->chunks)
     {
@@ -202,11 +274,13 @@ void heap_keep(struct heap *h)
         list_remove(at);
         if (frozen && c->in_shelf) continue; /* nobody will look for it */
         list_push(&h->copied, at);
-        c->copy_len = len_in_use(h, c);
-        c->copy = mem_alloc(c->copy_len);
-        memcpy(c->copy, c->bytes, c->copy_len);
+        if (!is_large && c->len == CHUNK_BYTES) spans_add_used(h, c);
+        else span_add(h, c->bytes, len_in_use(h, c));
     }
-    /* The holes of a frozen shelf lie all over it: each would be another page to copy. */
+    spans_save(h);
+    /* Runs do not get the free blocks. The links between those are not restored, and in a frozen
+     * shelf each would be another page to copy. */
+    memset(h->cut.idle, 0, sizeof h->cut.idle);
     if (frozen) h->cut = (struct heap_cut){ 0 };
     h->kept = h->cut;
 }
@@ -214,10 +288,7 @@ void heap_keep(struct heap *h)
 void heap_restore(struct heap *h)
 {
     LIST_EACH_SAFE(at, after, &h->chunks) chunk_free(chunk_of(at));
-    LIST_EACH(at, &h->copied)
-    {
-        memcpy(chunk_of(at)->bytes, chunk_of(at)->copy, chunk_of(at)->copy_len);
-    }
+    spans_restore(h);
     if (h->shelf.is_frozen) {
         CHECK(madvise(h->shelf.base, h->shelf.used, MADV_DONTNEED) == 0);
     }
@@ -226,13 +297,13 @@ void heap_restore(struct heap *h)
 
 size_t heap_kept_bytes(const struct heap *h)
 {
-    size_t bytes = h->shelf.used;
+    size_t bytes = h->shelf.used + h->copy_len + h->spans.cap;
 
     LIST_EACH(at, &h->copied)
     {
         const struct heap_chunk *c = chunk_of(at);
 
-        bytes += c->copy_len + (c->in_shelf ? 0 : c->len);
+        bytes += c->in_shelf ? 0 : c->len;
     }
     return bytes;
 }

@@ -23,6 +23,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "core/base/bytes.h"
 #include "core/base/list.h"
 
 enum {
@@ -53,6 +54,9 @@ struct heap_shelf {
 struct heap {
     struct list chunks; /* since heap_keep(), if that was called */
     struct list copied; /* before it, but for what is put back by the page */
+    struct buf spans;   /* the stretches of `copied` that were in use */
+    uint8_t *copy;      /* their content, one after another */
+    size_t copy_len;
     struct heap_cut cut, kept;
     struct heap_shelf shelf;
     bool is_kept;

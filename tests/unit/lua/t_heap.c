@@ -88,12 +88,11 @@ static void blocks_keep_their_content(void)
     OK(storm());
 }
 
-static void all_is_as_it_was_kept(void)
+static void check_restores(void)
 {
     struct block kept[BLOCKS];
     int good = 0;
 
-    heap_keep(&heap);
     memcpy(kept, blocks, sizeof kept);
     for (int i = 0; i < ROUNDS; i++) {
         const bool stormed = storm();
@@ -104,6 +103,12 @@ static void all_is_as_it_was_kept(void)
     }
     IS(good, ROUNDS);
     heap_fini(&heap);
+}
+
+static void all_is_as_it_was_kept(void)
+{
+    heap_keep(&heap);
+    check_restores();
 }
 
 /* More than is copied: the pages that a run wrote to are put back, and no others. */
@@ -136,11 +141,32 @@ static void much_is_put_back_too(void)
     heap_fini(&heap);
 }
 
+/* Of every 50 blocks, 10 in a row stay in use. */
+static void long_free_stretches_are_not_copied(void)
+{
+    enum { BYTES = 48 };
+
+    heap_init(&heap);
+    for (size_t i = 0; i < BLOCKS; i++) {
+        blocks[i] = (struct block){ .at = heap_alloc(&heap, BYTES), .size = BYTES };
+        fill(&blocks[i]);
+    }
+    for (size_t i = 0; i < BLOCKS; i++) {
+        if (i % 50 < 10) continue;
+        heap_free(&heap, blocks[i].at, BYTES);
+        blocks[i].at = NULL;
+    }
+    heap_keep(&heap);
+    IS(heap.copy_len, BLOCKS / 5 * BYTES);
+    check_restores();
+}
+
 int main(void)
 {
     rng_init(&rng, tap_seed(1));
     TEST(blocks_keep_their_content);
     TEST(all_is_as_it_was_kept);
+    TEST(long_free_stretches_are_not_copied);
     TEST(much_is_put_back_too);
     return tap_done();
 }
