@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 enum {
-    PLACES = 1024,
+    PLACES = 4096, /* each call on a lock asks for three keys that are not there */
     KEY_BYTES_MAX = 116, /* longer ones are not kept */
 };
 

@@ -453,9 +453,18 @@ static int check_create(struct tx *t, const struct op *op, unsigned flags,
     int err;
 
     if (op->data.len > REQUEST_BYTES_MAX) return ERR_TOO_LARGE;
-    if (tx_find(t, op->path, &n)) return ERR_NODE_EXISTS;
+    note_read(t, op->path);
+    if (path_is_root(op->path)) return ERR_NODE_EXISTS;
+    const size_t reads_len = t->reads.len;
+
     err = check_ancestors(t, op->path, flags, missing);
     if (err != 0) return err;
+    /* A missing or empty parent spares the lookup of a new name, which would reach the disk. */
+    if (missing->count == 0 && missing->ancestor.children > 0 &&
+        node_find(&t->over.view, op->path, &n)) {
+        t->reads.len = reads_len; /* the result does not depend on the parent */
+        return ERR_NODE_EXISTS;
+    }
     if ((flags & TX_EPHEMERAL) != 0 && !session_is_alive(t, t->session)) {
         return ERR_SESSION_EXPIRED;
     }

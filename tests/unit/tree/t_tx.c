@@ -460,6 +460,19 @@ static void reads_are_recorded_when_asked_for(void)
     buf_fini(&name);
 }
 
+static void a_create_that_finds_the_node_records_only_that_read(void)
+{
+    struct reader r;
+
+    fresh();
+    IS(create("/a/b", TX_PARENTS), 0);
+    t.track_reads = true;
+    IS(create("/a/b", 0), ERR_NODE_EXISTS);
+    r = reader_of(buf_bytes(&t.reads));
+    OK(bytes_equal(read_bytes(&r, PATH_BYTES_MAX), BYTES_LIT("/a/b")));
+    OK(reader_done(&r));
+}
+
 static void children_are_walked_over_state_and_own_changes(void)
 {
     struct buf name = { 0 };
@@ -535,6 +548,7 @@ int main(void)
     TEST(a_transaction_has_room_for_so_many_bytes_only);
     TEST(a_transaction_has_room_for_so_many_ops_only);
     TEST(reads_are_recorded_when_asked_for);
+    TEST(a_create_that_finds_the_node_records_only_that_read);
     TEST(children_are_walked_over_state_and_own_changes);
     TEST(a_reset_drops_every_change_and_every_right);
     end();
