@@ -90,13 +90,17 @@ local function hold_again(tx, args, holder)
   return { path = holder, token = tx:stat(holder).czxid, remaining = left }
 end
 
+local function is_grant(tx, path, token)
+  local stat <const> = tx:stat(path)
+  return stat and stat.czxid == token and stat.ephemeralOwner ~= 0
+end
+
 -- The holder's node of a grant, given by the lock's path or by its own. Below the lock's there may
 -- be any number of other locks.
 local function find_grant(tx, given, token)
-  for _, path in ipairs { given, given .. "/holder" } do
-    local stat <const> = tx:stat(path)
-    if stat and stat.czxid == token and stat.ephemeralOwner ~= 0 then return path end
-  end
+  if is_grant(tx, given, token) then return given end
+  local holder <const> = given .. "/holder"
+  if is_grant(tx, holder, token) then return holder end
 end
 
 lock.about.acquire = {
@@ -223,6 +227,10 @@ local function release(tx, path, token)
   if not holder then return false end
 
   local data <const> = tx:get(holder)
+  if data == "1" then
+    tx:delete(holder, NO_DELAY)
+    return true
+  end
   if not (data or ""):find("^%+?%d+$") then
     tx:fail(holder .. " was not created by lock.acquire: delete it instead", { code = "wrong_kind" })
   end
@@ -230,7 +238,7 @@ local function release(tx, path, token)
   if tonumber(data) > 1 and (data:sub(1, 1) ~= "+" or held_by(tx, holder) == tx.session) then
     add_holds(tx, holder, data, -1)
   else
-    tx:delete(holder, data == "1" and NO_DELAY or nil)
+    tx:delete(holder)
   end
   return true
 end

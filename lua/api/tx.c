@@ -50,18 +50,25 @@ struct bytes tx_data_at(lua_State *L, int index)
     return lua_isnoneornil(L, index) ? (struct bytes){ 0 } : text_strictly_at(L, index);
 }
 
-/* An option that does not exist must not be overlooked. */
-static void check_options(lua_State *L, int index, const char *const names[])
+/* An option that does not exist must not be overlooked. Returns a bit for each of `names`, which
+ * is clear if that option need not be looked up. */
+static unsigned check_options(lua_State *L, int index, const char *const names[])
 {
-    if (lua_isnoneornil(L, index)) return;
+    unsigned given = 0;
+
+    if (lua_isnoneornil(L, index)) return 0;
     luaL_checktype(L, index, LUA_TTABLE);
     for (lua_pushnil(L); lua_next(L, index) != 0; lua_pop(L, 1)) {
         const char *name = lua_type(L, -2) == LUA_TSTRING ? lua_tostring(L, -2) : "?";
         size_t i = 0;
 
-        while (names[i] != NULL && strcmp(names[i], name) != 0) i++;
+        while (names[i] != NULL && (names[i][0] != name[0] || strcmp(names[i], name) != 0)) i++;
         if (names[i] == NULL) fault_raise(L, ERR_BAD_OPTION, "no such option: %s", name);
+        given |= 1u << i;
     }
+    if (!lua_getmetatable(L, index)) return given;
+    lua_pop(L, 1);
+    return ~0u;
 }
 
 static unsigned flag_at(lua_State *L, int index, const char *name, unsigned flag)
@@ -75,13 +82,12 @@ static unsigned flag_at(lua_State *L, int index, const char *name, unsigned flag
     return set ? flag : 0;
 }
 
-/* `names` lists all options of the function. */
+/* `names` lists all options of the function, and begins with "version". */
 static int64_t version_at(lua_State *L, int index, const char *const names[])
 {
     int64_t version = -1;
 
-    check_options(L, index, names);
-    if (lua_isnoneornil(L, index)) return version;
+    if ((check_options(L, index, names) & 1) == 0) return version;
     if (lua_getfield(L, index, "version") != LUA_TNIL) {
         if (!lua_isinteger(L, -1)) {
             fault_raise(L, ERR_BAD_OPTION, "version must be an integer");
@@ -232,28 +238,36 @@ static int tx_object_get(lua_State *L)
     return 1;
 }
 
-static void set_integer(lua_State *L, const char *name, uint64_t v)
+enum { STAT_FIELDS = 13 };
+static const char *const STAT_NAMES[STAT_FIELDS] = {
+    "czxid",    "mzxid",          "pzxid",      "ctime",       "mtime", "version",   "cversion",
+    "aversion", "ephemeralOwner", "dataLength", "numChildren", "ttl",   "container",
+};
+
+/* tx:stat() has the names as upvalues after the object, because making the strings takes longer
+ * than all the rest of it. */
+static void push_stat(lua_State *L, const struct stat_view *s, bool has_names)
 {
-    lua_pushinteger(L, (lua_Integer) v);
-    lua_setfield(L, -2, name);
+    const uint64_t values[STAT_FIELDS] = {
+        s->czxid,            s->mzxid,               s->pzxid,
+        (uint64_t) s->ctime, (uint64_t) s->mtime,    (uint64_t) s->version,
+        (uint64_t) s->cversion, (uint64_t) s->aversion, s->ephemeral_owner,
+        s->data_length,      s->num_children,        s->ttl,
+        s->container,
+    };
+
+    lua_createtable(L, 0, STAT_FIELDS);
+    for (int i = 0; i < STAT_FIELDS; i++) {
+        if (has_names) lua_pushvalue(L, lua_upvalueindex(2 + i));
+        else lua_pushstring(L, STAT_NAMES[i]);
+        lua_pushinteger(L, (lua_Integer) values[i]);
+        lua_rawset(L, -3);
+    }
 }
 
 void tx_stat_push(lua_State *L, const struct stat_view *s)
 {
-    lua_createtable(L, 0, 13);
-    set_integer(L, "czxid", s->czxid);
-    set_integer(L, "mzxid", s->mzxid);
-    set_integer(L, "pzxid", s->pzxid);
-    set_integer(L, "ctime", (uint64_t) s->ctime);
-    set_integer(L, "mtime", (uint64_t) s->mtime);
-    set_integer(L, "version", (uint64_t) s->version);
-    set_integer(L, "cversion", (uint64_t) s->cversion);
-    set_integer(L, "aversion", (uint64_t) s->aversion);
-    set_integer(L, "ephemeralOwner", s->ephemeral_owner);
-    set_integer(L, "dataLength", s->data_length);
-    set_integer(L, "numChildren", s->num_children);
-    set_integer(L, "ttl", s->ttl);
-    set_integer(L, "container", s->container);
+    push_stat(L, s, false);
 }
 
 static int tx_object_stat(lua_State *L)
@@ -266,7 +280,7 @@ static int tx_object_stat(lua_State *L)
         return 1;
     }
     stat = node_stat(&n);
-    tx_stat_push(L, &stat);
+    push_stat(L, &stat, true);
     return 1;
 }
 
@@ -457,38 +471,40 @@ static uint64_t ms_at(lua_State *L, int index, const char *name)
     return (uint64_t) ms;
 }
 
-/* Only a recipe can pass the first one. */
-static const char *const CREATE_OPTIONS[] = { "lease",     "ephemeral", "sequential", "parents",
-                                              "container", "ttl",       "linger",     "transient",
-                                              "attached",  NULL };
+/* Only a recipe can pass the first one. The flags come last, in the order of CREATE_FLAGS. */
+enum { OPTION_LEASE, OPTION_TTL, OPTION_LINGER, OPTION_FIRST_FLAG };
+static const char *const CREATE_OPTIONS[] = { "lease",     "ttl",        "linger",
+                                              "ephemeral", "sequential", "parents",
+                                              "container", "transient",  "attached", NULL };
+static const unsigned CREATE_FLAGS[] = { TX_EPHEMERAL, TX_SEQUENTIAL, TX_PARENTS,
+                                         TX_CONTAINER, TX_TRANSIENT,  TX_ATTACHED };
 
-static struct tx_creation creation_at(lua_State *L, int index, const char *const names[])
+/* Accepts the options from `first` on. */
+static struct tx_creation creation_at(lua_State *L, int index, unsigned first)
 {
+    const unsigned given = check_options(L, index, CREATE_OPTIONS + first) << first;
     struct tx_creation how = { 0 };
 
-    check_options(L, index, names);
-    how.flags = flag_at(L, index, "ephemeral", TX_EPHEMERAL) |
-                flag_at(L, index, "sequential", TX_SEQUENTIAL) |
-                flag_at(L, index, "parents", TX_PARENTS) |
-                flag_at(L, index, "container", TX_CONTAINER) |
-                flag_at(L, index, "transient", TX_TRANSIENT) |
-                flag_at(L, index, "attached", TX_ATTACHED);
-    how.ttl_ms = ms_at(L, index, "ttl");
-    how.linger_ms = ms_at(L, index, "linger");
-    how.lease_ms = ms_at(L, index, "lease");
+    for (unsigned i = OPTION_FIRST_FLAG; CREATE_OPTIONS[i] != NULL; i++) {
+        if ((given & 1u << i) == 0) continue;
+        how.flags |= flag_at(L, index, CREATE_OPTIONS[i], CREATE_FLAGS[i - OPTION_FIRST_FLAG]);
+    }
+    if (given & 1u << OPTION_TTL) how.ttl_ms = ms_at(L, index, "ttl");
+    if (given & 1u << OPTION_LINGER) how.linger_ms = ms_at(L, index, "linger");
+    if (given & 1u << OPTION_LEASE) how.lease_ms = ms_at(L, index, "lease");
     return how;
 }
 
 struct tx_creation tx_creation_at(lua_State *L, int index)
 {
-    return creation_at(L, index, CREATE_OPTIONS + 1);
+    return creation_at(L, index, OPTION_TTL);
 }
 
 static int tx_object_create(lua_State *L)
 {
     struct tx_run *run = tx_run_of(L);
     struct bytes path = text_strictly_at(L, 2), data = tx_data_at(L, 3);
-    const struct tx_creation how = creation_at(L, 4, CREATE_OPTIONS);
+    const struct tx_creation how = creation_at(L, 4, OPTION_LEASE);
     int err;
 
     tx_charge_writes(L, run, 1);
@@ -772,6 +788,11 @@ static void push_functions(lua_State *L, int object)
     luaL_newlibtable(L, METHODS);
     lua_pushvalue(L, object);
     luaL_setfuncs(L, METHODS, 1);
+    luaL_checkstack(L, 1 + STAT_FIELDS, NULL); /* tx:stat() needs more upvalues */
+    lua_pushvalue(L, object);
+    for (int i = 0; i < STAT_FIELDS; i++) lua_pushstring(L, STAT_NAMES[i]);
+    lua_pushcclosure(L, tx_object_stat, 1 + STAT_FIELDS);
+    lua_setfield(L, -2, "stat");
 }
 
 void tx_object_push_methods(lua_State *L)

@@ -41,6 +41,7 @@ struct recipe_state {
     size_t bytes;
     char name[HOST_NAME_BYTES_MAX + 1];
     struct buf source; /* H3 */
+    const uint8_t *built_in; /* the original of `source` if that is constant, else NULL */
     struct buf libraries; /* what it required: name, source, each as buf_put_bytes() */
     struct lua_host *host;
     struct schema schema;         /* its declarations, and those of its libraries */

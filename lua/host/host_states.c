@@ -6,12 +6,14 @@
 #include "core/base/hash.h"
 #include "lua/sandbox/fault.h"
 #include "lua/host/host_inside.h"
+#include "lua/host/shipped.h"
 
 enum {
     VERSIONS_MAX = 8, /* of one recipe, so that replaced sources do not fill the cache */
     LOAD_WORK = 4,    /* a new state, in the units of tx->work: near 20 us each */
     SOURCE_BYTES_OF_WORK = 512,
     STATES_CROWDED = 256,
+    RUN_STACK_SLOTS = 72,
     SPARE_MEMORY_MAX = 256 << 10, /* a larger recipe needs its garbage collected after loading */
 };
 
@@ -42,11 +44,25 @@ static void keep(struct recipe_state *s)
     if (b->memory <= b->budget.memory_max / 2) sandbox_keep(&s->sandbox);
 }
 
+static bool is_built_in(struct bytes source)
+{
+    const struct recipe_shipped *r = RECIPES_SHIPPED;
+
+    while (r->name != NULL && r->source != source.ptr) r++;
+    return r->name != NULL;
+}
+
+/* H3. The text of a built-in recipe never changes, so its address identifies it. */
+static bool has_source(const struct recipe_state *s, struct bytes source)
+{
+    if (s->source.len != source.len) return false;
+    return source.ptr == s->built_in || bytes_equal(buf_bytes(&s->source), source);
+}
+
 static bool recipe_state_holds(const struct recipe_state *s, struct bytes name,
                                struct bytes source)
 {
-    return s->sandbox.lua != NULL && bytes_equal(bytes_str(s->name), name) &&
-           bytes_equal(buf_bytes(&s->source), source); /* H3 */
+    return s->sandbox.lua != NULL && bytes_equal(bytes_str(s->name), name) && has_source(s, source);
 }
 
 static struct table_link *states_named(const struct lua_host *h, struct bytes name)
@@ -163,6 +179,8 @@ static int load(lua_State *L)
     if (s != NULL) run_chunk(L);
     lua_gc(L, LUA_GCINC, COLLECT_AT, 0, 0);
     lua_gc(L, LUA_GCCOLLECT);
+    /* The collection shrinks the stack, which every run would have to grow again. */
+    MAYBE(lua_checkstack(L, RUN_STACK_SLOTS));
     return 0;
 }
 
@@ -174,6 +192,7 @@ static bool recipe_state_load(struct lua_host *h, struct recipe_state *s, struct
     s->name[name.len] = '\0';
     buf_clear(&s->source);
     buf_put_bytes_raw(&s->source, source);
+    s->built_in = is_built_in(source) ? source.ptr : NULL;
     buf_clear(&s->libraries);
     schema_clear(&s->schema);
     buf_clear(&h->required);
