@@ -46,31 +46,33 @@ static const char *const NOUNS[] = {
     [LIMITER] = "rate limiter", [COUNTER] = "counter",
 };
 
+#define NAME(text) text, sizeof(text) - 1
 static const struct reserved_name {
     const char *name;
+    size_t len;
     enum recipe_kind kind;
     enum { STATE, GRANT, GRANT_DIRECTORY } role;
 } RESERVED_NAMES[] = {
-    { "holder", LOCK, GRANT },
-    { "leader", ELECTION, GRANT },
-    { "writer", RWLOCK, GRANT },
-    { "readers", RWLOCK, GRANT_DIRECTORY },
-    { "upgrade", RWLOCK, STATE },
-    { "holders", SEMAPHORE, GRANT_DIRECTORY },
-    { "more", SEMAPHORE, STATE },
-    { "items", QUEUE, STATE },
-    { "claimed", QUEUE, STATE },
-    { "claims", QUEUE, GRANT_DIRECTORY },
-    { ".meta", QUEUE, STATE },
-    { "members", BARRIER, GRANT_DIRECTORY },
-    { "leavers", BARRIER, STATE },
-    { "full", BARRIER, STATE },
-    { "open", LATCH, STATE },
-    { "leases", ID, GRANT_DIRECTORY },
-    { "members", REGISTRY, GRANT_DIRECTORY },
-    { ".changes", REGISTRY, STATE },
-    { ".known", REGISTRY, STATE },
-    { ".health", REGISTRY, STATE },
+    { NAME("holder"), LOCK, GRANT },
+    { NAME("leader"), ELECTION, GRANT },
+    { NAME("writer"), RWLOCK, GRANT },
+    { NAME("readers"), RWLOCK, GRANT_DIRECTORY },
+    { NAME("upgrade"), RWLOCK, STATE },
+    { NAME("holders"), SEMAPHORE, GRANT_DIRECTORY },
+    { NAME("more"), SEMAPHORE, STATE },
+    { NAME("items"), QUEUE, STATE },
+    { NAME("claimed"), QUEUE, STATE },
+    { NAME("claims"), QUEUE, GRANT_DIRECTORY },
+    { NAME(".meta"), QUEUE, STATE },
+    { NAME("members"), BARRIER, GRANT_DIRECTORY },
+    { NAME("leavers"), BARRIER, STATE },
+    { NAME("full"), BARRIER, STATE },
+    { NAME("open"), LATCH, STATE },
+    { NAME("leases"), ID, GRANT_DIRECTORY },
+    { NAME("members"), REGISTRY, GRANT_DIRECTORY },
+    { NAME(".changes"), REGISTRY, STATE },
+    { NAME(".known"), REGISTRY, STATE },
+    { NAME(".health"), REGISTRY, STATE },
 };
 #define RESERVED_NAMES_END (RESERVED_NAMES + sizeof RESERVED_NAMES / sizeof *RESERVED_NAMES)
 
@@ -79,12 +81,14 @@ struct subject {
     struct tx_run *run;
     struct bytes path;
     struct node node;
+    bool has_only_queue; /* it is known to have no children but those of line.c */
 };
 
 static bool subject_read(struct subject *s, struct tx_run *run, struct bytes path)
 {
     s->run = run;
     s->path = path;
+    s->has_only_queue = false;
     return node_find(&run->tx->over.view, path, &s->node);
 }
 
@@ -108,7 +112,8 @@ static bool matches(struct bytes text, const char *pattern)
 /* Leaves the child's path in run->other. */
 static bool read_child(const struct subject *s, const char *name, struct node *child)
 {
-    if (s->node.children == 0) return false;
+    if (s->node.children == 0 || (s->has_only_queue && strcmp(name, "queue") != 0))
+        return false;
     path_join(&s->run->other, s->path, bytes_str(name));
     return node_find(&s->run->tx->over.view, buf_bytes(&s->run->other), child);
 }
@@ -163,8 +168,13 @@ static bool find_numbered(const struct subject *s, const char *directory,
  * no items. The data of its queue entry then identifies the recipe. */
 static bool first_waiter_has(const struct subject *s, const char *pattern)
 {
+    struct tx_run *run = s->run;
     struct node entry;
 
+    if (!read_child(s, "queue", &entry) || entry.children == 0) return false;
+    if (line_find_first(&run->tx->over.view, buf_bytes(&run->other), &entry, &run->name) &&
+        entry.owner != 0)
+        return matches(entry.data, pattern);
     return find_numbered(s, "queue", "#", true, &entry) && matches(entry.data, pattern);
 }
 
@@ -228,7 +238,7 @@ static enum recipe_kind reserver_of(lua_State *L, struct tx_run *run, struct byt
     struct subject parent;
 
     for (const struct reserved_name *r = RESERVED_NAMES; r < RESERVED_NAMES_END; r++) {
-        if (!bytes_equal(name, bytes_str(r->name))) continue;
+        if (!bytes_equal(name, bytes_of(r->name, r->len))) continue;
         tx_charge_read(L, run, TX_READ_FUEL);
         if (subject_read(&parent, run, path_parent(path)) && is_of_kind(&parent, r->kind))
             return r->kind;
@@ -254,10 +264,11 @@ _Noreturn void kinds_refuse(lua_State *L)
 static bool is_named_like_grant(struct bytes path, enum recipe_kind kind)
 {
     for (const struct reserved_name *r = RESERVED_NAMES; r < RESERVED_NAMES_END; r++) {
+        if (r->kind != kind || r->role == STATE) continue;
         const struct bytes at = r->role == GRANT_DIRECTORY ? path_parent(path) : path;
 
-        if (r->kind != kind || r->role == STATE || path_is_root(at)) continue;
-        if (bytes_equal(path_name(at), bytes_str(r->name))) return true;
+        if (!path_is_root(at) && bytes_equal(path_name(at), bytes_of(r->name, r->len)))
+            return true;
     }
     return false;
 }
@@ -310,8 +321,10 @@ static _Noreturn void refuse_kind(lua_State *L, const struct subject *s,
 /* Counting the recipe's own children spares nearly every call a seek. */
 static bool has_foreign_children(const struct subject *s, enum recipe_kind own)
 {
+    if (s->node.children == 0 || s->has_only_queue) return false;
     uint64_t known = has_child(s, "queue");
 
+    if (known > 0) known += has_child(s, "calls");
     for (const struct reserved_name *r = RESERVED_NAMES; r < RESERVED_NAMES_END; r++) {
         if (r->kind == own && known < s->node.children) known += has_child(s, r->name);
     }
@@ -349,6 +362,10 @@ int tx_object_check_kind(lua_State *L)
     tx_charge_read(L, run, TX_READ_FUEL);
     if (path_is_root(path) || !subject_read(&s, run, path)) return 0;
     if (s.node.children > 0) sandbox_charge(L, 4 * TX_READ_FUEL);
+    /* A free lock for which calls have waited looks like this. The names of all other recipes
+     * would be looked up in vain, which usually reaches RocksDB. */
+    s.has_only_queue =
+        s.node.children == 2 && has_child(&s, "queue") && has_child(&s, "calls");
     const enum recipe_kind found =
         s.node.owner != 0 ? kind_of_ephemeral(L, &s) : other_kind(&s, own);
 

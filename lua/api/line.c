@@ -119,6 +119,26 @@ static void push_previous(lua_State *L, struct tx_run *run, struct bytes queue, 
     else lua_pushnil(L);
 }
 
+/* A queue's children are known if all of its newest numbers are taken, one for each child. */
+bool line_find_first(struct kv_view *v, struct bytes queue, struct node *node, struct buf *path)
+{
+    enum { CHILDREN_MAX = 4 };
+    const uint64_t children = node->children, created = node->created;
+
+    if (children == 0 || children > CHILDREN_MAX || children > created || created > UINT32_MAX) {
+        return false;
+    }
+    for (uint64_t i = 1; i <= children; i++) {
+        uint64_t number = created - i;
+        char name[PLACE_DIGITS];
+
+        for (size_t at = sizeof name; at > 0; number /= 10) name[--at] = (char) ('0' + number % 10);
+        path_join(path, queue, bytes_of(name, sizeof name));
+        if (!node_find(v, buf_bytes(path), node)) return false;
+    }
+    return true;
+}
+
 /* Pushes the path of the place with this number; false when there is none. */
 static bool push_numbered(lua_State *L, struct tx_run *run, struct bytes queue,
                           uint64_t number)
@@ -170,7 +190,14 @@ static void push_before(lua_State *L, struct tx_run *run, struct bytes place)
 {
     const struct bytes queue = path_parent(place);
     uint64_t number;
+    struct node n;
 
+    if (tx_read(run->tx, queue, &n) && line_find_first(&run->tx->over.view, queue, &n, &run->other) &&
+        bytes_equal(buf_bytes(&run->other), place)) {
+        tx_charge_read(L, run, 2 * TX_READ_FUEL);
+        lua_pushnil(L);
+        return;
+    }
     if (read_number(path_name(place), &number) &&
         push_numbered(L, run, queue, number - 1)) {
         return;

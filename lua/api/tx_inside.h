@@ -23,6 +23,9 @@ int tx_push_neighbour(lua_State *L, struct tx_run *run, struct bytes parent,
                       enum kv_direction direction);
 
 /* The queue of waiting calls, in line.c. */
+/* Finds the first child of a short queue without a seek, and needs no permission. `node` is the
+ * queue's node, and becomes the child's; `path` gets the child's path. False: a seek is needed. */
+bool line_find_first(struct kv_view *v, struct bytes queue, struct node *node, struct buf *path);
 int tx_object_place(lua_State *L);
 int tx_object_enter(lua_State *L);
 int tx_object_leave(lua_State *L);

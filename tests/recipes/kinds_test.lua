@@ -95,6 +95,18 @@ test("a path can be used for something else once it has no state", function(t)
   start(client, "election.campaign"):value()
 end)
 
+for _, name in ipairs { ".versions", "_c_1-lock-0000000000" } do
+  test("the empty queue of a lock does not hide the child " .. name, function(t)
+    local client <const> = t:session()
+    local first <const>, second <const> = start(client, "lock.acquire"), start(client, "lock.acquire")
+    client:call("lock.release", first:value())
+    client:call("lock.release", second:value())
+    t:equal({ t:exists("/p/queue"), t:exists("/p/calls") }, { true, true })
+    client:create("/p/" .. name, "", { ephemeral = true })
+    is_refused(t, start(client, "lock.acquire"), "wrong_kind")
+  end)
+end
+
 test("a lock can guard a node with a user's data and children", function(t)
   t:create("/p", "42")
   for _, name in ipairs { "items/a", "items/1", "leases/1", "leader", "members/a", "queue/a" } do

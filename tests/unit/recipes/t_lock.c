@@ -126,6 +126,49 @@ static void a_dead_holder_makes_way_for_the_first_waiter(void)
     bench_fini(&bench);
 }
 
+/* The two newest numbers are not the two places, although the lower one is taken. */
+static void withdrawn_calls_do_not_move_a_waiter_to_the_front(void)
+{
+    fresh();
+    bench.newest_first = true;
+    acquire(1);
+    const size_t first = acquire(2), between = acquire(3), second = acquire(4), last = acquire(5);
+
+    bench_cancel(&bench, last);
+    bench_cancel(&bench, between);
+    release(1, token());
+    STR(bench_text(&bench, first), granted());
+    OK(bench_waits(&bench, second));
+    bench_fini(&bench);
+}
+
+static struct kv_view uncounted;
+static unsigned seeks;
+
+static bool count_seek(struct kv_view *v, struct bytes prefix, struct bytes from,
+                       enum kv_direction direction, struct buf *key)
+{
+    seeks++;
+    return uncounted.seek(v, prefix, from, direction, key);
+}
+
+/* A seek makes a server sort all of its recent changes. */
+static void a_lock_with_a_short_queue_needs_no_seek(void)
+{
+    fresh();
+    uncounted = bench.state.view;
+    bench.state.view.seek = count_seek;
+    for (uint64_t session = 1; session <= 4; session++) acquire(session);
+    for (uint64_t session = 1; session <= 4; session++) {
+        IS(holder(), session);
+        release(session, token());
+    }
+    acquire(1);
+    IS(holder(), 1);
+    IS(seeks, 0);
+    bench_fini(&bench);
+}
+
 static void a_dead_waiter_holds_nobody_up(void)
 {
     fresh();
@@ -385,6 +428,8 @@ int main(void)
     TEST(an_old_token_releases_nothing);
     TEST(the_lock_may_be_named_by_its_own_path_too);
     TEST(a_dead_holder_makes_way_for_the_first_waiter);
+    TEST(withdrawn_calls_do_not_move_a_waiter_to_the_front);
+    TEST(a_lock_with_a_short_queue_needs_no_seek);
     TEST(a_dead_waiter_holds_nobody_up);
     TEST(a_withdrawn_call_leaves_the_queue);
     TEST(nothing_is_left_behind_by_those_who_were_served);
