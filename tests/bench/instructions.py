@@ -96,13 +96,26 @@ PIPELINED: Dict[str, Callable[[int], List[Any]]] = {
     "create": lambda _: ["create", "/bench/%016d" % next(NUMBERS), VALUE],
     "get": lambda _: ["get", key()],
 }
-ROWS = (*PIPELINED, "locks", "zookeeper-set")
+ROWS = (*PIPELINED, "locks", "handoffs", "zookeeper-set")
 
 
 def lock_and_release(clients: List[Client]) -> int:
     grants = exchange(clients, 1, lambda i: ["call", "lock.acquire", {"path": "/bench/l-%d" % i}])
     exchange(clients, 1, lambda i: ["call", "lock.release", grants[i]["value"]])
     return len(clients)
+
+
+def hand_over(clients: List[Client]) -> int:
+    """Each lock is held twice, and its second acquisition has to wait."""
+    def acquire(index: int) -> List[Any]:
+        return ["call", "lock.acquire", {"path": "/bench/l-%d" % index}]
+
+    for index, grant in enumerate(exchange(clients, 1, acquire)):
+        clients[index].send([acquire(index), ["call", "lock.release", grant["value"]]])
+    results = [client.answer()["value"] for client in clients for _ in range(2)]
+    grants = [result for result in results if "token" in result]
+    exchange(clients, 1, lambda i: ["call", "lock.release", grants[i]])
+    return 2 * len(clients)
 
 
 def set_through_port(address: str, count: int) -> int:
@@ -116,11 +129,12 @@ def prepare(server: Server, name: str) -> Callable[[int], int]:
     """Returns a function that runs some rounds of the load, and returns their operations."""
     if name == "zookeeper-set":
         return lambda rounds: set_through_port(server.port, rounds * 1200)
-    clients = [Client(server.address) for _ in range(100 if name == "locks" else 12)]
+    clients = [Client(server.address) for _ in range(12 if name in PIPELINED else 100)]
     exchange(clients[:1], 1, lambda _: ["create", "/bench", b""])
     exchange(clients[:1], KEYS, lambda _: ["create", key(), VALUE])
-    if name == "locks":
-        return lambda rounds: sum(lock_and_release(clients) for _ in range(rounds))
+    if name not in PIPELINED:
+        one_round = lock_and_release if name == "locks" else hand_over
+        return lambda rounds: sum(one_round(clients) for _ in range(rounds))
     return lambda rounds: sum(len(exchange(clients, 100, PIPELINED[name])) for _ in range(rounds))
 
 
