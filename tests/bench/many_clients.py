@@ -163,6 +163,8 @@ def measure(count: int, session_ms: int, tls: bool, kill_leader: bool) -> Tuple[
         with cluster.root(witness) as root:
             root.call("set", PATH, b"x")
 
+    with cluster.root(witness) as root:
+        root.call("get", PATH)  # the witness has now counted the first election
     ports = [address.rsplit(":", 1)[1] for address in cluster.addresses]
     idle_bytes, started, counted = memory(), now_us(), [elections()]
     with clients_of(count, ports, session_ms, credentials) as clients:
