@@ -139,6 +139,8 @@
     X(TTL, "ttl", "MS", NUMBER, 1, TTL_MS_MAX,                                              \
       "delete the node if it is not changed or touched for this long")                      \
     X(SUBTREE, "recursive", NULL, SWITCH, 0, 0, "also delete all descendants")              \
+    X(MIRROR_LEASE, "lease", "MS", NUMBER, 100, 10000,                                      \
+      "the longest time that an unresponsive client can delay a write (default 1000)")      \
     X(QUOTA_NODES, "nodes", "N", NUMBER, 0, INT64_MAX,                                      \
       "maximum number of nodes (0: no limit)")                                              \
     X(QUOTA_BYTES, "bytes", "B", NUMBER, 0, INT64_MAX,                                      \

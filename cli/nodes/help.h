@@ -14,6 +14,12 @@
     "Copies up to 10,000 nodes in one transaction. Ephemeral nodes are skipped. TO must\n"  \
     "not exist, but its parent must.\n" WRITE_HELP
 
+#define MIRROR_ENABLE_HELP                                                                  \
+    "Clients can then open linearizable mirrors of PATH, or of any path below it, and read\n" \
+    "them from memory. Each write to the subtree first recalls their leases, which takes\n" \
+    "one round trip. A paused or crashed client delays one write by at most the lease.\n"   \
+    "PATH need not exist. Run the command again to change the lease."
+
 #define QUOTA_HELP                                                                          \
     "Limits the number of nodes at and below PATH, and the total size of their data. A\n"   \
     "value of 0 means no limit; the quota is removed when no limit remains. Without PATH,\n" \

@@ -180,6 +180,25 @@ static void session_close(tl_client *c)
     if (!c->inherited && client_core_session_gone(c->core)) session_file_remove(&c->session_file);
 }
 
+/* Under the lock. Closing a socket may discard its output, so this waits briefly for the server. */
+static void leases_release(tl_client *c)
+{
+    enum { WAIT_MS = 500 };
+    const uint64_t until = client_now_ms() + WAIT_MS;
+    uint64_t now;
+
+    if (c->inherited || !client_core_leases_release(c->core, client_now_ms())) return;
+    turn_wake(c);
+    while (!c->inherited && client_core_let_in(c->core) && !client_core_can_ping(c->core) &&
+           (now = client_now_ms()) < until) {
+        if (c->has_thread) {
+            client_wait(c, &c->turned, until);
+        } else {
+            turn_run(c, (int) (until - now));
+        }
+    }
+}
+
 static void client_end(tl_client *c, bool closes_session)
 {
     if (c == NULL) return;
@@ -201,6 +220,7 @@ static void client_end(tl_client *c, bool closes_session)
     }
     c->ending = c->session_ended = true;
     if (closes_session && c->has_session) session_close(c);
+    leases_release(c);
     c->stopping = true;
     turn_wake(c);
     client_unlock(c);

@@ -118,6 +118,38 @@ static void confirm(tl_mirror *m)
                                 &params, &options);
 }
 
+static void on_lease(void *ctx, int code, const char *message, const msgpack_object *result)
+{
+    tl_mirror *m = ctx;
+
+    (void) message;
+    if (code != 0) {
+        mirror_discard(m, code);
+        return;
+    }
+    m->sees_all = rpc_is_true(rpc_member(result, "sees_all"));
+    m->pause_ms = 0;
+    m->problem = 0;
+}
+
+static void confirm_if_due(tl_mirror *m, uint64_t now_ms)
+{
+    tl_client *c = m->object.client;
+
+    if (m->linearizable) {
+        if (client_core_lease_renew(c->core, now_ms, m->watch)) turn_wake(c);
+    } else if (m->confirmation == 0 && now_ms >= m->refresh_ms) {
+        confirm(m);
+    }
+}
+
+static bool is_current(const tl_mirror *m, uint64_t now_ms)
+{
+    if (m->linearizable)
+        return client_core_lease_holds(m->object.client->core, now_ms, m->watch);
+    return now_ms < m->expires_ms;
+}
+
 /* --- loading --- */
 
 static void on_event(void *ctx, const struct client_event *e)
@@ -140,7 +172,7 @@ static void on_event(void *ctx, const struct client_event *e)
     case CLIENT_EVENT_READY:
         if (m->loaded) break;
         m->loaded = true;
-        confirm(m);
+        confirm_if_due(m, client_now_ms());
         break;
     case CLIENT_EVENT_LAGGED:
         mirror_discard(m, ERR_LAGGED);
@@ -158,14 +190,16 @@ static void load(tl_mirror *m, uint64_t now_ms)
 {
     tl_client *c = m->object.client;
 
-    m->watch = client_core_watch(c->core, now_ms,
-                                 &(struct client_watch){ .path = buf_bytes(&m->root),
-                                                         .recursive = true,
-                                                         .value = true,
-                                                         .snapshot = true,
-                                                         .for_mirror = true,
-                                                         .fn = on_event,
-                                                         .ctx = m });
+    m->watch = client_core_watch(
+        c->core, now_ms,
+        &(struct client_watch){ .path = buf_bytes(&m->root),
+                                .recursive = true,
+                                .value = true,
+                                .snapshot = true,
+                                .for_mirror = true,
+                                .leased = m->linearizable ? on_lease : NULL,
+                                .fn = on_event,
+                                .ctx = m });
     if (m->watch == 0) mirror_discard(m, ERR_BUSY);
     turn_wake(c);
 }
@@ -174,7 +208,7 @@ void mirror_maintain(tl_mirror *m, uint64_t now_ms)
 {
     if (m->object.client->freeing) return;
     if (m->watch == 0 && now_ms >= m->retry_ms) load(m, now_ms);
-    if (m->loaded && m->confirmation == 0 && now_ms >= m->refresh_ms) confirm(m);
+    if (m->loaded) confirm_if_due(m, now_ms);
 }
 
 /* --- missing nodes --- */
@@ -232,7 +266,7 @@ int mirror_find(tl_mirror *m, struct bytes path, bool lists, struct mirror_node 
     const uint64_t now_ms = client_now_ms();
 
     mirror_maintain(m, now_ms);
-    if (now_ms >= m->expires_ms || !is_within(path, buf_bytes(&m->root))) return ERR_STALE;
+    if (!is_current(m, now_ms) || !is_within(path, buf_bytes(&m->root))) return ERR_STALE;
     if (lists && !m->sees_all && lists_unreadable_names(path)) return ERR_STALE;
     *node = mirror_tree_find(&m->nodes, path);
     if (*node != NULL) return 0;

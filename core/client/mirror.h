@@ -7,7 +7,8 @@
  * Invariants:
  * M1 The copy belongs to one registration of one watch on one connection, and is discarded with it.
  *    Events precede responses, so the copy includes every write that this client has seen.
- * M2 The copy is used only within `max_staleness_ms` of sending a confirmation that succeeded.
+ * M2 The copy is used only within `max_staleness_ms` of sending a confirmation that succeeded or,
+ *    if the mirror is linearizable, while its watch holds a lease (protocol/leases.c).
  * M3 A path is reported as missing only if the user is known to be allowed to read it.
  * M4 `nodes` and `readable` together stay within `max_bytes`. */
 #ifndef CORE_CLIENT_MIRROR_H
@@ -20,6 +21,7 @@ struct tl_mirror {
     struct object object;
     struct buf root; /* with the client's prefix, like all paths here */
     uint64_t max_staleness_ms, max_bytes;
+    bool linearizable;
 
     struct mirror_tree nodes;
     struct mirror_tree readable; /* paths for which a server has returned ERR_NO_NODE */

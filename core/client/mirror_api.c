@@ -34,7 +34,12 @@ static const struct object_kind mirror_kind = { .end = mirror_end, .free = mirro
 
 static const char *options_wrong(const tl_mirror_options *o)
 {
-    if (o == NULL || o->max_staleness_ms == 0) return "max_staleness_ms must be at least 1";
+    if (o == NULL || (o->max_staleness_ms == 0 && o->linearizable == 0)) {
+        return "max_staleness_ms must be at least 1, unless the mirror is linearizable";
+    }
+    if (o->max_staleness_ms != 0 && o->linearizable != 0) {
+        return "a linearizable mirror is never stale: omit max_staleness_ms";
+    }
     for (size_t i = 0; i < sizeof o->reserved / sizeof o->reserved[0]; i++) {
         if (o->reserved[i] != 0)
             return "a mirror option is unknown to this library: upgrade it";
@@ -58,6 +63,7 @@ int tl_mirror_open(tl_client *c, const char *path, const tl_mirror_options *opti
 
     prefix_put(c, &m->root, path);
     m->max_staleness_ms = options->max_staleness_ms;
+    m->linearizable = options->linearizable != 0;
     m->max_bytes = options->max_bytes == 0 ? MAX_BYTES_DEFAULT : options->max_bytes;
     mirror_tree_init(&m->nodes, os_seed());
     mirror_tree_init(&m->readable, m->nodes.seed);

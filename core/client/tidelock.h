@@ -993,9 +993,13 @@ typedef struct tl_mirror tl_mirror;
 
 typedef struct tl_mirror_options {
     uint64_t max_bytes;        /* a larger subtree is read from a server; 0 = 64 MiB */
-    uint32_t max_staleness_ms; /* required: a read includes every write that was acknowledged at
-                                * least this long before the read started */
-    uint32_t reserved[13];     /* zero */
+    uint32_t max_staleness_ms; /* a read includes every write that was acknowledged at least this
+                                * long before the read started */
+    uint32_t linearizable;     /* 1, instead of max_staleness_ms: a read includes every acknowledged
+                                * write. Reads go to a server unless an administrator has run
+                                * `tidelock mirror enable`. Writers wait for this client, so without
+                                * a thread, call tl_process() promptly. */
+    uint32_t reserved[12];     /* zero */
 } tl_mirror_options;
 
 typedef struct tl_mirror_stats {

@@ -3,6 +3,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/zone.h"
+#include "core/machine/mirror_subtrees.h"
 
 enum { FRAME_VERSION = 3 };
 
@@ -25,6 +26,20 @@ void frame_put_promise(struct buf *out, struct ballot promised)
 {
     buf_put_uint(out, promised.round);
     buf_put_uint(out, promised.node);
+}
+
+void frame_put_lease_request(struct buf *out, uint64_t subtrees, uint64_t fingerprint)
+{
+    buf_put_uint(out, subtrees);
+    buf_put_u64(out, fingerprint);
+}
+
+static void put_recall(struct buf *out, const struct frame *f)
+{
+    frame_put_promise(out, f->reign);
+    buf_put_uint(out, f->number);
+    buf_put_uint(out, f->index);
+    if (f->kind == FRAME_RECALL) buf_put_uint(out, f->limit);
 }
 
 static void put_reign(struct buf *out, const struct frame *f)
@@ -79,6 +94,11 @@ void frame_encode(struct buf *out, const struct frame *f)
         buf_put_uint(out, f->boot);
         buf_put_uint(out, f->id);
         buf_put_uint(out, f->index);
+        if (f->subtrees != 0) buf_put_uint(out, f->subtrees);
+        return;
+    case FRAME_RECALL:
+    case FRAME_RECALL_OK:
+        put_recall(out, f);
         return;
     case FRAME_SNAPSHOT_OFFER:
         buf_put_uint(out, f->slot);
@@ -210,6 +230,23 @@ static void read_placement(struct reader *r, struct frame *f)
     if (f->limit > LEAD_PRIORITY_MAX || !zone_is_valid(f->cursor)) r->bad = true;
 }
 
+static void read_subtrees(struct reader *r, struct frame *f)
+{
+    if (r->bad || reader_left(r) == 0) return;
+    f->subtrees = read_uint(r);
+    if (f->kind == FRAME_READ_ASK) f->fingerprint = read_u64(r);
+    if (f->subtrees == 0) r->bad = true;
+}
+
+static void read_recall(struct reader *r, struct frame *f)
+{
+    read_ballot(r, f);
+    f->number = read_uint(r);
+    f->index = read_uint(r);
+    if (f->kind == FRAME_RECALL) f->limit = read_uint(r);
+    if (f->index >= MIRROR_SUBTREES_MAX || f->limit > MIRROR_LEASE_MS_MAX) r->bad = true;
+}
+
 int frame_decode(struct bytes bytes, struct frame *f)
 {
     const bool overtook = bytes.len > 0 && bytes.ptr[0] == FRAME_OVERTOOK;
@@ -239,11 +276,17 @@ int frame_decode(struct bytes bytes, struct frame *f)
         f->id = read_uint(&r);
         read_items(&r, f);
         if (!r.bad && reader_left(&r) > 0) read_ballot(&r, f);
+        read_subtrees(&r, f);
         break;
     case FRAME_READ_OK:
         f->boot = read_uint(&r);
         f->id = read_uint(&r);
         f->index = read_uint(&r);
+        read_subtrees(&r, f);
+        break;
+    case FRAME_RECALL:
+    case FRAME_RECALL_OK:
+        read_recall(&r, f);
         break;
     case FRAME_SNAPSHOT_OFFER:
         f->slot = read_uint(&r);
@@ -319,6 +362,10 @@ const char *frame_name(const struct frame *f)
         return "placement";
     case FRAME_ATTACHED:
         return "attached";
+    case FRAME_RECALL:
+        return "recall";
+    case FRAME_RECALL_OK:
+        return "recall_ok";
     }
     return "unknown";
 }

@@ -7,8 +7,13 @@
  *     FORWARD_NEXT  reign.round reign.node channel number again u8  (the leader's next expected
  *                   number; 1: what was sent from there on is missing)
  *     READ_ASK      boot id count, count times: session to renew; from format level 3 on,
- *                   then reign.round reign.node  (the ballot that the sender has promised)
- *     READ_OK       boot id index    (read when this slot is applied; answers id)
+ *                   then reign.round reign.node  (the ballot that the sender has promised);
+ *                   if it requests mirror leases, then subtrees fingerprint u64
+ *     READ_OK       boot id index    (read when this slot is applied; answers id); if it grants
+ *                   mirror leases, then subtrees
+ *     RECALL        reign.round reign.node number index limit  (the recall's number, the subtree and
+ *                   its lease in milliseconds; from format level 3 on)
+ *     RECALL_OK     reign.round reign.node number index
  *     DIGEST        slot again u8 sum u64  (the sender's digest after the slot; 1: and yours?)
  *     FULL          again u8    (1: the sender's disk is full; 0: it is not any more)
  *     ATTACHED      id index    (that session is on the sender's connection, since this zxid)
@@ -48,6 +53,8 @@ enum frame_kind {
     FRAME_ATTACHED,
     FRAME_QUARANTINE,
     FRAME_PLACEMENT,
+    FRAME_RECALL,
+    FRAME_RECALL_OK,
 };
 
 struct frame {
@@ -59,6 +66,7 @@ struct frame {
     struct bytes items; /* FORWARD, READ_ASK: encoded; see the two readers. SNAPSHOT_CHUNK:
                            the cells, which are not looked into */
     uint64_t slot, limit, sum, sum_before;
+    uint64_t subtrees, fingerprint; /* as in core/machine/mirror_subtrees.h */
     bool again, last;
     struct bytes cursor;
 };
@@ -68,6 +76,7 @@ void frame_encode(struct buf *out, const struct frame *f);
 void frame_put_request(struct buf *out, uint64_t tag, uint64_t flow, struct bytes request);
 void frame_put_session(struct buf *out, uint64_t session);
 void frame_put_promise(struct buf *out, struct ballot promised); /* after the sessions */
+void frame_put_lease_request(struct buf *out, uint64_t subtrees, uint64_t fingerprint); /* last */
 
 /* 0 or ERR_BAD_MESSAGE; borrowed from `bytes`. Items are checked too. */
 int frame_decode(struct bytes bytes, struct frame *f);

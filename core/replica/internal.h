@@ -22,6 +22,7 @@
 #include "core/replica/fair.h"
 #include "core/replica/frame.h"
 #include "core/replica/links.h"
+#include "core/replica/mirror_leases.h"
 #include "core/replica/replica.h"
 
 enum {
@@ -115,13 +116,15 @@ struct read_group { /* reads that share one confirmation */
     uint64_t round;       /* own round, when this replica leads */
     bool confirmed;
     uint64_t index;       /* when confirmed: release once this slot is applied */
+    struct lease_request leases;
+    uint64_t leases_granted; /* valid when confirmed */
     uint32_t count, cap;
     struct read *reads;
 };
 
 struct read_asked { /* another replica's group, at the leader */
     uint32_t from;
-    uint64_t boot, id, round, index;
+    uint64_t boot, id, round, index, leases_granted;
     bool begun;
 };
 
@@ -202,6 +205,7 @@ struct replica {
     struct buf frame, batch; /* work space */
     struct writes writes;
     struct reads reads;
+    struct mirror_leases mirrors;
     struct links links;
     struct catch_up catch_up;
     struct snapshots snapshots;

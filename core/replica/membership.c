@@ -64,6 +64,7 @@ void membership_follow(struct replica *r)
 {
     const bool before = belongs(r), stated = r->membership.stated;
 
+    mirror_leases_members_changed(r);
     if (membership_load(r) != 0) {
         replica_stop(r, machine_slot(&r->machine),
                      "the cluster membership in the state is damaged");

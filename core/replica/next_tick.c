@@ -11,6 +11,7 @@ static bool is_waited_for(const struct replica *r)
 {
     const struct resolver_stats s = resolver_stats(r->resolver);
 
+    if (r->mirrors.unacknowledged != 0) return true;
     return r->writes.count + r->reads.count > 0 || s.waiting > 0 || s.behind;
 }
 

@@ -6,6 +6,8 @@
  * renewal of a session rides on a read: the leader moves the deadline before the round
  * begins, so the round confirms that it was a leader when it did.
  *
+ * A request for a mirror lease rides on a read in the same way (mirror_leases.h).
+ *
  * A follower that forms a quorum with the leader sends its promise along, and the leader
  * responds without a round (P14).
  *
@@ -16,6 +18,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/machine/resolver/mirror_recalls.h"
 #include "core/replica/internal.h"
 #include "core/session/session.h"
 
@@ -125,6 +128,8 @@ static void ask(struct replica *r, struct read_group *g, uint32_t leader)
     g->round = 0;
     if (leader == r->self) {
         renew_own(r, g);
+        g->leases_granted = recalls_grant(r->resolver, r->self, g->leases.fingerprint,
+                                          g->leases.subtrees, r->time.now_ms);
         return; /* begin_round() takes it up */
     }
     for (uint32_t i = 0; i < g->count; i++) f.count += g->reads[i].session != 0;
@@ -133,7 +138,12 @@ static void ask(struct replica *r, struct read_group *g, uint32_t leader)
     for (uint32_t i = 0; i < g->count; i++) {
         if (g->reads[i].session != 0) frame_put_session(&r->frame, g->reads[i].session);
     }
-    if (levels_in_effect(r) >= LEVEL_0_3) frame_put_promise(&r->frame, paxos_promised(r->paxos));
+    if (levels_in_effect(r) >= LEVEL_0_3) {
+        frame_put_promise(&r->frame, paxos_promised(r->paxos));
+        if (g->leases.subtrees != 0) {
+            frame_put_lease_request(&r->frame, g->leases.subtrees, g->leases.fingerprint);
+        }
+    }
     replica_send(r, node_bit(leader), 0);
 }
 
@@ -147,9 +157,12 @@ static bool ask_is_stale(const struct replica *r, const struct read_group *g)
     return r->time.now_ms - g->asked_ms >= RESEND_MS + 2 * links_rtt_ms_max(r);
 }
 
-static void close_open_group(struct reads *s)
+static void close_open_group(struct replica *r)
 {
+    struct reads *s = &r->reads;
+
     if (s->open->count == 0 || s->groups_count >= READ_GROUPS_MAX) return;
+    s->open->leases = holders_take_request(&r->mirrors.holders);
     list_push(&s->groups, &s->open->link);
     s->groups_count++;
     s->open = group_new(s);
@@ -159,9 +172,11 @@ static void close_open_group(struct reads *s)
 
 static void answer_ask(struct replica *r, const struct read_asked *a)
 {
-    struct frame f = {
-        .kind = FRAME_READ_OK, .boot = a->boot, .id = a->id, .index = a->index
-    };
+    struct frame f = { .kind = FRAME_READ_OK,
+                       .boot = a->boot,
+                       .id = a->id,
+                       .index = a->index,
+                       .subtrees = a->leases_granted };
 
     buf_clear(&r->frame);
     frame_encode(&r->frame, &f);
@@ -191,6 +206,8 @@ void reads_ask_came(struct replica *r, uint32_t from, const struct frame *f)
 
         if (!resolver_renew(r->resolver, session, r->time.now_ms)) renewal_waits = true;
     }
+    asked.leases_granted =
+        recalls_grant(r->resolver, from, f->fingerprint, f->subtrees, r->time.now_ms);
     if (!renewal_waits && paxos_peer_confirms(r->paxos, from, f->reign)) {
         answer_without_round(r, &asked);
         return;
@@ -342,6 +359,7 @@ void reads_ok_came(struct replica *r, const struct frame *f)
         if (g->id != f->id || g->confirmed) continue;
         g->confirmed = true;
         g->index = f->index;
+        g->leases_granted = f->subtrees;
         return;
     }
 }
@@ -365,6 +383,7 @@ void reads_release(struct replica *r)
 
         if (!g->confirmed || g->index > applied) continue;
         if (g->begun_ms > r->reads.fresh_ms) r->reads.fresh_ms = g->begun_ms;
+        holders_granted(&r->mirrors.holders, &g->leases, g->leases_granted);
         for (uint32_t i = 0; i < g->count; i++) {
             r->io.ready(r->io.ctx, g->reads[i].tag, read_outcome(r, &g->reads[i]));
         }
@@ -374,7 +393,7 @@ void reads_release(struct replica *r)
 
 static void refuse_all(struct replica *r, int code)
 {
-    close_open_group(&r->reads);
+    close_open_group(r);
     LIST_EACH_SAFE(at, after, &r->reads.groups)
     {
         struct read_group *g = group_of(at);
@@ -400,7 +419,7 @@ void reads_turn(struct replica *r)
 {
     uint32_t leader = replica_serving(r);
 
-    close_open_group(&r->reads);
+    close_open_group(r);
     if (leader == 0) return;
     LIST_EACH(at, &r->reads.groups)
     {

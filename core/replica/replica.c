@@ -4,6 +4,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/machine/resolver/mirror_recalls.h"
 #include "core/paxos/members.h"
 #include "core/replica/early_learning.h"
 #include "core/replica/internal.h"
@@ -87,6 +88,7 @@ static void reign_open(struct replica *r)
     r->reign = paxos_ballot(r->paxos);
     membership_reign_begun(r);
     resolver_start(r->resolver, r->time.now_ms);
+    recalls_inherit(r->resolver, members_all(paxos_members(r->paxos)), r->time.now_ms);
     take_opening(r);
 
     struct blob *batch = blob_new(buf_bytes(&r->batch));
@@ -305,6 +307,10 @@ bool replica_receive(struct replica *r, struct replica_time time, struct replica
     case FRAME_PLACEMENT:
         placement_frame_came(r, from, &f);
         break;
+    case FRAME_RECALL:
+    case FRAME_RECALL_OK:
+        mirror_leases_frame_came(r, from, &f);
+        break;
     case FRAME_ATTACHED:
         r->io.attached(r->io.ctx, f.id, f.index);
         break;
@@ -414,6 +420,7 @@ void replica_turn(struct replica *r, struct replica_time time)
     if (!enter(r, time)) return;
     if (r->reign.round == 0 && paxos_role(r->paxos) == PAXOS_LEADING) reign_open(r);
     catch_up_turn(r);
+    mirror_leases_turn(r);
     writes_turn_begin(r);
     writes_turn(r);
     if (resolves(r)) {
@@ -425,6 +432,7 @@ void replica_turn(struct replica *r, struct replica_time time)
                 if (!links_hold_requests(r)) writes_resolve(r);
             } while (propose_next(r));
         } while (resolves(r) && membership_turn(r));
+        mirror_leases_turn(r); /* for the writes that were just put off */
     }
     reads_turn(r);
     reads_release(r);
@@ -509,6 +517,7 @@ static struct replica *alloc(const struct replica_config *config, struct replica
     r->leaderless_ms = time.now_ms;
     writes_init(&r->writes, config->boot);
     reads_init(&r->reads);
+    mirror_leases_init(r);
     install_init(r);
     membership_init(r);
     levels_init(r);
@@ -587,6 +596,7 @@ void replica_free(struct replica *r)
     snapshots_fini(&r->snapshots);
     writes_fini(r);
     reads_fini(&r->reads);
+    holders_fini(&r->mirrors.holders);
     replica_unload(r);
     paxos_free(r->paxos);
     buf_fini(&r->frame);

@@ -231,6 +231,7 @@ void replica_nearly_full(struct replica *r, bool nearly_full);
 bool replica_cluster_full(const struct replica *r);
 
 struct quarantine *replica_quarantine(struct replica *r);
+struct mirror_holders *replica_mirror_holders(struct replica *r);
 /* Quarantines the fingerprint here and on the other servers. It may be called while the replica
  * is stopped in the middle of a request. */
 void replica_quarantine_add(struct replica *r, uint64_t fingerprint, uint64_t left_ms);

@@ -46,6 +46,7 @@ enum { STAT_FIELDS_COUNT = 13 };
     F("session_ack", "session.ack acknowledges later results while a call still waits")    \
     F("abandon", "a write with the option `abandon` uses up its seq but has no effect")     \
     F("grant_watch", "grant.watch reports the deletion of a session's ephemeral nodes")    \
+    F("mirror_lease", "mirror.lease grants the leases of linearizable mirrors")            \
     F("session_ended", "the notification session_ended reports the end of a session")
 
 /* What a method takes where `access = closed`: F(word, meaning). */
@@ -194,6 +195,24 @@ enum method_needs {
       "nil", \
       "Removes a watch. The server sends no events for the watch after the response. The " \
       "request succeeds even if the watch does not exist.") \
+    M(MIRROR_ENABLE, "mirror.enable", ADMIN, V(path, p), WRITES V(lease_ms, u), \
+      "{zxid}", \
+      "Enables linearizable mirrors for a subtree, which need not exist, or changes its lease. " \
+      "`lease_ms` is 100 to 10000, and 1000 by default. At most 64 subtrees can be enabled, and " \
+      "not `/` or a path in /tidelock or /zookeeper. It needs format level 3.") \
+    M(MIRROR_DISABLE, "mirror.disable", ADMIN, V(path, p), WRITES, \
+      "{zxid}", \
+      "Reverts mirror.enable for this path. It fails with no_node if the path is not enabled.") \
+    M(MIRROR_LIST, "mirror.list", NODES, , READS, \
+      "{subtrees: [{path, lease_ms}], zxid}", \
+      "Lists the subtrees with linearizable mirrors that the user may read.") \
+    M(MIRROR_LEASE, "mirror.lease", NODES, V(watch, u), , \
+      "{lease_ms, retry_ms, sees_all, zxid}", \
+      "Requests a lease on the subtree of a recursive watch. See Mirror leases.") \
+    M(MIRROR_RELEASE, "mirror.release", NAME, V(watch, u) V(number, u), , \
+      "nil", \
+      "Acknowledges a `recall` notification. It never waits for earlier requests, and also " \
+      "succeeds if there is no such recall.") \
     M(CALL, "call", NODES, V(function, s) V(args, v), WRITES V(timeout_ms, u), \
       "{value, zxid}", \
       "Runs a recipe function, such as \"lock.acquire\", as one transaction. The call may wait," \

@@ -184,6 +184,34 @@ static const char losses[] =
     "leader older than 0.3.0) means that the write had no effect and never will. Any other\n"
     "final response is the result of an earlier copy of the write.\n";
 
+static const char leases[] =
+    "\n"
+    "## Mirror leases\n"
+    "\n"
+    "A lease guarantees that the subtree of a recursive watch does not change, so the client\n"
+    "can serve linearizable reads from its copy. The watch must be within a subtree that\n"
+    "`mirror.enable` has enabled. Send `mirror.lease` after the last page of the watch's\n"
+    "snapshot. It is a linearizable read, so all earlier events precede its response.\n"
+    "\n"
+    "| Field | Meaning |\n"
+    "|---|---|\n"
+    "| `lease_ms` | How long the lease lasts, counted from when the client sent the request. It already allows for 2% of clock drift. 0 means that no lease is granted now, usually because of a recent write. |\n"
+    "| `retry_ms` | If no lease is granted: how long to wait before the next request. |\n"
+    "| `sees_all` | True if no permissions apply to the connection. |\n"
+    "\n"
+    "The request fails with `config` if no enabled subtree contains the watch's path, with\n"
+    "`lagged` if the watch is not set or the user's permissions have changed since it was\n"
+    "set, and with `too_large` if the connection already holds 1024 leases.\n"
+    "\n"
+    "Before the subtree changes, the server sends:\n"
+    "\n"
+    "    [2, \"recall\", [watch, number]]\n"
+    "\n"
+    "The client stops using the lease, and then sends `mirror.release` with the same two\n"
+    "values on the same connection. The watch gets no new lease until then. Handle responses\n"
+    "and recalls in the order in which they arrive. `unwatch` also releases the lease, but\n"
+    "closing the connection does not: the next write then waits until the lease expires.\n";
+
 static const char members[] =
     "\n"
     "## Members\n"
@@ -315,6 +343,7 @@ void rpc_print_protocol(struct buf *out)
     buf_put_text(out, watches);
     buf_put_text(out, moved);
     buf_put_text(out, losses);
+    buf_put_text(out, leases);
     buf_put_text(out, members);
     buf_put_text(out, growth);
     put_limits(out);

@@ -229,6 +229,21 @@ bool watch_armed(const struct watch_table *t, uint64_t owner, uint64_t id)
     return watch_find(t, owner, id) != 0;
 }
 
+bool watch_describe(const struct watch_table *t, uint64_t owner, uint64_t id,
+                    struct watch_spec *spec)
+{
+    const uint32_t place = watch_find(t, owner, id);
+
+    if (place == 0) return false;
+    const struct watch *w = watch_at(t, place);
+
+    *spec = (struct watch_spec){ .path = bytes_of(w->path->bytes, w->path->len),
+                                 .what = w->what,
+                                 .once = w->once,
+                                 .since = w->since };
+    return true;
+}
+
 void watch_owner_read(struct watch_table *t, uint64_t owner)
 {
     struct watch_owner *o = owner_find(t, owner);

@@ -102,6 +102,9 @@ void watch_table_fini(struct watch_table *t); /* frees every watch */
 /* False when the owner has that id armed already. */
 bool watch_add(struct watch_table *t, const struct watch_spec *spec);
 bool watch_armed(const struct watch_table *t, uint64_t owner, uint64_t id);
+/* Sets `path` (borrowed), `what`, `once` and `since`. False if there is no such watch. */
+bool watch_describe(const struct watch_table *t, uint64_t owner, uint64_t id,
+                    struct watch_spec *spec);
 void watch_remove(struct watch_table *t, uint64_t owner, uint64_t id); /* none: fine */
 void watch_drop(struct watch_table *t, uint64_t owner);                /* all of them */
 

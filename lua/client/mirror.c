@@ -106,7 +106,8 @@ static int mirror_close(lua_State *L)
 /* (client, path, options) */
 static int mirror_new(lua_State *L)
 {
-    static const char *const names[] = { "max_staleness_ms", "max_bytes", NULL };
+    static const char *const names[] = { "max_staleness_ms", "linearizable", "max_bytes",
+                                         NULL };
     (void) client_open(L, 1); /* checks the type */
     const char *path = argument_text(L, 2, "path");
 
@@ -114,6 +115,7 @@ static int mirror_new(lua_State *L)
     const tl_mirror_options options = {
         .max_staleness_ms =
             (uint32_t) option_integer(L, 3, "max_staleness_ms", 0, UINT32_MAX),
+        .linearizable = option_flag(L, 3, "linearizable"),
         .max_bytes = (uint64_t) option_integer(L, 3, "max_bytes", 0, LUA_MAXINTEGER),
     };
     struct lua_mirror *m = lua_newuserdatauv(L, sizeof *m, 1);

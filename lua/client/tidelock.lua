@@ -985,8 +985,11 @@ end
 
 --- Read a subtree from memory, or from a server if memory could be too stale.
 -- @param path                      the subtree, which need not exist
--- @param options.max_staleness_ms  required: a read includes every write that was acknowledged at
---         least this long before the read started
+-- @param options.max_staleness_ms  a read includes every write that was acknowledged at least this
+--         long before the read started
+-- @param options.linearizable      true, instead of max_staleness_ms: a read includes every
+--         acknowledged write. Reads go to a server unless an administrator has run
+--         `tidelock mirror enable` for the subtree
 -- @param options.max_bytes         a larger subtree is read from a server; default: 64 MiB
 -- @return a mirror, which may be <close>d, or nil, err
 function client:mirror(path, options)

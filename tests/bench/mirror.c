@@ -1,6 +1,7 @@
 /* mirror.c -- compares a read from a mirror with a read from a server, in the same run.
  *
- * usage: bench-mirror SERVERS
+ * usage: bench-mirror SERVERS [SUBTREE]
+ * With SUBTREE, which must exist and be enabled, the mirror is linearizable.
  * It exits with status 1 if a mirror read takes 1 microsecond or more, or is less than 100 times
  * faster than the request. The times are wall-clock means, and include the confirmations. */
 #include <stdio.h>
@@ -64,18 +65,21 @@ int main(int argc, char **argv)
     tl_client *c;
     tl_mirror *m;
     tl_mirror_stats before, after;
-    char *root;
+    const tl_mirror_options bounded = { .max_staleness_ms = 1000 };
+    const tl_mirror_options linearizable = { .linearizable = 1 };
+    char prefix[32], *root;
 
-    if (argc != 2) {
-        fputs("usage: bench-mirror SERVERS\n", stderr);
+    if (argc != 2 && argc != 3) {
+        fputs("usage: bench-mirror SERVERS [SUBTREE]\n", stderr);
         return 2;
     }
     must(tl_connect(&(tl_options){ .servers = argv[1] }, &c));
-    must(tl_create(c, "/bench-mirror-", NULL, 0, TL_SEQUENTIAL, NULL, &root, NULL));
+    snprintf(prefix, sizeof prefix, "%.16s/bench-mirror-", argc == 3 ? argv[2] : "");
+    must(tl_create(c, prefix, NULL, 0, TL_SEQUENTIAL, NULL, &root, NULL));
     fill(c, root);
     const double server_ns = measure(c, NULL, SERVER_READS);
 
-    must(tl_mirror_open(c, root, &(tl_mirror_options){ .max_staleness_ms = 1000 }, &m));
+    must(tl_mirror_open(c, root, argc == 3 ? &linearizable : &bounded, &m));
     do {
         (void) measure(c, m, 1);
         tl_mirror_get_stats(m, &before);

@@ -26,6 +26,7 @@
 #include "tests/sim/auth_workload.h"
 #include "tests/sim/lifetimes.h"
 #include "tests/sim/tenure.h"
+#include "tests/sim/mirror_workload.h"
 #include "tests/sim/timer_workload.h"
 #include "tests/sim/world.h"
 #include "tests/sim/zookeeper_clients.h"
@@ -250,6 +251,7 @@ static void judge_ops(struct world *w, const struct txn *t, uint64_t zxid, uint3
         tenure_op(w, &op);
         lifetimes_op(w, t, clock_ms, &op);
         auth_workload_op(w, zxid, &op);
+        mirror_workload_op(w, zxid, &op);
         if (op.kind == OP_CREATE) hearing_op(w, HEARING_CREATED, op.path, op.data);
         if (op.kind == OP_SET) hearing_op(w, HEARING_CHANGED, op.path, op.data);
         if (op.kind == OP_DELETE) hearing_op(w, HEARING_DELETED, op.path, op.data);

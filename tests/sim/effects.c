@@ -13,6 +13,7 @@
 #include "tests/sim/upgrades.h"
 #include "tests/sim/auth_workload.h"
 #include "tests/sim/subtree_workload.h"
+#include "tests/sim/mirror_workload.h"
 #include "tests/sim/timer_workload.h"
 #include "tests/sim/world.h"
 
@@ -118,7 +119,7 @@ static void io_answer(void *ctx, uint64_t tag, int code, struct bytes result)
         scenario_requests_answer(n->world, tag, code, result);
     } else if (subtree_workload_owns(tag)) {
         subtree_workload_answer(n->world, tag, code, result);
-    } else if (!upgrades_own(tag) && !timer_workload_owns(tag)) {
+    } else if (!upgrades_own(tag) && !timer_workload_owns(tag) && !mirror_workload_owns(tag)) {
         clients_answer(n, tag, code, result);
     }
 }

@@ -195,6 +195,11 @@ struct quarantine *driver_quarantine(struct driver *d)
     return replica_quarantine(d->server->replica);
 }
 
+struct mirror_holders *driver_mirror_holders(struct driver *d)
+{
+    return replica_mirror_holders(d->server->replica);
+}
+
 int driver_read(struct driver *d, uint64_t tag, uint64_t session)
 {
     return node_strong_read(d->server, tag_ours(tag), session);

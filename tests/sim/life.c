@@ -20,6 +20,7 @@
 #include "tests/sim/upgrades.h"
 #include "tests/sim/uses.h"
 #include "tests/sim/subtree_workload.h"
+#include "tests/sim/mirror_workload.h"
 #include "tests/sim/timer_workload.h"
 #include "tests/sim/world.h"
 #include "tests/sim/zookeeper_clients.h"
@@ -192,6 +193,7 @@ void life_run(struct world *w)
     timer_workload_start(w);
     zookeeper_clients_start(w);
     auth_workload_start(w);
+    mirror_workload_start(w);
     while (w->now_us < 1000 * (uint64_t)w->options.life_ms && w->stats.slots < BUSY_SLOTS)
         world_step(w);
     life_end(w);

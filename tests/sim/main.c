@@ -40,19 +40,20 @@ static void run_world(const struct options *o, struct stats *stats)
     free(w);
 }
 
-static void run_seed(uint64_t seed, bool traced, struct stats *stats)
+static void (*variant)(struct options *o); /* --crowd or --mirrors; NULL: neither */
+
+static struct options options_of(uint64_t seed)
 {
     struct options o = options_draw(seed);
 
-    o.trace = traced;
-    run_world(&o, stats);
+    if (variant != NULL) variant(&o);
+    return o;
 }
 
-static void run_crowd(uint64_t seed, bool traced, struct stats *stats)
+static void run_seed(uint64_t seed, bool traced, struct stats *stats)
 {
-    struct options o = options_draw(seed);
+    struct options o = options_of(seed);
 
-    options_crowd(&o);
     o.trace = traced;
     run_world(&o, stats);
 }
@@ -92,6 +93,9 @@ static void print_sum(const struct stats *s, double took)
            ", strong reads begun meanwhile %" PRIu64
            ", read rounds spared by a follower's promise %" PRIu64 "\n",
            s->applied_early, s->reads_behind_early, s->peer_confirmed);
+    printf("mirrors: reads from memory %" PRIu64 ", leases granted %" PRIu64
+           ", leases given up %" PRIu64 "\n",
+           s->mirror_reads, s->mirror_leases, s->mirror_recalls);
     printf("ZooKeeper clients: writes %" PRIu64 ", sessions resumed %" PRIu64 "\n",
            s->zookeeper_writes, s->zookeeper_resumes);
     printf("recipes used %" PRIu64 " times, calls withdrawn %" PRIu64
@@ -105,11 +109,9 @@ static void print_sum(const struct stats *s, double took)
            s->lost, s->doubled, s->late, s->torn);
 }
 
-static int run_many(uint64_t first, uint64_t count, uint64_t jobs, bool crowd,
-                    bool keep_going)
+static int run_many(uint64_t first, uint64_t count, uint64_t jobs, bool keep_going)
 {
-    const struct jobs_config config = { first, count, jobs, keep_going,
-                                         crowd ? run_crowd : run_seed };
+    const struct jobs_config config = { first, count, jobs, keep_going, run_seed };
     const double began = seconds(CLOCK_MONOTONIC);
     struct stats sum = { 0 };
     const uint64_t broke = jobs_run(&config, &sum);
@@ -122,15 +124,14 @@ static int run_many(uint64_t first, uint64_t count, uint64_t jobs, bool crowd,
     return broke == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
-static int run_one(uint64_t seed, bool crowd, bool traced)
+static int run_one(uint64_t seed, bool traced)
 {
     struct stats stats;
-    struct options o = options_draw(seed);
+    struct options o = options_of(seed);
     double began = seconds(CLOCK_MONOTONIC);
 
-    if (crowd) options_crowd(&o);
     options_print(&o);
-    (crowd ? run_crowd : run_seed)(seed, traced, &stats);
+    run_seed(seed, traced, &stats);
     printf("seed %" PRIu64 ": good\n", seed);
     print_sum(&stats, seconds(CLOCK_MONOTONIC) - began);
     return EXIT_SUCCESS;
@@ -140,8 +141,9 @@ static _Noreturn void usage(void)
 {
     fprintf(
         stderr,
-        "usage: tidelock-sim [--seeds N] [--first S] [--jobs J] [--crowd] [--keep-going]\n"
-        "       tidelock-sim --seed S [--crowd] [--trace]\n"
+        "usage: tidelock-sim [--seeds N] [--first S] [--jobs J] [--keep-going]\n"
+        "                    [--crowd | --mirrors]\n"
+        "       tidelock-sim --seed S [--crowd | --mirrors] [--trace]\n"
         "       tidelock-sim --scenario NAME|all|list [--seeds N | --seed S] [--trace]\n");
     exit(2);
 }
@@ -160,14 +162,16 @@ static uint64_t number(const char *text)
 int main(int argc, char **argv)
 {
     uint64_t seeds = 100, first = 1, jobs = 2, seed = 1;
-    bool one = false, crowd = false, traced = false, keep_going = false;
+    bool one = false, traced = false, keep_going = false;
     const char *scenario = NULL;
 
     for (int i = 1; i < argc; i++) {
         if (strcmp(argv[i], "--trace") == 0) {
             traced = true;
         } else if (strcmp(argv[i], "--crowd") == 0) {
-            crowd = true;
+            variant = options_crowd;
+        } else if (strcmp(argv[i], "--mirrors") == 0) {
+            variant = options_mirrors;
         } else if (strcmp(argv[i], "--keep-going") == 0) {
             keep_going = true;
         } else if (strcmp(argv[i], "--seeds") == 0) {
@@ -191,6 +195,5 @@ int main(int argc, char **argv)
         return one ? scenarios_run(scenario, seed, 1, traced)
                    : scenarios_run(scenario, first, seeds, traced);
     }
-    return one ? run_one(seed, crowd, traced)
-               : run_many(first, seeds, jobs, crowd, keep_going);
+    return one ? run_one(seed, traced) : run_many(first, seeds, jobs, keep_going);
 }

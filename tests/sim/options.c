@@ -68,6 +68,24 @@ void options_crowd(struct options *o)
     o->session_ms = SESSION_TIMEOUT_MIN_MS;
 }
 
+/* A subtree is leased only between writes, so clients are slow here, and the seed is long. The
+ * simulated service authenticates nobody, so there is no workload with users. */
+void options_mirrors(struct options *o)
+{
+    struct rng rng;
+
+    rng_init(&rng, o->seed ^ 0x3133);
+    o->mirrors = true;
+    o->auth_workload = o->subtree_workload = false;
+    o->guests = between(&rng, 1, 3);
+    o->bulk_bytes = 0;
+    o->client_gap_us = between(&rng, 20000, 300000);
+    o->fault_gap_ms = between(&rng, 100, 800);
+    o->life_ms *= 2;
+    o->timer_workload = o->link_kbit == 0 && rng_below(&rng, 4) == 0;
+    if (o->drift_permille > 0) o->drift_permille = MIRROR_DRIFT_PERMILLE;
+}
+
 /* Leases stand on clocks whose rates differ by 20 permille at most (core/paxos/lease.h). */
 static void draw_lease(struct rng *rng, struct options *o)
 {

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 enum { SIM_NODES_MAX = 5 };
+enum { MIRROR_DRIFT_PERMILLE = 10 }; /* of each clock, so two clocks differ by 2% at most */
 
 /* Every kind of fault that strikes at a moment; the weather (frames lost, doubled, late;
  * syncs torn by crashes) comes on top. fault_<name>() is in faults.c or partitions.c. */
@@ -74,6 +75,7 @@ struct options {
     bool auth_workload;           /* users with names, in a cluster that judges: auth_workload.c */
     uint64_t faults;       /* FAULT_BITs of the kinds that may strike */
     bool timer_workload;
+    bool mirrors; /* mirror_workload.h */
     uint32_t zookeeper_clients; /* only in seeds with guests */
     uint32_t life_ms, fault_gap_ms, client_gap_us;
     uint32_t loss_permille, double_permille, slow_permille; /* of frames */
@@ -93,6 +95,7 @@ struct options {
 
 struct options options_draw(uint64_t seed);
 void options_crowd(struct options *o);      /* makes it one: for long runs */
+void options_mirrors(struct options *o);    /* adds linearizable mirrors */
 struct options options_calm(uint64_t seed); /* nothing goes wrong by itself */
 void options_print(const struct options *o);
 

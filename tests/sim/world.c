@@ -12,6 +12,7 @@
 #include "tests/sim/streams.h"
 #include "tests/sim/tenure.h"
 #include "tests/sim/subtree_workload.h"
+#include "tests/sim/mirror_workload.h"
 #include "tests/sim/timer_workload.h"
 #include "tests/sim/world.h"
 #include "tests/sim/zookeeper_clients.h"
@@ -96,6 +97,7 @@ void world_init(struct world *w, const struct options *o)
 
 void world_fini(struct world *w)
 {
+    mirror_workload_fini(w);
     zookeeper_clients_fini(w);
     for (uint32_t id = 1; id <= w->options.nodes; id++) node_fini(&w->nodes[id - 1]);
     checks_fini(w);

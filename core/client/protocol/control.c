@@ -22,7 +22,8 @@ void control_begin(struct client_core *c, uint64_t now_ms, enum control control,
                    enum method method)
 {
     core_asked(c, now_ms);
-    c->control_asked[control] = control != CONTROL_CANCEL && control != CONTROL_NAME;
+    c->control_asked[control] =
+        control != CONTROL_CANCEL && control != CONTROL_NAME && control != CONTROL_RELEASE;
     c->control_sent_ms[control] = now_ms;
     rpc_request_begin(&c->out, control, method);
 }
@@ -314,6 +315,7 @@ static int control_done(struct client_core *c, uint64_t now_ms, enum control con
     case CONTROL_NAME:
     case CONTROL_ACK:
     case CONTROL_CANCEL:
+    case CONTROL_RELEASE:
     case CONTROL_COUNT:
         break;
     }

@@ -219,6 +219,7 @@ struct client_watch {
                           * and gets a transaction's events before the other watches do */
     uint64_t since;      /* begins behind this zxid, seen by an earlier life; 0 = now. Goes
                           * without snapshot. What was missed comes before ARMED */
+    client_done_fn leased; /* with `for_mirror`: gets each response to mirror.lease; may be NULL */
     client_watch_fn fn;
     void *ctx;
 };
@@ -239,6 +240,16 @@ void *client_core_unwatch(struct client_core *c, uint64_t now_ms, uint64_t handl
 /* Everything up to this zxid was told: what to begin behind in another life. 0: nothing is
  * known yet, or there is no such watch. */
 uint64_t client_core_watch_zxid(const struct client_core *c, uint64_t handle);
+
+/* --- leases: for a recursive watch with `snapshot` and `leased` --- */
+
+/* Requests a lease, or the next one, if that is due. True if there is new output. */
+bool client_core_lease_renew(struct client_core *c, uint64_t now_ms, uint64_t handle);
+/* True: the watch has reported every change of its subtree up to `now_ms`. */
+bool client_core_lease_holds(const struct client_core *c, uint64_t now_ms, uint64_t handle);
+/* For a client that closes: ends these watches, so that no writer waits for their leases. If it
+ * returns true, the server has processed that once client_core_can_ping() is true again. */
+bool client_core_leases_release(struct client_core *c, uint64_t now_ms);
 
 /* --- grants --- */
 

@@ -99,6 +99,9 @@ static int notification_take(struct client_core *c, uint64_t now_ms,
     if (bytes_equal(m->method_name, BYTES_LIT("lagged"))) {
         return events_lagged_came(c, now_ms, m->params);
     }
+    if (bytes_equal(m->method_name, BYTES_LIT("recall"))) {
+        return leases_recall_came(c, now_ms, m->params);
+    }
     if (bytes_equal(m->method_name, BYTES_LIT("progress"))) {
         return events_progress_came(c, m->params);
     }

@@ -9,6 +9,7 @@
  *     grant.c     detecting the loss of a grant
  *     watches.c   watches: their life, arming, arming again
  *     events.c    what a server tells of them
+ *     leases.c    the leases of linearizable mirrors
  *     moving.c    measuring the server, and the conditions for leaving it
  *     input.c     bytes from the server: which request they answer
  *
@@ -50,6 +51,7 @@ enum control {
     CONTROL_NAME, /* nobody waits for the answer */
     CONTROL_ACK,
     CONTROL_CANCEL, /* many at a time: each withdraws a call */
+    CONTROL_RELEASE, /* likewise: each acknowledges a recall */
     CONTROL_COUNT
 };
 
@@ -79,6 +81,11 @@ enum watch_state {
     WATCH_ARMED, /* on this connection */
 };
 
+struct watch_lease {
+    uint64_t request, sent_ms; /* in flight; 0: none */
+    uint64_t until_ms, renew_ms;
+};
+
 struct kept_watch {
     struct list link; /* of `wanted` or `watches` */
     uint64_t handle;  /* serial << 20 | slot: its number on the wire */
@@ -89,6 +96,7 @@ struct kept_watch {
     bool lagged;       /* to be told: the servers did not remember as far as `complete` */
     bool whole;        /* of a snapshot: READY was told */
     struct watch_chunk *chunk; /* ASKED: with which others */
+    struct watch_lease lease;
     struct client_core *core;
     struct client_watch wish; /* the path is in `text` */
     uint8_t text[];
@@ -207,6 +215,7 @@ struct client_core {
     uint32_t watch_slot_hint;  /* where to look for a free one */
     uint64_t zxid_seen;        /* the newest that an answer of this connection named */
     uint64_t look_ms;          /* when the last look was sent, or the connection ready */
+    uint64_t leased_until_ms;  /* the latest end of any lease that it has held */
 };
 
 /* --- control.c --- */
@@ -284,6 +293,9 @@ int events_came(struct client_core *c, const msgpack_object *params);
 int events_nodes_came(struct client_core *c, const msgpack_object *params);
 int events_lagged_came(struct client_core *c, uint64_t now_ms, const msgpack_object *params);
 int events_progress_came(struct client_core *c, const msgpack_object *params);
+
+/* --- leases.c --- */
+int leases_recall_came(struct client_core *c, uint64_t now_ms, const msgpack_object *params);
 
 /* --- core.c --- */
 void core_end(struct client_core *c, int code);

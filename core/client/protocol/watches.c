@@ -59,6 +59,7 @@ static void watch_leave(struct client_core *c, struct kept_watch *w)
 
 void watch_free(struct client_core *c, struct kept_watch *w)
 {
+    if (w->lease.request != 0) client_core_cancel(c, w->lease.request);
     watch_leave(c, w);
     c->watch_slots[slot_of(w->handle)] = NULL;
     c->watch_slot_hint = slot_of(w->handle);

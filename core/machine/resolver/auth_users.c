@@ -255,6 +255,7 @@ void user_resolve(struct resolver *r, const struct asker *a, const struct reques
         txn_refuse(r, a, code, bytes_str(why), -1);
         return;
     }
+    if (txn_put_off_for_recall(r)) return;
     buf_clear(&r->parts);
     result_part_encode(&r->parts, &part);
     result.parts = buf_bytes(&r->parts);
@@ -304,7 +305,8 @@ bool user_repeat(struct resolver *r, const struct asker *a, const struct request
     r->tx.reserved_allowed = true;
     const int code = tx_set(&r->tx, buf_bytes(&path), buf_bytes(&text), -1);
 
-    if (code == 0) txn_commit(r, a, TXN_FINAL, buf_bytes(&r->result));
+    if (code == 0 && !txn_put_off_for_recall(r))
+        txn_commit(r, a, TXN_FINAL, buf_bytes(&r->result));
     buf_fini(&path);
     buf_fini(&text);
     return code == 0;

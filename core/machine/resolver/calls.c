@@ -376,15 +376,17 @@ static void call_end_hold(struct resolver *r, struct parked_call *c)
 
 /* What the earlier runs of a call left must not stay when a later one is refused: its module
  * cleans up, in a transaction of its own behind the refusal. */
-static void call_clean_up(struct resolver *r, const struct parked_call *c, const struct request *q)
+static bool call_clean_up(struct resolver *r, const struct parked_call *c, const struct request *q)
 {
     const struct asker nobody = { 0 };
 
     txn_begin(r, c->asker.session, CALL_OPS_MAX);
-    if (!run_cancel(r, c, q)) return;
+    if (!run_cancel(r, c, q)) return true;
     tx_finish(&r->tx);
-    if (r->tx.ops.len == 0 || !txn_fits(r, 0)) return;
+    if (r->tx.ops.len == 0 || !txn_fits(r, 0)) return true;
+    if (txn_awaits_recall(r)) return false;
     txn_commit(r, &nobody, 0, (struct bytes){ 0 });
+    return true;
 }
 
 void call_orphan(struct resolver *r, struct parked_call *c, struct list *orphans)
@@ -395,17 +397,45 @@ void call_orphan(struct resolver *r, struct parked_call *c, struct list *orphans
     waiting_count(c->usage, c->request);
 }
 
-void call_orphan_end(struct resolver *r, struct list *orphans, bool cancels)
+bool call_orphan_end(struct resolver *r, struct list *orphans, bool cancels)
 {
     struct parked_call *c = LIST_FIRST(orphans, struct parked_call, by_lane);
     struct request q;
 
     CHECK(request_decode(c->request, &q) == 0);
-    if (cancels) call_clean_up(r, c, &q);
+    if (cancels && !call_clean_up(r, c, &q)) return false;
     list_remove(&c->by_lane);
     r->kept_bytes -= c->request.len;
     waiting_uncount(c->usage, c->request);
     call_free(c);
+    return true;
+}
+
+/* The call's error is already committed, so a copy of the call waits for the recall. */
+static void cleanup_defer(struct resolver *r, const struct parked_call *c)
+{
+    struct parked_call *copy = call_new(&c->asker, c->request);
+
+    copy->usage = c->usage;
+    call_orphan(r, copy, &r->cleanups);
+    r->cleanups_wait = true;
+}
+
+void cleanups_run(struct resolver *r)
+{
+    struct list waiting;
+
+    if (list_empty(&r->cleanups) || r->cleanups_wait) return;
+    list_init(&waiting);
+    while (!list_empty(&r->cleanups) && resolver_room(r)) {
+        struct list *first = r->cleanups.next;
+
+        if (call_orphan_end(r, &r->cleanups, true)) continue;
+        list_remove(first);
+        list_push(&waiting, first);
+    }
+    r->cleanups_wait = list_empty(&r->cleanups) && !list_empty(&waiting);
+    list_splice(&r->cleanups, &waiting);
 }
 
 static int run_once(struct resolver *r, struct parked_call *c, const struct request *q, bool *good)
@@ -421,6 +451,7 @@ static int run_once(struct resolver *r, struct parked_call *c, const struct requ
     (void) call_passes(r, c, q);
     if (is_put_off(r)) return ERR_PENDING;
     if (r->out.held && c->asker.session != 0) return call_hold(r, c, q);
+    if (r->out.outcome != SCRIPT_ERROR && txn_put_off_for_recall(r)) return ERR_PENDING;
     switch (r->out.outcome) {
     case SCRIPT_DONE:
         if (r->out.value.len > 0) result.value = buf_bytes(&r->out.value);
@@ -458,7 +489,7 @@ static int call_run(struct resolver *r, struct parked_call *c)
         txn_refuse(r, &c->asker, ERR_QUARANTINED, BYTES_LIT(QUARANTINE_WHY), -1);
     }
     if (code == 0 && !good && has_waited) {
-        call_clean_up(r, c, &q);
+        if (!call_clean_up(r, c, &q)) cleanup_defer(r, c);
     } else if (c->only_held && !r->out.held && !is_put_off(r)) {
         call_end_hold(r, c);
     }
@@ -482,9 +513,16 @@ int call_start(struct resolver *r, const struct asker *a, struct bytes request)
     return code;
 }
 
+static void call_withdraw_soon(struct resolver *r, struct parked_call *c, int code);
+
 void call_run_first(struct resolver *r)
 {
     struct parked_call *c = LIST_FIRST(&r->ready, struct parked_call, by_ready);
+
+    if (c->withdrawn != 0) {
+        call_withdraw_soon(r, c, c->withdrawn);
+        return;
+    }
     const struct paced_work work = pacing_of_woken(r, c);
 
     if (pacing_pauses(r, &work)) {
@@ -532,19 +570,34 @@ void call_refuse_all(struct resolver *r, const struct parked_call *c, int code)
 }
 
 /* The call ends without its answer: its module cleans up, and `code` is its one result.
- * When the clean-up fails, nothing but the result is written. */
-static void call_withdraw(struct resolver *r, struct parked_call *c, int code)
+ * When the clean-up fails, nothing but the result is written. False: the clean-up waits for a
+ * recall, and nothing has changed. */
+static bool call_withdraw(struct resolver *r, struct parked_call *c, int code)
 {
     struct result result = { .code = code, .index = -1 };
     struct request q;
 
     CHECK(request_decode(c->request, &q) == 0);
     result.message = bytes_str(error_name(code));
-    watches_drop(r, c);
     txn_begin(r, c->asker.session, CALL_OPS_MAX);
     if (!run_cancel(r, c, &q)) txn_begin(r, c->asker.session, 0);
+    if (txn_awaits_recall(r)) return false;
+    watches_drop(r, c);
     txn_answer(r, &c->asker, &result);
     call_finish(r, c);
+    return true;
+}
+
+/* Withdraws the call now, or after a recall. Its function does not run again in between. */
+static void call_withdraw_soon(struct resolver *r, struct parked_call *c, int code)
+{
+    if (call_withdraw(r, c, code)) return;
+    c->withdrawn = code;
+    c->deadline_ms = c->again_ms = 0;
+    call_due_changed(r, c);
+    watches_drop(r, c);
+    ready_remove(r, c);
+    list_push(&r->resting, &c->by_ready);
 }
 
 void call_cancel(struct resolver *r, const struct asker *a, uint64_t target_seq)
@@ -557,14 +610,17 @@ void call_cancel(struct resolver *r, const struct asker *a, uint64_t target_seq)
         txn_refuse(r, &unstored, ERR_NO_CALL, (struct bytes){ 0 }, -1);
         return;
     }
-    call_withdraw(r, c, ERR_CANCELLED);
+    if (!call_withdraw(r, c, ERR_CANCELLED)) {
+        r->awaits_recall = true; /* the request stays pending, so a new leader receives it too */
+        return;
+    }
     txn_begin(r, 0, 0);
     txn_answer(r, &unstored, &done);
 }
 
 void call_abandon(struct resolver *r, const struct asker *a)
 {
-    call_withdraw(r, call_find(r, a->session, a->seq), ERR_CANCELLED);
+    call_withdraw_soon(r, call_find(r, a->session, a->seq), ERR_CANCELLED);
 }
 
 void calls_time_out(struct resolver *r)
@@ -576,6 +632,6 @@ void calls_time_out(struct resolver *r)
         struct parked_call *c = CONTAINER_OF(due, struct parked_call, due);
 
         if (c->again_ms != 0 && c->again_ms <= r->now_ms) call_ready(r, c);
-        else call_withdraw(r, c, ERR_TIMEOUT);
+        else call_withdraw_soon(r, c, ERR_TIMEOUT);
     }
 }

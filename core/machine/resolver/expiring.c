@@ -11,7 +11,9 @@ static const struct asker nobody = { 0 };
 static bool first_expiring(struct resolver *r, struct buf *key, uint64_t *expires)
 {
     uint8_t room[KV_ID_KEY_BYTES];
-    const struct bytes from = kv_id_key(room, 't', r->tally.expires_first);
+    const struct bytes from = r->expiry_skipped.len > 0
+                                  ? buf_bytes(&r->expiry_skipped)
+                                  : kv_id_key(room, 't', r->tally.expires_first);
 
     if (!kv_seek(&r->pending.view, BYTES_LIT("t"), from, KV_FORWARD, key)) return false;
     *expires = get_u64_be(key->ptr + 1);
@@ -19,9 +21,10 @@ static bool first_expiring(struct resolver *r, struct buf *key, uint64_t *expire
 }
 
 /* One transaction of its own, so that each is found in the log by its zxid. False: it was put
- * off. */
-static bool node_expire(struct resolver *r, struct bytes path)
+ * off. A node that waits for a recall is skipped, so that it delays no other node. */
+static bool node_expire(struct resolver *r, struct bytes key)
 {
+    const struct bytes path = node_expiry_key_path(key);
     struct node n;
 
     try_begin(r, r->due_tries);
@@ -30,6 +33,11 @@ static bool node_expire(struct resolver *r, struct bytes path)
     tx_expire(&r->tx, path);
     MAYBE(events_follow(r, node_is_container(&n) ? SCRIPT_EMPTIED : SCRIPT_TTL, BYTES_LIT("")));
     txn_spend_ending(r);
+    if (!is_put_off(r) && txn_awaits_recall(r)) {
+        buf_clear(&r->expiry_skipped);
+        buf_put_bytes_raw(&r->expiry_skipped, key);
+        return !try_end_due(r);
+    }
     if (!is_put_off(r)) txn_commit(r, &nobody, TXN_FINAL, (struct bytes){ 0 });
     return !try_end_due(r);
 }
@@ -58,13 +66,9 @@ void nodes_expire_due(struct resolver *r)
 
     if (r->txns_count == 0) batch_times_set(r);
     while (resolver_room(r) && r->tally.expires_first <= r->clock_ms) {
-        if (!first_expiring(r, &key, &expires)) {
-            r->tally.expires_first = UINT64_MAX;
-        } else {
-            r->tally.expires_first = expires;
-            if (expires > r->clock_ms) break;
-            if (!node_expire(r, node_expiry_key_path(buf_bytes(&key)))) break;
-        }
+        if (!first_expiring(r, &key, &expires)) expires = UINT64_MAX;
+        if (r->expiry_skipped.len == 0) r->tally.expires_first = expires;
+        if (expires > r->clock_ms || !node_expire(r, buf_bytes(&key))) break;
     }
     buf_fini(&key);
     tell_time(r);

@@ -24,6 +24,7 @@
  *     watches.c     which calls a changed path wakes
  *     inspect.c     which calls wait, and what one would do: for people
  *     expiring.c    nodes that expire
+ *     mirror_recalls.c  recalls the leases of linearizable mirrors before a write
  *     recipe_ownership.c  who owns a stored recipe, and the owner's quota
  *     auth_rules.c    the rules of users: checked, and kept when they are replaced
  *     auth_check.c      what the one who asks may do
@@ -41,6 +42,7 @@
 #include "core/base/table.h"
 #include "core/machine/request.h"
 #include "core/machine/resolver/acl_upgrade.h"
+#include "core/machine/resolver/mirror_recalls.h"
 #include "core/machine/resolver/resolver.h"
 #include "core/machine/resolver/timers.h"
 #include "core/machine/resolver/zookeeper_writes.h"
@@ -112,6 +114,7 @@ struct parked_call {
     bool only_held;       /* it has waited only for migrations, and its function never ran */
     bool woken;
     bool has_cancel;      /* as in struct script_result */
+    int withdrawn;        /* its result, once its `cancel` no longer waits for a recall; or 0 */
     struct buf sources;   /* as in struct script_call */
     bool is_queued;       /* it counts in usage->queued */
     uint32_t tries;       /* that were put off since it was woken */
@@ -216,6 +219,13 @@ struct resolver {
     struct buf migration_turn;     /* the migration that ran last */
     bool migrations_behind;        /* the latest tick left them work to do */
 
+    struct mirror_recalls mirrors;
+    bool awaits_recall;         /* the current request or call is put off for a recall */
+    struct list ripe_recalling; /* ripe held requests that were put off for one */
+    struct buf expiry_skipped;  /* the 't' key of the last expired node that waits for one */
+    struct list cleanups;       /* failed calls whose `cancel` waits for one, by `by_lane` */
+    bool cleanups_wait;
+
     struct table lanes, watch_paths;
     struct table calls; /* that wait, by session and seq */
     struct list lanes_all;
@@ -235,11 +245,11 @@ struct resolver {
     size_t kept_bytes; /* requests of waiting calls and held ones */
 };
 
-/* The transaction at hand asked for a survey, or gave way: nothing of it is committed, and it
- * is tried again. */
+/* The current transaction needs a prefetch, has yielded or waits for a recall: nothing of it is
+ * committed, and it is tried again. */
 static inline bool is_put_off(const struct resolver *r)
 {
-    return tx_is_put_off(&r->tx);
+    return tx_is_put_off(&r->tx) || r->awaits_recall;
 }
 
 /* open_batch.c */
@@ -402,6 +412,7 @@ void lease_close(struct resolver *r, const struct asker *a);
 void lease_ending_found(struct resolver *r, uint64_t id); /* by a new leader */
 void leases_clear(struct resolver *r);
 void leases_expire_due(struct resolver *r);
+void endings_resume(struct resolver *r); /* those that wait for a recall */
 
 /* expiring.c */
 void nodes_expire_due(struct resolver *r);
@@ -459,7 +470,9 @@ void call_drop(struct resolver *r, struct parked_call *c);
 /* Moves a call of an ending session from its lane to `orphans`, by its `by_lane`. It counts against
  * the limits on waiting calls until call_orphan_end(), which runs its `cancel` if `cancels`. */
 void call_orphan(struct resolver *r, struct parked_call *c, struct list *orphans);
-void call_orphan_end(struct resolver *r, struct list *orphans, bool cancels);
+/* False: the `cancel` waits for a recall, and the call stays in the list. */
+bool call_orphan_end(struct resolver *r, struct list *orphans, bool cancels);
+void cleanups_run(struct resolver *r);
 
 /* watches.c */
 void watches_set(struct resolver *r, struct parked_call *c, struct bytes paths, bool until_gone);

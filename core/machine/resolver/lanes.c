@@ -138,9 +138,19 @@ void held_ripen(struct resolver *r, uint64_t session, uint64_t seq)
     list_push(&r->ripe, &h->by_ripe);
 }
 
+static void held_put_off(struct resolver *r, struct held_request *h, struct user_usage *usage)
+{
+    r->awaits_recall = false;
+    h->usage = usage;
+    waiting_count(usage, h->request);
+    held_insert(lane_make(r, h->asker.session), h);
+    list_push(&r->ripe_recalling, &h->by_ripe);
+}
+
 void held_run_first(struct resolver *r)
 {
     struct held_request *h = LIST_FIRST(&r->ripe, struct held_request, by_ripe);
+    struct user_usage *const usage = h->usage;
     struct lane *lane = lane_find(r, h->asker.session);
     struct request q;
     int code;
@@ -154,6 +164,10 @@ void held_run_first(struct resolver *r)
     h->usage = NULL;
     CHECK(request_decode(h->request, &q) == 0);
     code = request_resolve(r, &h->asker, &q, h->request);
+    if (r->awaits_recall) {
+        held_put_off(r, h, usage);
+        return;
+    }
     if (code != 0) txn_refuse_unstored(r, &h->asker, code, (struct bytes){ 0 });
     /* One that only joined a call that waits committed nothing that would have done so. */
     if (code == 0) held_ripen(r, h->asker.session, h->asker.seq);

@@ -14,6 +14,8 @@ enum {
     REST_MS_MAX = 50,
 };
 
+#define AFTER_RECALL UINT64_MAX /* for ending.from_ms */
+
 static uint64_t clamp_timeout(uint64_t timeout_ms)
 {
     if (timeout_ms == 0) return SESSION_TIMEOUT_DEFAULT_MS;
@@ -178,16 +180,27 @@ static int end_after_cancels(struct resolver *r, struct ending *e)
     return ERR_PENDING;
 }
 
+/* The session ends now, and only the deletion of its nodes waits. */
+static int end_after_recall(struct resolver *r, struct ending *e)
+{
+    buf_clear(&e->next);
+    e->from_ms = AFTER_RECALL;
+    txn_begin(r, 0, 1);
+    session_mark_ended(&r->tx, e->asker.session);
+    return ERR_PENDING;
+}
+
 /* The end of a session that lives, for whoever asks. */
 static void lease_end(struct resolver *r, const struct asker *a, bool expired)
 {
     struct ending *e = ending_new(r, a, expired);
-    const int code = lane_has_cancels(r, a->session) ? end_after_cancels(r, e) : end_at_once(r, e);
+    int code = lane_has_cancels(r, a->session) ? end_after_cancels(r, e) : end_at_once(r, e);
 
     if (is_put_off(r)) {
         ending_free(e);
         return;
     }
+    if (txn_awaits_recall(r)) code = end_after_recall(r, e);
     expiry_remove(r->expiry, a->session);
     session_uncount(r, a->session);
     commit_some(r, e, code);
@@ -267,15 +280,29 @@ static void endings_go_on(struct resolver *r)
         list_remove(&e->link);
         list_push(&r->endings, &e->link);
         if (!list_empty(&e->orphans)) {
-            call_orphan_end(r, &e->orphans, true);
+            if (!call_orphan_end(r, &e->orphans, true)) e->from_ms = AFTER_RECALL;
             continue;
         }
         try_begin(r, r->due_tries);
         const int code = close_some(r, e, END_STEP_NODES_MAX);
 
         if (try_end_due(r)) return;
+        if (txn_awaits_recall(r)) {
+            e->from_ms = AFTER_RECALL;
+            continue;
+        }
         commit_some(r, e, code);
         r->endings_pace = (struct pace){ .zxid = r->zxid, .began_ms = r->now_ms };
+    }
+}
+
+void endings_resume(struct resolver *r)
+{
+    LIST_EACH(at, &r->endings)
+    {
+        struct ending *e = CONTAINER_OF(at, struct ending, link);
+
+        if (e->from_ms == AFTER_RECALL) e->from_ms = 0;
     }
 }
 
@@ -290,7 +317,7 @@ void leases_clear(struct resolver *r)
     while (!list_empty(&r->endings)) {
         struct ending *e = LIST_FIRST(&r->endings, struct ending, link);
 
-        while (!list_empty(&e->orphans)) call_orphan_end(r, &e->orphans, false);
+        while (!list_empty(&e->orphans)) (void) call_orphan_end(r, &e->orphans, false);
         ending_free(e);
     }
     r->endings_pace = (struct pace){ 0 };

@@ -66,7 +66,10 @@ bool try_end(struct resolver *r)
     r->tx.io_budget = NULL;
     r->prefetches.wanted = put_off; /* those that it has used are kept for its next try */
     subtree_prefetches_end(&r->prefetches);
-    return put_off;
+    const bool awaits_recall = r->awaits_recall;
+
+    r->awaits_recall = false;
+    return put_off || awaits_recall;
 }
 
 bool try_end_due(struct resolver *r)
@@ -120,6 +123,7 @@ void txn_commit(struct resolver *r, const struct asker *a, unsigned flags,
     kv_overlay_move(&r->tx.over, &r->pending, r->zxid);
     r->tally = r->tx.tally;
     machine_record(&r->pending, &t, r->zxid);
+    recalls_committed(r, t.ops);
     bindings_follow(r, t.ops);
     watches_wake(r, t.ops);
     if (t.session != 0 && t.seq != 0) held_ripen(r, t.session, t.seq);

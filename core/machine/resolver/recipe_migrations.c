@@ -16,11 +16,14 @@ enum {
     REPEATS_MAX = 10000,
 };
 
-static void commit(struct resolver *r)
+/* False: the transaction waits for a recall, and is built again in a later tick. */
+static bool commit(struct resolver *r)
 {
     static const struct asker nobody = { 0 };
 
+    if (txn_awaits_recall(r)) return false;
     txn_commit(r, &nobody, TXN_FINAL, (struct bytes){ 0 });
+    return true;
 }
 
 /* --- running --- */
@@ -138,10 +141,11 @@ static bool step_forward(struct resolver *r, struct migration *m,
         if (code != 0) script_undone(r, step->recipe, buf_bytes(&step->function));
     }
     if (code != 0 && !later) step_fail(r, m);
-    if (!later) commit(r);
+    const bool committed = !later && commit(r);
+
     migration_fini(&member);
     buf_fini(&at);
-    return !later;
+    return committed;
 }
 
 static void finishing_begin(struct resolver *r, struct migration *m)
@@ -163,7 +167,7 @@ static bool run_forward(struct resolver *r, struct migration *m)
         migration_stamp_success(r, m);
         migration_placeholders_remove(r, m);
         finishing_begin(r, m);
-        commit(r);
+        done = commit(r);
     }
     buf_fini(&step.function);
     return done;
@@ -172,7 +176,7 @@ static bool run_forward(struct resolver *r, struct migration *m)
 /* --- undoing --- */
 
 /* There is no tx_finish(): a container that was empty before the migration must stay. */
-static void run_undo(struct resolver *r, struct migration *m)
+static bool run_undo(struct resolver *r, struct migration *m)
 {
     txn_begin(r, 0, CALL_OPS_MAX);
     r->tx.reserved_allowed = true;
@@ -183,7 +187,7 @@ static void run_undo(struct resolver *r, struct migration *m)
         migration_restore_sources(r, m);
         finishing_begin(r, m);
     }
-    commit(r);
+    return commit(r);
 }
 
 /* --- finishing --- */
@@ -244,7 +248,7 @@ static void wake_all_calls(struct resolver *r)
     }
 }
 
-static void run_finish(struct resolver *r, const struct migration *m)
+static bool run_finish(struct resolver *r, const struct migration *m)
 {
     bool released = false;
 
@@ -252,8 +256,9 @@ static void run_finish(struct resolver *r, const struct migration *m)
         txn_begin(r, 0, 0);
         released = release_members(r, m);
     }
-    commit(r);
+    if (!commit(r)) return false;
     if (released) wake_all_calls(r);
+    return true;
 }
 
 /* --- scheduling --- */
@@ -268,8 +273,8 @@ static bool run_one(struct resolver *r, struct bytes name)
         r->migrating = m.s.lead;
         r->fuel += STEP_FUEL;
         if (m.s.phase == MIGRATION_RUNNING) ran = run_forward(r, &m);
-        else if (m.s.phase == MIGRATION_UNDOING) run_undo(r, &m);
-        else run_finish(r, &m);
+        else if (m.s.phase == MIGRATION_UNDOING) ran = run_undo(r, &m);
+        else ran = run_finish(r, &m);
         r->migrating = (struct bytes){ 0 };
     }
     migration_fini(&m);

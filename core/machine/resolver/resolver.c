@@ -40,6 +40,8 @@ struct resolver *resolver_new(const struct resolver_config *config, struct machi
     list_init(&r->resting);
     list_init(&r->paused);
     list_init(&r->ripe);
+    list_init(&r->ripe_recalling);
+    list_init(&r->cleanups);
     list_init(&r->helds);
     timers_init(&r->timers);
     return r;
@@ -82,6 +84,7 @@ void resolver_free(struct resolver *r)
     buf_fini(&r->event);
     buf_fini(&r->zookeeper.starts);
     buf_fini(&r->migration_turn);
+    buf_fini(&r->expiry_skipped);
     free(r->woken);
     deadlines_fini(&r->deadlines);
     free(r);
@@ -104,12 +107,16 @@ void resolver_start(struct resolver *r, uint64_t now_ms)
     r->tally.expires_first = 0;
     renewals_start(r);
     bindings_load(r);
+    recalls_start(r);
 }
 
 void resolver_stop(struct resolver *r)
 {
     lanes_clear(r);
     leases_clear(r);
+    while (!list_empty(&r->cleanups)) (void) call_orphan_end(r, &r->cleanups, false);
+    recalls_stop(r);
+    buf_clear(&r->expiry_skipped);
     CHECK(r->calls_count == 0 && r->helds_count == 0 && r->kept_bytes == 0); /* V4 */
     CHECK(r->watch_paths.count == 0 && r->deadlines.count == 0);
     user_ledger_clear(&r->usage);
@@ -125,7 +132,7 @@ void resolver_stop(struct resolver *r)
     r->txns_count = r->answers_count = 0;
     r->origins = 0;
     r->fuel = r->work = 0;
-    r->started = r->gave_way = r->due_put_off = false;
+    r->started = r->gave_way = r->due_put_off = r->cleanups_wait = false;
 }
 
 bool resolver_started(const struct resolver *r)
@@ -352,6 +359,7 @@ bool resolver_prefetch_subtree(struct resolver *r)
     const bool again = subtree_prefetches_step(&r->prefetches, STEP_NODES_MAX) || r->gave_way;
 
     r->gave_way = false;
+    cleanups_run(r); /* before the later requests of their clients */
     if (again) list_splice(&r->ready, &r->resting);
     return again;
 }
@@ -385,6 +393,7 @@ void resolver_tick(struct resolver *r, struct resolver_time time)
     set_time(r, time);
     r->due_tries = r->due_put_off ? r->due_tries + 1 : 0;
     r->due_put_off = false;
+    cleanups_run(r);
     for (unsigned i = 0; i < KINDS; i++) kinds[(r->ticks + i) % KINDS](r);
     acl_upgrade_run(r);
     run_put_off(r); /* what they have woken */
@@ -453,7 +462,8 @@ static bool is_behind(const struct resolver *r)
 {
     return r->started && (r->due_put_off || !list_empty(&r->endings) || !r->renewals.loaded ||
                           r->renewals.to_mark.len > 0 || r->migrations_behind ||
-                          timers_are_due_soon(r) ||
+                          timers_are_due_soon(r) || r->mirrors.recalling != 0 ||
+                          !list_empty(&r->cleanups) ||
                           (r->acl_upgrade.phase != ACL_UPGRADE_IDLE && !r->full));
 }
 

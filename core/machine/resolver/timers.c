@@ -16,6 +16,7 @@ enum {
     POSTPONE_MS = 50, /* while a migration is in progress */
     PAUSE_MS = 10,    /* while the recipe's owner has used up its share of the time */
     STORE_RETRY_MS = 1000,
+    RECALL_POLL_MS = 10,          /* while the leases of mirrors are being recalled */
     SOON_MS = 100,                /* the longest time between an idle server's ticks */
     RECORDS_BYTES_MAX = 16 << 10, /* what a step writes after its function */
 };
@@ -179,6 +180,10 @@ int timer_call(struct resolver *r, struct timer *t, const struct script_event *e
         return ERR_PENDING;
     }
     if (code != 0) txn_begin(r, 0, CALL_OPS_MAX);
+    if (txn_awaits_recall(r)) {
+        timer_wake_at(r, t, (uint64_t) r->time_ms + RECALL_POLL_MS);
+        return ERR_PENDING;
+    }
     if (txn_fits(r, RECORDS_BYTES_MAX)) return code;
     return timer_reject(r, t, ERR_TOO_LARGE,
                         "the writes exceed the transaction size limit");

@@ -102,6 +102,31 @@ static struct bytes refusal_of(struct resolver *r, const struct want *w, int cod
     return buf_bytes(text);
 }
 
+static bool is_mirror_entry(struct bytes path)
+{
+    return bytes_begin_with(path, BYTES_LIT(MIRROR_DIRECTORY "/")) &&
+           path_parent(path).len == strlen(MIRROR_DIRECTORY);
+}
+
+/* mirror.enable is a create, which replaces an existing entry. Only the leader can choose between
+ * the two, because the server that builds the request may be behind. */
+static int mirror_entry_resolve(struct resolver *r, const struct want *w, struct done *done)
+{
+    struct node n;
+
+    done->stat_of = w->path;
+    if (node_read(&r->tx.over.view, w->path, &n)) return tx_set(&r->tx, w->path, w->data, -1);
+    if (node_read(&r->tx.over.view, BYTES_LIT(MIRROR_DIRECTORY), &n) &&
+        n.children >= MIRROR_SUBTREES_MAX) {
+        buf_printf(&r->tx.why,
+                   "at most %d subtrees can have linearizable mirrors: disable one, or enable a "
+                   "common parent",
+                   MIRROR_SUBTREES_MAX);
+        return ERR_TOO_LARGE;
+    }
+    return tx_create(&r->tx, w->path, w->data, TX_PARENTS, &r->created);
+}
+
 static int create_resolve(struct resolver *r, const struct want *w, struct done *done)
 {
     const struct tx_creation how = { .flags = w->flags,
@@ -173,6 +198,10 @@ static int want_resolve(struct resolver *r, const struct want *w, struct done *d
         return read_check(r, w);
     case WANT_CREATE:
     case WANT_CREATE_AS:
+        if (w->kind == WANT_CREATE && w->flags == TX_PARENTS && r->tx.level >= LEVEL_0_3 &&
+            is_mirror_entry(w->path)) {
+            return mirror_entry_resolve(r, w, done);
+        }
         return create_resolve(r, w, done);
     case WANT_SET:
         done->stat_of = w->path;
@@ -318,6 +347,7 @@ void write_resolve(struct resolver *r, const struct asker *a, const struct reque
         refuse_by_script(r, a);
         return;
     }
+    if (txn_put_off_for_recall(r)) return;
     result.parts = buf_bytes(&r->parts);
     txn_answer(r, a, &result);
 }

@@ -86,6 +86,14 @@
     M(GAUGE, requests_pending, "", "Requests on this server that have no response yet.")   \
     M(GAUGE, sessions, "", "Leader only. Number of live sessions.")                        \
     M(GAUGE, watches, "", "Watches on this server's connections.")                         \
+    M(GAUGE, mirror_leases, "",                                                            \
+      "Linearizable mirrors on this server's connections that were granted a lease and "   \
+      "have not released it. The lease may have expired.")                                 \
+    M(COUNTER, mirror_recalls, "",                                                         \
+      "Recalls of a subtree's mirror leases that this server has started as the leader.")  \
+    M(COUNTER, mirror_recall_timeouts, "",                                                 \
+      "Recalls that delayed a write until a lease expired, because a client or a server "  \
+      "did not acknowledge them.")                                                         \
     M(GAUGE, nodes, "", "Number of nodes in the tree.")                                    \
     M(GAUGE, data_bytes, "", "Total size of all node data.")                               \
     M(COUNTER, transactions, "",                                                           \

@@ -13,6 +13,7 @@
 #include "core/server/net/clock.h"
 #include "core/server/net/counters.h"
 #include "core/server/peers/stats.h"
+#include "core/machine/resolver/mirror_recalls.h"
 #include "core/tree/quota.h"
 #include "lua/host/host.h"
 
@@ -361,6 +362,12 @@ void metrics_value(struct metrics_out *o, const struct admin *a)
         return;
     case METRIC_watches:
         return put(o, watch_count(&a->service->feed.watches));
+    case METRIC_mirror_leases:
+        return put(o, driver_mirror_holders(a->driver)->count);
+    case METRIC_mirror_recalls:
+        return put(o, recalls_counts(driver_resolver(a->driver)).recalls);
+    case METRIC_mirror_recall_timeouts:
+        return put(o, recalls_counts(driver_resolver(a->driver)).timeouts);
     case METRIC_nodes:
         return put(o, driver_tally(a->driver)->nodes);
     case METRIC_data_bytes:

@@ -267,6 +267,7 @@ void conn_accept(struct entrance *e)
     list_init(&c->confirmed);
     list_init(&c->answered);
     list_init(&c->sessions);
+    lease_client_init(&c->leases);
     list_push(&s->conns, &c->member);
     stream_init(c, &e->stream);
     out_init(&c->out, &c->stream, &s->dirties);

@@ -12,6 +12,7 @@
 #include "core/server/clients/job_prefetch.h"
 #include "core/server/clients/authenticate.h"
 #include "core/server/clients/job_read.h"
+#include "core/server/clients/mirror_leases.h"
 #include "core/server/clients/query_queue.h"
 #include "core/server/clients/early_error.h"
 #include "core/server/clients/replies.h"
@@ -81,6 +82,7 @@ static int start_read(struct job *j)
         return ERR_TOO_LARGE;
     }
     if (j->kind == JOB_ATTACHES) open_queue_note_attach(&c->service->opens);
+    if (j->kind == JOB_LEASES) leases_ask(j);
     int code = driver_read(c->service->driver, j->tag, j->renew);
     if (code == 0) c->reads++;
     return code;

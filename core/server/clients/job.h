@@ -38,6 +38,7 @@ enum job_kind {
     JOB_QUERIES,    /* query_queue.h */
     JOB_WALKS,      /* reads many nodes: client_protocol.touch */
     JOB_HANDS_OVER, /* handover.h */
+    JOB_LEASES,     /* mirror_leases.h */
 };
 
 /* What lets a READ be answered without asking for it to be confirmed. */

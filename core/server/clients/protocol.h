@@ -103,6 +103,8 @@ struct client_protocol {
     void (*ended)(struct conn *c, uint64_t session); /* (opt) an attached session ended */
     /* (opt) A node of an attached session was deleted: attached_report_deletes(). */
     void (*deleted)(struct conn *c, const struct deleted_ephemeral *node, bool by_owner);
+    /* (opt) Required if the protocol builds JOB_LEASES: mirror_leases.h. */
+    void (*recall)(struct conn *c, uint64_t watch, uint64_t number);
     void (*send_close_reason)(struct conn *c, const char *why); /* (opt) before closing */
 };
 

@@ -14,6 +14,7 @@
 #include "core/server/clients/dispatch.h"
 #include "core/server/clients/authenticate.h"
 #include "core/server/clients/handover.h"
+#include "core/server/clients/mirror_leases.h"
 #include "core/server/clients/query_queue.h"
 #include "core/server/clients/user_load.h"
 #include "core/server/clients/watches.h"
@@ -112,6 +113,7 @@ static void on_turn(void *ctx)
     struct service *s = ctx;
 
     auth_turn(s);
+    leases_turn(s);
     if (s->announced.len > 0) announce(s);
 
     query_queue_turn(s); /* the oldest first */
@@ -132,7 +134,7 @@ static bool on_again(void *ctx)
     struct service *s = ctx;
 
     return !list_empty(&s->wakes) || audit_log_again(s) || feed_again(&s->feed) || query_queue_again(s) ||
-           user_loads_again(s);
+           user_loads_again(s) || leases_again(s);
 }
 
 static bool on_listens(void *ctx)
@@ -367,6 +369,7 @@ static void on_conn_close(struct conn *c)
 {
     dispatch_abandon(c);
     watches_forget(c);
+    leases_disconnect(c);
     attached_forget(c);
     load_assign(c, NULL);
     admission_leave(c);

@@ -7,6 +7,7 @@
 #include "core/access/denials.h"
 #include "core/access/principal.h"
 #include "core/access/user_shares.h"
+#include "core/machine/mirror_holders.h"
 #include "core/server/clients/address_table.h"
 #include "core/server/clients/hot_paths.h"
 #include "core/server/clients/job.h"
@@ -262,7 +263,8 @@ struct conn {
     uint64_t progress_ms, progress_zxid; /* of the last progress notification: watches.c */
     struct list sessions;                /* of struct attachment */
     uint32_t sessions_count;
-    max_align_t own[]; /* the handler's per-connection memory */
+    struct lease_client leases; /* mirror_leases.h */
+    max_align_t own[];          /* the handler's per-connection memory */
 };
 
 struct service {

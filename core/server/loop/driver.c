@@ -630,6 +630,11 @@ struct quarantine *driver_quarantine(struct driver *d)
     return d->replica == NULL ? NULL : replica_quarantine(d->replica);
 }
 
+struct mirror_holders *driver_mirror_holders(struct driver *d)
+{
+    return d->replica == NULL ? NULL : replica_mirror_holders(d->replica);
+}
+
 void driver_quarantine_add(struct driver *d, uint64_t fingerprint, uint64_t left_ms)
 {
     if (d->replica == NULL) return;

@@ -100,6 +100,7 @@ struct driver_age driver_age(const struct driver *d);
 bool driver_disk_full(struct driver *d); /* this server rejects what would take more space */
 bool driver_cluster_full(const struct driver *d); /* see replica_cluster_full() */
 struct quarantine *driver_quarantine(struct driver *d); /* NULL until it has joined */
+struct mirror_holders *driver_mirror_holders(struct driver *d); /* likewise */
 /* As replica_quarantine_add(), and writes to the peers' sockets at once. */
 void driver_quarantine_add(struct driver *d, uint64_t fingerprint, uint64_t left_ms);
 const struct tree_tally *driver_tally(const struct driver *d); /* of the applied tree */

@@ -8,11 +8,12 @@ import os
 import re
 import subprocess
 import sys
+import time
 from typing import Any, Dict, List, Tuple
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (TIDELOCK, TIDELOCKD, Cluster, Connection, Refused, begin,  # noqa: E402
-                      make_folder, refusal, rule, run, same)
+                      make_folder, refusal, rule, run, same, wait_for)
 
 begin(60)
 folder = make_folder()
@@ -59,6 +60,7 @@ CALLS: Dict[str, List[Tuple[List[Any], Dict[str, Any]]]] = {
     "delete_tree": [(["/apps"], {}), (["/apps"], {"partly": True})],
     "copy": [(["/hidden", "/apps/b"], {}), (["/none", "/apps/b"], {})],
     "quota.set": [(["/apps"], {"nodes": 5})],
+    "mirror.enable": [(["/apps"], {})], "mirror.disable": [(["/apps"], {})],
     "multi": [([[op]], {}) for op in (
         ["create", "/hidden/a", b""], ["set", "/hidden", b""], ["delete", "/hidden"],
         ["get", "/hidden"], ["stat", "/hidden"], ["check", "/hidden"], ["absent", "/none"],
@@ -85,7 +87,8 @@ CALLS: Dict[str, List[Tuple[List[Any], Dict[str, Any]]]] = {
     "user.deny": [(["eve", "admin /"], {"remove": True})],
     "user.list": [([], {})], "user.refused": [([], {})],
 }
-OTHERS = ("watch.many", "quota.list")  # have a rule of their own, below
+# These have a rule of their own, below.
+OTHERS = ("watch.many", "quota.list", "mirror.list", "mirror.lease")
 
 
 @rule
@@ -120,6 +123,27 @@ def lists_leave_out_what_is_hidden_and_say_so() -> None:
         same("partial" in web.call("tree", "/apps/web/colour"), False)
         same(refusal(web, "get", "/apps/web/secrets/key"), "not_permitted")
         same(refusal(web, "query", "counter.get", {"path": "/apps/web/secrets"}), "not_permitted")
+
+
+@rule
+def a_mirror_lease_needs_read_and_is_recalled_before_that_is_revoked() -> None:
+    def lease_start() -> float:
+        start = time.monotonic()
+        return start if cacher.call("mirror.lease", 1)["lease_ms"] > 0 else 0
+
+    with user("cacher", "allow read /apps/web") as cacher:
+        root.call("mirror.enable", "/apps/web")
+        root.call("mirror.enable", "/hidden")
+        same([s["path"] for s in cacher.call("mirror.list")["subtrees"]], ["/apps/web"])
+        root.call("mirror.disable", "/hidden")
+        same(refusal(cacher, "watch", "/hidden", 2, recursive=True), "not_permitted")
+        same(refusal(cacher, "mirror.lease", 2), "lagged")
+        cacher.call("watch", "/apps/web", 1, recursive=True)
+        sent = wait_for(lease_start, "a lease is granted")
+        allow("cacher", "")
+        assert time.monotonic() - sent > 0.97, "the permission was revoked under a lease"
+        same(refusal(cacher, "mirror.lease", 1), "lagged")
+    root.call("mirror.disable", "/apps/web")
 
 
 def heard(client: Connection) -> List[Any]:

@@ -328,20 +328,46 @@ static void send_any_recipe(struct client *c)
     send_recipe(c, one_in(2) ? METHOD_CREATE : METHOD_SET, name, source);
 }
 
+/* A lease needs a recursive watch in an enabled subtree, which random arguments rarely set up. */
+static void send_lease(struct client *c)
+{
+    const struct bytes path = one_in(2) ? BYTES_LIT("/a") : value_path();
+    const uint64_t watch = value_number();
+    struct buf params = { 0 };
+
+    if (one_in(2)) {
+        pack_array(&params, 1);
+        pack_str(&params, path);
+        send_request(c, METHOD_MIRROR_ENABLE, METHOD_MIRROR_ENABLE, &params);
+    }
+    pack_array(&params, 3);
+    pack_str(&params, path);
+    pack_uint(&params, watch);
+    pack_map(&params, 1);
+    pack_cstr(&params, "recursive");
+    pack_bool(&params, true);
+    send_request(c, METHOD_WATCH, METHOD_WATCH, &params);
+    cluster_run(RESPONSE_US);
+    pack_array(&params, 1);
+    pack_uint(&params, watch);
+    send_request(c, METHOD_MIRROR_LEASE, METHOD_MIRROR_LEASE, &params);
+}
+
 static void send_any(struct client *c)
 {
     static const enum method frequent[] = {
-        METHOD_CALL,        METHOD_CALL,        METHOD_CALL,       METHOD_CALL,
-        METHOD_CALL,        METHOD_CALL,        METHOD_CALL,       METHOD_CALL,
-        METHOD_QUERY,       METHOD_CREATE,      METHOD_CREATE,     METHOD_SET,
-        METHOD_SET,         METHOD_MULTI,       METHOD_WATCH,      METHOD_DELETE_TREE,
-        METHOD_CALL_CANCEL, METHOD_GRANT_WATCH, METHOD_SESSION_ACK
+        METHOD_CALL,        METHOD_CALL,        METHOD_CALL,        METHOD_CALL,
+        METHOD_CALL,        METHOD_CALL,        METHOD_CALL,        METHOD_CALL,
+        METHOD_QUERY,       METHOD_CREATE,      METHOD_CREATE,      METHOD_SET,
+        METHOD_SET,         METHOD_MULTI,       METHOD_WATCH,       METHOD_DELETE_TREE,
+        METHOD_CALL_CANCEL, METHOD_GRANT_WATCH, METHOD_SESSION_ACK, METHOD_MIRROR_LEASE
     };
     const enum method method =
         one_in(3) ? (enum method)(1 + choose(METHOD_COUNT - 1)) : CHOOSE_IN(frequent);
 
     values_pick_result();
     if (method == METHOD_SET && one_in(4)) send_any_recipe(c);
+    else if (method == METHOD_MIRROR_LEASE && !one_in(4)) send_lease(c);
     else send_generated(c, method);
 }
 

@@ -3,6 +3,7 @@
 # many seeds the simulator takes to catch each, and by which rule. What it does not meet in the
 # first tenth of them, its scenarios may, the unit test that the patch names ("Else: t_x"), the
 # exhaustive search (tests/unit/paxos/t_exhaust.c), or one of the other seeds.
+# A patch with the line "With: --mirrors" runs its seeds with that flag.
 #
 #   sh tests/sim/mutants/run.sh             all of them
 #   sh tests/sim/mutants/run.sh 07 21       these
@@ -32,8 +33,9 @@ cmake -S "$work/tree" -B "$work/build" >/dev/null
 build || { cat "$work/build.log"; exit 1; }
 
 # FIRST COUNT: the simulator over so many seeds; true when it notices something.
+variant=
 caught_by_seeds() {
-    [ "$2" -gt 0 ] && ! "$work/build/bin/tidelock-sim" --first "$1" --seeds "$2" \
+    [ "$2" -gt 0 ] && ! "$work/build/bin/tidelock-sim" ${variant:+"$variant"} --first "$1" --seeds "$2" \
         --jobs "$(nproc)" >"$work/run.log" 2>&1
 }
 
@@ -75,6 +77,7 @@ say() {
 }
 judge() {
     name=$(basename "$1" .patch)
+    variant=$(sed -n 's/^With: \(--[a-z]*\)$/\1/p' "$1")
     if ! patch -p1 -s -f -d "$work/tree" <"$1" >"$work/patch.log" 2>&1; then
         say "$name" "-" "THE PATCH DOES NOT APPLY ANY MORE"
         survivors=$((survivors + 1))

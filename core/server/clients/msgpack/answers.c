@@ -225,6 +225,11 @@ static bool is_member_change(unsigned method)
 
 void answer_result(struct buf *out, struct job *j, const struct result *r)
 {
+    if (r->code == ERR_NO_NODE && j->method == METHOD_MIRROR_DISABLE) {
+        rpc_error(out, j->id, r->code,
+                  "linearizable mirrors are not enabled for this path: see `tidelock mirror list`");
+        return;
+    }
     if (r->code != 0) {
         answer_refusal(out, j, r);
         return;

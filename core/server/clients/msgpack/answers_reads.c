@@ -4,6 +4,8 @@
 #include "core/server/clients/msgpack/answers.h"
 #include "core/server/clients/msgpack/fields.h"
 #include "core/server/clients/msgpack/conn_state.h"
+#include "core/server/clients/mirror_leases.h"
+#include "core/server/clients/msgpack/mirrors.h"
 #include "core/server/clients/msgpack/rules.h"
 #include "core/server/clients/msgpack/users.h"
 #include "core/server/clients/watches.h"
@@ -239,6 +241,7 @@ int answer_read(struct buf *out, struct job *j)
         return 0;
     case METHOD_UNWATCH:
         watches_unarm(j->conn, unwatch_id_of(j));
+        leases_release(j->conn, unwatch_id_of(j));
         rpc_response_begin(out, j->id);
         pack_nil(out);
         return 0;
@@ -248,6 +251,11 @@ int answer_read(struct buf *out, struct job *j)
     case METHOD_QUOTA_LIST:
         answer_quotas(out, j);
         return 0;
+    case METHOD_MIRROR_LIST:
+        mirrors_answer_list(out, j);
+        return 0;
+    case METHOD_MIRROR_LEASE:
+        return mirrors_answer_lease(out, j);
     case METHOD_USER_CAN:
         return rules_answer(out, j);
     case METHOD_USER_LIST:

@@ -12,6 +12,7 @@
 #include "core/server/clients/msgpack/grants.h"
 #include "core/server/clients/msgpack/hello.h"
 #include "core/server/clients/msgpack/inspect.h"
+#include "core/server/clients/msgpack/mirrors.h"
 #include "core/server/clients/msgpack/conn_state.h"
 #include "core/server/clients/msgpack/notifications.h"
 #include "core/server/clients/msgpack/oversized.h"
@@ -175,6 +176,8 @@ static bool answered_at_once(struct conn *c, const struct rpc_message *m)
         clients_name(c, m->msgid, &all->values, out);
     } else if (m->method == METHOD_GRANT_WATCH) {
         grants_watch(c, m->msgid, &all->values, out);
+    } else if (m->method == METHOD_MIRROR_RELEASE) {
+        mirrors_release(c, m->msgid, &all->values, out);
     } else if (m->method == METHOD_CLIENT_LIST) {
         clients_list(c, m->msgid, &all->values, out);
     } else if (m->method == METHOD_SESSION_LIST) {
@@ -432,5 +435,6 @@ const struct client_protocol MSGPACK_PROTOCOL = {
     .moved = notify_moved,
     .ended = notify_session_ended,
     .deleted = grants_notify,
+    .recall = mirrors_notify_recall,
     .send_close_reason = notify_closing,
 };

@@ -2,6 +2,8 @@
 
 #include <stdio.h>
 
+#include "core/server/clients/mirror_leases.h"
+#include "core/server/clients/msgpack/mirrors.h"
 #include "core/server/clients/msgpack/requests_inside.h"
 #include "core/server/clients/msgpack/rules.h"
 #include "core/server/clients/msgpack/users.h"
@@ -143,6 +145,15 @@ int request_to_job(struct requests *q, struct rpc_values *v, struct job *j)
         return requests_watch_many(v, j);
     case METHOD_UNWATCH:
         return requests_unwatch(v, j);
+    case METHOD_MIRROR_ENABLE:
+        return mirrors_enable(q, v, j);
+    case METHOD_MIRROR_DISABLE:
+        return mirrors_disable(q, v, j);
+    case METHOD_MIRROR_LIST:
+        return requests_level(v, &v->MIRROR_LIST.read, j);
+    case METHOD_MIRROR_LEASE:
+        job_build_lease(j, v->MIRROR_LEASE.watch.number);
+        return 0;
     case METHOD_CALL:
         return requests_call(q, v, j);
     case METHOD_QUERY:
@@ -177,6 +188,7 @@ int request_to_job(struct requests *q, struct rpc_values *v, struct job *j)
     case METHOD_STATUS:
     case METHOD_CLIENT_NAME:
     case METHOD_GRANT_WATCH:
+    case METHOD_MIRROR_RELEASE:
     case METHOD_CLIENT_LIST:
     case METHOD_SESSION_LIST:
     case METHOD_TOP:

@@ -1,6 +1,7 @@
 /* requests_watches.c -- builds the jobs that set one or several watches. */
 #include <stdio.h>
 
+#include "core/server/clients/mirror_leases.h"
 #include "core/server/clients/msgpack/requests_inside.h"
 
 /* Why these do not go together; NULL: they do. */
@@ -48,6 +49,8 @@ int requests_watch(struct rpc_values *v, struct job *j)
 
 int requests_unwatch(struct rpc_values *v, struct job *j)
 {
+    /* At once, because the job may wait behind a write that waits for this lease. */
+    leases_release(j->conn, v->UNWATCH.watch.number);
     j->class = JOB_LOCAL;
     j->kind = JOB_UNWATCHES;
     buf_put_uint(&j->body, v->UNWATCH.watch.number);

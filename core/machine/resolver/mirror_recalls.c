@@ -1,0 +1,232 @@
+#include "core/machine/resolver/mirror_recalls.h"
+
+#include "core/base/check.h"
+#include "core/machine/resolver/inside.h"
+#include "core/tree/path.h"
+
+static nodes_set holders_of(const struct subtree_leases *s, uint64_t now_ms)
+{
+    nodes_set holders = 0;
+
+    for (uint32_t id = 1; id <= NODES_MAX; id++) {
+        if (s->until_ms[id - 1] > now_ms) holders |= node_bit(id);
+    }
+    return holders;
+}
+
+/* --- the table --- */
+
+static void load(struct resolver *r)
+{
+    struct mirror_recalls *m = &r->mirrors;
+
+    mirror_subtrees_load(&m->subtrees, &r->pending.view);
+    for (uint32_t i = 0; i < m->subtrees.count; i++) {
+        m->of[i] = (struct subtree_leases){ .written_zxid = r->zxid };
+    }
+    m->recalling = m->wanted = 0;
+}
+
+void recalls_start(struct resolver *r)
+{
+    load(r);
+}
+
+void recalls_stop(struct resolver *r)
+{
+    mirror_subtrees_clear(&r->mirrors.subtrees);
+    r->mirrors.recalling = r->mirrors.wanted = 0;
+}
+
+void recalls_inherit(struct resolver *r, nodes_set members, uint64_t now_ms)
+{
+    struct mirror_recalls *m = &r->mirrors;
+
+    if (r->level.number < LEVEL_0_3) return;
+    for (uint32_t i = 0; i < m->subtrees.count; i++) {
+        for (uint32_t id = 1; id <= NODES_MAX; id++) {
+            if ((members & node_bit(id)) == 0) continue;
+            m->of[i].until_ms[id - 1] = now_ms + m->subtrees.at[i].lease_ms;
+        }
+    }
+}
+
+/* --- granting --- */
+
+uint64_t recalls_grant(struct resolver *r, uint32_t server, uint64_t fingerprint,
+                       uint64_t mask, uint64_t now_ms)
+{
+    struct mirror_recalls *m = &r->mirrors;
+    uint64_t granted = 0;
+
+    if (fingerprint != m->subtrees.fingerprint) return 0;
+    mask &= mirror_subtrees_all(&m->subtrees);
+    mask &= ~(m->recalling | m->wanted); /* L4 */
+    while (mask != 0) {
+        const uint32_t i = subtree_take(&mask);
+        struct subtree_leases *s = &m->of[i];
+
+        if (s->written_zxid > r->machine->zxid) continue; /* L2 */
+        if (now_ms < s->quiet_until_ms) continue;
+        s->until_ms[server - 1] = now_ms + m->subtrees.at[i].lease_ms;
+        granted |= subtree_bit(i);
+    }
+    return granted;
+}
+
+/* --- transactions --- */
+
+struct op_effects {
+    uint64_t subtrees;
+    bool changes_table;
+};
+
+/* A mirror holds only the names, the data and the mzxid of nodes, which no other op changes. */
+static struct op_effects effects_of(const struct mirror_subtrees *t, struct bytes ops)
+{
+    struct reader reader = reader_of(ops);
+    struct op_effects e = { 0 };
+    struct op op;
+
+    while (reader_left(&reader) > 0) {
+        CHECK(op_decode_valid(&reader, &op) == 0);
+        if (op.kind != OP_CREATE && op.kind != OP_SET && op.kind != OP_DELETE) continue;
+        e.changes_table |= path_is_within(op.path, BYTES_LIT(MIRROR_DIRECTORY));
+        if (path_is_within(op.path, BYTES_LIT(TREE_ACCESS)))
+            e.subtrees = mirror_subtrees_all(t);
+        e.subtrees |= mirror_subtrees_containing(t, op.path);
+    }
+    if (e.changes_table) e.subtrees = mirror_subtrees_all(t);
+    return e;
+}
+
+static uint64_t leased_among(const struct resolver *r, uint64_t mask)
+{
+    uint64_t leased = 0;
+
+    while (mask != 0) {
+        const uint32_t i = subtree_take(&mask);
+
+        if (holders_of(&r->mirrors.of[i], r->now_ms) != 0) leased |= subtree_bit(i);
+    }
+    return leased;
+}
+
+/* tx_finish() need not have run: it deletes only ancestors of deleted nodes, and a subtree that
+ * contains the ancestor contains that node too. */
+bool txn_awaits_recall(struct resolver *r)
+{
+    struct mirror_recalls *m = &r->mirrors;
+
+    if (m->subtrees.count == 0) return false;
+    const uint64_t changed = effects_of(&m->subtrees, buf_bytes(&r->tx.ops)).subtrees;
+    const uint64_t leased = leased_among(r, changed);
+
+    if (leased == 0) return false;
+    for (uint64_t mask = leased & ~m->recalling; mask != 0;) {
+        struct subtree_leases *s = &m->of[subtree_take(&mask)];
+
+        s->recall = ++m->counts.recalls;
+        s->recalled_ms = r->now_ms;
+        s->resend_ms = 0;
+    }
+    m->recalling |= leased;
+    m->wanted |= changed;
+    return true;
+}
+
+bool txn_put_off_for_recall(struct resolver *r)
+{
+    r->awaits_recall = txn_awaits_recall(r);
+    return r->awaits_recall;
+}
+
+/* Everything that waited is built again, and marks its subtrees again if it still has to wait. */
+static void resume(struct resolver *r, uint64_t now_ms)
+{
+    struct mirror_recalls *m = &r->mirrors;
+
+    while (m->wanted != 0) {
+        m->of[subtree_take(&m->wanted)].quiet_until_ms = now_ms + MIRROR_QUIET_MS;
+    }
+    r->gave_way = true; /* requests and woken calls: resolver_prefetch_subtree() */
+    list_splice(&r->ripe, &r->ripe_recalling);
+    buf_clear(&r->expiry_skipped);
+    r->cleanups_wait = false;
+    endings_resume(r);
+}
+
+void recalls_committed(struct resolver *r, struct bytes ops)
+{
+    struct mirror_recalls *m = &r->mirrors;
+
+    if (m->subtrees.count == 0 && r->tally.internal_zxid != r->zxid) return;
+    struct op_effects e = effects_of(&m->subtrees, ops);
+
+    CHECK(leased_among(r, e.subtrees) == 0); /* L1 */
+    if (e.changes_table) {
+        if (m->recalling != 0) resume(r, r->now_ms);
+        load(r);
+        return;
+    }
+    while (e.subtrees != 0) {
+        struct subtree_leases *s = &m->of[subtree_take(&e.subtrees)];
+
+        s->written_zxid = r->zxid;
+        s->quiet_until_ms = r->now_ms + MIRROR_QUIET_MS;
+    }
+}
+
+/* --- recalling --- */
+
+bool recalls_next_message(struct resolver *r, uint64_t now_ms, uint64_t resend_after_ms,
+                          struct recall_message *out)
+{
+    struct mirror_recalls *m = &r->mirrors;
+
+    for (uint64_t mask = m->recalling; mask != 0;) {
+        const uint32_t i = subtree_take(&mask);
+        struct subtree_leases *s = &m->of[i];
+
+        if (now_ms < s->resend_ms) continue;
+        s->resend_ms = now_ms + resend_after_ms;
+        *out = (struct recall_message){ .subtree = i,
+                                        .lease_ms = m->subtrees.at[i].lease_ms,
+                                        .number = s->recall,
+                                        .to = holders_of(s, now_ms) };
+        return true;
+    }
+    return false;
+}
+
+void recalls_acknowledged(struct resolver *r, uint32_t server, uint32_t subtree,
+                          uint64_t number)
+{
+    struct mirror_recalls *m = &r->mirrors;
+
+    if ((m->recalling & subtree_bit(subtree)) == 0 || m->of[subtree].recall != number)
+        return;
+    m->of[subtree].until_ms[server - 1] = 0;
+}
+
+void recalls_finish(struct resolver *r, uint64_t now_ms)
+{
+    struct mirror_recalls *m = &r->mirrors;
+    const uint64_t before = m->recalling;
+
+    for (uint64_t mask = before; mask != 0;) {
+        const uint32_t i = subtree_take(&mask);
+        struct subtree_leases *s = &m->of[i];
+
+        if (holders_of(s, now_ms) != 0) continue;
+        m->counts.timeouts += holders_of(s, s->recalled_ms) != 0;
+        memset(s->until_ms, 0, sizeof s->until_ms);
+        m->recalling &= ~subtree_bit(i);
+    }
+    if (m->recalling != before) resume(r, now_ms);
+}
+
+struct mirror_recall_counts recalls_counts(const struct resolver *r)
+{
+    return r->mirrors.counts;
+}

@@ -1,0 +1,376 @@
+/* Every cause of a change waits for the recall of a mirror lease, and delays nothing else. */
+#include "core/base/errors.h"
+#include "core/machine/resolver/inside.h"
+#include "tests/lib/resolver_one.h"
+
+enum { SERVER = 2, LEASE_MS = 1000, RIG_SESSION_MS = 5000, UNANSWERED = 1 };
+
+static const struct rig_id none = { 0 };
+
+static uint64_t enable(const char *path, const char *lease)
+{
+    struct buf node = { 0 };
+
+    mirror_subtree_node(&node, bytes_str(path));
+    const uint64_t tag = rig_want(&g, none,
+                                  &(struct want){ .kind = WANT_CREATE,
+                                                  .path = buf_bytes(&node),
+                                                  .data = bytes_str(lease),
+                                                  .flags = TX_PARENTS });
+
+    buf_fini(&node);
+    rig_settle(&g);
+    return tag;
+}
+
+static bool is_granted(const char *path)
+{
+    const struct mirror_subtrees *t = &g.resolver->mirrors.subtrees;
+    const uint64_t mask = mirror_subtrees_containing(t, bytes_str(path));
+
+    return recalls_grant(g.resolver, SERVER, t->fingerprint, mask, g.now.now_ms) != 0;
+}
+
+static void pass(uint64_t ms)
+{
+    rig_pass(&g, ms);
+    recalls_finish(g.resolver, g.now.now_ms);
+    (void) resolver_prefetch_subtree(g.resolver);
+    rig_pass(&g, 0);
+    rig_settle(&g);
+}
+
+static void begin_enabled(void)
+{
+    begin();
+    g.patient = true;
+    enable("/m", "1000");
+    rig_create(&g, none, "/m", 0);
+    rig_settle(&g);
+}
+
+static void lease(void)
+{
+    pass(MIRROR_QUIET_MS);
+    OK(is_granted("/m"));
+}
+
+/* A recall must be in progress, and a write elsewhere must not wait for it. */
+static void acknowledge(void)
+{
+    struct recall_message m = { 0 };
+    const uint64_t elsewhere = rig_create(&g, none, "/elsewhere-", TX_SEQUENTIAL);
+
+    rig_settle(&g);
+    IS(code(elsewhere), 0);
+    OK(recalls_next_message(g.resolver, g.now.now_ms, 100, &m));
+    IS(m.to, node_bit(SERVER));
+    recalls_acknowledged(g.resolver, SERVER, m.subtree, m.number);
+    pass(0);
+}
+
+static uint64_t acquire(uint64_t session, uint64_t timeout_ms)
+{
+    const uint64_t tag = rig_submit(&g, &(struct request){ .kind = REQUEST_CALL,
+                                                           .session = session,
+                                                           .seq = 1,
+                                                           .recipe = BYTES_LIT("lock"),
+                                                           .function = BYTES_LIT("acquire"),
+                                                           .args = BYTES_LIT("/m"),
+                                                           .timeout_ms = timeout_ms });
+
+    rig_settle(&g);
+    return tag;
+}
+
+#define TICKET "/m/queue/w-0000000000"
+
+static void a_write_waits_for_the_acknowledgement(void)
+{
+    begin_enabled();
+    lease();
+    rig_create(&g, id(a, 1), "/m/x", 0);
+    IS(g.code, ERR_PENDING);
+    OK(!is_granted("/m"));
+    acknowledge();
+    OK(!is_granted("/m")); /* the writer gets its turn first */
+    rig_create(&g, id(a, 1), "/m/x", 0);
+    rig_settle(&g);
+    OK(rig_exists(&g, "/m/x"));
+    IS(recalls_counts(g.resolver).timeouts, 0);
+    end();
+}
+
+static void a_silent_holder_delays_a_write_by_one_lease(void)
+{
+    begin_enabled();
+    lease();
+    pass(LEASE_MS - 1);
+    rig_delete(&g, none, "/m");
+    IS(g.code, ERR_PENDING);
+    pass(1);
+    rig_delete(&g, none, "/m");
+    IS(g.code, 0);
+    IS(recalls_counts(g.resolver).timeouts, 1);
+    end();
+}
+
+static void no_lease_is_granted_before_a_write_is_applied(void)
+{
+    begin_enabled();
+    rig_set(&g, none, "/m", "x");
+    rig_pass(&g, 2 * MIRROR_QUIET_MS);
+    OK(!is_granted("/m"));
+    rig_settle(&g);
+    OK(is_granted("/m"));
+    end();
+}
+
+static void an_earlier_acknowledgement_does_not_end_a_recall(void)
+{
+    struct recall_message m = { 0 };
+
+    begin_enabled();
+    lease();
+    rig_set(&g, none, "/m", "x");
+    OK(recalls_next_message(g.resolver, g.now.now_ms, 0, &m));
+    acknowledge();
+    lease();
+    rig_set(&g, none, "/m", "x");
+    recalls_acknowledged(g.resolver, SERVER, m.subtree, m.number);
+    pass(0);
+    rig_set(&g, none, "/m", "x");
+    IS(g.code, ERR_PENDING);
+    end();
+}
+
+static void a_write_to_two_subtrees_keeps_both_until_it_runs(void)
+{
+    const struct want both[] = { { .kind = WANT_CREATE, .path = BYTES_LIT("/m/x") },
+                                 { .kind = WANT_CREATE, .path = BYTES_LIT("/n") } };
+
+    begin_enabled();
+    enable("/n", "1000");
+    lease();
+    rig_multi(&g, none, both, 2);
+    pass(LEASE_MS / 2);
+    OK(!is_granted("/n"));
+    pass(LEASE_MS / 2);
+    rig_multi(&g, none, both, 2);
+    IS(g.code, 0);
+    end();
+}
+
+static void a_request_that_was_held_at_a_gap_waits(void)
+{
+    begin_enabled();
+    lease();
+    const uint64_t second = rig_create(&g, id(a, 2), "/m/x", 0);
+    const uint64_t third = rig_delete(&g, id(a, 3), "/first");
+
+    rig_create(&g, id(a, 1), "/first", 0);
+    rig_settle(&g);
+    IS(code(second), UNANSWERED);
+    IS(code(third), UNANSWERED);
+    acknowledge();
+    IS(code(second), 0);
+    IS(code(third), 0);
+    end();
+}
+
+static void a_new_call_waits(void)
+{
+    begin_enabled();
+    lease();
+    acquire(a, 0);
+    IS(g.code, ERR_PENDING);
+    IS(resolver_stats(g.resolver).waiting, 0);
+    acknowledge();
+    IS(code(acquire(a, 0)), 0);
+    end();
+}
+
+static void the_cleanup_of_a_call_that_times_out_waits(void)
+{
+    begin_enabled();
+    acquire(a, 0);
+    const uint64_t tag = acquire(b, 300);
+
+    lease();
+    pass(300);
+    IS(code(tag), UNANSWERED);
+    OK(rig_exists(&g, TICKET));
+    acknowledge();
+    IS(code(tag), ERR_TIMEOUT);
+    OK(!rig_exists(&g, TICKET));
+    end();
+}
+
+static void a_cancellation_waits(void)
+{
+    begin_enabled();
+    acquire(a, 0);
+    const uint64_t tag = acquire(b, 0);
+
+    lease();
+    rig_cancel(&g, id(b, 1));
+    IS(g.code, ERR_PENDING);
+    acknowledge();
+    IS(code(tag), UNANSWERED);
+    rig_cancel(&g, id(b, 1));
+    rig_settle(&g);
+    IS(code(tag), ERR_CANCELLED);
+    end();
+}
+
+/* Lets the call fail when it runs again: its guard no longer holds. */
+static void the_cleanup_of_a_call_that_fails_waits(void)
+{
+    struct buf guard = { 0 };
+
+    begin_enabled();
+    acquire(a, 0);
+    want_encode(&guard, &(struct want){ .kind = WANT_ALIVE, .token = rig_open(&g) });
+    const uint64_t doomed = g.machine.zxid;
+    const struct request q = { .kind = REQUEST_CALL,
+                               .session = b,
+                               .seq = 1,
+                               .wants_count = 1,
+                               .wants = buf_bytes(&guard),
+                               .recipe = BYTES_LIT("lock"),
+                               .function = BYTES_LIT("acquire"),
+                               .args = BYTES_LIT("/m") };
+
+    rig_submit(&g, &q);
+    rig_close(&g, doomed);
+    rig_settle(&g);
+    rig_new_reign(&g, 0);
+    lease();
+    const uint64_t tag = rig_submit(&g, &q);
+
+    pass(10);
+    IS(code(tag), ERR_GUARD_FAILED);
+    OK(rig_exists(&g, TICKET));
+    acknowledge();
+    OK(!rig_exists(&g, TICKET));
+    buf_fini(&guard);
+    end();
+}
+
+static void a_session_ends_at_once_but_its_nodes_wait(void)
+{
+    begin_enabled();
+    rig_create(&g, id(a, 1), "/m/a", TX_EPHEMERAL);
+    rig_create(&g, id(b, 1), "/b", TX_EPHEMERAL);
+    rig_settle(&g);
+    pass(RIG_SESSION_MS - 2 * MIRROR_QUIET_MS);
+    lease();
+    pass(2 * MIRROR_QUIET_MS);
+    IS(resolver_stats(g.resolver).expiries, 2);
+    OK(!rig_exists(&g, "/b"));
+    OK(rig_exists(&g, "/m/a"));
+    acknowledge();
+    pass(2 * MIRROR_QUIET_MS);
+    OK(!rig_exists(&g, "/m/a"));
+    end();
+}
+
+static void create_with_ttl(const char *path, uint64_t ttl_ms)
+{
+    rig_want(&g, none,
+             &(struct want){
+                 .kind = WANT_CREATE_AS, .path = bytes_str(path), .ttl_ms = ttl_ms });
+    rig_settle(&g);
+}
+
+static void an_expired_node_waits_and_later_ones_pass_it(void)
+{
+    begin_enabled();
+    create_with_ttl("/m/first", 300);
+    create_with_ttl("/second", 400);
+    lease();
+    pass(400);
+    OK(rig_exists(&g, "/m/first"));
+    OK(!rig_exists(&g, "/second"));
+    acknowledge();
+    OK(!rig_exists(&g, "/m/first"));
+    end();
+}
+
+static void changes_of_users_and_of_the_subtrees_wait(void)
+{
+    const uint8_t hash[KEY_HASH_BYTES] = { 0 };
+
+    begin_enabled();
+    lease();
+    rig_submit(&g, &(struct request){ .kind = REQUEST_USER,
+                                      .user = { .action = USER_ADD,
+                                                .name = BYTES_LIT("eve"),
+                                                .hash = bytes_of(hash, sizeof hash) } });
+    IS(g.code, ERR_PENDING);
+    enable("/m", "200");
+    IS(g.code, ERR_PENDING);
+    acknowledge();
+    IS(code(enable("/m", "200")), 0);
+    IS(g.resolver->mirrors.subtrees.at[0].lease_ms, 200);
+    end();
+}
+
+static void the_number_of_subtrees_is_limited(void)
+{
+    char path[16];
+
+    begin_enabled();
+    for (int i = 1; i <= MIRROR_SUBTREES_MAX; i++) {
+        snprintf(path, sizeof path, "/a%%%d", i);
+        IS(code(enable(path, "100")), i < MIRROR_SUBTREES_MAX ? 0 : ERR_TOO_LARGE);
+    }
+    IS(code(enable("/m", "10000")), 0);
+    IS(mirror_subtrees_innermost(&g.resolver->mirrors.subtrees, BYTES_LIT("/m/x")), 63);
+    OK(is_granted("/a%1/x"));
+    OK(!is_granted("/a"));
+    end();
+}
+
+static void invalid_entries_are_ignored(void)
+{
+    static const char *const entries[][2] = {
+        { "/", "1000" },
+        { "/tidelock/x", "1000" },
+        { "/zookeeper", "1000" },
+        { "a", "1000" },
+        { "/a", "99" },
+        { "/b", "10001" },
+        { "/c", "" },
+        { "/d", "1s" },
+        { "/e", "4294968296" },
+    };
+
+    begin_enabled();
+    for (size_t i = 0; i < sizeof entries / sizeof *entries; i++) {
+        IS(code(enable(entries[i][0], entries[i][1])), 0);
+    }
+    rig_create(&g, none, MIRROR_DIRECTORY "/%2", 0);
+    IS(g.resolver->mirrors.subtrees.count, 1);
+    end();
+}
+
+int main(void)
+{
+    TEST(a_write_waits_for_the_acknowledgement);
+    TEST(a_silent_holder_delays_a_write_by_one_lease);
+    TEST(no_lease_is_granted_before_a_write_is_applied);
+    TEST(an_earlier_acknowledgement_does_not_end_a_recall);
+    TEST(a_write_to_two_subtrees_keeps_both_until_it_runs);
+    TEST(a_request_that_was_held_at_a_gap_waits);
+    TEST(a_new_call_waits);
+    TEST(the_cleanup_of_a_call_that_times_out_waits);
+    TEST(a_cancellation_waits);
+    TEST(the_cleanup_of_a_call_that_fails_waits);
+    TEST(a_session_ends_at_once_but_its_nodes_wait);
+    TEST(an_expired_node_waits_and_later_ones_pass_it);
+    TEST(changes_of_users_and_of_the_subtrees_wait);
+    TEST(the_number_of_subtrees_is_limited);
+    TEST(invalid_entries_are_ignored);
+    return tap_done();
+}
