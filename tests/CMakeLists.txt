@@ -57,6 +57,11 @@ add_library(bad_disk MODULE lib/bad_disk/bad_disk.c)
 set_target_properties(bad_disk PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 target_link_libraries(bad_disk PRIVATE ${CMAKE_DL_LIBS})
 
+# Loaded into every server when TIDELOCK_TEST_LAG is set; see README.md.
+add_library(lagging_server MODULE lib/lagging_server/lagging_server.c)
+set_target_properties(lagging_server PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+target_link_libraries(lagging_server PRIVATE ${CMAKE_DL_LIBS})
+
 # What tests/bench/compare.sh makes its load with.
 file(GLOB load_sources CONFIGURE_DEPENDS bench/load/*.c)
 list(FILTER load_sources EXCLUDE REGEX "(limits|main)\\.c$")

@@ -9,6 +9,7 @@ python=/usr/bin/python3 # Debian's has the packages that .ci/packages installs
 # On a busy machine a loopback server can look distant, and tests count connections. The tests of
 # the nearest server remove this variable.
 export TIDELOCK_IGNORE_DISTANCE=1
+[ -z "${TIDELOCK_TEST_LAG:-}" ] || export LD_PRELOAD="$TIDELOCK_BUILD/tests/liblagging_server.so"
 test=$1
 case "$test" in
 *.sh) set -- sh "$test" ;;

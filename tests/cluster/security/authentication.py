@@ -149,7 +149,8 @@ def a_deleted_key_ends_its_connections_and_no_other() -> None:
             return False
         wait_for(ended, "the connection ends")
         kept.call("ping")
-    same(greeting(1, gone), "bad_key")
+    same(greeting(2, gone), "bad_key")
+    wait_for(lambda: greeting(1, gone) == "bad_key", "server 1 has applied the removal")
 
 
 @rule

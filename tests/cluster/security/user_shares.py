@@ -167,7 +167,8 @@ def the_rate_slows_a_user_but_not_its_renewals_or_other_users() -> None:
     with cluster.connect("a", 1) as slow, cluster.connect("a", 1) as holder:
         session = open_session(holder)
         began = time.monotonic()
-        sent = [slow.send("stat", "/work") for _ in range(3 * RATE)]
+        # Local reads, so that only the limit slows them, even if another server is slow.
+        sent = [slow.send("stat", "/work", consistency="any") for _ in range(3 * RATE)]
         wait_for(lambda: cluster.hits("user-requests-per-second") > 0, "the user is slowed")
         cluster.connect("b", 1).call("stat", "/work")
         renewals = [holder.send("session.renew", session) for _ in range(50 * RATE)]
