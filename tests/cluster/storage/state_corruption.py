@@ -86,7 +86,9 @@ def no_directory(state: str) -> None:
 
 
 def log_is_cut(folder: str) -> bool:
-    return not os.path.exists(os.path.join(folder, "log", "%016x.seg" % 1))
+    """The first eight hex digits of a segment's name count from 1; the others vary."""
+    names = glob.glob("[0-9]*.seg", root_dir=os.path.join(folder, "log"))
+    return min(int(name[:8], 16) for name in names) > 1
 
 
 @rule
