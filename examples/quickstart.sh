@@ -148,6 +148,10 @@ end
 return till
 END
     tidelock recipe put "$work/till.lua" >/dev/null || fail "the recipe was rejected"
+    # The workers may never reach a limit on a slow machine, so try to overdraw the empty balance.
+    tidelock call till.move '{"by": "script", "amount": -1}' >/dev/null 2>&1
+    [ $? -eq 5 ] || fail "the recipe did not reject a withdrawal from an empty balance"
+    echo "refused -1" >"$work/lock/script.moves"
     say "deployed a Lua recipe that updates a shared balance (/till) atomically"
 }
 
