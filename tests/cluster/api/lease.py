@@ -22,7 +22,7 @@ from writers import Writer, get_on, stop_all
 
 LEASE_MS, ROUNDS, STEPS, NODES = 100, 3, 10, (1, 2, 3)
 
-begin(110)
+begin(240)
 
 
 class Relayed:

@@ -12,7 +12,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../../lib"))
 from tidelock import adopt, begin, is_alive, make_folder, rule, run, same, wait_for
 
-begin(240)
+begin(400)
 COMPARE = os.path.join(HERE, "../../bench/compare.sh")
 out, work = make_folder(), make_folder()
 

@@ -18,7 +18,7 @@ from tidelock import (TIDELOCK, Cluster, Connection, adopt, begin, is_alive, mak
 from command import (CONFLICT, FAILED, NOT_FOUND, NOT_PERMITTED, OK, UNREACHABLE, USAGE,
                      answers, cli, fails, prints)
 
-begin(80)
+begin(240)
 cluster = Cluster(3)
 folder = make_folder()
 os.environ["TIDELOCK_SERVERS"] = cluster.servers

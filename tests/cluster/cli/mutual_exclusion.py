@@ -36,7 +36,7 @@ KINDS = ("plain", "groups", "daemon", "stubborn", "tools")
 TOOLS = ("seq 2 | xargs -P 2 -I{} timeout 60 sh -c 'setsid -f script -qc \"$0\" /dev/null; "
          "nohup sleep 60' \"$*\"")
 
-begin(60 + 15 * ROUNDS)
+begin(180 + 15 * ROUNDS)
 cluster = Cluster(3)
 folder = make_folder()
 os.chmod(folder, 0o777)

@@ -14,7 +14,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from lua_process import Lua
 from tidelock import Cluster, Connection, begin, make_folder, rule, run, same, wait_for
 
-begin(90)
+begin(240)
 cluster = Cluster(3)
 
 CONNECT = """

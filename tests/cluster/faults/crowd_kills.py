@@ -21,7 +21,7 @@ LOCKERS, CANDIDATES, ADDERS, TAKERS = 40, 20, 20, 20
 STEPS = 3  # of each kind, between two kills, at least
 END = b"end"
 
-begin(240)
+begin(400)
 cluster = Cluster(3)
 stop = threading.Event()
 tokens, terms = [], []

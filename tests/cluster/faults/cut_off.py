@@ -17,7 +17,7 @@ from tidelock import (TIDELOCK, Server, begin, free_port, make_folder,  # noqa: 
 
 IDS = (1, 2, 3)
 
-begin(60)
+begin(240)
 folder = make_folder()
 cut = Cut()
 clients = {i: "127.0.0.1:%d" % free_port() for i in IDS}

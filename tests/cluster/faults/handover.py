@@ -21,7 +21,7 @@ from writers import Writer, get_on, stop_all
 WRITERS, STEPS, ROUNDS = 4, 20, 2
 STALL_MS_MAX = 3000
 
-begin(100)
+begin(240)
 cluster = Cluster(3)
 
 

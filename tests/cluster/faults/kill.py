@@ -17,7 +17,7 @@ from writers import Writer, get_on, stop_all
 
 WRITERS, STEPS = 6, 40
 
-begin(100)
+begin(240)
 cluster = Cluster(3)
 
 

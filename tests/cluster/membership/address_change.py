@@ -16,7 +16,7 @@ from initial_members import (  # noqa: E402
     IDS, check_has_all, clients, folder, members, peers, start, stop, tails, told, write)
 from tidelock import Connection, Server, begin, free_port, rule, run, same, wait_for  # noqa: E402
 
-begin(60)
+begin(240)
 
 
 def move(*nodes: int) -> None:

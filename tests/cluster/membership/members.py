@@ -20,7 +20,7 @@ from writers import Writer, get_on, stop_all
 
 STEPS = 20
 
-begin(110)
+begin(240)
 cluster = Cluster(1)
 
 

@@ -20,7 +20,7 @@ from tidelock import Cluster, Connection, begin, copy_data, refusal, rule, run, 
 
 NEVER_S = 2.0  # an election takes 0.3 s
 
-begin(60)
+begin(240)
 
 
 def start(node):

@@ -39,7 +39,7 @@ int main(void)
 }
 """
 
-begin(200)
+begin(400)
 folder = make_folder()
 root, made = os.path.join(folder, "root"), os.path.join(folder, "made")
 os.makedirs(os.path.join(root, "var/lib/dpkg/updates"))

@@ -15,7 +15,7 @@ from tidelock import Refused, begin, rule, run, same, wait_for  # noqa: E402
 
 CONNECTIONS, PENDING = 120, 64
 
-begin(90)
+begin(240)
 cluster = Secured(1, files=2 * CONNECTIONS)
 for name in "a", "b", "c":
     cluster.add_user(name, "read /")

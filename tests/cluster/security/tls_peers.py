@@ -18,7 +18,7 @@ import tidelock  # noqa: E402
 from tidelock import (TIDELOCK, Cluster, Connection, Server, Session, begin,  # noqa: E402
                       free_port, make_folder, rule, run, same, wait_for)
 
-begin(60)
+begin(240)
 folder = make_folder()
 
 

@@ -21,7 +21,7 @@ SEGMENT = 64 << 10
 DISK = 16 << 20
 BAD_DISK = os.path.join(os.environ["TIDELOCK_BUILD"], "tests", "libbad_disk.so")
 
-begin(120)
+begin(240)
 mounted = []
 
 

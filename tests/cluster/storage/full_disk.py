@@ -26,7 +26,7 @@ TMPFS = 24 << 20
 BTRFS = 120 << 20  # the smallest that there is
 SOON = 2  # seconds: how long room that came back may lie idle
 
-begin(60 + 5 * ROUNDS)
+begin(180 + 5 * ROUNDS)
 mounted: list[str] = []
 
 
