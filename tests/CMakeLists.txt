@@ -24,7 +24,8 @@ function(wrap_functions name)
   target_link_options(${name} PRIVATE ${ARGN})
 endfunction()
 wrap_functions(t_handshake_queue pthread_create pthread_join pthread_mutex_lock pthread_mutex_unlock
-               pthread_cond_signal pthread_cond_wait setpriority sched_getaffinity tls_open tls_accept_drop)
+               pthread_mutex_destroy pthread_cond_signal pthread_cond_broadcast pthread_cond_wait
+               pthread_cond_destroy setpriority sched_getaffinity tls_open tls_accept_drop)
 foreach(name t_backup_commands t_cluster_commands t_key_commands t_recipe_commands)
   wrap_functions(${name} malloc calloc realloc free) # lib/fake_remote.h
 endforeach()

@@ -216,6 +216,9 @@ static void a_server_is_back_only_if_it_started_after_the_command(void)
     IS(run_command(command_restart), CLI_OK);
     IS(elapsed_ms(), 300);
     STR(fake.err, "");
+    begin(THREE);
+    IS(run_command(command_restart), CLI_OK);
+    IS(elapsed_ms(), 0);
 }
 
 static void
@@ -315,6 +318,25 @@ static void nothing_is_requested_if_the_level_stays_or_the_leader_knows_no_level
     LACKS(fake.trace, "open");
 }
 
+static void a_leader_that_answers_is_not_blamed_for_a_rejection(void)
+{
+    begin(THREE);
+    script.tolerates = 0;
+    fake.servers[1].rejection = ERR_BUSY;
+    IS(run_command(command_restart), CLI_NO_QUORUM);
+}
+
+static void status_counts_and_lists_only_the_servers_of_the_cluster(void)
+{
+    begin_upgrade(1, 2);
+    for (int json = 0; json <= 1; json++) {
+        options.json = json;
+        IS(run_command(command_upgrade_status), CLI_OK);
+        HAS(fake.out, json ? "\"ready\":true" : "upgrade finish");
+        LACKS(fake.out, "here:9");
+    }
+}
+
 int main(void)
 {
     TEST(the_server_is_found_by_any_of_its_addresses_or_by_its_socket);
@@ -330,5 +352,7 @@ int main(void)
     TEST(a_temporary_error_is_retried_until_the_timeout);
     TEST(a_server_that_did_not_respond_has_no_level);
     TEST(nothing_is_requested_if_the_level_stays_or_the_leader_knows_no_levels);
+    TEST(a_leader_that_answers_is_not_blamed_for_a_rejection);
+    TEST(status_counts_and_lists_only_the_servers_of_the_cluster);
     return tap_done();
 }

@@ -549,6 +549,46 @@ static void a_stray_node_among_the_records_is_examined_only_once(void)
     end();
 }
 
+static void a_record_has_the_number_in_its_name_and_other_names_are_no_records(void)
+{
+    struct buf data = { 0 };
+
+    begin_at(LEVEL_0_2);
+    legacy_acls_init(&records, 1);
+    for (int i = 0; i < 3; i++) add_record("/n", 5, i, BYTES_LIT("acl"));
+    buf_put_bytes_raw(&data, node_at(STORED_ACL_ROOT "/0000000000").data);
+    rig_want(&g, id(0, 0),
+             &(struct want){ .kind = WANT_CREATE,
+                             .path = BYTES_LIT(STORED_ACL_ROOT "/copy"),
+                             .data = buf_bytes(&data) });
+    rig_settle(&g);
+    IS(refresh(), 3);
+    IS(legacy_acls_find(&records, BYTES_LIT("/n"), 5)->number, 2);
+    legacy_acls_clear(&records);
+    buf_fini(&data);
+    end();
+}
+
+static void a_pass_writes_only_what_changes_and_counts_each_node_as_work(void)
+{
+    begin_at(LEVEL_0_3);
+    struct resolver *r = g.resolver;
+
+    acl_upgrade_run(r);
+    OK(r->acl_upgrade.phase == ACL_UPGRADE_IDLE && r->txns_count == 0);
+    rig_create(&g, id(0, 0), STORED_ACL_ROOT "/stray/child", TX_PARENTS);
+    const uint64_t zxid = r->zxid, work = r->work;
+
+    acl_upgrade_run(r);
+    OK(r->acl_upgrade.phase == ACL_UPGRADE_DELETING && r->acl_upgrade.cursor.len == 0);
+    IS(r->work - work, 5 + 1); /* the nodes, and the end */
+    acl_upgrade_clear(&r->acl_upgrade);
+    OK(r->acl_upgrade.phase == ACL_UPGRADE_IDLE && r->acl_upgrade.root_czxid == 0);
+    for (int i = 0; i < 3; i++) acl_upgrade_run(r);
+    OK(r->acl_upgrade.phase == ACL_UPGRADE_IDLE && r->zxid == zxid);
+    end();
+}
+
 int main(void)
 {
     TEST(a_network_contains_exactly_the_addresses_of_its_prefix);
@@ -570,5 +610,7 @@ int main(void)
     TEST(a_step_of_the_upgrade_is_limited_in_nodes_and_in_bytes);
     TEST(a_stray_node_among_the_records_is_examined_only_once);
     TEST(a_rejected_acl_or_restore_is_explained);
+    TEST(a_record_has_the_number_in_its_name_and_other_names_are_no_records);
+    TEST(a_pass_writes_only_what_changes_and_counts_each_node_as_work);
     return tap_done();
 }

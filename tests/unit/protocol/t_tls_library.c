@@ -147,11 +147,21 @@ static void a_client_encrypts_no_more_while_over_a_mib_is_unsent(void)
     struct tls_rig_side server = { .tls_conn = tls_new(keys, TLS_SERVICE, NULL) };
     struct secure *client = client_tls_new(tls_rig_path("ca.pem"), "a", why);
     struct buf *wire = client_tls_wire(client), request = { 0 };
+    const size_t hello_bytes = wire->len;
     struct bytes said;
 
     tls_rig_give(&server, buf_bytes(wire));
     OK(client_tls_take(client, buf_bytes(&server.wire), &said) &&
        client_tls_is_ready(client));
+    buf_clear(&server.wire);
+    buf_drop(wire, hello_bytes);
+    tls_rig_give(&server, buf_bytes(wire));
+    for (int i = 0; i < 2; i++) {
+        tls_rig_send(&server, BYTES_LIT("reply"));
+        OK(client_tls_take(client, buf_bytes(&server.wire), &said));
+        BYTES(said, "reply");
+        buf_clear(&server.wire);
+    }
     buf_reserve(wire, 2 << 20);
     for (size_t more = 0; more <= 1; more++) {
         wire->len = (1 << 20) + more;

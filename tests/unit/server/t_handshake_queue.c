@@ -21,6 +21,7 @@ static struct handshake_thread *threads;
 static struct buf order;
 static struct fake {
     int started, attempts, joined, started_max, cores, niceness, signals, dropped;
+    int broadcasts, destroyed;
     bool is_locked;
     void *(*run)(void *argument);
 } fake;
@@ -63,6 +64,21 @@ int __wrap_pthread_cond_wait(pthread_cond_t *c, pthread_mutex_t *m)
     uv_run(&loop, UV_RUN_NOWAIT);
     handshake_thread_stop(threads);
     return __wrap_pthread_mutex_lock(m);
+}
+int __wrap_pthread_cond_broadcast(pthread_cond_t *c)
+{
+    fake.broadcasts++;
+    return 0;
+}
+int __wrap_pthread_cond_destroy(pthread_cond_t *c)
+{
+    fake.destroyed++;
+    return 0;
+}
+int __wrap_pthread_mutex_destroy(pthread_mutex_t *m)
+{
+    fake.destroyed++;
+    return 0;
 }
 int __wrap_setpriority(int which, id_t who, int niceness)
 {
@@ -111,6 +127,7 @@ static void end(void)
     uv_run(&loop, UV_RUN_DEFAULT);
     handshake_thread_free(threads, on_dropped);
     OK(fake.joined == fake.started && !fake.is_locked);
+    OK(fake.broadcasts == 1 && fake.destroyed == 2);
     buf_fini(&order);
 }
 
