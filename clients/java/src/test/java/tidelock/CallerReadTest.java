@@ -3,7 +3,9 @@ package tidelock;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotSame;
+import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static tidelock.Support.PATIENCE;
 import static tidelock.Support.next;
 
 import java.io.IOException;
@@ -97,7 +99,7 @@ class CallerReadTest {
     @Test
     void theReaderCompletesAMessageThatArrivesInParts() throws IOException, InterruptedException {
         peer.getOutputStream().write(Arrays.copyOf(NOTIFICATION, 3));
-        connection.readUntilDone(received);
+        assertTimeoutPreemptively(PATIENCE, () -> connection.readUntilDone(received));
         giveBack();
         peer.getOutputStream().write(NOTIFICATION, 3, 2);
         assertNotSame(Thread.currentThread(), next(receivers));
