@@ -39,7 +39,7 @@ def two_clusters_of_one_name_are_told_and_fail_the_command() -> None:
     cluster.restart(3)
     wait_for(lambda: status()[0] == 1, "status fails")
     _, shown, said = status()
-    assert "two clusters: servers 2, 3" in said, said
+    assert "two clusters were found: servers 2, 3" in said, said
     same([line.split()[1] for line in shown.splitlines()[1:]], ["leader", "foreign", "foreign"],
          "roles")
 
