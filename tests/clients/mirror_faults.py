@@ -4,7 +4,8 @@ usage: TIDELOCK_BUILD=build [SEED=N] python3 tests/clients/mirror_faults.py [STE
 
 One writer changes a subtree, and the test records the server's state after each write. A read must
 match a state that is no older than the staleness bound, the client's own last write and its last
-read. The seed fixes the writes and faults, but not the timing.
+read. A linearizable mirror has a bound of zero. The seed fixes the writes and faults, but not the
+timing.
 """
 import contextlib
 import os
@@ -25,6 +26,7 @@ STEPS = int(sys.argv[1]) if len(sys.argv) > 1 else 24
 LANGUAGE = sys.argv[2] if len(sys.argv) > 2 else "c"
 SEED = int(os.environ.get("SEED") or random.randrange(1 << 32))
 BOUND_S = 0.15
+LEASE_MS = 250
 NAMES = ["a", "b", "c", "a/x", "a/y", "b/x", "a/x/z"]
 
 
@@ -43,13 +45,16 @@ class State(NamedTuple):
 
 
 class Run:
-    def __init__(self, s: Context) -> None:
+    def __init__(self, s: Context, linearizable: bool) -> None:
         self.s, self.random = s, random.Random(SEED)
+        self.bound_s = 0 if linearizable else BOUND_S
         self.states: List[State] = []
         self.seen = 0  # the client has seen this state
         self.record()
         s.connect(timeout_ms=60000)
-        s.driver.do("mirror", s.path, int(BOUND_S * 1000), None, False)
+        if linearizable:
+            s.other.write("mirror.enable", s.path, lease_ms=LEASE_MS)
+        s.driver.do("mirror", s.path, int(self.bound_s * 1000) or None, None, linearizable)
 
     def record(self) -> None:
         now = time.monotonic()
@@ -82,7 +87,7 @@ class Run:
     def begin_read(self, root: bool = False) -> Tuple[int, str, str, int]:
         kind = "get" if root else self.random.choice(["get", "exists", "children"])
         path = self.s.path if root else self.random.choice([self.s.path, *map(self.s.at, NAMES)])
-        limit = time.monotonic() - BOUND_S
+        limit = time.monotonic() - self.bound_s
         oldest = max([self.seen] + [i for i, s in enumerate(self.states) if s.acknowledged < limit])
         return self.s.driver.begin("mirror_" + kind, path), kind, path, oldest
 
@@ -139,7 +144,9 @@ class Run:
             self.write()
         for read in reads:
             self.check(*read)
-        for _ in range(10):
+        for turn in range(10):
+            if turn == 5:
+                self.settle()  # so that the next write must recall a lease
             self.random.choice([self.write, self.write, self.own_write])()
             self.check(*self.begin_read(root=self.random.random() < 0.3))
             self.check(*self.begin_read())
@@ -149,18 +156,27 @@ begin(600 + 5 * STEPS)
 driver = Driver(run_script(LANGUAGE, "driver"))
 
 
-@rule
-def reads_match_a_recent_state_under_faults() -> None:
+def read_under_faults(steps: int, linearizable: bool) -> None:
     print("# SEED=%d" % SEED)
     faults = ["none", "partition", "slow responses", "outage", "frozen client", "frozen server",
               "killed server", "lagged"]
     with Servers(3) as cluster, Context(driver, cluster) as s:
-        test = Run(s)
-        for _ in range(0, STEPS, len(faults)):
+        test = Run(s, linearizable)
+        for _ in range(0, steps, len(faults)):
             for fault in test.random.sample(faults, len(faults)):
                 test.step(fault)
         print("# %d reads from memory, %d from a server" % tuple(driver.do("mirror_stats")[:2]))
         s.disconnect()
+
+
+@rule
+def reads_match_a_recent_state_under_faults() -> None:
+    read_under_faults(STEPS, False)
+
+
+@rule
+def linearizable_reads_match_the_current_state_under_faults() -> None:
+    read_under_faults(STEPS // 3, True)
 
 
 @rule

@@ -14,7 +14,8 @@ from typing import Any, Callable, Dict, Iterator, List, Optional, Set, Tuple
 
 from tidelock import Incomplete, pack, unpack, wait_for
 
-CODES = {"lagged": -21, "no_quorum": -30, "busy": -31, "stopping": -33, "disk_full": -62}
+CODES = {"lagged": -21, "no_quorum": -30, "busy": -31, "stopping": -33,
+         "unknown_method": -40, "disk_full": -62}
 CAUSE = "the proxy rejects this request"
 OWN_MSGID = 0xffffffff
 UNKNOWN = {"since": 2, "why": ["later", None]}  # a value that no client knows
@@ -118,6 +119,7 @@ class Proxy:
                  tls: Optional[Tuple[ssl.SSLContext, ssl.SSLContext]] = None) -> None:
         self.tls = tls
         self.requests: List[Request] = []
+        self.notifications: List[Tuple[str, List[Any]]] = []  # of the servers, with their params
         self.rejections: List[Tuple[str, str]] = []  # method and error; see rejection()
         self.after_loss: List[Tuple[str, str]] = []  # become rejections once a response is lost
         self.hidden: List[str] = []  # features and notifications that the client does not get
@@ -331,3 +333,5 @@ class Connection:
                 self.client.sendall(self.proxy.rewrite(message))
             else:
                 self.held += self.proxy.rewrite(message)
+            if message[0] == 2:
+                self.proxy.notifications.append((message[1], message[2]))

@@ -10,7 +10,9 @@ int run_mirror(struct command *m)
 {
     const tl_mirror_options options = { .max_staleness_ms =
                                             (uint32_t) number_of(m->args[1], 0),
-                                        .max_bytes = (uint64_t) number_of(m->args[2], 0) };
+                                        .max_bytes = (uint64_t) number_of(m->args[2], 0),
+                                        .linearizable =
+                                            (uint32_t) number_of(m->args[3], 0) };
 
     return tl_mirror_open(client, text_of(m, m->args[0]), &options, &mirror);
 }

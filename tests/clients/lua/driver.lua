@@ -127,8 +127,9 @@ end
 
 local mirror
 
-function commands.mirror(_, path, staleness_ms, max_bytes)
-  mirror = must(c:mirror(path, { max_staleness_ms = staleness_ms, max_bytes = max_bytes }))
+function commands.mirror(_, path, staleness_ms, max_bytes, linearizable)
+  mirror = must(c:mirror(path, { max_staleness_ms = staleness_ms, max_bytes = max_bytes,
+                                 linearizable = linearizable }))
 end
 
 function commands.mirror_close()

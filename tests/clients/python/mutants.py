@@ -57,6 +57,10 @@ MUTANTS = [
            'if write.method == "call" and', "if False and"),
     Mutant("a late grant is kept", "arrives_after_a_cancellation", "_core/engine.py",
            "self.submit(cleanup_call(write.release, value))", "pass"),
+    Mutant("a recall leaves the lease valid", "recall_ends", "_core/mirror.py",
+           "self.copy.expires_at = self.copy.refresh_at", "self.copy.refresh_at"),
+    Mutant("a lease does not expire", "expired_lease", "mirrors.py",
+           "now >= copy.expires_at", "copy.expires_at < 0"),
 ]
 
 

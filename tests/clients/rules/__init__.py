@@ -1,3 +1,4 @@
 """The rules that every client library follows. Importing a module registers its rules."""
 from . import (basics, retries, sessions, grants, cancellation, watches, recipes,  # noqa: F401
-               deadlines, security, failures, mirrors, nearest, resources, deployment)
+               deadlines, security, failures, mirrors, mirror_leases, nearest, resources,
+               deployment)

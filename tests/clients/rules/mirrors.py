@@ -1,4 +1,5 @@
 """Mirrors of subtrees."""
+import itertools
 import time
 from typing import Any, Dict, List
 
@@ -15,6 +16,11 @@ CHILDREN = 150  # a reader has time to overtake a transaction that replaces so m
 def open_mirror(s: Context, staleness_ms: int, max_bytes: Any = None) -> None:
     s.connect()
     s.driver.do("mirror", s.path, staleness_ms, max_bytes, False)
+
+
+def enable(s: Context, lease_ms: int) -> None:
+    """Enables linearizable mirrors of the rule's subtree."""
+    s.other.write("mirror.enable", s.path, lease_ms=lease_ms)
 
 
 def stats(s: Context) -> Dict[str, Any]:
@@ -88,6 +94,11 @@ def a_mirror_answers_from_memory_as_the_server_would(s: Context) -> None:
     s.driver.do("mirror_close")
     wait_for(lambda: s.requests("unwatch"), "the client removes the mirror's watch")
     s.driver.fails("bad_option", "mirror", s.path, 0, None, False)
+    enable(s, SHORT_MS)
+    s.driver.do("mirror", s.path, None, None, True)
+    unread = (s.at("unread-%d" % i) for i in itertools.count())
+    wait_for(lambda: not s.driver.do("mirror_exists", next(unread)) and stats(s)["local"],
+             "a linearizable mirror gives the first answer for a missing node from memory", 30)
 
 
 @rule
@@ -168,6 +179,20 @@ def a_mirror_keeps_to_its_memory_limit(s: Context) -> None:
     same(stats(s)["problem"], None, "the problem")
 
 
+def check_permissions_of_linearizable_mirror(s: Context) -> None:
+    """A change of permissions takes effect at once."""
+    s.write("revoked", b"x")
+    enable(s, SHORT_MS)
+    s.connect()
+    s.driver.do("mirror", s.path, None, None, True)
+    expect_local(s, "get", s.at("revoked"))
+    same(ask(s, "exists", s.at("secret")), "not_permitted", "the answer for an unreadable node")
+    s.cluster.cli("user", "deny", "reader", "read", s.at("revoked"))
+    same(ask(s, "get", s.at("revoked")), "not_permitted", "the answer after the change")
+    expect_local(s, "get", s.at("open"))
+    same(ask(s, "get", s.at("revoked")), "not_permitted", "the answer of the next copy")
+
+
 @rule
 def a_mirror_follows_the_permissions_of_its_user(s: Context) -> None:
     """A snapshot omits unreadable nodes, so a missing node may exist. A change of permissions
@@ -185,6 +210,7 @@ def a_mirror_follows_the_permissions_of_its_user(s: Context) -> None:
     cluster.cli("user", "allow", "reader", "read", s.path)
     cluster.cli("user", "deny", "reader", "read", s.at("secret"))
     s.options["access"] = cluster.path("reader.access")
+    check_permissions_of_linearizable_mirror(s)
     open_mirror(s, SHORT_MS)
     expect_local(s, "exists", s.at("missing"))
     for name in ("secret", "secret/missing") * 2:
