@@ -20,8 +20,8 @@
 
 enum {
     REPORT_MS_MAX = 1000,
-    HEAD_START_US =
-        20000, /* the peers read the fingerprint before a client retries there */
+    /* Time for a distant or busy peer to read the fingerprint before a client retries there. */
+    HEAD_START_US = 150000,
     LINE_BYTES = 16 + 1 + 16 + 1,
     HANDLER_STACK_BYTES = 64 << 10,
 };
