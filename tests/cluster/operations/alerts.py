@@ -115,9 +115,13 @@ def a_slow_disk_and_one_that_stalls() -> None:
     before = all_of()
     with open(bad_disk, "w", encoding="utf-8") as file:
         file.write("d")
+
+    def slow_scrapes() -> Optional[Scrapes]:
+        """The average fluctuates, so the alerts must see the same scrape as this check."""
+        got = steady()
+        return got if got[1][("tidelock_log_sync_recent_seconds", "")] > 0.08 else None
     with Load():
-        wait_for(lambda: metric(1, "log_sync_recent_seconds") > 0.08, "writes take long")
-        told = firing(before, steady())
+        told = firing(before, wait_for(slow_scrapes, "writes take long"))
     os.remove(bad_disk)
     assert "TidelockDiskIsSlow" in told and told <= SLOW_MACHINE | MOVED, told
 
