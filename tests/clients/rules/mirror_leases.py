@@ -157,6 +157,14 @@ def closing_releases_the_lease_of_a_mirror(s: Context) -> None:
         expect_local(s, "get", s.at("node"))
         s.disconnect()
         expect_release()
+    s.connect(session_ms=0)
+    s.driver.do("mirror", s.path, None, None, True)
+    expect_local(s, "get", s.at("node"))
+    with s.proxy.delaying("responses"):
+        s.connected, closing = False, s.driver.begin("close")
+        expect_release()
+        s.proxy.cut()
+        s.driver.result(closing, what="a close that loses its connection")
 
 
 @rule
