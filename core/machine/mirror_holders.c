@@ -204,17 +204,17 @@ bool holders_next_recall(struct mirror_holders *h, struct lease_recall *out)
     return false;
 }
 
-static bool has_live(const struct mirror_holders *h, const struct list *holders)
+static bool has_live(const struct list *holders, uint64_t at_ms)
 {
-    return !list_empty(holders) && holder_of(holders->prev)->until_ms > *h->now_ms;
+    return !list_empty(holders) && holder_of(holders->prev)->until_ms > at_ms;
 }
 
-bool holders_are_gone(const struct mirror_holders *h, uint32_t subtree)
+bool holders_are_gone(const struct mirror_holders *h, uint32_t subtree, uint64_t at_ms)
 {
     const struct subtree_holders *s = &h->of[subtree];
 
-    if (s->orphans_until_ms > *h->now_ms) return false;
-    return !has_live(h, &s->active) && !has_live(h, &s->recalled);
+    if (s->orphans_until_ms > at_ms) return false;
+    return !has_live(&s->active, at_ms) && !has_live(&s->recalled, at_ms);
 }
 
 void holders_acknowledge(struct mirror_holders *h, struct lease_client *client,

@@ -90,8 +90,8 @@ struct lease_request holders_take_request(struct mirror_holders *h);
 void holders_granted(struct mirror_holders *h, const struct lease_request *request,
                      uint64_t subtrees);
 void holders_recall(struct mirror_holders *h, uint32_t subtree);
-/* True if no client of this process can be using a lease on the subtree. */
-bool holders_are_gone(const struct mirror_holders *h, uint32_t subtree);
+/* True if every lease on the subtree that is not released has expired by that time. */
+bool holders_are_gone(const struct mirror_holders *h, uint32_t subtree, uint64_t at_ms);
 /* The applied state was replaced. */
 void holders_reload(struct mirror_holders *h);
 

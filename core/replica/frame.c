@@ -40,6 +40,7 @@ static void put_recall(struct buf *out, const struct frame *f)
     buf_put_uint(out, f->number);
     buf_put_uint(out, f->index);
     if (f->kind == FRAME_RECALL) buf_put_uint(out, f->limit);
+    else buf_put_u8(out, f->last);
 }
 
 static void put_reign(struct buf *out, const struct frame *f)
@@ -244,6 +245,7 @@ static void read_recall(struct reader *r, struct frame *f)
     f->number = read_uint(r);
     f->index = read_uint(r);
     if (f->kind == FRAME_RECALL) f->limit = read_uint(r);
+    else f->last = read_bool(r);
     if (f->index >= MIRROR_SUBTREES_MAX || f->limit > MIRROR_LEASE_MS_MAX) r->bad = true;
 }
 

@@ -13,7 +13,8 @@
  *                   mirror leases, then subtrees
  *     RECALL        reign.round reign.node number index limit  (the recall's number, the subtree and
  *                   its lease in milliseconds; from format level 3 on)
- *     RECALL_OK     reign.round reign.node number index
+ *     RECALL_OK     reign.round reign.node number index last u8  (1: the sender had to wait for a
+ *                   lease to expire)
  *     DIGEST        slot again u8 sum u64  (the sender's digest after the slot; 1: and yours?)
  *     FULL          again u8    (1: the sender's disk is full; 0: it is not any more)
  *     ATTACHED      id index    (that session is on the sender's connection, since this zxid)

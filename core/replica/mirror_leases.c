@@ -27,7 +27,7 @@ void mirror_leases_frame_came(struct replica *r, uint32_t from, const struct fra
 
     if (f->kind == FRAME_RECALL_OK) {
         if (ballot_cmp(f->reign, r->reign) != 0) return;
-        recalls_acknowledged(r->resolver, from, subtree, f->number);
+        recalls_acknowledged(r->resolver, from, subtree, f->number, f->last);
         return;
     }
     if (from != f->reign.node) return;
@@ -62,12 +62,12 @@ static void send_recalls(struct replica *r)
     }
 }
 
-static bool may_acknowledge(const struct replica *r, uint32_t subtree)
+static bool may_acknowledge(const struct replica *r, uint32_t subtree, uint64_t at_ms)
 {
     const struct mirror_leases *m = &r->mirrors;
 
-    if (r->time.now_ms < m->unknown_ms + m->recalls[subtree].lease_ms) return false;
-    return holders_are_gone(&m->holders, subtree);
+    if (at_ms < m->unknown_ms + m->recalls[subtree].lease_ms) return false;
+    return holders_are_gone(&m->holders, subtree, at_ms);
 }
 
 static void send_acknowledgements(struct replica *r)
@@ -78,12 +78,15 @@ static void send_acknowledgements(struct replica *r)
         const uint32_t i = subtree_take(&mask);
         const struct received_recall *recall = &m->recalls[i];
 
-        if (may_acknowledge(r, i)) {
+        if (may_acknowledge(r, i, r->time.now_ms)) {
+            const bool timed_out = !may_acknowledge(r, i, recall->received_ms);
+
             deliver(r, node_bit(recall->reign.node),
                     &(struct frame){ .kind = FRAME_RECALL_OK,
                                      .reign = recall->reign,
                                      .number = recall->number,
-                                     .index = i });
+                                     .index = i,
+                                     .last = timed_out });
         } else if (r->time.now_ms < recall->received_ms + recall->lease_ms) {
             continue; /* after that, the leader's deadline has passed too */
         }

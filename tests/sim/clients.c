@@ -90,7 +90,9 @@ static bool has_late(const struct client *c)
 /* A client that waits in vain must still give each server the time of some round trips. */
 static uint32_t move_permille(const struct world *w)
 {
-    return 60 * 5000 / (5000 + w->options.distance_us);
+    const uint32_t permille = w->options.mirrors ? 600 : 60; /* those clients act less often */
+
+    return permille * 5000 / (5000 + w->options.distance_us);
 }
 
 static void live_awake(struct client *c)

@@ -225,6 +225,7 @@ struct resolver {
     struct buf expiry_skipped;  /* the 't' key of the last expired node that waits for one */
     struct list cleanups;       /* failed calls whose `cancel` waits for one, by `by_lane` */
     bool cleanups_wait;
+    struct buf migrations_recalling; /* the leads that wait for one, as buf_put_bytes() */
 
     struct table lanes, watch_paths;
     struct table calls; /* that wait, by session and seq */

@@ -159,7 +159,7 @@ static int end_at_once(struct resolver *r, struct ending *e)
     const bool trying = r->trying;
     int code = close_some(r, e, CLOSE_NODES_MAX);
 
-    if (is_put_off(r)) return code;
+    if (is_put_off(r) || txn_put_off_for_recall(r)) return code;
     spend_on_drops(r, e->asker.session);
     if (lane_find(r, e->asker.session) == NULL) return code;
     lane_end(r, e->asker.session, NULL);
@@ -180,7 +180,8 @@ static int end_after_cancels(struct resolver *r, struct ending *e)
     return ERR_PENDING;
 }
 
-/* The session ends now, and only the deletion of its nodes waits. */
+/* Triggers may write elsewhere when end_at_once() builds the end again. The calls are answered by
+ * then, so the session ends now, and only the deletion of its nodes waits. */
 static int end_after_recall(struct resolver *r, struct ending *e)
 {
     buf_clear(&e->next);
@@ -332,14 +333,17 @@ static bool lease_expire(struct resolver *r, const struct asker *a)
 
     try_begin(r, r->due_tries);
     lease_end(r, a, true);
-    if (!try_end_due(r)) {
+    const bool awaits_recall = r->awaits_recall;
+
+    r->awaits_recall = false; /* it holds up no other work, and is due again in the next tick */
+    if (!try_end_due(r) && !awaits_recall) {
         r->expiries++;
         return true;
     }
     CHECK(session_read(&r->pending.view, a->session, &s));
-    expiry_inherit(r->expiry, s.id, s.timeout_ms, r->now_ms);
+    expiry_inherit(r->expiry, s.id, s.timeout_ms, r->now_ms + awaits_recall);
     *expiry_mark(r->expiry, s.id) = LEASE_MARKED;
-    return false;
+    return awaits_recall;
 }
 
 /* Those that are due first: each is in the log as over before the next giant goes on. */

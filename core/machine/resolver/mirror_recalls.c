@@ -129,6 +129,7 @@ bool txn_awaits_recall(struct resolver *r)
         s->recall = ++m->counts.recalls;
         s->recalled_ms = r->now_ms;
         s->resend_ms = 0;
+        s->timed_out = false;
     }
     m->recalling |= leased;
     m->wanted |= changed;
@@ -149,11 +150,14 @@ static void resume(struct resolver *r, uint64_t now_ms)
     while (m->wanted != 0) {
         m->of[subtree_take(&m->wanted)].quiet_until_ms = now_ms + MIRROR_QUIET_MS;
     }
-    r->gave_way = true; /* requests and woken calls: resolver_prefetch_subtree() */
+    r->gave_way = true;    /* requests and woken calls: resolver_prefetch_subtree() */
+    r->due_put_off = true; /* the next tick must come within the quiet time */
     list_splice(&r->ripe, &r->ripe_recalling);
     buf_clear(&r->expiry_skipped);
     r->cleanups_wait = false;
     endings_resume(r);
+    timers_resume(r);
+    buf_clear(&r->migrations_recalling);
 }
 
 void recalls_committed(struct resolver *r, struct bytes ops)
@@ -200,13 +204,14 @@ bool recalls_next_message(struct resolver *r, uint64_t now_ms, uint64_t resend_a
 }
 
 void recalls_acknowledged(struct resolver *r, uint32_t server, uint32_t subtree,
-                          uint64_t number)
+                          uint64_t number, bool timed_out)
 {
     struct mirror_recalls *m = &r->mirrors;
 
     if ((m->recalling & subtree_bit(subtree)) == 0 || m->of[subtree].recall != number)
         return;
     m->of[subtree].until_ms[server - 1] = 0;
+    m->of[subtree].timed_out |= timed_out;
 }
 
 void recalls_finish(struct resolver *r, uint64_t now_ms)
@@ -219,7 +224,7 @@ void recalls_finish(struct resolver *r, uint64_t now_ms)
         struct subtree_leases *s = &m->of[i];
 
         if (holders_of(s, now_ms) != 0) continue;
-        m->counts.timeouts += holders_of(s, s->recalled_ms) != 0;
+        m->counts.timeouts += s->timed_out || holders_of(s, s->recalled_ms) != 0;
         memset(s->until_ms, 0, sizeof s->until_ms);
         m->recalling &= ~subtree_bit(i);
     }

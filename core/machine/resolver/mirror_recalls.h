@@ -29,6 +29,7 @@ struct subtree_leases {
     uint64_t written_zxid;
     uint64_t recall; /* the number of the recall in progress, unique within the term */
     uint64_t recalled_ms, resend_ms; /* of that recall */
+    bool timed_out; /* likewise: a server has waited for a lease to expire */
 };
 
 struct mirror_recall_counts {
@@ -61,7 +62,7 @@ struct recall_message {
 bool recalls_next_message(struct resolver *r, uint64_t now_ms, uint64_t resend_after_ms,
                           struct recall_message *out);
 void recalls_acknowledged(struct resolver *r, uint32_t server, uint32_t subtree,
-                          uint64_t number);
+                          uint64_t number, bool timed_out);
 /* Ends the recalls whose leases are released or have expired, and resumes the work that waited. */
 void recalls_finish(struct resolver *r, uint64_t now_ms);
 struct mirror_recall_counts recalls_counts(const struct resolver *r);
@@ -71,7 +72,7 @@ struct mirror_recall_counts recalls_counts(const struct resolver *r);
 void recalls_start(struct resolver *r);
 void recalls_stop(struct resolver *r);
 /* True: the current transaction changes a leased subtree, whose recall has now begun. The caller
- * drops the transaction, and builds it again after recalls_finish() or in a later tick. */
+ * drops the transaction, and builds it again after recalls_finish(). */
 bool txn_awaits_recall(struct resolver *r);
 /* The same for a request or a woken call, which is then put off: is_put_off(). */
 bool txn_put_off_for_recall(struct resolver *r);

@@ -16,12 +16,15 @@ enum {
     REPEATS_MAX = 10000,
 };
 
-/* False: the transaction waits for a recall, and is built again in a later tick. */
+/* False: the transaction waits for a recall, and is built again after it. */
 static bool commit(struct resolver *r)
 {
     static const struct asker nobody = { 0 };
 
-    if (txn_awaits_recall(r)) return false;
+    if (txn_awaits_recall(r)) {
+        buf_put_bytes(&r->migrations_recalling, r->migrating);
+        return false;
+    }
     txn_commit(r, &nobody, TXN_FINAL, (struct bytes){ 0 });
     return true;
 }
@@ -266,6 +269,7 @@ static bool run_finish(struct resolver *r, const struct migration *m)
 /* Runs one transaction of the migration that `name` leads, if there is one and it can proceed. */
 static bool run_one(struct resolver *r, struct bytes name)
 {
+    if (script_names_have(buf_bytes(&r->migrations_recalling), name)) return false;
     struct migration m;
     bool ran = migration_load(r, name, &m) && bytes_equal(m.s.lead, name);
 

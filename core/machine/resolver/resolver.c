@@ -85,6 +85,7 @@ void resolver_free(struct resolver *r)
     buf_fini(&r->zookeeper.starts);
     buf_fini(&r->migration_turn);
     buf_fini(&r->expiry_skipped);
+    buf_fini(&r->migrations_recalling);
     free(r->woken);
     deadlines_fini(&r->deadlines);
     free(r);
@@ -117,6 +118,7 @@ void resolver_stop(struct resolver *r)
     while (!list_empty(&r->cleanups)) (void) call_orphan_end(r, &r->cleanups, false);
     recalls_stop(r);
     buf_clear(&r->expiry_skipped);
+    buf_clear(&r->migrations_recalling);
     CHECK(r->calls_count == 0 && r->helds_count == 0 && r->kept_bytes == 0); /* V4 */
     CHECK(r->watch_paths.count == 0 && r->deadlines.count == 0);
     user_ledger_clear(&r->usage);

@@ -16,7 +16,6 @@ enum {
     POSTPONE_MS = 50, /* while a migration is in progress */
     PAUSE_MS = 10,    /* while the recipe's owner has used up its share of the time */
     STORE_RETRY_MS = 1000,
-    RECALL_POLL_MS = 10,          /* while the leases of mirrors are being recalled */
     SOON_MS = 100,                /* the longest time between an idle server's ticks */
     RECORDS_BYTES_MAX = 16 << 10, /* what a step writes after its function */
 };
@@ -91,6 +90,19 @@ void timer_wake_at(struct resolver *r, struct timer *t, uint64_t time_ms)
     deadlines_remove(&r->timers.due, &t->due);
     t->due.order = ++r->timers.order;
     deadlines_set(&r->timers.due, &t->due, time_ms > now_ms ? time_ms : now_ms);
+}
+
+void timers_resume(struct resolver *r)
+{
+    if (!r->timers.await_recall) return;
+    r->timers.await_recall = false;
+    LIST_EACH(at, &r->timers.all)
+    {
+        struct timer *t = CONTAINER_OF(at, struct timer, by_all);
+
+        if (t->awaits_recall) timer_wake_at(r, t, 0);
+        t->awaits_recall = false;
+    }
 }
 
 bool timers_are_due_soon(const struct resolver *r)
@@ -181,7 +193,8 @@ int timer_call(struct resolver *r, struct timer *t, const struct script_event *e
     }
     if (code != 0) txn_begin(r, 0, CALL_OPS_MAX);
     if (txn_awaits_recall(r)) {
-        timer_wake_at(r, t, (uint64_t) r->time_ms + RECALL_POLL_MS);
+        t->awaits_recall = r->timers.await_recall = true;
+        timer_wake_at(r, t, (uint64_t) r->time_ms + MIRROR_LEASE_MS_MAX);
         return ERR_PENDING;
     }
     if (txn_fits(r, RECORDS_BYTES_MAX)) return code;

@@ -44,6 +44,7 @@ struct timer {
     uint64_t failures;
     int code;
     uint64_t log_from_ms;
+    bool awaits_recall; /* of mirror leases: mirror_recalls.h */
 };
 
 struct timers {
@@ -51,8 +52,9 @@ struct timers {
     struct deadlines due;
     struct list all, failing, unlogged;
     uint64_t failing_count;
-    uint64_t order; /* of the timer that was scheduled last */
-    bool backlog;   /* the latest tick left timers that are due */
+    uint64_t order;    /* of the timer that was scheduled last */
+    bool backlog;      /* the latest tick left timers that are due */
+    bool await_recall; /* some timer does */
 };
 
 /* --- timers.c --- */
@@ -60,6 +62,7 @@ struct timers {
 void timers_init(struct timers *all);
 void timers_clear(struct resolver *r);
 void timers_run_due(struct resolver *r);
+void timers_resume(struct resolver *r); /* those that wait for a recall */
 bool timers_are_due_soon(const struct resolver *r);
 
 /* A new timer is due at once. NULL: the name is too long for a recipe. */

@@ -65,7 +65,7 @@ static void acknowledge(void)
     IS(code(elsewhere), 0);
     OK(recalls_next_message(g.resolver, g.now.now_ms, 100, &m));
     IS(m.to, node_bit(SERVER));
-    recalls_acknowledged(g.resolver, SERVER, m.subtree, m.number);
+    recalls_acknowledged(g.resolver, SERVER, m.subtree, m.number, false);
     pass(0);
 }
 
@@ -137,7 +137,7 @@ static void an_earlier_acknowledgement_does_not_end_a_recall(void)
     acknowledge();
     lease();
     rig_set(&g, none, "/m", "x");
-    recalls_acknowledged(g.resolver, SERVER, m.subtree, m.number);
+    recalls_acknowledged(g.resolver, SERVER, m.subtree, m.number, false);
     pass(0);
     rig_set(&g, none, "/m", "x");
     IS(g.code, ERR_PENDING);
@@ -257,7 +257,7 @@ static void the_cleanup_of_a_call_that_fails_waits(void)
     end();
 }
 
-static void a_session_ends_at_once_but_its_nodes_wait(void)
+static void the_expiry_of_a_session_waits_and_others_pass_it(void)
 {
     begin_enabled();
     rig_create(&g, id(a, 1), "/m/a", TX_EPHEMERAL);
@@ -266,11 +266,11 @@ static void a_session_ends_at_once_but_its_nodes_wait(void)
     pass(RIG_SESSION_MS - 2 * MIRROR_QUIET_MS);
     lease();
     pass(2 * MIRROR_QUIET_MS);
-    IS(resolver_stats(g.resolver).expiries, 2);
+    IS(resolver_stats(g.resolver).expiries, 1);
     OK(!rig_exists(&g, "/b"));
     OK(rig_exists(&g, "/m/a"));
     acknowledge();
-    pass(2 * MIRROR_QUIET_MS);
+    pass(1);
     OK(!rig_exists(&g, "/m/a"));
     end();
 }
@@ -367,7 +367,7 @@ int main(void)
     TEST(the_cleanup_of_a_call_that_times_out_waits);
     TEST(a_cancellation_waits);
     TEST(the_cleanup_of_a_call_that_fails_waits);
-    TEST(a_session_ends_at_once_but_its_nodes_wait);
+    TEST(the_expiry_of_a_session_waits_and_others_pass_it);
     TEST(an_expired_node_waits_and_later_ones_pass_it);
     TEST(changes_of_users_and_of_the_subtrees_wait);
     TEST(the_number_of_subtrees_is_limited);

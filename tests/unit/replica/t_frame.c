@@ -401,6 +401,33 @@ static void damaged_samples_are_refused_or_whole(void)
     OK(bad > 0);
 }
 
+static void a_recall_and_a_lease_request_survive_encoding(void)
+{
+    struct frame recall = {
+        .kind = FRAME_RECALL, .reign = { 7, 3 }, .number = 5, .index = 63, .limit = 10000
+    };
+    struct buf out = { 0 };
+    struct frame f;
+
+    frame_encode(&out, &recall);
+    IS(frame_decode(buf_bytes(&out), &f), 0);
+    OK(f.reign.round == 7 && f.number == 5 && f.index == 63 && f.limit == 10000);
+    buf_clear(&out);
+    recall.index = 64;
+    frame_encode(&out, &recall);
+    IS(frame_decode(buf_bytes(&out), &f), ERR_BAD_MESSAGE);
+
+    buf_clear(&out);
+    frame_encode(&out, &(struct frame){ .kind = FRAME_READ_ASK, .boot = 1, .id = 2 });
+    frame_put_promise(&out, recall.reign);
+    frame_put_lease_request(&out, UINT64_MAX, 9);
+    IS(frame_decode(buf_bytes(&out), &f), 0);
+    OK(f.subtrees == UINT64_MAX && f.fingerprint == 9);
+    out.len--;
+    IS(frame_decode(buf_bytes(&out), &f), ERR_BAD_MESSAGE);
+    buf_fini(&out);
+}
+
 int main(void)
 {
     seed = tap_seed(1);
@@ -421,5 +448,6 @@ int main(void)
     TEST(random_bytes_are_refused_or_whole);
     TEST(damaged_samples_are_refused_or_whole);
     buf_fini(&bytes);
+    TEST(a_recall_and_a_lease_request_survive_encoding);
     return tap_done();
 }
