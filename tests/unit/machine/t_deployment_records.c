@@ -83,6 +83,8 @@ static void a_new_leader_pins_inherited_versions_for_a_minute_if_it_has_sessions
     const struct bytes name = BYTES_LIT("r");
 
     begin();
+    trial_advance(&t, 1000);
+    create("/n", ""); /* so that the new leader's clock does not begin at 0 */
     trial_new_leader(&t);
     struct resolver *r = t.resolver;
     const uint64_t inherited = r->zxid_inherited, clock_ms = r->clock_ms;

@@ -422,6 +422,28 @@ static void only_well_formed_cells_are_written_or_counted(void)
     census_fini(&census);
 }
 
+static void a_header_has_the_time_of_the_newest_change(void)
+{
+    struct proposal p = { .reign = { .round = 1, .node = 1 },
+                          .reign_first = machine_slot(&machine) + 1 };
+    struct backup_head head;
+    struct buf batch = { 0 };
+    bool counted;
+
+    batch_begin(&batch, &(struct batch){ .level = 1,
+                                         .zxid_first = machine.zxid + 1,
+                                         .time_ms = 5000,
+                                         .clock_ms = 70 });
+    buf_put_uint(&batch, 1);
+    txn_encode(&batch, &(struct txn){ .flags = TXN_FINAL });
+    p.batch = blob_new(buf_bytes(&batch));
+    IS(machine_apply(&machine, &p, NULL, NULL, &counted), 0);
+    IS(backup_describe(&head, get_cell, NULL), 0);
+    OK(head.time_ms == 5000 && head.clock_ms == 70);
+    blob_unref(p.batch);
+    buf_fini(&batch);
+}
+
 int main(void)
 {
     fill();
@@ -438,6 +460,7 @@ int main(void)
     TEST(valid_records_in_a_wrong_sequence_are_rejected);
     TEST(an_error_names_the_record_and_the_byte);
     TEST(only_well_formed_cells_are_written_or_counted);
+    TEST(a_header_has_the_time_of_the_newest_change);
     buf_fini(&file);
     machine_fini(&machine);
     kv_overlay_fini(&state);
