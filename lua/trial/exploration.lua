@@ -49,7 +49,10 @@ local run -- the current one
 lib.call_class.__call = function(_, client, name, args) return lib.session_methods.call(client, name, args) end
 client_methods.call = host.object({
   __call = lib.call_class.__call,
-  __index = function() error("c.call is the method c:call(): keep the call in another field, such as c.last", 2) end,
+  __index = function()
+    error("`call` is a method name, so it cannot be a field: store the result of c:start() in another field, " ..
+          "such as c.last", 2)
+  end,
 }, {})
 
 local function open_session(client)

@@ -245,8 +245,8 @@ static int versions_check(struct bytes name, struct bytes bindings, uint64_t fro
                (int) name.len, (const char *) name.ptr, from);
     if (newest < from) {
         buf_printf(why,
-                   "is written for version %" PRIu64 ": migrate the data back with the "
-                   "migration function of a version %" PRIu64,
+                   "is written for version %" PRIu64 ": to go back, add a version %" PRIu64
+                   " whose migration restores the old format",
                    newest, from + 1);
     } else {
         buf_printf(why,

@@ -88,7 +88,7 @@ static void evict(struct conn *c)
         address_of_caller(&c->stream, address);
         log_line(LOG_WARN, "clients",
                  "msg=\"a connection was refused: too many unauthenticated connections\" "
-                 "address=%s of_address=%u limit=%u",
+                 "address=%s unauthenticated_from_address=%u limit=%u",
                  address, c->admission.entry->pending_count, pending_max(s));
     }
     conn_close(c);

@@ -223,8 +223,8 @@ static void a_grant_and_a_reserved_name_belong_to_their_recipe(void)
         { "tx:check_kind('/x/more', 'semaphore', 1)", "is not a grant" },
         { "tx:check_kind('/x/more', 'semaphore')", "null" },
         { "tx:check_kind('/', 'latch') tx:check_kind('/missing', 'latch')", "null" },
-        { "tx:reserve('/l/holder/x')",
-          "/l/holder is reserved by the lock at /l: use a path without the name \"holder\"" },
+        { "tx:reserve('/l/holder/x')", "/l/holder is reserved by the lock at /l: use a "
+                                       "path without the name \"holder\"" },
         { "tx:reserve('/l', 'holder') tx:reserve('/x', 'ttl', 'empty/', 'missing') return "
           "tx:count('/x')",
           "4" },

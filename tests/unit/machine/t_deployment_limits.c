@@ -109,7 +109,7 @@ static void a_source_must_match_the_version_of_its_data(void)
     STR(replace("r", OLD),
         "refused: r: the recipe's data is at version 2, but this source is written for "
         "version 1: "
-        "migrate the data back with the migration function of a version 3");
+        "to go back, add a version 3 whose migration restores the old format");
     HAS(replace("r", "return { on = { { version = 5, migrate = 'f' }, { version = 3, "
                      "migrate = 'f' } }, f = type }"),
         "has no migration to version 4: add an entry to `on` for every version up to 5");
