@@ -195,10 +195,25 @@ bool replica_hopeless(const struct replica *r)
 
 /* --- inputs --- */
 
+/* E2: a leader that did not run received no renewals, so that time must not count against
+ * sessions or TTLs. The first input after a stall is not always a tick, and a batch that is built
+ * before the correction would log a service time that includes the stall. */
+static void discount_stall(struct replica *r)
+{
+    const uint64_t now_ms = r->time.now_ms;
+    const uint64_t from_ms =
+        r->stalled_until_ms > r->ticked_ms ? r->stalled_until_ms : r->ticked_ms;
+
+    if (now_ms - r->ticked_ms <= STALL_MS) return;
+    r->stalled_until_ms = now_ms;
+    if (r->reign.round != 0) resolver_stalled(r->resolver, now_ms - from_ms);
+}
+
 static bool enter(struct replica *r, struct replica_time time)
 {
     CHECK(time.now_ms >= r->time.now_ms);
     r->time = time;
+    if (!r->stopped) discount_stall(r);
     return !r->stopped;
 }
 
@@ -226,13 +241,8 @@ static void tick_resolver(struct replica *r)
 
 void replica_tick(struct replica *r, struct replica_time time)
 {
-    uint64_t lost;
-
     if (!enter(r, time)) return;
-    lost = time.now_ms - r->ticked_ms;
     r->ticked_ms = time.now_ms;
-    /* E2: a leader that did not run heard nobody; that must not cost anybody the session. */
-    if (r->reign.round != 0 && lost > STALL_MS) resolver_stalled(r->resolver, lost);
     service_clock_step(&r->machine.clock, r->machine.clock_ms, time.now_ms, time.wall_ms,
                paxos_leader(r->paxos) != 0);
     replica_step(r, &(struct paxos_input){

@@ -277,8 +277,7 @@ void clients_ready(struct server *n, uint64_t tag, int code)
     a->kind = 0;
 }
 
-/* A4. Virtual time is one for all, so the client's own reckoning is the judge. With mirrors,
- * a recall can delay this transaction, so the session may have ended before the leader slept. */
+/* A4. Virtual time is one for all, so the client's own reckoning is the judge. */
 void clients_expired(struct world *w, uint64_t session, const struct server *leader)
 {
     const uint64_t rate = 1000 - 2 * w->options.drift_permille;
@@ -286,8 +285,7 @@ void clients_expired(struct world *w, uint64_t session, const struct server *lea
     w->stats.expiries++;
     for (uint32_t i = 0; i < w->options.clients; i++) {
         const struct client *c = &w->clients[i];
-        const uint64_t slept_us =
-            w->options.mirrors ? 0 : node_slept_us(leader, c->renewed_us) * rate / 1000;
+        const uint64_t slept_us = node_slept_us(leader, c->renewed_us) * rate / 1000;
 
         if (c->session != session || w->now_us >= c->deadline_us + slept_us) continue;
         broken(w, "session %" PRIu64 " of client %u expired %.0f ms early%s", session,

@@ -166,6 +166,28 @@ static void a_leader_that_stood_still_expires_nobody_for_it(void)
     end();
 }
 
+/* A later leader measures idle markers and TTLs on this clock. */
+static void a_write_before_the_first_tick_does_not_add_a_stall_to_the_service_clock(void)
+{
+    begin(1);
+    const struct machine *m = replica_machine(trio_replica(t, 1));
+
+    trio_pass(t, 500);
+    trio_write(t, 1, "/before", BYTES_LIT(""));
+    const uint64_t before_ms = m->clock_ms;
+
+    t->now_ms += 60000;
+    trio_write(t, 1, "/woken", BYTES_LIT(""));
+    OK(trio_exists(t, 1, "/woken"));
+    IS(m->clock_ms, before_ms);
+
+    trio_tick(t, 1, 0); /* it must not subtract the stall again */
+    trio_pass(t, 100);
+    trio_write(t, 1, "/later", BYTES_LIT(""));
+    IS(m->clock_ms, before_ms + 100);
+    end();
+}
+
 int main(void)
 {
     TEST(a_renewal_extends_a_live_session);
@@ -176,5 +198,6 @@ int main(void)
     TEST(a_renewal_begins_no_round_while_the_expiry_has_no_slot);
     TEST(a_lost_expiry_is_no_expiry);
     TEST(a_leader_that_stood_still_expires_nobody_for_it);
+    TEST(a_write_before_the_first_tick_does_not_add_a_stall_to_the_service_clock);
     return tap_done();
 }
