@@ -23,7 +23,8 @@
  *         state that they told
  *     U12 while a value is rolled out its members have it, the same ones each time, and the
  *         others the one before; once it is finished all have it, once it is stopped nobody
- *     U13 who waits for news of an election, a registry or a rollout gets the next change
+ *     U13 who waits for news of an election, a registry or a rollout gets the next change,
+ *         unless the call times out just after the change, before it has run again
  */
 #ifndef TESTS_SIM_USES_H
 #define TESTS_SIM_USES_H
@@ -207,6 +208,8 @@ void uses_knows(struct client *c, uint32_t member, uint64_t after, uint64_t zxid
 void uses_followed(struct client *c, const msgpack_object *value, uint64_t zxid);
 void uses_followed_in_vain(struct client *c, uint64_t zxid);
 void uses_sort_sights(struct uses *u); /* by their zxids */
+/* True: the call that timed out at `one` had to return the change with the zxid `news`. */
+bool uses_missed(struct world *w, const struct use_sight *one, uint64_t news);
 _Noreturn void uses_left_waiting(struct world *w, const struct use_sight *one,
                                  uint64_t news);
 void uses_check_followed(struct world *w); /* U13 */

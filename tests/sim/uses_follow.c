@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "core/rpc/rpc.h"
+#include "tests/sim/checks.h"
 #include "tests/sim/client.h"
 #include "tests/sim/world.h"
 
@@ -95,6 +96,16 @@ void uses_followed_in_vain(struct client *c, uint64_t zxid)
 
 /* --- the end --- */
 
+/* A woken call can miss the turn of the change, for example on a cold disk, and its timeout also
+ * applies while it is queued. It then runs within the next few ticks. */
+bool uses_missed(struct world *w, const struct use_sight *one, uint64_t news)
+{
+    enum { QUEUED_MS_MAX = 3 * TICK_MS };
+
+    return news > one->after &&
+           checks_clock_ms(w, news) + QUEUED_MS_MAX < checks_clock_ms(w, one->zxid);
+}
+
 void uses_left_waiting(struct world *w, const struct use_sight *one, uint64_t news)
 {
     broken(w,
@@ -116,17 +127,22 @@ void uses_sort_sights(struct uses *u)
 }
 
 /* A rollout that was stopped was no news: uses_rollout.c judges its start. */
+static void check_timeout(struct world *w, uint32_t at)
+{
+    const struct use_sight *all = w->shared->uses.sights, *one = &all[at];
+
+    while (at-- > 0 && all[at].zxid > one->after) {
+        if (all[at].kind != SIGHT_CHANGE && all[at].kind != SIGHT_FINISH) continue;
+        if (uses_missed(w, one, all[at].zxid)) uses_left_waiting(w, one, all[at].zxid);
+    }
+}
+
 void uses_check_followed(struct world *w)
 {
     struct uses *u = &w->shared->uses;
-    uint64_t newest = 0;
 
     uses_sort_sights(u);
     for (uint32_t i = 0; i < u->sights_count; i++) {
-        const struct use_sight *one = &u->sights[i];
-
-        if (one->kind == SIGHT_CHANGE || one->kind == SIGHT_FINISH) newest = one->zxid;
-        if (one->kind == SIGHT_NOTHING && newest > one->after)
-            uses_left_waiting(w, one, newest);
+        if (u->sights[i].kind == SIGHT_NOTHING) check_timeout(w, i);
     }
 }

@@ -183,7 +183,7 @@ static void follow(struct course *s, const struct use_sight *sight)
         finish(s, sight->zxid);
         return;
     case SIGHT_NOTHING:
-        if (s->new != NOBODY_KNOWS && s->started > sight->after) {
+        if (s->new != NOBODY_KNOWS && uses_missed(s->world, sight, s->started)) {
             s->untold[sight->member] = sight;
         }
         return;
