@@ -51,6 +51,16 @@ type Mirror struct {
 	closed  bool
 }
 
+// hasValidNames checks a path that starts with a slash.
+func hasValidNames(path string) bool {
+	for _, name := range strings.Split(path[1:], "/") {
+		if name == "" || name == "." || name == ".." {
+			return path == "/"
+		}
+	}
+	return strings.IndexFunc(path, func(c rune) bool { return c < ' ' || c == 0x7f }) < 0
+}
+
 // Mirror starts to load a subtree, which need not exist. Call [Mirror.Close] when the mirror is no
 // longer needed.
 func (c *Client) Mirror(path string, options MirrorOptions) (*Mirror, error) {
@@ -62,6 +72,9 @@ func (c *Client) Mirror(path string, options MirrorOptions) (*Mirror, error) {
 	}
 	if !strings.HasPrefix(path, "/") || len(path) > pathBytesMax {
 		return nil, newError("bad_path", "the path must start with a slash and have at most %d bytes", pathBytesMax)
+	}
+	if !hasValidNames(path) {
+		return nil, newError("bad_path", `the path must have no control character and no name that is empty, "." or ".."`)
 	}
 	if _, err := newRequest("watch", []any{path}, nil); err != nil {
 		return nil, err

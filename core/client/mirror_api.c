@@ -47,6 +47,20 @@ static const char *options_wrong(const tl_mirror_options *o)
     return NULL;
 }
 
+/* The path begins with a slash. */
+static bool has_valid_names(const char *path)
+{
+    if (path[1] == '\0') return true;
+    for (const char *at = path; *at != '\0'; at++) {
+        if ((uint8_t) *at < ' ' || *at == 0x7f) return false;
+        if (*at != '/') continue;
+        const size_t len = strcspn(at + 1, "/");
+
+        if (len <= 2 && strspn(at + 1, ".") == len) return false; /* empty, "." or ".." */
+    }
+    return true;
+}
+
 int tl_mirror_open(tl_client *c, const char *path, const tl_mirror_options *options,
                    tl_mirror **mirror)
 {
@@ -58,6 +72,11 @@ int tl_mirror_open(tl_client *c, const char *path, const tl_mirror_options *opti
         return client_fail(ERR_BAD_PATH, "the path must begin with a slash");
     }
     if (strlen(path) > PATH_BYTES_MAX) return client_fail(ERR_TOO_LARGE, NULL);
+    if (!has_valid_names(path)) {
+        return client_fail(ERR_BAD_PATH,
+                           "the path must have no control character and no name "
+                           "that is empty, \".\" or \"..\"");
+    }
     if (c->inherited) return client_fail(ERR_FORKED, NULL);
     tl_mirror *m = *mirror = mem_zalloc(sizeof *m);
 

@@ -17,6 +17,11 @@ function existing (node, path) {
   return node
 }
 
+function isWellFormed (path) {
+  const isName = name => name !== '' && name !== '.' && name !== '..' && [...name].every(c => c >= ' ' && c !== '\x7f')
+  return path === '/' || (path.startsWith('/') && path.slice(1).split('/').every(isName))
+}
+
 class Mirror {
   #client
   #loader
@@ -33,6 +38,10 @@ class Mirror {
       throw createError('bad_option', 'maxStaleness and maxBytes must be positive numbers')
     }
     checkPath(path)
+    if (!isWellFormed(path)) {
+      throw createError('bad_path',
+        'the path must start with a slash, and have no control character and no name that is empty, "." or ".."')
+    }
     this.path = path
     this.#client = client
     this.#loader = new MirrorLoader(client[getCore](), path, maxStaleness, maxBytes)

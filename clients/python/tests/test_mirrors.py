@@ -51,3 +51,12 @@ def test_closing_the_client_frees_its_mirrors(server, path, eventually):
     assert mirror.stats.bytes == 0
     with pytest.raises(tidelock.Closed):
         mirror.get(path)
+
+
+@pytest.mark.parametrize("options", [
+    {"linearizable": "no"}, {"linearizable": 1}, {"max_staleness": "1"}, {"max_staleness": True},
+    {"linearizable": True, "max_bytes": "1"}])
+def test_options_of_the_wrong_type_are_rejected(client, path, options):
+    with pytest.raises(tidelock.Error) as raised:
+        client.mirror(path, **options)
+    assert raised.value.name == "bad_option"

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import math
+import re
 from typing import Any, Generic, List, Optional, TypeVar
 
 from . import _operations as ops
@@ -16,18 +17,27 @@ from .values import MirrorNode, MirrorStats
 
 D = TypeVar("D", ThreadDriver, LoopDriver)
 _ASK_SERVER = object()
+_PATH = re.compile(r"/|(/(?!\.\.?(/|\Z))[^/\x00-\x1f\x7f]+)+")
+
+
+def _is_positive(number: object) -> bool:
+    return isinstance(number, (int, float)) and not isinstance(number, bool) and number > 0
 
 
 class _BaseMirror(Generic[D]):
     def __init__(self, driver: D, path: str, max_staleness: Optional[float], linearizable: bool,
                  max_bytes: Optional[int]) -> None:
         max_bytes = 64 << 20 if max_bytes is None else max_bytes
-        if bool(linearizable) == (max_staleness is not None):
+        if not isinstance(linearizable, bool):
+            raise make_error("bad_option", "linearizable must be True or False")
+        if linearizable == (max_staleness is not None):
             raise make_error("bad_option", "pass either max_staleness or linearizable=True")
-        if max_staleness is not None and not 0 < max_staleness < math.inf or max_bytes <= 0:
+        if not (linearizable or _is_positive(max_staleness)) or max_staleness == math.inf \
+                or not _is_positive(max_bytes):
             raise make_error("bad_option", "max_staleness and max_bytes must be positive numbers")
-        if not isinstance(path, str) or not path.startswith("/"):
-            raise make_error("bad_path", "the path must be a string that starts with a slash")
+        if not isinstance(path, str) or not _PATH.fullmatch(path):
+            raise make_error("bad_path", "the path must be a string that starts with a slash, and "
+                             'has no control character and no name that is empty, "." or ".."')
         encode("watch.many", [[[1 << 32, path]], {"since": 1 << 32}])
         self._driver: D = driver
         self._replica = Replica(driver.engine, path, max_staleness, max_bytes)

@@ -94,6 +94,8 @@ def a_mirror_answers_from_memory_as_the_server_would(s: Context) -> None:
     s.driver.do("mirror_close")
     wait_for(lambda: s.requests("unwatch"), "the client removes the mirror's watch")
     s.driver.fails("bad_option", "mirror", s.path, 0, None, False)
+    for path in ("relative", s.at(""), s.at("/a"), s.at("."), s.at("../a"), s.at("a\n")):
+        s.driver.fails("bad_path", "mirror", path, LONG_MS, None, False)
     enable(s, SHORT_MS)
     s.driver.do("mirror", s.path, None, None, True)
     unread = (s.at("unread-%d" % i) for i in itertools.count())
