@@ -11,7 +11,7 @@ enum {
 };
 
 struct holder {
-    struct list by_subtree, by_client;
+    struct list by_subtree, by_client, by_awaited;
     struct lease_client *client;
     uint64_t watch;
     uint64_t until_ms;
@@ -43,6 +43,7 @@ static struct holder *holder_new(struct mirror_holders *h, struct lease_client *
     one->client = client;
     one->watch = watch;
     list_init(&one->by_subtree);
+    list_init(&one->by_awaited);
     list_push(&client->holders, &one->by_client);
     client->count++;
     h->count++;
@@ -53,6 +54,7 @@ static void holder_free(struct mirror_holders *h, struct holder *one)
 {
     list_remove(&one->by_subtree);
     list_remove(&one->by_client);
+    list_remove(&one->by_awaited);
     one->client->count--;
     h->count--;
     free(one);
@@ -64,6 +66,7 @@ void holders_init(struct mirror_holders *h, struct machine *machine, const uint6
     for (uint32_t i = 0; i < MIRROR_SUBTREES_MAX; i++) {
         list_init(&h->of[i].active);
         list_init(&h->of[i].recalled);
+        list_init(&h->of[i].awaited);
     }
 }
 
@@ -198,10 +201,32 @@ bool holders_next_recall(struct mirror_holders *h, struct lease_recall *out)
         one->recall = ++h->recalls;
         list_remove(&one->by_subtree);
         list_push(&s->recalled, &one->by_subtree);
+        list_push(&s->awaited, &one->by_awaited);
+        h->awaited |= subtree_bit(one->subtree);
         *out = (struct lease_recall){ one->client, one->watch, one->recall };
         return true;
     }
     return false;
+}
+
+struct lease_client *holders_next_overdue(struct mirror_holders *h, uint32_t *subtree)
+{
+    for (uint64_t mask = h->awaited; mask != 0;) {
+        const uint32_t i = subtree_take(&mask);
+
+        if (list_empty(&h->of[i].awaited)) {
+            h->awaited &= ~subtree_bit(i);
+            continue;
+        }
+        struct holder *one = CONTAINER_OF(h->of[i].awaited.next, struct holder, by_awaited);
+
+        if (one->until_ms > *h->now_ms) continue;
+        list_remove(&one->by_awaited);
+        list_init(&one->by_awaited);
+        *subtree = i;
+        return one->client;
+    }
+    return NULL;
 }
 
 static bool has_live(const struct list *holders, uint64_t at_ms)

@@ -26,9 +26,10 @@ struct lease_client {
 
 struct subtree_holders {
     struct list active, recalled; /* each in the order of expiry */
-    uint64_t orphans_until_ms;    /* the leases of closed connections */
-    uint64_t granted_ticket; /* the leader granted a request that followed this ticket */
-    uint64_t void_ticket;    /* H1: this ticket and all earlier ones */
+    struct list awaited; /* the recalled holders that are not yet reported as overdue */
+    uint64_t orphans_until_ms; /* the leases of closed connections */
+    uint64_t granted_ticket;   /* the leader granted a request that followed this ticket */
+    uint64_t void_ticket;      /* H1: this ticket and all earlier ones */
 };
 
 struct mirror_holders {
@@ -40,6 +41,7 @@ struct mirror_holders {
     uint64_t tickets; /* the newest one */
     uint64_t asked;   /* the subtrees of the tickets that no read carries yet */
     uint64_t due;     /* the subtrees whose holders must be notified */
+    uint64_t awaited; /* the subtrees whose list `awaited` may have holders */
     uint64_t recalls; /* the number in the newest notification */
     uint64_t count;   /* of holders */
     struct subtree_holders of[MIRROR_SUBTREES_MAX];
@@ -71,6 +73,9 @@ struct lease_recall {
 };
 /* Takes the next notification to send. There may be one whenever `due` is not 0. */
 bool holders_next_recall(struct mirror_holders *h, struct lease_recall *out);
+/* Takes the next client whose recalled lease has expired without an acknowledgement, or returns
+ * NULL. Each recall is reported once. */
+struct lease_client *holders_next_overdue(struct mirror_holders *h, uint32_t *subtree);
 void holders_acknowledge(struct mirror_holders *h, struct lease_client *client,
                          uint64_t watch, uint64_t number);
 /* The client has stopped using this watch's lease, recalled or not. */

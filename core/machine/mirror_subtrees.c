@@ -67,15 +67,31 @@ static uint32_t lease_decode(struct bytes data)
     return ms >= MIRROR_LEASE_MS_MIN && ms <= MIRROR_LEASE_MS_MAX ? ms : 0;
 }
 
+static bool entry_decode(struct bytes name, struct bytes data, struct mirror_subtree *s)
+{
+    *s = (struct mirror_subtree){ .lease_ms = lease_decode(data) };
+    if (s->lease_ms != 0 && name_decode(name, &s->path) &&
+        mirror_subtree_mistake(buf_bytes(&s->path)) == NULL) {
+        return true;
+    }
+    buf_fini(&s->path);
+    return false;
+}
+
+bool mirror_entry_is_valid(struct bytes name, struct bytes data)
+{
+    struct mirror_subtree s;
+
+    if (!entry_decode(name, data, &s)) return false;
+    buf_fini(&s.path);
+    return true;
+}
+
 static void add(struct mirror_subtrees *t, struct bytes name, struct bytes data)
 {
-    struct mirror_subtree s = { .lease_ms = lease_decode(data) };
+    struct mirror_subtree s;
 
-    if (s.lease_ms == 0 || !name_decode(name, &s.path) ||
-        mirror_subtree_mistake(buf_bytes(&s.path)) != NULL) {
-        buf_fini(&s.path);
-        return;
-    }
+    if (!entry_decode(name, data, &s)) return;
     t->fingerprint = hash_bytes(name, hash_u64(s.lease_ms, t->fingerprint));
     t->at[t->count++] = s;
 }

@@ -4,7 +4,7 @@
  *
  *     /tidelock/mirrors/<path, with % as %25 and / as %2F>  =  the lease in milliseconds, in decimal
  *
- * A node with any other name or data is ignored. Servers refer to a subtree by its index in the
+ * Other names and data are rejected, or ignored if stored below format level 3. Servers refer to a subtree by its index in the
  * table, and to a set of subtrees by a mask of these indexes. An index has the same meaning in two
  * tables if their fingerprints are equal. Pure. */
 #ifndef CORE_MACHINE_MIRROR_SUBTREES_H
@@ -42,6 +42,8 @@ int mirror_subtrees_innermost(const struct mirror_subtrees *t, struct bytes path
 
 /* Why this path cannot be enabled; NULL if it can. */
 const char *mirror_subtree_mistake(struct bytes path);
+/* Whether a node with this name in MIRROR_DIRECTORY and this data enables a subtree. */
+bool mirror_entry_is_valid(struct bytes name, struct bytes data);
 /* Appends the path of the subtree's node. */
 void mirror_subtree_node(struct buf *out, struct bytes path);
 

@@ -36,6 +36,8 @@ void recalls_stop(struct resolver *r)
 {
     mirror_subtrees_clear(&r->mirrors.subtrees);
     r->mirrors.recalling = r->mirrors.wanted = 0;
+    buf_fini(&r->mirrors.last_timeout.subtree);
+    r->mirrors.last_timeout = (struct recall_timeout){ 0 };
 }
 
 void recalls_inherit(struct resolver *r, nodes_set members, uint64_t now_ms)
@@ -129,7 +131,7 @@ bool txn_awaits_recall(struct resolver *r)
         s->recall = ++m->counts.recalls;
         s->recalled_ms = r->now_ms;
         s->resend_ms = 0;
-        s->timed_out = false;
+        s->timed_out = 0;
     }
     m->recalling |= leased;
     m->wanted |= changed;
@@ -211,7 +213,21 @@ void recalls_acknowledged(struct resolver *r, uint32_t server, uint32_t subtree,
     if ((m->recalling & subtree_bit(subtree)) == 0 || m->of[subtree].recall != number)
         return;
     m->of[subtree].until_ms[server - 1] = 0;
-    m->of[subtree].timed_out |= timed_out;
+    if (timed_out) m->of[subtree].timed_out |= node_bit(server);
+}
+
+static void note_if_timed_out(struct mirror_recalls *m, uint32_t subtree, uint64_t now_ms)
+{
+    const struct subtree_leases *s = &m->of[subtree];
+    const nodes_set servers = s->timed_out | holders_of(s, s->recalled_ms);
+    struct recall_timeout *last = &m->last_timeout;
+
+    if (servers == 0) return;
+    m->counts.timeouts++;
+    last->servers = servers;
+    last->waited_ms = now_ms - s->recalled_ms;
+    buf_clear(&last->subtree);
+    buf_put_bytes_raw(&last->subtree, buf_bytes(&m->subtrees.at[subtree].path));
 }
 
 void recalls_finish(struct resolver *r, uint64_t now_ms)
@@ -224,7 +240,7 @@ void recalls_finish(struct resolver *r, uint64_t now_ms)
         struct subtree_leases *s = &m->of[i];
 
         if (holders_of(s, now_ms) != 0) continue;
-        m->counts.timeouts += s->timed_out || holders_of(s, s->recalled_ms) != 0;
+        note_if_timed_out(m, i, now_ms);
         memset(s->until_ms, 0, sizeof s->until_ms);
         m->recalling &= ~subtree_bit(i);
     }
@@ -234,4 +250,9 @@ void recalls_finish(struct resolver *r, uint64_t now_ms)
 struct mirror_recall_counts recalls_counts(const struct resolver *r)
 {
     return r->mirrors.counts;
+}
+
+const struct recall_timeout *recalls_last_timeout(const struct resolver *r)
+{
+    return r->mirrors.last_timeout.servers == 0 ? NULL : &r->mirrors.last_timeout;
 }

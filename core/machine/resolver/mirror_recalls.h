@@ -29,11 +29,17 @@ struct subtree_leases {
     uint64_t written_zxid;
     uint64_t recall; /* the number of the recall in progress, unique within the term */
     uint64_t recalled_ms, resend_ms; /* of that recall */
-    bool timed_out; /* likewise: a server has waited for a lease to expire */
+    nodes_set timed_out; /* likewise: the servers that have waited for a lease to expire */
 };
 
 struct mirror_recall_counts {
     uint64_t recalls, timeouts; /* timeouts: recalls that waited for a lease to expire */
+};
+
+struct recall_timeout {
+    struct buf subtree;
+    nodes_set servers; /* they, or their clients, did not acknowledge the recall */
+    uint64_t waited_ms;
 };
 
 struct mirror_recalls {
@@ -42,6 +48,7 @@ struct mirror_recalls {
     uint64_t recalling; /* a mask of subtrees */
     uint64_t wanted;    /* likewise: a transaction that waits will change them */
     struct mirror_recall_counts counts; /* since the resolver was created */
+    struct recall_timeout last_timeout;
 };
 
 /* --- for the replica --- */
@@ -66,6 +73,8 @@ void recalls_acknowledged(struct resolver *r, uint32_t server, uint32_t subtree,
 /* Ends the recalls whose leases are released or have expired, and resumes the work that waited. */
 void recalls_finish(struct resolver *r, uint64_t now_ms);
 struct mirror_recall_counts recalls_counts(const struct resolver *r);
+/* The latest recall of this term that timed out, or NULL. */
+const struct recall_timeout *recalls_last_timeout(const struct resolver *r);
 
 /* --- for the resolver --- */
 

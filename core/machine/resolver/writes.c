@@ -108,14 +108,35 @@ static bool is_mirror_entry(struct bytes path)
            path_parent(path).len == strlen(MIRROR_DIRECTORY);
 }
 
-/* mirror.enable is a create, which replaces an existing entry. Only the leader can choose between
- * the two, because the server that builds the request may be behind. */
-static int mirror_entry_resolve(struct resolver *r, const struct want *w, struct done *done)
+static int mirror_entry_reject(struct resolver *r)
 {
+    buf_printf(&r->tx.why, "not a valid setting for linearizable mirrors: use `tidelock mirror "
+                           "enable PATH --lease DURATION`");
+    return ERR_BAD_OPTION;
+}
+
+/* The table ignores invalid and surplus entries, so storing one would disable a subtree. */
+static int mirror_entry_check(struct resolver *r, const struct want *w)
+{
+    const struct bytes prefix = BYTES_LIT(MIRROR_DIRECTORY "/");
+    const bool creates = w->kind == WANT_CREATE || w->kind == WANT_CREATE_AS;
     struct node n;
 
-    done->stat_of = w->path;
-    if (node_read(&r->tx.over.view, w->path, &n)) return tx_set(&r->tx, w->path, w->data, -1);
+    if (r->tx.level < LEVEL_0_3) return 0;
+    if (w->kind == WANT_COPY && path_check(w->to) == 0 &&
+        path_is_within(w->to, BYTES_LIT(MIRROR_DIRECTORY))) {
+        return mirror_entry_reject(r);
+    }
+    if ((!creates && w->kind != WANT_SET) || !bytes_begin_with(w->path, prefix)) return 0;
+    const struct bytes name = bytes_of(w->path.ptr + prefix.len, w->path.len - prefix.len);
+
+    if (path_check(w->path) != 0 || !is_mirror_entry(w->path) ||
+        !mirror_entry_is_valid(name, w->data)) {
+        return mirror_entry_reject(r);
+    }
+    if (!creates) return 0;
+    if ((w->flags | TX_PARENTS) != TX_PARENTS || w->ttl_ms != 0) return mirror_entry_reject(r);
+    if (node_read(&r->tx.over.view, w->path, &n)) return 0;
     if (node_read(&r->tx.over.view, BYTES_LIT(MIRROR_DIRECTORY), &n) &&
         n.children >= MIRROR_SUBTREES_MAX) {
         buf_printf(&r->tx.why,
@@ -124,6 +145,17 @@ static int mirror_entry_resolve(struct resolver *r, const struct want *w, struct
                    MIRROR_SUBTREES_MAX);
         return ERR_TOO_LARGE;
     }
+    return 0;
+}
+
+/* mirror.enable is a create, which replaces an existing entry. Only the leader can choose between
+ * the two, because the server that builds the request may be behind. */
+static int mirror_entry_resolve(struct resolver *r, const struct want *w, struct done *done)
+{
+    struct node n;
+
+    done->stat_of = w->path;
+    if (node_read(&r->tx.over.view, w->path, &n)) return tx_set(&r->tx, w->path, w->data, -1);
     return tx_create(&r->tx, w->path, w->data, TX_PARENTS, &r->created);
 }
 
@@ -293,6 +325,7 @@ static bool wants_resolve(struct resolver *r, const struct asker *a,
         code = recipe_keep(r, &w);
         if (code == 0) code = rules_keep(r, &w);
         if (code == 0) code = zookeeper_want_admit(r, &w);
+        if (code == 0) code = mirror_entry_check(r, &w);
         if (code == 0) code = want_resolve_any_path(r, q, &w, &done);
         if (is_put_off(r)) return false;
         if (code == ERR_NOT_PERMITTED && txn_allowed(r) != 0) {

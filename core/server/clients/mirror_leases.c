@@ -1,8 +1,16 @@
 #include "core/server/clients/mirror_leases.h"
 
+#include <inttypes.h>
+
 #include "core/base/errors.h"
+#include "core/base/escape.h"
+#include "core/base/log.h"
+#include "core/machine/resolver/mirror_recalls.h"
 #include "core/server/clients/conn.h"
 #include "core/server/clients/read_auth.h"
+#include "core/server/net/address.h"
+
+enum { LOG_PERIOD_MS = 10000, LOG_LINES_MAX = 10 };
 
 struct lease_job { /* a job's body */
     uint64_t watch;
@@ -97,6 +105,83 @@ void leases_disconnect(struct conn *c)
     if (c->leases.count > 0) holders_disconnect(holders_of(c->service), &c->leases);
 }
 
+/* --- warnings about recalls that delayed a write --- */
+
+static bool may_log(struct service *s)
+{
+    if (uv_now(s->loop) >= s->recall_log.period_ends_ms) {
+        s->recall_log.period_ends_ms = uv_now(s->loop) + LOG_PERIOD_MS;
+        s->recall_log.lines = 0;
+    }
+    return s->recall_log.lines++ < LOG_LINES_MAX;
+}
+
+/* Appends key="value". The value is a user's text, and cannot forge a field or a line. */
+static void put_field(struct buf *line, const char *key, struct bytes value)
+{
+    const struct escaped_text escaped = escape_text(value);
+
+    buf_printf(line, " %s=\"", key);
+    for (const char *at = escaped.text; *at != '\0'; at++) {
+        if (*at == '"' || *at == '\\') buf_put_u8(line, '\\');
+        buf_put_u8(line, (uint8_t) *at);
+    }
+    buf_put_u8(line, '"');
+}
+
+static void warn(const char *message, struct buf *fields)
+{
+    log_line(LOG_WARN, "clients", "msg=\"%s\"%.*s", message, (int) fields->len,
+             (const char *) fields->ptr);
+    buf_fini(fields);
+}
+
+/* A waiting write may change the table of subtrees, but only after these leases have expired. */
+static void log_overdue_clients(struct service *s, struct mirror_holders *h)
+{
+    struct lease_client *client;
+    uint32_t subtree;
+
+    while ((client = holders_next_overdue(h, &subtree)) != NULL) {
+        struct conn *c = CONTAINER_OF(client, struct conn, leases);
+        char address[ADDRESS_TEXT_MAX];
+        struct buf fields = { 0 };
+
+        if (!may_log(s)) continue;
+        address_of_caller(&c->stream, address);
+        if (subtree < h->subtrees.count)
+            put_field(&fields, "subtree", buf_bytes(&h->subtrees.at[subtree].path));
+        put_field(&fields, "client", bytes_str(c->name));
+        put_field(&fields, "address", bytes_str(address));
+        put_field(&fields, "user", bytes_str(c->who.name));
+        warn("a client did not acknowledge the recall of its mirror lease: check whether "
+             "it is "
+             "paused or cut off",
+             &fields);
+    }
+}
+
+static void log_timeout(struct service *s)
+{
+    const struct resolver *r = driver_resolver(s->driver);
+    const struct recall_timeout *last = recalls_last_timeout(r);
+    const char *separator = " servers=";
+    struct buf fields = { 0 };
+
+    if (last == NULL || recalls_counts(r).timeouts == s->recall_log.timeouts) return;
+    s->recall_log.timeouts = recalls_counts(r).timeouts;
+    if (!may_log(s)) return;
+    put_field(&fields, "subtree", buf_bytes(&last->subtree));
+    buf_printf(&fields, " waited_ms=%" PRIu64, last->waited_ms);
+    for (uint32_t id = 1; id <= NODES_MAX; id++) {
+        if ((last->servers & node_bit(id)) == 0) continue;
+        buf_printf(&fields, "%s%" PRIu32, separator, id);
+        separator = ",";
+    }
+    warn("a write waited for a mirror lease to expire: see the logs of the listed servers",
+         &fields);
+}
+
 /* --- recalling --- */
 
 bool leases_again(struct service *s)
@@ -115,4 +200,7 @@ void leases_turn(struct service *s)
 
         if (conn_hears(c)) c->wire->recall(c, recall.watch, recall.number);
     }
+    if (s->driver == NULL) return;
+    log_overdue_clients(s, holders_of(s));
+    log_timeout(s);
 }

@@ -285,8 +285,12 @@ struct service {
     void (*on_conn_close)(struct conn *c); /* releases what higher modules hold for it */
     void (*before_reply)(struct conn *c);  /* watches_review() */
     uint64_t quarantine_log_ms; /* no rejection of a quarantined request is logged before */
-    bool names_travel;          /* requests carry their principal: authenticate.h */
-    uint64_t keys_changed;      /* the last zxid that created or deleted a key */
+    struct {
+        uint64_t period_ends_ms, lines; /* the rate limit */
+        uint64_t timeouts;              /* the leader's count, when it was last checked */
+    } recall_log;                       /* mirror_leases.c */
+    bool names_travel;                  /* requests carry their principal: authenticate.h */
+    uint64_t keys_changed;              /* the last zxid that created or deleted a key */
     struct denials denials;
     struct user_shares user_shares;
     struct user_loads loads;

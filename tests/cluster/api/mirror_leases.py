@@ -5,6 +5,7 @@ import os
 import signal
 import subprocess
 import sys
+import time
 from typing import Callable
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
@@ -35,12 +36,19 @@ def cli(*words: str) -> "subprocess.CompletedProcess[str]":
 
 @rule
 def an_administrator_enables_lists_and_disables_subtrees() -> None:
-    for words in (["/m", "--lease", "300"], ["/m", "--lease", "1s"], ["/a%2F/b"]):
+    for words in (["/m", "--lease", "300"], ["/m", "--lease", "1s"], ["/a%2F/b", "--lease", "700"],
+                  ["/a%2F/b"], ["/new"]):
         done = cli("mirror", "enable", *words)
         same((done.returncode, done.stderr), (0, ""))
-    same(cli("mirror", "list").stdout, "/a%2F/b  lease 1000 ms\n/m  lease 1000 ms\n")
+    done = cli("set", "/tidelock/mirrors/%2Fm", "junk")
+    assert done.returncode != 0 and "tidelock mirror enable" in done.stderr, done.stderr
+    same(cli("mirror", "list").stdout,
+         "/a%2F/b  lease 700 ms\n/m  lease 1000 ms\n/new  lease 1000 ms\n")
+    same(cli("mirror", "disable", "/new").returncode, 0)
     same(cli("mirror", "disable", "/a%2F/b").returncode, 0)
-    assert "are not enabled" in cli("mirror", "disable", "/a%2F/b").stderr
+    done = cli("mirror", "disable", "/a%2F/b")
+    same(done.returncode, 4)
+    assert "are not enabled" in done.stderr and "not exist" not in done.stderr, done.stderr
     with cluster.connect(1) as c:
         same(c.call("mirror.list")["subtrees"], [{"path": "/m", "lease_ms": 1000}])
         for path in ("/", "/tidelock/x", "/zookeeper", "m", "/" + "x" * 1010):
@@ -101,6 +109,37 @@ def every_cause_of_a_change_recalls_first() -> None:
     assert any(in_time), "every write waited until the lease expired"
     holder.connection.call("unwatch", WATCH)
     holder.connection.close()
+
+
+def log_has(node: int, *parts: str) -> bool:
+    with open(os.path.join(cluster.dir, "node-%d.log" % node), errors="replace") as log:
+        return any(all(part in line for part in parts) for line in log)
+
+
+@rule
+def the_logs_name_a_client_that_delays_a_write() -> None:
+    node = cluster.follower()
+    admin.write("mirror.enable", '/q"', lease_ms=300)
+    with cluster.connect(node) as c:
+        c.call("mirror.list")  # a strong read, after which this server knows the subtree
+    holder = LeaseHolder(cluster.nodes[node], '/q"')
+    holder.connection.call("client.name", 'silent"')
+    admin.write("create", '/q"', b"")
+
+    def is_logged() -> bool:
+        """On a slow machine, the lease can expire before the write arrives."""
+        holder.connection.call("unwatch", WATCH)
+        holder.connection.call("watch", '/q"', WATCH, recursive=True)
+        holder.lease()
+        admin.write("set", '/q"', b"")
+        time.sleep(0.3)  # the lease expires later at the follower, and `unwatch` would release it
+        return log_has(node, "level=warn", "did not acknowledge the recall",
+                       r'subtree="/q\"" client="silent\"" address="', " user=") and any(
+            log_has(leader, "waited for a mirror lease", r'subtree="/q\""', "servers=%d" % node)
+            for leader in cluster.nodes)
+    wait_for(is_logged, "the client's server and the leader log the delay", 40)
+    holder.connection.close()
+    admin.write("mirror.disable", '/q"')
 
 
 class Reader:

@@ -150,6 +150,26 @@ static void the_leases_of_a_connection_are_limited(void)
     finish();
 }
 
+static void an_unacknowledged_recall_is_reported_once(void)
+{
+    uint32_t subtree = 1;
+
+    start(LEVEL_NEWEST);
+    OK(redeem(1, granted_ticket()) > 0);
+    holders_acknowledge(&h, &client, 1, recall());
+    now_ms += LEASE_MS;
+    OK(holders_next_overdue(&h, &subtree) == NULL);
+    OK(redeem(1, granted_ticket()) > 0);
+    (void) recall();
+    now_ms += LEASE_MS - 1;
+    OK(holders_next_overdue(&h, &subtree) == NULL);
+    now_ms += 1;
+    OK(holders_next_overdue(&h, &subtree) == &client);
+    IS(subtree, 0);
+    OK(holders_next_overdue(&h, &subtree) == NULL);
+    finish();
+}
+
 int main(void)
 {
     TEST(a_ticket_needs_the_leaders_grant);
@@ -159,5 +179,6 @@ int main(void)
     TEST(a_late_acknowledgement_releases_no_later_lease);
     TEST(a_lease_outlives_its_connection);
     TEST(the_leases_of_a_connection_are_limited);
+    TEST(an_unacknowledged_recall_is_reported_once);
     return tap_done();
 }

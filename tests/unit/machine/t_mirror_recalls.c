@@ -23,6 +23,19 @@ static uint64_t enable(const char *path, const char *lease)
     return tag;
 }
 
+static int store(enum want_kind kind, const char *path, const char *data, uint32_t flags)
+{
+    const uint64_t tag = rig_want(&g, none,
+                                  &(struct want){ .kind = kind,
+                                                  .path = bytes_str(path),
+                                                  .data = bytes_str(data),
+                                                  .version = -1,
+                                                  .flags = flags });
+
+    rig_settle(&g);
+    return code(tag);
+}
+
 static bool is_granted(const char *path)
 {
     const struct mirror_subtrees *t = &g.resolver->mirrors.subtrees;
@@ -98,6 +111,7 @@ static void a_write_waits_for_the_acknowledgement(void)
     rig_settle(&g);
     OK(rig_exists(&g, "/m/x"));
     IS(recalls_counts(g.resolver).timeouts, 0);
+    OK(recalls_last_timeout(g.resolver) == NULL);
     end();
 }
 
@@ -112,6 +126,7 @@ static void a_silent_holder_delays_a_write_by_one_lease(void)
     rig_delete(&g, none, "/m");
     IS(g.code, 0);
     IS(recalls_counts(g.resolver).timeouts, 1);
+    IS(recalls_last_timeout(g.resolver)->servers, node_bit(SERVER));
     end();
 }
 
@@ -325,6 +340,7 @@ static void the_number_of_subtrees_is_limited(void)
         snprintf(path, sizeof path, "/a%%%d", i);
         IS(code(enable(path, "100")), i < MIRROR_SUBTREES_MAX ? 0 : ERR_TOO_LARGE);
     }
+    IS(store(WANT_CREATE, MIRROR_DIRECTORY "/%2Fb", "100", 0), ERR_TOO_LARGE);
     IS(code(enable("/m", "10000")), 0);
     IS(mirror_subtrees_innermost(&g.resolver->mirrors.subtrees, BYTES_LIT("/m/x")), 63);
     OK(is_granted("/a%1/x"));
@@ -332,7 +348,7 @@ static void the_number_of_subtrees_is_limited(void)
     end();
 }
 
-static void invalid_entries_are_ignored(void)
+static void invalid_entries_are_rejected(void)
 {
     static const char *const entries[][2] = {
         { "/", "1000" },
@@ -348,10 +364,29 @@ static void invalid_entries_are_ignored(void)
 
     begin_enabled();
     for (size_t i = 0; i < sizeof entries / sizeof *entries; i++) {
-        IS(code(enable(entries[i][0], entries[i][1])), 0);
+        IS(code(enable(entries[i][0], entries[i][1])), ERR_BAD_OPTION);
     }
-    rig_create(&g, none, MIRROR_DIRECTORY "/%2", 0);
+    IS(store(WANT_SET, MIRROR_DIRECTORY "/%2Fm", "junk", 0), ERR_BAD_OPTION);
+    IS(store(WANT_CREATE, MIRROR_DIRECTORY "/%2", "100", 0), ERR_BAD_OPTION);
+    IS(store(WANT_CREATE, MIRROR_DIRECTORY "/%2Fa/b", "100", TX_PARENTS), ERR_BAD_OPTION);
+    IS(store(WANT_CREATE_AS, MIRROR_DIRECTORY "/%2Fa", "100", TX_CONTAINER),
+       ERR_BAD_OPTION);
+    IS(store(WANT_SET, MIRROR_DIRECTORY "/%2Fm", "200", 0), 0);
     IS(g.resolver->mirrors.subtrees.count, 1);
+    end();
+}
+
+static void invalid_entries_from_an_earlier_level_are_ignored(void)
+{
+    struct mirror_subtrees table = { 0 };
+
+    rig_init_at_level(&g, 7, NULL, LEVEL_0_3 - 1);
+    IS(code(enable("/a", "junk")), 0);
+    IS(code(enable("/", "100")), 0);
+    IS(code(enable("/m", "100")), 0);
+    mirror_subtrees_load(&table, &g.machine.applied->view);
+    IS(table.count, 1);
+    mirror_subtrees_clear(&table);
     end();
 }
 
@@ -371,6 +406,7 @@ int main(void)
     TEST(an_expired_node_waits_and_later_ones_pass_it);
     TEST(changes_of_users_and_of_the_subtrees_wait);
     TEST(the_number_of_subtrees_is_limited);
-    TEST(invalid_entries_are_ignored);
+    TEST(invalid_entries_are_rejected);
+    TEST(invalid_entries_from_an_earlier_level_are_ignored);
     return tap_done();
 }
