@@ -16,6 +16,7 @@
 
 #include "core/client/tidelock.h"
 #include "tests/lib/fake_server.h"
+#include "tests/lib/quiet_fork.h"
 #include "tests/lib/scratch.h"
 #include "tests/lib/tap.h"
 
@@ -62,7 +63,7 @@ static int child_of(void (*work)(tl_client *c), tl_client *c)
     int status = 0;
 
     fflush(stdout);
-    const pid_t child = fork();
+    const pid_t child = quiet_fork();
 
     if (child == 0) {
         alarm(CHILD_SECONDS);
@@ -292,7 +293,7 @@ static void fork_here(void *ctx, const tl_result *r)
     tl_client *c = ctx;
 
     (void) r;
-    const pid_t child = fork();
+    const pid_t child = quiet_fork();
 
     if (child != 0) {
         waitpid(child, &status_of_child, 0);
@@ -321,7 +322,7 @@ static void a_callback_may_fork(void)
 static void fork_in_turn(void *ctx, const tl_result *r)
 {
     (void) r;
-    *(pid_t *) ctx = fork();
+    *(pid_t *) ctx = quiet_fork();
 }
 
 static void a_callback_in_an_event_loop_may_fork(void)
@@ -433,7 +434,7 @@ static void be_a_master_that_dies(tl_client *none)
     (void) none;
     HOLDS(tl_open(&o, &c) == TL_OK);
     HOLDS(pipe(started) == 0);
-    if (fork() == 0) {
+    if (quiet_fork() == 0) {
         close(worker_ends[1]);
         (void) !write(started[1], &byte, 1);
         (void) !read(worker_ends[0], &byte, 1);

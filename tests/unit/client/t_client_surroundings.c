@@ -13,6 +13,7 @@
 
 #include "core/client/tidelock.h"
 #include "tests/lib/fake_server.h"
+#include "tests/lib/quiet_fork.h"
 #include "tests/lib/scratch.h"
 #include "tests/lib/tap.h"
 
@@ -47,7 +48,7 @@ static int status_of(int (*work)(void))
     int status = 0;
 
     fflush(stdout);
-    const pid_t child = fork();
+    const pid_t child = quiet_fork();
 
     if (child == 0) {
         alarm(10);

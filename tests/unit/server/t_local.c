@@ -13,6 +13,7 @@
 
 #include "core/base/os_file.h"
 #include "core/client/tidelock.h"
+#include "tests/lib/quiet_fork.h"
 #include "tests/lib/scratch.h"
 #include "tests/lib/tap.h"
 
@@ -29,7 +30,7 @@ static size_t family_count;
 
 static pid_t fork_noted(void)
 {
-    const pid_t child = fork();
+    const pid_t child = quiet_fork();
 
     if (child > 0 && family_count < sizeof family / sizeof *family)
         family[family_count++] = child;
@@ -258,7 +259,7 @@ static void fork_and_die(void *arg)
     char byte;
 
     HOLDS(pipe(ready) == 0 && open_at(in_folder, &c) == TL_OK);
-    if (fork() == 0) {
+    if (quiet_fork() == 0) {
         close(ends[1]);
         close(ready[1]);
         _exit(read(ends[0], &byte, 1) != 0);
