@@ -38,7 +38,8 @@ static void check_bytes(lua_State *L, const struct value_decoder *d)
 static void decode_unsigned(lua_State *L, uint64_t v)
 {
     if (v > INT64_MAX) {
-        fault_raise(L, ERR_BAD_PARAMS, "an integer above 9223372036854775807");
+        fault_raise(L, ERR_BAD_PARAMS,
+                    "an integer exceeds the maximum, 9223372036854775807");
     }
     lua_pushinteger(L, (lua_Integer) v);
 }

@@ -80,7 +80,7 @@ static void integers_keep_all_their_bits(void)
 static void an_integer_that_lua_cannot_hold_is_refused(void)
 {
     fresh();
-    STR(echo("cf8000000000000000"), "bad_params: an integer above 9223372036854775807");
+    STR(echo("cf8000000000000000"), "bad_params: an integer exceeds the maximum, 9223372036854775807");
     bench_fini(&b);
 }
 
