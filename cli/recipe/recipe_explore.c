@@ -116,9 +116,8 @@ static int explore_directory(struct exploring *e, const char *path)
     const struct bundle *b = &e->bundle;
     int status =
         e->o->words_count > 1
-            ? report_usage(
-                  e->o->command,
-                  "to pass a test file, name one recipe file instead of a directory")
+            ? report_usage(e->o->command,
+                           "to pass TESTS, name one recipe file instead of a directory")
             : bundle_open(e->o, path, &e->bundle);
 
     if (status == 0) status = read_old_version(e, (struct bytes){ 0 });
