@@ -1,5 +1,6 @@
 """zookeeper_import.py ENSEMBLE [NODES] -- times a migration from an empty ZooKeeper ensemble.
 
+ENSEMBLE is HOST:PORT, or `local` to start three ZooKeeper servers from TIDELOCK_PEERS (peers.sh).
 Fills /bench with directories of 100 nodes of 100 bytes, and imports it into one durable server
 with --follow. Then it writes 10,000 nodes, sends SIGTERM at once, and verifies the copy.
 """
@@ -11,7 +12,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
-from tidelock import TIDELOCK, Cluster, adopt, begin  # noqa: E402
+from tidelock import TIDELOCK, Cluster, adopt, begin, make_folder  # noqa: E402
 import zk_client as zk  # noqa: E402
 
 WIDTH, CHANGED = 100, 10000
@@ -43,9 +44,20 @@ def change(ensemble: str) -> None:
                        for path in ["/bench/%d" % d] + children(d)])
 
 
+def start_ensemble() -> str:
+    """Returns the leader's address. The servers stop when the script exits."""
+    from compare.systems import ZooKeeper  # pylint: disable=import-outside-toplevel
+
+    servers = ZooKeeper(make_folder())
+    servers.start()
+    return str(servers.address(servers.await_leader()))
+
+
 def main() -> None:
     ensemble, nodes = sys.argv[1], int(sys.argv[2]) if len(sys.argv) > 2 else 1000000
     begin(3600)
+    if ensemble == "local":
+        ensemble = start_ensemble()
     fill(ensemble, nodes // WIDTH)
     cluster = Cluster(1)
     command = [TIDELOCK, "import", "zookeeper", ensemble + "/bench", "--servers", cluster.servers]
