@@ -38,19 +38,25 @@ static const struct command commands[] = {
     { TOPIC_NODES, "delete", "PATH", "delete a node or a subtree", DELETE_HELP,
       FLAG_BIT(VERSION) | FLAG_BIT(GUARD) | FLAG_BIT(SUBTREE),
       1, 1, false, command_delete },
-    { TOPIC_NODES, "touch", "PATH", "restart a node's TTL", WRITE_HELP, FLAG_BIT(GUARD),
+    { TOPIC_NODES, "touch", "PATH",
+      "reset a node's time to live (TTL), so that the node expires later",
+      WRITE_HELP, FLAG_BIT(GUARD),
       1, 1, false, command_touch },
     { TOPIC_NODES, "copy", "FROM TO", "copy a subtree", COPY_HELP, FLAG_BIT(GUARD),
       2, 2, false, command_copy },
     { TOPIC_NODES, "quota", "[PATH]", "set a quota on a subtree, or list quotas",
       QUOTA_HELP, FLAG_BIT(QUOTA_NODES) | FLAG_BIT(QUOTA_BYTES),
       0, 1, false, command_quota },
-    { TOPIC_NODES, "mirror enable", "PATH", "enable linearizable mirrors for a subtree",
+    { TOPIC_NODES, "mirror enable", "PATH",
+      "let clients keep always-current caches (mirrors) of a subtree",
       MIRROR_ENABLE_HELP, FLAG_BIT(MIRROR_LEASE), 1, 1, false, command_mirror_enable },
-    { TOPIC_NODES, "mirror disable", "PATH", "disable linearizable mirrors for a subtree",
-      "Open linearizable mirrors stay correct, but send every read to a server.", 0,
+    { TOPIC_NODES, "mirror disable", "PATH",
+      "disable always-current client caches (mirrors) for a subtree",
+      "A mirror is a copy of a subtree in a client's memory. Linearizable mirrors that are\n"
+      "already open still return current data, but they now send every read to a server.", 0,
       1, 1, false, command_mirror_disable },
-    { TOPIC_NODES, "mirror list", "", "list the subtrees with linearizable mirrors", "", 0,
+    { TOPIC_NODES, "mirror list", "",
+      "list the subtrees that allow always-current client caches (mirrors)", "", 0,
       0, 0, false, command_mirror_list },
     { TOPIC_NODES, "ls", "PATH", "list the names of a node's children", "",
       FLAG_BIT(AFTER) | FLAG_BIT(LIMIT) | FLAG_BIT(ANY), 1, 1, false, command_ls },
@@ -72,21 +78,25 @@ static const struct command commands[] = {
       FLAG_BIT(SESSION_TIMEOUT) | FLAG_BIT(CANDIDATE) | FLAG_BIT(OBSERVE) | HOLD_FLAGS,
       1, 1, true, command_elect },
     { TOPIC_COORDINATION, "config put", "PATH VALUE|-|@FILE",
-      "store a value as a new version", CONFIG_PUT_HELP, FLAG_BIT(NEWEST) | FLAG_BIT(KEEP) |
+      "store a new version of a configuration value",
+      CONFIG_PUT_HELP, FLAG_BIT(NEWEST) | FLAG_BIT(KEEP) |
       FLAG_BIT(FILE), 1, 2, false, command_config_put },
     { TOPIC_COORDINATION, "config get", "PATH",
-      "print the newest value, or the value of a given version", CONFIG_GET_HELP,
+      "print the newest or a given version of a configuration value", CONFIG_GET_HELP,
       FLAG_BIT(KEPT) | FLAG_BIT(ANY), 1, 1, false, command_config_get },
-    { TOPIC_COORDINATION, "config versions", "PATH", "list the stored versions", "",
-      FLAG_BIT(ANY), 1, 1, false, command_config_versions },
+    { TOPIC_COORDINATION, "config versions", "PATH",
+      "list the stored versions of a configuration value",
+      "", FLAG_BIT(ANY), 1, 1, false, command_config_versions },
     { TOPIC_COORDINATION, "config rollback", "PATH N",
-      "store an old value again as a new version", "Prints the number of the new version.\n"
+      "restore an old configuration value by storing it as a new version",
+      "Prints the number of the new version.\n"
       WRITE_HELP, 0, 2, 2, false, command_config_rollback },
-    { TOPIC_COORDINATION, "config watch", "PATH", "print each version as it is stored",
+    { TOPIC_COORDINATION, "config watch", "PATH",
+      "print each new version of a configuration value",
       CONFIG_WATCH_HELP, FLAG_BIT(KEPT) | FLAG_BIT(EXEC) | FLAG_BIT(MEMBER),
       1, 1, false, command_config_watch },
     { TOPIC_COORDINATION, "config diff", "PATH [FROM [TO]]",
-      "print what changed between two versions", CONFIG_DIFF_HELP, FLAG_BIT(CONTEXT) |
+      "compare two versions of a configuration value", CONFIG_DIFF_HELP, FLAG_BIT(CONTEXT) |
       FLAG_BIT(ANY), 1, 3, false, command_config_diff },
     { TOPIC_RECIPES, "recipe new", "NAME",
       "create a recipe (NAME.lua) and its tests (NAME_test.lua)",
@@ -101,14 +111,15 @@ static const struct command commands[] = {
       "Prints \"NAME VERSION\" for a stored recipe and \"NAME shipped\" for a built-in recipe.",
       0, 0, 0, false, command_recipe_list },
     { TOPIC_RECIPES, "recipe show", "NAME [ZXID]", "print the source of a recipe",
-      "ZXID selects an older version, as shown by `tidelock recipe history`. For a built-in\n"
-      "recipe that is not overridden, prints the source that is compiled into this binary.",
+      "ZXID selects an older version, as shown by `tidelock recipe history`. If NAME is a\n"
+      "built-in recipe and no stored recipe overrides it, the command prints the source\n"
+      "that is compiled into the tidelock binary.",
       0, 1, 2, false, command_recipe_show },
     { TOPIC_RECIPES, "recipe test", "FILE|DIR [TESTS]",
       "run a recipe's tests in memory, without a server", RECIPE_TEST_HELP, FLAG_BIT(SEED) |
       FLAG_BIT(ONLY), 1, 2, false, command_recipe_test },
     { TOPIC_RECIPES, "recipe explore", "FILE|DIR [TESTS]",
-      "search a recipe's interleavings for concurrency bugs", RECIPE_EXPLORE_HELP,
+      "run a recipe's calls in many orders to find concurrency bugs", RECIPE_EXPLORE_HELP,
       FLAG_BIT(STEPS) | FLAG_BIT(SEEDS) | FLAG_BIT(SEARCH_SECONDS) | FLAG_BIT(FROM) |
       FLAG_BIT(COVERAGE) | FLAG_BIT(SEED) | FLAG_BIT(ONLY) | FLAG_BIT(PROGRESS), 1, 2, false,
       command_recipe_explore },
@@ -117,13 +128,13 @@ static const struct command commands[] = {
     { TOPIC_RECIPES, "recipe client", "NAME|FILE", "generate a typed client for a recipe",
       RECIPE_CLIENT_HELP, FLAG_BIT(LANG) | FLAG_BIT(PACKAGE),
       1, 1, false, command_recipe_client },
-    { TOPIC_RECIPES, "recipe history", "NAME", "list the stored versions",
+    { TOPIC_RECIPES, "recipe history", "NAME", "list the stored versions of a recipe",
       RECIPE_HISTORY_HELP, 0, 1, 1, false, command_recipe_history },
     { TOPIC_RECIPES, "recipe rollback", "NAME|DIR [ZXID]",
       "restore an earlier version of a recipe", RECIPE_ROLLBACK_HELP, FLAG_BIT(VERSION),
       1, 2, false, command_recipe_rollback },
     { TOPIC_RECIPES, "recipe profile", "NAME.FUNCTION [ARGS]",
-      "print the fuel and time used by each line of a function", RECIPE_PROFILE_HELP,
+      "print the instructions (fuel) and time used per line of a function", RECIPE_PROFILE_HELP,
       FLAG_BIT(FILE), 1, 2, false, command_recipe_profile },
     { TOPIC_RECIPES, "recipe stats", "[NAME]",
       "print call statistics for each function, from all servers", RECIPE_STATS_HELP, 0,
@@ -133,45 +144,52 @@ static const struct command commands[] = {
       0, 1, false, command_recipe_log },
     { TOPIC_RECIPES, "recipe waiting", "[NAME]", "list blocked recipe calls",
       RECIPE_WAITING_HELP, 0, 0, 1, false, command_recipe_waiting },
-    { TOPIC_RECIPES, "recipe rm", "NAME", "delete a recipe from the tree",
-      "If a built-in recipe has the same name, it takes effect again.\n" WRITE_HELP,
+    { TOPIC_RECIPES, "recipe rm", "NAME", "delete a stored recipe",
+      "If the deleted recipe overrode a built-in recipe, the built-in one is used again.\n" WRITE_HELP,
       FLAG_BIT(VERSION), 1, 1, false, command_recipe_rm },
     { TOPIC_NODES, "tree", "[PATH]", "print a subtree", TREE_HELP, FLAG_BIT(LEVELS) |
       FLAG_BIT(DATA) | FLAG_BIT(ANY), 0, 1, false, command_tree },
     { TOPIC_DIAGNOSTICS, "status", "", "print the servers and their roles",
       "Queries the servers in --servers and all members that they report. The exit status\n"
-      "is 7 if the cluster has no leader, which blocks writes and linearizable reads. It is\n"
-      "1 for other problems, which are described on standard error. `applied` counts the\n"
-      "log slots that a server has applied, `zxid` is its latest transaction, and `behind`\n"
-      "is the number of slots by which it trails the leader.", FLAG_BIT(CHECK),
+      "is 7 if the cluster has no leader, which blocks writes and linearizable reads. The\n"
+      "exit status is 1 for other problems, which are described on standard error.\n"
+      "\n"
+      "The column `applied` is the number of log entries that a server has applied. `zxid`\n"
+      "is the ID of the server's latest transaction. `behind` is the number of log entries\n"
+      "by which the server trails the leader.", FLAG_BIT(CHECK),
       0, 0, false, command_status },
     { TOPIC_DIAGNOSTICS, "doctor", "", "check the cluster for problems and suggest fixes",
-      "Checks how many failures the cluster can tolerate, each server's connections, disk,\n"
-      "clock, certificate and version, the backups, archives and timers, and whether\n"
-      "permissions are enforced. The exit status is 0 if the cluster is healthy, 1 for\n"
-      "warnings, 2 for urgent problems and 3 if no server responds.", 0, 0, 0, false, command_doctor },
+      "Checks how many server failures the cluster can tolerate. On each server, checks\n"
+      "the connections, disk, clock, certificate and version. Also checks the backups,\n"
+      "archives and timers, and whether permissions are enforced. The exit status is 0 if\n"
+      "the cluster is healthy, 1 for warnings, 2 for urgent problems and 3 if no server\n"
+      "responds.", 0, 0, 0, false, command_doctor },
     { TOPIC_DIAGNOSTICS, "why", "PATH|slow",
-      "show a node's lock holder, waiters and last change, or slow requests",
-      "If PATH is a lock, an election or another built-in recipe, shows which clients hold\n"
-      "it and which are waiting. A client is shown as program@host:pid unless it has set\n"
-      "its own name. `tidelock why slow` lists the slowest requests of the last ten\n"
-      "minutes, with likely causes.", FLAG_BIT(ANY), 1, 1, false, command_why },
+      "show who holds or waits for a lock, or list slow requests",
+      "Shows the last change of the node at PATH. If the node is used by a built-in\n"
+      "recipe, such as a lock or an election, also shows which clients hold it and which\n"
+      "clients are waiting. A client is shown as program@host:pid unless it has set its\n"
+      "own name. `tidelock why slow` lists the slowest requests of the last ten minutes,\n"
+      "with likely causes.", FLAG_BIT(ANY), 1, 1, false, command_why },
     { TOPIC_DIAGNOSTICS, "top", "", "show the busiest clients, paths and recipes",
-      "Shows each client's activity in the last second. The work column is the client's\n"
-      "share of server time. Paths are grouped by their first three components. On a\n"
-      "terminal, the display refreshes until interrupted.", FLAG_BIT(BY),
+      "Shows each client's activity in the last second. The column `work` is the\n"
+      "percentage of time that the server spent on that client. Paths are grouped by their\n"
+      "first three components. On a terminal, the display refreshes until interrupted.",
+      FLAG_BIT(BY),
       0, 0, false, command_top },
     { TOPIC_DIAGNOSTICS, "session list", "", "list sessions and their clients",
       "A detached session has no connection to any server. It expires after its timeout\n"
-      "unless its client reconnects. The key shown for a session is the user key with which\n"
-      "the session was opened.", FLAG_BIT(SESSION_USER) | FLAG_BIT(SESSION_KEY),
+      "unless its client reconnects. Each session is listed with the number of the user\n"
+      "key that opened it.", FLAG_BIT(SESSION_USER) | FLAG_BIT(SESSION_KEY),
       0, 0, false, command_session_list },
     { TOPIC_DIAGNOSTICS, "session end", "[ID]",
-      "close a session; its locks are released after their lock delay",
-      "Use this command when a client hangs while holding a lock. The client is notified\n"
-      "that its session has expired. Pass --user or --key instead of ID to close all\n"
-      "matching sessions and print their IDs. If a key has leaked, first remove it with\n"
-      "`tidelock user remove`; otherwise its clients can open new sessions.", FLAG_BIT(SESSION_USER) | FLAG_BIT(SESSION_KEY),
+      "close a client's session, and release its locks after a delay",
+      "Use this command when a client hangs while holding a lock. Each lock is released\n"
+      "after its lock delay (see --delay in `tidelock lock --help`). The client is\n"
+      "notified that its session has expired. Pass --user or --key instead of ID to close\n"
+      "all matching sessions and print their IDs. If a key has leaked, first remove it\n"
+      "with `tidelock user remove`; otherwise its clients can open new sessions.",
+      FLAG_BIT(SESSION_USER) | FLAG_BIT(SESSION_KEY),
       0, 1, false, command_session_end },
     { TOPIC_CLUSTER, "transfer", "", "transfer leadership to another server", TRANSFER_HELP,
       FLAG_BIT(NEXT_LEADER), 0, 0, false, command_transfer },
@@ -179,27 +197,31 @@ static const struct command commands[] = {
       "restart this machine's server without losing the quorum", RESTART_HELP, 0,
       0, 1, true, command_restart },
     { TOPIC_CLUSTER, "member list", "", "list the servers that belong to the cluster",
-      "A member is a voter, a learner, or joining. A joining member becomes a voter when it\n"
-      "has caught up.", 0, 0, 0, false, command_member_list },
+      "Each member is shown as `voter`, `learner` (does not vote) or `joining`. A joining\n"
+      "member becomes a voter when it has caught up with the leader.",
+      0, 0, 0, false, command_member_list },
     { TOPIC_CLUSTER, "member add", "PEER", "reserve an ID for a server that will join",
       MEMBER_ADD_HELP, FLAG_BIT(CLIENT) | FLAG_BIT(ID) | FLAG_BIT(LEARNER),
       1, 1, false, command_member_add },
-    { TOPIC_CLUSTER, "member promote", "ID", "make a learner a voter", MEMBER_PROMOTE_HELP,
+    { TOPIC_CLUSTER, "member promote", "ID",
+      "turn a non-voting server (learner) into a voter", MEMBER_PROMOTE_HELP,
       0, 1, 1, false, command_member_promote },
-    { TOPIC_CLUSTER, "member demote", "ID", "make a voter a learner", "", 0,
+    { TOPIC_CLUSTER, "member demote", "ID",
+      "turn a voter into a non-voting server (learner)", "", 0,
       1, 1, false, command_member_demote },
     { TOPIC_CLUSTER, "member remove", "ID", "remove a server from the cluster",
       MEMBER_REMOVE_HELP, 0, 1, 1, false, command_member_remove },
     { TOPIC_CLUSTER, "member replace", "OLD [NEW]",
-      "remove a server as soon as its replacement is a voter", MEMBER_REPLACE_HELP, 0,
+      "wait until a new server can vote, then remove the old server", MEMBER_REPLACE_HELP, 0,
       1, 2, false, command_member_replace },
     { TOPIC_CLUSTER, "upgrade status", "",
-      "print the format level of the cluster and of each server", UPGRADE_STATUS_HELP, 0,
+      "print the data format level of the cluster and of each server", UPGRADE_STATUS_HELP, 0,
       0, 0, false, command_upgrade_status },
     { TOPIC_CLUSTER, "upgrade finish", "",
-      "raise the format level after all servers are upgraded", UPGRADE_FINISH_HELP, 0,
+      "switch to the new data format after all servers are upgraded", UPGRADE_FINISH_HELP, 0,
       0, 0, false, command_upgrade_finish },
-    { TOPIC_CLUSTER, "upgrade rollback", "", "lower the format level from 2 to 1",
+    { TOPIC_CLUSTER, "upgrade rollback", "",
+      "go back from data format level 2 to level 1, for a downgrade",
       UPGRADE_ROLLBACK_HELP, 0, 0, 0, false, command_upgrade_rollback },
     { TOPIC_CLUSTER, "upgrade back", "", "an alias of `upgrade rollback`",
       UPGRADE_ROLLBACK_HELP, 0, 0, 0, false, command_upgrade_rollback },
@@ -209,7 +231,7 @@ static const struct command commands[] = {
     { TOPIC_SECURITY, "cert issue", "HOST ...", "create a TLS certificate for one server",
       CERT_ISSUE_HELP, 0, 1, OPTIONS_WORDS_MAX, false, command_cert_issue },
     { TOPIC_SECURITY, "cert trust", "CA FILE ...",
-      "add a CA to PEM files or access files, or replace their CAs", CERT_TRUST_HELP,
+      "add or replace the trusted CAs in PEM files or access files", CERT_TRUST_HELP,
       FLAG_BIT(CA_ONLY), 2, OPTIONS_WORDS_MAX, false, command_cert_trust },
     { TOPIC_SECURITY, "cert show", "[FILE ...]",
       "list the certificates in files or on the servers", CERT_SHOW_HELP, 0,
@@ -218,18 +240,20 @@ static const struct command commands[] = {
       "update the server addresses and CAs in access files", ACCESS_REFRESH_HELP, 0,
       1, OPTIONS_WORDS_MAX, false, command_access_refresh },
     { TOPIC_SECURITY, "user add", "NAME",
-      "create a user or an additional key, and write NAME.access", USER_ADD_HELP,
+      "create a user or another key for a user, and write an access file", USER_ADD_HELP,
       FLAG_BIT(ADMIN) | FLAG_BIT(NOTE) | FLAG_BIT(CERT) | FLAG_BIT(KEY_TTL) |
       FLAG_BIT(ACCESS_TO), 1, 1, false, command_user_add },
     { TOPIC_SECURITY, "user remove", "NAME", "remove a user or one of the user's keys",
-      "The affected connections are closed immediately. Their sessions and locks remain\n"
-      "until they expire; `tidelock session end --user NAME` or `--key N` ends them now.", FLAG_BIT(KEY),
+      "Connections that use the removed user or key are closed immediately. Their sessions\n"
+      "and locks remain until the sessions expire. To close the sessions now, run\n"
+      "`tidelock session end` with --user NAME or --key N.", FLAG_BIT(KEY),
       1, 1, false, command_user_remove },
     { TOPIC_SECURITY, "user allow", "NAME RIGHTS [RECIPES] PATH",
       "grant a user permissions on a subtree", RULE_HELP, FLAG_BIT(NODE_ONLY) |
       FLAG_BIT(REMOVE), 3, 4, false, command_user_allow },
     { TOPIC_SECURITY, "user deny", "NAME RIGHTS PATH",
-      "deny a user permissions that other rules grant", RULE_HELP, FLAG_BIT(NODE_ONLY) |
+      "deny a user permissions on a subtree, overriding allow rules",
+      RULE_HELP, FLAG_BIT(NODE_ONLY) |
       FLAG_BIT(REMOVE), 3, 3, false, command_user_deny },
     { TOPIC_SECURITY, "user like", "NAME ROLE", "let a user inherit the rules of another user",
       USER_LIKE_HELP, FLAG_BIT(REMOVE), 2, 2, false, command_user_like },
@@ -239,7 +263,8 @@ static const struct command commands[] = {
       3, 4, false, command_user_can },
     { TOPIC_SECURITY, "user refused", "[NAME]",
       "list denied requests and the rules that would allow them",
-      "With `access = permissive`, lists the requests that `access = closed` would deny.",
+      "Servers with the setting `access = permissive` do not enforce the rules. The\n"
+      "command then lists the requests that would be denied with `access = closed`.",
       0, 0, 1, false, command_user_refused },
     { TOPIC_SECURITY, "user list", "[NAME]", "print the users, their rules and their keys",
       "The secret part of a key is never printed: only its owner has it.", 0,

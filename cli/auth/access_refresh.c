@@ -89,7 +89,8 @@ static int rewrite(const struct options *o, struct refresh *r)
 {
     const struct tls_text file = { r->path, buf_bytes(&r->old.text) };
     const struct tls_text cas = { "the server's response", buf_bytes(&r->ca) };
-    char why[TLS_WHY_MAX] = "the server does not use TLS: set `tls` on the servers first";
+    char why[TLS_WHY_MAX] = "the server does not use TLS; configure the `tls` setting on "
+                            "the servers first";
 
     if (r->ca.len == 0 || !tls_cert_trust(file, cas, true, &r->trust, why)) {
         report_note(o->command, "%s", why);
@@ -160,7 +161,7 @@ int command_access_refresh(const struct options *o)
         const int result = refresh(o, o->words[i], &text);
 
         if (result == CLI_OK) continue;
-        report_note(o->command, "%s was not refreshed", o->words[i]);
+        report_note(o->command, "the access file %s was not updated", o->words[i]);
         status = result;
     }
     const int written = report_write(o->command, buf_bytes(&text));

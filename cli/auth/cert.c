@@ -128,8 +128,8 @@ int command_cert_new(const struct options *o)
     static const char told[] = CERT_CA_KEY
         "      CA private key: signs server certificates; keep it off the "
         "servers\n" CERT_SERVER
-        "  server certificate and key: copy to every server, readable only "
-        "by its user\n" CERT_CA "      CA certificate for clients; not secret\n";
+        "  server certificate and key: copy to every server; only the server's user may "
+        "read it\n" CERT_CA "      CA certificate for clients; not secret\n";
     static const char json[] = "{\"ca_key\":\"" CERT_CA_KEY "\",\"server\":\"" CERT_SERVER
                                "\",\"ca\":\"" CERT_CA "\"}\n";
     struct buf hosts = { 0 };

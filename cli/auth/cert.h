@@ -11,15 +11,17 @@
 /* clang-format off */
 #define CERT_ISSUE_HELP                                                                     \
     "Creates a certificate for one server, and signs it with ca.key from the current\n"     \
-    "directory. The file is named HOST.pem, after the first HOST.\n"                        \
-    "Use that file on the server in place of server.pem. The certificate also lists each\n" \
-    "HOST, a DNS name or an IP address, for clients that verify host names."
+    "directory. The file is named HOST.pem, after the first HOST. Use that file on the\n"   \
+    "server in place of server.pem. Each HOST is a DNS name or an IP address. The\n"        \
+    "certificate includes all of them, so that clients can verify the server's host\n"      \
+    "name."
 
 #define CERT_TRUST_HELP                                                                     \
-    "Adds the CA certificates in CA to each FILE, which is a server's PEM file, a CA file\n" \
-    "or an access file. Keys and other certificates are never copied. Each FILE is replaced\n" \
-    "atomically and keeps its owner, its mode and its other content. --only fails if it\n" \
-    "would remove the CA that issued the file's own certificate."
+    "Copies the certificate authority (CA) certificates from the file CA into each FILE.\n" \
+    "A FILE can be a server's PEM file, a CA file or an access file. Private keys and\n"    \
+    "non-CA certificates are never copied. Each FILE is replaced atomically and keeps\n"    \
+    "its owner, its mode and its other content. --only also removes all other CAs from\n"   \
+    "each FILE, but fails if one of those CAs issued the FILE's own certificate."
 
 #define CERT_SHOW_HELP                                                                      \
     "Prints each certificate's role, expiry date, key type, subject and names. Also prints\n" \
@@ -29,9 +31,9 @@
 
 #define ACCESS_REFRESH_HELP                                                                 \
     "Connects to the cluster with each access file, and updates the file. The file then\n"  \
-    "lists the current members and the CAs that the server trusts. The key does not\n"      \
-    "change, and no permission is needed. If none of the servers in the file still exists,\n" \
-    "pass a current server with --servers."
+    "lists the current members and the CAs that the server trusts. The user's key does\n"   \
+    "not change. Every user may run this command. If all servers in the file have been\n"   \
+    "replaced, pass the address of a current server with --servers."
 /* clang-format on */
 
 /* Creates all three files in `folder`, or none if any exists already. Prints any error,

@@ -64,7 +64,7 @@ int command_cert_trust(const struct options *o)
             status = apply(o, o->words[i], &changes[i]);
             if (status != CLI_OK && i + 1 < o->words_count)
                 report_note(o->command,
-                            "stopped at %s; the remaining files were not "
+                            "updating %s failed, so the files listed after it were not "
                             "changed",
                             o->words[i]);
         }

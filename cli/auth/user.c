@@ -153,13 +153,14 @@ static int write_file(const struct options *o, struct remote *remote,
     }
     if (added->ca.len == 0) {
         report_note(o->command,
-                    "the servers do not use TLS, so %s works only over Unix sockets (keys "
-                    "are never sent unencrypted). Set `tls` on the servers, then create a "
-                    "new access file",
+                    "the access file %s works only over Unix sockets, because the "
+                    "servers do not use TLS and keys are never sent unencrypted. "
+                    "Configure `tls` on the servers, then create a new access file",
                     f->path);
     } else if (servers.count == 0) {
         report_note(o->command,
-                    "no server reported its address; add `servers = HOST:PORT` to %s",
+                    "no server reported its address; add the line `servers = HOST:PORT` "
+                    "to the access file %s",
                     f->path);
     }
     return tell_added(o, f->path, added->number);
@@ -250,10 +251,11 @@ int command_user_add(const struct options *o)
     }
     if (options_given(o, FLAG_CERT) && options_given(o, FLAG_ACCESS_TO)) {
         return report_usage(o->command,
-                            "--to cannot be combined with --cert, which creates no access "
-                            "file. Create the file yourself, with the user's certificate "
-                            "and private key, the servers' CA certificate and a `servers = "
-                            "...` line");
+                            "--to cannot be combined with --cert, because no access file "
+                            "is written for a user with a certificate. Create the "
+                            "access file yourself. It must contain the user's "
+                            "certificate and private key, the servers' CA certificate, "
+                            "and a `servers = ...` line");
     }
     if (options_given(o, FLAG_CERT)) return add(o, NULL); /* there is no key */
     int status = user_access_file_make(o, o->words[0], &f);

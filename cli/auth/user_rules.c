@@ -170,8 +170,9 @@ static void warn_about_words(const struct options *o, const struct rules *rules,
 
         if (deny.len == 0) continue;
         report_note(o->command,
-                    "warning: the rule is stored, but `%.*s` still blocks `%.*s` on this "
-                    "path, because deny rules take precedence; see `tidelock user list %s`",
+                    "warning: the allow rule was stored, but the rule `%.*s` still "
+                    "blocks the permission `%.*s` on this path, because deny rules take "
+                    "precedence; see `tidelock user list %s`",
                     (int) deny.len, (const char *) deny.ptr, (int) word.len,
                     (const char *) word.ptr, o->words[0]);
     }

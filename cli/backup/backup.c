@@ -84,7 +84,7 @@ static int tell_saved(const struct options *o, const struct buf *bytes)
     const int code = backup_head_decode(buf_bytes(bytes), head);
     const int status =
         code != 0 ? report_error(o->command, code,
-                                 "cannot parse the server's description of the backup")
+                                 "cannot parse the backup header that the server sent")
                   : tell(o, head);
 
     free(head);
@@ -150,7 +150,8 @@ static int read_all(struct backup_file *f, struct census *c)
             const int code = census_add(c, key, value);
             if (code == 0) continue;
             (void) records_refuse(&f->in.records,
-                                  "the backup contains a node that cannot be read");
+                                  "the backup is corrupt: it contains a node that cannot "
+                                  "be read");
             return backup_file_fail(f, code);
         }
     }
@@ -167,8 +168,8 @@ static int judge_tally(struct backup_file *f, const struct census *c)
         return 0;
     }
     snprintf(why, sizeof why,
-             "the backup's totals are %" PRIu64 " nodes with %" PRIu64
-             " bytes, but its contents are %" PRIu64 " with %" PRIu64,
+             "the backup's header lists %" PRIu64 " nodes with %" PRIu64
+             " bytes, but the backup contains %" PRIu64 " nodes with %" PRIu64 " bytes",
              said->nodes, said->bytes, found->nodes, found->bytes);
     return backup_file_fail(f, records_refuse(&f->in.records, why));
 }
@@ -186,7 +187,8 @@ static int judge_quotas(const struct options *o, struct census *c)
     status = read_all(&f, c);
     if (status == 0 && !census_quotas_are_right(c, &path)) {
         snprintf(why, sizeof why,
-                 "the usage counts of the quota on %.*s do not match the nodes",
+                 "the usage recorded for the quota on %.*s does not match the nodes in "
+                 "the backup",
                  (int) path.len, (const char *) path.ptr);
         status = backup_file_fail(&f, records_refuse(&f.in.records, why));
     }

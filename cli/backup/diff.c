@@ -37,7 +37,8 @@ static int nodes_next(struct nodes *n)
             code = node_decode(value, &n->node);
             if (code == 0) return 0;
             (void) records_refuse(&n->file.in.records,
-                                  "the backup contains a node that cannot be read");
+                                  "the backup is corrupt: it contains a node that cannot "
+                                  "be read");
             return backup_file_fail(&n->file, code);
         }
         n->key = (struct bytes){ 0 };

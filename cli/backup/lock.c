@@ -137,7 +137,9 @@ void backup_lock_end(struct backup_lock *t, const char *text)
         remote_close(&t->remote);
     }
     if (code != 0) {
-        report_note(t->o->command, "the backup was saved, but %s could not be written: %s",
+        report_note(t->o->command,
+                    "the backup was saved, but the node %s, which records "
+                    "the latest backup, could not be updated: %s",
                     BACKUP_LAST, error_name(code));
     }
 }

@@ -102,7 +102,8 @@ static int remove_archived(const struct options *o, const char *folder, uint64_t
     for (const struct dirent *e; status == 0 && (e = readdir(dir)) != NULL;) {
         if (!archived_read(e->d_name, founding, &first, &last) || last > slot) continue;
         if (unlinkat(dirfd(dir), e->d_name, 0) != 0 && errno != ENOENT)
-            status = backup_report_error(o, folder, "remove an old file from it");
+            status = backup_report_error(o, folder,
+                                         "remove an old file from the archive directory");
     }
     if (dir != NULL) closedir(dir);
     return status;
@@ -189,7 +190,7 @@ static int keep_named(struct scheduled *s, struct backup_output *target, struct 
 
     if (code != 0) {
         return report_error(s->o->command, code,
-                            "cannot parse the server's description of the backup");
+                            "cannot parse the backup header that the server sent");
     }
     choose_name(s, time, name);
     snprintf(s->note, PATH_ROOM,

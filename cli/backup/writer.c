@@ -96,10 +96,12 @@ int backup_output_keep(struct backup_output *t)
     if (t->part[0] == '\0') return 0;
     if (fsync(t->fd) != 0) return backup_report_error(t->o, t->part, "sync it");
     if (rename(t->part, t->name) != 0)
-        return backup_report_error(t->o, t->name, "rename the temporary file to it");
-    const int status = os_sync_folder_of(t->part)
-                           ? 0
-                           : backup_report_error(t->o, t->name, "sync its directory");
+        return backup_report_error(t->o, t->name,
+                                   "rename the temporary backup file to its final name");
+    const int status =
+        os_sync_folder_of(t->part)
+            ? 0
+            : backup_report_error(t->o, t->name, "sync the backup's directory to disk");
     t->part[0] = '\0';
     return status;
 }

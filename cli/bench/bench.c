@@ -80,7 +80,8 @@ static int read_op(const struct options *o, struct bench_config *config)
     }
     stray = stray_flag(o, text, &of);
     if (stray != NULL) {
-        return report_usage(o->command, "--op %s: %s applies only to %s", text, stray, of);
+        return report_usage(o->command, "--op %s: %s applies only to these operations: %s",
+                            text, stray, of);
     }
     misfit = idle_flag(o, text);
     if (misfit == NULL) misfit = bench_kind_misfit(config);

@@ -308,7 +308,8 @@ void bench_kind_names(char *text, size_t size)
 const char *bench_kind_misfit(const struct bench_config *config)
 {
     if (config->kind->shallow && config->depth > 1) {
-        return "--depth must be 1, because a client runs only one such operation at a time";
+        return "--depth must be 1 for this --op, because each client can run only one "
+               "such operation at a time";
     }
     if (config->kind->gathers && config->rate > 0) {
         return "--rate cannot be used, because every operation involves all clients";

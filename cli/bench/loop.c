@@ -346,10 +346,12 @@ static void tell(struct bench *b, double seconds)
     const uint64_t errors = b->result->errors - b->second_errors;
 
     if (b->phase == BENCH_CONNECT) {
-        report_note("bench", "%u of %u clients are ready", b->ready_count,
-                    b->clients_count);
+        report_note("bench",
+                    "connecting to the cluster: %u of %u benchmark clients are connected",
+                    b->ready_count, b->clients_count);
     } else if (b->phase == BENCH_PREPARE) {
-        report_note("bench", "preparing: %llu done", (unsigned long long)b->units_done);
+        report_note("bench", "preparing the benchmark: %llu setup operations done",
+                    (unsigned long long)b->units_done);
     } else if (is_counting(b)) {
         report_note("bench", "%.0f/s, p50 %.2f ms, p99 %.2f ms, max %.2f ms, errors %llu",
                     (double)h->count / seconds, (double)histogram_at(h, 500) / 1e3,

@@ -86,7 +86,8 @@ static enum bench_verdict lock_told(struct bench *b, struct bench_slot *s,
         released->via.boolean) {
         return BENCH_DONE;
     }
-    snprintf(b->broken, sizeof b->broken, "a lock that was held could not be released");
+    snprintf(b->broken, sizeof b->broken, "lock.release did not release a lock that the "
+                                          "benchmark client had acquired");
     return BENCH_FAILED;
 }
 
@@ -123,7 +124,7 @@ static enum bench_verdict queue_told(struct bench *b, struct bench_slot *s,
     if (s->step == 0) return BENCH_NEXT;
     if (value != NULL && value->type != MSGPACK_OBJECT_NIL) return BENCH_DONE;
     snprintf(b->broken, sizeof b->broken,
-             "the queue was empty although items had been added");
+             "queue.take found the queue empty, although the benchmark had added items");
     return BENCH_FAILED;
 }
 

@@ -4,52 +4,61 @@
 
 /* clang-format off */
 #define UPGRADE_STATUS_HELP                                                                 \
-    "Until `tidelock upgrade finish`, upgraded servers write only formats that the previous\n" \
-    "version can read, so you can reinstall that version. -o json prints\n"                 \
-    "{\"level\", \"next\" (null: finished), \"ready\", \"open_ms\", \"servers\"}.\n"
+    "The format level determines which data formats the cluster writes. Until you run\n"    \
+    "`tidelock upgrade finish`, upgraded servers keep writing the old formats, so you\n"    \
+    "can still reinstall the previous version.\n"                                           \
+    "\n"                                                                                    \
+    "-o json prints an object with the fields \"level\", \"next\", \"ready\",\n"            \
+    "\"open_ms\" and \"servers\". \"next\" is null if no upgrade is in progress.\n"
 
 #define UPGRADE_FINISH_HELP                                                                 \
-    "Raises the format level to the newest level that all members support. Exits with 5 if a\n" \
-    "member is unreachable or runs an older version, and with 0 if there is nothing to do.\n" \
-    "Level 3 cannot be rolled back: older versions no longer start on this data. Save a\n"  \
-    "backup first.\n"
+    "Raises the cluster's data format level to the newest level that all members\n"         \
+    "support. Save a backup first: an upgrade to level 3 cannot be rolled back, and\n"      \
+    "older versions of tidelockd cannot start on level 3 data. The exit status is 5 if a\n" \
+    "member is unreachable or runs an older version, and 0 if the level is already the\n"   \
+    "newest.\n"
 
 #define UPGRADE_ROLLBACK_HELP                                                               \
-    "Lowers the format level from 2 to 1, which version 0.1.0 can read. Level 1 has no users.\n" \
-    "Wait until `tidelock upgrade status` shows that every server stores level 1. Fails at\n" \
-    "level 3. If you have not run `tidelock upgrade finish` yet, you do not need this command:\n" \
-    "reinstall the previous version, one server at a time.\n"
+    "Lowers the cluster's data format level from 2 to 1, so that version 0.1.0 can read\n"  \
+    "the data. Level 1 does not support user accounts. Before you install 0.1.0, wait\n"    \
+    "until `tidelock upgrade status` shows that every server stores level 1. A cluster\n"   \
+    "at level 3 cannot be rolled back.\n"                                                   \
+    "\n"                                                                                    \
+    "If you have not run `tidelock upgrade finish` yet, you do not need this command.\n"    \
+    "Just reinstall the previous version, one server at a time.\n"
 
 #define TRANSFER_HELP                                                                       \
-    "Transfers leadership to --node N, or by default to any up-to-date server. Requests\n"  \
-    "that arrive during the transfer wait for the new leader and are not lost. Prints the\n" \
-    "new leader; -o json prints {\"leader\"}. A leader that receives SIGTERM transfers\n"   \
-    "leadership automatically."
+    "Transfers leadership to the server given with --node, or by default to any\n"          \
+    "up-to-date server. Requests that arrive during the transfer wait for the new leader\n" \
+    "and are not lost. Prints the new leader; -o json prints {\"leader\"}. A leader that\n" \
+    "receives SIGTERM transfers leadership automatically."
 
 #define RESTART_HELP                                                                        \
     "For a rolling upgrade, run this command on all machines. The servers restart one at\n" \
     "a time, each after the previous server is back. The command fails if the restart\n"    \
-    "would leave the cluster without a quorum. COMMAND defaults to `systemctl restart\n"    \
-    "tidelockd`. If several servers run on this machine, select one with HOST:PORT."
+    "would leave the cluster without a quorum. COMMAND is the command that restarts the\n"  \
+    "server, by default `systemctl restart tidelockd`. If several servers run on this\n"    \
+    "machine, select one with HOST:PORT."
 
 #define MEMBER_ADD_HELP                                                                     \
-    "Reserves an ID for a server that you will start with --join and --peer PEER. A\n"      \
+    "Reserves a member ID for a new server. PEER is the address on which the other\n"       \
+    "servers will reach it. Then start the new server with --join and --peer PEER. A\n"     \
     "server that joins without a reservation gets the lowest free ID."
 
 #define MEMBER_PROMOTE_HELP                                                                 \
-    "The server becomes a voter as soon as it has caught up. Servers that joined without\n" \
-    "--learner are promoted automatically."
+    "The server becomes a voter as soon as it has caught up with the leader. Servers\n"     \
+    "that joined without --learner are promoted automatically."
 
 #define MEMBER_REMOVE_HELP                                                                  \
-    "Fails if the remaining voters would have no reachable quorum. A leader transfers\n"    \
-    "leadership first, so no request fails. The removed server exits as soon as the\n"      \
-    "cluster no longer needs it. Its data directory cannot be reused: to return, it must\n" \
-    "join as a new member."
+    "The command fails if too few of the remaining voters are reachable to form a\n"        \
+    "quorum. If the server is the leader, it transfers leadership first, so no request\n"   \
+    "fails. The removed server exits as soon as the cluster no longer needs it. Its data\n" \
+    "directory cannot be reused. To add the server again, let it join as a new member."
 
 #define MEMBER_REPLACE_HELP                                                                 \
     "First start the new server with --join. This command waits up to --timeout for the\n"  \
-    "new server to become a voter, then removes the old server. NEW can be omitted if\n"    \
-    "only one server is joining."
+    "new server to become a voter, then removes the old server. OLD and NEW are member\n"   \
+    "IDs. NEW can be omitted if only one server is joining."
 /* clang-format on */
 
 #endif

@@ -268,9 +268,9 @@ static int remove_member(const struct options *o)
 
     if (status != CLI_OK || o->json) return status;
     report_note(o->command,
-                "run `systemctl disable tidelockd` on the machine of server %s; otherwise "
-                "that server could rejoin the cluster if it starts with an empty data "
-                "directory",
+                "now run `systemctl disable tidelockd` on the machine of the removed "
+                "server %s; otherwise that server could rejoin the cluster if it starts "
+                "with an empty data directory",
                 o->words[0]);
     return status;
 }
@@ -337,9 +337,11 @@ static int not_there(const struct replacing *r)
         report_note(
             r->o->command, "%s",
             r->joining > 1
-                ? "several servers are joining; pass the ID of the new server as NEW"
-                : "no server is joining; start the new server with --join, or pass "
-                  "its ID as NEW if it is already a voter");
+                ? "several servers are joining; pass the ID of the new server as the "
+                  "second argument (NEW)"
+                : "no new server is joining the cluster; start the new server with "
+                  "--join. If the new server is already a voter, pass its ID as the "
+                  "second argument (NEW)");
     }
     return CLI_NOT_FOUND;
 }
@@ -384,8 +386,8 @@ static int await_vote(struct replacing *r)
     if (status == CLI_NOT_FOUND) return not_there(r);
     if (status != CLI_OK || r->votes) return status;
     report_note(r->o->command,
-                "server %llu has not caught up yet, so nothing was removed; retry "
-                "with a longer --timeout",
+                "the new server %llu has not caught up yet, so the old server was not "
+                "removed; retry with a longer --timeout",
                 (unsigned long long) r->fresh);
     return CLI_UNREACHABLE;
 }

@@ -177,13 +177,18 @@ static int run_command(const struct restart *r)
     }
     while (waitpid(pid, &status, WNOHANG) == 0) {
         if (interrupt_came() != 0) {
-            report_note(r->o->command, "interrupted; %s is still running", words[0]);
+            report_note(r->o->command,
+                        "interrupted; the restart command %s is still "
+                        "running",
+                        words[0]);
             return CLI_FAILED;
         }
         usleep(COMMAND_LOOK_MS * 1000);
     }
     if (WIFEXITED(status) && WEXITSTATUS(status) == 0) return CLI_OK;
-    report_note(r->o->command, "%s failed: the server may not have been restarted",
+    report_note(r->o->command,
+                "the restart command %s failed: the server may not have "
+                "been restarted",
                 words[0]);
     return CLI_FAILED;
 }
@@ -214,8 +219,8 @@ static int await_back(struct restart *r, uint64_t began_ms)
     }
     if (p.rejection != 0) {
         report_note(r->o->command,
-                    "%s is running but rejects this client (%s), so its progress cannot be "
-                    "checked: " PROBE_CREDENTIALS_ADVICE,
+                    "%s is running but rejects this client (%s), so tidelock cannot "
+                    "check whether the server has caught up: " PROBE_CREDENTIALS_ADVICE,
                     name, error_name(p.rejection));
         return (int) report_exit_of(p.rejection);
     }

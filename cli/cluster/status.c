@@ -155,8 +155,8 @@ static void put_plain(struct buf *text)
         buf_put_u8(text, '\n');
     }
     if (accounts.leader >= 0 && columns_of_terminal() == 0) return;
-    buf_put_text(text, "\napplied: log slots applied; zxid: latest transaction; "
-                       "behind: slots behind the leader\n");
+    buf_put_text(text, "\napplied: log entries applied; zxid: last transaction ID; "
+                       "behind: entries behind the leader\n");
 }
 
 /* False: the next failure is an outage. Says nothing else, for cron sends what is said. */

@@ -219,8 +219,8 @@ static void tell_clocks(const struct status_checks *a, const char *command)
     }
     if (ahead_s != 0) {
         report_note(command,
-                    "cluster time is %llu s ahead of the system clocks; it advances at "
-                    "half speed until the clocks catch up",
+                    "the cluster's internal clock is %llu s ahead of the servers' system "
+                    "clocks; it runs at half speed until the system clocks catch up",
                     (unsigned long long) ahead_s);
     }
 }
@@ -237,8 +237,8 @@ static void tell_differing(const struct status_checks *a, const char *command)
             command, "the on-disk state of server %u is corrupt: %s", (unsigned) one->node,
             alone ? "restore a backup (" MANUAL
                     "operations/backup-restore.md), and check the disk"
-                  : "the server repairs itself with a snapshot from another server; "
-                    "check the disk");
+                  : "the server will repair itself automatically with a snapshot from "
+                    "another server; check its disk for faults");
     }
 }
 

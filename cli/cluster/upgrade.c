@@ -99,7 +99,7 @@ static void put_duration(struct buf *text, uint64_t ms)
 
 static void put_summary(struct buf *text, const struct upgrade_standing *s)
 {
-    buf_printf(text, "the cluster is at level %u", s->level);
+    buf_printf(text, "the cluster is at format level %u", s->level);
     if (s->next == 0) {
         buf_put_bytes_raw(text, BYTES_LIT(": no upgrade is in progress\n"));
         return;
@@ -110,7 +110,8 @@ static void put_summary(struct buf *text, const struct upgrade_standing *s)
         buf_put_bytes_raw(text,
                           BYTES_LIT(": complete it with `tidelock upgrade finish`\n"));
     } else {
-        buf_printf(text, ": %zu of %zu servers are missing\n", s->missing, servers.count);
+        buf_printf(text, ": %zu of %zu servers are not upgraded yet or do not respond\n",
+                   s->missing, servers.count);
     }
 }
 
@@ -215,7 +216,9 @@ static int request_level(const struct options *o, uint32_t level, uint64_t until
         const int status = find_leader(o, until_ms, &at);
 
         if (status != CLI_OK) return status;
-        snprintf(message, sizeof message, "server %u runs an older version",
+        snprintf(message, sizeof message,
+                 "server %u runs an older version; upgrade that "
+                 "server first",
                  probes[at].node);
         if (probes[at].level_newest >= level && probes[at].level_newest > LEVEL_FIRST)
             code = ask_leader(o, &servers.at[at], level, message, sizeof message);

@@ -103,7 +103,8 @@ static int report_denial(const struct options *o)
     code = ask_send(&a, &remote, NULL, NULL);
     const int status = ask_fail(o, ERR_NOT_PERMITTED,
                                 code == ERR_NOT_PERMITTED ? remote.message
-                                : "requires the `read` permission on the path and its descendants");
+                                : "this watch requires the `read` permission on the path "
+                                  "and its descendants");
 
     ask_fini(&a);
     remote_close(&remote);
@@ -122,8 +123,8 @@ int follow_fail(struct ask *a, int code)
     if (code == ERR_NOT_PERMITTED) return report_denial(o);
     if (code == ERR_BUSY) { /* the event that ends a watch carries no message */
         return report_error(o->command, code,
-                            "limit user-watches-max reached; close some of this user's "
-                            "watches, or raise the limit");
+                            "this user has too many watches; close some of them, or "
+                            "raise the server setting user-watches-max");
     }
     return ask_fail(o, code, o->words[0]);
 }

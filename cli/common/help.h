@@ -9,8 +9,8 @@
     "outcome and exits with status 3."
 
 #define DATA_HELP                                                                           \
-    "Pass - as DATA to read standard input, or --file F to read a file. Put data that\n"    \
-    "starts with - after --.\n"
+    "Pass - as DATA to read standard input, or --file F to read a file. If DATA starts\n"   \
+    "with a hyphen, put the separator -- before it.\n"
 /* clang-format on */
 
 #endif

@@ -36,7 +36,7 @@ static int fail_large(const struct options *o, const char *name, int fd)
         return fail(o, name, ERR_TOO_LARGE, REQUEST_BYTES_TOLD);
     }
     snprintf(why, sizeof why,
-             "it has %lld bytes, but " REQUEST_BYTES_TOLD
+             "the file has %lld bytes, but " REQUEST_BYTES_TOLD
              "; split the data, or store it elsewhere and keep only a reference "
              "in the node",
              (long long) file.st_size);
@@ -51,8 +51,9 @@ bool input_is_stdin(const char *name)
 /* cli/shell/run.c gives the commands of a script an input that cannot be read. */
 static const char *input_error_text(int error)
 {
-    return error == EBADF ? "it is not available here (for example, in a `tidelock shell` "
-                            "script); pass the data as an argument or with --file"
+    return error == EBADF ? "this command has no standard input, as happens in a "
+                            "`tidelock shell` script; pass the data as an argument or "
+                            "with --file"
                           : strerror(error);
 }
 
@@ -92,8 +93,8 @@ int input_take(const struct options *o, size_t at, struct buf *data, bool *given
     if (strcmp(word, "-") == 0) return input_read(o, word, data);
     if (word[0] == '@' && access(word + 1, R_OK) == 0) {
         report_note(o->command,
-                    "%s is used as literal data; to use the contents of the file, pass "
-                    "--file %s",
+                    "the argument %s is used as the data itself, not as a file name; to "
+                    "use the contents of the file, pass --file %s",
                     word, word + 1);
     }
     buf_reserve(data, 1); /* empty is not null */
@@ -109,5 +110,6 @@ void input_unread(const struct options *o)
     if (fstat(in.fd, &file) != 0 || !(S_ISFIFO(file.st_mode) || S_ISREG(file.st_mode))) return;
     if (S_ISREG(file.st_mode) && lseek(in.fd, 0, SEEK_CUR) >= file.st_size) return;
     if (poll(&in, 1, 0) != 1 || (in.revents & POLLIN) == 0) return;
-    report_note(o->command, "standard input was not read; to store it, pass - as the data");
+    report_note(o->command, "the data on standard input was ignored; to store that data, "
+                            "pass - as the data argument");
 }

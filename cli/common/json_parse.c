@@ -184,15 +184,15 @@ static void check_encoding(struct parse *p)
 static const char *hint_of(struct bytes rest)
 {
     static const char *const hints[][2] = {
-        { "//", "JSON has no comments" },
-        { "/*", "JSON has no comments" },
-        { "#", "JSON has no comments" },
+        { "//", "JSON does not allow comments" },
+        { "/*", "JSON does not allow comments" },
+        { "#", "JSON does not allow comments" },
         { "```", "remove the Markdown code fence" },
         { "'", "JSON strings need double quotes" },
         { "\xe2\x80\x9c", "replace the typographic quotes with \"" },
         { "\xc2\xa0", "replace the no-break space with a space" },
-        { "NaN", "JSON has no NaN" },
-        { "Infinity", "JSON has no infinite numbers" },
+        { "NaN", "JSON does not allow NaN" },
+        { "Infinity", "JSON does not allow Infinity" },
     };
 
     for (size_t i = 0; i < sizeof hints / sizeof hints[0]; i++) {

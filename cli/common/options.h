@@ -22,14 +22,14 @@
     X(SERVERS, "servers", "HOST:PORT,...", TEXT, 0, 0,                                      \
       "server list (default $TIDELOCK_SERVERS, or 127.0.0.1:7400)")                         \
     X(ACCESS, "access", "FILE", TEXT, 0, 0,                                                 \
-      "file with servers, CA and user key (default $TIDELOCK_ACCESS)")                      \
+      "file with server list, CA and user key (default $TIDELOCK_ACCESS)")                      \
     X(TIMEOUT, "timeout", "MS", NUMBER, 1, 86400000, "request timeout (default 10000)")     \
     X(OUTPUT, "output", "json|plain", TEXT, 0, 0, "output format; short form: -o")          \
     X(HELP, "help", NULL, SWITCH, 0, 0, "print this help")                                  \
     X(EPHEMERAL, "ephemeral", NULL, SWITCH, 0, 0,                                           \
-      "not supported, because the session closes on exit; see `tidelock lock`")             \
+      "not supported: the node would be deleted on exit; see `tidelock lock`")             \
     X(SEQUENTIAL, "sequential", NULL, SWITCH, 0, 0,                                         \
-      "append the parent's next sequence number to the name")                               \
+      "append an increasing sequence number to the node's name")                               \
     X(PARENTS, "parents", NULL, SWITCH, 0, 0, "create missing parents")                     \
     X(VERSION, "version", "N", NUMBER, 0, INT32_MAX,                                        \
       "fail unless the node has this version")                                              \
@@ -45,18 +45,19 @@
     X(EXCLUSIVE, "exclusive", NULL, SWITCH, 0, 0,                                           \
       "exclude all other holders, including --shared ones (a write lock)")                  \
     X(DELAY, "delay", "MS", NUMBER, 0, 60000,                                               \
-      "keep the lock unavailable this long if the session expires (default 5000)")          \
+      "time that the lock stays blocked if the session expires (default 5000)")          \
     X(MAX_HOLD, "max-hold", "MS", NUMBER, 100, 2500000000,                                  \
       "stop the command and release the lock after this time (default: no limit)")          \
     X(SESSION_TIMEOUT, "session-timeout", "MS", NUMBER, 1000, 600000,                       \
       "session timeout (default 10000)")                                                    \
     X(STOP_TIMEOUT, "stop-timeout", "MS", NUMBER, 0, UINT32_MAX,                            \
-      "time from SIGINT, SIGTERM or SIGQUIT until SIGKILL (default 20000)")                 \
+      "time the command has to exit on a signal before SIGKILL (default 20000)")                 \
     X(CONFLICT_STATUS, "conflict-status", "N", NUMBER, 0, 255,                              \
-      "exit status if another client is the holder (default 5)")                            \
-    X(QUIET, "quiet", NULL, SWITCH, 0, 0, "print nothing if another client is the holder")  \
+      "exit status if another client is lock holder or leader (default 5)")                            \
+    X(QUIET, "quiet", NULL, SWITCH, 0, 0,                                                   \
+      "print no error if another client holds the lock or is the leader")  \
     X(CHECK, "check", NULL, SWITCH, 0, 0,                                                   \
-      "also exit with 1 if one more server failure would cause an outage")                  \
+      "also exit with status 1 if losing one more server would cause an outage")                  \
     X(NODES, "nodes", "N", NUMBER, 1, NODES_MAX, "number of servers (default 3)")           \
     X(DIR, "dir", "D", TEXT, 0, 0, "the cluster's directory (default ./tidelock-dev)")      \
     X(SECURE, "secure", NULL, SWITCH, 0, 0,                                                 \
@@ -65,7 +66,7 @@
     X(BACKUP_KEEP, "keep", "24h,14d,8w", TEXT, 0, 0,                                        \
       "number of hourly, daily and weekly backups to keep in --dir")                        \
     X(BACKUP_ARCHIVE, "archive", "D", TEXT, 0, 0,                                           \
-      "also delete this archive's files that are older than all kept backups")                   \
+      "delete log archive files in D that are older than the oldest kept backup")                   \
     X(NODE, "node", "N|leader", TEXT, 0, 0, "the server to act on")                         \
     X(NEXT_LEADER, "node", "N", NUMBER, 1, NODES_MAX,                                       \
       "the server that should become leader")                                               \
@@ -78,13 +79,14 @@
     X(WARMUP, "warmup", "S", NUMBER, 0, 3600,                                               \
       "warm-up seconds before the measurement (default 3)")                                 \
     X(KEYS, "keys", "N", NUMBER, 1, 10000000,                                               \
-      "number of nodes (default 1024; 100000 for delete)")                                  \
+      "number of nodes (default 1024, or 100000 with --op delete)")                                  \
     X(LOCKS, "locks", "N", NUMBER, 1, 1000000, "number of locks (default 1)")               \
-    X(BATCH, "batch", "N", NUMBER, 1, 1000, "sets in each multi (default 10)")              \
+    X(BATCH, "batch", "N", NUMBER, 1, 1000,                                                 \
+      "number of writes in each transaction of --op multi (default 10)")              \
     X(READ_SHARE, "read-share", "P", NUMBER, 0, 100,                                        \
-      "percentage of gets for --op mix (default 90)")                                       \
+      "percentage of operations that are reads, for --op mix (default 90)")                                       \
     X(RATE, "rate", "R", NUMBER, 1, 10000000,                                               \
-      "open loop: start R operations per second, regardless of latency")                    \
+      "start R operations per second, regardless of latency (open-loop load)")                    \
     X(PREPARED, "prepared", NULL, SWITCH, 0, 0, "reuse the nodes created by an earlier run") \
     X(PROGRESS, "progress", NULL, SWITCH, 0, 0,                                             \
       "print progress every second, even if standard error is not a terminal")              \
@@ -93,7 +95,7 @@
     X(RECURSIVE, "recursive", NULL, SWITCH, 0, 0, "watch the node and all its descendants") \
     X(SNAPSHOT, "snapshot", NULL, SWITCH, 0, 0, "print the existing nodes first")           \
     X(SINCE, "since", "ZXID", NUMBER, 1, INT64_MAX,                                         \
-      "resume after this zxid, including missed events")                                    \
+      "first replay the events after this transaction ID (zxid)")                                    \
     X(ONCE, "once", NULL, SWITCH, 0, 0, "exit after the first event")                       \
     X(VALUE, "value", NULL, SWITCH, 0, 0, "also print the new data")                        \
     X(EXEC, "exec", "CMD", TEXT, 0, 0, "run `sh -c CMD` for every event, one at a time")    \
@@ -102,12 +104,12 @@
     X(OBSERVE, "observe", NULL, SWITCH, 0, 0,                                               \
       "print each change of leader instead of running a command")                           \
     X(CANDIDATE, "value", "V", TEXT, 0, 0,                                                  \
-      "the value that observers see while this client is the leader")                       \
+      "the value that observers see (--observe) while this client is the leader")                       \
     X(KEPT, "version", "N", NUMBER, 0, UINT32_MAX, "version number")                        \
     X(NEWEST, "version", "N", NUMBER, 0, UINT32_MAX,                                        \
-      "fail unless N is the newest version (0: no version exists yet)")                     \
+      "fail unless the newest version is N; pass 0 to store only a first value")                     \
     X(MEMBER, "member", "NAME", TEXT, 0, 0,                                                 \
-      "print the value for this member, including a rollout in progress")                    \
+      "print the value that a gradual rollout assigns to the member NAME")                    \
     X(CONTEXT, "context", "N", NUMBER, 0, 100,                                              \
       "lines of context around each change (default 3)")                                    \
     X(LEVELS, "depth", "N", NUMBER, 0, 1024, "descend at most N levels (default: all)")     \
@@ -117,22 +119,22 @@
     X(LEARNER, "learner", NULL, SWITCH, 0, 0,                                               \
       "add the server as a learner, which does not vote")                                   \
     X(READ, "read", NULL, SWITCH, 0, 0,                                                     \
-      "run as a read-only query on any server, bypassing the log")                          \
+      "run the call as a read-only query, which is not replicated")                          \
     X(EXPLAIN, "explain", NULL, SWITCH, 0, 0,                                               \
-      "dry run: print the call's reads, writes, wake-ups and cost")                         \
+      "dry run: print the call's reads, writes and cost, and the calls it wakes")                         \
     X(LOG, "log", NULL, SWITCH, 0, 0, "print the call's tx:log() output on standard error") \
     X(ANY, "any", NULL, SWITCH, 0, 0,                                                       \
       "read from the connected server without a quorum; the data may be stale")             \
     X(SEED, "seed", "N", NUMBER, 0, UINT32_MAX, "random seed for the tests (default 1)")    \
-    X(ONLY, "only", "NAME", TEXT, 0, 0, "run only this test or exploration")                \
+    X(ONLY, "only", "NAME", TEXT, 0, 0, "run only the test or exploration named NAME")                \
     X(STEPS, "depth", "N", NUMBER, 0, 64,                                                   \
-      "run all interleavings of up to N steps (default: 50000 interleavings)")              \
+      "try every ordering of up to N steps (default: stop at 50000 orderings)")              \
     X(SEEDS, "seeds", "N", NUMBER, 0, 1000000000,                                           \
-      "number of longer, random interleavings (default 2000)")                              \
+      "number of random orderings of 10 to 30 steps to try (default 2000)")                              \
     X(SEARCH_SECONDS, "seconds", "S", NUMBER, 1, 86400,                                     \
-      "search for S seconds in each exploration")                                           \
+      "run each exploration (search for concurrency bugs) for S seconds")                                           \
     X(FROM, "from", "FILE|DIR", TEXT, 0, 0,                                                 \
-      "also explore upgrading from this older version of the recipe")                           \
+      "also test the upgrade from the older recipe version in FILE or DIR")                           \
     X(COVERAGE, "coverage", NULL, SWITCH, 0, 0, "print the source lines that never ran")    \
     X(CONTAINER, "container", NULL, SWITCH, 0, 0,                                           \
       "delete the node when its last child is deleted")                                     \
@@ -140,34 +142,37 @@
       "delete the node if it is not changed or touched for this long")                      \
     X(SUBTREE, "recursive", NULL, SWITCH, 0, 0, "also delete all descendants")              \
     X(MIRROR_LEASE, "lease", "MS", NUMBER, 100, 10000,                                      \
-      "the longest time that an unresponsive client can delay a write (default 1000)")      \
+      "maximum time that an unresponsive client delays a write (default 1000)")      \
     X(QUOTA_NODES, "nodes", "N", NUMBER, 0, INT64_MAX,                                      \
       "maximum number of nodes (0: no limit)")                                              \
     X(QUOTA_BYTES, "bytes", "B", NUMBER, 0, INT64_MAX,                                      \
       "maximum total data size in bytes (0: no limit)")                                     \
     X(UNTESTED, "untested", NULL, SWITCH, 0, 0,                                             \
-      "store the recipe even if its check or its tests fail")\
+      "store the recipe even if `recipe check` or the recipe's tests fail")\
     X(SHIPPED, "shipped", NULL, SWITCH, 0, 0, "allow overriding a built-in recipe")         \
     X(COMPATIBLE, "compatible", NULL, SWITCH, 0, 0,                                         \
-      "fail instead of warning if the change can break callers")                            \
+      "fail, rather than warn, if the new version can break existing callers")                            \
     X(MARKDOWN, "markdown", NULL, SWITCH, 0, 0, "print Markdown instead of plain text")     \
-    X(LANG, "lang", "python|ts|go|java", TEXT, 0, 0, "the language of the client")          \
-    X(PACKAGE, "package", "PACKAGE", TEXT, 0, 0, "the Go or Java package of the client")    \
+    X(LANG, "lang", "python|ts|go|java", TEXT, 0, 0,                                        \
+      "the language of the generated client")          \
+    X(PACKAGE, "package", "PACKAGE", TEXT, 0, 0,                                            \
+      "the package name of the generated Go or Java client")    \
     X(KEEP, "keep", "N", NUMBER, 1, 400,                                                    \
-      "number of versions to keep from now on (initially 20)")                              \
+      "set how many versions of this value are kept (initially 20)")                              \
     X(MIRROR, "mirror", NULL, SWITCH, 0, 0,                                                 \
       "delete destination nodes that are not in the source")                                \
     X(FOLLOW, "follow", NULL, SWITCH, 0, 0,                                                 \
-      "keep copying changes until interrupted, then finish the copy")                  \
-    X(VERIFY, "verify", NULL, SWITCH, 0, 0, "only compare the source and the destination")  \
+      "keep copying new changes; on Ctrl-C, copy the last changes and exit")                  \
+    X(VERIFY, "verify", NULL, SWITCH, 0, 0,                                                 \
+      "compare the source with the destination, and copy nothing")  \
     X(ZOOKEEPER_TLS, "zookeeper-tls", "FILE,...", TEXT, 0, 0,                               \
       "connect to ZooKeeper over TLS, with these PEM files (CA, client key)")            \
     X(BY, "by", "WHAT", TEXT, 0, 0,                                                         \
       "group by clients, watches, paths or recipes (default clients)")                      \
-    X(MAN_DIR, "dir", "D", TEXT, 0, 0, "write all pages to this directory")                 \
+    X(MAN_DIR, "dir", "D", TEXT, 0, 0, "write all manual pages to this directory")                 \
     X(DRY_RUN, "dry-run", NULL, SWITCH, 0, 0, "print the changes without applying them")    \
     X(ADMIN, "admin", NULL, SWITCH, 0, 0, "grant the user all permissions")                 \
-    X(NOTE, "note", "TEXT", TEXT, 0, 0, "a description of the key")                         \
+    X(NOTE, "note", "TEXT", TEXT, 0, 0, "a description to store with the user's new key")                         \
     X(CERT, "cert", "NAME", TEXT, 0, 0,                                                     \
       "identify the user by this URI or DNS name in a client certificate")           \
     X(KEY_TTL, "ttl", "MS", NUMBER, 1, TTL_MS_MAX, "the key expires after this time")       \
@@ -175,7 +180,8 @@
       "where to write the access file (default NAME.access)")                               \
     X(NODE_ONLY, "only", NULL, SWITCH, 0, 0,                                                \
       "apply the rule to the node only, not to its descendants")                            \
-    X(CA_ONLY, "only", NULL, SWITCH, 0, 0, "also remove all other CAs")                     \
+    X(CA_ONLY, "only", NULL, SWITCH, 0, 0,                                                  \
+      "make the added CAs the only trusted ones: remove all other CAs")                     \
     X(REMOVE, "remove", NULL, SWITCH, 0, 0, "remove the rule")                              \
     X(SESSION_USER, "user", "NAME", TEXT, 0, 0, "select all sessions of this user")                \
     X(SESSION_KEY, "key", "N", NUMBER, 3, INT64_MAX,                                        \

@@ -149,7 +149,7 @@ static void explain_missing_credentials(struct probe *probes, const struct serve
     for (size_t i = 0; has_socket && i < servers->count; i++) {
         if (probes[i].rejection != ERR_TLS_REQUIRED) continue;
         snprintf(probes[i].why, sizeof probes[i].why,
-                 "this command has no credentials for it: " PROBE_CREDENTIALS_ADVICE);
+                 "this command has no credentials for that server: " PROBE_CREDENTIALS_ADVICE);
     }
 }
 

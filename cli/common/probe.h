@@ -42,7 +42,8 @@ struct probe {
 };
 
 #define PROBE_CREDENTIALS_ADVICE                                                           \
-    "pass --access FILE, or set TIDELOCK_TLS to the files in the server's `tls` setting"
+    "pass --access FILE, or set TIDELOCK_TLS to the PEM files that the server's `tls` "    \
+    "setting lists"
 
 /* 0 or ERR_UNREACHABLE with `why`; waits for limit_ms at most. */
 int probe_ask(struct probe *p, const struct server *server, uint64_t limit_ms);

@@ -27,11 +27,13 @@ static struct notes {
 
 static void write_dropped(unsigned dropped)
 {
-    char line[64];
+    char line[96];
 
     if (dropped == 0) return;
-    const int len =
-        snprintf(line, sizeof line, "tidelock: %u lines were dropped\n", dropped);
+    const int len = snprintf(line, sizeof line,
+                             "tidelock: %u messages were dropped because standard "
+                             "error was blocked\n",
+                             dropped);
     (void) os_write_all(STDERR_FILENO, bytes_of(line, (size_t) len));
 }
 

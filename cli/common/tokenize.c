@@ -52,7 +52,7 @@ const char *shell_words_split(struct shell_words *w, const char *line)
         if (*at == '\0') break;
         if (w->count == SHELL_WORDS_MAX) {
             w->at[w->count] = NULL;
-            return "it has too many words";
+            return "there are more than 2048 words";
         }
         w->at[w->count++] = to;
         w->last = (size_t) (at - line);
@@ -61,13 +61,13 @@ const char *shell_words_split(struct shell_words *w, const char *line)
         w->goes_on = *at == '\0' || open != 0;
     }
     w->at[w->count] = NULL;
-    if (open == '\\') return "it ends with a backslash";
+    if (open == '\\') return "the last character is a backslash, which escapes nothing";
     if (open != 0)
         return open == '"' ? "a double quote is not closed"
                            : "a single quote is not closed";
     if (has_no_break_space) {
-        return "it contains a no-break space (U+00A0): replace it with a space, or quote "
-               "it";
+        return "found a no-break space (U+00A0); replace it with a normal space, or put "
+               "it in quotes";
     }
     return NULL;
 }

@@ -6,42 +6,51 @@
 
 /* clang-format off */
 #define LOCK_HELP                                                                           \
-    "Waits for the lock and runs the command. The lock is released when the command and\n" \
-    "all processes that it started, including daemons, have exited. The exit status is\n" \
-    "the command's, or 128 + the signal number if a signal killed it. INT, TERM and HUP\n" \
-    "are forwarded; processes still running --stop-timeout after INT or TERM are killed.\n\n" \
-    "The command gets these environment variables:\n" \
-    "  TIDELOCK_LOCK_PATH   the path to pass to --guard\n" \
-    "  TIDELOCK_LOCK_TOKEN  the fencing token, for --guard and for other services\n" \
-    "  TIDELOCK_SERVERS     the server list\n\n" \
-    "If the session cannot be renewed, or tidelock is stopped or killed, the command's\n" \
-    "processes are stopped (TERM, then KILL) before another client can acquire the lock,\n" \
-    "and the exit status is 1. Processes of another user (sudo) cannot be killed:\n" \
-    "tidelock reports them and holds the lock while they run and the servers are\n" \
-    "reachable.\n\n" \
-    "--wait MS limits the wait for the lock, and --wait 0 does not wait. If another\n" \
-    "client still holds the lock, the exit status is 5 (or --conflict-status); --quiet\n" \
-    "suppresses the message. --limit N allows N holders at a time. --shared allows any\n" \
-    "number of holders, except while one holds the lock with --exclusive. All clients of a\n" \
-    "PATH must use the same kind of lock: a plain lock, a semaphore (--limit) or a\n" \
-    "read-write lock (--shared and --exclusive).\n\n" \
-    "With several PATHs (up to 64), all locks are acquired together, without deadlock.\n" \
-    "They share one token. TIDELOCK_LOCK_PATH is the guard path of the lock whose path\n" \
-    "sorts first. The guard path of any other lock is PATH/holder.\n\n" \
-    "--max-hold MS stops the command after MS milliseconds (TERM, then KILL), and the exit\n" \
-    "status is 1. If the tidelock process hangs, the servers revoke the lock after MS plus\n" \
-    "a quarter of --session-timeout. The lock delay then applies.\n\n" \
-    "Example of a write that succeeds only while the lock is held:\n" \
-    "  tidelock lock /locks/report -- sh -c \\\n" \
+    "Waits for the lock and runs the command. The lock is released when the command and\n"  \
+    "all processes that it started, including daemons, have exited. tidelock exits with\n"  \
+    "the command's exit status, or with 128 + the signal number if a signal killed the\n"   \
+    "command. SIGINT, SIGTERM and SIGHUP are forwarded to the command. After SIGINT or\n"   \
+    "SIGTERM, processes that do not exit within --stop-timeout are killed.\n"               \
+    "\n"                                                                                    \
+    "The command gets these environment variables:\n"                                       \
+    "  TIDELOCK_LOCK_PATH   the path to pass to --guard\n"                                  \
+    "  TIDELOCK_LOCK_TOKEN  the fencing token, for --guard and for other services\n"        \
+    "  TIDELOCK_SERVERS     the server list\n"                                              \
+    "\n"                                                                                    \
+    "If the session cannot be renewed, or tidelock is stopped or killed, the command's\n"   \
+    "processes are stopped (SIGTERM, then SIGKILL) before another client can acquire the\n" \
+    "lock. The exit status is then 1. tidelock cannot kill processes that run as another\n" \
+    "user, for example through sudo. It reports them and keeps the lock until they exit,\n" \
+    "provided that the servers remain reachable.\n"                                         \
+    "\n"                                                                                    \
+    "--wait MS limits the wait for the lock, and --wait 0 does not wait. If another\n"      \
+    "client still holds the lock, the exit status is 5 (or --conflict-status); --quiet\n"   \
+    "suppresses the message. --limit N allows N holders at a time. Any number of clients\n" \
+    "can hold a --shared lock, but not while a client holds it with --exclusive. All\n"     \
+    "clients that lock the same PATH must use the same kind of lock: a plain lock, a\n"     \
+    "semaphore (--limit) or a read-write lock (--shared and --exclusive).\n"                \
+    "\n"                                                                                    \
+    "With several PATHs (up to 64), all locks are acquired together, without deadlock.\n"   \
+    "They share one fencing token. TIDELOCK_LOCK_PATH then refers to the lock whose path\n" \
+    "sorts first. To guard a write with one of the other locks, pass --guard\n"             \
+    "PATH/holder:TOKEN.\n"                                                                  \
+    "\n"                                                                                    \
+    "--max-hold MS stops the command after MS milliseconds (SIGTERM, then SIGKILL), and\n"  \
+    "the exit status is 1. If the tidelock process hangs, the servers revoke the lock\n"    \
+    "after MS plus a quarter of --session-timeout. The lock then stays unavailable for\n"   \
+    "the time given by --delay.\n"                                                          \
+    "\n"                                                                                    \
+    "Example of a write that succeeds only while the lock is held:\n"                       \
+    "  tidelock lock /locks/report -- sh -c \\\n"                                           \
     "    'tidelock create /report done --guard \"$TIDELOCK_LOCK_PATH:$TIDELOCK_LOCK_TOKEN\"'"
 
 #define ELECT_HELP                                                                          \
     "Enters the election at PATH, waits to become leader, runs the command, and resigns\n"  \
-    "when the command exits. Supervision, signals and the exit status work as in\n"         \
-    "`tidelock lock`. The command gets TIDELOCK_ELECTION_PATH, TIDELOCK_ELECTION_TOKEN\n"   \
-    "and TIDELOCK_SERVERS in its environment. --wait MS limits the wait, and --wait 0\n"    \
-    "does not wait. If another client is still the leader, the exit status is 5 (or\n"      \
-    "--conflict-status).\n"                                                                 \
+    "when the command exits. Child processes, signals and the exit status are handled as\n" \
+    "in `tidelock lock`. The command gets TIDELOCK_ELECTION_PATH,\n"                        \
+    "TIDELOCK_ELECTION_TOKEN and TIDELOCK_SERVERS in its environment. --wait MS limits\n"   \
+    "the wait, and --wait 0 does not wait. If another client is still the leader, the\n"    \
+    "exit status is 5 (or --conflict-status).\n"                                            \
     "\n"                                                                                    \
     "--observe runs no command. Until interrupted, it prints \"TOKEN SESSION VALUE\"\n"     \
     "(VALUE as JSON) whenever the leader or its value changes, and \"none\" when there is\n" \
@@ -53,8 +62,8 @@
     "    --guard \"$TIDELOCK_ELECTION_PATH:$TIDELOCK_ELECTION_TOKEN\"'"
 
 #define CONFIG_PUT_HELP                                                                     \
-    "Pass - as VALUE to read standard input, or --file F or @F to read a file. Prints the\n" \
-    "new version number.\n"                                                                 \
+    "Pass - as VALUE to read standard input. To read a file, pass @FILE as VALUE, or use\n" \
+    "--file FILE. Prints the new version number.\n"                                                                 \
     WRITE_HELP
 
 #define CONFIG_GET_HELP                                                                     \
@@ -70,20 +79,21 @@
     "\n"                                                                                    \
     "--exec runs a command for every version, with the value on its standard input and\n"   \
     "TIDELOCK_CONFIG_PATH and TIDELOCK_CONFIG_VERSION in its environment. Commands run\n"   \
-    "one at a time, including their background processes. Processes that are still\n"       \
-    "running when the watch exits are stopped.\n"                                           \
+    "one at a time: each waits until the previous command and its background processes\n"   \
+    "have exited. Processes that are still running when the watch exits are stopped.\n"     \
     "\n"                                                                                    \
-    "--member NAME prints the value that this member should use, and prints again\n"        \
-    "whenever that value changes. When a rollout (the rollout recipe) reaches the member,\n" \
-    "the new value is printed with VERSION \"new\". If the rollout is stopped, the old\n"   \
-    "value is printed."
+    "--member NAME is for gradual rollouts, in which the `rollout` recipe gives a new\n"    \
+    "value to the members of a group in stages. The command prints the value that the\n"    \
+    "member NAME should use, and prints it again whenever it changes. When a rollout\n"     \
+    "reaches that member, the new value is printed with \"new\" as its VERSION. If the\n"   \
+    "rollout is stopped, the old value is printed."
 
 #define CONFIG_DIFF_HELP                                                                    \
     "FROM and TO are version numbers. TO defaults to the newest version, and FROM to the\n" \
     "version before TO. Prints \"- LINE\" for removed lines, \"+ LINE\" for added lines\n"  \
-    "and \"  LINE\" for context, or nothing if the versions are equal. The exit status is\n" \
-    "0 in both cases. Fails if more than 150 lines differ (a changed line counts twice),\n" \
-    "or if a version has more than 6000 lines."
+    "and \"  LINE\" for context, or nothing if the versions are equal. The exit status\n"   \
+    "is 0 whether or not the versions differ. The command fails if more than 150 lines\n"   \
+    "differ (a changed line counts twice), or if a version has more than 6000 lines."
 /* clang-format on */
 
 #endif

@@ -76,8 +76,8 @@ int command_lock(const struct options *o)
                             "pass only one of --limit, --shared, --exclusive and --delay");
     }
     if (!is_plain_lock(o) && (o->words_count > 1 || options_given(o, FLAG_MAX_HOLD))) {
-        return report_usage(o->command, "--limit, --shared and --exclusive take one PATH, and "
-                                        "cannot be combined with --max-hold");
+        return report_usage(o->command, "--limit, --shared and --exclusive cannot be "
+                                        "combined with several PATHs or with --max-hold");
     }
     if (limit) {
         lock.take = "semaphore.acquire";

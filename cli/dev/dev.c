@@ -382,7 +382,7 @@ static int revive_cluster(const struct options *o)
     for (unsigned i = 0; i < state.nodes_count; i++) {
         if (!dev_node_is_alive(&state, &state.nodes[i])) continue;
         report_note(o->command,
-                    "the cluster in %s is already running; printing its servers",
+                    "the cluster in %s is already running; its server addresses follow",
                     dir_of(o));
         return print_servers(o) == 0 ? CLI_CONFLICT : CLI_FAILED;
     }

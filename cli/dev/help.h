@@ -4,8 +4,9 @@
 
 /* clang-format off */
 #define DEV_ADD_HELP                                                                        \
-    "Starts an additional server, which joins the cluster. With --node N, rejoins the\n"    \
-    "stopped server N as a new member and moves its old data aside."
+    "Starts an additional server, which joins the cluster. With --node N, the command\n"    \
+    "instead reuses the stopped server N: it moves that server's old data aside, and the\n" \
+    "server joins again as a new member."
 
 #define DEV_START_HELP                                                                      \
     "Starts servers on free ports of 127.0.0.1, with their data and logs in --dir. Waits\n" \

@@ -51,8 +51,9 @@ static void check_quorum(struct findings *f)
     } else if (statuses.leader < 0 && followed_leader() != 0) {
         findings_add(
             f, FINDING_BAD, "quorum",
-            "if that server has just failed, run doctor again; otherwise check its "
-            "`advertise` address, the network and this client's credentials",
+            "if the leader has just failed, run `tidelock doctor` again; otherwise check "
+            "the leader's `advertise` address, the network and this client's "
+            "credentials",
             "the leader, server %u, could not be queried, so the quorum was not "
             "checked",
             (unsigned) followed_leader());
@@ -100,8 +101,8 @@ static void check_preferred_leader(struct findings *f)
     }
     if (best == leader) return;
     snprintf(to_do, sizeof to_do,
-             "this is normal for a minute after a restart or an election; after a manual "
-             "transfer, it lasts until you run `tidelock transfer --node %u`: " MANUAL
+             "after a restart or an election, wait a minute for leadership to move back. "
+             "After a manual transfer, run `tidelock transfer --node %u`. See " MANUAL
              "operations/zones.md",
              (unsigned) best->node);
     findings_add(f, FINDING_WARN, "leader", to_do,
@@ -178,8 +179,9 @@ static void report_silent(struct findings *f, size_t i, const char *address)
     const char *to_do = "start the server, or restart it if it hangs";
 
     if (follows_leader(address)) {
-        to_do = "the server responds to the leader: check its `client` and `advertise` "
-                "addresses, the firewall and this client's credentials";
+        to_do = "the leader can reach this server, but this client cannot: check the "
+                "server's `client` and `advertise` addresses, the firewall and this "
+                "client's credentials";
     } else if (has_quorum()) {
         to_do = "start the server, or restart it if it hangs; if it is permanently lost, "
                 "remove it with `tidelock member remove`";
@@ -198,14 +200,14 @@ static void check_address(struct findings *f, const struct options *o, size_t i)
     } else if (probes[i].rejection != 0) {
         findings_add(
             f, FINDING_WARN, "connection",
-            "run doctor with an access file that this server accepts, or as root on "
-            "a server",
+            "run `tidelock doctor` with an access file that this server accepts, or run "
+            "it as root on a server's machine",
             "%s is running, but rejects this client and was not checked: %s", address,
             probes[i].why);
     } else if (probes[i].node == 0) {
         report_silent(f, i, address);
     } else if (statuses.at[i].node == 0) {
-        findings_add(f, FINDING_WARN, "connection", "run doctor again",
+        findings_add(f, FINDING_WARN, "connection", "run `tidelock doctor` again",
                      "server %u stopped responding during the check",
                      (unsigned) probes[i].node);
     } else if (statuses.foreign[i]) {
@@ -225,8 +227,8 @@ static void check_address(struct findings *f, const struct options *o, size_t i)
 static void check_limits(struct findings *f, const struct server_status *a)
 {
     static const char to_do[] =
-        "find the client with `tidelock top` and `tidelock session list`, "
-        "or raise the limit: " MANUAL "reference/limits.md";
+        "find the client that reached the limit with `tidelock top` and `tidelock "
+        "session list`, or raise the limit: " MANUAL "reference/limits.md";
 
     for (size_t i = 0; i < a->limits_count; i++) {
         const struct server_status_limit *l = &a->limits[i];

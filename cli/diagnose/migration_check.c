@@ -45,15 +45,15 @@ static void finding_add(struct findings *f, const struct migration_state *s,
     struct buf what = { 0 }, to_do = { 0 };
 
     migration_describe(&what, s);
-    buf_put_text(&to_do, "wait for it to finish");
+    buf_put_text(&to_do, "wait for the migration to finish");
     if (s->phase == MIGRATION_RUNNING) {
         buf_printf(&to_do, ", or abort it with `tidelock recipe rollback %.*s`",
                    (int) s->lead.len, (const char *) s->lead.ptr);
     }
     buf_put_u8(&to_do, '\0');
     findings_add(f, FINDING_WARN, "migration", (const char *) to_do.ptr,
-                 "recipe %.*s; its calls have been waiting since %s", (int) what.len,
-                 (const char *) what.ptr, report_time(since_ms).text);
+                 "recipe %.*s; calls to this recipe have been blocked since %s",
+                 (int) what.len, (const char *) what.ptr, report_time(since_ms).text);
     buf_fini(&what);
     buf_fini(&to_do);
 }

@@ -88,8 +88,9 @@ static int end_matching(const struct options *o)
     if (status == CLI_OK && rows.undecided > 0) {
         report_note(
             o->command,
-            "%zu more sessions may have been opened with this key, but their key was not "
-            "recorded; check `tidelock session list`, or pass --user without --key",
+            "%zu sessions were not closed, because the cluster did not record which key "
+            "opened them; check `tidelock session list`, or close all of the user's "
+            "sessions by passing --user without --key",
             rows.undecided);
         status = CLI_FAILED;
     } else if (status == CLI_OK && rows.count == 0) {

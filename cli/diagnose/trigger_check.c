@@ -30,8 +30,8 @@ static void on_stats(void *ctx, const msgpack_object *result)
         ctx, FINDING_WARN, "triggers",
         "give the recipe's owner read and write permission on the trigger's path, change "
         "the recipe's owner, or remove the recipe",
-        "these triggers do not run, because their owner lacks permission for the path: "
-        "%.*s",
+        "these triggers do not run, because the user who owns their recipe lacks "
+        "permission on the trigger's path: %.*s",
         PRINTED(names));
     buf_fini(&names);
 }

@@ -161,7 +161,7 @@ static void put_queue(struct why *w, const char *path)
         snprintf(below, sizeof below, "/%s", first.at[0]);
         const struct node_stat next = stat_of(w, at, below);
         if (next.there && next.owner != 0) {
-            buf_printf(&w->text, "; the first has waited ");
+            buf_printf(&w->text, "; the first in the queue has waited ");
             put_age(&w->text, age_of(w, next.since_ms));
             buf_printf(&w->text, ", session %llu", (unsigned long long) next.owner);
             session_owners_put(&w->who, next.owner, &w->text);

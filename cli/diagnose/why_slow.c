@@ -71,7 +71,7 @@ static void put_why(struct buf *out, const struct slow *s)
     const char *before = " (";
 
     if (s->queued_us * 2 > s->took_us) {
-        buf_printf(out, "%swaited for its client's earlier requests", before);
+        buf_printf(out, "%squeued behind earlier requests of the same client", before);
         before = ", ";
     }
     if (s->leaders > 0) {
@@ -96,13 +96,12 @@ static void put_plain(struct buf *out, const struct slow *all, size_t count)
     bool calls = false;
 
     if (count == 0)
-        buf_printf(out, "nothing took longer than 10 ms in the last ten minutes\n");
+        buf_printf(out, "no request took longer than 10 ms in the last ten minutes\n");
     for (size_t i = 0; i < count; i++) {
         const struct slow *s = &all[i];
         if (s->is_call && !calls) {
-            buf_printf(
-                out,
-                "recipe calls, which may include time spent waiting for other clients:\n");
+            buf_printf(out, "slow recipe calls (their times may include waiting for other "
+                            "clients):\n");
             calls = true;
             told = 0;
         }

@@ -334,8 +334,11 @@ static uint64_t earlier(uint64_t a, uint64_t b)
 
 static const char *why_lease_ends(const struct guardian_shared *page)
 {
-    if (page->deadline_ms == page->limit_ms) return "the maximum hold time has passed";
-    if (page->revoked) return "another client deleted the node that held the grant";
+    if (page->deadline_ms == page->limit_ms)
+        return "the lock has been held for the time allowed by --max-hold";
+    if (page->revoked)
+        return "another client deleted the node that represents the lock "
+               "or leadership";
     return page->over ? "the session has expired" : "the session could not be renewed";
 }
 

@@ -319,7 +319,8 @@ static bool advance_sequence(struct copy_ensemble *s, const struct copy_change *
 
     if (left >= SLOW_COUNTER) {
         report_note(s->o->command,
-                    "%s: advancing the sequence counter by %u, one number at a time",
+                    "%s: raising the node's sequence counter by %u; this is slow, "
+                    "because it takes one temporary child node in ZooKeeper per number",
                     escape_text(bytes_str(parent)).text, (unsigned) left);
     }
     buf_printf(&path, "%s/.export%c", strcmp(parent, "/") == 0 ? "" : parent, '\0');
@@ -415,7 +416,7 @@ bool copy_ensemble_watch(struct copy_ensemble *s, const char *top)
     if (error != JUTE_UNIMPLEMENTED) return error == JUTE_OK || failed(s, top, error);
     return refused(
         s, top, CLI_FAILED,
-        "--follow requires ZooKeeper 3.6 or later; repeat the import without it");
+        "--follow requires ZooKeeper 3.6 or later; repeat the import without --follow");
 }
 
 bool copy_ensemble_changes_take(struct copy_ensemble *s, struct buf *paths)

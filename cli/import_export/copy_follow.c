@@ -129,8 +129,9 @@ static bool wait_until_quiet(struct follower *f)
         if (wrote) quiet_ms = clock_now_ms();
         copy_cluster_wait(f->cluster, POLL_MS);
     }
-    report_note(f->copy->o->command, "the source is still changing, so the copy is "
-                                     "incomplete; stop its clients, and import again");
+    report_note(f->copy->o->command, "the data in ZooKeeper is still changing, so the "
+                                     "copy is incomplete; stop ZooKeeper's clients, and "
+                                     "import again");
     f->source->side.status = CLI_CONFLICT;
     return false;
 }
@@ -154,8 +155,8 @@ static bool follow_connection(struct follower *f)
     if (!copy_ensemble_watch(f->source, f->copy->top)) return false;
     if (!scan_all(f) || !copy_events(f, &wrote)) return false;
     report_note(f->copy->o->command,
-                "following the source for changes. To finish, stop ZooKeeper's clients, "
-                "then press Ctrl-C or send SIGTERM");
+                "following the source ensemble: changes are now copied as they happen. "
+                "To finish, stop ZooKeeper's clients, then press Ctrl-C or send SIGTERM");
     while (!finish_requested) {
         if (!copy_events(f, &wrote) || !scan_in_background(f)) return false;
         copy_cluster_wait(f->cluster, POLL_MS);

@@ -49,11 +49,12 @@ static void warn_of_losses(const struct copy *c, const struct copy_counts *n)
                "nodes got a new ctime or mtime, because ZooKeeper does not allow setting "
                "timestamps");
     note_count(c, n->other_version,
-               "nodes got a different version or aversion, because ZooKeeper does not "
-               "allow setting them; check whether your applications store these numbers");
+               "nodes got a different data version or ACL version (aversion), because "
+               "ZooKeeper does not allow setting versions; check whether your "
+               "applications store these numbers");
     note_count(c, n->ttl,
-               "TTL nodes and their descendants were skipped, because ZooKeeper rejects "
-               "them by default");
+               "TTL nodes and their descendants were skipped, because ZooKeeper does not "
+               "accept TTL nodes by default");
 }
 
 int copy_summary(const struct copy *c, const struct copy_counts *n)

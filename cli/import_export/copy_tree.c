@@ -37,7 +37,7 @@ static void print_progress(struct copy *c, const struct copy_counts *n)
     if (!options_given(c->o, FLAG_PROGRESS) && !isatty(STDERR_FILENO)) return;
     report_note(c->o->command, "%llu nodes %s",
                 (unsigned long long) (n->created + n->changed + n->same),
-                c->verifies ? "compared" : "copied or up to date");
+                c->verifies ? "compared" : "copied or already up to date");
 }
 
 /* --- lists of paths --- */

@@ -128,9 +128,9 @@ int command_export_json(const struct options *o)
     }
     if (status == 0 && e.walk.partial) {
         report_note(o->command,
-                    "not_permitted: the export is incomplete, because it omits the nodes "
-                    "that this user may not read; it requires the `read` permission on "
-                    "every node below %s",
+                    "not_permitted: the export is incomplete, because this user may not "
+                    "read some nodes; a complete export requires the `read` permission "
+                    "on every node below %s",
                     e.walk.path);
         status = CLI_NOT_PERMITTED;
     }

@@ -4,37 +4,50 @@
 
 /* clang-format off */
 #define ZOOKEEPER_HELP                                                                      \
-    "The first argument is a ZooKeeper connect string. If it ends with a chroot, PATH is\n" \
-    "relative to that chroot. Copied nodes keep their full paths, including the chroot.\n" \
-    "Ephemeral nodes are skipped. To log in, set TIDELOCK_ZOOKEEPER_AUTH (digest) or\n" \
-    "TIDELOCK_ZOOKEEPER_SASL to NAME:PASSWORD. Use ZooKeeper's super user if you can.\n" \
+    "The first argument lists the ZooKeeper servers, such as zk1:2181,zk2:2181. It may\n"   \
+    "end with a path prefix (a chroot), such as zk1:2181/kafka. PATH is then relative to\n" \
+    "that prefix: the PATH /brokers copies /kafka/brokers. Each node has the same full\n"   \
+    "path in ZooKeeper and in Tidelock. Ephemeral nodes are skipped.\n"                     \
+    "\n"                                                                                    \
+    "To log in to ZooKeeper, set an environment variable to NAME:PASSWORD. Use\n"           \
+    "TIDELOCK_ZOOKEEPER_AUTH for digest authentication, or TIDELOCK_ZOOKEEPER_SASL for\n"   \
+    "SASL. If possible, log in as ZooKeeper's super user, which can access every node.\n"   \
     "See docs/operations/migrate-from-zookeeper.md."
 
 #define IMPORT_ZOOKEEPER_HELP                                                               \
-    "Copies data, ACLs, versions, times and sequence counters while the ensemble is in use.\n" \
-    "Run the command again to copy later changes, or pass --mirror --follow to copy them\n" \
-    "as they happen. --verify exits with 5 if the two trees differ.\n\n"                    \
+    "Copies each node's data, ACL, versions, timestamps and sequence counter. The\n"        \
+    "ZooKeeper ensemble can stay in use during the copy. Run the command again to copy\n"   \
+    "later changes, or pass --mirror --follow to copy them as they happen. --verify only\n" \
+    "compares the two trees, and exits with status 5 if they differ.\n"                     \
+    "\n"                    \
     ZOOKEEPER_HELP
 
 #define EXPORT_ZOOKEEPER_HELP                                                               \
-    "Copies data, ACLs and sequence counters while the cluster is in use, and warns about\n" \
-    "versions and times that ZooKeeper cannot set. Run it again to copy later changes.\n" \
-    "--verify compares data, ACLs and sequence counters, and exits with 5 if they differ.\n\n" \
+    "Copies each node's data, ACL and sequence counter. The Tidelock cluster can stay in\n" \
+    "use during the copy. ZooKeeper does not allow setting version numbers or\n"            \
+    "timestamps, so the command warns if they differ from the originals. Run the command\n" \
+    "again to copy later changes. --verify compares data, ACLs and sequence counters,\n"    \
+    "and exits with status 5 if they differ.\n"                                             \
+    "\n" \
     ZOOKEEPER_HELP
 
 #define EXPORT_JSON_HELP                                                                    \
     "Prints {\"path\", \"zxid\", \"nodes\": [{\"path\", \"data\" (or \"data_base64\")}]}\n" \
-    "with one node per line, for `tidelock import json`. Ephemeral nodes are skipped, and\n" \
-    "an export of / skips /tidelock. Nodes are read in consistent pages of 1,000; the\n" \
-    "command warns if the tree changed between pages. The field \"sequences\" lists the\n" \
-    "sequence counters that cannot be derived from the names of the exported nodes."
+    "with one node per line, for `tidelock import json`. Ephemeral nodes are skipped,\n"    \
+    "and an export of / skips /tidelock. Nodes are read 1,000 at a time, and the command\n" \
+    "warns if the tree changed between two reads.\n"                                        \
+    "\n"                                                                                    \
+    "A parent node has a counter that numbers its sequential children. If the import\n"     \
+    "could not derive a counter from the children's names, the export lists that counter\n" \
+    "in the field \"sequences\"."
 
 #define IMPORT_JSON_HELP                                                                    \
     "By default, creates missing nodes and replaces data that differs, but deletes\n"       \
-    "nothing. --mirror also deletes nodes that are not in the file. PATH replaces the\n"    \
-    "path that was exported. Up to 500 changes are applied in one transaction, and larger\n" \
-    "imports in steps; if the command is interrupted, run it again. A node that another\n"  \
-    "client changes during the import is not overwritten, and the exit status is 5."
+    "nothing. --mirror also deletes nodes that are not in the file. With PATH, the\n"       \
+    "subtree is imported at PATH instead of at its original path. An import of up to 500\n" \
+    "changes is one transaction. A larger import takes several transactions; if it is\n"    \
+    "interrupted, run the command again. If another client changes a node during the\n"     \
+    "import, that node is not overwritten, and the exit status is 5."
 /* clang-format on */
 
 #endif

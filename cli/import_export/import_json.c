@@ -302,8 +302,9 @@ static int report_input(const struct options *o, const struct os_input *in, cons
     }
     if (in->status == OS_INPUT_TOO_LARGE) {
         report_note(o->command,
-                    "%s: the input is larger than %" PRIu64 " bytes (one third of the "
-                    "memory); import one subtree at a time",
+                    "%s: the input is larger than %" PRIu64
+                    " bytes (the limit is one third of the memory); import one "
+                    "subtree at a time",
                     o->words[0], in->bytes_max);
         return CLI_FAILED;
     }

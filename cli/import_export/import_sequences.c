@@ -48,9 +48,10 @@ static int continue_without_counters(const struct options *o, struct remote *rem
             (int) s->path.len, (const char *) s->path.ptr);
         return ERR_BAD_OPTION;
     }
-    report_note(o->command, "sequence counters were not imported, because that requires "
-                            "`tidelock upgrade finish`; the names of the imported nodes "
-                            "are not affected");
+    report_note(o->command, "the counters that number sequential nodes were not "
+                            "imported, because the cluster cannot set them until you run "
+                            "`tidelock upgrade finish`; the imported nodes keep their "
+                            "names");
     return 0;
 }
 

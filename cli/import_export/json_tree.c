@@ -44,7 +44,9 @@ static bool decode(struct json_tree *t, struct bytes text, struct bytes *data)
 static const char *read_data(struct json_tree *t, struct json_node *n,
                              const msgpack_object *value, bool base64)
 {
-    if (n->data.ptr != NULL) return "data and data_base64 cannot both be present";
+    if (n->data.ptr != NULL)
+        return "a node cannot have both \"data\" and "
+               "\"data_base64\"";
     if (value->type == MSGPACK_OBJECT_NIL && !base64) return NULL;
     if (value->type != MSGPACK_OBJECT_STR) {
         return base64 ? "data_base64 must be a string"
@@ -106,7 +108,8 @@ static const char *move(struct json_tree *t, struct json_node *n, struct bytes f
     const size_t rest = n->path.len == 1 ? 0 : n->path.len - skip;
 
     if (!nodes_walk_is_below(n->path, from)) {
-        return wrong("the node is not below %.*s, the top-level path of the file",
+        return wrong("the node is outside the subtree %.*s, which the file's top-level "
+                     "\"path\" names",
                      (int) from.len, (const char *) from.ptr);
     }
     uint8_t *path = room_for(t, front + rest);
@@ -195,8 +198,8 @@ static const char *read_sequence(struct json_tree *t, const msgpack_object *valu
     const uint64_t next = rpc_uint(rpc_member(value, "next"), 0);
 
     if (n.path.len == 0 || n.path.ptr[0] != '/' || next == 0)
-        return "each member of \"sequences\" must have a path and a positive number "
-               "\"next\"";
+        return "each entry of \"sequences\" must have the fields \"path\" (starting with "
+               "/) and \"next\" (a positive number)";
     if (move(t, &n, from, to) != NULL) return NULL;
     const size_t at = find_node(t, n.path);
     if (at < t->count && nodes_walk_is_below(t->at[at].path, n.path))

@@ -28,8 +28,8 @@ static int check_flags(const struct options *o)
         return report_usage(o->command, "--verify and --follow cannot be combined");
     }
     if (follows && !options_given(o, FLAG_MIRROR)) {
-        return report_usage(o->command, "--follow requires --mirror, because it deletes "
-                                        "nodes that are not in the source");
+        return report_usage(o->command, "--follow requires --mirror, because --follow "
+                                        "also deletes nodes that are not in the source");
     }
     return CLI_OK;
 }
@@ -44,7 +44,9 @@ static int read_address(struct copy_command *t)
     buf_put_bytes_raw(&t->top, t->address.chroot);
     if (t->top.len == 0 || strcmp(path, "/") != 0) buf_put_text(&t->top, path);
     if (path[0] != '/' || path_check(buf_bytes(&t->top)) != 0) {
-        return report_error(o->command, ERR_BAD_PATH, "check the chroot and PATH");
+        return report_error(o->command, ERR_BAD_PATH,
+                            "check PATH, and the path prefix (chroot) at the end of the "
+                            "ZooKeeper connect string");
     }
     buf_put_u8(&t->top, '\0');
     return CLI_OK;

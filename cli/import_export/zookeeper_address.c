@@ -47,16 +47,16 @@ const char *zookeeper_address_parse(const char *text, struct zookeeper_address *
     if (a->chroot.len > 0 && a->chroot.ptr[a->chroot.len - 1] == '/') a->chroot.len--;
     if (strchr(text + servers_len, ',') != NULL &&
         strchr(text + servers_len, ':') != NULL) {
-        return "the chroot must appear only once, after the last server";
+        return "the path prefix (chroot) must appear only once, after the last server";
     }
     for (struct bytes rest = bytes_of(text, servers_len); rest.len > 0;) {
         const struct bytes server = trim(bytes_cut(&rest, ','));
 
         if (server.len == 0) continue;
-        if (a->count == ZOOKEEPER_SERVERS_MAX) return "it has more than 64 servers";
+        if (a->count == ZOOKEEPER_SERVERS_MAX) return "more than 64 servers are listed";
         const char *why = parse_server(server, &a->servers[a->count++]);
 
         if (why != NULL) return why;
     }
-    return a->count == 0 ? "it contains no server address" : NULL;
+    return a->count == 0 ? "no server address is listed" : NULL;
 }

@@ -91,7 +91,8 @@ bool zookeeper_link_receive(struct zookeeper_link *l, struct bytes *message)
         const int32_t len = jute_int(&r);
 
         if (!r.bad && (len < 0 || len > MESSAGE_BYTES_MAX)) {
-            return fail(l, "receiving from", "the server uses another protocol");
+            return fail(l, "receiving from",
+                        "the server does not use the ZooKeeper protocol");
         }
         if (!r.bad && reader_left(&r) >= (size_t) len) {
             *message = read_raw(&r, (size_t) len);

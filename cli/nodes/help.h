@@ -11,19 +11,23 @@
     "again.\n" WRITE_HELP
 
 #define COPY_HELP                                                                           \
-    "Copies up to 10,000 nodes in one transaction. Ephemeral nodes are skipped. TO must\n"  \
-    "not exist, but its parent must.\n" WRITE_HELP
+    "Copies up to 10,000 nodes in one transaction. Ephemeral nodes are skipped. The\n"      \
+    "destination TO must not exist yet, but its parent node must exist.\n" WRITE_HELP
 
 #define MIRROR_ENABLE_HELP                                                                  \
-    "Clients can then open linearizable mirrors of PATH, or of any path below it, and read\n" \
-    "them from memory. Each write to the subtree first recalls their leases, which takes\n" \
-    "one round trip. A paused or crashed client delays one write by at most the lease.\n"   \
-    "PATH need not exist. Run the command again to change the lease."
+    "A linearizable mirror is a copy of a subtree in a client's memory that never\n"        \
+    "returns stale data. This command lets clients open such mirrors of PATH, or of any\n"  \
+    "path below it. PATH need not exist.\n"                                                 \
+    "\n"                                                                                    \
+    "Writes to the subtree become slower: each write first waits until the clients have\n"  \
+    "stopped reading from their copies, which takes one round trip. A paused or crashed\n"  \
+    "client delays one write by at most the time given with --lease. To change that\n"      \
+    "time, run the command again."
 
 #define QUOTA_HELP                                                                          \
     "Limits the number of nodes at and below PATH, and the total size of their data. A\n"   \
-    "value of 0 means no limit; the quota is removed when no limit remains. Without PATH,\n" \
-    "lists all quotas and their usage."
+    "value of 0 means no limit; if both limits are 0, the quota is removed. Without\n"      \
+    "PATH, lists all quotas and their usage."
 
 #define GET_HELP                                                                            \
     "Prints the data unchanged, followed by a newline if the output is a terminal.\n"       \
@@ -31,27 +35,33 @@
     "\"stat\", \"zxid\"}."
 
 #define WATCH_HELP                                                                          \
-    "Prints one line per event, \"ZXID KIND PATH\", until interrupted. The node does not\n" \
-    "have to exist. Events are neither lost nor duplicated when servers fail. KIND is\n" \
-    "created, changed, deleted, children, or one of:\n" \
-    "  armed   the first line: all changes after this zxid will be reported\n" \
-    "  lagged  changes up to this zxid may be missing; read the data again\n\n" \
-    "--recursive also watches all descendants of PATH. --snapshot first prints one line\n" \
-    "of kind node for each existing node, with the zxid of its last change, and then a\n" \
-    "line of kind ready. The lines up to ready describe the tree at that zxid, and every\n" \
-    "later change follows. After a lagged line, the snapshot is printed again. To resume\n" \
-    "an earlier run, pass --since with the last zxid whose events were all printed.\n\n" \
-    "--value appends the data as JSON. -o json prints one object per line: {\"zxid\",\n" \
-    "\"kind\", \"path\"}, plus \"data\" (or \"data_base64\") with --value.\n\n" \
-    "--exec runs a command for every event except armed, with TIDELOCK_EVENT_ZXID,\n" \
+    "Prints one line per event, \"ZXID KIND PATH\", until interrupted. ZXID is the ID of\n" \
+    "the transaction. The node does not have to exist. Events are neither lost nor\n"       \
+    "duplicated when servers fail. KIND is created, changed, deleted, children, or one\n"   \
+    "of:\n"                                                                                 \
+    "  armed   the first line: all changes after this zxid will be reported\n"              \
+    "  lagged  changes up to this zxid may be missing; read the data again\n"               \
+    "\n"                                                                                    \
+    "--recursive also watches all descendants of PATH. To resume an earlier run, pass\n"    \
+    "--since with the last zxid whose events were all printed.\n"                           \
+    "\n"                                                                                    \
+    "--snapshot first prints the existing nodes. Each node gets a `node` line with the\n"   \
+    "zxid of its last change. A `ready` line ends the snapshot and gives the zxid at\n"     \
+    "which it was taken. All later changes follow as events. After a `lagged` line, the\n"  \
+    "snapshot is printed again.\n"                                                          \
+    "\n"                                                                                    \
+    "--value appends the data as JSON. -o json prints one object per line: {\"zxid\",\n"    \
+    "\"kind\", \"path\"}, plus \"data\" (or \"data_base64\") with --value.\n"               \
+    "\n"                                                                                    \
+    "--exec runs a command for every event except `armed`, with TIDELOCK_EVENT_ZXID,\n"     \
     "TIDELOCK_EVENT_KIND and TIDELOCK_EVENT_PATH in its environment. Commands run one at\n" \
     "a time: the next event waits for the previous command and its background processes.\n" \
     "Processes that are still running when the watch exits are stopped."
 
 #define TREE_HELP                                                                           \
-    "PATH defaults to /. Nodes are read in consistent pages of 1,000; a write between two\n" \
-    "pages may or may not appear in the output. -o json prints nested objects: {\"path\"\n" \
-    "or \"name\", \"data\", \"children\": [...]}."
+    "PATH defaults to /. Nodes are read 1,000 at a time, so the output of a larger tree\n"  \
+    "may miss writes that happen while the command runs. -o json prints nested objects\n"   \
+    "with the fields \"path\" (or \"name\"), \"data\" and \"children\"."
 
 #define TXN_HELP                                                                            \
     "Each OP is one quoted argument: create, set, delete, touch, copy, get or stat, with\n" \

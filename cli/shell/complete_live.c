@@ -177,11 +177,11 @@ static void add_recipes(struct complete *c, const struct options *o, struct byte
     struct reader names = reader_of(buf_bytes(&n.all));
 
     while (reader_left(&names) > 0) {
-        add_recipe(c, given, read_bytes(&names, n.all.len), end, "in the tree");
+        add_recipe(c, given, read_bytes(&names, n.all.len), end, "stored recipe");
     }
     for (const struct recipe_shipped *s = RECIPES_SHIPPED; s->name != NULL; s++) {
         if (shipped_has(buf_bytes(&n.all), bytes_str(s->name))) continue;
-        add_recipe(c, given, bytes_str(s->name), end, "shipped");
+        add_recipe(c, given, bytes_str(s->name), end, "built-in recipe");
     }
     buf_fini(&n.all);
 }

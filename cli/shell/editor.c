@@ -216,8 +216,8 @@ static void load(struct shell_edit *e)
     if (file != NULL) fclose(file);
     if (file != NULL && in.status != OS_INPUT_END) {
         report_note("shell",
-                    "%s is not a readable text file of at most 16 MiB: the history "
-                    "is not saved until you remove it",
+                    "the history file %s is unreadable, not a text file, or larger than "
+                    "16 MiB; no history is saved until you remove the file",
                     e->file);
         e->file = NULL;
     }

@@ -12,12 +12,15 @@
     "~/.tidelock_history), except for lines that start with a space."
 
 #define COMPLETION_HELP                                                                     \
-    "The packages install completion. To load it manually, run the line for your shell:\n" \
-    "  source <(tidelock completion bash)\n" \
-    "  source <(tidelock completion zsh)\n" \
-    "  tidelock completion fish | source\n\n" \
-    "Paths and recipe names are fetched from the cluster. The completion scripts call this\n" \
-    "command with a command line after --, and it prints the completions for the last word."
+    "The Tidelock packages install the completion scripts. To load a script manually,\n"    \
+    "run the line for your shell:\n"                                                        \
+    "  source <(tidelock completion bash)\n"                                                \
+    "  source <(tidelock completion zsh)\n"                                                 \
+    "  tidelock completion fish | source\n"                                                 \
+    "\n"                                                                                    \
+    "Paths and recipe names are fetched from the cluster. The form with -- WORDS is used\n" \
+    "by the scripts themselves: it prints the possible completions of the last word in\n"   \
+    "WORDS."
 
 #define MAN_HELP                                                                            \
     "Prints the page in roff format. Without COMMAND, prints the overview page. Example:\n" \

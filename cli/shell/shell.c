@@ -40,7 +40,7 @@ struct shell {
 static const struct {
     const char *name, *help;
 } builtins[] = {
-    { "cd", "change the current node, from which relative paths start" },
+    { "cd", "change the current node, which is the base for relative paths" },
     { "pwd", "print the current node" },
     { "lua", "run a line of Lua; without an argument, switch to Lua mode" },
     { "help", "list the commands, or describe one command" },
@@ -99,7 +99,8 @@ static int leave_with(struct shell *s, char **words, size_t count)
     uint64_t status = CLI_OK;
 
     if (count > 2 || (count == 2 && !options_read_number(words[1], 0, 255, &status))) {
-        return report_usage(words[0], "expected no argument, or a status from 0 to 255");
+        return report_usage(words[0], "the optional argument must be one exit status "
+                                      "from 0 to 255");
     }
     s->ends = true;
     s->exit_status = (int) status;
@@ -116,8 +117,8 @@ static bool run_builtin(struct shell *s, char **words, size_t count)
                                              count - 1)
                               : change_folder(s, count == 2 ? words[1] : "/");
     } else if (strcmp(words[0], "pwd") == 0) {
-        s->status =
-            count > 1 ? report_usage("pwd", "expected no argument") : print_folder(s);
+        s->status = count > 1 ? report_usage("pwd", "this command takes no arguments")
+                              : print_folder(s);
     } else if (strcmp(words[0], "exit") == 0 || strcmp(words[0], "quit") == 0) {
         s->status = leave_with(s, words, count);
     } else if (strcmp(words[0], "help") == 0) {

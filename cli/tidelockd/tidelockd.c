@@ -128,18 +128,15 @@ static int recover_usage(void)
     fprintf(stderr,
             "tidelockd: usage: tidelockd recover --data DIR|--config FILE [--from COPY]\n"
             "                                    --i-lost-the-majority\n"
-            "With --from, DIR is filled from COPY, and its old contents are moved aside. "
-            "Without\n"
-            "--from, use this command only if a majority of the voters is permanently "
-            "lost. Run it\n"
-            "on ONE surviving server only. Choose the server with the highest applied slot "
-            "(see\n"
-            "tidelock status or tidelockd log dump).\n"
+            "Use this command only if a majority of the voters is permanently lost, or to\n"
+            "recover from a copy of a data directory. With --from, the directory COPY is\n"
+            "copied into DIR, and the old contents of DIR are moved aside.\n"
+            "Run the command on ONE surviving server only. Choose the server that has\n"
+            "applied the most log entries (see tidelock status or tidelockd log dump).\n"
             "Writes stored only on the lost servers are lost, even if they were\n"
-            "acknowledged. All other servers of the old cluster must stay stopped until "
-            "they rejoin\n"
-            "with empty data directories. With --config, the server's settings are read "
-            "from FILE.\n");
+            "acknowledged. All other servers of the old cluster must stay stopped until\n"
+            "they rejoin with empty data directories.\n"
+            "With --config, the server's settings are read from FILE.\n");
     return EXIT_USAGE;
 }
 

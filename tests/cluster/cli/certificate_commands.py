@@ -162,7 +162,8 @@ def trust_changes_no_file_unless_all_are_valid_and_stops_at_a_failure():
     write(long, own)
     fails(FAILED, "cannot create a temporary file", "cert", "trust", "other", long)
     status, out, err = cli("cert", "trust", "other", long, "ca.pem")
-    same((status, out, "stopped at x" in err, read("ca.pem")), (FAILED, "", True, own), err)
+    same((status, out, "x failed, so the files listed after it" in err, read("ca.pem")),
+         (FAILED, "", True, own), err)
 
 
 @rule
@@ -192,7 +193,8 @@ def refresh_rewrites_the_servers_and_cas_of_each_file_that_works():
     for name, status in (("missing", USAGE), ("revoked", FAILED)):
         got, out, err = cli("access", "refresh", name, "ann.access")
         same((got, out, err.splitlines()[1:]),
-             (status, report, ["tidelock: access refresh: %s was not refreshed" % name]), err)
+             (status, report, ["tidelock: access refresh: the access file %s was not updated"
+                               % name]), err)
 
 
 @rule

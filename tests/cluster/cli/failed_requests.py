@@ -204,14 +204,14 @@ def doctor_lists_the_lead_of_each_migration():
            MIGRATIONS + "b": (migration(b"b"), {"ctime": 1000}), MIGRATIONS + "gone": (b"", {}),
            MIGRATIONS + "x": (migration(b"x", 2), {}), MIGRATIONS + "y": (migration(b"y", 3), {})})
     reject(MIGRATIONS + "gone", "no_node")
-    since = "; its calls have been waiting since 1970-01-01T00:00:0%dZ"
+    since = "; calls to this recipe have been blocked since 1970-01-01T00:00:0%dZ"
     same(findings("migrat"), [
         ("warn recipe b: migrating to data version 2 (steps: 3, writes: 4)" + since % 1,
-         "wait for it to finish, or abort it with `tidelock recipe rollback b`"),
+         "wait for the migration to finish, or abort it with `tidelock recipe rollback b`"),
         ("warn recipe x: undoing the migration (steps left: 7)" + since % 0,
-         "wait for it to finish"),
+         "wait for the migration to finish"),
         ("warn recipe y: deleting the undo log of the migration" + since % 0,
-         "wait for it to finish")])
+         "wait for the migration to finish")])
     for error, level in (("not_permitted", "skip"), ("damaged", "warn")):
         reject(MIGRATIONS + "a", error)
         same([(what[:4], what.endswith(error)) for what, _ in findings("migrat")], [(level, True)])

@@ -102,7 +102,7 @@ def arguments_of_a_call_come_from_there_too() -> None:
 def who_pipes_data_that_is_not_read_is_told() -> None:
     status, out, err = cli("create", "/piped", stdin=b"hi\n")
     same((status, out), (0, "/piped\n"), "it is created as it always was")
-    assert "standard input was not read; to store it, pass -" in err, err
+    assert "standard input was ignored; to store that data, pass -" in err, err
     gives("", "get", "/piped")
     gives("/unpiped\n", "create", "/unpiped")
     gives("/empty\n", "create", "/empty", stdin=b"")
@@ -194,8 +194,8 @@ def a_reworded_comment_makes_no_other_data_directory() -> None:
 def a_limit_is_told_with_what_to_do() -> None:
     fails(FAILED, "it has 2001 bytes, and the limit is 1024", "create", "/" + "x" * 2000)
     large = file("large", b"x" * 1100000)
-    fails(FAILED, "it has 1100000 bytes, but a request is limited to 1 MiB", "set", "/", "--file",
-          large)
+    fails(FAILED, "the file has 1100000 bytes, but a request is limited to 1 MiB", "set", "/",
+          "--file", large)
     fails(FAILED, "split the data", "recipe", "put", large, "large")
     fails(USAGE, "from 1 to 16, not '17'", "dev", "start", "--nodes", "17")
 

@@ -66,7 +66,7 @@ def a_frozen_holders_command_is_dead_before_the_next_grant() -> None:
         same(is_alive(pid), False, "whether the command with the token %d runs" % token)
     finally:
         process.send_signal(signal.SIGCONT)
-    assert "the maximum hold time has passed" in process.communicate(timeout=30)[1]
+    assert "held for the time allowed by --max-hold" in process.communicate(timeout=30)[1]
     same(process.returncode, 1, "the exit status")
 
 

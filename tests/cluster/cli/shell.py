@@ -178,7 +178,7 @@ def a_script_stops_at_the_first_failure() -> None:
                        ("get /none", "node does not exist"), ("lua x y", "syntax error"),
                        ("lua error('oh')", "oh"), ("shell", "already in the tidelock shell"),
                        ("lua c:delete('/none')", "no_node"), ("exit now", "status from 0"),
-                       ("set /apple -", "not available here"), ("txn", "not available here"),
+                       ("set /apple -", "has no standard input"), ("txn", "has no standard input"),
                        ("create /a\u00a0b", "no-break space"),
                        ("lua for i = 1, 2 do", "middle of a statement"),
                        ("get " + 5000 * "x", "the limit is 1024")):

@@ -164,7 +164,7 @@ def a_file_that_cannot_be_meant_is_refused_with_the_place() -> None:
                         ({"nodes": [{"path": "/x", "data_base64": "a"}]}, "not valid base64"),
                         ({"nodes": [{"path": "/x"}, {"path": "/x"}]}, "/x appears twice"),
                         ({"nodes": [{"path": "/x"}], "sequences": [{"path": "/x"}]}, '"next"'),
-                        ({"path": "/y", "nodes": [{"path": "/x"}]}, "not below /y")):
+                        ({"path": "/y", "nodes": [{"path": "/x"}]}, "outside the subtree /y")):
         fails(USAGE, part, "import", "json", file(value))
     fails(USAGE, 'a top-level "path"', "import", "json", file({"nodes": [{"path": "/x"}]}),
           "--mirror")

@@ -236,7 +236,7 @@ def add_lists_no_unix_socket_and_says_when_the_file_has_no_address():
         threading.Thread(target=lambda: cluster[1].serve(listener.accept()[0]), daemon=True).start()
         status, out, err = cli("user", "add", "ann", "--to", "-", "--servers",
                                "unix:" + os.path.abspath("socket"))
-    same((status, out.splitlines()[1:], "add `servers = HOST:PORT`" in err),
+    same((status, out.splitlines()[1:], "add the line `servers = HOST:PORT`" in err),
          (OK, ["cluster = prod", "key = KEY", "CA"], True), err)
 
 
@@ -341,7 +341,7 @@ def allow_warns_about_each_permission_that_an_own_or_inherited_deny_rule_blocks(
                         users + "one": (b"deny read /a\n", {}),
                         users + "two": (b"deny write /a\n", {})})
     status, _, err = cli("user", "allow", "ann", "read,create,write", "/a/b")
-    same((status, re.findall("`(deny .*?)` still blocks `(.*?)`", err)),
+    same((status, re.findall("`(deny .*?)` still blocks the permission `(.*?)`", err)),
          (OK, [("deny read /a", "read"), ("deny write /a", "write")]), err)
     prints("", "user", "deny", "ann", "read", "/a/b")
     prints("", "user", "allow", "ann", "write", "/a/c", "--remove")

@@ -127,7 +127,7 @@ def no_allow_rule_is_advised_or_silently_stored_where_a_deny_rule_blocks() -> No
                 for row in parsed("user", "refused", "blocked")["refused"]),
          [("", True), ("allow write /apps/b/c", False)])
     for path in ("/apps/b/c", "/apps/b/c", "/apps/b/*/${user}"):
-        expect(0, "`deny read /apps/b` still blocks `read`",
+        expect(0, "`deny read /apps/b` still blocks the permission `read`",
                "user", "allow", "blocked", "read", path)
     for words in (("write", "/apps/b/c"), ("read", "/"), ("lock", "/locks")):
         same(cluster.cli("user", "allow", "blocked", *words), (0, ""))

@@ -268,7 +268,7 @@ def verify_finds_contents_that_contradict_the_totals_despite_valid_checksums():
             # The node moves out of the quota's subtree.
             (lambda cells: re.sub(rb"q1(.inside)", rb"q2\1", cells), "the quota on /q1"),
             # The header counts a node that is now an entry of another kind.
-            (lambda cells: re.sub(rb"n(.{1,4}zz.last)", rb"o\1", cells), "totals are")):
+            (lambda cells: re.sub(rb"n(.{1,4}zz.last)", rb"o\1", cells), "header lists")):
         replaying_cluster(alter)
         fails_with(text, "backup", "verify", "expected")
 
@@ -367,7 +367,7 @@ def a_scheduled_backup_needs_its_lock_and_retries_its_record_in_a_new_session():
              "scripted", 0),
             ({"backup.read": ["not_permitted"]}, NOT_PERMITTED, "scripted", 0),
             ({"create": ["no_node", "node_exists"]}, OK, "", 1), ({"set": ["damaged"]}, OK, "", 2),
-            ({"set": ["damaged"] * 2}, OK, "could not be written: damaged", 2)):
+            ({"set": ["damaged"] * 2}, OK, "could not be updated: damaged", 2)):
         cluster.requests.clear()
         cluster.errors = errors
         got, _, err = cli(*save)

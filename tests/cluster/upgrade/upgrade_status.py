@@ -40,8 +40,8 @@ def status_lists_each_server_as_text_and_as_json():
         {"id": 2, "client": cluster[2].address, "newest": 2, "stored": 1, "version": "9.2"},
         {"id": 0, "client": cluster[3].address}]}, "the report")
     same([" ".join(line.split()) for line in upgrade(cluster, "status")[1].splitlines()],
-         ["the cluster is at level 2; an upgrade to level 3 has been in progress for 5 min: "
-          "2 of 3 servers are missing",
+         ["the cluster is at format level 2; an upgrade to level 3 has been in progress for "
+          "5 min: 2 of 3 servers are not upgraded yet or do not respond",
           "id client version speaks stores",
           f"1 {cluster[1].address} 9.1 3 level 2",
           f"2 {cluster[2].address} 9.2 2 level 1",
@@ -73,7 +73,7 @@ def finish_requests_each_level_from_the_leader_and_prints_the_result():
     for _ in range(2):  # the second run has nothing to do
         status, out, err = upgrade(cluster, "finish")
         same((status, out.splitlines()[0], err),
-             (OK, "the cluster is at level 3: no upgrade is in progress", ""))
+             (OK, "the cluster is at format level 3: no upgrade is in progress", ""))
         same(requested(cluster), [(2, 2), (2, 3)], "the requests")
 
 
@@ -127,7 +127,7 @@ def rollback_requests_level_1_unless_the_cluster_has_it():
     status, out, _ = upgrade(cluster, "rollback")
     same((status in (FAILED, USAGE), out), (True, ""), "a rejected rollback")
     for _ in range(2):
-        assert upgrade(cluster, "rollback")[1].startswith("the cluster is at level 1;")
+        assert upgrade(cluster, "rollback")[1].startswith("the cluster is at format level 1;")
         same(requested(cluster), [(1, 1)] * 2, "the requests")
 
 

@@ -72,11 +72,11 @@ rule watchers_of_bench_have_no_depth 2 "depth must be 1" bench --op watch --dept
 rule a_barrier_of_bench_has_no_rate 2 "rate cannot be used" bench --op barrier --rate 5
 rule a_barrier_of_bench_has_an_end 2 "not exceed 1000," bench --op barrier --clients 1001
 rule a_delete_of_bench_needs_new_nodes 2 "prepared cannot be used" bench --op delete --prepared
-rule locks_of_bench_are_of_lock 2 "applies only to lock" bench --op set --locks 3
-rule a_batch_of_bench_is_of_multi 2 "applies only to multi" bench --op get --batch 3
-rule a_share_of_reads_is_of_mix 2 "applies only to mix" bench --op set --read-share 3
+rule locks_of_bench_are_of_lock 2 "only to these operations: lock" bench --op set --locks 3
+rule a_batch_of_bench_is_of_multi 2 "only to these operations: multi" bench --op get --batch 3
+rule a_share_of_reads_is_of_mix 2 "only to these operations: mix" bench --op set --read-share 3
 for op in create call counter lock queue barrier session watch; do
-    rule keys_are_not_of_$op 2 "applies only to set, get, delete, multi, mix" \
+    rule keys_are_not_of_$op 2 "only to these operations: set, get, delete, multi, mix" \
         bench --op $op --keys 5
 done
 for op in call counter lock barrier session; do

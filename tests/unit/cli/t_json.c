@@ -264,10 +264,10 @@ static void a_stream_is_parsed_like_the_whole_text(void)
 static void what_people_write_in_place_of_json_is_named(void)
 {
     refused_since(BYTES_LIT("{\n  \"a\": 1,\n}"), "(line 3): remove the trailing comma");
-    refused_since(BYTES_LIT("// note\n1"), "JSON has no comments");
+    refused_since(BYTES_LIT("// note\n1"), "JSON does not allow comments");
     refused_since(BYTES_LIT("```json\n1\n```"), "code fence");
     refused_since(BYTES_LIT("{'a': 1}"), "need double quotes");
-    refused_since(BYTES_LIT("[NaN]"), "no NaN");
+    refused_since(BYTES_LIT("[NaN]"), "does not allow NaN");
 }
 
 int main(void)

@@ -40,7 +40,8 @@ static void a_line_that_is_not_finished_is_told(void)
 {
     STR(read_line("get '/a b"), "get|/a b ! a single quote is not closed");
     STR(read_line("get \"/a"), "get|/a ! a double quote is not closed");
-    STR(read_line("get /a\\"), "get|/a ! it ends with a backslash");
+    STR(read_line("get /a\\"),
+        "get|/a ! the last character is a backslash, which escapes nothing");
 }
 
 static void it_is_known_whether_the_last_word_goes_on(void)
