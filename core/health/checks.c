@@ -14,14 +14,16 @@ void check_fault_tolerance(struct findings *f, int voters, int tolerates)
                      "%d of %d voting servers can fail without an outage", tolerates,
                      voters);
     } else if (voters < 3) {
-        findings_add(f, FINDING_WARN, "quorum",
-                     "grow the cluster to three or five servers with tidelockd --join "
-                     "(" MANUAL "operations/membership.md)",
-                     "a cluster of %d cannot tolerate a server failure", voters);
+        findings_add(
+            f, FINDING_WARN, "quorum",
+            "grow the cluster to three or five servers with tidelockd --join "
+            "(" MANUAL "operations/membership.md)",
+            "a cluster with only %d voting server%s cannot tolerate a server failure",
+            voters, voters == 1 ? "" : "s");
     } else {
         findings_add(f, FINDING_BAD, "quorum",
-                     "start or restart the servers that do not respond, and postpone "
-                     "maintenance on the others; `tidelock status` lists them",
+                     "start or restart the servers that `tidelock status` shows as not "
+                     "responding, and postpone maintenance on the other servers",
                      "one more server failure will cause an outage");
     }
 }
@@ -30,7 +32,8 @@ void check_no_leader(struct findings *f)
 {
     findings_add(f, FINDING_BAD, "quorum",
                  "start or reconnect servers until a majority of the voters is running; if "
-                 "they are permanently lost, see " MANUAL "operations/disaster-recovery.md",
+                 "a majority is permanently lost, see " MANUAL
+                 "operations/disaster-recovery.md",
                  "the cluster has no leader: writes and linearizable reads are blocked");
 }
 
@@ -49,12 +52,13 @@ static void report_unenforced(struct findings *f, const struct cluster_facts *c,
     }
     if (count == 0) return;
     findings_add(f, open ? FINDING_BAD : FINDING_WARN, "access",
-                 open ? "set `access = closed` and `tls` on every server and restart them "
-                        "one at a time (" MANUAL "operations/security.md)"
-                      : "add the rules that `tidelock user refused` lists, then set "
-                        "`access = closed` on every server and restart them one at a time",
+                 open ? "set `access = closed` and `tls` on every server, and restart the "
+                        "servers one at a time (" MANUAL "operations/security.md)"
+                      : "run `tidelock user refused` and add the permission rules that it "
+                        "lists; then set `access = closed` on every server, and restart "
+                        "the servers one at a time",
                  "permissions are not enforced on server%s %.*s (access = %s): users and "
-                 "rules exist, but any client can read and write all data",
+                 "permission rules exist, but any client can read and write all data",
                  count > 1 ? "s" : "", (int) ids.len, (const char *) ids.ptr,
                  open ? "open" : "permissive");
     buf_fini(&ids);
@@ -79,15 +83,16 @@ static void check_exposure(struct findings *f, const struct server_facts *s)
                  "enable TLS and authentication (" MANUAL
                  "operations/security.md), or listen on "
                  "a loopback address only",
-                 "server %" PRIu32 " is open: any client that can connect can read and "
-                 "write all data",
+                 "server %" PRIu32 " does not require authentication: any client that can "
+                 "connect can read and write all data",
                  s->node);
 }
 
 static void check_certificate(struct findings *f, const struct server_facts *s)
 {
     static const char to_do[] =
-        "replace the files in its `tls` setting; the server reloads them within seconds";
+        "replace the certificate files that the server's `tls` setting names; the server "
+        "reloads the files within seconds";
 
     if (!s->tls_expires || s->tls_days > CHECK_CERT_WARN_DAYS) return;
     if (s->tls_days == 0) {
@@ -118,13 +123,15 @@ static void check_disk(struct findings *f, const struct server_facts *s)
 {
     if (s->state_corrupt) {
         findings_add(f, FINDING_BAD, "state",
-                     "check that disk; the server repairs itself with a snapshot from "
-                     "another server; in a single-server cluster, restore a backup",
+                     "check the server's disk for faults. The server repairs its data "
+                     "automatically with a snapshot from another server. If the cluster "
+                     "has no other server, restore a backup",
                      "the on-disk state of server %" PRIu32 " is corrupt", s->node);
     }
     if (s->disk_full) {
         findings_add(f, FINDING_BAD, "disk",
-                     "free disk space on that server, or delete nodes (deletes still work)",
+                     "free some disk space on the server, or delete nodes from the tree "
+                     "(deleting still works on a full disk)",
                      "the disk of server %" PRIu32 " is full", s->node);
     }
     if (s->disk_us > CHECK_SLOW_DISK_US) {
@@ -142,15 +149,15 @@ void check_server(struct findings *f, const struct server_facts *s)
     if (s->quarantined > 0) {
         findings_add(
             f, FINDING_WARN, "quarantine",
-            "search the logs for 'quarantined', stop the client that sends the request, "
-            "and report the bug",
-            "server %" PRIu32 " has quarantined a request that crashed a server in the "
-            "last 10 minutes",
+            "search the server logs for 'quarantined' to find the client whose request "
+            "crashed a server; stop that client, and report the crash as a Tidelock bug",
+            "server %" PRIu32 " is blocking (has quarantined) a request, because that "
+            "request crashed a server in the last 10 minutes",
             s->node);
     }
     if (s->clock_offset_s >= CHECK_CLOCK_OFFSET_S ||
         s->clock_offset_s <= -CHECK_CLOCK_OFFSET_S) {
-        findings_add(f, FINDING_WARN, "clock", "set the clock and enable NTP",
+        findings_add(f, FINDING_WARN, "clock", "correct the server's clock, and enable NTP",
                      "the clock of server %" PRIu32 " differs from the other servers' "
                      "clocks by %" PRId64 " s",
                      s->node, s->clock_offset_s);
@@ -191,7 +198,7 @@ static void check_backups(struct findings *f, const struct cluster_facts *c)
     } else if (latest_ms > c->now_ms + HOUR_MS) {
         findings_add(
             f, FINDING_WARN, "backup",
-            "check the clock of the machine that takes backups, and take a new one",
+            "check the clock of the machine that takes backups, and then take a new backup",
             "the latest scheduled backup is dated in the future, so its age is "
             "unknown");
     } else {
@@ -202,22 +209,25 @@ static void check_backups(struct findings *f, const struct cluster_facts *c)
 static void check_archive(struct findings *f, const struct server_facts *s)
 {
     if (s->archive_error[0] != '\0') {
-        findings_add(
-            f, FINDING_WARN, "archive",
-            "check that the `archive` directory is mounted, has free space, is "
-            "writable for the server's account and is in the unit's ReadWritePaths",
-            "server %" PRIu32 " cannot write its archive: %s", s->node, s->archive_error);
+        findings_add(f, FINDING_WARN, "archive",
+                     "check that the `archive` directory is mounted, has free space and is "
+                     "writable by the server's account; under systemd, also list the "
+                     "directory in ReadWritePaths",
+                     "server %" PRIu32 " cannot write its archive: %s", s->node,
+                     s->archive_error);
     } else if (s->archive_delay_ms / 1000 > CHECK_ARCHIVE_DELAY_S) {
         findings_add(f, FINDING_WARN, "archive",
                      "check that the file system of the `archive` directory responds",
-                     "the archive of server %" PRIu32 " is %" PRIu64 " min behind", s->node,
-                     s->archive_delay_ms / MINUTE_MS);
+                     "the archive of server %" PRIu32 " is %" PRIu64
+                     " min behind the latest changes",
+                     s->node, s->archive_delay_ms / MINUTE_MS);
     }
     if (s->archive_gap) {
         findings_add(f, FINDING_WARN, "archive",
                      "take a new backup: systemctl start tidelock-backup",
-                     "the archive of server %" PRIu32 " has a gap, so a point-in-time "
-                     "restore cannot go past that gap",
+                     "the archive of server %" PRIu32
+                     " has a gap (some changes are missing), so a point-in-time restore "
+                     "cannot go past that gap",
                      s->node);
     }
 }
@@ -233,9 +243,9 @@ static void check_timers(struct findings *f, const struct server_facts *s)
         snprintf(more, sizeof more, ", and %" PRIu32 " more", s->timers_failing - named);
     findings_add(
         f, FINDING_WARN, "timers",
-        "read the error with `tidelock recipe log RECIPE`; after a server failure, the log "
-        "may be empty until the timer runs again "
-        "(" MANUAL "recipes/triggers.md#failing-timers)",
+        "run `tidelock recipe log RECIPE` to see why the timer fails. If a server has "
+        "failed recently, the recipe's log may be empty until the timer runs again (" MANUAL
+        "recipes/triggers.md#failing-timers)",
         "%" PRIu32 " timer%s failing%s%s%s", s->timers_failing,
         s->timers_failing > 1 ? "s are" : " is", named > 0 ? ": " : "", s->timer_names,
         more);

@@ -118,7 +118,8 @@ static const char *error_of(const struct sasl *s, int code)
     if (code == GSASL_MECHANISM_PARSE_ERROR) return MALFORMED;
     if (code != GSASL_AUTHENTICATION_ERROR) return gsasl_strerror_name(code);
     return s->users != NULL ? "the password is wrong"
-                            : "the server did not prove that it has the password";
+                            : "the server failed SASL mutual authentication: it did not "
+                              "prove that it knows the user's password";
 }
 
 static enum sasl_status fail(struct sasl *s, const char *error)
@@ -132,7 +133,8 @@ enum sasl_status sasl_step(struct sasl *s, struct bytes in, struct buf *out)
     char text[SASL_TOKEN_BYTES_MAX + 1], *token = NULL;
     size_t len = 0;
 
-    if (s->status != SASL_CONTINUE) return fail(s, "the login has already ended");
+    if (s->status != SASL_CONTINUE)
+        return fail(s, "a SASL token arrived after the login had already ended");
     if (in.len > SASL_TOKEN_BYTES_MAX) return fail(s, MALFORMED);
     if (in.len > 0) memcpy(text, in.ptr, in.len);
     text[in.len] = '\0';

@@ -146,7 +146,8 @@ static void take_password(struct jaas_parser *p)
     if (p->text.len == 0) {
         fail(p, "the password is empty");
     } else if (memmem(p->text.ptr, p->text.len, "${", 2) != NULL) {
-        fail(p, "${...} is not expanded: write the password itself");
+        fail(p, "variables such as ${NAME} are not expanded in a password: write the "
+                "password itself");
     } else {
         put_entry(p, 0);
     }
@@ -159,7 +160,7 @@ static void parse_option(struct jaas_parser *p, bool is_server)
 
     if (is_user) take_name(p);
     advance(p);
-    expect(p, '=', "expected = after the option's name");
+    expect(p, '=', "expected '=' after the option's name");
     if (is_user && p->token == TOKEN_TEXT) take_password(p);
     expect(p, TOKEN_TEXT, "expected the option's value in quotes");
 }
@@ -169,14 +170,16 @@ static void parse_section(struct jaas_parser *p)
     const bool is_server = bytes_equal(buf_bytes(&p->text), BYTES_LIT("Server"));
 
     expect(p, TOKEN_TEXT, "expected a section name, such as Server");
-    expect(p, '{', "expected { after the section name");
+    expect(p, '{', "expected '{' after the section name");
     while (p->token == TOKEN_TEXT) {
         advance(p);
-        expect(p, TOKEN_TEXT, "expected a login module and a flag, such as required");
+        expect(p, TOKEN_TEXT,
+               "expected the name of a login module, followed by a JAAS flag such as "
+               "`required`");
         while (p->token == TOKEN_TEXT) parse_option(p, is_server);
-        expect(p, ';', "expected ; after the last option");
+        expect(p, ';', "expected ';' after the last option");
     }
-    expect(p, '}', "expected } at the end of the section");
+    expect(p, '}', "expected '}' at the end of the section");
     if (p->token == ';') advance(p);
 }
 
@@ -197,7 +200,8 @@ static bool explain(const struct jaas_parser *p, struct bytes text, char why[SAS
         snprintf(why, SASL_WHY_MAX, "line %u: %s", line_of(text, p->error_at), p->error);
     } else if (p->entries.len == 0) {
         snprintf(why, SASL_WHY_MAX,
-                 "no users were found: add user_NAME=\"PASSWORD\" to the section Server");
+                 "no users were found: add user_NAME=\"PASSWORD\" to the `Server` section "
+                 "of the JAAS file");
     }
     return p->error == NULL && p->entries.len > 0;
 }
@@ -231,7 +235,7 @@ static const char *read_file(const char *path, struct buf *text)
 
     if (fd < 0) return strerror(errno);
     if (fstat(fd, &file) != 0 || !S_ISREG(file.st_mode)) {
-        error = "it is not a regular file";
+        error = "the JAAS file must be a regular file";
     } else if (!os_read_all(fd, text, SASL_FILE_BYTES_MAX)) {
         error = strerror(errno);
     } else if (text->len > SASL_FILE_BYTES_MAX) {

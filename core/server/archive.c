@@ -100,8 +100,8 @@ static void report_error(const struct archive *a, int error)
     if (error != 0 && error != counters.archive_error) {
         log_line(LOG_WARN, "archive",
                  "msg=\"the archive cannot be written\" in=%s why=\"%s\" to_do=\"make the "
-                 "directory writable for the server's account, and under systemd add it to "
-                 "ReadWritePaths\"",
+                 "archive directory writable by the server's account; under systemd, also "
+                 "add the directory to ReadWritePaths\"",
                  a->config->archive, strerror(error));
     } else if (error == 0 && counters.archive_error != 0) {
         log_line(LOG_INFO, "archive", "msg=\"the archive can be written again\" in=%s",
@@ -284,8 +284,8 @@ void archive_close(struct archive *a)
         log_line(
             LOG_ERROR, "archive",
             "msg=\"the archive cannot be written\" in=%s why=\"%s\" to_do=\"the newest "
-            "writes are only in the data directory: repair the archive directory and "
-            "start this server again\"",
+            "writes have not been archived and exist only in the data directory: repair "
+            "the archive directory, then start this server again to archive them\"",
             a->config->archive, strerror(error));
     }
     a->driver = NULL;

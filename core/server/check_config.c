@@ -196,16 +196,16 @@ static void check_certificate(struct check *k, const struct tls_keys *keys)
     }
     if (address_given(host) && !address_is_everywhere(host) &&
         !tls_keys_serve_host(keys, host->host)) {
-        report(
-            k, WARNING,
-            "tls: the certificate is not valid for %s, so clients that connect to it will "
-            "fail: set `advertise` to a name in the certificate",
-            host->host);
+        report(k, WARNING,
+               "tls: the certificate is not valid for %s, so clients cannot connect to "
+               "that address: set `advertise` to a host name that the certificate lists",
+               host->host);
     }
     if (config_has_peers(c) && !tls_keys_match_peers(keys)) {
         report(k, WARNING,
                "tls-peers matches none of the names in this server's certificate, so other "
-               "servers with the same setting will reject this server");
+               "servers with the same setting will reject this server: add one of the "
+               "certificate's names to tls-peers");
     }
     if (tls_keys_have_crl(keys)) report(k, WARNING, KEYRING_CRL_IGNORED);
 }
@@ -288,7 +288,8 @@ static int print_result(const struct check *k)
     if (k->count[WARNING] > 0) {
         printf(", with %u warning%s", k->count[WARNING], k->count[WARNING] == 1 ? "" : "s");
     }
-    if (k->user[0] != '\0') printf(" (checked as user %s, who owns the data)", k->user);
+    if (k->user[0] != '\0')
+        printf(" (checked as user %s, who owns the data directory)", k->user);
     putchar('\n');
     return k->count[ERROR] > 0 ? EXIT_INVALID : EXIT_SUCCESS;
 }

@@ -46,12 +46,15 @@ static int open_dir(struct recovery *r, const char *data)
 {
     char identity[CONFIG_PATH_MAX + 16];
 
-    if (strlen(data) >= CONFIG_PATH_MAX) return refuse(r, ERR_CONFIG, "the path is too long");
+    if (strlen(data) >= CONFIG_PATH_MAX) {
+        return refuse(r, ERR_CONFIG, "the path of the data directory is too long");
+    }
     strcpy(r->config.data, data);
     snprintf(identity, sizeof identity, "%s/identity", data);
     r->dir.lock = -1;
     if (access(identity, F_OK) != 0) {
-        return refuse(r, ERR_CONFIG, "not a server's data directory");
+        return refuse(r, ERR_CONFIG, "the given path is not a server's data directory: "
+                                     "it contains no `identity` file");
     }
     return datadir_open_any(&r->dir, &r->config, r->why);
 }
@@ -66,7 +69,9 @@ static int open_state(struct recovery *r)
     int code = state_open(&config, &r->state, r->why, r->why_size);
     if (code != 0) return code;
     code = machine_init(&r->machine, state_applied(r->state));
-    return code == 0 ? 0 : refuse(r, code, "the state is damaged");
+    if (code == 0) return 0;
+    return refuse(r, code, "this server's state database is damaged: recover from another "
+                           "server, or restore a backup");
 }
 
 static struct log_config log_config_of(struct recovery *r)
@@ -119,8 +124,9 @@ static int apply_all(struct recovery *r)
     int code = refound_apply(&r->machine, &log, &r->adopted);
 
     if (code == 0) return 0;
-    return refuse(r, code, "the log cannot be read, or there is a gap between the state "
-                           "and the log");
+    return refuse(r, code, "this server's transaction log is unreadable or lacks entries "
+                           "that the state database needs: recover from another server, "
+                           "or restore a backup");
 }
 
 static void drop_votes(struct recovery *r)
@@ -153,7 +159,8 @@ static int make_roster(struct recovery *r)
     if (machine_roster(&r->machine, &old) != 0 || old.number == 0) {
         return refuse(
             r, ERR_CONFIG,
-            "this server has no data, because it never had contact with a leader");
+            "this server has no data to recover, because it never received any from a "
+            "leader: run `tidelockd recover` on another server, or restore a backup");
     }
     const struct member *known = roster_find(&old, r->config.id);
     if (known != NULL) memcpy(self.client, known->client, sizeof self.client);
@@ -225,7 +232,8 @@ static int put_log_away(struct recovery *r)
     if (!log_is_there(r)) return 0;
     snprintf(away, sizeof away, "%s.before-%u", r->dir.log, (unsigned)r->roster.number);
     if (rename(r->dir.log, away) == 0) return 0;
-    snprintf(r->why, r->why_size, "%s: cannot rename it: %s", r->dir.log, strerror(errno));
+    snprintf(r->why, r->why_size, "cannot rename the log directory %s: %s", r->dir.log,
+             strerror(errno));
     return ERR_IO;
 }
 
@@ -273,9 +281,15 @@ static int expect(struct recovery *r)
 {
     const struct identity *i = &r->dir.identity;
 
-    if (!i->joined) return refuse(r, ERR_CONFIG, "this server has not joined its cluster");
+    if (!i->joined) {
+        return refuse(r, ERR_CONFIG,
+                      "this server has not joined its cluster, so it has no data to "
+                      "recover: run `tidelockd recover` on another server");
+    }
     if (i->removed) {
-        return refuse(r, ERR_NO_MEMBER, "this server was removed from its cluster");
+        return refuse(r, ERR_NO_MEMBER, "this server was removed from its cluster, so it "
+                                        "cannot be used for recovery: run `tidelockd "
+                                        "recover` on another server");
     }
     return 0;
 }
@@ -302,14 +316,17 @@ static void tell(const struct recovery *r, struct buf *say)
     if (r->ask->restores) return; /* restore.c has more to say */
     strftime(stamp, sizeof stamp, "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&newest, &utc));
     snprintf(text, sizeof text,
-             "server %u is now the only member of a new cluster; its newest change is from %s\n"
-             "warning: writes that this server had not received are lost, even if they were "
-             "acknowledged; this includes the removal of users and keys\n"
+             "server %u is now the only member of a new cluster; its newest change is "
+             "from %s\n"
+             "warning: writes that this server had not received are lost, even if they "
+             "were acknowledged; users and keys that those writes removed are valid "
+             "again\n"
              "%s"
-             "start this server, then start the other servers with empty data directories\n",
+             "start this server, then start the other servers with empty data "
+             "directories\n",
              (unsigned) r->config.id, stamp,
-             r->adopted > 0 ? "its newest writes were kept, although they may never have "
-                              "been acknowledged\n"
+             r->adopted > 0 ? "this server's newest writes were kept, although they may "
+                              "never have been acknowledged to clients\n"
                             : "");
     buf_put_bytes_raw(say, bytes_str(text));
 }

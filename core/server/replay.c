@@ -93,8 +93,8 @@ static int apply(struct replaying *r, uint64_t slot, struct proposal *p)
     const int code = machine_apply(&r->machine, p, NULL, NULL, &counted);
     if (code != 0 || r->machine.differs_slot != 0) {
         return refuse(r, ERR_DAMAGED,
-                      "the archive does not match the backup at slot %" PRIu64 ": the "
-                      "digests of slot %" PRIu64 " differ",
+                      "the archive does not match the backup at log position %" PRIu64
+                      ": the checksums recorded for position %" PRIu64 " differ",
                       slot, r->machine.differs_slot);
     }
     state_turn(r->state, slot);
@@ -133,7 +133,7 @@ static int apply_file(struct replaying *r, const char *name)
     snprintf(r->path, sizeof r->path, "%s/%s", r->ask->archive, name);
     r->fd = open(r->path, O_RDONLY | O_CLOEXEC);
     if (r->fd < 0) {
-        snprintf(r->why, CONFIG_WHY_MAX, "%.700s: cannot open it: %s", r->path,
+        snprintf(r->why, CONFIG_WHY_MAX, "cannot open the archive file %.700s: %s", r->path,
                  strerror(errno));
         return ERR_IO;
     }
@@ -141,7 +141,8 @@ static int apply_file(struct replaying *r, const char *name)
     if (code != 0) {
         snprintf(r->why, CONFIG_WHY_MAX, "%.600s: %.300s", r->path, r->in.records.why);
     } else if (r->in.head.founding != r->head->founding) {
-        snprintf(r->why, CONFIG_WHY_MAX, "%.700s belongs to another cluster", r->path);
+        snprintf(r->why, CONFIG_WHY_MAX,
+                 "the archive file %.700s belongs to another cluster", r->path);
         code = ERR_WRONG_CLUSTER;
     }
     if (code == 0) code = apply_all(r);
@@ -168,13 +169,13 @@ static int apply_files(struct replaying *r)
             archived_find(r->ask->archive, r->head->founding, slot, name, &next);
 
         if (last == UINT64_MAX) {
-            snprintf(r->why, CONFIG_WHY_MAX, "%.700s: cannot read it: %s", r->ask->archive,
-                     strerror(errno));
+            snprintf(r->why, CONFIG_WHY_MAX, "cannot read the archive %.700s: %s",
+                     r->ask->archive, strerror(errno));
             return ERR_IO;
         }
         if (last == 0 && next != 0) {
             return refuse(r, ERR_DAMAGED,
-                          "slots %" PRIu64 " to %" PRIu64
+                          "log entries %" PRIu64 " to %" PRIu64
                           " are missing from the archive: use a later backup, or restore "
                           "to an earlier point",
                           slot, next - 1);
@@ -219,11 +220,13 @@ static int expect_archive(struct replaying *r)
         return refuse(r, ERR_IO, "cannot read the archive %.600s: %s", r->ask->archive,
                       strerror(error));
     }
-    return refuse(r, ERR_BAD_OPTION,
-                  "the archive %.500s contains no files from this backup's cluster "
-                  "(%016" PRIx64 "-*.archive): check the path and that it is mounted, or "
-                  "omit --archive, --to-time and --to-zxid to restore only the backup",
-                  r->ask->archive, r->head->founding);
+    return refuse(
+        r, ERR_BAD_OPTION,
+        "the archive %.500s contains no files from this backup's cluster "
+        "(%016" PRIx64
+        "-*.archive): check that the path is correct and its file system is mounted. To "
+        "restore only the backup, omit --archive, --to-time and --to-zxid",
+        r->ask->archive, r->head->founding);
 }
 
 void replay_format_time(int64_t time_ms, char text[REPLAY_TIME_MAX])
@@ -293,7 +296,8 @@ int replay_run(struct state *state, const struct backup_head *head,
     int code = expect_reachable(r);
     if (code == 0) {
         code = machine_init(&r->machine, state_applied(state));
-        if (code != 0) refuse(r, code, "the state in the backup cannot be read");
+        if (code != 0)
+            refuse(r, code, "the data in the backup cannot be read: use another backup");
         if (code == 0 && ask->archive != NULL) code = expect_archive(r);
         if (code == 0 && ask->archive != NULL) code = apply_files(r);
         if (code == 0) code = expect_reached(r);

@@ -50,10 +50,11 @@ static int open_backup(struct restoring *r)
     r->fd = is_input ? STDIN_FILENO : open(r->ask->from, O_RDONLY | O_CLOEXEC);
     if (r->fd < 0) return os_fail(r->why, CONFIG_WHY_MAX, r->ask->from, "open it");
     if (fstat(r->fd, &s) == 0 && S_ISDIR(s.st_mode)) {
-        snprintf(r->why, CONFIG_WHY_MAX,
-                 "%.300s is a directory: pass a file from `tidelock backup save`, or "
-                 "restore a copy of a data directory with `tidelockd recover --from`",
-                 r->ask->from);
+        snprintf(
+            r->why, CONFIG_WHY_MAX,
+            "%.300s is a directory: pass a backup file that `tidelock backup save` wrote. "
+            "To restore a copy of a data directory, use `tidelockd recover --from`",
+            r->ask->from);
         return ERR_CONFIG;
     }
     const int code = backup_open(&r->in, read_file, r);
@@ -91,7 +92,7 @@ static int expect_empty(struct restoring *r, const char *data)
         if (is_in_empty_directory(e->d_name)) continue;
         snprintf(r->why, CONFIG_WHY_MAX,
                  "%.300s is not empty (it contains %.100s), and a restore never overwrites "
-                 "data: move it away, or use another directory",
+                 "data: move the directory's contents elsewhere, or use another directory",
                  data, e->d_name);
         code = ERR_IN_USE;
     }
@@ -221,9 +222,9 @@ static void put_warnings(const struct restoring *r, const char *stamp, struct bu
     if (r->at.keys == 0) return;
     snprintf(
         text, sizeof text,
-        "warning: users, rules and keys (%llu) were restored to their state at %s. Keys "
-        "and permissions that were revoked after that time are valid again: check "
-        "`tidelock user list`, and revoke them again\n",
+        "warning: users, permission rules and keys (number of keys: %llu) were restored to "
+        "their state at %s. Keys and permissions that were revoked after that time are "
+        "valid again: check `tidelock user list`, and revoke them again\n",
         (unsigned long long) r->at.keys, stamp);
     buf_put_bytes_raw(say, bytes_str(text));
 }
@@ -238,8 +239,8 @@ static void tell(const struct restoring *r, struct buf *say)
     address_format(config_peer_told(c), peer);
     snprintf(text, sizeof text,
              "restored the cluster %s as of %s: %llu nodes, zxid %llu\n"
-             "server %u is its only member: start it with the same flags or configuration "
-             "file, then let other servers join it%s%s\n",
+             "server %u is the cluster's only member: start this server with the same "
+             "flags or configuration file, then let other servers join it%s%s\n",
              h->cluster, stamp, (unsigned long long) r->at.nodes,
              (unsigned long long) r->at.zxid, (unsigned) c->id,
              peer[0] != '\0' ? " at " : "", peer);

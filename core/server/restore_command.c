@@ -21,15 +21,14 @@ static int usage(void)
         stderr,
         "tidelockd: usage: tidelockd restore --from FILE --data DIR|--config FILE [flags]\n"
         "           [--archive DIR] [--to-zxid N | --to-time 2026-01-31T14:05:00Z]\n"
-        "Creates a single-server cluster from a backup (tidelock backup save), using the\n"
-        "addresses in the flags or the configuration file. The data directory must be "
-        "empty.\n"
+        "Creates a single-server cluster from a backup that `tidelock backup save` wrote.\n"
+        "The server's addresses come from the flags or the configuration file.\n"
+        "The data directory must be empty.\n"
         "Afterwards, start the server with the same settings and let other servers join "
         "it.\n"
-        "With --archive, the archive is replayed after the backup, up to the given zxid "
-        "or\n"
-        "UTC time, or to its end. The restore fails if the archive ends before the "
-        "target.\n");
+        "--archive also replays the changes that were archived after the backup. The\n"
+        "replay stops at --to-zxid or --to-time (UTC), or else at the end of the archive.\n"
+        "The restore fails if the archive ends before the requested zxid or time.\n");
     return EXIT_USAGE;
 }
 
@@ -122,7 +121,7 @@ static void tell(void *ctx, uint64_t bytes)
 
     if (now - t->begun < QUIET_S || now - t->told < (t->told == 0 ? 0 : LINE_S)) return;
     t->told = now;
-    fprintf(stderr, "tidelockd: restore: %llu MB\n",
+    fprintf(stderr, "tidelockd: restore: %llu MB read so far\n",
             (unsigned long long) (bytes / 1000000));
 }
 

@@ -123,8 +123,9 @@ static void on_refused(void *ctx, uint32_t node, int code)
     struct rescue *r = ctx;
 
     snprintf(r->why, CONFIG_WHY_MAX,
-             "this server's state is damaged, and server %u rejects this server (%s): "
-             "rejoin with --join HOST:PORT --rejoin, which moves the old data aside",
+             "this server's state database is damaged and cannot be repaired, because "
+             "server %u rejects this server (%s): rejoin with --join HOST:PORT --rejoin, "
+             "which moves the old data into a subdirectory",
              (unsigned) node, error_text(code));
     end(r, ERR_DAMAGED);
 }
@@ -161,8 +162,9 @@ static void on_turn(uv_timer_t *timer)
         now_ms - r->began_ms > LONELY_MS) {
         r->told = true;
         log_line(LOG_WARN, "state",
-                 "msg=\"no other server is sending a snapshot: start the other servers, or "
-                 "restore a backup (tidelockd recover --from)\"");
+                 "msg=\"no other server is sending a snapshot: this server needs one to "
+                 "repair its data. Start the other servers, or restore a backup (tidelockd "
+                 "recover --from)\"");
     }
     const uint64_t slot = snapshots_ready(&r->snapshots);
     if (slot != 0) install(r, slot);
@@ -197,7 +199,9 @@ static int coming_take(const struct datadir *d, char *why)
 
     coming_path(d, path);
     if (code != 0 || rename(path, d->state) == 0) return code;
-    snprintf(why, CONFIG_WHY_MAX, "cannot replace the old state with %s", path);
+    snprintf(why, CONFIG_WHY_MAX,
+             "cannot replace the old state database with the received snapshot in %s",
+             path);
     return ERR_IO;
 }
 
@@ -294,9 +298,10 @@ static nodes_set others_of(const struct datadir *d, uint32_t self)
 static int refuse_alone(const char *reason, char *why)
 {
     snprintf(why, CONFIG_WHY_MAX,
-             "%.600s; if the cluster has other servers, start this server once with --join "
-             "HOST:PORT --rejoin (the client address of a running server), which moves the "
-             "old data aside; otherwise restore a backup (tidelockd recover --from)",
+             "%.600s. If the cluster has other servers, start this server once with --join "
+             "HOST:PORT --rejoin, where HOST:PORT is the client address of a running "
+             "server. Rejoining moves the old data into a subdirectory. If there is no "
+             "other server, restore a backup (tidelockd recover --from)",
              reason);
     return ERR_DAMAGED;
 }

@@ -138,7 +138,8 @@ static const char *take_key(struct tls_bundle *b, const struct pem_part *block)
                "`openssl pkey`";
     }
     if (pem_is(block, "OPENSSH PRIVATE KEY")) {
-        return "the private key is an SSH key: use the key of the certificate";
+        return "the private key is an SSH key: use the private key that belongs to the TLS "
+               "certificate";
     }
     EVP_PKEY *key = key_decode(block);
 
@@ -193,7 +194,8 @@ bool bundle_read_text(struct tls_bundle *b, const char *name, struct bytes text)
     ERR_clear_error();
     if (mistake != NULL) return fail_at(b, name, mistake, "PEM block", blocks);
     if (r.mistake != NULL) return fail_at(b, name, r.mistake, "line", r.line);
-    return blocks > 0 || bundle_fail(b, name, "contains no PEM key or certificate");
+    return blocks > 0 ||
+           bundle_fail(b, name, "the file contains no PEM key or certificate");
 }
 
 /* A server reloads these files while it runs, so a FIFO without a writer must not block it.
@@ -209,7 +211,8 @@ bool bundle_read_file(struct tls_bundle *b, const char *file)
         valid = bundle_fail(b, file, strerror(errno));
     } else if (text.len > PEM_BYTES_MAX) {
         valid = bundle_fail(
-            b, file, "is larger than 16 MiB: specify a PEM file of keys and certificates");
+            b, file,
+            "the file is larger than 16 MiB: specify a PEM file of keys and certificates");
     } else {
         valid = bundle_read_text(b, file, buf_bytes(&text));
     }

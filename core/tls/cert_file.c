@@ -84,7 +84,7 @@ bool tls_cert_each(struct tls_text file, tls_cert_fn fn, void *ctx, char why[TLS
     bundle_init(&b, why);
     const bool valid = bundle_read_text(&b, file.name, file.content) &&
                        (sk_X509_num(b.certificates) > 0 ||
-                        bundle_fail(&b, file.name, "contains no certificate"));
+                        bundle_fail(&b, file.name, "the file contains no certificate"));
 
     for (int i = 0; valid && i < sk_X509_num(b.certificates); i++) {
         describe(&b, sk_X509_value(b.certificates, i), fn, ctx);
@@ -110,7 +110,7 @@ static bool read_cas(struct tls_bundle *b, struct tls_text cas)
         X509_free(sk_X509_delete(b->certificates, i));
     }
     return sk_X509_num(b->certificates) > 0 ||
-           bundle_fail(b, cas.name, "contains no CA certificate");
+           bundle_fail(b, cas.name, "the file contains no CA certificate");
 }
 
 /* Whether `x` is one of the CAs, or was issued directly by one of them. */
@@ -131,9 +131,10 @@ static bool keep_own_chain(struct edit *e, X509 *own)
         while (sk_X509_num(e->kept) > i + 1) (void) sk_X509_pop(e->kept);
         return true;
     }
-    return bundle_fail(&e->file, e->text.name,
-                       "its certificate was issued by a CA that would be removed: install "
-                       "a certificate from the new CA first");
+    return bundle_fail(
+        &e->file, e->text.name,
+        "the certificate in this file was issued by a CA that would be removed from the "
+        "file: first install a certificate that the new CA issued");
 }
 
 /* Without its key, a certificate may be this side's own or a trusted one. */
@@ -146,7 +147,7 @@ static bool choose_kept(struct edit *e)
         if (certificate_is_ca(sk_X509_value(e->file.certificates, i))) continue;
         return bundle_fail(
             &e->file, e->text.name,
-            "contains a non-CA certificate without its private key: remove that "
+            "the file contains a non-CA certificate without its private key: remove that "
             "certificate, or pass a file that contains only CA certificates");
     }
     e->kept = sk_X509_new_null();

@@ -228,7 +228,8 @@ bool tls_issue_server(const char *ca_file, const char *hosts, struct buf *out,
                     b.key, out);
         certificate_put_pem(ca, out);
     } else if (valid) {
-        valid = bundle_fail(&b, ca_file, "is not a CA key that `tidelock cert new` wrote");
+        valid = bundle_fail(&b, ca_file,
+                            "the file is not a CA key that `tidelock cert new` wrote");
     }
     bundle_fini(&b);
     return valid;

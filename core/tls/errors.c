@@ -28,15 +28,16 @@ static const char *complaint_of(int reason)
 {
     switch (reason) {
     case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
-        return "it does not trust the issuing CA";
+        return "the CA that issued the certificate is not trusted";
     case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED:
-        return "the certificate has expired, or a clock is wrong";
+        return "the certificate has expired, or the clock of one of the two machines is "
+               "wrong";
     case SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE:
         return "the certificate has the wrong key usage";
     case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
     case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:
     case SSL_R_TLSV1_ALERT_ACCESS_DENIED:
-        return "see its log for the reason";
+        return "see the other side's log for the reason";
     }
     return NULL;
 }
@@ -50,22 +51,23 @@ static const char *text_of(const struct tls_conn *s, int reason)
     case SSL_R_BAD_RECORD_TYPE:
     case SSL_R_UNEXPECTED_MESSAGE:
     case SSL_R_RECORD_LENGTH_MISMATCH:
-        return "does not use TLS: check the port, and that it has a certificate";
+        return "does not use TLS: check that the port is correct and that both sides are "
+               "configured for TLS";
     case SSL_R_UNSUPPORTED_PROTOCOL:
     case SSL_R_TLSV1_ALERT_PROTOCOL_VERSION:
     case SSL_R_VERSION_TOO_LOW:
     case SSL_R_NO_PROTOCOLS_AVAILABLE:
         return SSL_get_min_proto_version(s->ssl) == TLS1_2_VERSION
-                   ? "supports neither TLS 1.2 nor TLS 1.3, one of which is required"
+                   ? "supports neither TLS 1.2 nor TLS 1.3: enable one of these versions"
                    : "does not support TLS 1.3, which is required";
     case SSL_R_NO_SHARED_CIPHER:
-        return "offers no accepted cipher: enable AES-GCM or ChaCha20, with ECDHE in TLS "
-               "1.2";
+        return "offers no accepted cipher: enable AES-GCM or ChaCha20 (TLS 1.2 also "
+               "requires ECDHE key exchange)";
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
         return "presented no certificate: only servers of this cluster may connect to this "
                "port";
     case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
-        return "requires a certificate, but none is configured";
+        return "requires a client certificate, but none is configured on this side";
     case SSL_R_DECRYPTION_FAILED_OR_BAD_RECORD_MAC:
         return "sent data that was altered in transit";
     }

@@ -52,7 +52,7 @@ static bool read_files(struct load *l)
         if (!bundle_read_file(&l->bundle, path)) return false;
         any = true;
     }
-    return any || bundle_fail(&l->bundle, "", "no file specified");
+    return any || bundle_fail(&l->bundle, "", "no certificate or key file was specified");
 }
 
 static bool find_own(struct load *l)
@@ -106,8 +106,8 @@ static bool verify_own(const struct load *l, X509_STORE *trusted)
     if (!valid) {
         judge_explain(
             X509_STORE_CTX_get_error(verify), X509_STORE_CTX_get_current_cert(verify),
-            X509_STORE_CTX_get_error_depth(verify) == 0 ? "its certificate"
-                                                        : "the CA of its certificate",
+            X509_STORE_CTX_get_error_depth(verify) == 0 ? "the certificate"
+                                                        : "a CA certificate in the chain",
             text);
     }
     X509_STORE_CTX_free(verify);
@@ -131,23 +131,24 @@ static bool check_server(const struct load *l, const struct tls_keys *k)
 {
     if (!verify_own(l, l->trusted)) return false;
     if (X509_check_purpose(l->own, X509_PURPOSE_SSL_SERVER, 0) != 1) {
-        return refuse(l,
-                      "its certificate has the wrong key usage for a server: it needs the "
-                      "extended key usage serverAuth");
+        return refuse(l, "the certificate has the wrong key usage for a server: reissue it "
+                         "with the extended key usage serverAuth");
     }
     if (!l->from->has_peers) return true;
     if (X509_check_purpose(l->own, X509_PURPOSE_SSL_CLIENT, 0) != 1) {
-        return refuse(l, "its certificate cannot connect to other servers: it needs the "
-                         "extended key usage clientAuth as well as serverAuth");
+        return refuse(l,
+                      "the certificate cannot be used to connect to other servers: reissue "
+                      "it with the extended key usage clientAuth as well as serverAuth");
     }
     if (!certificate_has_names(l->own)) {
-        return refuse(l,
-                      "its certificate has no subject alternative name, and other servers "
-                      "ignore the common name: issue it with a DNS name or an IP address");
+        return refuse(l, "the certificate has no subject alternative name, and other "
+                         "servers ignore the common name: reissue the certificate with a "
+                         "DNS name or an IP address as a subject alternative name");
     }
     return k->cluster[0] != '\0' || k->peers != NULL ||
-           refuse(l, "its certificate is not from `tidelock cert`, so this server cannot "
-                     "recognize the other servers: list their names in tls-peers");
+           refuse(l, "the certificate was not created by `tidelock cert`, so this server "
+                     "cannot recognize the other servers: list the names from their "
+                     "certificates in the tls-peers setting");
 }
 
 static bool check_chain_size(const struct load *l)
@@ -161,7 +162,7 @@ static bool check_chain_size(const struct load *l)
         if (i == 0 || !certificate_is_root(x)) bytes += i2d_X509(x, NULL) + OVERHEAD_BYTES;
     }
     return bytes <= CHAIN_BYTES_MAX ||
-           refuse(l, "its certificate chain exceeds the limit of 32 KiB: remove the "
+           refuse(l, "the certificate chain exceeds the limit of 32 KiB: remove the "
                      "intermediate certificates that are closest to the root");
 }
 
@@ -207,7 +208,7 @@ static bool use_chain(const struct load *l, struct tls_keys *k)
     if (usable) return true;
     const char *reason = ERR_reason_error_string(ERR_peek_error());
 
-    snprintf(text, sizeof text, "its certificate cannot be used: %s",
+    snprintf(text, sizeof text, "the certificate cannot be used: %s",
              reason != NULL ? reason : "OpenSSL rejects it");
     return refuse(l, text);
 }

@@ -81,8 +81,8 @@ bool tls_names_check(const char *list, char *why, size_t why_size)
         if (tls_name_kind_of(entry) != TLS_NAME_INVALID) continue;
         snprintf(why, why_size,
                  "tls-peers: '%s' can never match a certificate: list DNS names, IP "
-                 "addresses or URIs, without a port or a netmask; * may replace only the "
-                 "first label of a DNS name",
+                 "addresses or URIs, without a port or a netmask. A wildcard (*) is "
+                 "allowed only as the first label of a DNS name",
                  escape_text(entry).text);
         return false;
     }

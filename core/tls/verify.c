@@ -108,14 +108,16 @@ static bool judge_peer(struct tls_conn *s, X509 *x)
     if (cluster[0] != '\0' && s->keys->cluster[0] != '\0') {
         snprintf(text, sizeof text,
                  "belongs to cluster %.64s, but this server's certificate belongs to "
-                 "cluster %s: give both servers the same file",
+                 "cluster %s: give both servers the same certificate file",
                  escape_text(bytes_str(cluster)).text, s->keys->cluster);
         refuse(s, text);
     } else {
-        refuse(s, s->keys->peers != NULL
-                      ? "has none of the names listed in tls-peers"
-                      : "does not identify a server of this cluster: create one with "
-                        "`tidelock cert new`, or list the server names in tls-peers");
+        refuse(
+            s,
+            s->keys->peers != NULL
+                ? "has none of the names listed in tls-peers"
+                : "does not identify a server of this cluster: create a server certificate "
+                  "with `tidelock cert new`, or list the server names in tls-peers");
     }
     return false;
 }
@@ -199,13 +201,14 @@ void judge_explain(int error, X509 *certificate, const char *whose, char text[TE
     case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
     case X509_V_ERR_CERT_SIGNATURE_FAILURE:
         snprintf(text, TEXT_MAX,
-                 "%s was issued by an untrusted CA: add the CA certificate to the file",
+                 "%s was issued by an untrusted CA: add the issuing CA's certificate to "
+                 "the file of trusted certificates (the `tls` file or the access file)",
                  whose);
         break;
     case X509_V_ERR_INVALID_PURPOSE:
         snprintf(text, TEXT_MAX,
-                 "%s has the wrong extended key usage: it needs both serverAuth and "
-                 "clientAuth, or no such extension",
+                 "%s has the wrong extended key usage: reissue the certificate with both "
+                 "serverAuth and clientAuth, or without the extended key usage extension",
                  whose);
         break;
     default:
@@ -225,7 +228,8 @@ static void explain_chain(struct tls_conn *s, X509_STORE_CTX *store)
         X509_STORE_CTX_get_error_depth(store) > 0 &&
         (error == X509_V_ERR_CERT_HAS_EXPIRED || error == X509_V_ERR_CERT_NOT_YET_VALID);
 
-    snprintf(whose, sizeof whose, "%sthe certificate of %s", is_ca_date ? "a CA of " : "",
+    snprintf(whose, sizeof whose,
+             is_ca_date ? "a CA certificate in the chain of %s" : "the certificate of %s",
              words_of_other(s->kind));
     judge_explain(error, X509_STORE_CTX_get_current_cert(store), whose, text);
     snprintf(s->why, TLS_WHY_MAX, "%s", text);

@@ -212,7 +212,8 @@ void admin_answer(struct http_conn *v, const struct http_request *r,
     } else if (is_path(r, "/livez") || is_path(r, "*")) {
         answer_line(reply, 200, "ok");
     } else if (a->driver == NULL) {
-        answer_line(reply, 503, "loading the stored state");
+        answer_line(reply, 503,
+                    "the server is starting and is still loading its data from disk");
     } else if (is_path(r, "/readyz") || is_path(r, "/leader")) {
         answer_ready(a, r, reply);
     } else if (is_path(r, "/metrics")) {

@@ -32,8 +32,8 @@ struct login login_check(const struct http_conn *v, const struct http_request *r
     const struct config *config = v->admin->config;
 
     if (!v->near && !config->admin_inside_all) {
-        return reject(403, "this page is available only from the server's own machine: use "
-                           "ssh -L, or set admin-ui = all");
+        return reject(403, "this page is available only from the server's own machine: "
+                           "connect through an SSH tunnel (ssh -L), or set admin-ui = all");
     }
     if (config->access != ACCESS_CLOSED) {
         return (struct login){ .status = 200,
@@ -41,8 +41,8 @@ struct login login_check(const struct http_conn *v, const struct http_request *r
     }
     if (!v->near && tls_accept_is_plain(&v->tls)) {
         return reject(403,
-                      "this server requires a key, which must not be sent unencrypted: "
-                      "use https:// on this port, or ssh -L");
+                      "this server requires a key, which must not be sent unencrypted: use "
+                      "https:// on this port, or connect through an SSH tunnel (ssh -L)");
     }
     return authenticate(v, r);
 }

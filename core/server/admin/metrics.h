@@ -13,132 +13,168 @@
 /*  type       name                       labels          what it tells */
 #define METRICS(M)                                                                         \
     M(INFO, build, "version, level",                                                       \
-      "Always 1. The labels give the server's version and the newest format level "        \
-      "that it supports.")                                                                 \
+      "Always 1. The labels give the server's version and the newest data format version " \
+      "(format level) that the server supports.")                                          \
     M(INFO, cluster, "name", "Always 1. The label gives the name of the cluster.")         \
-    M(INFO, zone, "zone", "Always 1. The label gives the server's zone, or is empty.")     \
-    M(GAUGE, lead_priority, "", "The server's lead-priority.")                             \
+    M(INFO, zone, "zone",                                                                  \
+      "Always 1. The label gives the server's `zone` setting, and is empty if no zone is " \
+      "set.")                                                                              \
+    M(GAUGE, lead_priority, "",                                                            \
+      "Value of this server's `lead-priority` setting. The cluster prefers a leader with " \
+      "a higher value.")                                                                   \
     M(GAUGE, process_start_time_seconds, "",                                               \
       "Start time of the process as a Unix timestamp.")                                    \
     M(COUNTER, process_cpu_seconds, "", "CPU time used by all threads.")                   \
     M(GAUGE, process_resident_memory_bytes, "", "Resident memory size.")                   \
     M(GAUGE, process_open_fds, "", "Number of open file descriptors.")                     \
     M(GAUGE, process_max_fds, "", "Maximum number of open file descriptors.")              \
-    M(GAUGE, has_leader, "", "1 if this server is in contact with a serving leader.")      \
+    M(GAUGE, has_leader, "",                                                               \
+      "1 if this server is in contact with a leader that is serving requests.")            \
     M(GAUGE, is_leader, "", "1 if this server is the leader.")                             \
-    M(COUNTER, leader_changes, "", "Leader changes that this server has seen.")            \
+    M(COUNTER, leader_changes, "", "Number of leader changes that this server has seen.")  \
     M(COUNTER, leaderless_seconds, "",                                                     \
       "Time that this server has spent without a leader.")                                 \
     M(GAUGE, voters, "", "Number of voting members.")                                      \
     M(GAUGE, failures_tolerated, "",                                                       \
-      "Leader only. Number of additional voters that can fail. Below 1, the next "         \
-      "failure causes an outage.")                                                         \
+      "Number of voting servers that can still fail without causing an outage. If the "    \
+      "value is below 1, the next failure causes an outage. Only the leader reports this " \
+      "metric.")                                                                           \
     M(COUNTER, chosen_slots, "",                                                           \
-      "Log slots that this server knows to be committed "                                  \
-      "(chosen).")                                                                         \
-    M(COUNTER, applied_slots, "", "Log slots that this server has applied.")               \
+      "Number of entries (slots) in the replicated log that this server knows to be "      \
+      "committed.")                                                                        \
+    M(COUNTER, applied_slots, "",                                                          \
+      "Number of entries (slots) in the replicated log that this server has applied to "   \
+      "its data.")                                                                         \
     M(GAUGE, peer_connected, "peer, direction",                                            \
-      "1 if the connection to or from this peer is established.")                          \
+      "1 if this server's connection with the server in the `peer` label is established. " \
+      "Incoming and outgoing connections are reported separately.")                        \
     M(GAUGE, peer_responding, "peer",                                                      \
-      "Leader only. 1 if this peer has responded within the election timeout.")            \
+      "1 if the server in the `peer` label has responded within the election timeout. "    \
+      "Only the leader reports this metric.")                                              \
     M(GAUGE, peer_lag_slots, "peer",                                                       \
-      "Leader only. Log slots that this peer has not applied yet.")                        \
+      "Number of log entries (slots) that the server in the `peer` label has not applied " \
+      "yet. Only the leader reports this metric.")                                         \
     M(HISTOGRAM, loop_turn_seconds, "", "Duration of event-loop iterations.")              \
     M(COUNTER, loop_stalls, "",                                                            \
-      "Event-loop iterations that took longer than heartbeat-ms.")                         \
+      "Number of event-loop iterations that took longer than the heartbeat interval "      \
+      "(`heartbeat-ms`).")                                                                 \
     M(HISTOGRAM, log_sync_seconds, "",                                                     \
-      "Time to write and sync the Paxos log, sampled one write at a time.")                \
+      "Time taken to write to the Paxos log and sync it to disk. When writes overlap, "    \
+      "only one of them is measured.")                                                     \
     M(GAUGE, log_sync_recent_seconds, "",                                                  \
       "Moving average of the time to write and sync the Paxos log.")                       \
     M(GAUGE, log_bytes, "", "Size of the Paxos log.")                                      \
     M(GAUGE, log_history_seconds, "",                                                      \
-      "Age of the oldest change in the log. A watch cannot resume after a disconnection "  \
-      "that is longer than this.")                                                         \
-    M(GAUGE, state_bytes, "", "Size of the on-disk state.")                                \
+      "Age of the oldest change in the log. A client that stays disconnected for longer "  \
+      "than this age cannot resume its watches.")                                          \
+    M(GAUGE, state_bytes, "",                                                              \
+      "Size of the state database, which stores the nodes and sessions on disk.")          \
     M(GAUGE, disk_free_bytes, "", "Free space on the file system of the data directory.")  \
     M(GAUGE, disk_full, "",                                                                \
-      "1 if this server rejects writes that grow the tree because its disk is full.")      \
+      "1 if this server's disk is full, so that the server rejects writes that add data.") \
     M(GAUGE, quarantined_requests, "",                                                     \
-      "Number of quarantined requests, which crashed a server in the last 10 minutes.")    \
+      "Number of requests that are blocked (quarantined) because they crashed a server "   \
+      "in the last 10 minutes.")                                                           \
     M(GAUGE, state_corrupt, "",                                                            \
-      "1 if the on-disk state failed its checksum and has not yet been replaced from a "   \
-      "peer.")                                                                             \
+      "1 if this server's state database failed its checksum verification. The value "     \
+      "returns to 0 when a snapshot from another server has replaced the database.")       \
     M(GAUGE, connections, "", "Open client connections.")                                  \
     M(COUNTER, connections_refused, "",                                                    \
       "Client connections rejected because of a connection limit.")                        \
     M(COUNTER, connections_evicted, "",                                                    \
-      "Unauthenticated connections closed to free capacity for other clients.")            \
+      "Number of unauthenticated connections that the server closed to make room for "     \
+      "other clients.")                                                                    \
     M(COUNTER, user_limit_hits, "limit",                                                   \
       "Number of times that a user reached a per-user limit. The label names the limit's " \
       "configuration key.")                                                                \
     M(COUNTER, connections_ended, "",                                                      \
-      "Client connections that the server closed because of invalid input, an "            \
-      "incomplete message or unread output.")                                              \
+      "Number of connections that the server closed because the client sent invalid "      \
+      "input, did not finish a message, or did not read its responses.")                   \
     M(COUNTER, client_received_bytes, "", "Bytes received from clients.")                  \
     M(COUNTER, client_sent_bytes, "", "Bytes sent to clients.")                            \
     M(GAUGE, client_unread_bytes, "", "Buffered output that clients have not read yet.")   \
     M(COUNTER, requests, "wire, method, result",                                           \
-      "Completed requests by protocol, method and result. Requests that do not access "    \
-      "the replicated state are not counted.")                                             \
+      "Completed requests by protocol, method and result. Only requests that access the "  \
+      "replicated data are counted.")                                                      \
     M(HISTOGRAM, request_seconds, "class",                                                 \
-      "Time from the arrival of a request to its response. The class is read, write, "     \
-      "call or session.")                                                                  \
+      "Time from the arrival of a request to its response. The `class` label is `read`, "  \
+      "`write`, `call` or `session`.")                                                     \
     M(GAUGE, requests_pending, "", "Requests on this server that have no response yet.")   \
-    M(GAUGE, sessions, "", "Leader only. Number of live sessions.")                        \
-    M(GAUGE, watches, "", "Watches on this server's connections.")                         \
+    M(GAUGE, sessions, "",                                                                 \
+      "Number of open sessions. Only the leader reports this metric.")                     \
+    M(GAUGE, watches, "", "Number of watches that clients have set on this server.")       \
     M(GAUGE, mirror_leases, "",                                                            \
-      "Linearizable mirrors on this server's connections that were granted a lease and "   \
-      "have not released it. The lease may have expired.")                                 \
+      "Number of leases that this server's clients hold for linearizable mirrors "         \
+      "(client-side copies of a subtree). An expired lease is counted until the client "   \
+      "releases it.")                                                                      \
     M(COUNTER, mirror_recalls, "",                                                         \
-      "Recalls of a subtree's mirror leases that this server has started as the leader.")  \
+      "Number of times that this server, as the leader, asked clients to give up the "     \
+      "leases on their mirrors (client-side copies) of a subtree.")                        \
     M(COUNTER, mirror_recall_timeouts, "",                                                 \
-      "Recalls that delayed a write until a lease expired, because a client or a server "  \
-      "did not acknowledge them.")                                                         \
+      "Number of times that a write had to wait for a mirror's lease to expire. Such a "   \
+      "wait occurs when a client or a server does not acknowledge the request to give up " \
+      "the lease.")                                                                        \
     M(GAUGE, nodes, "", "Number of nodes in the tree.")                                    \
     M(GAUGE, data_bytes, "", "Total size of all node data.")                               \
     M(COUNTER, transactions, "",                                                           \
-      "Transactions since the cluster was created. This is the current zxid.")             \
-    M(GAUGE, quota_nodes, "path", "Number of nodes under this quota.")                     \
+      "Number of transactions since the cluster was created. The value equals the "        \
+      "current transaction ID (zxid).")                                                    \
+    M(GAUGE, quota_nodes, "path",                                                          \
+      "Number of nodes that count towards the quota on `path`.")                           \
     M(GAUGE, quota_nodes_limit, "path",                                                    \
-      "Node limit of this quota. Absent if there is no limit.")                            \
-    M(GAUGE, quota_bytes, "path", "Size of the data under this quota.")                    \
+      "Maximum number of nodes that the quota on `path` allows. The metric is absent if "  \
+      "the quota does not limit the number of nodes.")                                     \
+    M(GAUGE, quota_bytes, "path",                                                          \
+      "Size of the data that counts towards the quota on `path`.")                         \
     M(GAUGE, quota_bytes_limit, "path",                                                    \
-      "Size limit of this quota. Absent if there is no limit.")                            \
+      "Maximum data size that the quota on `path` allows. The metric is absent if the "    \
+      "quota does not limit the size.")                                                    \
     M(COUNTER, recipe_calls, "function",                                                   \
       "Recipe calls that this server has run as the leader.")                              \
-    M(COUNTER, recipe_errors, "function", "Failed runs of this recipe function.")          \
+    M(COUNTER, recipe_errors, "function",                                                  \
+      "Number of times that this recipe function has failed.")                             \
     M(COUNTER, recipe_run_seconds, "function", "Time spent running this recipe function.") \
     M(GAUGE, recipe_throttled, "function",                                                 \
-      "1 if this function is throttled because it exceeded its budget too often.")         \
+      "1 if this recipe function is throttled because it exceeded its execution budget "   \
+      "too often.")                                                                        \
     M(GAUGE, timers_failing, "",                                                           \
-      "Number of timers whose latest run failed. Always 0 on followers.")                  \
+      "Number of timers whose latest run failed. The value is always 0 on followers.")     \
     M(GAUGE, timer_failures, "function",                                                   \
-      "Leader only. Consecutive failures of this timer, for up to 64 failing timers.")     \
-    M(GAUGE, waiting_calls, "", "Leader only. Number of waiting recipe calls.")            \
+      "Number of times in a row that this recipe timer has failed. Only the leader "       \
+      "reports this metric, for at most 64 failing timers.")                               \
+    M(GAUGE, waiting_calls, "",                                                            \
+      "Number of recipe calls that are waiting, for example for a lock. Only the leader "  \
+      "reports this metric.")                                                              \
     M(GAUGE, clock_offset_seconds, "",                                                     \
-      "Offset of this machine's clock from the other servers' clocks. Positive means "     \
-      "ahead.")                                                                            \
+      "Offset of this machine's clock from the other servers' clocks. A positive value "   \
+      "means that this machine's clock is ahead.")                                         \
     M(GAUGE, has_backup, "", "1 if a scheduled backup has ever succeeded.")                \
     M(GAUGE, backup_time_seconds, "",                                                      \
-      "Time of the latest scheduled backup as a Unix timestamp. Absent if there is none.") \
+      "Time of the latest scheduled backup as a Unix timestamp. The metric is absent if "  \
+      "no scheduled backup has succeeded.")                                                \
     M(GAUGE, backup_bytes, "", "Size of the latest scheduled backup.")                     \
     M(GAUGE, archive_delay_seconds, "",                                                    \
-      "Age of the oldest change that is not archived yet. Absent if no archive is "        \
-      "configured.")                                                                       \
+      "Age of the oldest change that is not archived yet. The metric is absent if no "     \
+      "archive is configured.")                                                            \
     M(GAUGE, archive_failing, "",                                                          \
-      "1 if this server cannot write to its archive. Absent if no archive is configured.") \
+      "1 if this server cannot write to its archive. The metric is absent if no archive "  \
+      "is configured.")                                                                    \
     M(GAUGE, archive_gap, "",                                                              \
-      "1 if the archive has a gap after the latest scheduled backup.")                     \
+      "1 if the archive is missing some of the changes that were made after the latest "   \
+      "scheduled backup.")                                                                 \
     M(GAUGE, permissions_unenforced, "",                                                   \
-      "1 if users or rules exist, but this server does not have access = closed.")         \
+      "1 if users or permission rules exist, but this server does not enforce them "       \
+      "because `access` is not set to `closed`.")                                          \
     M(GAUGE, tls_cert_expiry_timestamp_seconds, "",                                        \
-      "Unix timestamp at which the server's certificate or its CA expires. Absent if "     \
-      "neither expires.")                                                                  \
+      "Unix timestamp at which the server's certificate or its CA expires. The metric is " \
+      "absent if neither certificate has an expiry date.")                                 \
     M(GAUGE, tls_days, "",                                                                 \
-      "Days until the server's certificate or its CA expires. Absent if neither "          \
-      "expires.")                                                                          \
-    M(GAUGE, format_version_max, "", "Newest format level that this server supports.")     \
-    M(GAUGE, format_version, "", "Format level that the cluster currently uses.")          \
+      "Days until the server's certificate or its CA expires. The metric is absent if "    \
+      "neither certificate has an expiry date.")                                           \
+    M(GAUGE, format_version_max, "",                                                       \
+      "Newest data format version (format level) that this server supports.")              \
+    M(GAUGE, format_version, "",                                                           \
+      "Data format version (format level) that the cluster currently uses.")               \
     M(GAUGE, state_differs, "", "Older name of tidelock_state_corrupt.")                   \
     M(GAUGE, recipe_resting, "function", "Older name of tidelock_recipe_throttled.")       \
     M(GAUGE, clock_off_seconds, "", "Older name of tidelock_clock_offset_seconds.")        \

@@ -144,8 +144,9 @@ static const char *reject_for_slot(const struct conn *c)
                  s->conns_count);
     }
     snprintf(a->why, sizeof a->why,
-             "%s %u " CLOSE_REASON_FULL " %s: close some, use another server, or "
-             "raise the server's file descriptor limit (ulimit -n)",
+             "%s %u " CLOSE_REASON_FULL
+             " %s: close some connections, use another server, or raise the server's file "
+             "descriptor limit (ulimit -n)",
              by_address ? "your address has" : "this server has",
              by_address ? address_max(s) : s->conns_max,
              by_address ? "for one address" : "for all clients");

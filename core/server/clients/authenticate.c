@@ -119,8 +119,8 @@ int auth_hello(struct conn *c, struct bytes key, const char **why)
     *why = NULL;
     if (conn_must_encrypt(c)) return ERR_TLS_REQUIRED;
     if (key.ptr != NULL && !is_socket && tls_accept_is_plain(&c->tls_accept)) {
-        *why = "keys are accepted only over TLS or a Unix socket; this key was sent "
-               "unencrypted, so revoke it";
+        *why = "keys are accepted only over TLS or a Unix socket; your key was sent "
+               "unencrypted and may have been exposed, so revoke it";
         return end(c, ERR_TLS_REQUIRED);
     }
     uint64_t number = auth_identify(view, &c->stream, &c->tls_accept, key);
@@ -181,12 +181,12 @@ bool auth_is_unauthenticated(const struct conn *c)
 const char *auth_why_unauthenticated(const struct conn *c)
 {
     if (tls_accept_has_certificate(&c->tls_accept)) {
-        return "the certificate matches no user: register one of its subject alternative "
-               "names with `tidelock user add --cert` (the common name is ignored)";
+        return "the certificate matches no user: register one of the certificate's subject "
+               "alternative names with `tidelock user add --cert`; the common name (CN) is "
+               "not used";
     }
     return "authentication required: pass an access file (--access FILE or "
-           "TIDELOCK_ACCESS) "
-           "from `tidelock user add`";
+           "TIDELOCK_ACCESS); `tidelock user add` creates such a file";
 }
 
 static void end_deleted(struct service *s)
@@ -202,7 +202,8 @@ static void end_deleted(struct service *s)
         log_line(LOG_INFO, "clients",
                  "msg=\"closing a connection because its key was deleted\" user=%s",
                  c->who.name);
-        conn_send_close_reason(c, "the key of this connection was deleted");
+        conn_send_close_reason(
+            c, "the key that this connection authenticated with was deleted");
     }
 }
 

@@ -79,7 +79,9 @@ static void close_slowest(struct service *s)
         if (c->closing || c->in.len == 0) continue;
         if (slowest == NULL || is_slower(c, slowest)) slowest = c;
     }
-    if (slowest != NULL) conn_reject(slowest, "too many incomplete messages");
+    if (slowest != NULL)
+        conn_reject(slowest, "the server is buffering too many incomplete messages, so it "
+                             "closed the slowest connection");
 }
 
 /* What is left of the input; `used` of it made whole messages. */

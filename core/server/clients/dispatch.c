@@ -94,8 +94,8 @@ static void call_refuse(struct job *j)
     char why[sizeof j->refusal->why];
 
     snprintf(why, sizeof why,
-             "this connection has reached its limit of %u waiting calls: cancel some, or "
-             "retry when others have returned",
+             "this connection has reached its limit of %u waiting calls: cancel some "
+             "calls, or retry after some have returned",
              j->conn->calls);
     early_error_make(j, ERR_BUSY, why);
 }
@@ -121,8 +121,9 @@ static int call_admit(struct job *j)
     if (call_is_resent(j)) return ERR_BUSY;
     if (fits_conn) {
         early_error_make(j, ERR_BUSY,
-                         "this user has too many calls in flight (user-requests-max, "
-                         "user-request-bytes-max): retry");
+                         "this user has too many calls in flight (the limits are "
+                         "user-requests-max and user-request-bytes-max): retry after "
+                         "some calls have returned");
     } else {
         call_refuse(j);
     }
@@ -163,7 +164,8 @@ static void job_start(struct job *j)
     list_remove(&j->member);
     load_started(j);
     if (c->service->installing) {
-        job_refuse(j, ERR_STOPPING, "the server is installing a snapshot");
+        job_refuse(j, ERR_STOPPING, "the server is installing a snapshot from another "
+                                    "server: retry later, or use another server");
         return;
     }
     if (j->class == JOB_READ && is_new_enough(j)) j->class = JOB_LOCAL_LEVEL;

@@ -71,7 +71,8 @@ void handover_turn(struct service *s)
     } else {
         job_fail(j, ERR_TIMEOUT,
                  given_up
-                     ? "no other server took over in time; this server is still the leader"
+                     ? "the leadership transfer timed out because no other server took "
+                       "over; this server is still the leader"
                      : "the cluster has no leader yet");
     }
 }

@@ -59,7 +59,8 @@ static void log_quarantined(struct conn *c)
     s->quarantine_log_ms = uv_now(s->loop) + LOG_EVERY_MS;
     address_of_caller(&c->stream, address);
     log_line(LOG_WARN, "clients",
-             "msg=\"a quarantined request was rejected\" address=%s user=%s client=%s",
+             "msg=\"a quarantined request was rejected, because an identical request "
+             "recently crashed a server\" address=%s user=%s client=%s",
              address, c->who.name, c->name);
 }
 

@@ -56,15 +56,16 @@ void leases_ask(struct job *j)
 static int check_watch(struct job *j, struct watch_spec *spec, const char **why)
 {
     if (!watch_of(j, spec) || spec->since < conn_permissions_since(j->conn)) {
-        *why = "the watch is not set, or the user's permissions have changed: load the "
-               "mirror again";
+        *why = "cannot grant the mirror a lease, because its watch is not set or the "
+               "user's permissions have changed: load the mirror again";
         return ERR_LAGGED;
     }
     if (spec->what != WATCH_TREE || spec->once) {
-        *why = "a lease requires a recursive watch without `once`";
+        *why = "a mirror lease requires a recursive watch that does not have the option "
+               "`once`";
         return ERR_BAD_PARAMS;
     }
-    *why = "a lease requires the `read` permission on the path of the watch";
+    *why = "a mirror lease requires the `read` permission on the watched path";
     return permission_check(conn_authorize(j->conn), PERMISSION_READ, spec->path)
                ? 0
                : ERR_NOT_PERMITTED;
@@ -80,10 +81,11 @@ int leases_grant(struct job *j, uint32_t *lease_ms, const char **why)
     if (code != 0) return code;
     code = holders_grant(holders_of(c->service), &c->leases, body->watch, spec.path,
                          body->ticket, lease_ms);
-    *why = code == ERR_CONFIG ? "linearizable mirrors are not enabled for this path: run "
-                                "`tidelock mirror enable`"
-                              : "this connection has reached its limit of 1024 leases: use "
-                                "fewer, larger mirrors";
+    *why = code == ERR_CONFIG
+               ? "linearizable mirrors are not enabled for this path: run "
+                 "`tidelock mirror enable`"
+               : "this connection has reached its limit of 1024 leases for mirrors: use "
+                 "fewer mirrors, each covering a larger subtree";
     return code;
 }
 
@@ -154,9 +156,9 @@ static void log_overdue_clients(struct service *s, struct mirror_holders *h)
         put_field(&fields, "client", bytes_str(c->name));
         put_field(&fields, "address", bytes_str(address));
         put_field(&fields, "user", bytes_str(c->who.name));
-        warn("a client did not acknowledge the recall of its mirror lease: check whether "
-             "it is "
-             "paused or cut off",
+        warn("a client did not acknowledge the recall of its mirror lease (a request to "
+             "give up the lease): check whether the client is paused or has lost its "
+             "network connection",
              &fields);
     }
 }
@@ -178,7 +180,8 @@ static void log_timeout(struct service *s)
         buf_printf(&fields, "%s%" PRIu32, separator, id);
         separator = ",";
     }
-    warn("a write waited for a mirror lease to expire: see the logs of the listed servers",
+    warn("a write waited for a mirror lease to expire: to find the cause, see the logs of "
+         "the servers that this line lists",
          &fields);
 }
 

@@ -235,8 +235,8 @@ static struct bytes limit_text(const struct job *j, int code, char *room, size_t
     room[0] = '\0';
     if (code == ERR_TOO_LARGE && count >= CONN_WATCHES_MAX) {
         snprintf(room, size,
-                 "too_large: this connection has reached its limit of %zu watches: remove "
-                 "some, use one recursive watch, or use another connection",
+                 "too_large: this connection has reached its limit of %zu watches: "
+                 "remove some watches, use one recursive watch, or use another connection",
                  count);
     } else if (code == ERR_BUSY) {
         snprintf(

@@ -18,7 +18,9 @@ static void settle(struct driver *d)
     char why[CONFIG_WHY_MAX];
 
     if (identity_set_level(i, level, why) != 0) {
-        log_line(LOG_ERROR, "server", "msg=\"cannot record the format level\" why=\"%s\"",
+        log_line(LOG_ERROR, "server",
+                 "msg=\"cannot save the cluster's format level in the data directory; "
+                 "retrying\" why=\"%s\"",
                  why);
         return; /* the next tick tries again */
     }

@@ -132,7 +132,8 @@ static void io_level(void *ctx, uint32_t level)
     char why[CONFIG_WHY_MAX];
 
     if (identity_set_level(&d->config.datadir->identity, level, why) != 0) {
-        log_line(LOG_ERROR, "server", "msg=\"stopped\" why=\"%s\"", why);
+        log_line(LOG_ERROR, "server", "msg=\"the server stopped because of a fatal "
+                                      "error\" why=\"%s\"", why);
         log_exit(SERVER_EXIT_BROKEN); /* a disk that is full, say: it is to be started again */
     }
     log_line(LOG_INFO, "server", "msg=\"the format level changed\" level=%u",
@@ -144,7 +145,8 @@ static void io_level(void *ctx, uint32_t level)
 static void io_stop(void *ctx, uint64_t slot, const char *why)
 {
     (void)ctx;
-    log_line(LOG_ERROR, "server", "msg=\"stopped\" slot=%llu why=\"%s\"",
+    log_line(LOG_ERROR, "server", "msg=\"the server stopped because of a fatal error\" "
+                                  "slot=%llu why=\"%s\"",
              (unsigned long long)slot, why);
     log_exit(SERVER_EXIT_BROKEN); /* a start reads the state anew, which may mend it */
 }

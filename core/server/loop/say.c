@@ -9,12 +9,15 @@ void say_role(const struct replica_status *s)
     unsigned long long round = s->ballot.round;
 
     if (s->role == PAXOS_LEADING) {
-        log_line(LOG_INFO, "paxos", "msg=\"leading\" round=%llu", round);
+        log_line(LOG_INFO, "paxos", "msg=\"this server is now leading the cluster\" "
+                                    "round=%llu", round);
     } else if (s->role == PAXOS_FOLLOWER && s->leader != 0) {
-        log_line(LOG_INFO, "paxos", "msg=\"following\" leader=%u round=%llu", s->leader,
+        log_line(LOG_INFO, "paxos", "msg=\"this server is now following a leader\" "
+                                    "leader=%u round=%llu", s->leader,
                  round);
     } else {
-        log_line(LOG_DEBUG, "paxos", "msg=\"no leader\" role=%s", paxos_role_name(s->role));
+        log_line(LOG_DEBUG, "paxos", "msg=\"this server currently has no leader\" role=%s",
+                 paxos_role_name(s->role));
     }
 }
 
@@ -42,7 +45,9 @@ void say_members(const struct roster *roster)
 {
     const struct members sets = roster_sets(roster);
 
-    log_line(LOG_INFO, "server", "msg=\"members\" number=%u voters=%d learners=%d",
+    log_line(LOG_INFO, "server",
+             "msg=\"loaded the current list of cluster members\" number=%u "
+             "voters=%d learners=%d",
              (unsigned)roster->number, __builtin_popcount(sets.voters),
              __builtin_popcount(sets.learners));
 }

@@ -90,7 +90,8 @@ static int staged(void *ctx, uint64_t *done)
     int code = state_staged(s->state, done, why, sizeof why);
 
     if (code != 0) {
-        log_line(LOG_ERROR, "state", "msg=\"cannot store a peer's snapshot\" why=\"%s\"",
+        log_line(LOG_ERROR, "state", "msg=\"cannot store the snapshot received from "
+                                     "another server\" why=\"%s\"",
                  why);
     }
     return code;
@@ -114,7 +115,8 @@ static int install(void *ctx, uint64_t slot)
         log_line(LOG_INFO, "state", "msg=\"installed a peer's snapshot\" slot=%llu",
                  (unsigned long long)slot);
     } else {
-        log_line(LOG_ERROR, "state", "msg=\"cannot use a peer's snapshot\" why=\"%s\"",
+        log_line(LOG_ERROR, "state", "msg=\"cannot install the snapshot received from "
+                                     "another server\" why=\"%s\"",
                  why);
     }
     return code;

@@ -89,15 +89,16 @@ static void tell(int64_t boot_ms)
     if (is_due(&clock_.said_off_ms, f->off_ms != 0, boot_ms)) {
         log_line(LOG_WARN, "server",
                  "msg=\"the clock of this machine is %lld s %s the other servers' clocks: "
-                 "synchronize it with NTP; until then, this server uses their time\"",
+                 "synchronize this clock with NTP. Until then, this server uses the other "
+                 "servers' time\"",
                  (long long) (llabs(f->off_ms) / 1000),
                  f->off_ms > 0 ? "ahead of" : "behind");
     }
     if (is_due(&clock_.said_ahead_ms, f->ahead_ms != 0, boot_ms)) {
         log_line(LOG_WARN, "server",
                  "msg=\"the cluster time is %lld s ahead of the system clocks, because a "
-                 "leader's clock was fast: cluster time advances at half speed until the "
-                 "clocks catch up\"",
+                 "leader's clock was set too far ahead. The cluster time will advance at "
+                 "half speed until the system clocks catch up\"",
                  (long long) (f->ahead_ms / 1000));
     }
 }

@@ -60,7 +60,7 @@ static void read_again(struct keyring *k)
         return;
     }
     if (!tls_keys_equal(keys, k->keys)) {
-        log_line(LOG_INFO, "tls", "msg=\"new certificate\" cluster=%s",
+        log_line(LOG_INFO, "tls", "msg=\"loaded a new certificate\" cluster=%s",
                  tls_keys_cluster(keys));
         k->warned_ms = 0;
     }

@@ -14,7 +14,8 @@
 
 #define KEYRING_CRL_IGNORED                                                                \
     "the `tls` files contain a certificate revocation list, which Tidelock ignores: to "   \
-    "revoke a certificate, remove its user or replace its CA"
+    "revoke a certificate, remove the user that it belongs to, or replace the CA that "    \
+    "issued it"
 
 struct keyring_config {
     const char *files; /* `tls`: comma-separated */

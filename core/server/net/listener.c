@@ -110,15 +110,17 @@ static int path_clear(const char *path, const char **taken)
     switch (try_path(path)) {
     case 0:
         *taken =
-            "another process is listening on it: stop that process, or use another path";
+            "another process is listening on this socket: stop that process, or use "
+            "another path";
         return ERR_IN_USE;
     case ECONNREFUSED:
         if (unlink(path) == 0) return 0;
         *taken = strerror(errno);
         return code_of(-errno);
     default:
-        *taken = "a socket already exists at this path, and this user lacks permission to "
-                 "check whether it is in use: remove it, or use another path";
+        *taken = "a socket already exists at this path, and the server's account lacks "
+                 "permission to check whether the socket is in use: remove the socket, "
+                 "or use another path";
         return ERR_NOT_PERMITTED;
     }
 }

@@ -257,7 +257,8 @@ static void lost(struct link *l)
     } else {
         no_tls(
             l,
-            "the other server closed the connection: it may not have tls configured yet");
+            "the other server closed the connection: check that the `tls` setting is "
+            "also configured on that server");
     }
 }
 

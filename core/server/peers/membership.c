@@ -25,7 +25,8 @@ static void note(struct identity *i)
     char why[CONFIG_WHY_MAX];
 
     if (identity_remove(i, why) == 0) return;
-    log_line(LOG_ERROR, "server", "msg=\"cannot record the removal\" why=\"%s\"", why);
+    log_line(LOG_ERROR, "server", "msg=\"cannot record in the data directory that this "
+                                  "server was removed from the cluster\" why=\"%s\"", why);
 }
 
 bool membership_is_mine(const struct identity *i, const struct roster *applied)
@@ -39,12 +40,13 @@ bool membership_is_mine(const struct identity *i, const struct roster *applied)
 static const char *reason_of(int code)
 {
     if (code == ERR_NO_MEMBER) {
-        return "this server was removed from the cluster: run `systemctl disable "
-               "tidelockd` before you delete its data directory, or " PEER_COMES_BACK;
+        return "this server was removed from the cluster. To retire the server, run "
+               "`systemctl disable tidelockd` and then delete its data directory. To "
+               "keep using the server, " PEER_COMES_BACK;
     }
     if (code == ERR_WRONG_CLUSTER) {
-        return "another cluster already has a member at this address, with a different "
-               "data directory: " PEER_STRANGER_ADVICE;
+        return "this server's address belongs to a member of another cluster, and that "
+               "member had a different data directory: " PEER_STRANGER_ADVICE;
     }
     return "this data directory was replaced or is an outdated copy, so the server cannot "
            "safely vote: " PEER_STRANGER_ADVICE;

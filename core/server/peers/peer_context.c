@@ -69,12 +69,14 @@ void peer_complain_stranger(struct peer_context *c, uint32_t node, int code)
     bool removed = code == ERR_NO_MEMBER;
 
     if (!is_time(c, &c->forgetful_ms)) return;
-    log_line(
-        LOG_ERROR, "peers", "msg=\"peer refused\" node=%u why=%s text=\"server %u %s\"",
-        (unsigned) node, error_name(code), (unsigned) node,
-        removed ? "is not a member of this cluster: keep it stopped, or " PEER_COMES_BACK
-                : "restarted with a different data directory or an older copy of it, so it "
-                  "cannot safely vote: " PEER_STRANGER_ADVICE);
+    log_line(LOG_ERROR, "peers",
+             removed ? "msg=\"peer refused\" node=%u why=%s text=\"server %u tried to "
+                       "connect, but is not a member of this cluster. Either keep that "
+                       "server stopped, or " PEER_COMES_BACK "\""
+                     : "msg=\"peer refused\" node=%u why=%s text=\"server %u cannot safely "
+                       "vote, because it restarted with a different data directory or an "
+                       "older copy of it: " PEER_STRANGER_ADVICE "\"",
+             (unsigned) node, error_name(code), (unsigned) node);
 }
 
 void peer_complain_level(struct peer_context *c, const struct wire_hello *theirs)
@@ -82,8 +84,9 @@ void peer_complain_level(struct peer_context *c, const struct wire_hello *theirs
     if (!is_time(c, &c->older_ms)) return;
     log_line(
         LOG_ERROR, "peers",
-        "msg=\"peer refused\" node=%u why=%s text=\"server %u supports format levels up to "
-        "%u, but the cluster is at level %u: upgrade it to this server's version\"",
+        "msg=\"peer refused\" node=%u why=%s text=\"server %u supports format levels up "
+        "to %u, but the cluster is at level %u: upgrade that server to the Tidelock "
+        "version that this server runs\"",
         (unsigned) theirs->from, error_name(ERR_OTHER_LEVEL), (unsigned) theirs->from,
         (unsigned) theirs->level_newest, (unsigned) c->identity->level);
 }
@@ -122,9 +125,9 @@ void peer_complain_founded(struct peer_context *c, uint32_t node)
     if (!is_time(c, &c->forgetful_ms)) return;
     log_line(LOG_ERROR, "peers",
              "msg=\"cannot bootstrap the cluster\" node=%u text=\"server %u already "
-             "belongs to a cluster with other members: to join that cluster, start this "
-             "server with --bootstrap auto or --join HOST:PORT; to create a new cluster, "
-             "empty that server's data directory\"",
+             "belongs to a cluster with other members. To join that cluster, start this "
+             "server with --bootstrap auto or --join HOST:PORT. To create a new cluster "
+             "instead, empty the other server's data directory\"",
              (unsigned) node, (unsigned) node);
 }
 
@@ -141,7 +144,8 @@ static void complain_superseded(struct peer_context *c, uint32_t node)
     if (!is_time(c, &c->superseded_ms)) return;
     log_line(LOG_ERROR, "peers",
              "msg=\"peer refused\" node=%u why=%s text=\"server %u still has data from "
-             "before `tidelockd recover`: stop it, and " PEER_COMES_BACK "\"",
+             "before the cluster was rebuilt with `tidelockd recover`: stop that server, "
+             "and " PEER_COMES_BACK "\"",
              (unsigned) node, error_name(ERR_WRONG_CLUSTER), (unsigned) node);
 }
 
@@ -151,8 +155,9 @@ static void peer_complain_plain(struct peer_context *c, uint32_t node)
 
     snprintf(who, sizeof who, "node-%u", (unsigned) node);
     peer_complain_tls(c, who,
-                      "the peer connected without TLS, which requires access = permissive: "
-                      "give it the same tls setting as this server");
+                      "the other server connected without TLS, which is allowed only "
+                      "with access = permissive: give the other server the same tls "
+                      "setting as this server");
 }
 
 int peer_refusal(struct peer_context *c, const struct wire_hello *theirs, int code,

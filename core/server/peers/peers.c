@@ -171,7 +171,8 @@ static int judge_founder(struct peers *p, const struct wire_hello *theirs)
                    ? judge_new_founder(p, theirs, why)
                    : identity_meet(p->config.identity, theirs->from, theirs->incarnation, why);
     if (code != 0 && code != ERR_OTHER_DATA && code != ERR_BUSY) {
-        log_line(LOG_ERROR, "peers", "msg=\"cannot record a peer\" why=\"%s\"", why);
+        log_line(LOG_ERROR, "peers", "msg=\"cannot record another server's identity in "
+                                     "the data directory\" why=\"%s\"", why);
     }
     return code;
 }
@@ -253,7 +254,8 @@ static bool join(struct peers *p)
 
     if (identity_join(p->config.identity, why) != 0) {
         log_line(LOG_ERROR, "peers",
-                 "msg=\"cannot record that this server has joined\" why=\"%s\"", why);
+                 "msg=\"cannot record in the data directory that this server has joined "
+                 "the cluster\" why=\"%s\"", why);
         return false;
     }
     know(p);

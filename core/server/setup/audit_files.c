@@ -101,8 +101,8 @@ static void mark_gap(struct audit_files *f)
     struct buf line = { 0 };
 
     audit_put_time(&line, (int64_t) os_ms(CLOCK_REALTIME));
-    buf_put_text(&line, " missing what=\"earlier lines: another program removed or "
-                        "truncated this file\"\n");
+    buf_put_text(&line, " missing what=\"earlier lines were lost, because another program "
+                        "removed or truncated this file\"\n");
     f->has_gap = !os_write_all(f->fd, buf_bytes(&line));
     if (!f->has_gap) f->size += line.len;
     buf_fini(&line);
@@ -116,7 +116,7 @@ static size_t write_some(struct audit_files *f, struct bytes lines)
     if (f->fd >= 0 && file_check(f)) {
         log_line(
             LOG_WARN, "audit",
-            "msg=\"the audit file was removed or truncated; continuing in a new one\"");
+            "msg=\"the audit file was removed or truncated; continuing in a new file\"");
         f->has_gap = true;
     }
     if (f->fd >= 0 && f->size >= AUDIT_FILE_BYTES) file_next(f);

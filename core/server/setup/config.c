@@ -63,7 +63,8 @@ static int key_set(struct config *c, struct source *s, const char *name, const c
 
     if (k == NULL) return refuse_unknown(s, name);
     const uint64_t bit = UINT64_C(1) << config_key_index(k);
-    if (s->seen & bit) return refuse(s, name, "is given twice");
+    if (s->seen & bit) return refuse(s, name,
+        "is given twice: specify each setting only once");
     s->seen |= bit;
     if (strcmp(name, share_key(SHARE_CONNECTIONS)) == 0) c->user_connections_given = true;
     if (config_key_set(k, c, value)) {
@@ -190,7 +191,8 @@ static int flag_next(int argc, char **argv, int *at, struct given_flag *f,
         const bool is_file = access(arg, R_OK) == 0;
 
         snprintf(s->why, CONFIG_WHY_MAX, "\"%.100s\" is not a flag; see --help%s%.100s",
-                 arg, is_file ? ", or give the file as --config " : "", is_file ? arg : "");
+                 arg, is_file ? ", or pass the configuration file as --config " : "",
+                 is_file ? arg : "");
         return ERR_CONFIG;
     }
     const char *equals = strchr(arg, '=');
@@ -221,7 +223,8 @@ static int flags_file(int argc, char **argv, const char **file, char *why)
         int code = flag_next(argc, argv, &at, &f, &s);
         if (code != 0) return code;
         if (strcmp(f.name, "config") != 0) continue;
-        if (*file != NULL) return refuse(&s, "config", "is given twice");
+        if (*file != NULL) return refuse(&s, "config",
+            "is given twice: specify each setting only once");
         *file = f.value;
     }
     return 0;
@@ -313,18 +316,19 @@ static int members_complete(struct config *c, char *why)
  * the members are. */
 static int join_complete(struct config *c, char *why)
 {
-    if (c->dev) return fail(why, "join cannot be combined with --dev");
+    if (c->dev) return fail(why, "--join cannot be combined with --dev");
     if (!address_given(&c->peer) && c->id != 0) c->peer = c->members[c->id - 1];
     if (address_is_everywhere(&c->peer) && !address_given(&c->advertise_peer) && c->id != 0)
         c->advertise_peer = c->members[c->id - 1]; /* as a founder is found */
     if (c->id != 0) c->places[c->id - 1] = (struct address){ 0 };
     if (!address_given(&c->peer)) {
-        return fail(why, "peer is missing: --join requires the address at which other "
-                         "servers can reach this server; pass --peer HOST:PORT");
+        return fail(why, "`peer` is missing: to join a cluster, pass --peer HOST:PORT "
+                         "with the address at which other servers can reach this server");
     }
     if (address_is_everywhere(&c->peer) && !address_given(&c->advertise_peer)) {
-        return fail(why, "`peer` must be an address that other servers can connect to, "
-                         "unless you also set `advertise-peer`");
+        return fail(why, "`peer` is a wildcard address, which other servers cannot "
+                         "connect to: set `peer` to a specific address, or also set "
+                         "`advertise-peer`");
     }
     c->id = c->members_count = 0;
     c->members_given = false;
@@ -353,14 +357,17 @@ static int place_complete(struct config *c, char *why)
 {
     if (c->id == 0 && c->found_or_join) c->id = id_of_host();
     if (c->found_or_join && c->join[0] != '\0') {
-        return fail(why, "bootstrap = auto (found-or-join) cannot be combined with `join`, "
-                         "because it finds the other servers through `members`: remove join");
+        return fail(why, "bootstrap = auto (found-or-join) cannot be combined with "
+                         "`join`, because it finds the other servers through `members`: "
+                         "remove the `join` setting");
     }
     bootstrap_read(c);
     if (c->found_or_join) c->id_found = c->id;
     if (c->join[0] != '\0') return join_complete(c, why);
-    if (c->learner) return fail(why, "`learner` requires `join`");
-    if (c->rejoin) return fail(why, "`rejoin` requires `join`");
+    if (c->learner) return fail(why, "the setting `learner` requires `join`: also pass "
+                                     "--join HOST:PORT");
+    if (c->rejoin) return fail(why, "the setting `rejoin` requires `join`: also pass "
+                                    "--join HOST:PORT");
     if (c->id == 0) {
         return fail(why, "id is missing: pass this server's member id (--id 1), or start a "
                          "single development server with --dev");
@@ -431,14 +438,17 @@ static int complete(struct config *c, char *why)
         return fail(why, c->is_watching ? "access = permissive (watch) requires the `tls` "
                                           "setting, because this mode exists to migrate "
                                           "clients to TLS"
-                                        : "tls-peers requires tls");
+                                        :
+                                            "the `tls-peers` setting requires the `tls` "
+                                            "setting");
     }
     if (!tls_names_check(c->tls_peers, why, CONFIG_WHY_MAX)) return ERR_CONFIG;
     const bool has_port = address_given(&c->client) || c->client_path[0] == '\0';
 
     if (c->access == ACCESS_CLOSED && c->tls[0] == '\0' && has_port) {
-        return fail(why, "access = closed requires tls, because keys would be sent "
-                         "unencrypted: create the files with `tidelock cert new`");
+        return fail(why, "access = closed requires tls, because users' keys would "
+                         "otherwise be sent unencrypted: set `tls` to a certificate "
+                         "file, which you can create with `tidelock cert new`");
     }
     /* Who had tls before there were names is not shut out by a new program. */
     if (c->tls[0] != '\0' && !c->access_given) c->access = ACCESS_WATCH;

@@ -378,39 +378,41 @@ static const struct config_key keys[] = {
       "Run a single server for development, with defaults for all required keys. "
       "Default: no",
       AT(dev) },
-    { "id", CONFIG_NUMBER, "This server's member ID. It must appear in members.", AT(id),
-      .min = 1, .max = NODES_MAX },
+    { "id", CONFIG_NUMBER, "This server's member ID. The ID must be listed in `members`.",
+      AT(id), .min = 1, .max = NODES_MAX },
     { "data", CONFIG_PARSED,
-      "Directory for the log and the state. Required, except with dev.", .set = set_data,
+      "Directory in which the server stores its transaction log and its state database. "
+      "This key is required unless `dev` is set.", .set = set_data,
       .expected = "a directory", .explain = explain_data },
     { "cluster", CONFIG_PARSED,
-      "Name of the cluster. It must be the same on all servers. Default: tidelock",
+      "Name of the cluster. The name must be the same on all servers. Default: tidelock",
       .set = set_cluster, .expected = "a name of at most 64 printable characters" },
     { "members", CONFIG_PARSED,
-      "ID and peer address of every initial member. Default: this server only",
+      "The servers that form a new cluster, each with its ID and the address at which "
+      "the other servers reach it. Default: this server only",
       .set = config_members_parse,
       .expected = "\"1=host:port,2=host:port,...\", with no repeated ID or address",
       .explain = explain_members },
     { "client", CONFIG_PARSED,
       "Address on which to listen for clients. Default: 127.0.0.1:7400", .set = set_client,
-      .expected = "host:port, [v6]:port, unix:/path, or a network address and a socket "
-                  "separated by a comma" },
+      .expected = "host:port, [v6]:port, unix:/path, or one network address and one "
+                  "unix:/path separated by a comma" },
     { "client-mode", CONFIG_PARSED,
-      "File permissions of the Unix socket for clients. Connecting requires write "
-      "permission. Default: 660",
+      "File permissions of the Unix socket for clients. A client needs write permission "
+      "on the socket to connect. Default: 660",
       .set = set_client_mode, .expected = "an octal file mode, such as 660" },
     { "admin", CONFIG_PARSED,
-      "Address on which to serve health probes, metrics and the admin page over HTTP, and "
-      "also over HTTPS if tls is set. "
-      "Default: 127.0.0.1:7402, if the port is free and no other member runs on this "
-      "machine",
+      "Address on which to serve health probes, metrics and the admin page over HTTP. If "
+      "`tls` is set, the same address also serves HTTPS. Default: 127.0.0.1:7402, if the "
+      "port is free and no other member runs on this machine",
       .set = set_admin,
       .expected =
-          "host:port, [v6]:port, unix:/path, both kinds separated by a comma, or off" },
+          "host:port, [v6]:port, unix:/path, one network address and one unix:/path "
+          "separated by a comma, or off" },
     { "admin-ui", CONFIG_PARSED,
-      "Which clients may open the admin page: only those on this machine (loopback), or "
-      "every client that can reach the admin port (all). With access = closed, the page "
-      "also requires a key. Default: loopback",
+      "Which clients may open the admin page. `loopback` allows only clients on this "
+      "machine. `all` allows every client that can reach the admin port. If `access` is "
+      "`closed`, the page also requires a user's key. Default: loopback",
       .set = set_admin_inside, .expected = "loopback or all", .alias = "admin-inside" },
     { "admin-data", CONFIG_SWITCH, "Show the data of nodes on the admin page. Default: no",
       AT(admin_data) },
@@ -419,13 +421,15 @@ static const struct config_key keys[] = {
       "Default: disabled",
       .set = set_zookeeper, .expected = "host:port or [v6]:port" },
     { "zookeeper-sasl-users", CONFIG_PARSED,
-      "JAAS file whose section Server lists the users who may log in to the ZooKeeper port "
-      "with SASL DIGEST-MD5. Changes apply without a restart. Default: disabled",
+      "JAAS file that lists the users who may log in to the ZooKeeper port with SASL "
+      "DIGEST-MD5. The users are read from the file's `Server` section. Changes to the "
+      "file apply without a restart. Default: disabled",
       .set = set_sasl_users, .expected = "the path of a JAAS file",
       .explain = explain_path },
     { "zookeeper-read-only", CONFIG_SWITCH,
-      "While this server has no quorum, serve possibly stale reads to ZooKeeper clients "
-      "that allow read-only mode. Default: no",
+      "Keep serving reads to ZooKeeper clients while this server cannot reach a quorum. "
+      "These reads may return stale data. Only clients that have enabled ZooKeeper's "
+      "read-only mode are served. Default: no",
       AT(zookeeper_read_only) },
     { "zookeeper-session-min-ms", CONFIG_NUMBER,
       "Shortest session timeout that a ZooKeeper client gets, like ZooKeeper's "
@@ -438,110 +442,123 @@ static const struct config_key keys[] = {
       AT(zookeeper_timeout_max_ms), .min = 2 * SESSION_TIMEOUT_MIN_MS,
       .max = SESSION_TIMEOUT_MAX_MS },
     { "zookeeper-watches-max", CONFIG_NUMBER,
-      "Maximum number of watches of one ZooKeeper connection. The server's limit for all "
-      "connections is twice this value, and at least 1,000,000. Default: 500000",
+      "Maximum number of watches that one ZooKeeper connection may set. All connections "
+      "together may set twice this number or 1,000,000 watches, whichever is higher. "
+      "Default: 500000",
       AT(zookeeper_watches_max), .min = 1, .max = 50000000 },
     { "advertise", CONFIG_PARSED,
-      "Address that the cluster announces to clients for this server. Default: the "
-      "value of client",
+      "Address that clients are told to use to reach this server. Default: the value of "
+      "`client`",
       .set = set_advertise, .expected = "host:port or [v6]:port" },
     { "peer", CONFIG_PARSED,
       "Address on which to listen for other servers. Default: this server's address in "
-      "members",
+      "`members`",
       .set = set_peer, .expected = "host:port or [v6]:port" },
     { "advertise-peer", CONFIG_PARSED,
-      "Address that other servers use to reach this server. Default: the value of peer, "
-      "or this server's address in members",
+      "Address that other servers use to reach this server. Default: the value of "
+      "`peer`, or this server's address in `members`",
       .set = set_advertise_peer, .expected = "host:port or [v6]:port" },
     { "join", CONFIG_PARSED,
-      "Client addresses of an existing cluster that this server joins on its first "
-      "start. Ignored once the server is a member.",
+      "Makes this server join an existing cluster on its first start. The value lists "
+      "the client addresses of servers in that cluster. The key is ignored once this "
+      "server is a member.",
       .set = set_join,
       .expected = "\"host:port,...\", the client addresses of running servers" },
     { "bootstrap", CONFIG_PARSED,
-      "What a server with an empty data directory does. new: start a new cluster with the "
-      "servers in members. auto: join the cluster if it already exists, otherwise start "
-      "it. With auto, a host named NAME-N gets the id N + 1 by default. Default: new",
+      "How a server starts when its data directory is empty. `new` creates a new cluster "
+      "from the servers in `members`. `auto` joins the cluster if it already exists, and "
+      "otherwise creates it. `auto` also derives a missing `id` from the host name: for "
+      "example, the host tidelock-0 gets ID 1, and tidelock-1 gets ID 2. Default: new",
       .set = set_bootstrap, .expected = "new or auto" },
     { "found-or-join", CONFIG_SWITCH, "Older name for bootstrap = auto. Default: no",
       AT(found_or_join) },
     { "learner", CONFIG_SWITCH,
-      "With join, remain a non-voting learner instead of becoming a voter. Default: no",
+      "Join the cluster as a learner, which replicates the data but does not vote. This "
+      "key requires `join`. Default: no",
       AT(learner) },
     { "rejoin", CONFIG_SWITCH,
-      "With join, move the existing contents of the data directory aside and join as a "
-      "new member. Default: no",
+      "Join the cluster again as a new member. The server first moves its old data into "
+      "a subdirectory of the data directory. This key requires `join`. Default: no",
       AT(rejoin) },
     { "tree-nodes-max", CONFIG_NUMBER,
-      "Maximum number of nodes in the tree; 0 means no limit. The leader's value "
-      "applies. Default: 50000000",
+      "Maximum number of nodes in the tree; 0 means no limit. The cluster uses the value "
+      "that is configured on the current leader. Default: 50000000",
       AT(tree_nodes_max), .max = UINT64_C(1) << 40 },
     { "tree-bytes-max", CONFIG_NUMBER,
-      "Maximum total size of all node data; 0 means no limit. The leader's value "
-      "applies. Default: 16 GiB",
+      "Maximum total size of all node data; 0 means no limit. The cluster uses the value "
+      "that is configured on the current leader. Default: 16 GiB",
       AT(tree_bytes_max), .max = UINT64_C(1) << 50 },
     { "user-connections-max", CONFIG_NUMBER,
-      "Maximum number of connections per user on this server. Applies to "
-      "non-administrators with access = closed; 0 means no limit. Default: 5000, or "
-      "half of the server's connection limit if that is lower",
+      "Maximum number of connections per user on this server. The limit applies only if "
+      "`access` is `closed`, and administrators are exempt. 0 means no limit. Default: "
+      "5000, or half of the server's connection limit if that is lower",
       AT(user_max[SHARE_CONNECTIONS]), .max = USER_SHARE_MAX },
     { "user-sessions-max", CONFIG_NUMBER,
-      "Maximum number of sessions per user. The leader's value is used. Applies to "
-      "non-administrators with access = closed; 0 means no limit. Default: 30000",
+      "Maximum number of sessions per user. The cluster uses the value that is "
+      "configured on the current leader. The limit applies only if `access` is `closed`, "
+      "and administrators are exempt. 0 means no limit. Default: 30000",
       AT(user_max[SHARE_SESSIONS]), .max = USER_SHARE_MAX },
     { "user-watches-max", CONFIG_NUMBER,
-      "Maximum number of watches per user on this server. Applies to non-administrators "
-      "with access = closed; 0 means no limit. Default: 250000",
+      "Maximum number of watches per user on this server. The limit applies only if "
+      "`access` is `closed`, and administrators are exempt. 0 means no limit. Default: "
+      "250000",
       AT(user_max[SHARE_WATCHES]), .max = USER_SHARE_MAX },
     { "user-waiting-calls-max", CONFIG_NUMBER,
-      "Maximum number of waiting recipe calls per user. Applies to non-administrators "
-      "with access = closed; 0 means no limit. Default: 16384",
+      "Maximum number of waiting recipe calls per user. The limit applies only if "
+      "`access` is `closed`, and administrators are exempt. 0 means no limit. Default: "
+      "16384",
       AT(user_max[SHARE_WAITING_CALLS]), .max = USER_SHARE_MAX },
     { "user-waiting-bytes-max", CONFIG_NUMBER,
-      "Maximum total size of a user's waiting recipe calls. Applies to "
-      "non-administrators with access = closed; 0 means no limit. Default: 16 MiB",
+      "Maximum total size of a user's waiting recipe calls. The limit applies only if "
+      "`access` is `closed`, and administrators are exempt. 0 means no limit. Default: "
+      "16 MiB",
       AT(user_max[SHARE_WAITING_BYTES]), .max = USER_SHARE_MAX },
     { "user-result-bytes-max", CONFIG_NUMBER,
-      "Maximum total size of a user's unacknowledged results. The leader's value is "
-      "used. Applies to non-administrators with access = closed; 0 means no limit. "
-      "Default: 32 MiB",
+      "Maximum total size of the results that the cluster stores for one user until the "
+      "user's clients acknowledge them. The cluster uses the value that is configured on "
+      "the current leader. The limit applies only if `access` is `closed`, and "
+      "administrators are exempt. 0 means no limit. Default: 32 MiB",
       AT(user_max[SHARE_RESULT_BYTES]), .max = USER_SHARE_MAX },
     { "user-requests-max", CONFIG_NUMBER,
-      "Maximum number of requests in flight per user on this server. Applies to "
-      "non-administrators with access = closed; 0 means no limit. Default: 8192",
+      "Maximum number of requests in flight per user on this server. The limit applies "
+      "only if `access` is `closed`, and administrators are exempt. 0 means no limit. "
+      "Default: 8192",
       AT(user_max[SHARE_REQUESTS]), .max = USER_SHARE_MAX },
     { "user-request-bytes-max", CONFIG_NUMBER,
-      "Maximum total size of a user's requests in flight on this server. Applies to "
-      "non-administrators with access = closed; 0 means no limit. Default: 1 MiB",
+      "Maximum total size of a user's requests in flight on this server. The limit "
+      "applies only if `access` is `closed`, and administrators are exempt. 0 means no "
+      "limit. Default: 1 MiB",
       AT(user_max[SHARE_REQUEST_BYTES]), .max = USER_SHARE_MAX },
     { "user-output-bytes-max", CONFIG_NUMBER,
-      "Maximum total size of a user's unread responses on this server. Applies to "
-      "non-administrators with access = closed; 0 means no limit. Default: 64 MiB",
+      "Maximum total size of the responses that this server buffers for one user until "
+      "the user's clients read them. The limit applies only if `access` is `closed`, and "
+      "administrators are exempt. 0 means no limit. Default: 64 MiB",
       AT(user_max[SHARE_OUTPUT_BYTES]), .max = USER_SHARE_MAX },
     { "user-bindings-max", CONFIG_NUMBER,
-      "Maximum number of triggers, timers and migrations in the recipes that one user owns. "
-      "Applies with access = closed; 0 means no limit. Default: 256",
+      "Maximum number of triggers, timers and migrations in the recipes that one user "
+      "owns. The limit applies only if `access` is `closed`. 0 means no limit. Default: "
+      "256",
       AT(user_max[SHARE_BINDINGS]), .max = USER_SHARE_MAX },
     { "user-requests-per-second", CONFIG_NUMBER,
-      "Maximum request rate per user on this server. Applies to non-administrators with "
-      "access = closed; 0 means no limit. Default: 200000",
+      "Maximum request rate per user on this server. The limit applies only if `access` "
+      "is `closed`, and administrators are exempt. 0 means no limit. Default: 200000",
       AT(user_max[SHARE_RATE]), .max = USER_SHARE_MAX },
     { "user-work-percent", CONFIG_NUMBER,
       "Maximum percentage of this server's time that one user may consume while other "
-      "users are active. Applies to non-administrators with access = closed; 0 means no "
-      "limit. Default: 50",
+      "users are active. The limit applies only if `access` is `closed`, and "
+      "administrators are exempt. 0 means no limit. Default: 50",
       AT(user_max[SHARE_WORK]), .max = 100 },
     { "log-segment-bytes", CONFIG_NUMBER,
       "Size of each file of the Paxos log. Default: 64 MiB", AT(log_segment_bytes),
       .min = 64u << 10, .max = 1u << 30 },
     { "log-keep-bytes", CONFIG_NUMBER,
-      "Amount of the Paxos log to retain for lagging servers and reconnecting watches. "
-      "Default: 128 MiB",
+      "Amount of the Paxos log to retain, so that lagging servers can catch up and "
+      "reconnecting clients can resume their watches. Default: 128 MiB",
       AT(log_keep_bytes), .min = 64u << 10, .max = UINT64_C(1) << 40 },
     { "cache-bytes", CONFIG_NUMBER, "Size of the in-memory node cache. Default: 64 MiB",
       AT(cache_bytes), .min = 1u << 20, .max = UINT64_C(1) << 40 },
     { "recipe-cache-bytes", CONFIG_NUMBER,
-      "Memory for keeping recipes compiled between runs. Default: 256 MiB",
+      "Size of the in-memory cache of compiled recipes. Default: 256 MiB",
       AT(recipe_cache_bytes), .min = 1u << 20, .max = UINT64_C(1) << 40 },
     { "archive", CONFIG_PARSED,
       "Directory to which the server copies all committed changes every minute. "
@@ -549,54 +566,60 @@ static const struct config_key keys[] = {
       "disabled",
       .set = set_archive, .expected = "a directory", .explain = explain_path },
     { "scrub-interval", CONFIG_NUMBER,
-      "Interval between scrubs, in hours. A scrub reads the entire on-disk state and "
-      "verifies its checksum; 0 disables scrubbing. Default: 24",
+      "Number of hours between scrubs. A scrub reads the server's entire state database "
+      "and verifies its checksum. 0 disables scrubbing. Default: 24",
       AT(audit_hours), .max = AUDIT_HOURS_MAX, .alias = "audit-hours" },
     { "heartbeat-ms", CONFIG_NUMBER,
       "Interval between the leader's heartbeats. Default: 50", AT(heartbeat_ms), .min = 10,
       .max = 10000 },
     { "election-min-ms", CONFIG_NUMBER,
-      "Minimum time without a heartbeat before a server starts an election. Must be at "
-      "least three times heartbeat-ms. Default: 150",
+      "Minimum time without a heartbeat before a server starts an election. The value "
+      "must be at least three times `heartbeat-ms`. Default: 150",
       AT(election_min_ms), .min = 30, .max = 60000 },
     { "election-max-ms", CONFIG_NUMBER,
       "Maximum time without a heartbeat before a server starts an election. Each "
-      "timeout is chosen at random between the minimum and this value. Default: 300",
+      "election timeout is chosen at random between `election-min-ms` and this value. "
+      "Default: 300",
       AT(election_max_ms), .min = 30, .max = 60000 },
     { "lease-ms", CONFIG_NUMBER,
-      "Time for which the leader may serve strong reads without contacting a quorum; 0 "
-      "disables leases. Leases are safe only if no server's clock stops or drifts. Must "
-      "be less than election-min-ms. Default: 0",
+      "Duration of the leader's lease, during which the leader serves linearizable "
+      "(strong) reads without contacting a quorum. 0 disables leases. A lease is unsafe "
+      "if any server's clock stops or drifts. The value must be less than "
+      "`election-min-ms`. Default: 0",
       AT(lease_ms), .max = LEASE_MS_MAX },
     { "zone", CONFIG_PARSED,
-      "Name of the availability zone or data center in which this server runs. If all "
-      "servers have the same zone, clients do not look for a nearer server. Default: none",
+      "Name of the availability zone or data center in which this server runs. Clients "
+      "skip their search for a nearer server if all servers are in the same zone. "
+      "Default: none",
       .set = set_zone, .expected = "a name of at most 63 letters, digits, '.', '-' and '_'" },
     { "lead-priority", CONFIG_NUMBER,
-      "Preference for this server as the leader, from 0 to 1000. The leader transfers "
-      "leadership to a voter with a higher priority that has been caught up for 10 "
-      "seconds. Default: 0",
+      "Priority of this server for becoming the leader, from 0 to 1000. When a voting "
+      "server has a higher priority than the leader and has been up to date for 10 "
+      "seconds, the leader transfers leadership to that server. Default: 0",
       AT(placement.lead_priority), .max = LEAD_PRIORITY_MAX },
     { "tls", CONFIG_PARSED,
-      "PEM files with this server's key, its certificate and the CA certificate. "
-      "Enables TLS. `tidelock cert new` creates such a file. Default: disabled",
+      "PEM files with this server's key, its certificate and the CA certificate. Setting "
+      "this key enables TLS. `tidelock cert new` creates one file that contains all "
+      "three. Default: disabled",
       .set = set_tls,
       .expected = "one or more full paths of PEM files, separated by commas",
       .explain = explain_path },
     { "tls-peers", CONFIG_PARSED,
-      "Names that identify this cluster's servers in certificates from your own CA, "
-      "such as *.tidelock.svc: DNS names, IP addresses or URIs. Requires tls.",
+      "Certificate names that identify this cluster's servers, if you use your own CA. "
+      "Each name is a DNS name (such as `*.tidelock.svc`), an IP address or a URI. This "
+      "key requires `tls`.",
       .set = set_tls_peers, .expected = "names separated by commas" },
     { "access", CONFIG_PARSED,
-      "Access control. open: no checks. permissive (or watch): allow all requests, with "
-      "or without TLS, and record the requests that closed would deny. closed: require "
-      "TLS and enforce user permissions. Default: permissive if tls is set, otherwise "
-      "open",
+      "Access control mode. `open` does not check permissions. `closed` requires TLS and "
+      "enforces user permissions. `permissive` allows all requests, with or without TLS, "
+      "but records the requests that `closed` would deny. `watch` is an older name for "
+      "`permissive`. Default: permissive if tls is set, otherwise open",
       .set = set_access, .expected = "open, permissive or closed" },
     { "audit", CONFIG_PARSED,
-      "Contents of the audit log in DATA/audit. admin: logins, denied requests and "
-      "administrative actions; nothing is recorded with access = open. writes: also "
-      "every write, with any access setting. Default: admin",
+      "What the server records in the audit log, which is in the `audit` subdirectory of "
+      "the data directory. `admin` records logins, denied requests and administrative "
+      "actions, unless `access` is `open`. `writes` additionally records every write, "
+      "regardless of the `access` setting. Default: admin",
       .set = set_audit, .expected = "admin or writes" },
     { "log-level", CONFIG_PARSED,
       "Lowest severity of the messages that the server logs. Default: info",

@@ -75,8 +75,8 @@ static int lock_take(struct datadir *d, char *why)
 
 /* Appended to what is said of a directory that must not vote: the way back. */
 #define COME_BACK                                                                          \
-    "rejoin with --join HOST:PORT --rejoin (the client address of a running server), "     \
-    "which moves the old data aside"
+    "rejoin with --join HOST:PORT --rejoin, where HOST:PORT is the client address of a " \
+    "running server. Rejoining moves the old data into a subdirectory"
 
 static bool has_memory(const struct datadir *d)
 {
@@ -121,8 +121,9 @@ static int member_expect(const struct datadir *d, char *why)
     if (!d->identity.removed) return 0;
     snprintf(
         why, CONFIG_WHY_MAX,
-        "data directory %s can no longer be used, because this server was removed from the "
-        "cluster or has rejoined with another directory: empty it, or " COME_BACK,
+        "data directory %s can no longer be used, because this server was removed from "
+        "the cluster or has rejoined with another directory. Either empty this "
+        "directory, or " COME_BACK,
         d->path);
     return ERR_NO_MEMBER;
 }
@@ -144,7 +145,7 @@ static int move_one(const struct datadir *d, const char *aside, const char *name
     snprintf(from, sizeof from, "%s/%.255s", d->path, name);
     snprintf(to, sizeof to, "%s/%.255s", aside, name);
     if (rename(from, to) == 0 || errno == ENOENT) return 0;
-    return os_fail(why, CONFIG_WHY_MAX, from, "move it aside");
+    return os_fail(why, CONFIG_WHY_MAX, from, "move it into the aside-* subdirectory");
 }
 
 /* The identity goes last: a crash between leaves one without a log, which is refused. */
@@ -198,7 +199,8 @@ static int set_aside(const struct datadir *d, char *why)
 
     if (code == 0) code = move_all(d, aside, why);
     if (code == 0) {
-        log_line(LOG_INFO, "server", "msg=\"moved the old data aside\" in=%s", aside);
+        log_line(LOG_INFO, "server", "msg=\"moved the old data aside, into a "
+                                     "subdirectory of the data directory\" in=%s", aside);
     }
     return code;
 }
@@ -210,7 +212,8 @@ static int cluster_join(struct datadir *d, struct config *c, char *why)
     int code = join_ask(c, &place, why);
     if (code == 0 && d->identity.incarnation != 0) code = set_aside(d, why);
     if (code != 0) return code;
-    log_line(LOG_INFO, "server", "msg=\"joined\" cluster=%s id=%u number=%u", c->cluster,
+    log_line(LOG_INFO, "server", "msg=\"this server joined the cluster\" cluster=%s "
+                                 "id=%u number=%u", c->cluster,
              c->id, place.number);
     return identity_admit(&d->identity, d->path, c, &place, why);
 }
@@ -227,8 +230,8 @@ static int identity_missing(struct datadir *d, struct config *c, char *why)
                      : identity_found(&d->identity, d->path, c, why);
     }
     snprintf(why, CONFIG_WHY_MAX,
-             "%s contains a log or a state but no identity file: restore that file, or "
-             "empty the directory and join with --join",
+             "%s contains server data but no identity file: restore the file `identity`, "
+             "or empty the directory and join the cluster again with --join",
              d->path);
     return ERR_DAMAGED;
 }
@@ -308,7 +311,8 @@ int datadir_set_state_aside(const struct datadir *d, char why[CONFIG_WHY_MAX])
     int code = make_aside(d, aside, sizeof aside, why);
     if (code == 0) code = move_one(d, aside, "state", why);
     if (code == 0) {
-        log_line(LOG_INFO, "server", "msg=\"moved the state aside\" in=%s", aside);
+        log_line(LOG_INFO, "server", "msg=\"moved the old state database into a "
+                                     "subdirectory of the data directory\" in=%s", aside);
     }
     return code;
 }

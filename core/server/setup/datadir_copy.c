@@ -38,8 +38,9 @@ int datadir_copy_expect_whole(const char *folder, char why[CONFIG_WHY_MAX])
         snprintf(path, sizeof path, "%s/%s", folder, e->d_name);
         if (!is_data(path)) continue;
         snprintf(why, CONFIG_WHY_MAX,
-                 "%.300s is a data directory inside another data directory, as created by "
-                 "`cp -a` when the target exists: move it out and pass it to --from",
+                 "%.300s is a data directory inside another data directory, probably "
+                 "because the target of `cp -a` already existed: move the inner directory "
+                 "elsewhere, and pass its new path to --from",
                  path);
         code = ERR_CONFIG;
     }
@@ -64,7 +65,9 @@ static int copy_bytes(int from, int to, const char *path)
         if (os_write_all(to, bytes_of(copying.piece, (size_t) got))) continue;
         return os_fail(copying.why, CONFIG_WHY_MAX, path, "write it");
     }
-    if (got < 0) return os_fail(copying.why, CONFIG_WHY_MAX, path, "read the copy");
+    if (got < 0)
+        return os_fail(copying.why, CONFIG_WHY_MAX, path,
+                       "read the file's source in the --from directory");
     return fsync(to) == 0 ? 0 : os_fail(copying.why, CONFIG_WHY_MAX, path, "sync it");
 }
 
@@ -138,17 +141,19 @@ static int expect_idle(const char *from, char *why)
     if (fd >= 0) close(fd);
     if (!used) return 0;
     snprintf(why, CONFIG_WHY_MAX,
-             "%.300s is in use by a server: stop the server, or pass a copy", from);
+             "%.300s is in use by a server: stop the server, or pass a copy of the "
+             "directory to --from",
+             from);
     return ERR_IN_USE;
 }
 
 static int expect_copy(const char *from, char *why)
 {
     if (!is_data(from)) {
-        snprintf(
-            why, CONFIG_WHY_MAX,
-            "--from %.300s: not a copy of a data directory, or not readable by this user",
-            from);
+        snprintf(why, CONFIG_WHY_MAX,
+                 "--from %.300s: this path is not a copy of a data directory, or the "
+                 "current user cannot read it",
+                 from);
         return ERR_CONFIG;
     }
     const int code = datadir_copy_expect_whole(from, why);

@@ -195,8 +195,8 @@ static bool values_read(struct identity *i, const struct lines *l)
 static int damaged(const char *path, char *why)
 {
     snprintf(why, CONFIG_WHY_MAX,
-             "%s is damaged: restore the file, keep this server stopped, or rejoin with "
-             "--join HOST:PORT --rejoin",
+             "%s is damaged: keep this server stopped until you restore the file, or "
+             "rejoin with --join HOST:PORT --rejoin",
              path);
     return ERR_DAMAGED;
 }
@@ -205,7 +205,7 @@ static int other_level(const char *path, const char *level, char *why)
 {
     snprintf(why, CONFIG_WHY_MAX,
              "%s: the data has format level %.20s, but this binary supports levels %d to "
-             "%d: start the version that wrote it, or a later one",
+             "%d: run the Tidelock version that wrote the data, or a later version",
              path, level, LEVEL_OLDEST, LEVEL_NEWEST);
     return ERR_OTHER_LEVEL;
 }
@@ -221,7 +221,8 @@ static int format_parse(struct identity *i, char **at, const char *path, char *w
     if (number == IDENTITY_FORMAT_LEVEL_1) return 0;
     if (number != IDENTITY_FORMAT) {
         snprintf(why, CONFIG_WHY_MAX,
-                 "%s: format %.20s was written by another version of Tidelock", path,
+                 "%s: this file has format %.20s, which another version of Tidelock "
+                 "wrote: run that version", path,
                  format);
         return ERR_OTHER_VERSION;
     }
@@ -310,8 +311,9 @@ static int members_compare(struct identity *i, struct config *c, const char *kno
         i->superseded = true;
     } else if (!config_members_adopt(c, known) || !fits(c, configured)) {
         snprintf(why, CONFIG_WHY_MAX,
-                 "%.100s: `members` was %.150s at the first start, but is now %.*s: remove "
-                 "the setting, and change the membership with `tidelock member`",
+                 "%.100s: `members` was %.150s at the first start, but is now %.*s: "
+                 "remove the `members` setting, and add or remove servers with `tidelock "
+                 "member`",
                  i->folder, known, (int) (members.len < 150 ? members.len : 150),
                  (const char *) members.ptr);
         code = ERR_CONFIG;

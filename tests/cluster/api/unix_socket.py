@@ -86,7 +86,7 @@ def what_a_killed_server_left_is_replaced():
 def what_is_not_its_own_is_left_alone():
     s = server(place)
     s.wait_serving(place)
-    assert "another process is listening on it" in refused(place)
+    assert "another process is listening on this socket" in refused(place)
     with Connection(place) as c:
         c.call("ping")  # it serves on
     s.end()

@@ -68,7 +68,7 @@ def the_largest_request_is_served_and_a_larger_one_is_logged():
         other = connect()
         other.sock.sendall(struct.pack(">i", MESSAGE_BYTES_MAX + 1))
         assert is_closed(other)
-        return "its request is too large" in server.text()
+        return "the client's request is too large" in server.text()
     wait_for(is_logged, "the log line")
 
 

@@ -169,7 +169,7 @@ def the_ca_is_replaced_while_a_client_keeps_working() -> None:
 def afterwards_neither_servers_nor_clients_trust_the_old_certificate() -> None:
     servers[0].do("cat leaked.pem /etc/tidelock/new-ca.pem >both.pem", folder="/var/lib")
     done = servers[0].run("TIDELOCK_TLS=/var/lib/both.pem tidelock get / --servers 10.0.0.2:7400")
-    assert "does not trust the issuing CA" in done.stderr, done
+    assert "the CA that issued the certificate is not trusted" in done.stderr, done
     servers[0].do("tidelockd --dev --cluster prod --client 127.0.0.1:7500 --admin off --data old "
                   "--tls leaked.pem >/dev/null 2>&1 & echo $! >old.pid", folder="/var/lib")
     wait_for(lambda: "issued by an untrusted CA" in servers[0].run(

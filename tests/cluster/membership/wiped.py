@@ -69,7 +69,7 @@ def check_ends_as_forgetful(node):
     same(servers.pop(node).end(), 1, "exit status")
     last = [line for line in log_of(node).splitlines() if "level=error" in line][-1]
     assert "so the server cannot safely vote" in last, last
-    assert "restore its original data directory, or rejoin" in last, last
+    assert "restore the server's original data directory, or add the server" in last, last
 
 
 def knows(node, other):
@@ -172,7 +172,7 @@ def a_wiped_server_is_refused_and_ends_and_the_others_go_on():
     write(1, 3)
     check_ends_as_forgetful(2)
     new = log_of(1)[before[0]:] + log_of(3)[before[1]:]
-    assert "server 2 restarted with a different data directory" in new, new
+    assert "server 2 cannot safely vote, because it restarted with a different data" in new, new
     write(1, 3)
 
 

@@ -35,7 +35,7 @@ def show(view: str, *parts: str) -> str:
 
 @rule
 def it_tells_how_many_servers_may_fail() -> None:
-    show("cluster", "A cluster of 1 cannot tolerate a server failure", address)
+    show("cluster", "A cluster with only 1 voting server cannot tolerate a server failure", address)
 
 
 @rule

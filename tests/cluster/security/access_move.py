@@ -95,7 +95,7 @@ def an_open_server_that_others_can_reach_says_so_everywhere() -> None:
         done = servers[0].run("tidelock %s 2>&1" % command)
         same(done.returncode, status, command)
         for number in (1, 2, 3):
-            assert "server %d is open: any client that can" % number in done.stdout, done.stdout
+            assert "server %d does not require authentication: any" % number in done.stdout, done
     warning = "any client that can reach the client port may read and write everything"
     assert warning in servers[1].log()
 

@@ -177,7 +177,7 @@ def a_certificate_that_can_never_work_is_rejected_with_the_reason() -> None:
             ("nameless", [], "no subject alternative name")):
         issue(name, "third", extensions)
         is_rejected(check(bundle(name)), reason)
-    is_rejected(check("rsa.pem", peers=""), "list their names in tls-peers")
+    is_rejected(check("rsa.pem", peers=""), "from their certificates in the tls-peers setting")
 
 
 @rule

@@ -160,7 +160,7 @@ def can_answers_for_the_caller_and_for_an_administrator():
                   zxid=root.call("status")["zxid"]))
     rejects("not_permitted", "another user", "user.can", "x", "read", "/", by=bob)
     rejects("bad_path", "", "user.can", "bob", "read", "/a/")
-    rejects("bad_params", "not a permission", "user.can", "bob", "nothing", "/")
+    rejects("bad_params", "the permission to check must be", "user.can", "bob", "nothing", "/")
 
 
 @rule

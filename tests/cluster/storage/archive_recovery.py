@@ -122,7 +122,7 @@ def a_restore_stops_at_a_missing_file_unless_its_target_is_earlier():
     first, middle, _ = site.files()
     os.rename(middle, middle + ".123.part")  # as a crash during the write leaves it
     slots = [int(slot) for slot in middle.removesuffix(".archive").split("-")[-2:]]
-    assert "slots %d to %d are missing" % tuple(slots) in site.restore()
+    assert "log entries %d to %d are missing" % tuple(slots) in site.restore()
     same(site.restore("--to-zxid", str(zxids["b"])), "ab", "the nodes before the gap")
     os.truncate(first, os.path.getsize(first) - 1)
     assert os.path.basename(first) in site.restore()

@@ -488,7 +488,8 @@ def restore_warns_that_revoked_keys_work_again():
     status, said = restored("r4", "--from=users")
     when = re.search(r" as of (\S+):", said).group(1)
     same((status, said.splitlines()[-1]),
-         (OK, f"warning: users, rules and keys (1) were restored to their state at {when}. "
+         (OK, f"warning: users, permission rules and keys (number of keys: 1) were restored "
+          f"to their state at {when}. "
           "Keys and permissions that were revoked after that time are valid again: "
           "check `tidelock user list`, and "
           "revoke them again"))

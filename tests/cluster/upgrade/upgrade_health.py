@@ -48,7 +48,7 @@ def no_health_reports_are_sent_before_the_upgrade_is_finished() -> None:
     cluster.roll(2, NEW)
     wait_for(lambda: page(2)["uptime_ms"] > 2500, "two reports would have been due")
     wait_for(lambda: unchecked(1) == [
-        "server %d has sent no health report and was not checked" % node for node in (2, 3)],
+        "server %d has sent no health report, so its health is unknown" % node for node in (2, 3)],
         "the page lists both as not checked")
     assert "no scheduled backup" in cluster.command(NEW, "doctor").stdout
 

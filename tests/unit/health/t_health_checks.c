@@ -78,7 +78,7 @@ static void a_server_that_did_not_respond_is_not_reported_as_open(void)
     IS(level_of("exposure"), NONE);
     servers[0].exposed = true;
     IS(level_of("exposure"), FINDING_WARN);
-    OK(says("server 1 is open"));
+    OK(says("server 1 does not require authentication"));
 }
 
 static void a_certificate_is_reported_a_month_before_it_expires(void)

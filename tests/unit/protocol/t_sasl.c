@@ -106,15 +106,16 @@ static void an_invalid_file_is_explained_and_the_users_stay(void)
         { "", "no users were found" },
         { "Client { m required user_a=\"b\"; };", "no users were found" },
         { "Server { m required\n user_a=\"b;\n};", "line 2: the closing quote" },
-        { "Server { m required\n user_a=\"b\"\n};", "line 3: expected ;" },
-        { "Server { m required user_a=\"b\";", "line 1: expected }" },
+        { "Server { m required\n user_a=\"b\"\n};", "line 3: expected ';'" },
+        { "Server { m required user_a=\"b\";", "line 1: expected '}'" },
         { "Server { m required\n#user_a=\"b\"; };", "line 2: a comment must" },
         { "Server { m required user_a=\"\"; };", "line 1: the password is empty" },
         { "Server { m required user_=\"b\"; };", "line 1: a user name" },
-        { "Server { m required user_a=\"${p}\"; };", "line 1: ${...} is not expanded" },
+        { "Server { m required user_a=\"${p}\"; };",
+          "line 1: variables such as ${NAME} are not expanded" },
         { "Server { m required user_a=\"\\1\"; };", "line 1: a backslash" },
         { "/* Server", "line 1: the comment is not closed" },
-        { "ann:secret", "line 1: expected {" },
+        { "ann:secret", "line 1: expected '{'" },
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -123,7 +124,7 @@ static void an_invalid_file_is_explained_and_the_users_stay(void)
         STR(why, cases[i][1]);
     }
     OK(!sasl_users_read(&users, "/", why));
-    STR(why, "/: it is not a regular file");
+    STR(why, "/: the JAAS file must be a regular file");
     STR(sasl_users_password(&users, "eve"), "word");
 }
 
@@ -253,8 +254,8 @@ static void the_first_problem_is_reported_with_its_line(void)
         { "Server {\nm required\nuser_a=''\nuser_=b", "line 3: the password is empty" },
         { "Server {\n#\n\n", "line 2: a comment must begin with // or /*" },
         { "Server {\nm required user_a=b;\n",
-          "line 2: expected } at the end of the section" },
-        { "Server { m required user_a=b", "line 1: expected ; after the last option" },
+          "line 2: expected '}' at the end of the section" },
+        { "Server { m required user_a=b", "line 1: expected ';' after the last option" },
         { "Server { m required user_=b; }",
           "line 1: a user name must have 1 to 255 bytes" },
     };
@@ -277,7 +278,7 @@ static void a_users_file_is_regular_and_has_at_most_256_kib(void)
     OK(!sasl_users_check(path, why));
     STR(why, formatted("%s: No such file or directory", path));
     OK(!sasl_users_check(folder, why));
-    STR(why, formatted("%s: it is not a regular file", folder));
+    STR(why, formatted("%s: the JAAS file must be a regular file", folder));
     FILE *file = fopen(path, "w");
 
     OK(!sasl_users_check(path, why));

@@ -204,7 +204,8 @@ static void whoever_shows_no_certificate_is_no_server_and_both_sides_say_so(void
 
     tls_rig_pair_make(&p, without, k, TLS_PEER_DIALS, NULL);
     tls_rig_run(&p, SIZE_MAX);
-    OK(says(&p.dials, "the other server requires a certificate, but none is configured"));
+    OK(says(&p.dials,
+            "the other server requires a client certificate, but none is configured"));
     refuse(&p, &p.accepts, "the other server presented no certificate");
     tls_keys_drop(without);
     tls_keys_drop(k);
@@ -227,8 +228,8 @@ static void a_ca_that_is_not_known_there_is_told_to_its_owner(void)
     tls_rig_pair_make(&p, k, other, TLS_PEER_DIALS, NULL);
     tls_rig_run(&p, SIZE_MAX);
     OK(says(&p.dials,
-            "the other server rejected the certificate of this server: it does not "
-            "trust the issuing CA"));
+            "the other server rejected the certificate of this server: the CA that "
+            "issued the certificate is not trusted"));
     refuse(&p, &p.accepts, "the certificate of the other server was issued by");
     tls_keys_drop(k);
     tls_keys_drop(other);

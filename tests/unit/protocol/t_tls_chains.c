@@ -194,7 +194,7 @@ static void a_list_of_files_may_have_spaces_and_empty_items(void)
     STR(path, "c");
     OK(!tls_file_next(&list, path));
     OK(tls_keys_read(&(struct tls_source){ .files = " , " }, why) == NULL);
-    STR(why, "no file specified");
+    STR(why, "no certificate or key file was specified");
 }
 
 int main(void)

@@ -171,18 +171,18 @@ static void a_server_needs_a_certificate_that_clients_and_peers_accept(void)
     STR(mistake(with_key(ISSUE(.names = name), root), PEER), "");
     HAS(mistake(with_key(ISSUE(.names = name), root),
                 (struct tls_source){ .has_peers = true, .peers = "" }),
-        "list their names in tls-peers");
+        "list the names from their certificates in the tls-peers setting");
     STR(mistake(with_key(ISSUE(.names = "URI:" TLS_ROLE "prod"), root),
                 (struct tls_source){ .has_peers = true }),
         "");
     HAS(mistake(with_key(ISSUE(.from_days = -9, .until_days = -1), root), SERVER),
-        "f: its certificate expired on 2");
+        "f: the certificate expired on 2");
     const char *expired =
         ISSUE(.name = "root", .is_ca = true, .from_days = -9, .until_days = -1);
     HAS(mistake(with_key(ISSUE(.name = "leaf"), expired), SERVER),
-        "f: the CA of its certificate expired");
+        "f: a CA certificate in the chain expired");
     HAS(mistake(with_key(ISSUE(.name = "leaf"), expired), CLIENT),
-        "f: the CA of its certificate expired");
+        "f: a CA certificate in the chain expired");
 }
 
 static void a_client_certificate_may_come_from_a_ca_that_the_file_lacks(void)
@@ -256,13 +256,13 @@ static void a_failed_handshake_names_the_cause_on_both_sides(void)
 
         HAS(handshake(load(old, CLIENT),
                       load(with_key(ISSUE(.names = "DNS:a"), root), SERVER), "a"),
-            "a CA of the certificate of the server");
+            "a CA certificate in the chain of the server");
     }
     const char *unfit = ISSUE(.name = "root", .is_ca = true, .usage = "emailProtection");
     errors = handshake(load(unfit, CLIENT),
                        load(with_key(ISSUE(.names = "DNS:a"), root), SERVER), "a");
     HAS(errors, "the certificate of the server has the wrong extended");
-    LACKS(errors, "a CA of");
+    LACKS(errors, "a CA certificate in the chain");
 }
 
 static void only_a_well_formed_role_names_a_cluster(void)
@@ -341,7 +341,7 @@ static void each_certificate_is_described(void)
         describe, &out, why));
     OK(!tls_cert_each((struct tls_text){ "f", bytes_str(key_texts[0]) }, describe, &out,
                       why));
-    STR(why, "f: contains no certificate");
+    STR(why, "f: the file contains no certificate");
     BYTES(buf_bytes(&out), "0 ED25519 CN=leaf ::1 10.0.0.1 a 64 issued;1 ED25519 CN=middle "
                            "64 unknown;2 ED25519 CN=root 64 self;");
     buf_fini(&out);
@@ -379,7 +379,8 @@ static void trusting_a_ca_appends_it_once_on_a_line_of_its_own(void)
         formatted("+0 -0 %s%s", middle, root));
     STR(trust(root, formatted("%s%s", ISSUE(.name = "leaf"), middle), false),
         formatted("+1 -0 %s%s", root, middle));
-    STR(trust(root, ISSUE(.name = "leaf"), false), "cas: contains no CA certificate");
+    STR(trust(root, ISSUE(.name = "leaf"), false),
+        "cas: the file contains no CA certificate");
     HAS(trust(root, formatted("%s%s", root, block("CERTIFICATE", "!")), false),
         "cas: a certificate is damaged");
     HAS(trust("-----END CERTIFICATE-----\n", root, false), "f: ");
@@ -567,7 +568,7 @@ static void the_other_sides_own_dates_are_not_blamed_on_its_ca(void)
         HAS(errors,
             late ? "the certificate of the server is not valid until 2099-02-03: check"
                  : "the certificate of the server expired on 2001-02-03: renew it");
-        LACKS(errors, "a CA of");
+        LACKS(errors, "a CA certificate in the chain");
     }
 }
 

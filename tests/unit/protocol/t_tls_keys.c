@@ -135,8 +135,8 @@ static void what_is_missing_or_does_not_fit_is_named(void)
     fails("other-key,crt,ca", "the private key matches none of the certificates");
     fails("key,other-key,crt,ca", "other-key: more than one private key");
     fails("key,crt", "the CA certificate is missing");
-    fails("key,crt,other-ca", "its certificate was issued by an untrusted CA");
-    fails("", "no file specified");
+    fails("key,crt,other-ca", "the certificate was issued by an untrusted CA");
+    fails("", "no certificate or key file was specified");
     tls_rig_write("locked", BYTES_LIT("-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n"
                                       "-----END ENCRYPTED PRIVATE KEY-----\n"));
     fails("locked,crt,ca", "locked: the private key is protected by a passphrase");
@@ -151,7 +151,7 @@ static void dates_count_already_when_the_files_are_read(void)
     tls_rig_server(
         &ca, "past.pem",
         &(struct tls_cert_request){ "prod", NULL, now_s - 9 * day_s, now_s - day_s });
-    fails("past.pem", "its certificate expired on 20");
+    fails("past.pem", "the certificate expired on 20");
     tls_rig_server(
         &ca, "future.pem",
         &(struct tls_cert_request){ "prod", NULL, now_s + day_s, now_s + 9 * day_s });

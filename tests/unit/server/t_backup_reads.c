@@ -301,7 +301,8 @@ static void a_lower_level_is_recorded_after_the_flush_and_the_deletion_of_the_lo
     STR(tick(), "follow;");
     fake.parted = true;
     fake.identity_code = ERR_IO;
-    HAS(tick(), "follow;level 1;msg=\"cannot record the format level\" why=\"planned\"");
+    HAS(tick(), "follow;level 1;msg=\"cannot save the cluster's format level in the data "
+                "directory; retrying\" why=\"planned\"");
     fake.identity_code = 0;
     HAS(tick(), "follow;level 1;settle;msg=\"the format level changed\" level=1");
     STR(tick(), "follow;part 8;");

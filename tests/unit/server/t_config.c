@@ -100,8 +100,8 @@ static void a_malformed_value_is_refused_with_what_is_expected(void)
     IS(read_text("id = 17\n"), ERR_CONFIG);
     refused_at(1, "id must be a number from 1 to 16");
     IS(read_text("\nclient = 7400\n"), ERR_CONFIG);
-    refused_at(2, "client must be host:port, [v6]:port, unix:/path, or a network address and a socket separated by a "
-                  "comma");
+    refused_at(2, "client must be host:port, [v6]:port, unix:/path, or one network address and one "
+                  "unix:/path separated by a comma");
     IS(read_text("cache-bytes = many\n"), ERR_CONFIG);
     refused_at(1, "cache-bytes must be a number from 1048576 to 1099511627776");
 }
@@ -115,9 +115,9 @@ static void a_line_without_an_equals_sign_is_refused(void)
 static void a_key_given_twice_is_refused(void)
 {
     IS(read_text("id = 1\nid = 2\n"), ERR_CONFIG);
-    refused_at(2, "id is given twice");
+    refused_at(2, "id is given twice: specify each setting only once");
     IS(read_flags("--id", "1", "--id", "2", NULL), ERR_CONFIG);
-    STR(why, "--id is given twice");
+    STR(why, "--id is given twice: specify each setting only once");
 }
 
 static void an_overlong_line_is_refused(void)
@@ -390,9 +390,9 @@ static void who_joins_says_where_it_is_found_and_the_cluster_says_the_rest(void)
        0);
     OK(c.learner && c.rejoin);
     IS(read_flags("--join", "a:1", "--data", "/d", NULL), ERR_CONFIG);
-    OK(strstr(why, "peer is missing") != NULL);
+    OK(strstr(why, "`peer` is missing") != NULL);
     IS(read_flags("--join", "a:1", "--data", "/d", "--peer", "0.0.0.0:1", NULL), ERR_CONFIG);
-    OK(strstr(why, "can connect to") != NULL);
+    OK(strstr(why, "other servers cannot connect to") != NULL);
     IS(read_flags("--join", "a:", "--data", "/d", "--peer", "p:3", NULL), ERR_CONFIG);
     IS(read_flags("--join", "a:1", "--dev", NULL), ERR_CONFIG);
     IS(read_flags("--id", "1", "--data", "/d", "--learner", NULL), ERR_CONFIG);
@@ -477,7 +477,7 @@ static void found_or_join_finds_the_others_by_members(void)
     IS(read_flags("--found-or-join", "--data", "/d", "--id", "1", "--peer", "a:1", "--join", "b:1",
                   NULL),
        ERR_CONFIG);
-    OK(strstr(why, "remove join") != NULL);
+    OK(strstr(why, "remove the `join` setting") != NULL);
 }
 
 static void a_renamed_key_works_under_both_names(void)
@@ -526,7 +526,7 @@ static void what_goes_with_tls_is_refused_without_it(void)
     IS(read_text("dev = true\naccess = watch\n"), ERR_CONFIG);
     OK(strstr(why, "access = permissive (watch) requires the `tls` setting") != NULL);
     IS(read_text("dev = true\ntls-peers = *.a.b\n"), ERR_CONFIG);
-    OK(strstr(why, "tls-peers requires tls") != NULL);
+    OK(strstr(why, "the `tls-peers` setting requires the `tls` setting") != NULL);
     IS(read_text("access = shut\n"), ERR_CONFIG);
     refused_at(1, "access must be open, permissive or closed");
     IS(read_text("dev = true\naccess = closed\n"), ERR_CONFIG);

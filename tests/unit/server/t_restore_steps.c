@@ -236,7 +236,8 @@ the_disk_is_at_most_nine_chunks_behind_and_progress_is_shown_every_ten_seconds(v
     IS(restore("", "--data data"), EXIT_SUCCESS);
     BYTES(buf_bytes(&trace), STAGED "replay;close;identity;recovering;unlock;recover;");
     IS(fake.ahead_max, 9);
-    STR(errors, "tidelockd: restore: 0 MB\ntidelockd: restore: 1 MB\n");
+    STR(errors,
+        "tidelockd: restore: 0 MB read so far\ntidelockd: restore: 1 MB read so far\n");
 }
 
 static void the_identity_has_the_saved_cluster_and_this_server_as_its_only_member(void)

@@ -190,7 +190,7 @@ static void a_gap_matters_only_before_the_target(void)
     IS(replay(folder, 2 * PER_SLOT, 0), 0);
     IS(replay(folder, 0, times_ms[1]), 0);
     IS(replay(folder, 0, 0), ERR_DAMAGED);
-    HAS(why, "slots 4 to 5 are missing");
+    HAS(why, "log entries 4 to 5 are missing");
     IS(flushed, 0);
     scratch_wipe(folder);
 }
@@ -201,7 +201,7 @@ static void a_file_that_is_foreign_or_damaged_is_named(void)
 
     strcpy(path, add_file(3, "2", FOUNDING + 1));
     IS(replay(folder, 0, 0), ERR_WRONG_CLUSTER);
-    STR(why, formatted("%s belongs to another cluster", path));
+    STR(why, formatted("the archive file %s belongs to another cluster", path));
     (void) add_file(3, "2", FOUNDING);
     for (off_t size = 70; size > 0; size -= 45) {
         IS(truncate(path, size), 0);
@@ -210,11 +210,11 @@ static void a_file_that_is_foreign_or_damaged_is_named(void)
     }
     OK(unlink(path) == 0 && symlink("missing", path) == 0);
     IS(replay(folder, 0, 0), ERR_IO);
-    HAS(why, "cannot open it");
+    HAS(why, "cannot open the archive file");
     scratch_wipe(folder);
     (void) add_file(3, "32", FOUNDING);
     IS(replay(folder, 0, 0), ERR_DAMAGED);
-    HAS(why, "the archive does not match the backup at slot 3");
+    HAS(why, "the archive does not match the backup at log position 3");
     scratch_wipe(folder);
 }
 

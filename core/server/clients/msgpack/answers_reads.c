@@ -59,7 +59,7 @@ static void answer_get(struct buf *out, const struct job *j, const struct node *
 int answer_too_hidden(struct buf *out, const struct job *j)
 {
     rpc_error(out, j->id, ERR_TOO_LARGE,
-              "too_large: the range contains thousands of nodes that you have no "
+              "too_large: the requested range contains thousands of nodes that you have no "
               "permission to read: request a smaller range");
     return ERR_TOO_LARGE;
 }

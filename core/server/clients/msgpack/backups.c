@@ -74,7 +74,7 @@ static void begin(struct service *s, struct backups *b)
     b->open = true;
     code = describe(s, &head);
     if (code != 0) {
-        refuse(s, b, code, "this server has no state to back up");
+        refuse(s, b, code, "this server has no data to back up");
         return;
     }
     b->slot = head.slot;
@@ -111,14 +111,17 @@ void backups_turn(struct service *s, struct backups *b)
     if (!conn_hears(b->reader)) {
         end(s, b);
     } else if (uv_now(s->loop) - b->heard_ms >= BACKUP_HOLD_MS) {
-        if (b->asked) refuse(s, b, ERR_TIMEOUT, "the state could not be read in time");
+        if (b->asked)
+            refuse(s, b, ERR_TIMEOUT,
+                   "the server timed out while reading its data for the backup: retry the "
+                   "backup");
         end(s, b);
     } else if (b->asked && !b->open) {
         begin(s, b);
     } else if (b->asked && !backup_snapshot_is_open(s->driver)) {
         refuse(s, b, ERR_STALE,
-               "the backup was interrupted to send a snapshot to a lagging server: start "
-               "it again");
+               "the backup was interrupted because this server had to send a snapshot to a "
+               "lagging server: start the backup again");
     } else if (b->asked) {
         put_cells(s, b);
     }
@@ -132,7 +135,8 @@ static const char *judge(const struct service *s, const struct backups *b,
 {
     *code = ERR_STOPPING;
     if (s->stopping || s->installing)
-        return "the server is stopping or installing a snapshot";
+        return "the server is stopping or installing a snapshot: retry the backup later, "
+               "or use another server";
     *code = ERR_DAMAGED;
     if (driver_differs(s->driver)) {
         return "this server's on-disk state is corrupt: back up from another server";
@@ -143,8 +147,8 @@ static const char *judge(const struct service *s, const struct backups *b,
     }
     *code = ERR_STALE;
     if (slot != 0 && (b->reader != c || slot != b->slot)) {
-        return "the backup's snapshot is no longer available: restart the backup by "
-               "omitting `slot`";
+        return "the backup's snapshot is no longer available: to start a new backup, "
+               "repeat the request without the `slot` parameter";
     }
     return NULL;
 }

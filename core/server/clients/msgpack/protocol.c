@@ -391,8 +391,9 @@ static bool take(struct conn *c, struct bytes message)
     msgpack_conn_of(c)->oversized = false;
     msgpack_zone_clear(zone); /* a notification is none of ours, and ignored */
     if (!sound) {
-        say_last(c, message, ERR_BAD_MESSAGE,
-                 "not a request of the form [0, msgid, method, [parameters]]");
+        say_last(
+            c, message, ERR_BAD_MESSAGE,
+            "the message is not a request of the form [0, msgid, method, [parameters]]");
     }
     return sound;
 }

@@ -43,7 +43,7 @@ static int session_attach(struct rpc_values *v, struct job *j)
 
     if (secret.len != sizeof j->secret) {
         return requests_refuse(v, ERR_BAD_SECRET,
-                               "secret must be the 16 bytes that session.open returned");
+                               "`secret` must be the 16 bytes that session.open returned");
     }
     job_build_attach(j, v->SESSION_ATTACH.id.number, secret);
     return 0;
@@ -80,9 +80,9 @@ static int session_ack_ask(struct requests *q, struct rpc_values *v, struct job 
     r.except = buf_bytes(&q->args);
     static_assert(SESSION_EXCEPT_MAX == 8192, "the message names it");
     if (!session_list_is_valid(r.except)) {
-        return requests_refuse(
-            v, ERR_BAD_PARAMS,
-            "`except` must list at most 8192 seq numbers in ascending order");
+        return requests_refuse(v, ERR_BAD_PARAMS,
+                               "`except` must list at most 8192 request sequence numbers "
+                               "(`seq`), in ascending order");
     }
     job_build_write(j, &r);
     return 0;

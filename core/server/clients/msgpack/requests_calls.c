@@ -46,7 +46,8 @@ int requests_cancel(struct rpc_values *v, struct job *j)
                                .target_seq = v->CALL_CANCEL.seq.number };
 
     if (r.session == 0 || r.target_seq == 0) {
-        return requests_refuse(v, ERR_BAD_PARAMS, "session and seq must be 1 or higher");
+        return requests_refuse(v, ERR_BAD_PARAMS,
+                               "`session` and `seq` must be 1 or higher");
     }
     job_build_write(j, &r);
     return 0;

@@ -21,9 +21,10 @@ static bool is_address(struct bytes text)
 
 static int check_addresses(struct rpc_values *v, const struct member_ask *m)
 {
-    if (!is_address(m->peer)) return refuse(v, "peer must be host:port or [v6]:port");
+    if (!is_address(m->peer))
+        return refuse(v, "`peer` must be an address of the form host:port or [v6]:port");
     if (m->client.len > 0 && !is_address(m->client))
-        return refuse(v, "client must be host:port or [v6]:port");
+        return refuse(v, "`client` must be an address of the form host:port or [v6]:port");
     return 0;
 }
 
@@ -36,7 +37,8 @@ static int read_number(struct rpc_values *v, const struct rpc_value *number,
                        struct member_ask *m)
 {
     if (number->number > UINT32_MAX) {
-        return refuse(v, "`number` must be the number of a membership configuration");
+        return refuse(v, "`number` is too large: pass the version number of the member "
+                         "list, as returned by member.list");
     }
     m->number = (uint32_t) number->number;
     return 0;
@@ -47,7 +49,7 @@ static int read_add(struct rpc_values *v, struct member_ask *m)
     const struct rpc_value *id = &v->MEMBER_ADD.id;
 
     if (id->given && (id->number == 0 || id->number > NODES_MAX))
-        return refuse(v, "id must be 1 to 16");
+        return refuse(v, "the server id must be 1 to 16");
     *m = (struct member_ask){ .action = MEMBER_ADD,
                               .id = (uint32_t) id->number,
                               .kind = kind_of(&v->MEMBER_ADD.learner),
@@ -74,7 +76,8 @@ static int read_join(struct rpc_values *v, const struct job *j, struct member_as
             "this cluster uses TLS: start the joining server with the same tls setting");
     }
     if (v->MEMBER_JOIN.incarnation.number == 0) {
-        return refuse(v, "incarnation must not be 0");
+        return refuse(v, "`incarnation`, the random ID of the joining server's data "
+                         "directory, must not be 0");
     }
     *m = (struct member_ask){ .action = MEMBER_JOIN,
                               .kind = kind_of(&v->MEMBER_JOIN.learner),
@@ -91,7 +94,8 @@ static int read_id(struct rpc_values *v, enum member_action action,
                    const struct rpc_value *id, const struct rpc_value *number,
                    struct member_ask *m)
 {
-    if (id->number == 0 || id->number > NODES_MAX) return refuse(v, "id must be 1 to 16");
+    if (id->number == 0 || id->number > NODES_MAX)
+        return refuse(v, "the server id must be 1 to 16");
     *m = (struct member_ask){ .action = action, .id = (uint32_t) id->number };
     return read_number(v, number, m);
 }
@@ -150,7 +154,8 @@ int requests_upgrade(struct rpc_values *v, struct job *j)
     const uint64_t number = v->UPGRADE.level.number;
     struct request r = { .kind = REQUEST_LEVEL, .level = { .number = (uint32_t) number } };
 
-    if (number == 0 || number > UINT32_MAX) return refuse(v, "level must be 1 or higher");
+    if (number == 0 || number > UINT32_MAX)
+        return refuse(v, "the format level must be 1 or higher");
     r.level.founding = driver_founding(j->conn->service->driver);
     job_build_write(j, &r);
     j->express = true;
@@ -162,7 +167,8 @@ int requests_transfer(struct rpc_values *v, struct job *j)
     const struct rpc_value *node = &v->TRANSFER.node;
 
     if (node->given && (node->number == 0 || node->number > NODES_MAX)) {
-        return refuse(v, "the target must be another voting server");
+        return refuse(v,
+                      "the target of a leadership transfer must be another voting server");
     }
     j->class = JOB_LOCAL;
     j->kind = JOB_HANDS_OVER;

@@ -24,9 +24,10 @@ int requests_level(struct rpc_values *v, const struct rpc_read_options *o, struc
 
     if (at_least->given != session || lag->given != bounded ||
         (bounded && lag->number == 0)) {
-        return requests_refuse(v, ERR_BAD_OPTION,
-                               "consistency \"session\" requires at_least (a zxid), and "
-                               "\"bounded\" requires max_lag_ms (1 or more)");
+        return requests_refuse(
+            v, ERR_BAD_OPTION,
+            "an option is missing: consistency \"session\" requires `at_least` (a zxid), "
+            "and consistency \"bounded\" requires `max_lag_ms` (1 or more)");
     }
     if (!session && !bounded) return requests_consistency(v, &o->consistency, j);
     j->class = JOB_READ;

@@ -11,12 +11,13 @@ static const char *misfit(const struct watch_args *a)
         return "a watch needs at least one of the options `data` "
                "and `children`";
     if (a->recursive && a->children) {
-        return "`children` cannot be combined with a recursive watch, which already "
-               "reports every child";
+        return "the option `children` cannot be combined with a recursive watch, which "
+               "already reports every child";
     }
     if (a->recursive && !a->data) return "a recursive watch requires the option `data`";
     if (a->snapshot && (a->children || a->once || a->resumes)) {
-        return "`snapshot` cannot be combined with `children`, `once` or `since`";
+        return "the watch option `snapshot` cannot be combined with `children`, `once` or "
+               "`since`";
     }
     return NULL;
 }
@@ -41,7 +42,7 @@ int requests_watch(struct rpc_values *v, struct job *j)
     if (why != NULL) return requests_refuse(v, ERR_BAD_OPTION, why);
     if (since->given && j->class == JOB_LOCAL) {
         return requests_refuse(v, ERR_BAD_OPTION,
-                               "`since` requires consistency \"strong\"");
+                               "the watch option `since` requires consistency \"strong\"");
     }
     job_build_watch(j, JOB_WATCHES, &args);
     return 0;
@@ -105,7 +106,7 @@ int requests_watch_many(struct rpc_values *v, struct job *j)
 
     j->class = JOB_READ;
     if (list->size == 0 || list->size > WATCH_MANY_MAX) {
-        snprintf(v->why, sizeof v->why, "one request must set 1 to %u watches",
+        snprintf(v->why, sizeof v->why, "a request must set between 1 and %u watches",
                  WATCH_MANY_MAX);
         return list->size == 0 ? ERR_BAD_PARAMS : ERR_TOO_LARGE;
     }

@@ -12,12 +12,13 @@ static int read_session(struct rpc_values *v, const struct rpc_write_options *o,
     const struct rpc_value *session = &o->session, *seq = &o->seq, *ack = &o->ack;
 
     if (session->given != seq->given || (ack->given && !session->given)) {
-        return requests_refuse(
-            v, ERR_BAD_OPTION,
-            "`session` and `seq` must be given together, and `ack` requires both");
+        return requests_refuse(v, ERR_BAD_OPTION,
+                               "the options `session` and `seq` must be given together, "
+                               "and the option `ack` requires both of them");
     }
     if (session->given && (session->number == 0 || seq->number == 0)) {
-        return requests_refuse(v, ERR_BAD_OPTION, "session and seq must be 1 or higher");
+        return requests_refuse(v, ERR_BAD_OPTION,
+                               "`session` and `seq` must be 1 or higher");
     }
     r->session = session->number;
     r->seq = seq->number;
@@ -74,8 +75,9 @@ static int read_guards(struct requests *q, struct rpc_values *v,
     }
     j->guards = r->wants_count;
     return sound ? 0
-                 : requests_refuse(v, ERR_BAD_OPTION,
-                                   "guard must be [path, token] or a list of such pairs");
+                 : requests_refuse(
+                       v, ERR_BAD_OPTION,
+                       "`guard` must be a [path, token] pair or a list of such pairs");
 }
 
 int write_begin(struct requests *q, struct rpc_values *v, const struct rpc_write_options *o,
@@ -101,7 +103,9 @@ int write_end(struct requests *q, struct rpc_values *v, struct request *r, struc
 {
     if (j->abandons) abandon(q, r, j);
     if (r->wants_count > MULTI_OPS_MAX)
-        return requests_refuse(v, ERR_TOO_LARGE, "too many operations");
+        return requests_refuse(
+            v, ERR_TOO_LARGE,
+            "the request has too many operations: split it into smaller requests");
     r->wants = buf_bytes(&q->wants);
     job_build_write(j, r);
     return 0;

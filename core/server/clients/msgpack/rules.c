@@ -29,7 +29,7 @@ static int check_user(struct rpc_values *v, const struct job *j, struct bytes pa
     }
     /* The error does not reveal whether the user exists. */
     if (permission_check(conn_authorize(j->conn), PERMISSION_ADMIN, path)) return 0;
-    snprintf(v->why, sizeof v->why, "requires the `admin` permission on %.*s",
+    snprintf(v->why, sizeof v->why, "this request requires the `admin` permission on %.*s",
              (int) path.len, (const char *) path.ptr);
     return ERR_NOT_PERMITTED;
 }
@@ -153,14 +153,15 @@ int rules_answer(struct buf *out, const struct job *j)
 
     if (!bytes_equal(name, bytes_str(j->conn->who.name)) &&
         !conn_require(j->conn, CLUSTER_ADMIN)) {
-        return refuse(out, j, ERR_NOT_PERMITTED,
-                      "checking another user requires the `admin` permission on /");
+        return refuse(
+            out, j, ERR_NOT_PERMITTED,
+            "checking another user's permissions requires the `admin` permission on /");
     }
     if (path_check(path) != 0) return refuse(out, j, ERR_BAD_PATH, path_mistake(path));
     if (!is_known(q, word)) {
         return refuse(out, j, ERR_BAD_PARAMS,
-                      "not a permission (read, create, write, delete, admin, backup, "
-                      "monitor) or a recipe");
+                      "the permission to check must be read, create, write, delete, admin, "
+                      "backup, monitor or the name of a recipe");
     }
     permissions_explain(&q->permissions, name, word, path, &verdict);
     rpc_response_begin(out, j->id);

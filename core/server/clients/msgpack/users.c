@@ -28,12 +28,12 @@ static int add(struct rpc_values *v, struct job *j, struct user_ask *u,
                             .ttl_ms = v->USER_ADD.ttl_ms.number };
     if (note->given) u->note = note->bytes;
     if (u->note.len > KEY_NOTE_MAX) {
-        return requests_refuse(v, ERR_BAD_OPTION, "note must be at most 256 bytes");
+        return requests_refuse(v, ERR_BAD_OPTION, "`note` must be at most 256 bytes");
     }
     if (cert->given && (cert->bytes.len == 0 || cert->bytes.len > KEY_CERT_MAX)) {
-        return requests_refuse(
-            v, ERR_BAD_OPTION,
-            "cert must be a URI or DNS name from the certificate, at most 512 bytes long");
+        return requests_refuse(v, ERR_BAD_OPTION,
+                               "`cert` must be a URI or DNS name that the user's "
+                               "certificate lists, and must be at most 512 bytes long");
     }
     if (cert->given) {
         u->cert = cert->bytes;
@@ -53,7 +53,8 @@ static int check(struct rpc_values *v, const struct request *r)
 
     if (!access_name_fits(r->user.name)) return requests_refuse(v, ERR_BAD_PARAMS, name_is);
     if ((r->session == 0) != (r->seq == 0)) {
-        return requests_refuse(v, ERR_BAD_OPTION, "session and seq must be given together");
+        return requests_refuse(v, ERR_BAD_OPTION,
+                               "`session` and `seq` must be given together");
     }
     request_encode(&bytes, r);
     const int code = request_decode(buf_bytes(&bytes), &again);
@@ -61,7 +62,7 @@ static int check(struct rpc_values *v, const struct request *r)
     buf_fini(&bytes);
     if (code == 0) return 0;
     return requests_refuse(v, ERR_BAD_OPTION,
-                           "note and cert must each be a single line of text");
+                           "`note` and `cert` must each be a single line of text");
 }
 
 int users_request(struct rpc_values *v, struct job *j)

@@ -53,12 +53,12 @@ static bool is_ahead(const struct conn *c, uint64_t seen)
     if ((int64_t) seen <= 0 || seen <= zxid) return false;
     if (all->ahead_ms == 0 || now_ms - all->ahead_ms >= REFUSED_LINE_MS) {
         all->ahead_ms = now_ms;
-        log_line(
-            LOG_WARN, "clients",
-            "msg=\"rejected a ZooKeeper client that has seen a higher zxid than this "
-            "server. If it last used another ensemble, or this cluster was restored "
-            "from a backup, restart the client\" client_zxid=0x%llx server_zxid=0x%llx",
-            (unsigned long long) seen, (unsigned long long) zxid);
+        log_line(LOG_WARN, "clients",
+                 "msg=\"rejected a ZooKeeper client that has seen a higher zxid than this "
+                 "server. Restart the client if it was last connected to another cluster, "
+                 "or if this cluster was restored from a backup\" client_zxid=0x%llx "
+                 "server_zxid=0x%llx",
+                 (unsigned long long) seen, (unsigned long long) zxid);
     }
     return true;
 }
@@ -72,11 +72,10 @@ static void log_if_unauthenticated(const struct conn *c)
     if (!auth_is_unauthenticated(c)) return;
     if (all->anonymous_ms != 0 && now_ms - all->anonymous_ms < REFUSED_LINE_MS) return;
     all->anonymous_ms = now_ms;
-    log_line(
-        LOG_WARN, "clients",
-        "msg=\"rejected a ZooKeeper client whose certificate is missing or matches no "
-        "user. Give it a user's certificate, or admit such clients with `tidelock user "
-        "allow anybody PERMISSIONS PATH`\"");
+    log_line(LOG_WARN, "clients",
+             "msg=\"rejected a ZooKeeper client whose certificate is missing or matches no "
+             "user. Give the client a user's certificate, or allow unauthenticated clients "
+             "with `tidelock user allow anybody PERMISSIONS PATH`\"");
 }
 
 bool zk_connect_request(struct conn *c, struct bytes message)

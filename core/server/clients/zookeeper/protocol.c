@@ -58,7 +58,8 @@ static enum frame_result cut(struct conn *c, struct bytes in, size_t *len)
     if (!c->greeted && !conn_must_encrypt(c) && zk_four_letter(c, in)) return FRAME_INVALID;
     const int32_t size = jute_int(&r);
     if (c->greeted && size > ZK_MESSAGE_BYTES_MAX)
-        zk_log_limit(c, "its request is too large: split it", ZK_MESSAGE_BYTES_MAX);
+        zk_log_limit(c, "the client's request is too large: split it into smaller requests",
+                     ZK_MESSAGE_BYTES_MAX);
     if (size < ZK_HEAD_BYTES || size > ZK_MESSAGE_BYTES_MAX) return FRAME_INVALID;
     *len = 4 + (size_t) size;
     return in.len < *len ? FRAME_INCOMPLETE : FRAME_COMPLETE;

@@ -73,7 +73,8 @@ static int finish(struct job *j, enum sasl_status status)
     if (status == SASL_FAILED) {
         error = fail(j, sasl_error(own->login));
     } else if (!zk_identity_add(j->conn, "sasl", bytes_str(user))) {
-        error = fail(j, "the connection has too many identities");
+        error =
+            fail(j, "the connection has already authenticated with too many identities");
     } else if (strcmp(user, SUPERUSER) == 0) {
         own->is_super = true;
     }

@@ -264,11 +264,10 @@ static bool is_from_old_leader(struct conn *c, const struct result *r)
     if (r->code != ERR_BAD_MESSAGE || zk_is_fenced(c)) return false;
     if (all->old_leader_ms == 0 || now_ms - all->old_leader_ms >= OLD_LEADER_LINE_MS) {
         all->old_leader_ms = now_ms;
-        log_line(
-            LOG_WARN, "clients",
-            "msg=\"a ZooKeeper client was disconnected because the leader runs an older "
-            "version, which cannot check ACLs: transfer leadership to an upgraded "
-            "server\"");
+        log_line(LOG_WARN, "clients",
+                 "msg=\"a ZooKeeper client was disconnected because the leader runs an "
+                 "older Tidelock version that cannot check ACLs: transfer leadership to an "
+                 "upgraded server\"");
     }
     return true;
 }
