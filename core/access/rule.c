@@ -112,7 +112,10 @@ static bool check_comment(struct rule_reader *r, struct bytes comment)
 
         if (!is_other_line_break(c)) continue;
         return rule_mistake(
-            r, "the comment contains the line break U+%04X: end lines with LF or CR LF", c);
+            r,
+            "the comment contains an unsupported line break character (U+%04X): end "
+            "lines with LF or CR LF",
+            c);
     }
     return true;
 }
@@ -120,7 +123,8 @@ static bool check_comment(struct rule_reader *r, struct bytes comment)
 static bool check_characters(struct rule_reader *r, struct bytes line)
 {
     if (memchr(line.ptr, '\0', line.len) != NULL || text_is_utf16(line))
-        return rule_mistake(r, "the text is UTF-16 or binary: save it as UTF-8");
+        return rule_mistake(r, "the rules are UTF-16 text or binary data: save them as "
+                               "UTF-8");
     for (; line.len > 0; rule_skip(&line, line.ptr[0] == '\\' && line.len > 1 ? 2 : 1)) {
         const uint32_t c = rule_lookalike(line);
 
@@ -128,8 +132,8 @@ static bool check_characters(struct rule_reader *r, struct bytes line)
         return rule_mistake(
             r,
             "the rule contains U+%04X, which is invisible or looks like an ASCII "
-            "character: retype the rule; if the character is intended, quote the name and "
-            "put \\ before the character",
+            "character: retype the rule. To keep the character, quote the name and put "
+            "\\ before the character",
             c);
     }
     return true;
@@ -212,7 +216,8 @@ static bool read_like(struct rule_reader *r, struct bytes rest)
     char text[RULE_SHOWN_MAX + 4];
 
     if (!rule_word(&rest, &r->rule.like)) {
-        return rule_mistake(r, "`like` requires a user name");
+        return rule_mistake(r, "the keyword `like` requires a user name: write `like "
+                               "USER`");
     }
     if (!access_name_fits(r->rule.like)) {
         return rule_mistake(
@@ -221,8 +226,8 @@ static bool read_like(struct rule_reader *r, struct bytes rest)
     }
     if (!rule_word(&rest, &more)) return true;
     return rule_mistake(r,
-                        "unexpected `%s`: `like` takes one user name; write a separate "
-                        "line for each user",
+                        "unexpected `%s`: a `like` rule takes one user name, so write a "
+                        "separate line for each user",
                         rule_shown(more, text));
 }
 

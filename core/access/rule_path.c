@@ -58,15 +58,15 @@ static bool check_quoted(struct rule_reader *r, struct bytes rest)
     const uint8_t c = rest.ptr[0];
 
     if (c == '*' && r->rule.kind == RULE_DENY) {
-        return rule_mistake(r,
-                            "* is not a wildcard inside quotes: leave it unquoted, as in "
-                            "/apps/*/\"my secrets\", or write \\* for a literal star");
+        return rule_mistake(r, "* is not a wildcard inside quotes. For a wildcard, put the "
+                               "* outside the quotes, as in /apps/*/\"my secrets\". For a "
+                               "literal star, write \\*");
     }
     if (!(ends_name && is_one_of(c, ",; ")) && !(c == ' ' && at_name_start(&r->rule.path)))
         return true;
     return rule_mistake(
         r,
-        "unexpected `%c` at the start or end of a node name: write one path per rule; if "
+        "unexpected `%c` at the start or end of a node name: write one path per rule. If "
         "the character is part of the name, write `\\%c` inside \"quotes\"",
         c, c);
 }
@@ -113,7 +113,9 @@ static bool read_quoted(struct rule_reader *r, struct bytes *rest)
     while (rest->len > 0 && rest->ptr[0] != '"') {
         if (!read_item(r, rest, true)) return false;
     }
-    if (rest->len == 0) return rule_mistake(r, "a quoted path is not closed: add a \"");
+    if (rest->len == 0)
+        return rule_mistake(r, "a quoted path is not closed: add the "
+                               "closing quotation mark");
     rule_skip(rest, 1);
     return true;
 }

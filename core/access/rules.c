@@ -491,13 +491,14 @@ static bool own_read(const struct rule_reader *reader, const struct rules_source
     const char *wrong = source->before_level_3 ? LEVEL_TOO_LOW : NULL;
 
     if (l->denies) {
-        wrong = "cannot be used in a deny rule: remove the rule that allows it, or deny "
-                "`admin` on /tidelock/recipes/NAME";
+        wrong = "cannot be used in a deny rule: to prevent a user from owning a recipe, "
+                "remove the `allow own` rule, or deny `admin` on /tidelock/recipes/NAME";
     }
     while (wrong == NULL && rule_word(&names, &name)) {
         if (own_name_is_valid(name)) continue;
-        wrong = "is not a recipe name or a prefix such as pay_*: write `allow own NAME... "
-                "PATH`, and put other permissions in a separate rule";
+        wrong = "is not a recipe name or a prefix such as pay_*. An ownership rule has "
+                "the form `allow own RECIPE... PATH`; put other permissions in a "
+                "separate rule";
     }
     if (wrong != NULL) tell(reader, why, wrong, name);
     l->words = PERMISSION_DATA;
@@ -541,13 +542,16 @@ static bool words_read(struct rules *r, const struct rule_reader *reader,
 
         if (!known && cluster_permission_find(word, &cluster)) {
             tell(reader, why,
-                 "is not a recipe: to grant the permission with this name, prefix it with "
-                 "@, as in `allow @backup /`",
+                 "is not a recipe: if you mean the permission of that name, write @ "
+                 "before the name, as in `allow @backup /`",
                  word);
             return false;
         }
         if (is_cluster && !path_is_root(l->path)) {
-            tell(reader, why, "applies to the whole cluster: use the path /", word);
+            tell(reader, why,
+                 "applies to the whole cluster, so the path in this rule "
+                 "must be /",
+                 word);
             return false;
         }
         if (!known && !is_cluster) {

@@ -14,21 +14,23 @@
 
 /* X(kind, configuration key, what is counted, what the user can do about it) */
 #define SHARE_KINDS_EACH(X)                                                                \
-    X(CONNECTIONS, "user-connections-max", "connections to this server", "close some")     \
-    X(SESSIONS, "user-sessions-max", "sessions", "close some")                             \
-    X(WATCHES, "user-watches-max", "watches on this server", "remove some")                \
-    X(WAITING_CALLS, "user-waiting-calls-max", "waiting calls", "cancel some")             \
-    X(WAITING_BYTES, "user-waiting-bytes-max", "bytes of waiting calls", "cancel some")    \
+    X(CONNECTIONS, "user-connections-max", "connections to this server",                   \
+      "close some connections")                                                            \
+    X(SESSIONS, "user-sessions-max", "sessions", "close some sessions")                    \
+    X(WATCHES, "user-watches-max", "watches on this server", "remove some watches")        \
+    X(WAITING_CALLS, "user-waiting-calls-max", "waiting calls", "cancel some calls")       \
+    X(WAITING_BYTES, "user-waiting-bytes-max", "bytes of waiting calls",                   \
+      "cancel some calls")                                                                 \
     X(RESULT_BYTES, "user-result-bytes-max", "bytes of stored results",                    \
       "acknowledge results or close sessions")                                             \
-    X(REQUESTS, "user-requests-max", "requests in flight", "send fewer at once")           \
+    X(REQUESTS, "user-requests-max", "requests in flight", "send fewer requests at once")  \
     X(REQUEST_BYTES, "user-request-bytes-max", "bytes of requests in flight",              \
-      "send fewer at once")                                                                \
+      "send fewer requests at once")                                                       \
     X(OUTPUT_BYTES, "user-output-bytes-max", "bytes of unread responses",                  \
       "read responses sooner")                                                             \
     X(BINDINGS, "user-bindings-max", "triggers, timers and migrations", "remove some")     \
-    X(RATE, "user-requests-per-second", "requests per second", "send fewer")               \
-    X(WORK, "user-work-percent", "percent of the server's time", "send fewer")
+    X(RATE, "user-requests-per-second", "requests per second", "send fewer requests")      \
+    X(WORK, "user-work-percent", "percent of the server's time", "send fewer requests")
 
 enum share_kind {
 #define X(kind, key, what, remedy) SHARE_##kind,

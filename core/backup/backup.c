@@ -137,15 +137,16 @@ static const char *judge_cells(struct backup_in *in, struct bytes cells)
 
     for (; backup_cell_next(&r, &key, &value); before = key, in->cells++) {
         if (before.len > 0 && bytes_cmp(key, before) <= 0)
-            return "the entries are not in key order";
+            return "the backup is damaged: its entries are not sorted by key";
         in->bytes += key.len + value.len;
         if (!machine_place_peek(key, value, &slot)) continue;
         if (slot != in->head.slot) {
-            return "the state's log position (slot) does not match the backup header";
+            return "the backup is damaged: its data and its header have different log "
+                   "positions";
         }
         in->place_seen = true;
     }
-    if (r.bad || cells.len == 0) return "the entries are malformed";
+    if (r.bad || cells.len == 0) return "the backup is damaged: its entries are malformed";
     buf_clear(&in->last);
     buf_put_bytes_raw(&in->last, before);
     return NULL;
@@ -158,11 +159,14 @@ static int judge_counts(struct backup_in *r, struct bytes body)
     uint8_t kind;
 
     if (!reader_done(&counts) || cells != r->cells || bytes != r->bytes || !r->place_seen) {
-        return records_refuse(&r->records, "the entries do not match the recorded totals");
+        return records_refuse(&r->records,
+                              "the backup is damaged: the number or size of its entries "
+                              "differs from the recorded totals");
     }
     const int code = records_next(&r->records, &kind, &body);
     if (code != 0 || kind == RECORD_END) return code;
-    return records_refuse(&r->records, "unexpected data after the totals");
+    return records_refuse(&r->records, "the backup is damaged: it has unexpected data "
+                                       "after the record with its totals");
 }
 
 int backup_next(struct backup_in *r, struct bytes *cells)
@@ -174,7 +178,9 @@ int backup_next(struct backup_in *r, struct bytes *cells)
     *cells = (struct bytes){ 0 };
     if (code != 0) return code;
     if (kind == BACKUP_COUNTS) return judge_counts(r, body);
-    if (kind != BACKUP_CELLS) return records_refuse(&r->records, "unknown record type");
+    if (kind != BACKUP_CELLS)
+        return records_refuse(&r->records, "the backup contains an unknown "
+                                           "record type");
     const char *why = judge_cells(r, body);
     if (why != NULL) return records_refuse(&r->records, why);
     *cells = body;

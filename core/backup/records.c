@@ -64,7 +64,7 @@ static int read_some(struct records_in *r, size_t len, size_t *got)
         const long n = r->read(r->ctx, r->body.ptr + r->body.len, step);
         if (n == 0) return 0;
         if (n < 0) {
-            snprintf(r->why, sizeof r->why, "at byte %llu: cannot read: %s",
+            snprintf(r->why, sizeof r->why, "at byte %llu: cannot read the file: %s",
                      (unsigned long long) (r->at + r->body.len), strerror(errno));
             return ERR_IO;
         }
@@ -145,7 +145,7 @@ static int expect_end(struct records_in *r)
     buf_clear(&r->body);
     const int code = read_some(r, 1, &got);
     if (code != 0 || got == 0) return code;
-    return records_refuse(r, "unexpected data after the end record");
+    return records_refuse(r, "the file has unexpected data after its end record");
 }
 
 int records_next(struct records_in *r, uint8_t *kind, struct bytes *body)

@@ -85,7 +85,8 @@ int slots_next(struct slots_in *in, uint64_t *slot, struct proposal *p)
     const struct bytes batch = read_bytes(&r, SIZE_MAX);
     if (!reader_done(&r) || kind != SLOTS_SLOT ||
         (batch.ptr != NULL) != (p->reign.round > 0)) {
-        return records_refuse(&in->records, "the slot record is malformed");
+        return records_refuse(&in->records,
+                              "the archive is damaged: a log entry is malformed");
     }
     if (batch.ptr != NULL) p->batch = blob_new(batch);
     *slot = ++in->slot;

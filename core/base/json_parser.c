@@ -44,7 +44,9 @@ static bool parse_hex(struct json_parser *p, uint32_t *unit)
     for (int i = 0; i < 4; i++, p->at++) {
         const int digit = hex_digit(peek(p));
 
-        if (digit < 0) return json_parse_fail(p, "\\u needs four hexadecimal digits");
+        if (digit < 0)
+            return json_parse_fail(p, "the escape \\u must be followed by four "
+                                      "hexadecimal digits");
         *unit = *unit << 4 | (uint32_t) digit;
     }
     return true;
@@ -59,7 +61,8 @@ static bool parse_unicode(struct json_parser *p)
         if (unit < 0xdc00 && accept(p, '\\') && accept(p, 'u') && !parse_hex(p, &low))
             return false;
         if (low < 0xdc00 || low > 0xdfff)
-            return json_parse_fail(p, "incomplete surrogate pair");
+            return json_parse_fail(p, "a \\u escape has an incomplete UTF-16 surrogate "
+                                      "pair");
         unit = 0x10000 + ((unit - 0xd800) << 10) + (low - 0xdc00);
     }
     utf8_put(p->scratch, unit);
@@ -187,7 +190,7 @@ bool json_parse_member(struct json_parser *p, size_t count)
     if (count > 0 && !accept(p, ','))
         return json_parse_fail(p, "expected , or } in an object");
     if (json_parse_peek(p) != '"')
-        return json_parse_fail(p, "expected the name of a member, in double quotes");
+        return json_parse_fail(p, "expected an object key in double quotes");
     return parse_string(p) &&
            (accept_token(p, ':') || json_parse_fail(p, "expected : after a key"));
 }

@@ -42,8 +42,8 @@ static void tell_lost(void)
 
     if (lost == 0 || len > LOG_WAITING_BYTES / 2) return;
     snprintf(text, sizeof text,
-             "msg=\"log lines were dropped because the reader of this log was blocked\" "
-             "lines=%lu",
+             "msg=\"log lines were dropped because the process that reads this log "
+             "output was blocked\" lines=%lu",
              lost);
     ring_put(line, log_format(line, "warn", "log", text));
     lost = 0;

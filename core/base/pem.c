@@ -113,7 +113,8 @@ static bool check_text(struct pem_reader *r, struct bytes line)
     }
     if (line.ptr[0] == '#' || line.ptr[0] == ';') return true;
     if (find(line, BEGIN) != NULL) {
-        return fail(r, "text precedes -----BEGIN: start the block on a line of its own");
+        return fail(r, "the line has other text before -----BEGIN: start the PEM block "
+                       "on a new line");
     }
     return find(line, END) == NULL ||
            fail(r, "this END line has no BEGIN line: copy or remove the whole block");

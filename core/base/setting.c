@@ -48,7 +48,8 @@ static const char *read_plain(struct setting *s)
     bool after_blank = true;
 
     if (begins_with_typographic_quote(all)) {
-        return "begins with a typographic quote: use \" or ', or no quotes";
+        return "begins with a typographic (curly) quote: use straight quotes (\" or '), "
+               "or no quotes";
     }
     for (size_t at = 0; at < all.len;) {
         const struct bytes rest = bytes_of(all.ptr + at, all.len - at);
@@ -60,8 +61,8 @@ static const char *read_plain(struct setting *s)
         }
         if (after_blank &&
             (rest.ptr[0] == ';' || (at > 0 && bytes_begin_with(rest, BYTES_LIT("//"))))) {
-            return "contains ; or // after a space: use # to begin a comment, or quote the "
-                   "value if these characters are part of it";
+            return "contains ; or // after a space. To write a comment, begin it with #. "
+                   "To include these characters in the value, quote the value";
         }
         after_blank = blank > 0;
         at += after_blank ? blank : 1;

@@ -267,13 +267,17 @@ int tl_local_open(const char *place, struct tl_local **local,
 
     pthread_once(&once, begin_once);
     if (strlen(place) >= CONFIG_PATH_MAX) {
-        snprintf(why, LOCAL_WHY_MAX, "the directory's path is too long");
+        snprintf(why, LOCAL_WHY_MAX,
+                 "the path of the in-process server's data directory "
+                 "is too long");
         return ERR_CONFIG;
     }
     pthread_mutex_lock(&all_lock);
     *local = find(place);
     if (exiting) {
-        snprintf(why, LOCAL_WHY_MAX, "the process is exiting");
+        snprintf(why, LOCAL_WHY_MAX,
+                 "cannot start an in-process server, because the "
+                 "process is exiting");
         *local = NULL;
         code = ERR_CLOSED;
     } else if (*local == NULL) {

@@ -13,9 +13,10 @@
 
 /* What a person can do about a log that a server must not vote with. */
 #define LOG_DAMAGE_ADVICE                                                                  \
-    "; nothing was changed. Restore the file, keep this server stopped, or rejoin with " \
-    "--join HOST:PORT --rejoin, which moves the old data aside (HOST:PORT is the client " \
-    "address of a running server)"
+    "; nothing was changed. Restore the file, or keep this server stopped. "               \
+    "Alternatively, start the server with --join HOST:PORT --rejoin, which moves the old " \
+    "data aside and rejoins the cluster. HOST:PORT is the client address of a running "    \
+    "server"
 
 enum {
     LOG_BLOCK =

@@ -89,7 +89,8 @@ static const char *on_record(void *ctx, const struct log_scan *scan,
 
     (void)batch;
     base_merge(&rec->base, &(struct log_base){ r->promised, r->chosen, r->boot });
-    if (!log_index_note(&l->index, r, e)) return "a vote for a slot outside the valid range";
+    if (!log_index_note(&l->index, r, e))
+        return "a record whose log position is outside the valid range";
     if (r->vote.slot > s->slot_max) s->slot_max = r->vote.slot;
     if (r->kind == LOG_VOTE && r->vote.slot > l->index.chosen) {
         rec->votes[r->vote.slot % WINDOW_MAX].slot = r->vote.slot;
@@ -176,15 +177,17 @@ static int wrong_identity(const struct log_recovery *rec, char *why, size_t why_
 
 static int must_not_vote(const struct log_damage *d, char *why, size_t why_size)
 {
-    char held[64] = "";
+    char held[96] = "";
 
     if (d->proven) {
-        snprintf(held, sizeof held, " (unless the state includes slot %" PRIu64 ")",
+        snprintf(held, sizeof held,
+                 " (unless the state database already includes log position %" PRIu64 ")",
                  d->slot_max);
     }
     return log_why(why, why_size, ERR_DAMAGED,
-                   "%s; Paxos promises or votes may have been lost%s, so the server cannot "
-                   "safely start with this log" LOG_DAMAGE_ADVICE,
+                   "%s. The log may have lost consensus records (Paxos promises or "
+                   "votes)%s, so the server cannot safely start with this log"
+                   LOG_DAMAGE_ADVICE,
                    d->last, held);
 }
 
@@ -197,9 +200,9 @@ static void skip_damage(struct log_recovery *rec, const struct log_damage *d,
     if (d->slot_max > rec->base.chosen) rec->base.chosen = d->slot_max;
     log_index_forget(&rec->log->index, d->slot_max);
     snprintf(recovered->skipped, sizeof recovered->skipped,
-             "%s; no data is lost, because the state includes all affected slots, up to "
-             "%" PRIu64 " (damaged places: %u); the damaged files will be deleted "
-             "automatically",
+             "%s. No data is lost, because the state database already includes the "
+             "changes up to log position %" PRIu64 " (damaged places: %u). The damaged "
+             "files will be deleted automatically",
              d->last, d->slot_max, d->places);
 }
 

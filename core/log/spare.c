@@ -70,7 +70,7 @@ bool log_recycle_one(struct log *l, bool all)
     const uint64_t bytes_before = s->bytes + (l->spare.fd >= 0 ? l->spare.bytes : 0);
     const int err = log_segment_retire(s, &l->files, &l->spare, l->config.segment_bytes);
 
-    if (err != 0) log_stop_process(l, "a segment could not be recycled", err);
+    if (err != 0) log_stop_process(l, "cannot reuse an old log segment file", err);
     l->bytes -= bytes_before - l->spare.bytes;
     free(s);
     pthread_mutex_lock(&l->lock);
@@ -91,7 +91,7 @@ static void fill_slice(struct log *l)
     }
     if (err == 0) err = log_spare_fill(&l->spare, &l->files, LOG_SLICE_BYTES);
     if (err != 0 && err != ERR_DISK_FULL)
-        log_stop_process(l, "the next segment could not be prepared", err);
+        log_stop_process(l, "cannot prepare the next log segment file", err);
     log_set_nearly_full(l, err != 0);
 }
 

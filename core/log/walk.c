@@ -90,7 +90,7 @@ static int judge_chain(struct log_walk *w, uint64_t generation, const struct log
     if (before->generation == 0) return 0;
     if (h->group_first <= before->number) {
         return damaged(w, generation, 0,
-                       "a segment that does not follow the one before it");
+                       "a log segment that does not continue the previous segment");
     }
     if (before->torn_bytes > 0) {
         note_damage(w, before->generation, before->at, "a damaged group of records");
@@ -101,7 +101,8 @@ static int judge_chain(struct log_walk *w, uint64_t generation, const struct log
         }
     } else if (h->sum_before != before->sum) {
         return damaged(w, generation, 40,
-                       "a segment whose checksum does not match the previous segment");
+                       "a log segment that records a different checksum for the previous "
+                       "segment");
     }
     note_lost(w, h->group_first);
     return 0;
@@ -160,7 +161,8 @@ static int unreadable(struct log_walk *w, uint64_t generation, int err)
     char name[32];
 
     log_files_name(generation, name);
-    return log_why(w->why, w->why_size, err, "%s/%s: cannot be read: %s" LOG_DAMAGE_ADVICE,
+    return log_why(w->why, w->why_size, err,
+                   "%s/%s: cannot read the log file: %s" LOG_DAMAGE_ADVICE,
                    w->files->dir, name, strerror(errno));
 }
 

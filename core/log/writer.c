@@ -15,8 +15,8 @@
 _Noreturn void log_stop_process(const struct log *l, const char *what, int err)
 {
     log_line(LOG_ERROR, "log",
-             "msg=\"%s; exiting, because the contents of the log on disk are unknown\" "
-             "dir=\"%s\" error=%s system=\"%s\"",
+             "msg=\"%s; exiting, because the log on disk may be incomplete. Check the "
+             "disk, then restart the server\" dir=\"%s\" error=%s system=\"%s\"",
              what, l->files.dir, error_name(err), strerror(errno));
     log_exit(70);
 }
@@ -62,7 +62,7 @@ static bool make_room(struct log *l, uint64_t bytes)
     do {
         err = log_tail_make_room(l, bytes);
         if (err != 0 && err != ERR_DISK_FULL) {
-            log_stop_process(l, "a segment could not be created", err);
+            log_stop_process(l, "cannot create a log segment file", err);
         }
         if (err != 0) log_set_nearly_full(l, true);
     } while (err != 0 && log_recycle_one(l, true));
@@ -88,7 +88,7 @@ static bool write_in_time(struct log *l, struct log_queue *group)
     for (;;) {
         const int err = log_tail_write(l, group);
         if (err == 0) break;
-        if (err != ERR_DISK_FULL) log_stop_process(l, "a write or sync failed", err);
+        if (err != ERR_DISK_FULL) log_stop_process(l, "cannot write or sync the log", err);
         if (!wait_while_nearly_full(l)) return false;
     }
     if (atomic_load(&l->spare_ready)) log_set_nearly_full(l, false);
@@ -120,7 +120,8 @@ static void write_mark(struct log *l, int (*write)(struct log *l))
 {
     const int err = make_room(l, LOG_MARK_BYTES) ? write(l) : ERR_DISK_FULL;
 
-    if (err != 0 && err != ERR_DISK_FULL) log_stop_process(l, "a sync marker could not be written", err);
+    if (err != 0 && err != ERR_DISK_FULL)
+        log_stop_process(l, "cannot write a sync marker to the log", err);
     l->tail.marked = true;
 }
 
@@ -144,7 +145,8 @@ static void part(struct log *l)
     log_spare_lock(l);
     const int err = log_tail_begin_segment(l);
 
-    if (err != 0 && err != ERR_DISK_FULL) log_stop_process(l, "a segment could not be created", err);
+    if (err != 0 && err != ERR_DISK_FULL)
+        log_stop_process(l, "cannot create a log segment file", err);
     log_spare_unlock(l);
     if (err == ERR_DISK_FULL) {
         (void)wait_while_nearly_full(l); /* then it is tried again */

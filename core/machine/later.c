@@ -109,8 +109,8 @@ static int admit(struct tx *t, struct bytes recipe, struct bytes args)
     }
     if (timers_count(&t->over.view, recipe) >= LATER_TIMERS_MAX) {
         buf_printf(&t->why,
-                   "this recipe has reached the limit of %d pending timers: retry when "
-                   "some have run",
+                   "this recipe has reached the limit of %d pending timers: retry after "
+                   "some of the timers have run",
                    LATER_TIMERS_MAX);
         return ERR_OVER_QUOTA;
     }

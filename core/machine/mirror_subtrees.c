@@ -41,16 +41,16 @@ const char *mirror_subtree_mistake(struct bytes path)
     if (path_check(path) != 0) return path_mistake(path);
     if (path_is_root(path) || path_is_reserved(path) ||
         path_is_within(path, BYTES_LIT("/zookeeper"))) {
-        return "/, /tidelock and /zookeeper contain the server's own nodes: choose another "
-               "subtree";
+        return "linearizable mirrors cannot be enabled for /, /tidelock or /zookeeper, "
+               "which contain the server's own nodes: choose another subtree";
     }
     mirror_subtree_node(&node, path);
     const bool fits = node.len <= PATH_BYTES_MAX;
 
     buf_fini(&node);
-    return fits
-               ? NULL
-               : "the path is too long for linearizable mirrors: enable one of its parents";
+    return fits ? NULL
+                : "the path is too long for linearizable mirrors: enable them for a "
+                  "parent path instead";
 }
 
 /* --- the table --- */

@@ -16,9 +16,8 @@
 #include "core/base/limits.h"
 
 #define QUARANTINE_WHY                                                                     \
-    "a server crashed while executing this request, so it is rejected for 10 minutes; "    \
-    "look "                                                                                \
-    "for 'crashed while executing' in the servers' logs and report the bug"
+    "a server crashed while executing this request, so the request is rejected for 10 "    \
+    "minutes: search the servers' logs for 'crashed while executing' and report the bug"
 static_assert(QUARANTINE_MS == 10 * 60 * 1000, "the message names it");
 
 /* All members are borrowed until quarantine_leave(). */

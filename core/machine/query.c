@@ -94,7 +94,8 @@ static void take_result(struct queries *q, struct result *result)
         if (q->out.value.len > 0) result->value = buf_bytes(&q->out.value);
         return;
     case SCRIPT_WAIT:
-        refuse(q, result, ERR_READ_ONLY, BYTES_LIT("a query cannot wait"));
+        refuse(q, result, ERR_READ_ONLY, BYTES_LIT("a query cannot wait: run the "
+                                                   "function as a call instead"));
         return;
     case SCRIPT_ERROR:
         CHECK(q->out.code < 0);

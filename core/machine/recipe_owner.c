@@ -225,8 +225,9 @@ static enum owner_verdict judge(const struct owner_scope *s, const struct script
     if (!calling_owner_may_call(s, call)) {
         buf_printf(
             deny(out),
-            "user %s, who owns the calling recipe, has no permission for `%.*s.%.*s`; ask "
-            "an administrator to run `tidelock user allow %s %.*s.%.*s PATH`",
+            "the calling recipe is owned by user %s, who has no permission for "
+            "`%.*s.%.*s`; ask an administrator to run `tidelock user allow %s %.*s.%.*s "
+            "PATH`",
             s->calling->owner.name, PRINTED(call->recipe), PRINTED(call->function),
             s->calling->owner.name, PRINTED(call->recipe), PRINTED(call->function));
         return OWNER_DENIES;
@@ -234,11 +235,10 @@ static enum owner_verdict judge(const struct owner_scope *s, const struct script
     if (owner[0] == '\0') return OWNER_RUNS;
     if (call->event != NULL && call->event->path.len > 0 &&
         !owner_may_observe(s->rules, call->recipe, call->event->path)) { /* O2 */
-        buf_printf(
-            deny(out),
-            "the trigger was skipped because its owner %s lacks read and write permission "
-            "on the changed node",
-            owner);
+        buf_printf(deny(out),
+                   "the trigger was skipped because its owner %s lacks read and write "
+                   "permission on the changed node",
+                   owner);
         return OWNER_IGNORES;
     }
     if (s->rules != NULL) return OWNER_RUNS;

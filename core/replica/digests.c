@@ -53,7 +53,8 @@ static void judge(struct replica *r)
 
     if (differ > total - majority) {
         replica_stop(r, d->slot,
-                     "this server's state differs from the state of the other voters");
+                     "this server's data differs from the data on the other voting "
+                     "servers");
     }
     if (agree >= majority) *d = (struct digests){ 0 };
 }
@@ -116,8 +117,8 @@ void digests_tick(struct replica *r)
     if (r->time.now_ms - d->since_ms > DOUBT_MS) {
         if (d->doubts) {
             replica_stop(r, d->slot,
-                         "this server's state differs from the leader's, and too few "
-                         "servers are reachable to determine which is correct");
+                         "this server's data differs from the leader's data, and too few "
+                         "servers are reachable to determine which copy is correct");
         }
         *d = (struct digests){ 0 };
     } else if (r->time.now_ms - d->asked_ms >= RESEND_MS) {

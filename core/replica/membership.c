@@ -67,7 +67,7 @@ void membership_follow(struct replica *r)
     mirror_leases_members_changed(r);
     if (membership_load(r) != 0) {
         replica_stop(r, machine_slot(&r->machine),
-                     "the cluster membership in the state is damaged");
+                     "the list of cluster members in the state database is damaged");
         return;
     }
     membership_tell_paxos(r);

@@ -46,7 +46,8 @@ static void apply(struct replica *r, uint64_t slot, const struct proposal *p)
     if (r->stopped) return;
     if (machine_apply(&r->machine, p, txn_applied, r, &counted) != 0) {
         replica_stop(r, slot,
-                     "the log entry is malformed or does not match this server's state");
+                     "a log entry is malformed or does not match this server's state "
+                     "database");
         return;
     }
     if (resolver_started(r->resolver)) resolver_applied(r->resolver, r->machine.zxid);
@@ -478,9 +479,9 @@ static int replay(struct replica *r, uint64_t chosen, char *why, size_t why_size
         }
         if (code != 0) {
             snprintf(why, why_size,
-                     "slot %llu of the log cannot be applied to the stored state (%s): the "
-                     "log and the state are from different servers or times, or one is "
-                     "damaged",
+                     "the log entry at position %llu cannot be applied to the state "
+                     "database (%s). Either the log and the database come from different "
+                     "servers or points in time, or one of them is damaged",
                      (unsigned long long) slot, error_text(code));
             return code;
         }
@@ -572,8 +573,8 @@ struct replica *replica_new(const struct replica_config *config,
         snprintf(why, why_size, "%s",
                  r->machine.level.number > LEVEL_NEWEST
                      ? REPLICA_OTHER_LEVEL
-                     : "the stored state has no applied slot: it is damaged or was written "
-                       "by another version");
+                     : "the state database does not record its log position: the "
+                       "database is damaged or was written by another version of Tidelock");
         goto fail;
     }
     levels_use(r, 0, r->machine.level.number);
@@ -583,7 +584,8 @@ struct replica *replica_new(const struct replica_config *config,
     /* The state at rest may be ahead of the log: what was applied is chosen. */
     chosen = machine_slot(&r->machine);
     if (membership_load(r) != 0) {
-        snprintf(why, why_size, "the cluster membership in the stored state is damaged");
+        snprintf(why, why_size, "the list of cluster members in the state database is "
+                                "damaged");
         goto fail;
     }
     members = roster_sets(&r->membership.roster);

@@ -186,8 +186,9 @@ static int options_check(const struct spec *spec, const msgpack_object *map,
                          struct rpc_values *values)
 {
     if (map->type != MSGPACK_OBJECT_MAP) {
-        return refuse(values, ERR_BAD_PARAMS, "the %u arguments of %s may be followed only "
-                                              "by a map of options",
+        return refuse(values, ERR_BAD_PARAMS,
+                      "too many arguments: after the %u arguments of %s, only a map of "
+                      "options is allowed",
                       spec->arguments_count, spec->name.ptr);
     }
     for (uint32_t i = 0; i < map->via.map.size; i++) {
@@ -228,7 +229,8 @@ int rpc_check(const struct rpc_message *m, struct rpc_values *values)
         const struct spec_value *want = &spec->at[i];
 
         if (i >= params->size) {
-            return refuse(values, ERR_BAD_PARAMS, "parameter '%.*s' is missing: %s",
+            return refuse(values, ERR_BAD_PARAMS,
+                          "parameter '%.*s' is missing: expected %s",
                           (int) want->name.len, want->name.ptr, spec_type_text(want->type));
         }
         if (!value_take(want->type, &params->ptr[i], &values->at[i])) {

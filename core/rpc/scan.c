@@ -76,13 +76,13 @@ static const char *header_judge(const struct rpc_scan *s, const struct header *h
     const size_t room = size_max > s->at ? size_max - s->at : 0;
     const bool front_array = format == 0xdc || format == 0xdd || format >> 4 == 9;
 
-    if (format == 0xc1) return "byte 0xc1 is not MessagePack";
+    if (format == 0xc1) return "the byte 0xc1 is not valid in MessagePack";
     if (s->at == 0 && !front_array) return "a message must be an array";
     if (h->len > room) return "the message is too long";
     if (!h->whole) return NULL;
     if (h->content > room - h->len) return "the message is too long";
-    if (h->elements > room - h->len) return "the element count exceeds the message size "
-                                            "limit";
+    if (h->elements > room - h->len) return "an array or map has more elements than fit "
+                                            "in the message size limit";
     if (s->at == 0 && (h->elements < 3 || h->elements > 4)) {
         return "a message must be an array of 3 or 4 elements";
     }

@@ -32,7 +32,7 @@ char *rocks_damage_told(int dir_fd)
 
     close(fd);
     if (error != NULL && (len <= 0 || rocks_error_code(error) != ERR_DAMAGED)) {
-        snprintf(error, ERROR_MAX, "Corruption: detected during an earlier run");
+        snprintf(error, ERROR_MAX, "Corruption: detected before the last restart");
     }
     return error;
 }
@@ -44,8 +44,8 @@ void rocks_stop_if_failed(int dir_fd, const char *what, const char *error)
 
     if (code == ERR_DAMAGED) tell_damage(dir_fd, error);
     log_line(LOG_ERROR, "state",
-             "msg=\"%s; exiting. Changes not yet written to the state are still in the "
-             "log\" why=\"%s\" error=\"%s\"",
+             "msg=\"%s; exiting. Recent writes are safe in the transaction log. Check "
+             "the disk, then restart the server\" why=\"%s\" error=\"%s\"",
              what, error_text(code), error);
     log_exit(code == ERR_DAMAGED ? STATE_EXIT_DAMAGED : 70);
 }
@@ -56,7 +56,7 @@ static rocksdb_pinnableslice_t *get(const struct rocks *r, struct bytes key)
     rocksdb_pinnableslice_t *slice =
         rocksdb_get_pinned(r->db, r->reading, (const char *) key.ptr, key.len, &error);
 
-    rocks_stop_if_failed(r->dir_fd, "the state could not be read", error);
+    rocks_stop_if_failed(r->dir_fd, "cannot read the state database", error);
     return slice;
 }
 

@@ -26,7 +26,10 @@ static bool copy_cell(struct rocks_copy *c, struct bytes *key, struct bytes *val
     if (!rocksdb_iter_valid(c->iterator)) {
         char *error = NULL;
         rocksdb_iter_get_error(c->iterator, &error);
-        rocks_stop_if_failed(c->dir_fd, "the state could not be read for a peer", error);
+        rocks_stop_if_failed(c->dir_fd,
+                             "cannot read the state database to send a "
+                             "snapshot",
+                             error);
         return false;
     }
     key->ptr = (const uint8_t *) rocksdb_iter_key(c->iterator, &key->len);

@@ -30,7 +30,7 @@ static void set_nearly_full(struct rocks *r, bool nearly_full)
     log_line(nearly_full ? LOG_WARN : LOG_INFO, "state", "msg=\"%s\" reserve=%llu",
              nearly_full
                  ? "the disk is nearly full: writes that add data are rejected until "
-                   "space is freed; deletes and sessions still work"
+                   "space is freed. Clients can still delete nodes and use sessions"
                  : "the disk has enough free space again",
              (unsigned long long) r->reserve.bytes);
 }

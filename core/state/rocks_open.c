@@ -209,8 +209,9 @@ static rocksdb_t *open_earlier(const struct rocks *r, bool writes, char **error)
     rocksdb_options_destroy(options);
     if (db == NULL) return NULL;
     log_line(LOG_WARN, "state",
-             "msg=\"the newest part of the state is incomplete: reverting to an earlier "
-             "state and replaying the log\" error=\"%s\"",
+             "msg=\"the latest write to the state database is incomplete; the server "
+             "reverts that write and recovers the changes from the transaction log\" "
+             "error=\"%s\"",
              *error);
     rocksdb_free(*error);
     *error = NULL;
@@ -293,10 +294,10 @@ void rocks_mend(struct rocks *r)
     rocks_refresh(r);
     rocksdb_close(r->db);
     (void) open_somehow(r, true, &error);
-    rocks_stop_if_failed(r->dir_fd, "the state could not be reopened", error);
+    rocks_stop_if_failed(r->dir_fd, "cannot reopen the state database", error);
     if (!rocks_scrub_is_same(r)) {
-        rocks_stop_if_failed(r->dir_fd, "the state could not be reopened",
-                             "Corruption: the state changed while it was closed");
+        rocks_stop_if_failed(r->dir_fd, "cannot reopen the state database",
+                             "Corruption: the state database changed while it was closed");
     }
     atomic_store(&r->compactor_stops, false);
 }

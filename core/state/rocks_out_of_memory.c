@@ -11,8 +11,8 @@ typedef void (*new_handler)(void);
 static void stop(void)
 {
     log_line(LOG_ERROR, "state",
-             "msg=\"out of memory; exiting. Changes not yet written to the state are still "
-             "in the log\"");
+             "msg=\"out of memory; exiting. Recent writes are safe in the transaction "
+             "log. Raise the server's memory limit, or lower cache-bytes\"");
     log_exit(70);
 }
 
@@ -20,8 +20,8 @@ static void stop(void)
 static void stop_too(void)
 {
     log_line(LOG_ERROR, "state",
-             "msg=\"cannot allocate memory or start a thread; exiting. Changes not yet "
-             "written to the state are still in the log\"");
+             "msg=\"cannot allocate memory or start a thread; exiting. Recent writes are "
+             "safe in the transaction log. Check the server's memory and thread limits\"");
     log_exit(70);
 }
 

@@ -181,7 +181,9 @@ void rocks_scrub_open(struct rocks *r)
     const uint64_t mark = mark_at_rest(r, &is_new);
 
     scrub_load(&r->audit, r->dir_fd, mark, is_new);
-    if (r->audit.wrong) set_differs(r, "detected during an earlier run");
+    if (r->audit.wrong)
+        set_differs(r, "the corruption was detected before the last "
+                       "restart");
 }
 
 /* Reads on from the cursor, and adds up. True: to the end. */
@@ -217,7 +219,8 @@ uint64_t rocks_audit(struct rocks *r, uint64_t period_ms)
         return period_ms; /* a write may have been given up half way */
     if (read_chunk(r, &bytes)) {
         if (!scrub_matches(&r->audit))
-            set_differs(r, "the entries do not match the stored checksum");
+            set_differs(r, "the contents of the state database do not match the stored "
+                           "checksum");
     }
     scrub_store(&r->audit, r->dir_fd);
     if (rocksdb_property_int(r->db, "rocksdb.total-sst-files-size", &all) != 0) all = 0;

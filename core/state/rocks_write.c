@@ -87,12 +87,12 @@ static bool judge_write(struct rocks *r, char *error)
         return true;
     }
     if (rocks_error_code(error) != ERR_DISK_FULL) {
-        rocks_stop_if_failed(r->dir_fd, "the state could not be written", error);
+        rocks_stop_if_failed(r->dir_fd, "cannot write to the state database", error);
     }
     if (!atomic_load(&r->full)) {
         log_line(LOG_WARN, "state",
-                 "msg=\"a write failed for lack of space and is retried until it "
-                 "succeeds\" error=\"%s\"",
+                 "msg=\"a write to the state database failed because the disk is full; "
+                 "the server retries until space is freed\" error=\"%s\"",
                  error);
     }
     rocks_set_full(r, true);
@@ -109,7 +109,9 @@ static bool begin_parts(struct rocks *r)
 
     r->failed = r->failed || code == ERR_DISK_FULL;
     if (code != 0 && code != ERR_DISK_FULL) {
-        rocks_stop_if_failed(r->dir_fd, "cannot remove the files left by an earlier write",
+        rocks_stop_if_failed(r->dir_fd,
+                             "cannot remove the files left by an earlier "
+                             "write to the state database",
                              error_text(code));
     }
     return code == 0;

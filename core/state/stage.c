@@ -28,7 +28,8 @@ static int failed(char *why, size_t why_size)
 {
     int code = errno == ENOSPC || errno == EDQUOT ? ERR_DISK_FULL : ERR_IO;
 
-    snprintf(why, why_size, "cannot use the staging directory next to the state: %s",
+    snprintf(why, why_size, "cannot use the staging directory next to the state "
+                            "database: %s",
              strerror(errno));
     return code;
 }

@@ -115,7 +115,8 @@ static int settle_dirs(struct state *s, const char *dir, char *why, size_t why_s
     if (err == 0) err = state_dirs_settle(&s->dirs);
     if (err != 0) {
         snprintf(why, why_size,
-                 "%s: cannot remove or move the files left by an earlier state: %s", dir,
+                 "%s: cannot remove or move the files left by a previous state database: "
+                 "%s", dir,
                  strerror(errno));
     }
     return err;

@@ -78,9 +78,10 @@ static const char *character_mistake(uint32_t c)
 {
     const bool surrogate = c >= 0xd800 && c <= 0xdfff;
 
-    if (c == NO_CHARACTER || surrogate) return "it is not valid UTF-8 text";
-    if (c <= 0x9f) return "it has a control character";
-    return "it contains a character in U+E000 to U+F8FF or U+FFF0 to U+FFFF";
+    if (c == NO_CHARACTER || surrogate) return "the path is not valid UTF-8 text";
+    if (c <= 0x9f) return "the path has a control character";
+    return "the path contains a forbidden character in the range U+E000 to U+F8FF or "
+           "U+FFF0 to U+FFFF";
 }
 
 static bool part_is_legal(const uint8_t *part, size_t len)
@@ -157,13 +158,14 @@ const char *path_mistake(struct bytes path)
     const uint32_t forbidden = first_forbidden(path);
 
     if (path_check(path) == 0) return "";
-    if (path.len == 0) return "it is empty; the root is /";
-    if (path.ptr[0] != '/') return "it does not start with /";
-    if (path.len > PATH_BYTES_MAX) return "it is longer than 1024 bytes";
+    if (path.len == 0) return "the path is empty; the root is /";
+    if (path.ptr[0] != '/') return "the path does not start with /";
+    if (path.len > PATH_BYTES_MAX) return "the path is longer than 1024 bytes";
     if (forbidden != ALL_LEGAL) return character_mistake(forbidden);
-    if (memmem(path.ptr, path.len, "//", 2) != NULL) return "it has an empty component (//)";
-    if (path.ptr[path.len - 1] == '/') return "it ends with /";
-    return "it has a . or .. component";
+    if (memmem(path.ptr, path.len, "//", 2) != NULL)
+        return "the path has an empty component (//)";
+    if (path.ptr[path.len - 1] == '/') return "the path ends with /";
+    return "the path has a . or .. component";
 }
 
 /* Where the last part's slash stands. */

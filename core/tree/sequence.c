@@ -20,8 +20,8 @@ void tx_append_sequence(struct tx *t, struct bytes path, uint64_t next)
 int tx_reject_sequence(struct tx *t, struct bytes path)
 {
     tx_why(t,
-           "run `tidelock upgrade finish` first, because this format level cannot preserve "
-           "the sequence counter of %.*s",
+           "run `tidelock upgrade finish` first, because the cluster's current format "
+           "level cannot preserve the sequence counter of %.*s",
            (int) path.len, (const char *) path.ptr);
     return ERR_BAD_OPTION;
 }
@@ -36,8 +36,7 @@ int tx_raise_sequence(struct tx *t, struct bytes path, uint64_t next)
     if (n.owner != 0) return ERR_EPHEMERAL_PARENT;
     if (n.created >= next) return 0;
     if (next > SEQUENCE_RAISE_MAX) {
-        tx_why(t, "a sequence counter can be raised to %" PRIu64 " at most",
-               SEQUENCE_RAISE_MAX);
+        tx_why(t, "a sequence counter cannot be raised above %" PRIu64, SEQUENCE_RAISE_MAX);
         return ERR_TOO_LARGE;
     }
     if (t->level < LEVEL_0_3) return tx_reject_sequence(t, path);

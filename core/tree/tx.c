@@ -268,7 +268,8 @@ int tx_check_quotas(struct tx *t, struct bytes path, uint64_t nodes, uint64_t by
     struct quota q = whole;
 
     if (t->full && nodes + bytes > 0 && !shrinks_overall(t, nodes, bytes)) {
-        tx_why(t, "only deletes, sessions and writes that add no data are accepted");
+        tx_why(t, "until disk space is freed, the cluster accepts only deletes, session "
+                  "operations and writes that add no data");
         return ERR_DISK_FULL;
     }
     if (!over(whole.nodes_max, whole.nodes, nodes) &&
@@ -301,7 +302,8 @@ static int count_used(struct tx *t, struct op *op)
     if (prefetches != NULL) return subtree_prefetches_request(prefetches, op->path, SUBTREE_PREFETCH_COUNT, t->zxid - 1);
     tx_why(
         t,
-        "a new quota cannot cover more than %d existing nodes; set it on smaller subtrees",
+        "a new quota cannot cover more than %d existing nodes; set quotas on smaller "
+        "subtrees instead",
         QUOTA_COUNT_MAX);
     return ERR_TOO_LARGE;
 }
@@ -324,7 +326,8 @@ int tx_quota(struct tx *t, struct bytes path, uint64_t nodes_max, uint64_t bytes
     op.bytes = old.bytes;
     if (is_new && !removes) {
         if (t->tally.quotas >= QUOTAS_MAX) {
-            tx_why(t, "the limit of %d quotas is reached", QUOTAS_MAX);
+            tx_why(t, "the cluster has reached the limit of %d quotas: remove an unused "
+                      "quota first", QUOTAS_MAX);
             return ERR_TOO_LARGE;
         }
         err = count_used(t, &op);
@@ -401,7 +404,8 @@ static enum node_life parents_life(const struct tx *t, unsigned flags)
 static int resolve_lease(struct tx *t, const struct tx_creation *how, struct op *op)
 {
     if ((how->flags & TX_EPHEMERAL) == 0 || how->lease_ms > TTL_MS_MAX) {
-        tx_why(t, "a lease requires an ephemeral node, and must not exceed 100 years");
+        tx_why(t, "only an ephemeral node can have a lease, and the lease must not "
+                  "exceed 100 years");
         return ERR_BAD_OPTION;
     }
     if (t->level < LEVEL_0_3) {
@@ -421,14 +425,15 @@ static int resolve_life(struct tx *t, const struct tx_creation *how, struct op *
     const bool attached = (how->flags & TX_ATTACHED) != 0;
 
     if (container + (how->ttl_ms > 0) + ephemeral + attached > 1) {
-        tx_why(t, "ephemeral, container and TTL cannot be combined");
+        tx_why(t, "the options ephemeral, container and TTL cannot be combined: choose "
+                  "one");
         return ERR_BAD_OPTION;
     }
     if (how->ttl_ms > TTL_MS_MAX || how->linger_ms > LINGER_MS_MAX ||
         (how->linger_ms > 0 && !ephemeral)) {
         tx_why(t,
-               "a TTL is limited to 100 years; only ephemeral nodes can linger, for up to "
-               "%u ms",
+               "the TTL or the linger time is invalid. A TTL is limited to 100 years. A "
+               "linger time requires an ephemeral node and is limited to %u ms",
                LINGER_MS_MAX);
         return ERR_BAD_OPTION;
     }

@@ -155,7 +155,10 @@ bool tx_append_acl(struct tx *t, struct bytes path, struct node_acl acl)
 static int store_acl(struct tx *t, struct bytes path, struct node_acl acl)
 {
     if (!acl_is_valid(acl.list)) {
-        tx_why(t, "the ACL must be a Jute-encoded list of at most %d bytes", ACL_BYTES_MAX);
+        tx_why(t,
+               "the ACL must be a list in ZooKeeper's Jute encoding, with a size of "
+               "at most %d bytes",
+               ACL_BYTES_MAX);
         return ERR_BAD_OPTION;
     }
     const int err = tx_check_room(t, 1, path.len + acl.list.len);
@@ -166,7 +169,7 @@ static int store_acl(struct tx *t, struct bytes path, struct node_acl acl)
     tx_why(
         t,
         "an ACL cannot be stored, because an unrelated node exists below " STORED_ACL_ROOT
-        ": delete it");
+        ": delete that node");
     return ERR_RESERVED;
 }
 
@@ -203,13 +206,14 @@ int tx_set_acl(struct tx *t, struct bytes path, struct bytes acl, int64_t aversi
 static int check_history(struct tx *t, const struct node_history *history, int32_t aversion)
 {
     if (t->level < LEVEL_0_3) {
-        tx_why(t, "run `tidelock upgrade finish` first, because this format level cannot "
-                  "restore the versions and times of a node");
+        tx_why(t, "run `tidelock upgrade finish` first, because the cluster's current "
+                  "format level cannot restore the versions and times of a node");
         return ERR_BAD_OPTION;
     }
     if (history->version == -1 || aversion == -1 || history->created > SEQUENCE_RAISE_MAX) {
         tx_why(t,
-               "a version cannot be -1, and a sequence counter is limited to ten digits");
+               "cannot restore the node's metadata: its versions must not be -1, and its "
+               "sequence counter is limited to ten digits");
         return ERR_BAD_OPTION;
     }
     return 0;

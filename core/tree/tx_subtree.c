@@ -125,7 +125,7 @@ static int delete_partly(struct tx *t, struct bytes path, struct tx_deleted *del
     if (err == 0) delete_gathered(t, buf_bytes(&paths));
     buf_fini(&paths);
     if (err != 0) return err;
-    return deleted->nodes > 0 ? 0 : too_large(t, "the subtree");
+    return deleted->nodes > 0 ? 0 : too_large(t, "the subtree is too large");
 }
 
 /* Parents come first in the list. */
@@ -134,7 +134,7 @@ static int delete_listed(struct tx *t, const struct subtree_prefetch *s, struct 
     const uint64_t bytes = s->paths.len + s->nodes * OP_HEAD_BYTES_MAX;
 
     if (s->nodes > ops_left(t) || bytes > bytes_left(t)) {
-        return too_large(t, "the subtree; delete it in steps");
+        return too_large(t, "the subtree is too large, so delete it in steps");
     }
     for (uint64_t i = 0; i < s->nodes; i++) {
         if (ask_to_delete(t, subtree_prefetch_path(s, i)) != 0) return ERR_NOT_PERMITTED;
@@ -150,7 +150,8 @@ static int delete_whole(struct tx *t, struct bytes path, struct tx_deleted *dele
     struct buf paths = { 0 };
     int err = 0;
 
-    if (s != NULL && s->too_large) return too_large(t, "the subtree; delete it in steps");
+    if (s != NULL && s->too_large)
+        return too_large(t, "the subtree is too large, so delete it in steps");
     if (s != NULL && subtree_prefetch_holds(t, s, NULL)) return delete_listed(t, s, deleted);
     err = gather_up(t, path, work_max_of(t, s), &paths, deleted);
     if (err != 0) {
@@ -160,7 +161,7 @@ static int delete_whole(struct tx *t, struct bytes path, struct tx_deleted *dele
     } else if (t->prefetches != NULL && s == NULL) {
         err = subtree_prefetches_request(t->prefetches, path, SUBTREE_PREFETCH_DELETE, t->zxid - 1);
     } else {
-        err = too_large(t, "the subtree; delete it in steps");
+        err = too_large(t, "the subtree is too large, so delete it in steps");
     }
     buf_fini(&paths);
     return err;
@@ -262,8 +263,9 @@ static int measure_acl(struct subtree_copy *c, const struct node *n)
     if (len == 0) return 0;
     c->bytes += c->path.len + len + OP_HEAD_BYTES_MAX;
     if (c->t->level >= LEVEL_0_3) return 0;
-    tx_why(c->t, "run `tidelock upgrade finish` first, because this format level cannot copy "
-                 "the ZooKeeper ACL of %.*s", (int) c->source.len, (const char *) c->source.ptr);
+    tx_why(c->t, "run `tidelock upgrade finish` first, because the cluster's current "
+                 "format level cannot copy the ZooKeeper ACL of %.*s",
+           (int) c->source.len, (const char *) c->source.ptr);
     return ERR_BAD_OPTION;
 }
 
@@ -278,11 +280,12 @@ static int copy_measure(struct subtree_copy *c, const struct node *n)
     if (n->created > 0 && c->t->level >= LEVEL_0_3) c->bytes += c->path.len;
     if (err == 0) err = measure_acl(c, n);
     if (c->path.len > PATH_BYTES_MAX) {
-        tx_why(c->t, "a path of the copy would be longer than %u bytes", PATH_BYTES_MAX);
+        tx_why(c->t, "the path of a copied node would be longer than %u bytes: choose a "
+                     "shorter destination", PATH_BYTES_MAX);
         return ERR_TOO_LARGE;
     }
     if (c->nodes > ops_left(c->t) || c->bytes > bytes_left(c->t)) {
-        return too_large(c->t, "the copy");
+        return too_large(c->t, "the copy is too large");
     }
     if (err == 0) err = tx_ask(c->t, PERMISSION_CREATE, buf_bytes(&c->path));
     if (err == 0 && c->t->level < LEVEL_0_3) err = check_name_below_counter(c);
@@ -386,7 +389,8 @@ int tx_copy(struct tx *t, struct bytes from, struct bytes to, uint64_t *nodes)
     if (err != 0) return err;
     c.prefetch = subtree_prefetch_for(t, from, SUBTREE_PREFETCH_COPY);
     c.work_max = work_max_of(t, c.prefetch);
-    if (c.prefetch != NULL && c.prefetch->too_large) return too_large(t, "the copy");
+    if (c.prefetch != NULL && c.prefetch->too_large)
+        return too_large(t, "the copy is too large");
     if (c.prefetch != NULL && !subtree_prefetch_holds(t, c.prefetch, &c.found)) c.prefetch = NULL;
     err = copy_each(&c, copy_measure);
     if (err == ERR_PENDING && c.work_max != UINT64_MAX) {

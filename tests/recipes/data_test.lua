@@ -45,10 +45,10 @@ end)
 
 test("what is no JSON is refused with its line", function(t)
   for text, why in pairs {
-    ['{"a":1\n,}'] = "line 2: expected the name of a member",
+    ['{"a":1\n,}'] = "line 2: expected an object key",
     ["[1,2"] = "expected , or ] in an array",
     ["[1] 2"] = "unexpected text after", ["01"] = "unexpected text after", ["nul"] = "expected a value",
-    [""] = "expected a value", ['"\\ud800"'] = "incomplete surrogate pair",
+    [""] = "expected a value", ['"\\ud800"'] = "incomplete UTF-16 surrogate pair",
     ["9223372036854775808"] = "does not fit in 64 bits", ["1e999"] = "too large", ['"a\nb"'] = "unescaped control",
     [("["):rep(100)] = "nested too deep", ["-"] = "invalid number", ["'a'"] = "expected a value",
   } do

@@ -102,7 +102,8 @@ test("an older source is refused, since the tree is newer", function(t)
   fill(t, 1)
   t:set(PATH, CENTS)
   local good <const>, why <const> = pcall(t.set, t, PATH, "return { f = function() end }")
-  t:ok(not good and tostring(why):find("data is at version 2, but this source is written for version 1", 1, true), why)
+  local expected = "data is at version 2, but the new source code is written for version 1"
+  t:ok(not good and tostring(why):find(expected, 1, true), why)
 end)
 
 test("a failed migration restores the triggers of the previous source", function(t)

@@ -200,7 +200,7 @@ test("a team's recipe calls another team's function only with a rule for it", fu
   local web <const> = t:session { user = "web", rules = "allow own web_* /web" }
   web:put("web_any", t:get("/tidelock/recipes/owners"))
   local function call(name) return t:start("web_any.call", { name = name, args = { path = "/pay/a" } }) end
-  t:refused(call("pay_any.user"), "user web, who owns the calling recipe")
+  t:refused(call("pay_any.user"), "the calling recipe is owned by user web")
   t:set(RULES .. "web", "allow own web_* /web\nallow pay_any.get /pay")
   t:equal(call("pay_any.get"):value(), "1")
   t:refused(call("pay_any.set"), "not_permitted")

@@ -98,8 +98,9 @@ bool rules_have_heir(struct resolver *r, struct bytes user, struct buf *why)
     }
     if (found) {
         buf_printf(why,
-                   "the user %.*s inherits these rules and would lose their deny rules: "
-                   "first run `tidelock user like %.*s %.*s --remove`",
+                   "the user %.*s inherits these rules, and deleting them would also "
+                   "remove any deny rules that it inherits: first end the inheritance "
+                   "with `tidelock user like %.*s %.*s --remove`",
                    (int) name.len, (const char *) name.ptr, (int) name.len,
                    (const char *) name.ptr, (int) user.len, (const char *) user.ptr);
     }
@@ -135,24 +136,26 @@ int rules_stored_check(struct resolver *r, const struct want *w)
     if (w->kind == WANT_COPY && path_is_within(w->to, BYTES_LIT(ACCESS_TOP))) {
         return refuse(
             r, ERR_RESERVED,
-            "users and keys must be created individually, with `tidelock user add`");
+            "users and keys cannot be created by copying nodes: create each one with "
+            "`tidelock user add`");
     }
     if (user.ptr == NULL) return 0;
     if (w->kind == WANT_DELETE || w->kind == WANT_DELETE_TREE) return delete_check(r, user);
     if (!stores_rules(w)) return 0;
     if (is_temporary(w)) {
         return refuse(r, ERR_BAD_OPTION,
-                      "rules must be stored in a persistent node; for temporary "
-                      "access, use `tidelock user add --ttl`");
+                      "permission rules must be stored in a persistent node; for "
+                      "temporary access, use `tidelock user add --ttl`");
     }
     if (bytes_equal(user, BYTES_LIT(PRINCIPAL_ADMIN_NAME))) {
         return refuse(r, ERR_BAD_PARAMS,
-                      "the name `admin` is reserved for root on a server's machine and "
-                      "cannot have rules: choose another user name");
+                      "the name `admin` is reserved for the root user of a server's "
+                      "machine, and cannot have rules: choose another user name");
     }
     if (!access_name_fits(user) || (w->flags & TX_SEQUENTIAL) != 0) {
         return refuse(r, ERR_BAD_PATH,
-                      "a user name must be 1 to 64 letters, digits, _ and -");
+                      "a user name must be 1 to 64 characters long and may contain only "
+                      "letters, digits, _ and -");
     }
     script_result_clear(&r->out);
     return rules_check(w->data, user, &source, &r->out.message) ? 0 : ERR_BAD_PARAMS;

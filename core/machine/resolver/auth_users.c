@@ -222,7 +222,7 @@ static const char *change(struct resolver *r, const struct user_ask *u, uint64_t
 {
     if (r->level_open == LEVEL_FIRST) {
         *code = ERR_NOT_ALL_READY;
-        return "users require format level 2: run `tidelock upgrade finish`";
+        return "managing users requires format level 2: run `tidelock upgrade finish`";
     }
     if (u->action == USER_REMOVE) return delete_user(r, u, code);
     if (!is_reserved_name(u->name)) return add_key(r, u, number, code);
@@ -231,8 +231,9 @@ static const char *change(struct resolver *r, const struct user_ask *u, uint64_t
         return "the name `anybody` is reserved for clients without a key: give them "
                "permissions with `tidelock user allow anybody PERMISSIONS PATH`";
     }
-    return "the name `admin` is reserved for root on a server's machine: create an "
-           "administrator with `tidelock user add NAME --admin`";
+    return "the name `admin` is reserved for the root user of a server's machine: to "
+           "create an administrator, choose another name and run `tidelock user add NAME "
+           "--admin`";
 }
 
 void user_resolve(struct resolver *r, const struct asker *a, const struct request *q)

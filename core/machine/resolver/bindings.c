@@ -252,9 +252,9 @@ int bindings_admit(struct resolver *r)
     r->out.outcome = SCRIPT_ERROR;
     r->out.code = ERR_OVER_QUOTA;
     buf_printf(&r->out.message,
-               "a cluster is limited to %d validating and reacting triggers, and this "
-               "deployment would raise the total to %" PRId64 ": combine patterns with * "
-               "or remove unused recipes",
+               "a cluster is limited to %d triggers on node changes, and this "
+               "deployment would raise the total to %" PRId64 ": remove unused recipes, or "
+               "use * to cover several paths with one trigger",
                EVENT_BINDINGS_MAX, count);
     return r->out.code;
 }

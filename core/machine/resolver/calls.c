@@ -182,7 +182,8 @@ static const char *call_limit(const struct resolver *r, const struct parked_call
     }
     return kept_has_room(r, c->request)
                ? NULL
-               : "waiting calls have reached the limit of 64 MiB: retry later";
+               : "the total size of all waiting calls has reached the limit of 64 MiB: "
+                 "retry later";
 }
 
 /* What the function asked to wait for, else what it read. */
@@ -220,7 +221,8 @@ static void wake_by_others(struct resolver *r)
 static int call_wait(struct resolver *r, struct parked_call *c, const struct request *q)
 {
     const struct asker *a = &c->asker;
-    const char *no_session = "a call that waits requires a session";
+    const char *no_session = "this call has to wait, which requires a session: open a "
+                             "session and call again";
     char why[SHARE_WHY_MAX];
 
     tx_finish(&r->tx);
@@ -232,8 +234,9 @@ static int call_wait(struct resolver *r, struct parked_call *c, const struct req
         txn_skip_rejected(r, a, ERR_BUSY, bytes_str(call_limit(r, c)));
     } else if (!paths_are_few(paths_of_run(r))) {
         txn_refuse(r, a, ERR_OVER_BUDGET,
-                   BYTES_LIT("the call read more than 1024 paths and cannot wait for all "
-                             "of them: pass the relevant paths to tx:wait(path)"),
+                   BYTES_LIT("a call can wait for changes to at most 1024 paths, but "
+                             "this call read more: pass only the relevant paths to "
+                             "tx:wait(path)"),
                    -1);
     } else if (!txn_fits(r, 0)) {
         txn_refuse(r, a, ERR_TOO_LARGE,

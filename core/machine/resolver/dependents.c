@@ -307,8 +307,8 @@ static void first_error_put(struct update *u, const struct loaded *loaded)
             script_node_data(&u->r->tx.over.view, SCRIPT_DIRECTORY, name).ptr != NULL) {
             continue;
         }
-        buf_printf(&u->first_error, "it requires %.*s", (int) name.len,
-                   (const char *) name.ptr);
+        buf_printf(&u->first_error, "the first recipe requires the library %.*s",
+                   (int) name.len, (const char *) name.ptr);
         return;
     }
     buf_put_bytes_raw(&u->first_error, loaded->value);
@@ -380,8 +380,8 @@ static int candidates_update(struct update *u, struct kv_overlay *candidates)
     buf_put_bytes_raw(u->why, buf_bytes(&u->broken));
     buf_put_text(u->why, " (");
     buf_put_bytes_raw(u->why, buf_bytes(&u->first_error));
-    buf_put_text(u->why, "). Change or remove them first, or deploy them together with "
-                         "`tidelock recipe put DIR`");
+    buf_put_text(u->why, "). Change or remove those recipes first, or deploy all changes "
+                         "at once with `tidelock recipe put DIR`");
     return ERR_REFUSED;
 }
 

@@ -120,7 +120,8 @@ void deployment_reject_own_hold(struct resolver *r)
     buf_clear(&r->out.message);
     buf_printf(
         &r->out.message,
-        "this request starts a data migration of %.*s, and also fires a trigger that "
-        "cannot run during that migration: deploy the recipe in a separate request",
+        "this request starts a data migration of the recipe %.*s. The request also fires "
+        "a trigger, which cannot run during the migration: deploy the recipe in a "
+        "separate request",
         (int) name.len, (const char *) name.ptr);
 }

@@ -29,11 +29,12 @@ static int fail(struct resolver *r, int code, const char *message)
 
 static int fail_many(struct events *e)
 {
-    char text[160];
+    char text[200];
 
     snprintf(text, sizeof text,
-             "one write caused too many trigger runs (%u) and exceeded its budget: write "
-             "less at a time, or check whether the triggers fire each other",
+             "one write caused too many trigger runs (%u) and exceeded the budget for "
+             "triggers: change fewer nodes per request, or check whether the triggers "
+             "fire each other in a loop",
              e->runs);
     return fail(e->r, ERR_OVER_BUDGET, text);
 }

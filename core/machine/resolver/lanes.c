@@ -97,7 +97,8 @@ static void refuse_early(struct resolver *r, const struct asker *a, const struct
 
     snprintf(
         detail, sizeof detail,
-        "seq %llu of this session has not arrived: send it first, then resend this request",
+        "the session's earlier write with seq %llu has not arrived: send that write "
+        "first, then resend this request",
         (unsigned long long) s->last + 1);
     txn_refuse_unstored(r, a, ERR_BUSY, bytes_str(detail));
 }

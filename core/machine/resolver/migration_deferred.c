@@ -86,7 +86,8 @@ static void report_lost(struct resolver *r, struct bytes recipe, struct bytes fu
 {
     buf_clear(&r->out.message);
     buf_put_text(&r->out.message,
-                 "its input is too large to store until the migration ends");
+                 "the trigger had to be postponed until a data migration ends, but its "
+                 "event is too large to store");
     script_undone(r, recipe, function);
 }
 

@@ -180,11 +180,13 @@ int migration_check_member(struct resolver *r, struct bytes name, struct buf *wh
     const bool member = migration_load_lead(r, name, &m);
 
     if (member) {
-        buf_printf(why, "%.*s is part of a data migration: retry when it is done",
+        buf_printf(why,
+                   "the recipe %.*s is part of a data migration: retry when the "
+                   "migration is done",
                    (int) name.len, (const char *) name.ptr);
     }
     if (member && m.s.phase == MIGRATION_RUNNING) {
-        buf_printf(why, ", or abort it with `tidelock recipe rollback %.*s`",
+        buf_printf(why, ", or abort the migration with `tidelock recipe rollback %.*s`",
                    (int) m.s.lead.len, (const char *) m.s.lead.ptr);
     }
     migration_fini(&m);
@@ -215,7 +217,9 @@ int migration_check_pinned(struct resolver *r, struct bytes names, struct buf *w
                  names_overlap(plan_read(v, buf_bytes(&lead), true), names, &name);
     }
     if (pinned) {
-        buf_printf(why, "a rollback would need the current version of %.*s, and ",
+        buf_printf(why,
+                   "%.*s cannot be changed now, because rolling back a migration "
+                   "would need its current version; ",
                    (int) name.len, (const char *) name.ptr);
         (void) migration_check_member(r, buf_bytes(&lead), why);
     }
@@ -241,18 +245,20 @@ static int versions_check(struct bytes name, struct bytes bindings, uint64_t fro
                    missing = version_missing(bindings, from);
 
     if (newest >= from && missing > newest) return 0;
-    buf_printf(why, "%.*s: the recipe's data is at version %" PRIu64 ", but this source ",
+    buf_printf(why,
+               "%.*s: the recipe's data is at version %" PRIu64 ", but the new "
+               "source code ",
                (int) name.len, (const char *) name.ptr, from);
     if (newest < from) {
         buf_printf(why,
-                   "is written for version %" PRIu64 ": to go back, add a version %" PRIu64
-                   " whose migration restores the old format",
+                   "is written for version %" PRIu64 ": to return to the old data "
+                   "format, add a migration to version %" PRIu64 " that converts the "
+                   "data back",
                    newest, from + 1);
     } else {
         buf_printf(why,
-                   "has no migration to version %" PRIu64
-                   ": add an entry to `on` for every "
-                   "version up to %" PRIu64,
+                   "has no migration to version %" PRIu64 ": add a migration to the "
+                   "recipe's `on` table for every version up to %" PRIu64,
                    missing, newest);
     }
     return ERR_REFUSED;
@@ -363,7 +369,8 @@ int migration_begin(struct resolver *r, struct bytes names, struct buf *why)
         return ERR_NOT_ALL_READY;
     }
     if (plan_create(r, lead, names)) return 0;
-    buf_put_text(why, "a deployment that starts a migration is limited to 1024 recipes and "
-                      "1.5 MiB of replaced source code: deploy fewer recipes together");
+    buf_put_text(why, "a deployment that starts a migration can include at most 1024 "
+                      "recipes and replace at most 1.5 MiB of source code: deploy fewer "
+                      "recipes at once");
     return ERR_TOO_LARGE;
 }

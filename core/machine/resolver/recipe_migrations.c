@@ -47,7 +47,8 @@ static int check_progress(struct resolver *r, struct migration_state *s, bool sa
     return reject(
         r, ERR_REFUSED,
         "the migration would never finish, because its function returned `event.at` "
-        "unchanged: continue after `event.at`, as in tx:each(path, event.at)");
+        "unchanged: make each step resume after the position `event.at`, as in "
+        "tx:each(path, event.at)");
 }
 
 /* Stores the undo records and the progress of a step whose function returned `at`. `member` may be

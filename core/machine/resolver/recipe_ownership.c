@@ -78,13 +78,13 @@ static bool bypasses_owner(const struct want *w)
            path_is_within(w->path, sources);
 }
 
-static int require_administrator(struct resolver *r, const char *what)
+static int require_administrator(struct resolver *r, const char *message)
 {
     if (r->permissions.mode != ACCESS_CLOSED) {
         return tx_ask(&r->tx, PERMISSION_ADMIN, BYTES_LIT("/")); /* records the denial */
     }
     script_result_clear(&r->out);
-    buf_printf(&r->out.message, "%s requires the `admin` permission on /", what);
+    buf_put_text(&r->out.message, message);
     return ERR_NOT_PERMITTED;
 }
 
@@ -155,12 +155,14 @@ int ownership_assign(struct resolver *r, const struct want *w)
 
     if (!administers && bypasses_owner(w)) {
         return require_administrator(
-            r, "copying a recipe or creating it as a sequential node");
+            r, "copying a recipe or creating it as a sequential node requires the "
+               "`admin` permission on /");
     }
     if (recipe.ptr == NULL || !is_write(w) || path_check(w->path) != 0) return 0;
     if (!administers && is_built_in(r, recipe)) {
         return require_administrator(
-            r, "all users rely on this built-in recipe, so replacing it");
+            r, "all users rely on this built-in recipe, so replacing it requires the "
+               "`admin` permission on /");
     }
     if (w->data.ptr == NULL) return 0;
     if (administers) return assign_for_administrator(r, recipe, w->data);
@@ -184,8 +186,8 @@ static int check_patterns(struct resolver *r, struct bytes recipe, const char *o
         if (!has_path || owner_covers_pattern(rules, recipe, b.pattern)) continue;
         buf_printf(&r->tx.why,
                    "the trigger %.*s.%.*s is bound to %.*s, but its owner %s lacks read "
-                   "and write permission there: bind it to a path that the owner's `own` "
-                   "rule covers",
+                   "and write permission on that path: bind the trigger to a path that "
+                   "the owner's `allow own` rule covers",
                    PRINTED(recipe), PRINTED(b.function), PRINTED(b.pattern), owner);
         return ERR_NOT_PERMITTED;
     }
@@ -252,7 +254,9 @@ static int check_quota(struct resolver *r, const char *user, const struct holdin
     struct user_usage usage = { .used[SHARE_BINDINGS] = others->bindings };
 
     if (others->recipes >= OWNER_RECIPES_MAX) {
-        buf_printf(&r->tx.why, "user %s has reached the limit of %d recipes: remove some",
+        buf_printf(&r->tx.why,
+                   "user %s has reached the limit of %d recipes: remove "
+                   "unused recipes",
                    user, OWNER_RECIPES_MAX);
         return ERR_OVER_QUOTA;
     }

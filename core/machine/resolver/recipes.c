@@ -40,7 +40,9 @@ int recipe_check(struct resolver *r, const struct want *w, uint64_t fuel_first)
     if (!stores_source(w)) return 0;
     if (r->fuel - fuel_first >= SCRIPT_FUEL_MAX) {
         buf_put_bytes_raw(&r->out.message,
-                          BYTES_LIT("the recipes in this request exceed its fuel budget"));
+                          BYTES_LIT("loading the recipes in this request exceeds the "
+                                    "instruction budget (fuel): deploy fewer recipes at "
+                                    "once"));
         return ERR_OVER_BUDGET;
     }
     r->scripts->check(r->scripts, &r->tx, name, w->data, &r->out);
@@ -97,9 +99,9 @@ static int history_admit(struct resolver *r, uint64_t versions)
     if (versions <= SCRIPT_HISTORY_PINNED_MAX) return 0;
     buf_clear(&r->tx.why);
     buf_printf(&r->tx.why,
-               "the recipe's history is full, because a waiting call still uses a version "
-               "that is %d deployments old: find the call with `tidelock recipe waiting`, "
-               "and cancel it or end its session",
+               "the recipe's history is full, because a waiting call still uses the "
+               "version from %d deployments ago. Find the call with `tidelock recipe "
+               "waiting`, then cancel the call or end its session",
                SCRIPT_HISTORY_PINNED_MAX);
     return ERR_OVER_QUOTA;
 }

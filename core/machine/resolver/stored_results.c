@@ -33,7 +33,7 @@ static int admit_excess(struct resolver *r, const struct asker *a, uint64_t held
     if (usage != NULL) usage->used[SHARE_RESULT_BYTES] = held;
     if (!share_admit(r->shares, usage, SHARE_RESULT_BYTES, more, why)) return ERR_BUSY;
     if (!r->full || held + more <= FULL_DISK_RESULT_BYTES_MAX) return 0;
-    strcpy(why, "there is no space to store the result of this request");
+    strcpy(why, "there is no disk space to store the result of this request");
     return ERR_DISK_FULL;
 }
 

@@ -83,7 +83,8 @@ static void run_apart(struct chain *c, const struct binding *b,
 
     if (tx_ops_left(&c->tx) == 0) {
         undone(c->events.r, b,
-               "earlier triggers reached the limit on operations per transaction");
+               "earlier triggers in the same transaction already reached the limit on "
+               "the number of operations");
         return;
     }
     tx_begin_inside(&inside, &c->tx);
@@ -133,13 +134,15 @@ static void chain_run(struct chain *c, const struct binding *b,
 static bool chain_join(struct following *f, struct chain *c, const struct binding *b)
 {
     if (c->endless) {
-        undone(f->r, b, "its writes started an endless loop of triggers");
+        undone(f->r, b, "the trigger started an endless loop of triggers");
         return true;
     }
     f->written += c->tx.ops.len;
     if (f->written <= FOLLOW_BYTES_MAX && tx_join(&f->r->tx, &c->tx) == 0) return true;
     if (f->heard > 0) return false;
-    undone(f->r, b, "its writes are too large for the transaction that deletes the node");
+    undone(f->r, b,
+           "the trigger wrote more than fits in the transaction that deletes "
+           "the node");
     return true;
 }
 
@@ -198,7 +201,9 @@ static bool follow_end(struct following *f, const struct op *op, size_t at,
         if (b->b.validates) continue;
         if (!has_fuel(f) && f->heard > 0) return false;
         if (!has_fuel(f)) {
-            undone(f->r, b, "earlier triggers used the whole budget");
+            undone(f->r, b,
+                   "earlier triggers in the same transaction used the whole "
+                   "instruction budget (fuel)");
             continue;
         }
         event.before = data_before(f, op, at);

@@ -356,17 +356,20 @@ static int cursor_check(struct resolver *r, const struct timer *t,
     if (cursor.len > TIMER_CURSOR_BYTES_MAX) {
         return timer_reject(
             r, t, ERR_TOO_LARGE,
-            "the returned cursor exceeds 4096 bytes: return a name or a number");
+            "the cursor that the scheduled function returned exceeds 4096 bytes: return "
+            "a short value, such as a name or a number");
     }
     if (r->tx.ops.len == 0 && bytes_equal(cursor, buf_bytes(&p->cursor))) {
         return timer_reject(r, t, ERR_SCRIPT_FAILED,
-                            "the step wrote nothing and returned event.at unchanged, so "
-                            "the run would never finish: return nil when the work is done");
+                            "the scheduled function wrote nothing and returned "
+                            "`event.at` unchanged, so it would never finish: return nil "
+                            "when the work is done");
     }
     if (p->steps + 1 >= TIMER_STEPS_MAX) {
         return timer_reject(
             r, t, ERR_OVER_BUDGET,
-            "the run has reached the limit on steps: return nil when the work is done");
+            "the scheduled function has reached the limit on steps for one run: return "
+            "nil when the work is done");
     }
     return 0;
 }

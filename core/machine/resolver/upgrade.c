@@ -37,22 +37,25 @@ static int judge(struct resolver *r, uint32_t to, char *why)
 
     if (to < from && from > LEVEL_REVERSIBLE_MAX) {
         snprintf(why, REASON_BYTES_MAX,
-                 "format level %u cannot be rolled back: to run an older version, restore "
-                 "a backup from before the upgrade was finished",
+                 "format level %u cannot be rolled back: to run an older version, "
+                 "restore a backup that was taken before `tidelock upgrade finish`",
                  (unsigned) from);
         return ERR_BAD_PARAMS;
     }
     if (to < LEVEL_OLDEST || to > r->peers.newest || (to != from + 1 && to + 1 != from)) {
         snprintf(
             why, REASON_BYTES_MAX,
-            "the cluster is at format level %u, and its leader supports levels %u to %u",
+            "cannot change to the requested format level: the cluster is at format level "
+            "%u, and its leader supports levels %u to %u. The level can change by only "
+            "one at a time",
             (unsigned) from, (unsigned) LEVEL_OLDEST, (unsigned) r->peers.newest);
         return ERR_BAD_PARAMS;
     }
     if (to < from && r->permissions.mode == ACCESS_CLOSED) {
         snprintf(why, REASON_BYTES_MAX,
-                 "rolling back to format level 1 would lock out every client, because that "
-                 "level has no users: first restart the servers with `access = open`");
+                 "rolling back to format level 1 would lock out every client, because "
+                 "that level does not support users: first restart the servers with "
+                 "`access = open`");
         return ERR_BAD_PARAMS;
     }
     if (to < from) return 0;

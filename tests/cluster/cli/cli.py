@@ -115,10 +115,10 @@ def a_failure_has_its_status_and_says_why_in_one_line():
     fails(CONFLICT, "must be a map", "call", "lock.acquire", "5")
     fails(USAGE, "bad_path", "get", "e")
     fails(USAGE, "bad_path", "create", "/e/../f")
-    fails(USAGE, "/e/: it ends with /", "get", "/e/")
-    fails(USAGE, "x/: it ends with /", "get", "/" + "x" * 1000 + "/")
+    fails(USAGE, "/e/: the path ends with /", "get", "/e/")
+    fails(USAGE, "x/: the path ends with /", "get", "/" + "x" * 1000 + "/")
     fails(FAILED, "the path is too long", "get", "/" + "x" * 2000)
-    fails(USAGE, "/e//f: it has an empty component", "watch", "/e//f")
+    fails(USAGE, "/e//f: the path has an empty component", "watch", "/e//f")
     fails(USAGE, "usage:", "get", "/e", "--frob")
     fails(UNREACHABLE, "unreachable", "get", "/e", "--servers", "127.0.0.1:1")
     for command in ("get", "set", "stat", "ls", "tree", "delete"):

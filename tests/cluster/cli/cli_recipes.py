@@ -480,10 +480,10 @@ def a_member_watches_the_value_that_it_is_to_use():
 
 @rule
 def who_follows_a_wrong_path_is_told_what_is_wrong_with_it():
-    fails(USAGE, "c: it does not start with /", "config", "watch", "c")
+    fails(USAGE, "c: the path does not start with /", "config", "watch", "c")
     fails(USAGE, "must not be the root", "config", "watch", "/")
-    fails(USAGE, "it has an empty component", "watch", "/a//b")
-    fails(USAGE, "it ends with /", "elect", "/e/", "--observe")
+    fails(USAGE, "the path has an empty component", "watch", "/a//b")
+    fails(USAGE, "the path ends with /", "elect", "/e/", "--observe")
 
 
 @rule

@@ -96,7 +96,8 @@ def no_method_does_anything_without_its_right() -> None:
     tried = 0
     with user("eve", "") as eve:
         for method, wants in needs().items():
-            if wants == "nothing" or "with any permissions" in wants or method in OTHERS:
+            if (wants == "no authentication" or "no particular permission" in wants
+                    or method in OTHERS):
                 continue
             assert method in CALLS, "say here how %s is asked" % method
             for args, options in CALLS[method]:

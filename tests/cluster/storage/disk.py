@@ -295,7 +295,7 @@ def a_failed_write_or_sync_stops_the_server_and_nothing_is_lost():
         wait_for(lambda: server.process.poll() is not None, "the server has stopped")
         same(server.end(), 70, "its status")
         last = server.text().splitlines()[-1]
-        assert "the contents of the log on disk are unknown" in last and "level=error" in last, last
+        assert "the log on disk may be incomplete" in last and "level=error" in last, last
         os.remove(nodes.bad_disk(victim))
         nodes.start(victim)
         nodes.session(victim).drop()
@@ -345,7 +345,7 @@ def damage_that_cost_nothing_is_skipped_and_other_damage_refused():
 
     flip_value(folder, b"value-050")
     status, text = verify(folder)
-    assert status == 1 and "harmless if the server's state includes slot" in text, text
+    assert status == 1 and "harmless if the server's state database already includes" in text, text
     nodes.start(1)
     nodes.servers[1].wait_serving(nodes.clients[1])
     with Connection(nodes.clients[1]) as c:
@@ -355,7 +355,7 @@ def damage_that_cost_nothing_is_skipped_and_other_damage_refused():
     nodes.end_all()
     nodes.start(1)
     nodes.servers[1].wait_serving(nodes.clients[1])
-    said = [s for s in nodes.text(1).splitlines() if "no data is lost, because" in s]
+    said = [s for s in nodes.text(1).splitlines() if "No data is lost, because" in s]
     same(len(said), 1, "lines about it, of two starts")
     with Connection(nodes.clients[1]) as c:
         check_there(c, range(201))

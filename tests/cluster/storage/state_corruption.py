@@ -127,7 +127,8 @@ def whatever_is_damaged_comes_from_another_server() -> None:
         servers[3] = start(3)
         wait_for(lambda: has_all(3), "after %s it has all again" % damage.__name__, 15)
     one_bit(os.path.join(data(3), "state"))  # while it runs: a request meets it
-    wait_for(lambda: has_all(3) and "could not be read" in servers[3].text(), "it is met")
+    wait_for(lambda: has_all(3) and "cannot read the state database" in servers[3].text(),
+             "it is met")
     wait_for(lambda: has_all(3), "and then it has all again")
     same(len(glob.glob(os.path.join(data(3), "aside-*"))), len(damages) + 1, "what was set aside")
     for node in IDS:

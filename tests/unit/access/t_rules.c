@@ -293,7 +293,7 @@ static void a_mistake_says_where_and_what(void)
         { "like nobody", "line 1: `nobody` is not a user: add it first" },
         { "like web", "a user cannot inherit its own rules" },
         { "like a/b", "is not a valid user name" },
-        { "like readers others", "`like` takes one user name" },
+        { "like readers others", "`like` rule takes one user name" },
         { "allow read /\xff", "UTF-8" },
         { "\xff\xfe"
           "a",
@@ -317,8 +317,8 @@ static void a_mistake_says_where_and_what(void)
         { "# why\xe2\x80\xa8"
           "deny read /a",
           "U+2028" },
-        { "allow backup /", "prefix it with @" },
-        { "allow @backup /a", "use the path /" },
+        { "allow backup /", "write @ before the name" },
+        { "allow @backup /a", "the path in this rule must be /" },
         { "\nlike heir", "line 2: `web` would create an inheritance cycle" },
         { "like orphan", "`removed` is not a user" },
         { "like broken", "(in the rules of broken)" },

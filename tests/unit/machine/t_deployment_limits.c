@@ -64,8 +64,8 @@ static bool was_logged(const char *text)
 
 static void a_rejected_change_of_a_library_names_ten_dependents_and_the_first_error(void)
 {
-    const char *const advice = "). Change or remove them first, or deploy them together "
-                               "with `tidelock recipe put DIR`";
+    const char *const advice = "). Change or remove those recipes first, or deploy all "
+                               "changes at once with `tidelock recipe put DIR`";
 
     begin();
     IS(put_source("lib", "return { n = {} }") + put_source("other", OLD), 0);
@@ -76,7 +76,7 @@ static void a_rejected_change_of_a_library_names_ten_dependents_and_the_first_er
         if (i < 9) continue;
         STR(replace("lib", NULL),
             formatted("refused: these recipes would no longer load: da, db, dc, dd, de, "
-                      "df, dg, dh, di, dj%s (it requires lib%s",
+                      "df, dg, dh, di, dj%s (the first recipe requires the library lib%s",
                       i > 9 ? ", ..." : "", advice));
     }
     HAS(replace("lib", "return { m = 1 }"), " (da:1: attempt to index");
@@ -107,12 +107,13 @@ static void a_source_must_match_the_version_of_its_data(void)
     IS(put_source("r", OLD) + put_source("r", migration("")), 0);
     STR(data(SCRIPT_VERSIONS "/r"), "2");
     STR(replace("r", OLD),
-        "refused: r: the recipe's data is at version 2, but this source is written for "
-        "version 1: "
-        "to go back, add a version 3 whose migration restores the old format");
+        "refused: r: the recipe's data is at version 2, but the new source code is "
+        "written for version 1: to return to the old data format, add a migration to "
+        "version 3 that converts the data back");
     HAS(replace("r", "return { on = { { version = 5, migrate = 'f' }, { version = 3, "
                      "migrate = 'f' } }, f = type }"),
-        "has no migration to version 4: add an entry to `on` for every version up to 5");
+        "has no migration to version 4: add a migration to the recipe's `on` table for "
+        "every version up to 5");
     IS(put_source("s", OLD), 0);
     t.resolver->level.number = LEVEL_FIRST;
     HAS(replace("s", migration("")), "migrations require level 2");
@@ -135,7 +136,7 @@ static void a_put_that_starts_a_migration_replaces_at_most_one_and_a_half_mib(vo
         const size_t call = send_wants(put, 3);
 
         if (size == 600000) STR(message(call), "");
-        else HAS(message(call), "deploy fewer recipes together");
+        else HAS(message(call), "deploy fewer recipes at once");
         await_migration("r");
         OK(node_at(SCRIPT_DIRECTORY "/a").data.len == size &&
            node_at(SCRIPT_DIRECTORY "/b").data.len == size);
@@ -208,8 +209,8 @@ static void the_lead_counts_the_steps_and_writes_of_all_members(void)
     OK(member.from == 2 && member.version == 3 && member.at.len > 0 &&
        member.before.has_version && !lead.before.has_version);
     STR(replace("s", "return { n = 1 }"),
-        "refused: s is part of a data migration: retry when it is done, or abort it with "
-        "`tidelock recipe rollback r`");
+        "refused: the recipe s is part of a data migration: retry when the migration is "
+        "done, or abort the migration with `tidelock recipe rollback r`");
     finish_migration("r", "/fail");
     STR(data(SCRIPT_VERSIONS "/s"), "2");
     STR(data(SCRIPT_VERSIONS "/r"), "none");
@@ -393,9 +394,9 @@ static void a_step_of_many_writes_is_undone_in_several_transactions(void)
 static void the_triggers_of_one_expired_node_have_limits(void)
 {
     static const char *const cases[][3] = {
-        { "while true do end", "5", "earlier triggers used the whole budget" },
+        { "while true do end", "5", "used the whole instruction budget" },
         { "tx:create('/', ('x'):rep(1000000), { sequential = true })", "4",
-          "its writes are too large for the transaction" },
+          "wrote more than fits in the transaction" },
         { "tx:create('/e') tx:delete('/e')", "1", "an endless loop of triggers" },
     };
 

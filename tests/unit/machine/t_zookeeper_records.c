@@ -424,7 +424,8 @@ static void a_rejected_acl_or_restore_is_explained(void)
     begin_at(LEVEL_0_2);
     rig_create(&g, id(0, 0), "/n", 0);
     HAS(as_text(submit(&want, 1)->message),
-        formatted("the ACL must be a Jute-encoded list of at most %d bytes",
+        formatted("the ACL must be a list in ZooKeeper's Jute encoding, with a size of "
+                  "at most %d bytes",
                   ACL_BYTES_MAX));
     want = (struct want){ .kind = WANT_RESTORE, .path = BYTES_LIT("/n") };
     HAS(as_text(submit(&want, 1)->message), "run `tidelock upgrade finish` first");
@@ -455,7 +456,7 @@ static void a_restore_needs_real_versions_and_a_counter_of_ten_digits(void)
         const struct result *r = submit(&restore, 1);
 
         IS(r->code, cases[i].code);
-        if (r->code != 0) HAS(as_text(r->message), "a version cannot be -1");
+        if (r->code != 0) HAS(as_text(r->message), "versions must not be -1");
     }
     OK(node_at("/n").version == -2 && node_at("/n").aversion == 5);
     end();

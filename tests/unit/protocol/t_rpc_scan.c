@@ -209,7 +209,7 @@ static void the_front_array_has_three_or_four_elements(void)
 static void the_byte_that_is_no_format_is_refused(void)
 {
     IS(SCAN_PARAM("\xc1"), RPC_SCAN_BAD);
-    STR(scan.why, "byte 0xc1 is not MessagePack");
+    STR(scan.why, "the byte 0xc1 is not valid in MessagePack");
 }
 
 /* Whatever the scan lets through, msgpack-c reads to the same end. */

@@ -267,11 +267,12 @@ static void what_could_be_a_comment_or_a_value_is_refused(void)
     refused_at(2, "data has text after its closing quote: only a comment (#) may follow");
     for (int i = 0; i < 2; i++) {
         IS(read_text(i == 0 ? "data = /a ; b\n" : "data = //a // b\n"), ERR_CONFIG);
-        refused_at(1, "data contains ; or // after a space: use # to begin a comment, or quote "
-                  "the value if these characters are part of it");
+        refused_at(1, "data contains ; or // after a space. To write a comment, begin it "
+                      "with #. To include these characters in the value, quote the value");
     }
     IS(read_text("data = \xe2\x80\x9c/srv/a\xe2\x80\x9d\n"), ERR_CONFIG);
-    refused_at(1, "data begins with a typographic quote: use \" or ', or no quotes");
+    refused_at(1, "data begins with a typographic (curly) quote: use straight quotes (\" "
+                  "or '), or no quotes");
     IS(read_text("--id = 1\n"), ERR_CONFIG);
     refused_at(1, "--id is not a known key; did you mean id?");
     IS(read_text("i\xe2\x80\x8b"

@@ -191,7 +191,7 @@ static void bytes_behind_its_end_are_refused(void)
 {
     buf_put_u8(&file, 0);
     IS(read_all(buf_bytes(&file), NULL), ERR_DAMAGED);
-    OK(strstr(in.records.why, "after the end record") != NULL);
+    OK(strstr(in.records.why, "after its end record") != NULL);
     file.len--;
 }
 
@@ -222,8 +222,8 @@ static void cells_that_are_missing_or_not_in_order_are_refused(void)
         for (int i = 0; i <= twice; i++) IS(backup_put(&out, &file, buf_bytes(&cells)), 0);
         backup_end(&out, &file);
         IS(read_all(buf_bytes(&file), NULL), ERR_DAMAGED);
-        OK(strstr(in.records.why,
-                  twice ? "not in key order" : "do not match the recorded totals") != NULL);
+        OK(strstr(in.records.why, twice ? "not sorted by key"
+                                        : "differs from the recorded totals") != NULL);
     }
     buf_fini(&cells);
     buf_fini(&bytes);
@@ -343,14 +343,14 @@ static void valid_records_in_a_wrong_sequence_are_rejected(void)
 {
     static const char *const cases[][2] = {
         { "pte", "the backup header is missing" },
-        { "Hpte", "does not match the backup header" },
+        { "Hpte", "have different log positions" },
         { "hm", "malformed" },
         { "hn", "malformed" },
-        { "hpcc", "not in key order" },
+        { "hpcc", "not sorted by key" },
         { "hp1e", "recorded totals" },
         { "hp2e", "recorded totals" },
         { "hp3e", "recorded totals" },
-        { "hptu", "after the totals" },
+        { "hptu", "after the record with its totals" },
         { "hpt", "is truncated" },
         { "hpu", "unknown record type" },
     };
@@ -390,7 +390,8 @@ static void an_error_names_the_record_and_the_byte(void)
 
         for (int i = 0; i < 2 && code == 0; i++) code = backup_next(&in, &cells);
         IS(code, ERR_IO);
-        STR(in.records.why, formatted("at byte %zu: cannot read: %s", len, strerror(EIO)));
+        STR(in.records.why,
+            formatted("at byte %zu: cannot read the file: %s", len, strerror(EIO)));
         backup_close(&in);
     }
     file.ptr[second + 6] ^= 1;

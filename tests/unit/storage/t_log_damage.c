@@ -48,7 +48,7 @@ static void damage_in_the_middle_is_refused_by_file_and_offset(void)
         log_rig_flip(0, (off_t)g.at[i] + LOG_GROUP_HEADER);
         IS(log_rig_try_open(), ERR_DAMAGED);
         log_rig_segments(names);
-        snprintf(at_text, sizeof at_text, "offset %zu;", g.at[i]);
+        snprintf(at_text, sizeof at_text, "offset %zu. ", g.at[i]);
         OK(strstr(rig.why, names[0]) != NULL);
         OK(strstr(rig.why, at_text) != NULL);
         log_rig_flip(0, (off_t)g.at[i] + LOG_GROUP_HEADER);
@@ -201,7 +201,7 @@ static void a_dump_walks_over_damage_and_says_when_it_is_harmless(void)
     IS(log_dump(rig.dir, &to, rig.why, sizeof rig.why), ERR_DAMAGED);
     IS(counts[4], 1);
     IS(counts[2], 5);
-    OK(strstr(rig.why, "harmless if the server's state includes slot") != NULL);
+    OK(strstr(rig.why, "harmless if the server's state database already includes") != NULL);
     log_rig_flip(0, (off_t)g.at[g.count - 2] + 60);
     IS(log_dump(rig.dir, &to, rig.why, sizeof rig.why), ERR_DAMAGED);
     OK(strstr(rig.why, "not safe to start a server with this log") != NULL);
@@ -233,7 +233,7 @@ static void damage_is_skipped_iff_the_state_holds_all_that_it_can_have_cost(void
     lose_vote(3);
     rig.config.slot_at_rest = 3 + WINDOW_MAX - 1;
     IS(log_rig_try_open(), ERR_DAMAGED);
-    OK(strstr(rig.why, "promises or votes may have been lost") != NULL);
+    OK(strstr(rig.why, "may have lost consensus records") != NULL);
     OK(strstr(rig.why, "keep this server stopped") != NULL);
     rig.config.slot_at_rest = 3 + WINDOW_MAX;
     log_rig_reopen();

@@ -157,18 +157,19 @@ static void parts_are_judged_wherever_they_stand(void)
 static void what_is_wrong_with_a_path_is_named(void)
 {
     STR(path_mistake(BYTES_LIT("/a")), "");
-    STR(path_mistake(BYTES_LIT("")), "it is empty; the root is /");
-    STR(path_mistake(BYTES_LIT("a")), "it does not start with /");
-    STR(path_mistake(BYTES_LIT("/a/")), "it ends with /");
-    STR(path_mistake(BYTES_LIT("/a//")), "it has an empty component (//)");
-    STR(path_mistake(BYTES_LIT("/a/../b")), "it has a . or .. component");
-    STR(path_mistake(BYTES_LIT("/a\n")), "it has a control character");
-    STR(path_mistake(BYTES_LIT("/a\0")), "it has a control character");
-    STR(path_mistake(BYTES_LIT("/plain/\xc2\x85")), "it has a control character");
-    STR(path_mistake(BYTES_LIT("/a\xff")), "it is not valid UTF-8 text");
-    STR(path_mistake(BYTES_LIT("/\xed\xa0\x80")), "it is not valid UTF-8 text");
+    STR(path_mistake(BYTES_LIT("")), "the path is empty; the root is /");
+    STR(path_mistake(BYTES_LIT("a")), "the path does not start with /");
+    STR(path_mistake(BYTES_LIT("/a/")), "the path ends with /");
+    STR(path_mistake(BYTES_LIT("/a//")), "the path has an empty component (//)");
+    STR(path_mistake(BYTES_LIT("/a/../b")), "the path has a . or .. component");
+    STR(path_mistake(BYTES_LIT("/a\n")), "the path has a control character");
+    STR(path_mistake(BYTES_LIT("/a\0")), "the path has a control character");
+    STR(path_mistake(BYTES_LIT("/plain/\xc2\x85")), "the path has a control character");
+    STR(path_mistake(BYTES_LIT("/a\xff")), "the path is not valid UTF-8 text");
+    STR(path_mistake(BYTES_LIT("/\xed\xa0\x80")), "the path is not valid UTF-8 text");
     STR(path_mistake(BYTES_LIT("/\xee\x80\x80")),
-        "it contains a character in U+E000 to U+F8FF or U+FFF0 to U+FFFF");
+        "the path contains a forbidden character in the range U+E000 to U+F8FF or U+FFF0 "
+        "to U+FFFF");
 }
 
 static void a_path_is_valid_utf8(void)
