@@ -161,16 +161,18 @@ static int read_all(struct backup_file *f, struct census *c)
 static int judge_tally(struct backup_file *f, const struct census *c)
 {
     const struct tree_tally *said = &f->in.head.tally, *found = &c->tally;
-    char why[200];
+    char why[256];
 
     if (said->nodes == found->nodes && said->bytes == found->bytes &&
         said->quotas == found->quotas) {
         return 0;
     }
     snprintf(why, sizeof why,
-             "the backup's header lists %" PRIu64 " nodes with %" PRIu64
-             " bytes, but the backup contains %" PRIu64 " nodes with %" PRIu64 " bytes",
-             said->nodes, said->bytes, found->nodes, found->bytes);
+             "the backup's header lists %" PRIu64 " nodes, %" PRIu64 " bytes and %" PRIu64
+             " quotas, but the backup contains %" PRIu64 " nodes, %" PRIu64
+             " bytes and %" PRIu64 " quotas",
+             said->nodes, said->bytes, said->quotas, found->nodes, found->bytes,
+             found->quotas);
     return backup_file_fail(f, records_refuse(&f->in.records, why));
 }
 
