@@ -9,12 +9,12 @@ void say_role(const struct replica_status *s)
     unsigned long long round = s->ballot.round;
 
     if (s->role == PAXOS_LEADING) {
-        log_line(LOG_INFO, "paxos", "msg=\"this server is now leading the cluster\" "
-                                    "round=%llu", round);
+        log_line(LOG_INFO, "paxos",
+                 "msg=\"leading\" round=%llu text=\"this server is now the leader\"", round);
     } else if (s->role == PAXOS_FOLLOWER && s->leader != 0) {
-        log_line(LOG_INFO, "paxos", "msg=\"this server is now following a leader\" "
-                                    "leader=%u round=%llu", s->leader,
-                 round);
+        log_line(LOG_INFO, "paxos",
+                 "msg=\"following\" leader=%u round=%llu text=\"this server is now a follower\"",
+                 s->leader, round);
     } else {
         log_line(LOG_DEBUG, "paxos", "msg=\"this server currently has no leader\" role=%s",
                  paxos_role_name(s->role));
