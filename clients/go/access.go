@@ -55,9 +55,9 @@ func (a *access) readFile(path string) ([]*pem.Block, error) {
 	case err != nil:
 		return nil, errors.Unwrap(err) // the caller adds the path
 	case !info.Mode().IsRegular():
-		return nil, errors.New("must be a regular file, because it is read again for each connection")
+		return nil, errors.New("the file must be a regular file, because the client rereads it for each connection")
 	case info.Size() > accessBytesMax:
-		return nil, errors.New("is larger than 16 MiB: specify an access file or a PEM certificate")
+		return nil, errors.New("the file is larger than 16 MiB: specify an access file or a PEM file")
 	}
 	content, err := os.ReadFile(path)
 	if err != nil {
@@ -119,7 +119,7 @@ func (a *access) setting(line string) (err error) {
 		return nil
 	}
 	if strings.Contains(line, "-----END ") {
-		return errors.New("an END line has no BEGIN line: copy or remove the whole block")
+		return errors.New("a PEM END line has no matching BEGIN line: copy or remove the whole block")
 	}
 	name, value, found := strings.Cut(line, "=")
 	if !found {
@@ -146,7 +146,7 @@ func settingValue(name, value string) (string, error) {
 		return quoted[1] + quoted[2], nil
 	}
 	if strings.HasPrefix(value, `"`) || strings.HasPrefix(value, "'") {
-		return "", fmt.Errorf("%s must end with its closing quote or a comment (#)", name)
+		return "", fmt.Errorf("the quoted value of %s must end with a closing quote; only a # comment may follow", name)
 	}
 	return strings.TrimSpace(valueComment.ReplaceAllString(value, "")), nil
 }

@@ -159,7 +159,7 @@ func (a *access) verifyServer(chain []*x509.Certificate, host string) error {
 		}
 		if a.cluster != "" && a.cluster != cluster {
 			return newError("wrong_cluster", "the server's certificate belongs to cluster %s, "+
-				"but the access file is for %s", cluster, a.cluster)
+				"but the access file is for cluster %s", cluster, a.cluster)
 		}
 		return nil
 	}

@@ -116,7 +116,7 @@ func newClient(options Options) (*Client, error) {
 		return nil, newError("config", "the session timeout %v is negative", options.Session)
 	}
 	if options.NoSession && options.ReopenSession {
-		return nil, newError("config", "NoSession and ReopenSession cannot be combined")
+		return nil, newError("config", "Options.NoSession and Options.ReopenSession cannot be combined")
 	}
 	if options.Session == 0 {
 		options.Session = defaultSessionTimeout

@@ -63,7 +63,7 @@ func (d *decoder) value(depth int) (any, error) {
 	case msgpcode.IsFixedMap(code), code == msgpcode.Map16, code == msgpcode.Map32:
 		return d.entries(depth - 1)
 	}
-	return nil, fmt.Errorf("the protocol does not use the MessagePack type 0x%x", code)
+	return nil, fmt.Errorf("received the MessagePack type 0x%x, which the Tidelock protocol does not use", code)
 }
 
 func (d *decoder) bytes() ([]byte, error) {

@@ -109,7 +109,7 @@ func (d *dialer) checkCA(address string) error {
 	if d.access == nil || d.access.roots != nil || strings.HasPrefix(address, unixPrefix+"/") {
 		return nil
 	}
-	return newError("config", "%s has no CA certificate, and the key is never sent without TLS: "+
+	return newError("config", "%s has no CA certificate, so the client cannot use TLS to send its key: "+
 		"append the cluster's ca.pem in PEM format", firstNonEmpty(d.accessPath, "TIDELOCK_TLS"))
 }
 

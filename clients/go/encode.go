@@ -93,7 +93,7 @@ func (e *encoder) sized(v reflect.Value, depth int) error {
 		e.binary(v)
 		return nil
 	case depth == 0 && v.Len() > 0:
-		return newError("bad_params", "the request is cyclic or nested more than 16 levels deep")
+		return newError("bad_params", "a value in the request contains itself or is nested more than 16 levels deep")
 	case v.Kind() == reflect.Map:
 		return e.entries(v, depth-1)
 	}

@@ -21,10 +21,10 @@ var (
 	ErrBadVersion     error = newError("bad_version", "the node has a different version")
 	ErrNotEmpty       error = newError("not_empty", "the node has children")
 	ErrBadPath        error = newError("bad_path", "the path is not valid")
-	ErrGuardFailed    error = newError("guard_failed", "the guard's grant is no longer held")
-	ErrLockLost       error = newError("lock_lost", "the grant was lost")
+	ErrGuardFailed    error = newError("guard_failed", "the lock that guards this write is no longer held")
+	ErrLockLost       error = newError("lock_lost", "the lock or other grant is no longer held")
 	ErrSessionExpired error = newError("session_expired", "the session has expired")
-	ErrTimeout        error = newError("timeout", "the wait limit has passed")
+	ErrTimeout        error = newError("timeout", "the call timed out")
 	ErrBadParams      error = newError("bad_params", "an argument is not valid")
 	ErrBadOption      error = newError("bad_option", "an option is not valid")
 	ErrTooLarge       error = newError("too_large", "the request or its result is too large")
@@ -49,7 +49,7 @@ var (
 	ErrTaken       error = refusal("taken", "another session has registered this ID")
 	ErrOutOfBounds error = refusal("out_of_bounds", "the result would be below the counter's minimum or above its maximum")
 	ErrNotLeader   error = refusal("not_leader", "the leadership term has ended")
-	ErrDeadlock    error = refusal("deadlock", "the call would wait forever")
+	ErrDeadlock    error = refusal("deadlock", "the call would deadlock on a read-write lock")
 )
 
 func newError(name, format string, args ...any) *Error {

@@ -43,7 +43,7 @@ type grantKey struct {
 // returned by a TryLock that did not succeed, always fails.
 func (g *Grant) Guard() Option {
 	if g == nil {
-		return With(failureKey, newError("guard_failed", "the grant is nil: check that the acquisition succeeded"))
+		return With(failureKey, newError("guard_failed", "Guard was called on a nil Grant: check that the lock was acquired"))
 	}
 	if g.session == nil { // the application has built it from a path and a token
 		return func(options Map) { addGuard(options, g.Path, g.Token) }
@@ -53,7 +53,7 @@ func (g *Grant) Guard() Option {
 		token := g.Token
 		switch loss := g.Err(); Name(loss) {
 		case "no_node":
-			options[failureKey] = newError("guard_failed", "the guard is no longer held (%v)", loss)
+			options[failureKey] = newError("guard_failed", "the lock that guards this write is no longer held (%v)", loss)
 		case "session_expired": // the write fails with this error unless it has another session
 			token = math.MaxInt64
 		}
@@ -163,13 +163,15 @@ func (g *Grant) startRelease(function string) *request {
 	return g.release
 }
 
-func (g *Grant) deleted() error { return newError("no_node", "the grant %s was deleted", g.Path) }
+func (g *Grant) deleted() error {
+	return newError("no_node", "the node %s, which represents a held lock or other grant, was deleted", g.Path)
+}
 
 // checkDeadline does not rely on the timers, which may be late after a pause.
 func (g *Grant) checkDeadline() {
 	g.session.checkDeadline()
 	if g.timer != nil && !g.ended && time.Until(g.deadline) <= 0 {
-		g.end(newError("no_node", "the maximum hold time of %s has passed", g.Path))
+		g.end(newError("no_node", "the lock %s has reached its maximum hold time", g.Path))
 	}
 }
 

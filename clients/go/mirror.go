@@ -65,7 +65,7 @@ func hasValidNames(path string) bool {
 // longer needed.
 func (c *Client) Mirror(path string, options MirrorOptions) (*Mirror, error) {
 	if options.Linearizable == (options.MaxStaleness != 0) {
-		return nil, newError("bad_option", "set either MaxStaleness or Linearizable")
+		return nil, newError("bad_option", "a mirror needs exactly one of the options MaxStaleness and Linearizable")
 	}
 	if !options.Linearizable && options.MaxStaleness < time.Millisecond || options.MaxBytes < 0 {
 		return nil, newError("bad_option", "MaxStaleness must be at least 1 ms, and MaxBytes must not be negative")
@@ -74,7 +74,7 @@ func (c *Client) Mirror(path string, options MirrorOptions) (*Mirror, error) {
 		return nil, newError("bad_path", "the path must start with a slash and have at most %d bytes", pathBytesMax)
 	}
 	if !hasValidNames(path) {
-		return nil, newError("bad_path", `the path must have no control character and no name that is empty, "." or ".."`)
+		return nil, newError("bad_path", `the path must not contain a control character or an empty, "." or ".." component`)
 	}
 	if _, err := newRequest("watch", []any{path}, nil); err != nil {
 		return nil, err

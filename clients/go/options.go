@@ -134,7 +134,7 @@ func checkOption(name string, value any) error {
 		return failure
 	}
 	if limit, _ := value.(time.Duration); name == waitKey && limit > waitMax {
-		return newError("bad_option", "Wait is longer than one day: omit it to wait without a limit")
+		return newError("bad_option", "the Wait option must be at most one day: to wait without a limit, omit the option")
 	}
 	if name == argumentsKey {
 		for argument := range asMap(value) {
@@ -142,7 +142,7 @@ func checkOption(name string, value any) error {
 		}
 	}
 	if _, isDuration := value.(time.Duration); isDuration && strings.HasSuffix(name, "_ms") {
-		return newError("bad_option", "%s is a number of milliseconds: pass d.Milliseconds()", name)
+		return newError("bad_option", "the option %s takes milliseconds, not a time.Duration: pass d.Milliseconds()", name)
 	}
 	return nil
 }

@@ -61,7 +61,7 @@ func readRecipes(directory fs.FS) (recipes []recipeFile, err error) {
 		}
 		source, err := fs.ReadFile(directory, file)
 		if err != nil {
-			return nil, withCause("bad_params", "a recipe cannot be read", err)
+			return nil, withCause("bad_params", "a recipe file cannot be read", err)
 		}
 		if !requiredBy(source)["tidelock"] {
 			recipes = append(recipes, recipeFile{name: strings.TrimSuffix(file, ".lua"), source: source})
@@ -175,7 +175,8 @@ func (c *Client) checkMigrations(ctx context.Context, recipes []recipeFile) erro
 	for i := 0; err == nil && i < len(changed); i++ {
 		var failure *Node
 		if failure, err = c.findNode(ctx, migrationsDirectory+changed[i].name+".failed"); failure != nil {
-			return newError("refused", "%s: the migration failed and was undone: %s", changed[i].name, failure.Data)
+			return newError("refused", "the data migration of recipe %s failed and was undone: %s",
+				changed[i].name, failure.Data)
 		}
 	}
 	return err

@@ -99,7 +99,7 @@ func (r *request) encodeOptions(e *encoder, options Map) error {
 		case waitKey:
 			limit, _ := value.(time.Duration)
 			if _, both := options["timeout_ms"]; both || r.method != "call" {
-				return newError("bad_option", "Wait applies only to calls without timeout_ms")
+				return newError("bad_option", "the Wait option applies only to recipe calls, and cannot be combined with timeout_ms")
 			}
 			if limit < 0 {
 				limit = 0
@@ -125,7 +125,7 @@ var writeMethods = map[string]int{
 
 func newWrite(method string, args []any, options Map) (*request, error) {
 	if count, known := writeMethods[method]; !known {
-		return nil, newError("unknown_method", "%.64q is not a write method: use Read", method)
+		return nil, newError("unknown_method", "%.64q is not a write method: send it with Client.Read", method)
 	} else if count != len(args) {
 		return nil, newError("bad_params", "%s takes %d arguments, not %d", method, count, len(args))
 	}
@@ -245,7 +245,9 @@ func (r *request) overdue() (fired <-chan time.Time, stop func()) {
 	return timer.C, func() { timer.Stop() }
 }
 
-func errOverdue() error { return newError("timeout", "no server responded within the wait limit") }
+func errOverdue() error {
+	return newError("timeout", "no server responded within the time limit of the call")
+}
 
 func (r *request) deliver(result Map, err error) {
 	if r.delivered {

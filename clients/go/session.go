@@ -54,7 +54,7 @@ func (s *Session) Err() error {
 func (s *Session) String() string { return fmt.Sprintf("tidelock.Session(%d)", s.id) }
 
 // CurrentSession returns the most recently opened session, which may have expired. It returns nil
-// if the client has the option NoSession.
+// if the client was opened with Options.NoSession.
 func (c *Client) CurrentSession() *Session {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -101,7 +101,7 @@ func (c *Client) AwaitSession(ctx context.Context) (*Session, error) {
 }
 
 func errNoSession() error {
-	return newError("config", "this method needs a session, but the client has the option NoSession")
+	return newError("config", "this method needs a session, but the client was opened with Options.NoSession")
 }
 
 // sessionForWrite returns a session that is live or opening.

@@ -26,7 +26,8 @@ static bool refuse(const char *path, const char *text, char why[ACCESS_FILE_WHY_
 static const char *read_all(int fd, struct buf *text)
 {
     if (!os_read_all(fd, text, ACCESS_BYTES_MAX)) return strerror(errno);
-    return text->len > ACCESS_BYTES_MAX ? "too large for an access file" : NULL;
+    return text->len > ACCESS_BYTES_MAX ? "the file is too large to be an access file"
+                                        : NULL;
 }
 
 bool access_file_read(struct access_file *f, const char *path,
@@ -46,10 +47,9 @@ bool access_file_read(struct access_file *f, const char *path,
         return refuse(path, strerror(error), why);
     }
     /* What can be read once only would fail the next connection. */
-    const char *wrong =
-        S_ISREG(s.st_mode)
-            ? read_all(fd, &f->text)
-            : "must be a regular file, because it is read again for each connection";
+    const char *wrong = S_ISREG(s.st_mode) ? read_all(fd, &f->text)
+                                           : "the file must be a regular file, because the "
+                                             "client rereads it for each connection";
 
     close(fd);
     if (wrong != NULL) return refuse(path, wrong, why);

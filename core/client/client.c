@@ -282,7 +282,8 @@ int tl_process(tl_client *c)
     if (c->inherited) return client_fail(ERR_FORKED, NULL); /* a callback forked */
     if (!mine) {
         return client_fail(
-            code, "not allowed in a callback, or on a client that has a background thread");
+            code, "tl_process() must not be called from a callback, "
+                  "or on a client that has a background thread");
     }
     if (end) {
         client_end(c, c->close_wanted);
@@ -347,19 +348,20 @@ static const char *options_wrong(const tl_options *o)
     }
     if (o->reads < TL_READS_STRONG || o->reads > TL_READS_BOUNDED ||
         (o->reads == TL_READS_BOUNDED) != (o->max_lag_ms > 0)) {
-        return "invalid reads option: use a TL_READS_ constant, and set max_lag_ms only "
-               "with TL_READS_BOUNDED";
+        return "the option `reads` must be a TL_READS_ constant; `max_lag_ms` and "
+               "TL_READS_BOUNDED must be used together";
     }
     if (session_ms == 0 && o->session_file != NULL) {
-        return "session_file requires a session";
+        return "the option session_file requires a session: set session_timeout_ms";
     }
-    if (session_ms == 0 && o->reopen_session) return "reopen_session requires a session";
+    if (session_ms == 0 && o->reopen_session)
+        return "the option reopen_session requires a session: set session_timeout_ms";
     if (o->prefix != NULL && !prefix_is_good(o->prefix)) {
-        return "prefix must be a path such as \"/a/b\", without \".\" or \"..\" components "
-               "or a trailing slash";
+        return "the option `prefix` must be a path such as \"/a/b\", without \".\" or "
+               "\"..\" components or a trailing slash";
     }
     if (o->name != NULL && !name_is_good(o->name))
-        return "name must have 1 to 63 printable characters and no spaces";
+        return "the client name must have 1 to 63 printable characters and no spaces";
     return NULL;
 }
 

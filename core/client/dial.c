@@ -313,7 +313,7 @@ static const char *connect_why(const struct sockaddr_storage *to, int error)
         return "the server that created this socket has exited";
     case EACCES:
         return "this user has no write permission on the socket: check the server's "
-               "client-mode";
+               "client-mode setting";
     default:
         return strerror(error);
     }

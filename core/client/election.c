@@ -195,7 +195,10 @@ static int election_open(tl_client *c, const char *path, const char *value, tl_e
 
     *election = NULL;
     if (path == NULL || path[0] != '/') return client_fail(ERR_BAD_PATH, NULL);
-    if (!c->has_session) return client_fail(ERR_CONFIG, "an election needs a session");
+    if (!c->has_session) {
+        return client_fail(ERR_CONFIG,
+                           "an election needs a session, but this client has no session");
+    }
     if (c->inherited) return client_fail(ERR_FORKED, NULL);
     e = mem_zalloc(sizeof *e);
     e->path = text_dup(path);

@@ -57,9 +57,11 @@ void call_expect_grant(struct client_call *call, unsigned flags)
 {
     const bool try_only = (flags & TL_TRY) != 0, reentrant = (flags & TL_REENTRANT) != 0;
 
-    if (!call->client->has_session) call_fail(call, ERR_CONFIG, "a lock needs a session");
+    if (!call->client->has_session)
+        call_fail(call, ERR_CONFIG,
+                  "a lock needs a session, but this client has no session");
     if ((flags & ~(unsigned) (TL_TRY | TL_REENTRANT)) != 0) {
-        call_fail(call, ERR_BAD_OPTION, "flags may only combine TL_TRY and TL_REENTRANT");
+        call_fail(call, ERR_BAD_OPTION, "the only valid flags are TL_TRY and TL_REENTRANT");
     }
     call->reads_grant = true;
     call->reentrant = reentrant;
@@ -125,7 +127,8 @@ void call_end_grant(struct client_call *call, const tl_guard *grant)
 
     pack_uint(call_member(call, "token"), grant->token);
     if (call->code == 0 && is_of_expired_session(c, grant->token)) {
-        call_fail(call, ERR_SESSION_EXPIRED, "the session of this grant has expired");
+        call_fail(call, ERR_SESSION_EXPIRED,
+                  "the session that acquired this lock has expired");
     }
     if (call->code == 0) grant_mark_releasing(c, grant);
 }

@@ -29,9 +29,9 @@ static int load(struct local *l, tl_local_open_fn **open)
         if (*open != NULL && l->close != NULL) return 0;
     }
     snprintf(l->why, sizeof l->why,
-             "servers = \"local:\" needs " LOCAL_LIBRARY
-             ", which is installed with tidelockd: %s",
-             dlerror());
+             "the server address \"local:\" needs the library %s, which is installed "
+             "with tidelockd: %s",
+             LOCAL_LIBRARY, dlerror());
     return ERR_CONFIG;
 }
 

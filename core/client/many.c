@@ -81,14 +81,14 @@ static void pack_op(struct client_call *call, const tl_op *op)
         call_put_path(call, op_begin(call, 3, "copy", op->path), op->to);
         return;
     }
-    call_fail(call, ERR_BAD_PARAMS, "unknown operation type");
+    call_fail(call, ERR_BAD_PARAMS, "an operation in the transaction has an unknown type");
 }
 
 static void build_multi(struct client_call *call, tl_client *c, const tl_op *ops, size_t count)
 {
     call_begin(call, c, METHOD_MULTI);
     if (count > MULTI_OPS_MAX) {
-        call_fail(call, ERR_TOO_LARGE, "too many operations");
+        call_fail(call, ERR_TOO_LARGE, "a transaction can have at most 1024 operations");
         return;
     }
     pack_array(call_arg(call), (uint32_t) count);
@@ -123,7 +123,7 @@ static void build_multi_as(struct client_call *call, tl_client *c, const tl_op *
     build_multi(call, c, ops, count);
     call_options(call, options, 0);
     for (size_t i = 0; i < count; i++) unknown |= creation_flags_unknown(ops[i].flags);
-    if (unknown != 0) call_fail(call, ERR_BAD_OPTION, "an operation has an unknown flag");
+    if (unknown != 0) call_fail(call, ERR_BAD_OPTION, "an operation in the transaction has an unknown flag");
 }
 
 int tl_multi_as(tl_client *c, const tl_op *ops, size_t count,

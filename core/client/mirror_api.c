@@ -42,7 +42,9 @@ static const char *options_wrong(const tl_mirror_options *o)
     }
     for (size_t i = 0; i < sizeof o->reserved / sizeof o->reserved[0]; i++) {
         if (o->reserved[i] != 0)
-            return "a mirror option is unknown to this library: upgrade it";
+            return "this version of libtidelock does not support one of the mirror "
+                   "options: "
+                   "upgrade the library";
     }
     return NULL;
 }
@@ -73,9 +75,8 @@ int tl_mirror_open(tl_client *c, const char *path, const tl_mirror_options *opti
     }
     if (strlen(path) > PATH_BYTES_MAX) return client_fail(ERR_TOO_LARGE, NULL);
     if (!has_valid_names(path)) {
-        return client_fail(ERR_BAD_PATH,
-                           "the path must have no control character and no name "
-                           "that is empty, \".\" or \"..\"");
+        return client_fail(ERR_BAD_PATH, "the path must not contain a control character "
+                                         "or an empty, \".\" or \"..\" component");
     }
     if (c->inherited) return client_fail(ERR_FORKED, NULL);
     tl_mirror *m = *mirror = mem_zalloc(sizeof *m);

@@ -6,12 +6,13 @@
 static const char *check_arguments(const char *const *paths, size_t count,
                                    const tl_lock_options *o, tl_lock_watcher **watcher)
 {
-    if (paths == NULL || count == 0 || count > TL_LOCKS_MAX) return "pass 1 to 64 paths";
+    if (paths == NULL || count == 0 || count > TL_LOCKS_MAX)
+        return "the number of lock paths must be between 1 and 64";
     if (o->size != sizeof *o) return "options.size must be sizeof(tl_lock_options)";
     if (count > 1 && (o->flags & TL_REENTRANT) != 0)
-        return "only a single lock can be reentrant";
+        return "a reentrant lock cannot be acquired together with other locks";
     if (o->max_hold_ms != 0 && watcher == NULL)
-        return "max_hold_ms requires a non-NULL watcher";
+        return "the option max_hold_ms requires a non-NULL `watcher` argument";
     return NULL;
 }
 
@@ -81,7 +82,8 @@ uint64_t tl_lock_release_all_async(tl_client *c, const tl_lock *locks, size_t co
     if (count == 1) return tl_lock_release_async(c, locks, done, ctx);
     if (count == 0 || count > TL_LOCKS_MAX) {
         call_function(&call, c, METHOD_CALL, "lock.release");
-        call_fail(&call, ERR_BAD_PARAMS, "pass 1 to 64 locks");
+        call_fail(&call, ERR_BAD_PARAMS,
+                  "the number of locks to release must be between 1 and 64");
     } else {
         build_release(&call, c, locks, count);
     }
@@ -94,7 +96,8 @@ int tl_lock_release_all(tl_client *c, const tl_lock *locks, size_t count)
 
     if (count == 1) return tl_lock_release(c, locks);
     if (count == 0 || count > TL_LOCKS_MAX)
-        return client_fail(ERR_BAD_PARAMS, "pass 1 to 64 locks");
+        return client_fail(ERR_BAD_PARAMS,
+                           "the number of locks to release must be between 1 and 64");
     build_release(&call, c, locks, count);
     return call_wait(&call, &(struct call_out){ 0 });
 }

@@ -4,7 +4,7 @@
 
 static const char size_wrong[] = "options.size must be sizeof(tl_call_options)";
 static const char lag_wrong[] =
-    "max_lag_ms and consistency \"bounded\" must be used together";
+    "the options max_lag_ms and consistency = \"bounded\" must be used together";
 
 static bool is_zero(const char *from, const char *to)
 {
@@ -44,16 +44,17 @@ static void take_reads(struct client_call *call, const tl_call_options *o)
 static const char *useless(const tl_call_options *o, unsigned uses)
 {
     if ((uses & USES_READS) == 0 && (o->consistency != NULL || o->max_lag_ms != 0)) {
-        return "consistency and max_lag_ms apply only to reads";
+        return "the options `consistency` and `max_lag_ms` apply only to reads";
     }
     if ((uses & USES_LOCK) == 0 && (o->delay_ms != 0 || o->reentrant)) {
-        return "delay_ms and reentrant apply only to locks";
+        return "the options `delay_ms` and `reentrant` apply only to locks";
     }
     if ((uses & USES_CALL) == 0 && o->without_session) {
-        return "without_session applies only to recipe calls";
+        return "the option `without_session` applies only to recipe calls";
     }
-    return (uses & USES_DEPTH) == 0 && o->depth != 0 ? "depth applies only to tree reads"
-                                                     : NULL;
+    return (uses & USES_DEPTH) == 0 && o->depth != 0
+               ? "the option `depth` applies only to reading a subtree"
+               : NULL;
 }
 
 void call_options(struct client_call *call, const tl_call_options *options, unsigned uses)
@@ -69,7 +70,8 @@ void call_options(struct client_call *call, const tl_call_options *options, unsi
     if (!is_zero((const char *) (options + 1), (const char *) options + options->size) ||
         !is_zero((const char *) options->reserved,
                  (const char *) &options->without_session)) {
-        why = "an option is set that this version of libtidelock does not support";
+        why = "this version of libtidelock does not support one of the call options: "
+              "upgrade the library";
     }
     if (why != NULL) call_fail(call, ERR_BAD_OPTION, why);
     call->own_timeout = options->timeout_ms != 0;

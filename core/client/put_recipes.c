@@ -82,7 +82,8 @@ static int add_file(struct put_directory *d, const char *directory, const char *
     struct buf path = { 0 };
 
     if (len > PUT_NAME_BYTES_MAX)
-        return put_fail(ERR_BAD_PATH, "%s: the name is too long", file);
+        return put_fail(ERR_BAD_PATH, "%s: the recipe name is too long: rename the file",
+                        file);
     snprintf(f->name, sizeof f->name, "%.*s", (int) len, file);
     buf_printf(&path, "%s/%s", directory, file);
     buf_put_u8(&path, 0);
@@ -264,8 +265,9 @@ static int check_migration(tl_client *c, const struct put_file *f)
                         &(struct call_out){ .data = &reason, .len = &len });
 
     if (code == 0) {
-        code = put_fail(ERR_REFUSED, "%s: the migration failed and was undone: %s", f->name,
-                        reason != NULL ? reason : "");
+        code = put_fail(ERR_REFUSED,
+                        "the data migration of recipe %s failed and was undone: %s",
+                        f->name, reason != NULL ? reason : "");
     }
     tl_free(reason);
     return code == ERR_NO_NODE ? 0 : code;
@@ -293,7 +295,8 @@ int tl_put_recipes(tl_client *c, const char *directory, size_t *stored)
     struct put_directory d = { .client = c };
 
     if (stored != NULL) *stored = 0;
-    if (directory == NULL) return client_fail(ERR_BAD_PARAMS, "the directory is NULL");
+    if (directory == NULL)
+        return client_fail(ERR_BAD_PARAMS, "the recipe directory must not be NULL");
     int code = read_directory(&d, directory);
 
     if (code == 0) code = deploy(&d, stored);

@@ -106,7 +106,8 @@ static tl_item *copy_items(const msgpack_object *from, size_t count)
 
 /* --- claims --- */
 
-static const char CLAIM_ENDED[] = "the claim has ended, so the item may be delivered again";
+static const char CLAIM_ENDED[] =
+    "the claim on this queue item has ended, so the item may be delivered again";
 
 int tl_queue_claim_as(tl_client *c, const char *path, uint32_t wait_ms, unsigned flags,
                       uint32_t lease_ms, tl_lock *claim, tl_item **item)
@@ -187,7 +188,9 @@ int tl_queue_requeue(tl_client *c, const char *path, const char *id)
 
     call_recipe(&call, c, METHOD_CALL, "queue.requeue", path, id != NULL);
     put_text(&call, "id", id);
-    return wait_for_flags(&call, "requeued", "no dead letter has this ID", NULL, NULL);
+    return wait_for_flags(&call, "requeued",
+                          "the queue has no dead letter (failed item) with this ID", NULL,
+                          NULL);
 }
 
 int tl_queue_remove(tl_client *c, const char *path, const char *id)
@@ -196,5 +199,6 @@ int tl_queue_remove(tl_client *c, const char *path, const char *id)
 
     call_recipe(&call, c, METHOD_CALL, "queue.remove", path, id != NULL);
     put_text(&call, "id", id);
-    return wait_for_flags(&call, "removed", "no item has this ID", NULL, NULL);
+    return wait_for_flags(&call, "removed", "the queue has no item with this ID", NULL,
+                          NULL);
 }

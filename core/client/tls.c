@@ -39,12 +39,12 @@ static bool load(char why[CLIENT_TLS_WHY_MAX])
     if (library != NULL) found = dlsym(library, "tl_seal_functions");
     if (found == NULL) {
         snprintf(why, CLIENT_TLS_WHY_MAX,
-                 "TLS needs " TLS_LIBRARY ", which is installed with tidelock: %s",
-                 dlerror());
+                 "TLS needs the library %s, which is installed with tidelock: %s",
+                 TLS_LIBRARY, dlerror());
     } else if (found->size < sizeof *found) {
         snprintf(why, CLIENT_TLS_WHY_MAX,
-                 TLS_LIBRARY
-                 " is older than this libtidelock: install the same version of both");
+                 "%s is older than this libtidelock: install the same version of both",
+                 TLS_LIBRARY);
     } else {
         f = found;
     }
@@ -145,8 +145,8 @@ struct secure *client_tls_new_with(const struct access *a, const char *path,
     files = a->pem.len > 0 ? path : files_of(files);
     if (files != NULL) return secure_begin(a, files, host, why);
     snprintf(why, CLIENT_TLS_WHY_MAX,
-             "%.200s: the CA certificate is missing, and the key is never sent without "
-             "TLS: append the ca.pem that `tidelock cert new` wrote to this file",
+             "%.200s: the CA certificate is missing, so the client cannot use TLS to send "
+             "its key: append the cluster's ca.pem (from `tidelock cert new`) to this file",
              path);
     return NULL;
 }

@@ -65,7 +65,7 @@ static void must_be_open(bool is_open)
 {
     if (is_open) return;
     fputs("tidelock: the application closed the client's file descriptors, for example "
-          "with closefrom(): close the client first\n",
+          "with closefrom(): close the client before you close its descriptors\n",
           stderr);
     abort();
 }

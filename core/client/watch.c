@@ -89,12 +89,13 @@ static const char *flags_refusal(unsigned flags, uint64_t since)
 {
     client_warn_flags("a watch", flags & ~(unsigned) FLAGS_KNOWN);
     if ((flags & TL_WATCH_RECURSIVE) != 0 && (flags & TL_WATCH_CHILDREN) != 0) {
-        return "CHILDREN cannot be combined with a recursive watch, which already reports "
-               "every child";
+        return "TL_WATCH_CHILDREN cannot be combined with a recursive watch, which "
+               "already reports every child";
     }
     if ((flags & TL_WATCH_SNAPSHOT) != 0 &&
         ((flags & (TL_WATCH_CHILDREN | TL_WATCH_ONCE)) != 0 || since != 0)) {
-        return "a snapshot cannot be combined with CHILDREN, ONCE or a starting zxid";
+        return "a watch with an initial snapshot cannot also have TL_WATCH_CHILDREN, "
+               "TL_WATCH_ONCE or a starting zxid";
     }
     return NULL;
 }

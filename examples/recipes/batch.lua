@@ -20,7 +20,7 @@ local batch <const> = {}
 function batch.begin(tx, args)
   tx:check(args, { path = "path", parts = "table" })
   local left <const>, count <const> = args.path .. "/left", #args.parts
-  if count < 1 or count > 100 then tx:fail("parts must be 1 to 100, not " .. count) end
+  if count < 1 or count > 100 then tx:fail("a batch needs 1 to 100 parts, not " .. count) end
   if tx:exists(left) then tx:fail("the batch " .. args.path .. " already exists") end
   tx:call("latch.create", { path = left, count = count })
   for _, part in ipairs(args.parts) do

@@ -39,7 +39,7 @@ test("the part of a worker that died is the next one's, and counts once", functi
 end)
 
 test("a batch begins once, and has parts", function(t)
-  t:refused(t:start("batch.begin", { path = "/b", parts = {} }), "parts must be 1 to 100")
+  t:refused(t:start("batch.begin", { path = "/b", parts = {} }), "a batch needs 1 to 100 parts")
   t:call("batch.begin", { path = "/b", parts = { "one" } })
   t:refused(t:start("batch.begin", { path = "/b", parts = { "one" } }), "already exists")
   local many <const> = {}

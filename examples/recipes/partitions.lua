@@ -60,7 +60,9 @@ end
 -- @param args.count  how many: their numbers are 0 to count - 1
 function partitions.set(tx, args)
   tx:check(args, { path = "path", count = "natural" })
-  if args.count < 1 or args.count > 1000 then tx:fail("bad_count", "count must be 1 to 1000") end
+  if args.count < 1 or args.count > 1000 then
+    tx:fail("bad_count", "the number of partitions must be 1 to 1000")
+  end
   if not tx:exists(args.path) then tx:create(args.path, nil, { parents = true }) end
   tx:set(args.path, tostring(args.count))
 end
@@ -75,7 +77,9 @@ function partitions.next(tx, args)
   tx:check(args, { path = "path" })
   local workers <const>, owners <const> = args.path .. "/workers", args.path .. "/owners"
   local count <const> = tonumber(tx:get(args.path))
-  if not count then tx:fail("no_partitions", "first call partitions.set for " .. args.path) end
+  if not count then
+    tx:fail("no_partitions", ("%s has no partitions: call partitions.set first"):format(args.path))
+  end
   local me <const> = workers .. "/" .. tx.session
   if not tx:exists(me) then tx:create(me, nil, MINE) end
 

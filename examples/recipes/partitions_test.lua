@@ -59,6 +59,7 @@ test("a partition changes hands when it was given back, and its token rises", fu
 end)
 
 test("what is wrong is told", function(t)
-  t:refused(t:session():start("partitions.next", { path = "/none" }), "first call partitions.set for /none")
-  t:refused(t:start("partitions.set", { path = "/p", count = 0 }), "count must be 1 to 1000")
+  t:refused(t:session():start("partitions.next", { path = "/none" }),
+            "/none has no partitions: call partitions.set first")
+  t:refused(t:start("partitions.set", { path = "/p", count = 0 }), "partitions must be 1 to 1000")
 end)

@@ -106,7 +106,7 @@ local function next_of_cron(tx, text, now)
       end
     end
   end
-  tx:fail("cron: there is no such day: " .. text)
+  tx:fail("cron: no date matches the schedule " .. text)
 end
 
 local function next_time(tx, times, now)

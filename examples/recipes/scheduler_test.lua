@@ -59,7 +59,7 @@ test("cron: what makes no sense is refused with what it is", function(t)
     ["*/0 * * * *"] = "minute is */0",
     ["5/ * * * *"] = "minute is 5/",
     ["5- * * * *"] = "minute is 5-",
-    ["0 0 30 2 *"] = "there is no such day: 0 0 30 2 *",
+    ["0 0 30 2 *"] = "no date matches the schedule 0 0 30 2 *",
   } do
     t:refused(t:start("scheduler.put", { path = "/s", name = "bad", cron = cron }), text)
   end

@@ -17,7 +17,8 @@ local PARENTS <const> = { parents = true }
 local MINE <const> = { ephemeral = true, parents = true }
 
 local function stages_of(tx, path)
-  return json.decode(tx:get(path) or tx:fail("no_train", "first call train.make for " .. path))
+  return json.decode(tx:get(path) or
+                     tx:fail("no_train", ("no train at %s: call train.make first"):format(path)))
 end
 
 --- Lay the track.

@@ -68,7 +68,8 @@ test("the deployment of one that died is begun again", function(t)
 end)
 
 test("what is wrong is told", function(t)
-  t:refused(t:start("train.board", { path = "/none", release = "v1" }), "first call train.make for /none")
+  t:refused(t:start("train.board", { path = "/none", release = "v1" }),
+            "no train at /none: call train.make first")
   begin(t)
   t:refused(next_at(t:session(), "moon"), "there is no stage moon")
 end)

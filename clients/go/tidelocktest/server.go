@@ -145,7 +145,7 @@ func (s *Server) ExpireSession(t testing.TB, client *tidelock.Client) {
 	select {
 	case <-session.Done():
 	case <-ctx.Done():
-		t.Fatal("the client did not notice the end of its session")
+		t.Fatal("the test server ended the session, but the client did not notice in time")
 	}
 }
 

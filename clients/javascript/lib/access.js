@@ -24,7 +24,7 @@ function parseAddress (address) {
 function parseServers (list) {
   const servers = String(list ?? '').split(/[\s,;"']+/).filter(Boolean)
   if (servers.length === 0) {
-    throw createError('config', 'no servers specified: pass the option servers, or set TIDELOCK_SERVERS')
+    throw createError('config', 'no servers specified: pass the `servers` option, or set TIDELOCK_SERVERS')
   }
   const invalid = servers.find(address => !parseAddress(address))
   if (invalid) throw createError('config', `'${invalid}' is not a valid server address: use host:port or unix:/path`)
@@ -33,13 +33,15 @@ function parseServers (list) {
 
 function readText (file) {
   const stat = fs.statSync(file)
-  if (!stat.isFile()) throw new Error('it must be a regular file, because it is read again for each connection')
-  if (stat.size > FILE_BYTES_MAX) throw new Error('it is larger than 16 MiB: specify an access file or a PEM file')
+  if (!stat.isFile()) throw new Error('the file must be a regular file, because the client rereads it for each connection')
+  if (stat.size > FILE_BYTES_MAX) throw new Error('the file is larger than 16 MiB: specify an access file or a PEM file')
   const bytes = fs.readFileSync(file)
   if (bytes[0] === 0x30 && bytes[1] >= 0x80 && bytes[1] <= 0x84) {
-    throw new Error('it is in DER or PKCS#12 format: convert it to PEM with `openssl x509` or `openssl pkcs12`')
+    throw new Error('the file is in DER or PKCS#12 format: convert it to PEM with `openssl x509` or `openssl pkcs12`')
   }
-  if (/^(fffe|feff|00..00|..00..00)/.test(bytes.toString('hex', 0, 4))) throw new Error('it is UTF-16: save it as UTF-8')
+  if (/^(fffe|feff|00..00|..00..00)/.test(bytes.toString('hex', 0, 4))) {
+    throw new Error('the file is encoded as UTF-16: save it as UTF-8')
+  }
   const lines = bytes.toString().replaceAll('\ufeff', '').split(/\r\n?|\n/).map(line => line.trim())
   return lines.filter(line => !/^[#;]/.test(line)).join('\n') // a certificate in a comment must not be trusted
 }
@@ -61,7 +63,9 @@ function parseSettings (text) {
       continue
     }
     const quoted = QUOTED.exec(value)
-    if (/^["']/.test(value) && !quoted) throw new Error(`${name} must end with its closing quote or a comment (#)`)
+    if (/^["']/.test(value) && !quoted) {
+      throw new Error(`the quoted value of ${name} must end with a closing quote; only a # comment may follow`)
+    }
     settings[name] = quoted ? quoted[2] : value.split(/(?:^|\s)#/)[0].trim()
   }
   return settings
@@ -73,9 +77,9 @@ function readFile (file) {
     const text = readText(file)
     const rest = text.replace(PEM_BLOCK, '\n')
     if (/^\s*-----BEGIN /m.test(rest)) throw new Error('a PEM block is incomplete: copy the whole file')
-    if (rest.includes('-----END ')) throw new Error('an END line has no BEGIN line: copy or remove the whole block')
+    if (rest.includes('-----END ')) throw new Error('a PEM END line has no matching BEGIN line: copy or remove the whole block')
     if (text.includes('-----BEGIN PKCS7-----')) {
-      throw new Error('it is in PKCS#7 format: convert it to PEM with `openssl pkcs7 -print_certs`')
+      throw new Error('the file is in PKCS#7 format: convert it to PEM with `openssl pkcs7 -print_certs`')
     }
     const settings = parseSettings(rest)
     if (settings.key && !KEY.test(settings.key)) {

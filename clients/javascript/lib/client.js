@@ -19,7 +19,7 @@ const { shareTimeout } = require('./time')
 const { Watch } = require('./watch')
 
 function checkWork (work) {
-  if (typeof work !== 'function') throw createError('bad_params', 'the work must be a function')
+  if (typeof work !== 'function') throw createError('bad_params', 'the `work` argument must be a function')
 }
 
 /** The spellings that are mistaken for each option of `connect`, in lower case and without separators. */
@@ -39,7 +39,7 @@ function checkConnectOptions (given) {
   const options = typeof given === 'string' ? { servers: given } : checkOptions(given)
   for (const name of Object.keys(options)) {
     const [meant] = SPELLINGS.find(([, pattern]) => pattern.test(name.toLowerCase().replace(/[-_]/g, ''))) ?? []
-    if (meant && !(meant in options)) throw createError('bad_option', `connect has no option ${name}: use ${meant}`)
+    if (meant && !(meant in options)) throw createError('bad_option', `connect() has no option ${name}: use ${meant}`)
   }
   return options
 }

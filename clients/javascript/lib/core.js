@@ -275,7 +275,7 @@ class Core {
     this.session = session
     this.sessionInfo = { id: session.id, timeout: session.timeout }
     this.#wantsSession = false
-    if (this.link !== link) this.#connector.drop(new Error('the new session is not attached'))
+    if (this.link !== link) this.#connector.drop(new Error('the connection changed while a new session was being opened'))
     if (this.#starting) this.#starting.resolve()
     else if (!this.isClosed) this.#emit('opened', session.id)
     for (const waiter of [...this.#sessionWaiters]) {
@@ -305,7 +305,7 @@ class Core {
     if (this.#isInUse) return this.#checkServer()
     this.#heartbeat.unref()
     // Applications replace an expired client without closing it, so it must not keep a connection.
-    if (this.#expiryReason && this.subscriptions.mirrors.size === 0) this.#rest(new Error('the client is idle'))
+    if (this.#expiryReason && this.subscriptions.mirrors.size === 0) this.#rest(new Error('the client was idle'))
     else this.#checkServer()
   }
 

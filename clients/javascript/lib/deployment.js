@@ -112,7 +112,7 @@ async function putRecipes (client, directory, options) {
   }
   for (const { name } of await compare(client, recipes, limits)) {
     const failure = await find(client, `${MIGRATIONS}${name}.failed`, limits)
-    if (failure) throw createError('refused', `${name}: the migration failed and was undone: ${failure.data}`)
+    if (failure) throw createError('refused', `the data migration of recipe ${name} failed and was undone: ${failure.data}`)
   }
   return stored
 }

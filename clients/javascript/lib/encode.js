@@ -33,7 +33,7 @@ class Normalizer {
 
   /** `levels` is the number of containers that may still be opened. */
   value (value, levels) {
-    if (levels < 0) throw unencodable(`it contains itself, or is nested more than ${DEPTH_MAX} levels deep`)
+    if (levels < 0) throw unencodable(`a value contains itself or is nested more than ${DEPTH_MAX} levels deep`)
     this.#spend(1)
     switch (typeof value) {
       case 'string': return this.#text(value)
@@ -44,13 +44,15 @@ class Normalizer {
         if (value < -(2n ** 63n) || value >= 2n ** 64n) throw unencodable('an integer does not fit into 64 bits')
         return value
       case 'object': return value === null ? null : this.#object(value, levels)
-      default: throw unencodable(`it contains a ${typeof value}`)
+      default: throw unencodable(`values of type ${typeof value} are not supported`)
     }
   }
 
   #text (text) {
     this.#spend(text.length)
-    if (LONE_SURROGATE.test(text)) throw unencodable('a string contains half of a surrogate pair; send a Buffer')
+    if (LONE_SURROGATE.test(text)) {
+      throw unencodable('a string contains an unpaired surrogate, which UTF-8 cannot represent: send a Buffer')
+    }
     return text
   }
 
@@ -94,7 +96,7 @@ class Normalizer {
       if (isPlain || Object.keys(value).length > 0) return this.#fields(value, levels)
     }
     const type = value.constructor?.name || 'object'
-    throw unencodable(`convert the ${type} to a string, number, Buffer, array or plain object`)
+    throw unencodable(`convert the value of type ${type} to a string, number, Buffer, array or plain object`)
   }
 }
 
@@ -129,7 +131,7 @@ function encodeGet (path) {
 
 /** Returns the bytes of `method, params`, which end a request message. */
 function encodeBody (method, params) {
-  if (typeof method !== 'string') throw createError('bad_params', 'the method must be a string')
+  if (typeof method !== 'string') throw createError('bad_params', 'the method name must be a string')
   const get = method === 'get' && params.length === 1 && encodeGet(params[0])
   if (get) return get
   const bytes = encodeTrusted(normalize([method, params], DEPTH_MAX))

@@ -14,7 +14,8 @@ const FAILURE_LENGTH_MAX = 1024 // the queue keeps no more
 
 const describe = error => Buffer.from((error instanceof Error ? String(error) : inspect(error)).slice(0, FAILURE_LENGTH_MAX))
 
-const lostError = (path, cause) => createError('lock_lost', `the grant ${path} was lost (${cause.message})`, undefined, { cause })
+const lostError = (path, cause) =>
+  createError('lock_lost', `the lock or other grant ${path} was lost (${cause.message})`, undefined, { cause })
 
 class Grant {
   #client
@@ -65,7 +66,7 @@ class Grant {
   }
 
   #expire () {
-    this.#core.holdings.end(this.#holding, createError('no_node', `the maximum hold time of ${this.path} has passed`))
+    this.#core.holdings.end(this.#holding, createError('no_node', `the lock ${this.path} has reached its maximum hold time`))
   }
 
   /** The timer may be late, for example after the event loop was blocked. */

@@ -6,7 +6,7 @@ const { after } = require('./time')
 
 const CHECK_DELAY_MS = 10 // a grant that is held more briefly needs no request for its check
 
-const deletedError = path => createError('no_node', `the grant ${path} was deleted`)
+const deletedError = path => createError('no_node', `the node ${path}, which represents a held lock or other grant, was deleted`)
 
 /** The state of one grant. Re-entrant grants have separate holdings with the same path and token. */
 class Holding {
@@ -43,7 +43,7 @@ class Holding {
 
   #abort () {
     if (this.#controller.signal.aborted) return
-    this.#controller.abort(this.loss ?? createError('released', `this client released the grant ${this.path}`))
+    this.#controller.abort(this.loss ?? createError('released', `this client released the lock or other grant ${this.path}`))
   }
 }
 

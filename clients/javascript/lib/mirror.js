@@ -32,7 +32,8 @@ class Mirror {
   constructor (client, path, options) {
     const { maxStaleness, linearizable = false, maxBytes = 64 << 20, ...unknown } = checkOptions(options)
     if (linearizable !== (maxStaleness === undefined) || Object.keys(unknown).length > 0) {
-      throw createError('bad_option', 'a mirror takes either maxStaleness or `linearizable: true` and, optionally, maxBytes')
+      throw createError('bad_option',
+        'a mirror needs exactly one of the options maxStaleness and `linearizable: true`; the only other option is maxBytes')
     }
     if (!((linearizable || (Number.isFinite(maxStaleness) && maxStaleness > 0)) && maxBytes > 0)) {
       throw createError('bad_option', 'maxStaleness and maxBytes must be positive numbers')
@@ -40,7 +41,7 @@ class Mirror {
     checkPath(path)
     if (!isWellFormed(path)) {
       throw createError('bad_path',
-        'the path must start with a slash, and have no control character and no name that is empty, "." or ".."')
+        'the path must start with a slash, and must not contain a control character or an empty, "." or ".." component')
     }
     this.path = path
     this.#client = client

@@ -100,7 +100,7 @@ class Nearest {
     const probes = addresses.map(probed => new Probe(probed, this.#dial(probed)))
     const close = () => {
       cancelLimit()
-      for (const probe of probes) probe.link.close(new Error('the measurement has ended'))
+      for (const probe of probes) probe.link.close(new Error('the latency measurement has ended'))
     }
     const cancelLimit = after(SURVEY_LIMIT_MS, close)
     this.#cancel = close

@@ -67,7 +67,9 @@ function read (core, method, args, allOptions) {
 /** The servers keep a grant for a short time after the client has reported its loss. */
 function guardsOf (grant) {
   const { loss } = grant ?? {}
-  if (loss?.code === 'no_node') throw createError('guard_failed', `the guard is no longer held (${loss.message})`)
+  if (loss?.code === 'no_node') {
+    throw createError('guard_failed', `the lock that guards this write is no longer held (${loss.message})`)
+  }
   // After an expiry, the write fails with `session_expired` unless it has another session.
   const token = loss?.code === 'session_expired' ? IMPOSSIBLE_TOKEN : grant?.token
   return (Array.isArray(grant?.paths) ? grant.paths : [grant?.path]).map(path => [path, token])
@@ -130,7 +132,7 @@ function waitKeyOf (name, args, body) {
  * `convert` processes the value before any later message is handled.
  */
 async function call (core, name, args, allOptions, { release = RELEASE_OF.get(name), convert = value => value } = {}) {
-  if (typeof name !== 'string') throw createError('bad_params', 'the name of the function must be a string')
+  if (typeof name !== 'string') throw createError('bad_params', 'the name of the recipe function must be a string')
   const { wait, timeout, signal, ...options } = checkOptions(allOptions)
   const waitMs = duration('wait', wait === undefined ? options.timeout_ms || undefined : wait)
   const timeoutMs = duration('timeout', timeout)

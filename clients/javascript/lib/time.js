@@ -52,7 +52,7 @@ function shareTimeout (options) {
 function checkSignal (signal) {
   if (signal === undefined || signal === null) return
   if (typeof signal.addEventListener !== 'function') {
-    throw createError('bad_params', 'the option signal must be an AbortSignal')
+    throw createError('bad_params', 'the option `signal` must be an AbortSignal')
   }
   if (signal.aborted) throw signal.reason
 }

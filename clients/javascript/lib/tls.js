@@ -23,7 +23,7 @@ function parse (block, create, what) {
 function findKey (blocks) {
   const keys = blocks.filter(block => labelOf(block).endsWith('PRIVATE KEY'))
   if (keys.length === 0) return null
-  if (keys.length > 1) throw new Error('it contains more than one private key: keep only one')
+  if (keys.length > 1) throw new Error('more than one private key found: keep only one')
   if (/BEGIN ENCRYPTED |Proc-Type: 4,ENCRYPTED/.test(keys[0])) {
     throw new Error('the private key is protected by a passphrase: remove the passphrase with `openssl pkey`')
   }
@@ -52,11 +52,11 @@ function createTrust (blocks) {
   const certificates = blocks.filter(block => labelOf(block).endsWith('CERTIFICATE'))
     .map(block => parse(block, pem => new X509Certificate(pem), 'a certificate'))
   if (certificates.length === 0 && blocks.some(block => /^(PKCS7|CMS)$/.test(labelOf(block)))) {
-    throw new Error('it is in PKCS#7 format: convert it to PEM certificates with `openssl pkcs7 -print_certs`')
+    throw new Error('the file is in PKCS#7 format: convert it to PEM certificates with `openssl pkcs7 -print_certs`')
   }
   const key = findKey(blocks)
   const authorities = certificates.filter(each => !key || each.ca || each.checkIssued(each))
-  if (authorities.length === 0) throw new Error('it contains no CA certificate in PEM format')
+  if (authorities.length === 0) throw new Error('the file contains no CA certificate in PEM format: append the cluster\'s ca.pem')
   const identity = key && {
     key: key.export({ type: 'pkcs8', format: 'pem' }),
     cert: findChain(certificates, key).join('')
@@ -70,10 +70,11 @@ function checkServer (certificate, host, cluster) {
   const clusters = names.map(name => SERVER_URI.exec(name)?.[1]).filter(Boolean)
   if (clusters.length > 0) {
     if (!cluster || clusters.includes(cluster)) return undefined
-    return createError('wrong_cluster', `the server belongs to cluster ${clusters}, but the access file is for ${cluster}`)
+    return createError('wrong_cluster',
+      `the server belongs to cluster ${clusters}, but the access file is for cluster ${cluster}`)
   }
   if (isIP(host) ? certificate.checkIP(host) : certificate.checkHost(host.replace(/\.$/, ''))) return undefined
-  const message = `the server's certificate is not valid for ${host}: connect with a name that the certificate lists`
+  const message = `the server's certificate is not valid for ${host}: connect with a host name that the certificate lists`
   return Object.assign(new Error(message), { code: 'ERR_TLS_CERT_ALTNAME_INVALID' })
 }
 

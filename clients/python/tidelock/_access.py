@@ -76,8 +76,8 @@ class Access:
 
     def _require_tls(self, address: str, context: Optional[ssl.SSLContext]) -> None:
         if self.files and not context and not address.startswith("unix:"):
-            raise _config(f"{self.files[0]}: the CA certificate is missing, and a key is never "
-                          "sent without TLS: append the cluster's ca.pem, in PEM format")
+            raise _config(f"{self.files[0]}: the CA certificate is missing, so the client cannot "
+                          "use TLS to send its key: append the cluster's ca.pem, in PEM format")
 
 
 def _config(message: str) -> Error:
@@ -94,7 +94,8 @@ def _read_lines(file: str) -> bytes:
 def _parse_settings(text: str, file: str) -> Dict[str, str]:
     """No error quotes a line, because it may be part of a secret."""
     if "-----END " in text and "-----BEGIN " not in text:
-        raise _config(f"{file}: an END line has no BEGIN line: copy or remove the whole block")
+        raise _config(f"{file}: a PEM END line has no matching BEGIN line: "
+                      "copy or remove the whole block")
     settings = {}
     for name, equals, value in (line.partition("=") for line in text.split("\n")):
         name, value = name.strip().lower(), value.strip()
@@ -105,7 +106,8 @@ def _parse_settings(text: str, file: str) -> Dict[str, str]:
             continue
         quoted = _VALUE.fullmatch(value)
         if value.startswith(('"', "'")) and not quoted:
-            raise _config(f"{file}: {name} must end with its closing quote or a comment (#)")
+            raise _config(f"{file}: the quoted value of {name} must end with a closing quote; "
+                          "only a # comment may follow")
         settings[name] = quoted[2] if quoted else re.split(r"(?:^|\s)#", value)[0].strip()
     return settings
 
@@ -120,7 +122,8 @@ def _is_typo(word: str, meant: str) -> bool:
 def _read(file: str) -> bytes:
     try:
         if not stat.S_ISREG(os.stat(file).st_mode):
-            raise _config(f"{file} must be a regular file, because each connection rereads it")
+            raise _config(f"{file} must be a regular file, because the client rereads it "
+                          "for each connection")
         with open(file, "rb") as opened:
             data = opened.read(FILE_BYTES_MAX + 1)
     except OSError as cause:

@@ -29,7 +29,7 @@ class BaseClient:
         self._access = Access(servers, access)
         self._cluster, self._name, self._ignore_distance = cluster, name, ignore_distance
         if not isinstance(cluster or "", str):
-            raise make_error("config", "cluster must be a str")
+            raise make_error("config", "the option `cluster` must be a str")
 
     def _new_engine(self) -> Engine:
         engine = Engine(self._options, self._access.servers(), self._cluster,
@@ -91,7 +91,7 @@ class BaseGrant:
         """Why the grant was lost. It is None while the grant is held, and after a release."""
         hold = self._hold
         if self._driver.forked:
-            return make_error("forked", "the grant belongs to the parent process")
+            return make_error("forked", "the parent process acquired this lock before fork()")
         if hold.ended:
             return hold.error
         return None if ops.is_held(hold) else ops.loss(hold)
@@ -99,7 +99,8 @@ class BaseGrant:
     def check(self) -> None:
         """Raises `LockLost` unless the grant is held."""
         if not self.held:
-            raise ops.lock_lost(self._hold, self.error or make_error("closed", "it was released"))
+            raise ops.lock_lost(self._hold, self.error or make_error(
+                "closed", "this client has already released the lock"))
 
     def _release_call(self, timeout: Optional[float], function: str = "") -> Write:
         write = self._hold.release_call(function)
@@ -126,7 +127,8 @@ class BaseGrant:
         """Raises an error if a claim has ended in a way that leaves its item in the queue."""
         self._driver.require_owner()
         if self._hold.ended_with != "queue.done":
-            cause = make_error("closed", "the claim ended before the item was done")
+            cause = make_error("closed",
+                               "the claim on the queue item ended before the item was marked done")
             raise ops.lock_lost(self._hold, cause)
 
     def _needs_done(self) -> bool:

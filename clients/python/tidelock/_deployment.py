@@ -87,8 +87,8 @@ class Deployment:
             failure = yield from self._find(_MIGRATIONS + name + ".failed")
             if failure:
                 reason = (failure["data"] or b"").decode(errors="replace")
-                raise make_error("refused",
-                                 f"{name}: the migration failed and was undone: {reason}")
+                raise make_error("refused", f"the data migration of recipe {name} failed "
+                                            f"and was undone: {reason}")
         return self._stored
 
     def _find(self, path: str) -> Operation[Any]:

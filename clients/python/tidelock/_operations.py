@@ -76,8 +76,8 @@ def client_options(session: Optional[float], reopen_session: bool, timeout: floa
                    request_timeout: Optional[float]) -> Options:
     session_s = seconds("session", session or 0, "config")
     if session and not SESSION_S_MIN <= session_s <= SESSION_S_MAX:
-        raise make_error("bad_option", f"session must be {SESSION_S_MIN} to {SESSION_S_MAX} "
-                                       f"seconds, not {session!r}")
+        raise make_error("bad_option", f"the session timeout must be {SESSION_S_MIN} to "
+                                       f"{SESSION_S_MAX} seconds, not {session!r}")
     if request_timeout is not None:
         request_timeout = seconds("request_timeout", request_timeout, "config")
     return Options(math.ceil(session_s * 1000), reopen_session and session_s > 0,
@@ -90,7 +90,8 @@ def _guard_token(grant: Any) -> Any:
     error = getattr(grant, "error", None)
     cause = error.name if isinstance(error, Error) else ""
     if cause == "no_node":
-        raise make_error("guard_failed", f"the guard is no longer held ({error})")
+        raise make_error("guard_failed",
+                         f"the lock that guards this write is no longer held ({error})")
     # After an expiry, the write fails with `session_expired` unless it has another session.
     return IMPOSSIBLE_TOKEN if cause == "session_expired" else grant.token
 
@@ -100,8 +101,8 @@ def _guards(guard: Any) -> List[List[Any]]:
         token = _guard_token(guard)
         return [[path, token] for path in getattr(guard, "paths", None) or [guard.path]]
     if not isinstance(guard, (list, tuple)):
-        raise make_error("bad_params", "a guard must be a grant or a (path, token) pair, not "
-                                       + type(guard).__name__)
+        raise make_error("bad_params", "a guard must be a held lock (a grant) or a (path, token) "
+                                       f"pair, not {type(guard).__name__}")
     if len(guard) == 2 and isinstance(guard[0], str):
         return [list(guard)]
     return [pair for one in guard for pair in _guards(one)]
@@ -109,7 +110,7 @@ def _guards(guard: Any) -> List[List[Any]]:
 
 def _check_data(data: object) -> None:
     if not isinstance(data, (str, bytes, bytearray, memoryview)):
-        raise make_error("bad_params", f"data must be str or bytes, not {type(data).__name__}")
+        raise make_error("bad_params", f"the data must be str or bytes, not {type(data).__name__}")
 
 
 def _given(**args: Any) -> Dict[str, Any]:
@@ -183,7 +184,7 @@ def as_node(got: Dict[str, Any]) -> Node:
 def get_many(paths: Iterable[str], options: Dict[str, Any],
              timeout: Optional[float]) -> Operation[List[Optional[Node]]]:
     if isinstance(paths, (str, bytes)):
-        raise make_error("bad_params", "paths must be a list of paths: use get() for one path")
+        raise make_error("bad_params", "`paths` must be a list: use get() to read a single path")
     batch = Batch([get_request(path, options, None) for path in paths])
     batch.deadline = deadline(timeout)
     results = (yield batch) if batch.parts else []
@@ -257,10 +258,11 @@ def acquire(function: str, args: Any, wait: Optional[float], release: str = "",
     request = _waiting_call(function, args, wait)
     request.release, request.opens_session = release or request.release, opens_session
     if not request.release:
-        raise make_error("bad_params", f"specify the function that releases grants of {function}")
+        raise make_error("bad_params", f"pass release=NAME to name the recipe function that "
+                                       f"releases what {function} acquires")
     hold = yield from _hold(request)
     if not hold:
-        raise make_error("timeout", f"{function} returned no grant")
+        raise make_error("timeout", f"the recipe function {function} returned no lock grant")
     return hold
 
 
@@ -284,7 +286,8 @@ def _hold(request: Write) -> Operation[Optional[Hold]]:
     hold: Optional[Hold] = yield request
     if hold and not is_held(hold):  # the process was paused after the response had arrived
         if hold.ended and not hold.error:
-            raise make_error("closed", "the grant was released, or the client was closed")
+            raise make_error("closed", "the lock was acquired, but it was released or the client "
+                                       "was closed before the call returned")
         cause = loss(hold)
         if len(hold.paths) > 1 and cause.name == "no_node":  # the other locks are still held
             yield hold.release_call()
@@ -304,7 +307,8 @@ def _milliseconds(name: str, value: Optional[float]) -> Optional[int]:
 def lock_args(path: Optional[str], reentrant: bool, delay: Optional[float] = None,
               max_hold: Optional[float] = None) -> Dict[str, Any]:
     if delay is not None and seconds("delay", delay) > DELAY_S_MAX:
-        raise make_error("bad_params", f"delay must be 0 to {DELAY_S_MAX} seconds, not {delay!r}")
+        raise make_error("bad_params",
+                         f"the lock delay must be 0 to {DELAY_S_MAX} seconds, not {delay!r}")
     return _given(path=path, reentrant=reentrant or None, delay=_milliseconds("delay", delay),
                   max_hold=_milliseconds("max_hold", max_hold))
 
@@ -312,7 +316,7 @@ def lock_args(path: Optional[str], reentrant: bool, delay: Optional[float] = Non
 def lock_all_args(paths: Iterable[str], delay: Optional[float],
                   max_hold: Optional[float]) -> Dict[str, Any]:
     if isinstance(paths, (str, bytes)):
-        raise make_error("bad_params", "paths must be a list of paths, not one path")
+        raise make_error("bad_params", "`paths` must be a list of paths, not a single string")
     return {"paths": list(paths), **lock_args(None, False, delay, max_hold)}
 
 
@@ -339,11 +343,12 @@ def loss(hold: Hold) -> Error:
     if not hold.error and hold.is_overdue():
         return hold.expired()
     return copy_error(hold.error) if hold.error else make_error(
-        "session_expired", "the session has ended: it was not renewed in time")
+        "session_expired", "the session has ended: the client could not renew it in time")
 
 
 def lock_lost(hold: Hold, cause: Error) -> Error:
-    error = make_error("lock_lost", f"{hold.path} was lost before its release ({cause})")
+    error = make_error("lock_lost",
+                       f"the lock or other grant {hold.path} was lost before its release ({cause})")
     error.__cause__ = cause
     return error
 
@@ -429,7 +434,8 @@ def queue_add(args: Dict[str, Any], guard: Guard, timeout: Optional[float]) -> O
 def queue_by_id(function: str, outcome: str, args: Dict[str, Any], item_id: str, guard: Guard,
                 timeout: Optional[float]) -> Operation[bool]:
     if not isinstance(item_id, str):
-        raise make_error("bad_params", f"the ID must be a str, not {type(item_id).__name__}")
+        raise make_error("bad_params",
+                         f"the ID of a queue item must be a str, not {type(item_id).__name__}")
     return bool((yield from _update(function, {**args, "id": item_id}, guard, timeout))[outcome])
 
 

@@ -137,7 +137,7 @@ class ThreadDriver(Inheritable):
             try:
                 callback()
             except BaseException:  # even SystemExit must not keep later callbacks from running
-                logging.getLogger("tidelock").exception("a callback has failed")
+                logging.getLogger("tidelock").exception("an application callback raised an error")
 
     def _run_commands(self) -> None:
         while self.commands:
@@ -160,7 +160,7 @@ class ThreadDriver(Inheritable):
                 self.socket.close()
             if self.forked:  # `threading` has forgotten this thread, and would fail at its end
                 threading.Event().wait()
-            self.engine.stop(make_error("closed", "the client's thread has failed"))
+            self.engine.stop(make_error("closed", "the client's background thread failed"))
             with self.wake_lock:
                 waker, self.waker = self.waker, None
                 if waker:

@@ -51,13 +51,15 @@ def _read_blocks(text: bytes) -> Tuple[List[Certificate], bytes]:
     certificates, keys = [], []
     for label, body in blocks:
         if label == b"ENCRYPTED PRIVATE KEY" or b"Proc-Type:" in body:
-            raise ValueError("the private key has a passphrase: remove it with `openssl pkey`")
+            raise ValueError("the private key is protected by a passphrase: "
+                             "remove the passphrase with `openssl pkey`")
         if label.endswith(b"CERTIFICATE"):
             certificates.append(_parse(base64.b64decode(body)))
         elif label.endswith(b"PRIVATE KEY"):
             keys.append(_pem(label, base64.b64decode(body)))
         elif label == b"PKCS7":
-            raise ValueError("this is PKCS#7: convert it to PEM with `openssl pkcs7 -print_certs`")
+            raise ValueError("the file is in PKCS#7 format: convert it to PEM with "
+                             "`openssl pkcs7 -print_certs`")
     if len(keys) > 1:
         raise ValueError("more than one private key found: keep only one")
     return certificates, b"".join(keys)
@@ -136,11 +138,11 @@ def verify_server(certificate: Optional[Dict[str, Any]], host: str, cluster: str
     clusters = [name[len(ROLE):] for kind, name in names if kind == "URI" and name.startswith(ROLE)]
     if clusters:
         if cluster and cluster not in clusters:
-            raise make_error("wrong_cluster", f"its certificate belongs to cluster {clusters[0]}, "
-                                              f"but the access file is for {cluster}")
+            raise make_error("wrong_cluster", "the server's certificate belongs to cluster "
+                             f"{clusters[0]}, but the access file is for cluster {cluster}")
     elif not _is_valid_for(certificate, host):
-        raise make_error("unreachable", f"its certificate is not valid for {host}: connect with a "
-                                        "name that the certificate lists")
+        raise make_error("unreachable", f"the server's certificate is not valid for {host}: "
+                                        "connect with a host name that the certificate lists")
 
 
 def _is_valid_for(certificate: Dict[str, Any], host: str) -> bool:

@@ -111,9 +111,9 @@ class AsyncFollower(Generic[T]):
                 if source.stale:
                     await self._driver.run(source.refresh(until), self._started)
                 if not source.items and clock() >= until:
-                    raise make_error("timeout", f"{source.path} has not changed")
+                    raise make_error("timeout", f"{source.path} did not change before the timeout")
             if self._closed:
-                raise make_error("closed", "this follower was closed")
+                raise make_error("closed", "this subscription was closed")
             return source.items.popleft()
 
     def close(self) -> None:
@@ -122,7 +122,7 @@ class AsyncFollower(Generic[T]):
         self._watch.close()
         if self._query and not self._driver.forked:
             self._driver.post(self._driver.engine.withdraw, self._query,
-                              make_error("closed", "this follower was closed"))
+                              make_error("closed", "this subscription was closed"))
 
     def _started(self, query: Request) -> None:
         self._query = query

@@ -29,15 +29,17 @@ class _BaseMirror(Generic[D]):
                  max_bytes: Optional[int]) -> None:
         max_bytes = 64 << 20 if max_bytes is None else max_bytes
         if not isinstance(linearizable, bool):
-            raise make_error("bad_option", "linearizable must be True or False")
+            raise make_error("bad_option", "the option `linearizable` must be True or False")
         if linearizable == (max_staleness is not None):
-            raise make_error("bad_option", "pass either max_staleness or linearizable=True")
+            raise make_error("bad_option", "a mirror needs exactly one of the options "
+                                           "max_staleness and linearizable=True")
         if not (linearizable or _is_positive(max_staleness)) or max_staleness == math.inf \
                 or not _is_positive(max_bytes):
             raise make_error("bad_option", "max_staleness and max_bytes must be positive numbers")
         if not isinstance(path, str) or not _PATH.fullmatch(path):
-            raise make_error("bad_path", "the path must be a string that starts with a slash, and "
-                             'has no control character and no name that is empty, "." or ".."')
+            raise make_error("bad_path", "the path must be a string that starts with a slash. It "
+                             'must not contain a control character or an empty, "." or ".." '
+                             "component")
         encode("watch.many", [[[1 << 32, path]], {"since": 1 << 32}])
         self._driver: D = driver
         self._replica = Replica(driver.engine, path, max_staleness, max_bytes)

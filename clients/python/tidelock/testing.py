@@ -71,7 +71,7 @@ class Server:
         limit = time.monotonic() + START_S
         while isinstance(client, Client) and client.session_id == session:
             if time.monotonic() > limit:
-                raise make_error("timeout", "the client has not noticed the end of its session")
+                raise make_error("timeout", "the client did not notice that its session had ended")
             time.sleep(0.002)
 
     def _end_session(self, session: int) -> None:

@@ -74,9 +74,9 @@ class Follower(Generic[T]):
             if source.stale:
                 self._refresh(until)
             if not source.items and clock() >= until:
-                raise make_error("timeout", f"{source.path} has not changed")
+                raise make_error("timeout", f"{source.path} did not change before the timeout")
         if self._closing.cancelled:
-            raise make_error("closed", "this follower was closed")
+            raise make_error("closed", "this subscription was closed")
         return source.items.popleft()
 
     def close(self) -> None:

@@ -131,8 +131,8 @@ static const char *mistake_of(struct bytes text)
         return "a Unix socket address must be unix:/path, with at most 107 characters";
     }
     if (text.len >= 6 && memcmp(text.ptr, "local:", 6) == 0) {
-        return "an in-process server is available only in the C and Lua libraries, and "
-               "cannot be listed with other servers; on the command line, start a server "
+        return "an in-process server (local:) works only in the C and Lua libraries, and "
+               "must be the only address. On the command line, start a server "
                "with tidelockd --dev --data DIR";
     }
     if (memmem(text.ptr, text.len, "://", 3) != NULL) {
@@ -142,7 +142,7 @@ static const char *mistake_of(struct bytes text)
     if (memchr(text.ptr, '[', text.len) == NULL && count_of(text, ':') > 1) {
         return "put an IPv6 address in brackets: [::1]:7400";
     }
-    return "it must be host:port, with a port from 1 to 65535";
+    return "use host:port, with a port from 1 to 65535";
 }
 
 static int refuse(char *why, struct bytes item, const char *mistake)

@@ -128,18 +128,18 @@ static void a_server_that_is_none_is_named_with_what_is_wrong(void)
         { "", "no server specified: pass at least one, as host:port" },
         { " \n", "no server specified: pass at least one, as host:port" },
         { "a:1,7400", "'7400' is not a valid server address: the host is missing: use host:port" },
-        { "not an address", "'not' is not a valid server address: it must be host:port, with a port from 1 to "
+        { "not an address", "'not' is not a valid server address: use host:port, with a port from 1 to "
                             "65535" },
-        { "a:1,b:99999", "'b:99999' is not a valid server address: it must be host:port, with a port from 1 to "
+        { "a:1,b:99999", "'b:99999' is not a valid server address: use host:port, with a port from 1 to "
                          "65535" },
         { "::1:7400", "'::1:7400' is not a valid server address: put an IPv6 address in brackets: "
                       "[::1]:7400" },
         { "http://a:1", "'http://a:1' is not a valid server address: remove the scheme (the part up to ://)" },
-        { "a\x1b[1m:1", "'a\\x1b[1m:1' is not a valid server address: it must be host:port, with a port from 1 to "
+        { "a\x1b[1m:1", "'a\\x1b[1m:1' is not a valid server address: use host:port, with a port from 1 to "
                         "65535" },
-        { "local:", "'local:' is not a valid server address: an in-process server is available "
-                    "only in the C and Lua libraries, and cannot be listed with other servers; "
-                    "on the command line, start a server with tidelockd --dev --data DIR" },
+        { "local:", "'local:' is not a valid server address: an in-process server (local:) works "
+                    "only in the C and Lua libraries, and must be the only address. "
+                    "On the command line, start a server with tidelockd --dev --data DIR" },
         { "unix:run", "'unix:run' is not a valid server address: a Unix socket address must "
                       "be unix:/path, with at most 107 characters" },
     };

@@ -9,7 +9,7 @@ const { createError } = require('../errors')
 /** Exchanges a grant of a read-write lock for one of the other mode. */
 async function exchange (grant, name, allOptions, GrantClass, names) {
   const { client, path, token } = grant
-  if (!grant.held) throw grant.loss ?? createError('released', `this client released the grant ${path}`)
+  if (!grant.held) throw grant.loss ?? createError('released', `this client released the lock ${path}`)
   const [args, options] = splitOptions({ path, token }, allOptions, names)
   const next = await acquire(client, name, args, options, GrantClass)
   if (next) grant[replaced]()

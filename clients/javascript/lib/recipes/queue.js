@@ -24,7 +24,8 @@ class Claim extends Grant {
       throw error
     })
     if (await waitFor(this.#done, limits)) return
-    throw lostError(this.path, this.loss ?? createError('released', 'the claim or its session ended before the item was done'))
+    throw lostError(this.path, this.loss ??
+      createError('released', 'the claim on the queue item ended before the item was marked as done'))
   }
 
   giveBack (limits) { return this.release(limits) }
@@ -42,7 +43,7 @@ class Claim extends Grant {
     return dead
   }
 
-  #endedError () { return lostError(this.path, this.loss ?? createError('no_node', 'the claim has ended')) }
+  #endedError () { return lostError(this.path, this.loss ?? createError('no_node', 'the claim on the queue item has ended')) }
 }
 
 class Queue {
@@ -59,7 +60,7 @@ class Queue {
   }
 
   async addOnce (id, data, options) {
-    if (typeof id !== 'string') throw createError('bad_params', 'the ID must be a string')
+    if (typeof id !== 'string') throw createError('bad_params', 'the ID of a queue item must be a string')
     return (await this.#add(id, data, options)).added
   }
 

@@ -40,14 +40,14 @@ def new_unpacker() -> Any:
 def unpack(data: bytes, at: int = 0) -> Tuple[Any, int]:
     """Decodes the value at an offset, and returns it with the offset of its end.
 
-    Raises `IndexError` if the value is incomplete.
+    Raises `IndexError` if the MessagePack value is incomplete.
     """
     unpacker = new_unpacker()
     unpacker.feed(data[at:])
     try:
         return unpacker.unpack(), at + unpacker.tell()
     except msgpack.OutOfData:
-        raise IndexError("the value is incomplete") from None
+        raise IndexError("the MessagePack value is incomplete") from None
 
 
 def encode(method: str, params: Sequence[Any]) -> bytes:
@@ -56,7 +56,7 @@ def encode(method: str, params: Sequence[Any]) -> bytes:
         if len(params) != 1 or type(params[0]) is not str:
             _check(params, DEPTH_MAX - 2)
         if not isinstance(method, str):
-            raise TypeError("the method must be a str")
+            raise TypeError("the method name must be a str")
         body = pack((method, params))[1:]
     except (TypeError, ValueError, OverflowError, BufferError) as cause:
         raise make_error("bad_params", f"the request cannot be encoded: {cause}") from None
@@ -85,7 +85,8 @@ def _check(values: Iterable[Any], levels: int) -> None:
             _check_scalar(value)
             continue
         if value and levels == 0:
-            raise ValueError(f"it is cyclic, or nested more than {DEPTH_MAX} levels deep")
+            raise ValueError(f"a value contains itself or is nested more than "
+                             f"{DEPTH_MAX} levels deep")
         _check(value, levels - 1)
 
 
@@ -96,4 +97,5 @@ def _is_key(key: Any) -> bool:
 def _check_scalar(value: Any) -> None:
     is_bytes = isinstance(value, memoryview) and value.format == "B" and value.c_contiguous
     if not is_bytes and not isinstance(value, (int, float, str, bytes, bytearray)):
-        raise TypeError(f"convert the {type(value).__name__} to a str, bytes, number, list or dict")
+        raise TypeError(f"convert the value of type {type(value).__name__} "
+                        "to a str, bytes, number, list or dict")

@@ -166,7 +166,7 @@ class Engine:
         """Starts to track a grant that an untyped call has returned."""
         error = self._obstacle(cleanup_call(release, {}))
         if error or not self.session:
-            request.finish(None, error or self._expiry("a new session is not open yet"))
+            request.finish(None, error or self._expiry("the client has not opened a new one yet"))
         else:
             hold = Hold(self.session, value, release)
             self.grants.add(hold)
@@ -289,7 +289,7 @@ class Engine:
         session = self.session
         if session and not session.is_alive():
             why = "the process was paused or blocked" if self.link.ready else self.link.trouble
-            self.end_session(f"it was not renewed in time ({why})")
+            self.end_session(f"the client could not renew it in time ({why})")
 
     def end_session(self, cause: str) -> None:
         session = self.session
@@ -347,7 +347,8 @@ class Engine:
             return None
         if isinstance(request, Write):
             if not self.options.session_ms:
-                return make_error("config", "this client has no session: pass session=SECONDS")
+                return make_error("config", "this client has no session: "
+                                            "pass session=SECONDS when you create the client")
             self.wants_session |= request.opens_session or self.options.reopen_session
             if self.wants_session:
                 return None
@@ -357,7 +358,8 @@ class Engine:
         elif self.expiry_reported or not request.reports_expiry:
             return None
         self.expiry_reported = True
-        return copy_error(self.expired) if self.expired else self._expiry("no new session is open")
+        return copy_error(self.expired) if self.expired else self._expiry(
+            "the client has not opened a new one yet")
 
     def _limit_reads(self, error: Error) -> None:
         """Reads without a deadline were limited by the session, which has ended."""
@@ -403,7 +405,8 @@ class Engine:
         if not _is_grant(value):
             if value is not None:
                 self.finish(write, None, make_error(
-                    "bad_params", f"{write.function} did not return a grant: use call() instead"))
+                    "bad_params", f"{write.function} did not return a lock grant: "
+                                  "run this function with call() instead"))
             return None
         assert self.session
         hold = Hold(self.session, value, write.release)
@@ -462,7 +465,7 @@ class Engine:
             if not session or session.id != request.session:
                 return
             if error and error.name == "session_expired":
-                self.end_session("the server reported that it expired")
+                self.end_session("the server reported the session as expired")
             else:
                 session.answered(request, connection, error, result, size)
         elif request.upkeep:
@@ -501,7 +504,7 @@ class Engine:
         elif what == "ephemeral_deleted":
             self.grants.node_deleted(*params[1:4])
         elif what == "session_ended" and not self.closing:
-            self.end_session("the server reported that it expired")
+            self.end_session("the server reported the session as expired")
 
     # --- state ---
 

@@ -56,10 +56,11 @@ class Hold:
         return cleanup_call(function or self.release, args)
 
     def deleted(self) -> Error:
-        return make_error("no_node", f"the grant {self.path} was deleted")
+        return make_error("no_node", f"the node {self.path}, which represents a held lock or "
+                                     "other grant, was deleted")
 
     def expired(self) -> Error:
-        return make_error("no_node", f"the maximum hold time of {self.path} has passed")
+        return make_error("no_node", f"the lock {self.path} has reached its maximum hold time")
 
     def is_overdue(self) -> bool:
         return self.deadline != math.inf and clock() >= self.deadline

@@ -138,7 +138,8 @@ class Write(Request):
 
     def __init__(self, method: str, args: Sequence[Any], options: Dict[str, Any]) -> None:
         if not _RESERVED.isdisjoint(options):
-            raise make_error("bad_option", "the client sets session, seq, ack and abandon itself")
+            raise make_error("bad_option", "do not pass the options `session`, `seq`, `ack` or "
+                                           "`abandon`: the client library sets them")
         self.method = method
         self.body = _encode_write(method, args, options)
 

@@ -51,7 +51,7 @@ final class AccessFile {
             throw invalid("the file ends in the middle of a PEM block: copy the whole file");
         }
         if (outside.contains("-----END ")) {
-            throw invalid("an END line has no BEGIN line: copy or remove the whole block");
+            throw invalid("a PEM END line has no matching BEGIN line: copy or remove the whole block");
         }
         outside.lines().map(line -> line.split("=", 2)).filter(parts -> parts.length == 2)
                 .forEach(parts -> readSetting(parts[0].strip().toLowerCase(Locale.ROOT), parts[1].strip()));
@@ -64,7 +64,7 @@ final class AccessFile {
         if (!SETTINGS.contains(setting)) {
             for (String meant : SETTINGS) {
                 if (isTypo(setting, meant)) {
-                    throw invalid("unknown setting '" + setting + "'; did you mean " + meant + "?");
+                    throw invalid(String.format("unknown setting '%s'; did you mean %s?", setting, meant));
                 }
             }
             return;
@@ -73,7 +73,8 @@ final class AccessFile {
         if (quoted.matches()) {
             settings.put(setting, quoted.group(value.startsWith("\"") ? 1 : 2));
         } else if (value.startsWith("\"") || value.startsWith("'")) {
-            throw invalid(setting + " must end with its closing quote or a comment (#)");
+            throw invalid(String.format(
+                    "the quoted value of %s must end with a closing quote; only a # comment may follow", setting));
         } else {
             settings.put(setting, value.split("(^|\\s)#", 2)[0].strip());
         }
@@ -102,7 +103,8 @@ final class AccessFile {
         try {
             var path = Path.of(file);
             if (!Files.isRegularFile(path)) { // opening a pipe could block
-                throw invalid(Files.exists(path) ? "must be a regular file, because each connection reads it again"
+                throw invalid(Files.exists(path)
+                        ? "the file must be a regular file, because the client rereads it for each connection"
                         : "the file does not exist, or its directory is not accessible");
             }
             if (Files.size(path) > BYTES_MAX) {
@@ -150,7 +152,7 @@ final class AccessFile {
                 privateKey = PrivateKeys.parse(label, base64(body));
             }
         } catch (GeneralSecurityException | IllegalArgumentException e) {
-            throw invalid("the PEM block " + label + " is damaged or uses an unsupported algorithm");
+            throw invalid(String.format("the PEM block %s is damaged or uses an unsupported algorithm", label));
         }
     }
 

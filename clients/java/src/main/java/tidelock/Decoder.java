@@ -61,7 +61,7 @@ final class Decoder {
             case BINARY -> payload(in.unpackBinaryHeader());
             case ARRAY -> list(levels);
             case MAP -> map(levels);
-            case EXTENSION -> throw new IOException("the protocol does not use MessagePack extension types");
+            case EXTENSION -> throw new IOException("received an unsupported MessagePack extension type");
         };
     }
 

@@ -93,8 +93,9 @@ final class Deployment {
         List<String> stored = storeWithRetries();
         for (String name : changed().keySet()) {
             client.find(MIGRATIONS + name + ".failed").ifPresent(failure -> {
-                throw TidelockException.of("refused", name + ": the migration failed and was undone: "
-                        + new String(failure.data(), StandardCharsets.UTF_8));
+                throw TidelockException.of("refused", String.format(
+                        "the data migration of recipe %s failed and was undone: %s",
+                        name, new String(failure.data(), StandardCharsets.UTF_8)));
             });
         }
         return stored;
@@ -147,7 +148,8 @@ final class Deployment {
     private void awaitMigration(String name) {
         while (client.find(MIGRATIONS + name).isPresent()) {
             if (System.nanoTime() - start > limitNanos) {
-                throw TidelockException.of("timeout", "the migration of " + name + " is still running");
+                throw TidelockException.of("timeout",
+                        String.format("the data migration of recipe %s is still running", name));
             }
             try {
                 Thread.sleep(POLL_MS);

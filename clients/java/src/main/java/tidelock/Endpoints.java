@@ -76,7 +76,8 @@ final class Endpoints {
         long newFounding = Values.number(hello, "founding");
         long newRecoveries = Values.number(hello, "recoveries");
         if (newFounding != 0 && newFounding == founding && newRecoveries < recoveries) {
-            throw TidelockException.of("wrong_cluster", "the server's data predates a disaster recovery");
+            throw TidelockException.of("wrong_cluster",
+                    "this server has outdated data from before the cluster's last disaster recovery");
         }
         cluster = (String) hello.get("cluster");
         discover(hello.get("members"));

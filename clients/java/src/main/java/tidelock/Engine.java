@@ -336,7 +336,7 @@ final class Engine {
         long next = sessions.tick();
         requests.tick();
         if (link != null && isIdle()) {
-            drop(link, "the client is idle");
+            drop(link, "the client was idle");
         }
         tickTimer = later(Math.min(next, TICK_NANOS_MAX), this::tick);
     }

@@ -32,7 +32,7 @@ public final class Follower implements Subscription {
         watcher = events ? Watcher.storing(engine, path, recursive, this::signal)
                 : Watcher.signalling(engine, path, recursive, this::signal);
         NodePaths.check(path);
-        failures = new Failures("the follower of " + path);
+        failures = new Failures("the subscription to " + path);
     }
 
     static Follower ofEvents(Engine engine, String path, boolean recursive, Consumer<Tidelock.Event> listener) {

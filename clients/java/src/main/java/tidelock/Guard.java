@@ -24,7 +24,8 @@ final class Guard extends AbstractList<Object> {
         }
         for (Object each : guards) {
             if (each instanceof Guard guard && guard.grant.error() instanceof TidelockException.NoNode loss) {
-                throw TidelockException.of("guard_failed", "the guard is no longer held (" + loss.getMessage() + ")");
+                throw TidelockException.of("guard_failed",
+                        String.format("the lock that guards this write is no longer held (%s)", loss.getMessage()));
             }
         }
     }

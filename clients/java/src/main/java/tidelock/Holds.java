@@ -80,7 +80,8 @@ final class Holds {
 
     private void expire(Hold hold) {
         synchronized (engine) {
-            end(hold, TidelockException.of("no_node", "the maximum hold time of " + hold.path + " has passed"));
+            end(hold, TidelockException.of("no_node",
+                    String.format("the lock %s has reached its maximum hold time", hold.path)));
         }
     }
 

@@ -45,7 +45,7 @@ public final class LeaderLoop implements Subscription {
         this.engine = engine;
         this.candidacy = candidacy;
         this.task = task;
-        failures = new Failures("the leader loop of " + candidacy.args.get("path"));
+        failures = new Failures("the LeaderLoop of the election " + candidacy.args.get("path"));
     }
 
     static LeaderLoop start(Engine engine, Acquirable<Election.Term> candidacy, Task task) {

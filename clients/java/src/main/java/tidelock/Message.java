@@ -70,7 +70,7 @@ record Message(byte[] head, byte[] options, int optionCount, byte[] guard) {
 
     private static byte[] head(String method, List<?> args, int extra) {
         if (method == null) {
-            throw Values.rejected("the method is null");
+            throw Values.rejected("the method name must not be null");
         }
         Object[] copy = args.toArray();
         return Values.encode(BYTES_MAX, out -> {

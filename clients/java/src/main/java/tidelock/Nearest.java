@@ -52,7 +52,7 @@ final class Nearest {
         if (timer != null) {
             timer.cancel(false);
         }
-        probes.forEach(probe -> probe.connection.close("the measurement has ended"));
+        probes.forEach(probe -> probe.connection.close("the latency measurement has ended"));
         probes.clear();
     }
 
@@ -180,7 +180,7 @@ final class Nearest {
                 if (left > 1) {
                     measure(left - 1);
                 } else {
-                    connection.close("the measurement has ended");
+                    connection.close("the latency measurement has ended");
                 }
             });
         }

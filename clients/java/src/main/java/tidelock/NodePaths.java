@@ -15,13 +15,13 @@ final class NodePaths {
             throw TidelockException.of("too_large", "the path is longer than " + BYTES_MAX + " bytes");
         }
         if (!path.startsWith("/")) {
-            throw invalid(path, "it must start with a slash");
+            throw invalid(path, "a path must start with a slash");
         }
         if (path.length() > 1 && BAD_NAME.matcher(path).find()) {
-            throw invalid(path, "a name in it is empty, \".\" or \"..\"");
+            throw invalid(path, "a path must not contain an empty, \".\" or \"..\" component");
         }
         if (path.codePoints().anyMatch(NodePaths::isForbidden)) {
-            throw invalid(path, "it has a control character or a reserved character");
+            throw invalid(path, "a path must not contain control characters or reserved Unicode characters");
         }
     }
 
@@ -30,6 +30,6 @@ final class NodePaths {
     }
 
     private static TidelockException invalid(String path, String reason) {
-        return TidelockException.of("bad_path", "\"" + path + "\" is not a valid path: " + reason);
+        return TidelockException.of("bad_path", String.format("\"%s\" is not a valid path: %s", path, reason));
     }
 }

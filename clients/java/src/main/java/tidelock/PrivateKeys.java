@@ -76,7 +76,7 @@ final class PrivateKeys {
                 }
             }
         } catch (RuntimeException e) {
-            throw new InvalidKeySpecException("the key does not name its curve", e);
+            throw new InvalidKeySpecException("the EC private key does not specify a named curve", e);
         }
     }
 

@@ -46,7 +46,8 @@ final class Sessions {
 
     void checkEnabled() {
         if (settings.mode() == Settings.SessionMode.NEVER) {
-            throw TidelockException.of("config", "writes and locks need a session: remove the option withoutSession");
+            throw TidelockException.of("config",
+                    "writes and locks need a session: build the client without calling withoutSession()");
         }
     }
 

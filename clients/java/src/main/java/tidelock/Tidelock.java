@@ -615,7 +615,7 @@ public final class Tidelock implements AutoCloseable {
 
     private static Map<String, Object> at(String path) {
         if (path == null) {
-            throw Values.rejected("the path is null");
+            throw Values.rejected("the path must not be null");
         }
         return Map.of("path", path);
     }
@@ -655,7 +655,7 @@ public final class Tidelock implements AutoCloseable {
         try {
             return new Decoder(MessagePack.newDefaultUnpacker(new InputStreamBufferInput(in, 1))).read();
         } catch (MessageInsufficientBufferException e) {
-            throw new EOFException("the input ends inside a value");
+            throw new EOFException("the input ends in the middle of a MessagePack value");
         } catch (MessagePackException e) {
             throw new IOException(e);
         }

@@ -89,7 +89,7 @@ final class Tls {
         try {
             checkServer((X509Certificate) socket.getSession().getPeerCertificates()[0], address.host());
         } catch (CertificateParsingException | InvalidNameException e) {
-            throw new SSLPeerUnverifiedException("the names in the server's certificate are damaged");
+            throw new SSLPeerUnverifiedException("the names in the server's certificate cannot be parsed");
         }
         return socket;
     }
@@ -98,12 +98,12 @@ final class Tls {
             throws IOException, CertificateParsingException, InvalidNameException {
         var roles = names(certificate, URI_NAME).stream().filter(uri -> uri.startsWith(SERVER_URI)).toList();
         if (roles.isEmpty() && !isValidFor(certificate, host)) {
-            throw new SSLPeerUnverifiedException("the server's certificate is not valid for " + host
-                    + ": connect with a name that the certificate lists");
+            throw new SSLPeerUnverifiedException(String.format("the server's certificate is not valid for %s: "
+                    + "connect with a host name that the certificate lists", host));
         }
         if (!roles.isEmpty() && cluster != null && !roles.contains(SERVER_URI + cluster)) {
-            throw TidelockException.of("wrong_cluster",
-                    "the server's certificate is for " + roles + ", but the access file is for cluster " + cluster);
+            throw TidelockException.of("wrong_cluster", String.format(
+                    "the server's certificate is for %s, but the access file is for cluster %s", roles, cluster));
         }
     }
 

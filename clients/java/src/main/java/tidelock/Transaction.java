@@ -73,7 +73,7 @@ public final class Transaction {
      */
     public Transaction guard(Tidelock.Grant grant) {
         if (grant == null) {
-            throw Values.rejected("the grant is null: check that the acquisition succeeded");
+            throw Values.rejected("the guard is null: check that the lock was acquired");
         }
         operations.add(new Guard(grant, "guard", grant.path));
         return this;

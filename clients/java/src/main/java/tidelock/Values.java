@@ -76,8 +76,8 @@ final class Values {
             } else if (value.getClass().isArray()) {
                 elements(value, levels);
             } else {
-                throw rejected("a " + value.getClass().getName() + " cannot be sent without loss: convert it to a "
-                        + "String, long, double, byte[], List or Map");
+                throw rejected(String.format("a value of type %s cannot be sent: convert it to a "
+                        + "String, long, double, byte[], List or Map", value.getClass().getName()));
             }
             reserve(0);
         }
@@ -101,7 +101,7 @@ final class Values {
                     throw rejected("a map key must be text or an integer");
                 }
                 if (!keys.add(key.toString())) {
-                    throw rejected("a map has two keys with the text " + key);
+                    throw rejected("two keys of a map convert to the same string: " + key);
                 }
                 value(key, 0);
                 value(member.getValue(), levels - 1);
@@ -117,7 +117,7 @@ final class Values {
 
     private static void checkDepth(int size, int levels) {
         if (size > 0 && levels <= 0) {
-            throw rejected("the value contains itself, or the request is nested more than 16 levels deep");
+            throw rejected("a value in the request contains itself or is nested more than 16 levels deep");
         }
     }
 

@@ -35,7 +35,7 @@ final class Watcher implements Tidelock.Watch {
 
     private Watcher(Engine engine, String path, boolean recursive, boolean storesEvents, Runnable signal) {
         if (path == null) {
-            throw Values.rejected("the path is null");
+            throw Values.rejected("the path must not be null");
         }
         Message.read("watch", List.of(path, new byte[256])); // the request must fit with its options
         this.engine = engine;

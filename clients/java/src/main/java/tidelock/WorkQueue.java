@@ -98,7 +98,7 @@ public final class WorkQueue {
             var result = calls.engine().holds.release(hold, "queue.done");
             Threads.awaitUninterruptibly(result, limitNanos);
             if (!result.isDone()) {
-                throw TidelockException.of("timeout", "queue.done did not complete in time");
+                throw TidelockException.of("timeout", "the call to queue.done did not complete in time");
             }
             Object value = Calls.resultOf(result);
             return value != null && Values.flag(value, "done");
@@ -154,7 +154,7 @@ public final class WorkQueue {
     @SuppressWarnings("varargs")
     public final boolean addOnce(String id, Object data, Map<String, Object>... guards) {
         if (id == null) {
-            throw Values.rejected("the ID is null");
+            throw Values.rejected("the ID of a queue item must not be null");
         }
         var args = Values.with(Values.with(itemArgs, "id", id), "value", data);
         return Values.flag(calls.call("queue.add", args, WriteOptions.merge(guards)), "added");

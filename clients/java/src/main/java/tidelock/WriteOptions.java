@@ -62,7 +62,7 @@ public final class WriteOptions {
     /** Combines options. Guards add up, so that a write under two locks depends on both. */
     static Map<String, Object> merge(Map<String, Object>[] options) {
         if (options == null || Arrays.asList(options).contains(null)) {
-            throw Values.rejected("an option is null: for a guard, check that the acquisition succeeded");
+            throw Values.rejected("a write option is null: if it is a lock guard, check that the lock was acquired");
         }
         if (options.length == 1) {
             return options[0];

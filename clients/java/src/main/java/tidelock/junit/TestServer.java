@@ -87,7 +87,7 @@ public final class TestServer implements AutoCloseable {
         try (var admin = admin().withoutSession().connect()) {
             admin.read("session.end", session);
         }
-        await(() -> client.sessionId() != session, "the client did not notice the end of its session");
+        await(() -> client.sessionId() != session, "the client did not notice in time that its session had ended");
     }
 
     /** Kills the server, as a crash would. Its data is kept for {@link #restart}. */
@@ -108,7 +108,8 @@ public final class TestServer implements AutoCloseable {
             process = new ProcessBuilder(command).redirectErrorStream(true)
                     .redirectOutput(directory.resolve("log").toFile()).start();
         } catch (IOException e) {
-            throw new UncheckedIOException("cannot run " + binary + ": put it on the PATH or set TIDELOCKD", e);
+            throw new UncheckedIOException(
+                    String.format("cannot run %s: add its directory to PATH, or set TIDELOCKD to its path", binary), e);
         }
         await(() -> !process.isAlive() || LISTENING.matcher(log()).find(), "tidelockd did not start");
         var listening = LISTENING.matcher(log());
