@@ -27,7 +27,7 @@ local function read(tx, path)
   if not text then return nil end
   local count <const>, round <const> = text:match("^(%d+) (%d+)$")
   if not count or not tx:exists(path .. "/full") then
-    tx:fail(path .. " is not a barrier: it holds " .. text, { code = "wrong_kind" })
+    tx:fail(("%s is not a barrier: the node contains %s"):format(path, text), { code = "wrong_kind" })
   end
   return math.tointeger(tonumber(count)), math.tointeger(tonumber(round))
 end
@@ -41,7 +41,7 @@ local function open(tx, args)
   local count <const>, round <const> = read(tx, args.path)
   if count == args.count then return round end
   if count then
-    tx:fail("the barrier's count is " .. count .. ", not " .. args.count,
+    tx:fail(("the barrier's count is %s, but the call passed %s"):format(count, args.count),
             { code = "conflict", count = count })
   end
   tx:reserve(args.path, "members/", "leavers/", "full")
@@ -73,7 +73,7 @@ local function find_obstacle(tx, path)
 end
 
 barrier.about.enter = {
-  doc = "Waits until `count` callers have entered.",
+  doc = "Enters the barrier, and waits until `count` callers have entered it.",
   waits = true,
   args = {
     path = "path",
@@ -81,7 +81,8 @@ barrier.about.enter = {
               doc = "The size of the group. All callers must pass the same number." },
   },
   result = { path = "path", member = "string", round = "natural" },
-  errors = { conflict = { doc = "The barrier has a different count.", fields = { count = "natural" } } },
+  errors = { conflict = { doc = "The barrier already exists with a different " ..
+                                "`count`.", fields = { count = "natural" } } },
 }
 function barrier.enter(tx, args)
   tx:check_kind(args.path, "barrier")
@@ -109,10 +110,11 @@ function barrier.enter(tx, args)
 end
 
 barrier.about.leave = {
-  doc = "Waits until all members have left. Pass the result of `barrier.enter`.",
+  doc = "Leaves the barrier, and waits until all members have left it. Pass the result of `barrier.enter` as the " ..
+        "arguments.",
   waits = true,
   args = { path = "path", member = "string", round = "natural", ["..."] = "any" },
-  result = { round = { "natural", doc = "The round that has ended." } },
+  result = { round = { "natural", doc = "The number of the barrier round that has just ended." } },
   errors = { not_found = "The barrier does not exist." },
 }
 function barrier.leave(tx, args)
@@ -120,7 +122,9 @@ function barrier.leave(tx, args)
   local path <const> = args.path
   local members <const>, leaver <const> = path .. "/members", path .. "/leavers/" .. tx.id
   local _, round <const> = read(tx, path)
-  if not round then tx:fail("there is no barrier " .. path, { code = "not_found" }) end
+  if not round then
+    tx:fail(("there is no barrier at %s"):format(path), { code = "not_found" })
+  end
 
   local member <const> = members .. "/" .. args.member
   if tx:exists(member) then tx:delete(member) end
@@ -145,7 +149,7 @@ end
 barrier.about.state = {
   doc = "Returns a summary of the barrier.",
   args = { path = "path" },
-  result = { "record?", doc = "Nil if the path is unused.", fields = {
+  result = { "record?", doc = "Nil if there is no barrier at the path.", fields = {
     count = "natural", round = "natural", members = "natural", leavers = "natural", full = "boolean",
   } },
 }

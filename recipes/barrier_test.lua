@@ -93,7 +93,7 @@ end)
 test("how many it takes is one number for all", function(t)
   enter(t:session())
   local other <const> = t:session():start("barrier.enter", { path = "/b", count = 4 })
-  t:refused(other, "the barrier's count is 3, not 4")
+  t:refused(other, "the barrier's count is 3, but the call passed 4")
 end)
 
 test("a directory without data can become a barrier, a node with data cannot", function(t)

@@ -45,26 +45,28 @@ end
 
 local VALUE <const> = version_with { data = "bytes?" }
 local STORED <const> = { version = "natural", zxid = "integer" }
-local GET_ARGS <const> = { path = "path", version = { "natural?", doc = "Default: the latest version." } }
+local GET_ARGS <const> = { path = "path", version = { "natural?", doc = "The version to read (default: the latest)." } }
 local PUT_ARGS <const> = {
   path = "path",
   data = { "bytes", max = DATA_BYTES_MAX },
-  version = { "natural?", doc = "The call fails unless this is the latest version. Pass 0 to write only if nothing " ..
-                                "is stored yet." },
-  keep = { "natural?", min = 1, max = KEEP_MAX, doc = "How many versions are retained from now on (initially 20)." },
+  version = { "natural?", doc = "The version that you expect to be the latest. If it is not, the call fails. Pass 0 " ..
+                                "to write only if no value is stored yet." },
+  keep = { "natural?", min = 1, max = KEEP_MAX, doc = "The number of versions to keep in the history. The setting " ..
+                                                      "also applies to later writes, and is initially 20." },
 }
 local FOLLOW_ARGS <const> = {
   path = "path",
-  after = { "natural", doc = "The `version` of the previous result, or 0." },
-  zxid = { "natural?", doc = "The `zxid` of the previous result." },
+  after = { "natural", doc = "The last version that you have received, or 0 on the first call." },
+  zxid = { "natural?", doc = "The `zxid` that was returned with the last version that you have received." },
 }
 -- check_group() checks these lists, so that an error can identify the item.
 local PUT_ALL_ARGS <const> = { items = { "list", of = PUT_ARGS, min = 1, max = GROUP_MAX, check = false } }
 local GET_ALL_ARGS <const> = { items = { "list", of = GET_ARGS, min = 1, max = GROUP_MAX, check = false } }
 local VALUES <const> = { "list", of = { "record?", fields = VALUE } }
-local CONFLICT <const> = { doc = "`version` is not the latest version.", fields = { version = "natural" } }
+local CONFLICT <const> = { doc = "The `version` argument does not match the latest stored " ..
+                                 "version.", fields = { version = "natural" } }
 local NOT_FOUND <const> = "No value was ever stored at the path."
-local NOT_KEPT <const> = { doc = "The requested version is not retained.",
+local NOT_KEPT <const> = { doc = "The requested version is not in the history that the server keeps.",
                            fields = { oldest = "natural", newest = "natural" } }
 
 -- An item of a group, which the declaration does not check.
@@ -74,11 +76,11 @@ local function check_put(tx, args)
   tx:check_kind(args.path, "config")
   tx:reserve(args.path)
   if #args.data > DATA_BYTES_MAX then
-    tx:fail("data is longer than " .. DATA_BYTES_MAX .. " bytes",
+    tx:fail(("the argument `data` is longer than %s bytes"):format(DATA_BYTES_MAX),
             { code = "bad_argument", argument = "data" })
   end
   if args.keep and (args.keep < 1 or args.keep > KEEP_MAX) then
-    tx:fail("keep must be 1 to " .. KEEP_MAX, { code = "bad_argument", argument = "keep" })
+    tx:fail(("the argument `keep` must be 1 to %s"):format(KEEP_MAX), { code = "bad_argument", argument = "keep" })
   end
 end
 
@@ -92,7 +94,7 @@ end
 
 local function number_of(tx, path, node)
   local number <const> = math.tointeger(tonumber(node:sub(#path + #"/.versions/" + 1)))
-  return number or tx:fail(node .. " is not a valid version: delete it",
+  return number or tx:fail(("the node %s is not a valid version of the configuration: delete that node"):format(node),
                            { code = "wrong_kind" })
 end
 
@@ -186,7 +188,7 @@ local function read(tx, path, version, newest)
   local oldest <const> = oldest_of(tx, path, newest)
   local found <const> = version >= oldest and describe(tx, path, version)
   if not found then
-    tx:fail("version " .. version .. " is not kept; the kept versions are " .. oldest .. " to " .. newest,
+    tx:fail(("version %s is not in the history, which holds versions %s to %s"):format(version, oldest, newest),
             { code = "not_kept", oldest = oldest, newest = newest })
   end
   found.data = tx:get(node_of(path, version))
@@ -194,7 +196,7 @@ local function read(tx, path, version, newest)
 end
 
 config.about.put = {
-  doc = "Stores a new version.",
+  doc = "Stores `data` as a new version of the configuration value.",
   args = PUT_ARGS,
   result = STORED,
   errors = { conflict = CONFLICT },
@@ -204,16 +206,17 @@ function config.put(tx, args)
   tx:reserve(args.path)
   local newest <const> = newest_of(tx, args.path)
   if args.version and args.version ~= newest then
-    tx:fail("conflict: the version is " .. newest .. ", not " .. args.version,
+    tx:fail(("conflict: the latest version is %s, but the call expected %s"):format(newest, args.version),
             { code = "conflict", version = newest })
   end
   return store(tx, args.path, newest + 1, args.data, args.keep)
 end
 
 config.about.get = {
-  doc = "Returns the latest or the specified version. `session` is missing if the author is unknown.",
+  doc = "Returns the latest version of the configuration value, or the version that you specify. The result's " ..
+        "`session` field identifies the writer, and is absent if the writer is unknown.",
   args = GET_ARGS,
-  result = { "record?", fields = VALUE, doc = "Nil if nothing is stored." },
+  result = { "record?", fields = VALUE, doc = "Nil if no value is stored at the path." },
   errors = { not_found = NOT_FOUND, not_kept = NOT_KEPT },
 }
 function config.get(tx, args)
@@ -231,8 +234,8 @@ local function describe_briefly(tx, path, version)
 end
 
 config.about.versions = {
-  doc = "Returns all retained versions, the oldest first. Only the newest versions, up to a total of 4 MB of " ..
-        "data, include `size`. Use `config.list` to get the size of every version.",
+  doc = "Returns all retained versions, the oldest first. The `size` field is included only for the newest " ..
+        "versions, until their data adds up to 4 MB. Use `config.list` to get the size of every version.",
   args = { path = "path" },
   result = { "list", of = version_with { size = "natural?" } },
 }
@@ -253,7 +256,8 @@ end
 
 config.about.list = {
   doc = "Returns a page of the retained versions, the oldest first.",
-  args = { path = "path", after = { "natural?", doc = "For the next page, pass the last version number." } },
+  args = { path = "path", after = { "natural?", doc = "To get the next page, pass the last version number of the " ..
+                                                      "previous page." } },
   result = { versions = { "list", of = version_with {} }, more = "boolean" },
 }
 function config.list(tx, args)
@@ -271,7 +275,7 @@ config.about.state = {
   doc = "Describes the latest version, without its data.",
   args = { path = "path" },
   result = { "record?", fields = version_with { oldest = "natural", keep = "natural" },
-             doc = "Nil if nothing is stored." },
+             doc = "Nil if no value is stored at the path." },
 }
 function config.state(tx, args)
   tx:check_kind(args.path, "config")
@@ -283,7 +287,7 @@ function config.state(tx, args)
 end
 
 config.about.rollback = {
-  doc = "Stores an old version's data as a new version.",
+  doc = "Rolls back by storing an old version's data as a new version.",
   args = { path = "path", version = "natural" },
   result = STORED,
   errors = { not_found = NOT_FOUND, not_kept = NOT_KEPT },
@@ -311,7 +315,7 @@ local function reached(tx, args, newest)
 end
 
 config.about.watch = {
-  doc = "Waits for the version that follows `after`.",
+  doc = "Waits until there is a version newer than the version number `after`, and returns the next version.",
   waits = true,
   args = FOLLOW_ARGS,
   result = version_with { data = "bytes?", skipped = "boolean?", anew = "boolean?" },
@@ -350,8 +354,8 @@ function config.await(tx, args)
 end
 
 config.about.history = {
-  doc = "Returns the versions that follow `after`, without waiting. If `more` is true, call it again after " ..
-        "the last of them.",
+  doc = "Returns the versions that are newer than the version number `after`, without waiting. If the result's " ..
+        "`more` field is true, call the function again with `after` set to the last version returned.",
   args = FOLLOW_ARGS,
   result = { versions = { "list", of = VALUE }, skipped = "boolean", anew = "boolean?", more = "boolean" },
 }
@@ -379,25 +383,24 @@ local function check_group(tx, args, name, check)
   local seen <const> = {}
   local count <const> = #args[name]
   if count < 1 or count > GROUP_MAX then
-    tx:fail(name .. " must be an array of 1 to " .. GROUP_MAX,
+    tx:fail(("%s must be an array of 1 to %s elements"):format(name, GROUP_MAX),
             { code = "bad_argument", argument = name })
   end
   for i, item in ipairs(args[name]) do
     if type(item) ~= "table" then
-      tx:fail("item " .. i .. " must be a map, such as {path = ...}",
+      tx:fail(("item %s must be a map, such as {path = ...}"):format(i),
               { code = "bad_argument", argument = name, item = i })
     end
     check(tx, item)
     if seen[item.path] then
-      tx:fail(item.path .. " is listed twice",
-              { code = "bad_argument", argument = name, item = i })
+      tx:fail(("the path %s is listed twice"):format(item.path), { code = "bad_argument", argument = name, item = i })
     end
     seen[item.path] = true
   end
 end
 
 config.about.put_many = {
-  doc = "Like `config.put_all`, but wraps the array in a map.",
+  doc = "Like `config.put_all`, but returns `{items = ARRAY}` instead of a bare array.",
   args = PUT_ALL_ARGS,
   result = { items = { "list", of = STORED } },
   errors = { conflict = CONFLICT },
@@ -407,7 +410,7 @@ function config.put_many(tx, args)
 end
 
 config.about.get_many = {
-  doc = "Like `config.get_all`, but wraps the array in a map.",
+  doc = "Like `config.get_all`, but returns `{items = ARRAY}` instead of a bare array.",
   args = GET_ALL_ARGS,
   result = { items = VALUES },
   errors = { not_found = NOT_FOUND, not_kept = NOT_KEPT },
@@ -452,7 +455,7 @@ local function lines_of(tx, text)
   local lines <const>, at = {}, 1
   while at <= #text do
     if #lines == LINES_MAX then
-      tx:fail("more than " .. LINES_MAX .. " lines: too many to compare on the server",
+      tx:fail(("a version has more than %s lines, which is too many to compare on the server"):format(LINES_MAX),
               { code = "too_large", lines = LINES_MAX })
     end
     local ending <const> = text:find("\n", at, true) or #text + 1
@@ -516,7 +519,7 @@ local function diff_lines(tx, a, b)
   local gone <const>, new <const> = changes(table.move(a, first + 1, #a - last, 1, {}),
                                             table.move(b, first + 1, #b - last, 1, {}))
   if not gone then
-    tx:fail("more than " .. DIFF_MAX .. " lines differ: too many to compare on the server",
+    tx:fail(("more than %s lines differ, which is too many to compare on the server"):format(DIFF_MAX),
             { code = "too_large", differences = DIFF_MAX })
   end
   local out <const>, i, j = array {}, 1, 1
@@ -558,8 +561,8 @@ local function check_size(tx, lines)
   local bytes = 0
   for _, line in ipairs(lines) do bytes = bytes + #line + 5 end
   if bytes > ANSWER_BYTES then
-    tx:fail("the diff has " .. bytes .. " bytes, but a response is limited to " .. ANSWER_BYTES ..
-            ": request less context, or get both versions and compare them locally",
+    tx:fail(("the diff has %s bytes, but a response is limited to %s: request less context, or get both versions " ..
+             "and compare them locally"):format(bytes, ANSWER_BYTES),
             { code = "too_large", bytes = bytes })
   end
 end
@@ -568,22 +571,23 @@ config.about.diff = {
   doc = "Compares two versions line by line (default: the latest two).",
   args = {
     path = "path",
-    from = { "natural?", doc = "Default: the version before `to`." },
-    to = { "natural?", doc = "Default: the latest version." },
-    context = { "natural?", max = 100, doc = "The number of unchanged lines around each change (default: all)." },
+    from = { "natural?", doc = "The version to compare from. Defaults to the version that precedes the `to` version." },
+    to = { "natural?", doc = "The version to compare to (default: the latest)." },
+    context = { "natural?", max = 100, doc = "The number of unchanged lines to show around each change " ..
+                                             "(default: all)." },
   },
   result = {
     from = "natural",
     to = "natural",
     lines = { "list", of = "bytes",
-              doc = "Each line starts with `-` (removed), `+` (added) or a space (unchanged), and then a " ..
-                    "space. `...` stands for omitted lines." },
+              doc = "Each line starts with a marker and a space. The marker is `-` for a removed line, `+` for an " ..
+                    "added line, or a space for an unchanged line. A line of `...` stands for omitted lines." },
   },
   errors = {
     not_found = NOT_FOUND,
     not_kept = NOT_KEPT,
-    too_large = { doc = "A version has more than 6,000 lines, more than 150 lines differ (a changed line " ..
-                        "counts twice), or the result is too large.",
+    too_large = { doc = "The comparison exceeds a limit: a version has more than 6,000 lines, the diff has more " ..
+                        "than 150 added or removed lines, or the result does not fit in a response.",
                   fields = { lines = "natural?", differences = "natural?", bytes = "natural?" } },
   },
 }

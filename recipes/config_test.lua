@@ -14,7 +14,7 @@ test("several values are stored, all or none", function(t)
   t:equal(stored[1].zxid, stored[2].zxid)
   local late <const> = { { path = "/b", data = "no" },
                          { path = "/a", data = "no", version = 1 } }
-  t:refused(t:start("config.put_all", { items = late }), "conflict: the version is 2, not 1")
+  t:refused(t:start("config.put_all", { items = late }), "conflict: the latest version is 2, but the call expected 1")
   t:equal(t:call("config.get", { path = "/b" }).data, "1")
 end)
 
@@ -38,7 +38,7 @@ test("what changed is told line by line", function(t)
           { "  one", "- 2", "+ two", "  three", "  four", "- five" })
   t:equal(t:call("config.diff", { path = "/a", from = 1, to = 1 }).lines,
           { "  one", "  two", "  three", "  four" })
-  t:refused(t:start("config.diff", { path = "/a", from = 7 }), "version 7 is not kept")
+  t:refused(t:start("config.diff", { path = "/a", from = 7 }), "version 7 is not in the history")
 end)
 
 -- `count` lines, and those of `changes` in the place of some.
@@ -164,7 +164,7 @@ test("of a large history fewer are kept at once, and the rest goes by and by", f
   t:call("config.put", { path = "/a", data = "small", keep = 2 })
   t:equal(#t:query("config.versions", { path = "/a" }).value, 2)
   t:equal(#t:query("config.list", { path = "/a" }).value.versions, 2)
-  t:refused(t:start("config.get", { path = "/a", version = 59 }), "the kept versions are 60 to 61")
+  t:refused(t:start("config.get", { path = "/a", version = 59 }), "which holds versions 60 to 61")
   t:equal(t:query("config.history", { path = "/a", after = 0 }).value.skipped, true)
   t:equal(t:session():call("config.watch", { path = "/a", after = 3 }).version, 61)
   for i = 1, 15 do put(t, "/a", "more " .. i) end

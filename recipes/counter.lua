@@ -12,7 +12,7 @@ local function read(tx, path)
   local text <const> = tx:get(path)
   if text == nil then return 0 end
   return math.tointeger(tonumber(text)) or
-         tx:fail(path .. " is not a counter: it holds " .. text, { code = "wrong_kind" })
+         tx:fail(("%s is not a counter: the node contains %s"):format(path, text), { code = "wrong_kind" })
 end
 
 local function write(tx, path, value)
@@ -33,12 +33,12 @@ local function add(tx, value, by)
 end
 
 counter.about.add = {
-  doc = "Adds to the value and returns the sum.",
+  doc = "Adds to the counter and returns its new value.",
   args = {
     path = "path",
-    by = { "integer?", doc = "The amount, which may be negative (default 1)." },
-    min = { "integer?", doc = "The lowest allowed result." },
-    max = { "integer?", doc = "The highest allowed result." },
+    by = { "integer?", doc = "The amount to add, which may be negative (default 1)." },
+    min = { "integer?", doc = "The call fails if the new value would be below this minimum." },
+    max = { "integer?", doc = "The call fails if the new value would be above this maximum." },
   },
   result = { value = "integer" },
   errors = {
@@ -63,7 +63,7 @@ function counter.add(tx, args)
 end
 
 counter.about.get = {
-  doc = "Returns the value, or 0 if the counter does not exist.",
+  doc = "Returns the counter's value, or 0 if the counter does not exist.",
   args = { path = "path" },
   result = { value = "integer" },
 }
@@ -73,7 +73,7 @@ function counter.get(tx, args)
 end
 
 counter.about.state = {
-  doc = "Returns the value.",
+  doc = "Returns the counter's value.",
   args = { path = "path" },
   result = { "record?", doc = "Nil if the counter does not exist.", fields = { value = "integer" } },
 }
@@ -83,21 +83,23 @@ function counter.state(tx, args)
 end
 
 counter.about.set = {
-  doc = "Sets the value.",
+  doc = "Sets the counter's value.",
   args = {
     path = "path",
     value = "integer",
-    if_is = { "integer?", doc = "Makes the call a compare-and-set: it fails unless this is the current value." },
+    if_is = { "integer?", doc = "The value that you expect the counter to have (compare-and-set). If the counter " ..
+                                "has another value, the call fails." },
   },
   result = { value = "integer", before = "integer" },
-  errors = { conflict = { doc = "The current value differs from `if_is`.", fields = { value = "integer" } } },
+  errors = { conflict = { doc = "The counter's current value differs from the `if_is` " ..
+                                "argument.", fields = { value = "integer" } } },
 }
 function counter.set(tx, args)
   tx:check_kind(args.path, "counter")
   tx:reserve(args.path)
   local before <const> = read(tx, args.path)
   if args.if_is and args.if_is ~= before then
-    tx:fail("the value is " .. before .. ", not " .. args.if_is,
+    tx:fail(("the counter's value is %s, but the call expected %s"):format(before, args.if_is),
             { code = "conflict", value = before })
   end
   write(tx, args.path, args.value)
@@ -105,7 +107,7 @@ function counter.set(tx, args)
 end
 
 counter.about.wait = {
-  doc = "Waits until the value reaches `at_least`.",
+  doc = "Waits until the counter is greater than or equal to the `at_least` argument.",
   waits = true,
   args = { path = "path", at_least = "integer" },
   result = { value = "integer" },

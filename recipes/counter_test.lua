@@ -27,7 +27,7 @@ test("set replaces, and only what it was told to replace", function(t)
   t:equal(t:call("counter.set", { path = "/c", value = 7 }), { value = 7, before = 0 })
   t:equal(t:call("counter.set", { path = "/c", value = 8, if_is = 7 }),
           { value = 8, before = 7 })
-  t:refused(t:start("counter.set", { path = "/c", value = 9, if_is = 7 }), "the value is 8, not 7")
+  t:refused(t:start("counter.set", { path = "/c", value = 9, if_is = 7 }), "the counter's value is 8, but the call expected 7")
 end)
 
 test("who waits for a number is answered when it is reached, not before", function(t)
@@ -40,7 +40,7 @@ end)
 
 test("what is no number, or no argument, is refused with a reason", function(t)
   t:create("/text", "four")
-  t:refused(t:start("counter.add", { path = "/text" }), "/text is not a counter: it holds four")
+  t:refused(t:start("counter.add", { path = "/text" }), "/text is not a counter: the node contains four")
   t:refused(t:start("counter.add", { path = "/c", bye = 2 }), "unknown argument bye")
   t:refused(t:start("counter.add", { path = "/c", by = "2" }), "by must be an integer")
   t:refused(t:start("counter.add", {}), "path is missing")

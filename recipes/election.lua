@@ -33,14 +33,16 @@ local PAGE_MAX <const> = 200
 local EPHEMERAL <const> = { ephemeral = true, parents = true, transient = true }
 
 local NOT_LEADER <const> = {
-  doc = "The token does not belong to the current leader. The fields are those of `election.observe`.",
+  doc = "The token does not belong to the current leader. The error's fields describe the current leader, as in the " ..
+        "result of `election.observe`.",
   fields = { path = "path?", session = "integer?", token = "integer?", value = "bytes?", since = "integer?",
              after = "integer?" },
 }
 local PAGE_ARGS <const> = {
   path = "path",
-  after = { "bytes?", doc = "For the next page, pass the last `place` of the previous page." },
-  limit = { "integer?", min = 1, max = PAGE_MAX, doc = "The size of the page (default 200)." },
+  after = { "bytes?", doc = "To get the next page, pass the `place` field of the last candidate on the " ..
+                            "previous page." },
+  limit = { "integer?", min = 1, max = PAGE_MAX, doc = "The maximum number of candidates to return (default 200)." },
 }
 local CANDIDATES <const> = { "list", of = { place = "string", session = "integer", value = "bytes?",
                                             since = "integer" } }
@@ -94,20 +96,22 @@ local function check_term(tx, args)
   local current <const> = describe(tx, path) or {}
   if current.token ~= args.token then
     current.code = "not_leader"
-    tx:fail("token " .. args.token .. " is not the current leader's token", current)
+    tx:fail(("token %s is not the current leader's token"):format(args.token), current)
   end
   return path
 end
 
 election.about.campaign = {
-  doc = "Waits to be elected.",
+  doc = "Joins the election as a candidate, and waits until the caller is elected.",
   waits = true,
   args = {
     path = "path",
-    value = { "bytes?", max = VALUE_BYTES_MAX, doc = "Published to observers, for example an address." },
-    try = { "boolean?", doc = "If true, the result is nil instead of waiting for another leader or candidate." },
+    value = { "bytes?", max = VALUE_BYTES_MAX, doc = "A value that observers see while this candidate is the " ..
+                                                     "leader, such as its address." },
+    try = { "boolean?", doc = "If true, the call does not wait: it returns nil if there is already a leader or an " ..
+                              "earlier candidate." },
   },
-  result = { "record?", doc = "Nil if `try` is set and the call would have to wait.", fields = {
+  result = { "record?", doc = "Nil if you passed `try = true` and the call would have had to wait.", fields = {
     path = "path", token = "integer", value = "bytes?",
   } },
 }
@@ -132,7 +136,7 @@ function election.cancel(tx, args)
 end
 
 election.about.proclaim = {
-  doc = "Changes the leader's published value.",
+  doc = "Changes the value that the leader publishes to observers.",
   args = { path = "path", token = "integer", value = { "bytes", max = VALUE_BYTES_MAX }, ["..."] = "any" },
   result = { path = "path", token = "integer", value = "bytes" },
   errors = { not_leader = NOT_LEADER },
@@ -145,16 +149,16 @@ function election.proclaim(tx, args)
 end
 
 election.about.observe = {
-  doc = "Returns the current leader. If there is no leader, the result is nil, or `{after = 0}` if you passed " ..
-        "`after`. Leaders that come and go between two calls are not reported.",
+  doc = "Returns the current leader. If there is no leader, the result is nil; if you passed the `after` argument, " ..
+        "it is `{after = 0}` instead. A leader whose whole term falls between two calls is not reported.",
   waits = true,
   args = {
     path = "path",
     after = { "integer?",
-              doc = "To wait for another leader or value, pass `after` from the previous result. With 0, the " ..
-                    "call waits until there is a leader." },
+              doc = "To wait until the leader or its value changes, pass the `after` field of the previous result. " ..
+                    "Pass 0 to wait until there is a leader." },
   },
-  result = { "record?", doc = "`since` is the time of the election.", fields = {
+  result = { "record?", doc = "The `since` field is the time at which the leader was elected.", fields = {
     path = "path?",
     session = "integer?",
     token = "integer?",
@@ -174,9 +178,9 @@ function election.observe(tx, args)
 end
 
 election.about.resign = {
-  doc = "Resigns, so that the next candidate is elected.",
+  doc = "Gives up the leadership, so that the next candidate is elected.",
   args = { path = "path", token = "integer", ["..."] = "any" },
-  result = { resigned = { "boolean", doc = "False if the token was not the leader's." } },
+  result = { resigned = { "boolean", doc = "False if the token did not belong to the current leader." } },
 }
 function election.resign(tx, args)
   tx:check_kind(args.path, "election", args.token)
@@ -187,12 +191,13 @@ function election.resign(tx, args)
 end
 
 election.about.transfer = {
-  doc = "Resigns in favor of a specific candidate. If that candidate leaves before it is elected, the first " ..
-        "in the queue is elected.",
+  doc = "Transfers the leadership to a specific candidate. If that candidate leaves before it is elected, the first " ..
+        "waiting candidate is elected instead.",
   args = {
     path = "path",
     token = "integer",
-    to = { "string", doc = "The `place` that `election.list` returns for the candidate." },
+    to = { "string", doc = "The candidate that should become the leader. Pass its `place` field from the result of " ..
+                           "`election.list`." },
     ["..."] = "any",
   },
   result = { to = "string" },
@@ -204,7 +209,8 @@ function election.transfer(tx, args)
   local place <const> = path .. "/queue/" .. args.to
   local stat <const> = args.to:find("^%d+%+*$") and tx:stat(place)
   if not stat or stat.ephemeralOwner == 0 then
-    tx:fail("no candidate is at position " .. args.to, { code = "not_found" })
+    tx:fail(("no candidate has the `place` %s; election.list returns the current candidates"):format(args.to),
+            { code = "not_found" })
   end
   tx:delete(path .. "/leader")
   tx:reserve(path, "heir")
@@ -216,7 +222,7 @@ end
 election.about.state = {
   doc = "Returns a summary of the election. The optional fields describe the leader.",
   args = { path = "path" },
-  result = { "record?", doc = "Nil if the path is unused.", fields = {
+  result = { "record?", doc = "Nil if there is no election at the path.", fields = {
     led = "boolean",
     waiting = "natural",
     path = "path?",
@@ -236,7 +242,7 @@ function election.state(tx, args)
 end
 
 election.about.candidates = {
-  doc = "Like `election.list`, but returns only the array.",
+  doc = "Like `election.list`, but returns only the array of candidates.",
   args = PAGE_ARGS,
   result = CANDIDATES,
 }

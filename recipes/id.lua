@@ -22,8 +22,7 @@ local function highest(tx, path)
   local text <const> = tx:get(path)
   if not text then return 0 end
   return math.tointeger(tonumber(text:match("^last (%d+)$"))) or
-         tx:fail(path .. " is not an ID sequence: it holds " .. text,
-                 { code = "wrong_kind" })
+         tx:fail(("%s is not an ID sequence: the node contains %s"):format(path, text), { code = "wrong_kind" })
 end
 
 id.about.next = {
@@ -40,7 +39,7 @@ function id.next(tx, args)
   tx:reserve(args.path)
   local count <const>, before <const> = args.count or 1, highest(tx, args.path)
   if before > math.maxinteger - count then
-    tx:fail("the sequence is exhausted", { code = "overflow", last = before })
+    tx:fail("the ID sequence has run out of numbers", { code = "overflow", last = before })
   end
   if not tx:exists(args.path) then tx:create(args.path, nil, { parents = true }) end
   tx:set(args.path, "last " .. before + count)
@@ -63,15 +62,15 @@ local function find_free(tx, path, size)
 end
 
 id.about.lease = {
-  doc = "Assigns the session the lowest free number between 0 and `size` - 1. Use it for shards, worker " ..
+  doc = "Leases the lowest free number from 0 to `size` - 1 to the caller's session. Use it for shards, worker " ..
         "numbers or ports.",
   waits = true,
   args = {
     path = "path",
     size = { "natural", min = 1, max = SIZE_MAX },
-    try = { "boolean?", doc = "If true, the result is nil instead of waiting for a free number." },
+    try = { "boolean?", doc = "If true, the call returns nil instead of waiting for a free number." },
   },
-  result = { "record?", doc = "Nil if `try` is set and the call would have to wait.", fields = {
+  result = { "record?", doc = "Nil if you passed `try = true` and the call would have had to wait.", fields = {
     number = "natural", path = "path", token = "integer",
   } },
 }
@@ -98,7 +97,7 @@ end
 id.about.release = {
   doc = "Releases a leased number.",
   args = { path = "path", token = "integer", ["..."] = "any" },
-  result = { released = { "boolean", doc = "False if the token did not hold a grant." } },
+  result = { released = { "boolean", doc = "False if no number was leased with this token." } },
 }
 function id.release(tx, args)
   tx:check_kind(args.path, "id", args.token)
@@ -110,7 +109,7 @@ end
 id.about.state = {
   doc = "Returns a summary of the allocated and leased numbers.",
   args = { path = "path" },
-  result = { "record?", doc = "Nil if the path is unused.", fields = {
+  result = { "record?", doc = "Nil if the `id` recipe stores nothing at the path.", fields = {
     last = "natural", leased = "natural", waiting = "natural",
   } },
 }

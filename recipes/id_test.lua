@@ -8,9 +8,9 @@ end)
 
 test("numbers do not begin anew when there is none left", function(t)
   t:create("/n", "last " .. math.maxinteger - 1)
-  t:refused(t:start("id.next", { path = "/n", count = 2 }), "the sequence is exhausted")
+  t:refused(t:start("id.next", { path = "/n", count = 2 }), "the ID sequence has run out of numbers")
   t:equal(t:call("id.next", { path = "/n" }).last, math.maxinteger)
-  t:refused(t:start("id.next", { path = "/n" }), "the sequence is exhausted")
+  t:refused(t:start("id.next", { path = "/n" }), "the ID sequence has run out of numbers")
   t:refused(t:start("id.next", { path = "/n", count = 0 }), "count must be 1 to")
 end)
 

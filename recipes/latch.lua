@@ -22,14 +22,16 @@ local function find(tx, path)
   if not text then return nil end
   local left <const>, count <const> = text:match("^(%d+) of (%d+)$")
   if not left then
-    tx:fail(path .. " is not a latch: it holds " .. text, { code = "wrong_kind" })
+    tx:fail(("%s is not a latch: the node contains %s"):format(path, text), { code = "wrong_kind" })
   end
   return math.tointeger(tonumber(left)), math.tointeger(tonumber(count))
 end
 
 local function read(tx, path)
   local left <const>, count <const> = find(tx, path)
-  if not left then tx:fail("there is no latch " .. path, { code = "not_found" }) end
+  if not left then
+    tx:fail(("there is no latch at %s"):format(path), { code = "not_found" })
+  end
   return left, count
 end
 
@@ -50,7 +52,7 @@ function latch.create(tx, args)
   tx:reserve(args.path)
   local found <const>, count <const> = find(tx, args.path)
   if found and count ~= args.count then
-    tx:fail("the latch's count is " .. count .. ", not " .. args.count,
+    tx:fail(("the latch's count is %s, but the call passed %s"):format(count, args.count),
             { code = "conflict", count = count })
   end
   local left <const> = found or open(tx, args.path, args.count)
@@ -58,8 +60,8 @@ function latch.create(tx, args)
 end
 
 latch.about.count_down = {
-  doc = "Decrements the count, but not below zero.",
-  args = { path = "path", by = { "natural?", doc = "The amount (default 1)." } },
+  doc = "Decrements the latch's count, but not below zero.",
+  args = { path = "path", by = { "natural?", doc = "The amount to subtract (default 1)." } },
   result = PROGRESS,
   errors = { not_found = NOT_FOUND },
 }
@@ -70,7 +72,9 @@ function latch.count_down(tx, args)
   if left ~= before then tx:set(args.path, left .. " of " .. count) end
   if left ~= before and left == 0 then
     if tx:exists(args.path .. "/open") then -- it belongs to a nested path
-      tx:fail(args.path .. "/open is used for something else: delete it", { code = "wrong_kind" })
+      tx:fail(("the latch needs the node %s/open, which is used for something else: delete that node")
+              :format(args.path),
+              { code = "wrong_kind" })
     end
     tx:create(args.path .. "/open")
   end
@@ -93,7 +97,7 @@ function latch.wait(tx, args)
 end
 
 latch.about.get = {
-  doc = "Returns the remaining count.",
+  doc = "Returns the latch's remaining count.",
   args = { path = "path" },
   result = PROGRESS,
   errors = { not_found = NOT_FOUND },

@@ -29,7 +29,7 @@ local function check(tx, args)
   tx:reserve(args.path)
   local burst <const> = args.burst or args.rate
   if (args.cost or 1) > burst then
-    tx:fail("cost " .. args.cost .. " exceeds the bucket's capacity of " .. burst,
+    tx:fail(("the call requests %s tokens (`cost`), but the bucket's capacity is %s"):format(args.cost, burst),
             { code = "too_heavy", burst = burst })
   end
   return args.per or 1000, burst, args.cost or 1
@@ -40,7 +40,7 @@ local function read(tx, path, burst)
   if not text then return burst * TOKEN, tx:clock() end
   local parts <const>, since <const> = text:match("^(%d+) at (%d+)$")
   if not parts then
-    tx:fail(path .. " is not a bucket: it holds " .. text, { code = "wrong_kind" })
+    tx:fail(("%s is not a token bucket: the node contains %s"):format(path, text), { code = "wrong_kind" })
   end
   return math.tointeger(tonumber(parts)), math.tointeger(tonumber(since))
 end
@@ -83,17 +83,18 @@ local function time_for(parts, rate, per)
 end
 
 limiter.about.take = {
-  doc = "Takes tokens from the bucket, if it has enough and no other call waits for them. A new bucket is " ..
-        "full.",
+  doc = "Takes tokens from the rate limiter's token bucket. The request is allowed if the bucket has enough tokens " ..
+        "and no other call is waiting for them. A new bucket starts full.",
   waits = true,
   args = {
     path = "path",
     rate = { "natural", min = 1, max = NUMBER_MAX,
-             doc = "The tokens that the bucket gains every `per` milliseconds." },
+             doc = "The number of tokens that are added to the bucket in each refill interval (the `per` argument)." },
     per = { "natural?", min = 1, max = NUMBER_MAX, unit = "milliseconds",
             doc = "The refill interval in milliseconds (default 1000)." },
-    burst = { "natural?", min = 1, max = NUMBER_MAX, doc = "The capacity (default: `rate`)." },
-    cost = { "natural?", min = 1, max = NUMBER_MAX, doc = "The tokens to take (default 1)." },
+    burst = { "natural?", min = 1, max = NUMBER_MAX, doc = "The maximum number of tokens that the bucket holds. " ..
+                                                           "Defaults to the `rate` argument." },
+    cost = { "natural?", min = 1, max = NUMBER_MAX, doc = "The number of tokens to take (default 1)." },
     wait = { "boolean?",
              doc = "If true, the call waits for its tokens. Waiting calls are served in order of arrival." },
   },
@@ -101,10 +102,11 @@ limiter.about.take = {
     allowed = "boolean",
     left = "integer",
     wait_ms = { "natural",
-                doc = "If the call is not allowed, the time until enough tokens will be available, taking the " ..
-                      "waiting calls into account." },
+                doc = "If the request was denied, the number of milliseconds until enough tokens will be available. " ..
+                      "This includes the time to serve the calls that are already waiting." },
   },
-  errors = { too_heavy = { doc = "`cost` exceeds the size of the bucket.", fields = { burst = "natural" } } },
+  errors = { too_heavy = { doc = "The `cost` argument is more tokens than the bucket " ..
+                                 "can hold.", fields = { burst = "natural" } } },
 }
 function limiter.take(tx, args)
   local per <const>, burst <const>, cost <const> = check(tx, args)
@@ -141,11 +143,11 @@ function limiter.cancel(tx, args)
 end
 
 limiter.about.state = {
-  doc = "Returns a summary of the bucket.",
+  doc = "Returns a summary of the rate limiter's token bucket.",
   args = { path = "path" },
-  result = { "record?", doc = "Nil if the path is unused.", fields = {
-    left = { "integer", doc = "The tokens that remained after the last take." },
-    idle_ms = { "integer", doc = "The milliseconds since the last take." },
+  result = { "record?", doc = "Nil if there is no rate limiter at the path.", fields = {
+    left = { "integer", doc = "The number of tokens that remained when tokens were last taken." },
+    idle_ms = { "integer", doc = "The number of milliseconds since tokens were last taken." },
     waiting = "natural",
   } },
 }

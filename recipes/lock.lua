@@ -44,12 +44,14 @@ local PATHS_MAX <const> = 64
 -- L6: the holder's timer may fire this late, and its clock may be slow by one part in DRIFT.
 local GRACE_MS <const>, DRIFT <const> = 250, 500
 
-local TRY <const> = { "boolean?", doc = "If true, the result is nil instead of waiting." }
+local TRY <const> = { "boolean?", doc = "If true, the call returns nil instead of waiting for the lock." }
 local DELAY <const> = { "natural?", max = DELAY_MS_MAX, unit = "milliseconds",
-                        doc = "The lock delay in milliseconds (default 5000)." }
+                        doc = "The lock delay: how many milliseconds the lock stays unavailable if the holder loses " ..
+                              "it without releasing it (default 5000)." }
 local MAX_HOLD <const> = { "natural?", min = MAX_HOLD_MS_MIN, max = MAX_HOLD_MS_MAX, unit = "milliseconds",
-                           doc = "The maximum hold time in milliseconds." }
-local REMAINING <const> = { "natural?", doc = "Milliseconds until the maximum hold time ends, if one is set." }
+                           doc = "The maximum hold time: the holder loses the lock after this many milliseconds." }
+local REMAINING <const> = { "natural?", doc = "The number of milliseconds until the lock expires. Present only if " ..
+                                              "the lock was acquired with `max_hold`." }
 
 -- The session that holds the lock; nil: none does, also when the holder's node lingers.
 local function held_by(tx, holder)
@@ -83,7 +85,8 @@ end
 local function hold_again(tx, args, holder)
   local left <const> = remaining(tx, holder)
   if args.max_hold and not left then
-    tx:fail("this session holds the lock without max_hold: pass max_hold to the first acquisition",
+    tx:fail("this session already holds the lock without a time limit, and a reentrant call cannot add one: pass " ..
+            "max_hold when you first acquire the lock",
             { code = "conflict" })
   end
   add_holds(tx, holder, tx:get(holder), 1)
@@ -104,21 +107,22 @@ local function find_grant(tx, given, token)
 end
 
 lock.about.acquire = {
-  doc = "Waits for the lock.",
+  doc = "Waits for the lock and acquires it.",
   waits = true,
   args = {
     path = "path",
     try = TRY,
     reentrant = { "boolean?",
-                  doc = "If true and the session already holds the lock, the call returns the same grant " ..
-                        "immediately. The session must then release the lock once for each acquisition." },
+                  doc = "If true, a session that already holds the lock acquires it again immediately, with the " ..
+                        "same token. The session must then release the lock once for each acquisition." },
     delay = DELAY,
     max_hold = MAX_HOLD,
   },
-  result = { "record?", doc = "Nil if `try` is set and the call would have to wait.", fields = {
+  result = { "record?", doc = "Nil if you passed `try = true` and the call would have had to wait.", fields = {
     path = "path", token = "integer", remaining = REMAINING,
   } },
-  errors = { conflict = "A reentrant acquisition passed `max_hold`, but the session holds the lock without it." },
+  errors = { conflict = "A reentrant call passed `max_hold`, but the session first acquired the lock without " ..
+                        "`max_hold`." },
 }
 function lock.acquire(tx, args)
   if args.max_hold then tx:require_level(3, "max_hold") end
@@ -190,7 +194,7 @@ local function grant_all(tx, args, paths)
 end
 
 lock.about.acquire_all = {
-  doc = "Waits for several locks, and grants them in one transaction.",
+  doc = "Waits for several locks, and acquires all of them in one transaction.",
   waits = true,
   args = {
     paths = { "list", of = "path", min = 1, max = PATHS_MAX },
@@ -198,7 +202,7 @@ lock.about.acquire_all = {
     delay = DELAY,
     max_hold = MAX_HOLD,
   },
-  result = { "record?", doc = "Nil if `try` is set and the call would have to wait.", fields = {
+  result = { "record?", doc = "Nil if you passed `try = true` and the call would have had to wait.", fields = {
     path = "path", paths = { "list", of = "path" }, token = "integer", remaining = REMAINING,
   } },
 }
@@ -232,7 +236,9 @@ local function release(tx, path, token)
     return true
   end
   if not (data or ""):find("^%+?%d+$") then
-    tx:fail(holder .. " was not created by lock.acquire: delete it instead", { code = "wrong_kind" })
+    tx:fail(("the node %s was not created by lock.acquire, so it cannot be released: delete the node instead")
+            :format(holder),
+            { code = "wrong_kind" })
   end
   -- With an explicit delay, another session takes the whole grant away, not one of its holds.
   if tonumber(data) > 1 and (data:sub(1, 1) ~= "+" or held_by(tx, holder) == tx.session) then
@@ -251,7 +257,7 @@ lock.about.release = {
     paths = { "list?", of = "path", min = 1, max = PATHS_MAX },
     ["..."] = "any",
   },
-  result = { released = { "boolean", doc = "True only if the token held all of the locks." } },
+  result = { released = { "boolean", doc = "True only if all of the locks were held with this token." } },
 }
 function lock.release(tx, args)
   if not args.paths then return { released = release(tx, args.path, args.token) } end
@@ -261,12 +267,12 @@ function lock.release(tx, args)
 end
 
 lock.about.remaining = {
-  doc = "Returns the time until the grant's maximum hold time ends.",
+  doc = "Returns the time that is left until the holder reaches the lock's maximum hold time.",
   args = { path = "path", token = "integer", ["..."] = "any" },
   result = {
     remaining = { "natural?",
-                  doc = "Milliseconds. It is 0 if the token does not hold the lock, and missing without " ..
-                        "`max_hold`." },
+                  doc = "The remaining time in milliseconds, or 0 if the lock is not held with this token. The " ..
+                        "field is absent if the lock was acquired without `max_hold`." },
   },
 }
 function lock.remaining(tx, args)
@@ -277,7 +283,7 @@ function lock.remaining(tx, args)
 end
 
 lock.about.holder = {
-  doc = "Returns the current holder.",
+  doc = "Returns the lock's current holder.",
   args = { path = "path" },
   result = { "record?", doc = "Nil if the lock is not held.", fields = {
     path = "path", session = "integer", token = "integer", since = "integer",
@@ -295,9 +301,10 @@ end
 lock.about.state = {
   doc = "Returns a summary of the lock. The optional fields describe the holder.",
   args = { path = "path" },
-  result = { "record?", doc = "Nil if the path is unused.", fields = {
+  result = { "record?", doc = "Nil if there is no lock at the path.", fields = {
     held = "boolean",
-    resting = { "boolean", doc = "True during the lock delay." },
+    resting = { "boolean", doc = "True while the lock is unavailable because its last holder lost it without " ..
+                                 "releasing it (the lock delay)." },
     waiting = "natural",
     path = "path?",
     session = "integer?",

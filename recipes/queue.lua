@@ -35,7 +35,8 @@
 --           waits no longer than until the next one is, so the queue needs no timers.
 
 local queue <const> = {}
-queue.about = { _declarations = 1, _doc = "A priority queue with redelivery, delays, claim leases and dead letters." }
+queue.about = { _declarations = 1, _doc = "A priority queue with redelivery, delayed items, processing time limits " ..
+                                          "and dead letters." }
 
 local PRIORITY <const>, PRIORITY_MAX <const> = 500, 999
 local VALUE_BYTES_MAX <const> = 1000000 -- so that an answer with a value fits a message
@@ -47,12 +48,12 @@ local MOVES_MAX <const> = 50 -- due items, and failed items, that one call moves
 local MOVED_BYTES_BESIDE_MAX <const> = 300000 -- in a transaction that also claims the largest value
 local WAIT_MS_MAX <const> = 60000 -- the wall clock may be set forward meanwhile
 local PAGE_MAX <const>, DUE_COUNTED_MAX <const> = 200, 1000
-local ABANDONED <const> = "its lease ran out or its worker's session ended"
+local ABANDONED <const> = "the worker's lease on the item expired, or its session ended"
 local PARENTS <const> = { parents = true }
 local EPHEMERAL <const> = { ephemeral = true, parents = true }
 local ITEM <const> = { parents = true, sequential = true }
 
-local TRY <const> = { "boolean?", doc = "If true, the result is nil instead of waiting for an item." }
+local TRY <const> = { "boolean?", doc = "If true, the call returns nil instead of waiting for an item." }
 local CLAIM_ARGS <const> = { path = "path", token = "integer", item = "string?", ["..."] = "any" }
 local ID_ARGS <const> = { path = "path", id = "name" }
 
@@ -246,7 +247,8 @@ end
 
 local function check_id(tx, id)
   if #id > ID_BYTES_MAX then
-    tx:fail("id must have 1 to 255 bytes and contain no /", { code = "bad_argument", argument = "id" })
+    tx:fail("the item's `id` must be 1 to 255 bytes long and must not contain /",
+            { code = "bad_argument", argument = "id" })
   end
 end
 
@@ -254,27 +256,29 @@ local function check_room(tx, args)
   local count = tx:count(args.path .. "/items")
   if has_tracked(tx, args.path) then count = count + tx:count(args.path .. "/.meta/delayed") end
   if count >= args.max then
-    tx:fail("the queue is full: " .. count .. " items", { code = "full", size = count })
+    tx:fail(("the queue is full: it has %s items"):format(count), { code = "full", size = count })
   end
 end
 
 queue.about.add = {
-  doc = "Adds an item.",
+  doc = "Adds an item to the queue.",
   args = {
     path = "path",
     value = { "bytes", max = VALUE_BYTES_MAX },
     priority = { "natural?", max = PRIORITY_MAX,
-                 doc = "Items with lower numbers are delivered first (default 500)." },
+                 doc = "The item's priority (default 500). Items with lower numbers are delivered first." },
     max = { "natural?", doc = "The call fails if the queue already has this many items." },
     id = { "name?", doc = "A name of up to 255 bytes that contains no `/` and does not start with `#`." },
     delay = { "natural?", max = TIME_MS_MAX, unit = "milliseconds",
-              doc = "Milliseconds before the item can be delivered." },
-    max_attempts = { "natural?", min = 1, doc = "The item becomes a dead letter when this attempt fails." },
+              doc = "The number of milliseconds to wait before the item can be delivered." },
+    max_attempts = { "natural?", min = 1, doc = "The maximum number of delivery attempts. If they all fail, the " ..
+                                                "item becomes a dead letter: it is kept, but no longer delivered." },
   },
   result = {
     item = "string",
     id = "string?",
-    added = { "boolean?", doc = "Present for a tracked item. False if the queue already has this `id`." },
+    added = { "boolean?", doc = "False if the queue already has an item with this `id`. Present only if you passed " ..
+                                "`id`, `max_attempts` or a nonzero `delay`." },
   },
   errors = { full = { doc = "The queue already has `max` items.", fields = { size = "natural" } } },
 }
@@ -283,10 +287,11 @@ function queue.add(tx, args)
   tx:check_kind(args.path, "queue")
   tx:reserve(args.path)
   local is_tracked <const> = args.id or args.max_attempts or args.delay and args.delay > 0
-  if is_tracked then tx:require_level(3, "an item with id, delay or max_attempts") end
+  if is_tracked then tx:require_level(3, "a queue item with id, delay or max_attempts") end
   if args.id then
     if args.id:sub(1, 1) == "#" then
-      tx:fail("id must not start with #, which marks generated IDs", { code = "bad_argument", argument = "id" })
+      tx:fail("the item's `id` must not start with #, which is reserved for generated IDs",
+              { code = "bad_argument", argument = "id" })
     end
     local record <const> = find_by_id(tx, args.path, args.id)
     if record then return { item = name_of(record.node), id = args.id, added = false } end
@@ -331,7 +336,7 @@ local function take_out(tx, path, item)
   local value <const> = tx:get(item)
   local stat <const> = not item:find("%d%d%d%-%d+$", -24) and tx:stat(item)
   if stat and stat.ephemeralOwner + stat.numChildren ~= 0 then -- a nested path's node
-    tx:fail(item .. " is not an item of the queue: delete it", { code = "wrong_kind" })
+    tx:fail(("the node %s is not an item of the queue: delete that node"):format(item), { code = "wrong_kind" })
   end
   tx:delete(item)
   return { item = item_name(path, item), value = value }
@@ -349,7 +354,7 @@ queue.about.take = {
   doc = "Waits for the next item and removes it.",
   waits = true,
   args = { path = "path", try = TRY },
-  result = { "record?", doc = "Nil if `try` is set and the call would have to wait.", fields = {
+  result = { "record?", doc = "Nil if you passed `try = true` and the call would have had to wait.", fields = {
     item = "string", value = "bytes", id = "string?", attempts = "natural?",
   } },
 }
@@ -375,16 +380,18 @@ local function claim_it(tx, path, item, record, lease)
 end
 
 queue.about.claim = {
-  doc = "Waits for the next item and claims it. The item is redelivered if the session closes or expires " ..
-        "before `queue.done`. Thousands of items can be claimed at the same time.",
+  doc = "Waits for the next item and claims it, which reserves the item for the caller. The item is redelivered if " ..
+        "the caller's session closes or expires before it calls `queue.done`. Thousands of items can be claimed at " ..
+        "the same time.",
   waits = true,
   args = {
     path = "path",
     try = TRY,
     lease = { "natural?", min = LEASE_MS_MIN, max = TIME_MS_MAX, unit = "milliseconds",
-              doc = "Milliseconds after which the claim ends." },
+              doc = "A time limit for processing the item, in milliseconds. When it passes, the worker loses its " ..
+                    "claim on the item." },
   },
-  result = { "record?", doc = "Nil if `try` is set and the call would have to wait.", fields = {
+  result = { "record?", doc = "Nil if you passed `try = true` and the call would have had to wait.", fields = {
     item = "string",
     value = "bytes",
     path = "path",
@@ -394,7 +401,7 @@ queue.about.claim = {
   } },
 }
 function queue.claim(tx, args)
-  if args.lease then tx:require_level(3, "a claim with a lease") end
+  if args.lease then tx:require_level(3, "queue.claim with a lease") end
   tx:check_kind(args.path, "queue")
   tx:reserve(args.path)
   return serve(tx, args, claim_it)
@@ -424,7 +431,7 @@ end
 queue.about.done = {
   doc = "Removes a claimed item permanently. Pass the result of `queue.claim`.",
   args = CLAIM_ARGS,
-  result = { done = { "boolean", doc = "False if the claim had already ended." } },
+  result = { done = { "boolean", doc = "False if the worker's claim on the item had already ended." } },
 }
 function queue.done(tx, args)
   local item <const>, path <const>, record <const> = end_claim(tx, args)
@@ -434,24 +441,26 @@ function queue.done(tx, args)
 end
 
 queue.about.give_back = {
-  doc = "Releases a claimed item, which becomes the next item to be delivered. For a tracked item, the call " ..
-        "counts as a failed attempt instead.",
+  doc = "Returns a claimed item to the queue, where it is the next item to be delivered. For a tracked item (one " ..
+        "whose delivery attempts the queue counts), the call records a failed attempt instead.",
   args = {
     path = "path",
     token = "integer",
     item = "string?",
     unused = { "boolean?", check = false,
-               doc = "If true, a tracked item keeps its position, and the attempt does not count. The client " ..
-                     "libraries pass it for a claim that the application never saw." },
-    error = { "bytes?", check = false, doc = "For a tracked item, the reason, as in `queue.retry`." },
+               doc = "If true, the call does not count as a failed delivery attempt, and a tracked item keeps its " ..
+                     "position in the queue. The client libraries set this when they return an item that never " ..
+                     "reached the application." },
+    error = { "bytes?", check = false, doc = "The reason why the attempt failed, as in `queue.retry`. It is " ..
+                                             "recorded only for a tracked item." },
     ["..."] = "any",
   },
-  result = { returned = { "boolean", doc = "False if the claim had already ended." } },
+  result = { returned = { "boolean", doc = "False if the worker's claim on the item had already ended." } },
 }
 function queue.give_back(tx, args)
   local item <const>, path <const>, record <const> = end_claim(tx, args)
   if record and not args.unused then
-    local reason <const> = type(args.error) == "string" and args.error or "it was given back"
+    local reason <const> = type(args.error) == "string" and args.error or "the worker returned the item to the queue"
     fail_attempt(tx, path, record, reason:sub(1, ERROR_BYTES_MAX))
   elseif item then
     look_from(tx, path, item)
@@ -464,18 +473,19 @@ function queue.give_back(tx, args)
 end
 
 queue.about.retry = {
-  doc = "Ends a claim as a failed attempt.",
+  doc = "Reports that the worker failed to process a claimed item, and ends the worker's claim.",
   args = {
     path = "path",
     token = "integer",
     item = "string?",
-    delay = { "natural?", max = TIME_MS_MAX, unit = "milliseconds", doc = "Milliseconds before the next attempt." },
-    error = { "bytes?", doc = "The reason, of which the first 1,024 bytes are kept." },
+    delay = { "natural?", max = TIME_MS_MAX, unit = "milliseconds", doc =
+      "The number of milliseconds to wait before the item is delivered again." },
+    error = { "bytes?", doc = "The reason why the attempt failed. Only the first 1,024 bytes are kept." },
     ["..."] = "any",
   },
   result = {
-    returned = { "boolean", doc = "False if the claim had already ended." },
-    dead = { "boolean", doc = "True if the item has become a dead letter." },
+    returned = { "boolean", doc = "False if the worker's claim on the item had already ended." },
+    dead = { "boolean", doc = "True if this was the last allowed attempt, so that the item is now a dead letter." },
   },
 }
 function queue.retry(tx, args)
@@ -491,9 +501,10 @@ function queue.retry(tx, args)
 end
 
 queue.about.extend = {
-  doc = "Restarts the lease of a claim.",
+  doc = "Gives the worker more time for a claimed item, by restarting the time limit (`lease`) that was passed to " ..
+        "`queue.claim`.",
   args = CLAIM_ARGS,
-  result = { extended = { "boolean", doc = "False if the claim had already ended." } },
+  result = { extended = { "boolean", doc = "False if the worker's claim on the item had already ended." } },
 }
 function queue.extend(tx, args)
   tx:check_kind(args.path, "queue", args.token)
@@ -537,11 +548,11 @@ local function dead_ids(tx, path, after, count)
 end
 
 queue.about.dead = {
-  doc = "Returns a page of dead letters.",
+  doc = "Returns a page of dead letters, which are items whose last allowed attempt has failed.",
   args = {
     path = "path",
-    after = { "string?", doc = "For the next page, pass `after` from the previous result." },
-    limit = { "natural?", min = 1, max = PAGE_MAX, doc = "The size of the page (default 200)." },
+    after = { "string?", doc = "To get the next page, pass the `after` field of the previous result." },
+    limit = { "natural?", min = 1, max = PAGE_MAX, doc = "The maximum number of items to return (default 200)." },
   },
   result = {
     items = { "list", of = { id = "string", value = "bytes", attempts = "natural", error = "bytes?" } },
@@ -574,7 +585,7 @@ local function find_named(tx, args)
 end
 
 queue.about.requeue = {
-  doc = "Queues a dead letter again.",
+  doc = "Moves a dead letter back into the queue, so that it is delivered again.",
   args = ID_ARGS,
   result = { requeued = "boolean" },
 }
@@ -599,7 +610,8 @@ function queue.remove(tx, args)
   if not record then return { removed = false } end
   local claimed <const> = record.node:match("^/claimed/(.*)")
   if claimed and tx:exists(args.path .. "/claims/" .. claimed) then
-    tx:fail(args.id .. " is claimed by a worker: retry when the claim has ended", { code = "claimed" })
+    tx:fail(("the item %s is claimed by a worker: retry when the claim has ended"):format(args.id),
+            { code = "claimed" })
   end
   tx:delete(args.path .. record.node)
   forget(tx, args.path, record)
@@ -632,7 +644,7 @@ local function preview_tracked(tx, path, item)
 end
 
 queue.about.peek = {
-  doc = "Returns the counts of `queue.state`, and the next item without removing it.",
+  doc = "Returns the next item without removing it, and the item counts that `queue.state` reports.",
   args = { path = "path" },
   result = {
     size = "natural",
@@ -657,10 +669,11 @@ function queue.peek(tx, args)
 end
 
 queue.about.state = {
-  doc = "Returns a summary of the queue. `delayed` and `dead` are present once the queue has tracked an item, " ..
-        "and `size` then includes up to 1,000 delayed items that are due.",
+  doc = "Returns a summary of the queue. The fields `delayed` and `dead` are present only after the queue has had a " ..
+        "tracked item, such as an item with `delay` or `max_attempts`. The `size` field includes delayed items " ..
+        "whose delay has passed, but counts at most 1,000 of them.",
   args = { path = "path" },
-  result = { "record?", doc = "Nil if the path is unused.", fields = {
+  result = { "record?", doc = "Nil if there is no queue at the path.", fields = {
     size = "natural",
     claimed = "natural",
     abandoned = { "integer",

@@ -75,7 +75,7 @@ end)
 test("a bounded queue refuses what is too much", function(t)
   add(t, "one")
   local call <const> = t:start("queue.add", { path = "/q", value = "two", max = 1 })
-  t:refused(call, "the queue is full: 1 items")
+  t:refused(call, "the queue is full: it has 1 items")
   t:equal(call:error().details, { size = 1 })
 end)
 

@@ -57,8 +57,9 @@ local MEMBER <const> = { id = "string", state = "string", data = "bytes", sessio
 -- find_named() requires `id` and rejects other arguments if there is no token.
 local MEMBER_ARGS <const> = {
   path = "path",
-  id = { "string?", doc = "Required unless `token` is given." },
-  token = { "integer?", doc = "Selects only the member that `registry.join` returned with this token." },
+  id = { "string?", doc = "The member's ID. Required unless you pass `token`." },
+  token = { "integer?", doc = "The token that `registry.join` returned. The call then applies only to that " ..
+                              "registration of the member." },
   ["..."] = "any",
 }
 
@@ -68,7 +69,7 @@ end
 
 local function check_id(tx, id)
   if id == "" or id:find("/") then
-    tx:fail("id must be a name without /", { code = "bad_argument", argument = "id" })
+    tx:fail("the member's `id` must not be empty or contain /", { code = "bad_argument", argument = "id" })
   end
 end
 
@@ -234,12 +235,12 @@ local function version_of(tx, path)
 end
 
 registry.about.join = {
-  doc = "Registers a member for the lifetime of the session. A repeated call by the same session changes its " ..
-        "state and data.",
+  doc = "Registers a member for the lifetime of the session. If the same session calls it again, the call updates " ..
+        "the member's state and data.",
   args = {
     path = "path",
     id = "string",
-    data = { "bytes?", max = DATA_BYTES_MAX, doc = "For example, an address." },
+    data = { "bytes?", max = DATA_BYTES_MAX, doc = "Data to publish with the member, such as its address." },
     state = { "string?", one_of = STATE_NAMES, doc = "Default: `up`." },
     take_over = { "boolean?",
                   doc = "If true, the call replaces a member that another session has registered with the " ..
@@ -259,7 +260,7 @@ function registry.join(tx, args)
   if timeout then tx:require_level(3, "health_timeout") end
   tx:check_kind(args.path, "registry")
   check_id(tx, args.id)
-  if tx.session == 0 then tx:fail("a member needs a session", { code = "no_session" }) end
+  if tx.session == 0 then tx:fail("a client needs a session to join a registry", { code = "no_session" }) end
   tx:reserve(args.path)
   settle(tx, args.path)
   local node <const> = member_of(args.path, args.id)
@@ -268,7 +269,7 @@ function registry.join(tx, args)
 
   if stat and stat.ephemeralOwner ~= tx.session then
     if not args.take_over then
-      tx:fail(args.id .. " is registered by another session",
+      tx:fail(("the member %s is registered by another session"):format(args.id),
               { code = "taken", session = stat.ephemeralOwner })
     end
     remove(tx, args.path, args.id)
@@ -327,7 +328,7 @@ local function find_named(tx, args)
 end
 
 registry.about.leave = {
-  doc = "Removes a member.",
+  doc = "Removes a member from the registry.",
   args = MEMBER_ARGS,
   result = { left = { "boolean", doc = "False if there was no such member." } },
 }
@@ -396,7 +397,7 @@ function registry._check_health(tx, args)
 end
 
 registry.about.get = {
-  doc = "Returns one member.",
+  doc = "Returns one member of the registry.",
   args = { path = "path", id = "string" },
   result = { "record?", fields = MEMBER, doc = "Nil if there is no such member." },
 }
@@ -410,7 +411,7 @@ end
 registry.about.state = {
   doc = "Returns a summary of the registry.",
   args = { path = "path" },
-  result = { "record?", doc = "Nil if the path is unused.", fields = {
+  result = { "record?", doc = "Nil if there is no registry at the path.", fields = {
     members = "natural", version = "natural",
   } },
 }
@@ -421,16 +422,17 @@ function registry.state(tx, args)
 end
 
 registry.about.list = {
-  doc = "Returns a page of members.",
+  doc = "Returns a page of the registry's members.",
   waits = true,
   args = {
     path = "path",
-    version = { "natural?", doc = "To wait for a change, pass `version` from the previous result." },
+    version = { "natural?", doc = "To wait for a change, pass the `version` field of the previous result." },
     state = { "string?", one_of = STATE_NAMES,
               doc = "Returns only the members in this state. A page may then be short or empty even though " ..
                     "more pages follow." },
-    after = { "string?", doc = "If `more` is true, pass the result's `after` to get the next page." },
-    limit = { "natural?", min = 1, max = PAGE_MAX, doc = "The size of the page (default 200)." },
+    after = { "string?", doc = "To get the next page, pass the `after` field of the previous result. There is a " ..
+                               "next page if that result's `more` field is true." },
+    limit = { "natural?", min = 1, max = PAGE_MAX, doc = "The maximum number of members to return (default 200)." },
   },
   result = { members = { "list", of = MEMBER }, version = "natural", more = "boolean", after = "string?" },
 }
@@ -482,7 +484,8 @@ local function describe_change(tx, node)
 end
 
 registry.about.changes = {
-  doc = "Waits for changes that are newer than the version `after`, and returns them in order.",
+  doc = "Waits until the registry is newer than the version number passed as `after`, and returns the changes since " ..
+        "that version in order.",
   waits = true,
   args = { path = "path", after = "natural" },
   result = {

@@ -37,7 +37,8 @@ local function read(tx, path)
   local text <const> = tx:get(staged(path))
   if not text then return nil end
   local blank <const> = select(2, text:find("^%d+ ")) or
-    tx:fail(staged(path) .. " is not a rollout: delete it", { code = "wrong_kind" })
+    tx:fail(("the node %s does not contain a valid rollout: delete that node"):format(staged(path)),
+            { code = "wrong_kind" })
   return tonumber(text:sub(1, blank - 1)), text:sub(blank + 1)
 end
 
@@ -50,8 +51,8 @@ local function read_open(tx, path)
 end
 
 rollout.about.start = {
-  doc = "Gives a new value to a percentage of the members. The configuration must already have a value, and " ..
-        "the new value must pass its [validating " ..
+  doc = "Starts to roll out a new configuration value to a percentage of the members, such as hosts or customers. " ..
+        "The configuration must already have a value. The new value must pass the configuration's [validating " ..
         "triggers](../recipes/triggers.md#validating-configuration-values).",
   args = { path = "path", data = { "bytes", max = DATA_BYTES_MAX }, percent = PERCENT },
   result = { percent = "natural" },
@@ -67,7 +68,7 @@ function rollout.start(tx, args)
   end
   local percent <const> = read(tx, args.path)
   if percent then
-    tx:fail("a rollout is already in progress: finish or stop it",
+    tx:fail("a rollout is already in progress: call rollout.finish or rollout.stop first",
             { code = "in_progress", percent = percent })
   end
   tx:validate(args.path, args.data)
@@ -76,7 +77,7 @@ function rollout.start(tx, args)
 end
 
 rollout.about.widen = {
-  doc = "Raises or lowers the percentage.",
+  doc = "Raises or lowers the percentage of members that get the new value.",
   args = { path = "path", percent = PERCENT },
   result = { percent = "natural", before = "natural" },
   errors = { not_found = "No rollout is in progress." },
@@ -89,15 +90,17 @@ function rollout.widen(tx, args)
 end
 
 rollout.about.finish = {
-  doc = "Stores the new value as the latest version, so that all members get it.",
+  doc = "Completes the rollout: stores the new value as the latest version, so that all members get it.",
   args = {
     path = "path",
     version = { "natural?",
-                doc = "To replace a value that was stored after the rollout began, pass its version." },
+                doc = "Needed only if another value was stored after the rollout began. Pass that value's version " ..
+                      "number to overwrite it." },
   },
   result = { version = "natural", zxid = "integer" },
   errors = {
-    conflict = { doc = "Another value was stored after the rollout began, or `version` is not the latest version.",
+    conflict = { doc = "Another value was stored after the rollout began, or the `version` argument does not match " ..
+                       "the latest stored version.",
                  fields = { version = "natural" } },
     not_found = "No rollout is in progress.",
   },
@@ -107,8 +110,9 @@ function rollout.finish(tx, args)
   local _, data <const> = read_open(tx, args.path)
   if not args.version and tx:stat(args.path).mzxid > tx:stat(staged(args.path)).czxid then
     local newest <const> = (tx:call("config.state", { path = args.path }) or {}).version or 0
-    tx:fail("version " .. newest .. " was stored after the rollout began: stop the rollout, " ..
-            "or pass version = " .. newest .. " to replace it", { code = "conflict", version = newest })
+    tx:fail(("version %s was stored after the rollout began: stop the rollout, or pass version = %s to overwrite " ..
+             "that version"):format(newest, newest),
+            { code = "conflict", version = newest })
   end
   tx:delete(staged(args.path))
   return tx:call("config.put", { path = args.path, data = data, version = args.version })
@@ -129,7 +133,7 @@ end
 rollout.about.state = {
   doc = "Describes the rollout in progress.",
   args = { path = "path" },
-  result = { "record?", doc = "Nil if there is none.", fields = {
+  result = { "record?", doc = "Nil if no rollout is in progress.", fields = {
     percent = "natural", size = "natural", zxid = "integer", time = "integer",
   } },
 }
@@ -160,18 +164,18 @@ local function value_for(tx, path, member)
 end
 
 rollout.about.get = {
-  doc = "Returns the value for one member, with the fields of `config.get`. A value that is being rolled out " ..
-        "has no version yet.",
+  doc = "Returns the configuration value that one member should use. The result has the same fields as the result " ..
+        "of `config.get`, but a value that is still being rolled out has no version number.",
   waits = true,
   args = {
     path = "path",
-    member = { "bytes", doc = "Any name, such as that of a host or a customer." },
+    member = { "bytes", doc = "Any name that identifies the member, such as a host name or a customer ID." },
     after = { "natural?",
-              doc = "To wait for a different value, pass `after` from the previous result. With 0, the call " ..
-                    "waits until there is a value." },
+              doc = "To wait until the member's value changes, pass the `after` field of the previous result. Pass " ..
+                    "0 to wait until there is a value." },
   },
   result = {
-    new = { "boolean", doc = "True if this is the value that is being rolled out." },
+    new = { "boolean", doc = "True if the member gets the new value that is being rolled out." },
     after = "natural",
     data = "bytes?",
     version = "natural?",

@@ -30,9 +30,10 @@ rwlock.about = { _declarations = 1, _doc = "A fair read-write lock with upgrade 
 local EPHEMERAL <const> = { ephemeral = true, parents = true, transient = true }
 
 local GRANT <const> = { path = "path", token = "integer" }
-local TRY <const> = { "boolean?", doc = "If true, the result is nil instead of waiting." }
-local NOT_HELD <const> = "The token does not hold the lock in the required mode."
-local HELD_AGAIN <const> = { doc = "The grant is reentrant and is held more than once.",
+local TRY <const> = { "boolean?", doc = "If true, the call returns nil instead of waiting for the lock." }
+local NOT_HELD <const> = "The lock is not held with this token, or is held in the wrong mode (read or write)."
+local HELD_AGAIN <const> = { doc = "The session has acquired the lock more than once (reentrantly). Release the " ..
+                                   "extra acquisitions first.",
                              fields = { holds = "natural" } }
 
 -- Makes <path> a read-write lock, unless it is something else.
@@ -40,7 +41,7 @@ local function open(tx, path)
   local kind <const> = tx:get(path)
   if kind == "rwlock" then return end
   if kind then
-    tx:fail(path .. " is not a read-write lock: it holds " .. kind, { code = "wrong_kind" })
+    tx:fail(("%s is not a read-write lock: the node contains %s"):format(path, kind), { code = "wrong_kind" })
   end
   tx:reserve(path, "writer", "upgrade", "readers/")
   if tx:exists(path) then
@@ -101,33 +102,33 @@ local function acquire(tx, args, what)
 end
 
 rwlock.about.read = {
-  doc = "Waits for shared access.",
+  doc = "Waits for the read lock (shared access) and acquires it.",
   waits = true,
   args = {
     path = "path",
     try = TRY,
     reentrant = { "boolean?",
-                  doc = "If true and the session is already a reader or the writer, the call acquires the " ..
-                        "session's existing grant again." },
+                  doc = "If true, a session that already holds the read lock or the write lock acquires that same " ..
+                        "lock again." },
   },
-  result = { "record?", fields = GRANT, doc = "Nil if `try` is set and the call would have to wait." },
+  result = { "record?", fields = GRANT, doc = "Nil if you passed `try = true` and the call would have had to wait." },
 }
 function rwlock.read(tx, args)
   return acquire(tx, args, "read")
 end
 
 rwlock.about.write = {
-  doc = "Waits for exclusive access.",
+  doc = "Waits for the write lock (exclusive access) and acquires it.",
   waits = true,
   args = {
     path = "path",
     try = TRY,
     reentrant = { "boolean?",
-                  doc = "If true and the session is already the writer, the call acquires the session's " ..
-                        "existing grant again." },
+                  doc = "If true, a session that already holds the write lock acquires it again." },
   },
-  result = { "record?", fields = GRANT, doc = "Nil if `try` is set and the call would have to wait." },
-  errors = { deadlock = "The call is reentrant and the session is a reader, so it would wait for itself." },
+  result = { "record?", fields = GRANT, doc = "Nil if you passed `try = true` and the call would have had to wait." },
+  errors = { deadlock = "The call passed `reentrant`, but the session holds a read lock, so the session would wait " ..
+                        "for itself." },
 }
 function rwlock.write(tx, args)
   return acquire(tx, args, "write")
@@ -145,12 +146,12 @@ end
 local function check_hold(tx, args)
   local node <const> = find_grant(tx, args)
   if not node then
-    tx:fail("token " .. args.token .. " is not a current holder of " .. args.path,
-            { code = "not_held" })
+    tx:fail(("the lock %s is not held with the token %s"):format(args.path, args.token), { code = "not_held" })
   end
   local times <const> = tx:get(node)
   if times ~= "1" then
-    tx:fail(node .. " is held " .. times .. " times: release all but one hold first",
+    tx:fail(("the lock %s is held %s times (reentrantly): first release it until it is held only once")
+            :format(node, times),
             { code = "held_again", holds = tonumber(times) })
   end
   return node
@@ -159,14 +160,15 @@ end
 -- The lock's directory, of a reader's node; refuses the call for any other.
 local function directory_of_reader(tx, node)
   return node:match("^(.+)/readers/[^/]+$") or
-         tx:fail(node .. " is not a read lock", { code = "not_held" })
+         tx:fail(("%s is not a read lock, so it cannot be upgraded"):format(node), { code = "not_held" })
 end
 
 rwlock.about.upgrade = {
-  doc = "Turns a reader into the writer, ahead of all waiting calls. The result replaces the reader's grant.",
+  doc = "Upgrades a read lock to the write lock, ahead of all waiting calls. From then on, use the returned path " ..
+        "and token instead of the old ones.",
   waits = true,
   args = { path = "path", token = "integer", try = TRY, ["..."] = "any" },
-  result = { "record?", fields = GRANT, doc = "Nil if `try` is set and the call would have to wait." },
+  result = { "record?", fields = GRANT, doc = "Nil if you passed `try = true` and the call would have had to wait." },
   errors = {
     deadlock = "Another reader is already upgrading, so the two would wait for each other.",
     not_held = NOT_HELD,
@@ -180,7 +182,7 @@ function rwlock.upgrade(tx, args)
   local mark <const> = lock .. "/upgrade"
 
   if tx:exists(mark) and tx:get(mark) ~= tx.id then
-    tx:fail("another reader is already upgrading: release this read lock first",
+    tx:fail("another reader is already upgrading to the write lock: release your read lock to avoid a deadlock",
             { code = "deadlock" })
   end
   local first <const> = tx:first(lock .. "/readers")
@@ -196,7 +198,8 @@ function rwlock.upgrade(tx, args)
 end
 
 rwlock.about.downgrade = {
-  doc = "Turns the writer into a reader. The result replaces the writer's grant.",
+  doc = "Downgrades the write lock to a read lock. From then on, use the returned path and token instead of the " ..
+        "old ones.",
   args = { path = "path", token = "integer", ["..."] = "any" },
   result = GRANT,
   errors = { not_held = NOT_HELD, held_again = HELD_AGAIN },
@@ -205,15 +208,17 @@ function rwlock.downgrade(tx, args)
   tx:check_kind(args.path, "rwlock", args.token)
   local mine <const> = check_hold(tx, args)
   local lock <const> = mine:match("^(.+)/writer$")
-  if not lock then tx:fail(mine .. " is not a write lock", { code = "not_held" }) end
+  if not lock then
+    tx:fail(("%s is not a write lock, so it cannot be downgraded"):format(mine), { code = "not_held" })
+  end
   tx:delete(mine)
   return grant(tx, lock .. "/readers/" .. tx.id)
 end
 
 rwlock.about.release = {
-  doc = "Releases a read or write grant.",
+  doc = "Releases a read lock or the write lock.",
   args = { path = "path", token = "integer", ["..."] = "any" },
-  result = { released = { "boolean", doc = "False if the token did not hold a grant." } },
+  result = { released = { "boolean", doc = "False if the lock was not held with this token." } },
 }
 function rwlock.release(tx, args)
   tx:check_kind(args.path, "rwlock", args.token)
@@ -238,7 +243,8 @@ end
 rwlock.about.state = {
   doc = "Returns a summary of the lock.",
   args = { path = "path" },
-  result = { readers = "natural", writer = { "integer?", doc = "The writer's session." }, waiting = "natural" },
+  result = { readers = "natural", writer = { "integer?", doc =
+    "The ID of the session that holds the write lock." }, waiting = "natural" },
 }
 function rwlock.state(tx, args)
   tx:check_kind(args.path, "rwlock")

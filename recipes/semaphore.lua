@@ -18,7 +18,8 @@
 --           wait for <path> too, and are refused when the limit becomes less than their weight.
 
 local semaphore <const> = {}
-semaphore.about = { _declarations = 1, _doc = "A weighted counting semaphore." }
+semaphore.about = { _declarations = 1, _doc = "A counting semaphore from which a caller can take several permits " ..
+                                              "at once." }
 
 local PARENTS <const> = { parents = true }
 local EPHEMERAL <const> = { ephemeral = true, parents = true, transient = true }
@@ -30,7 +31,7 @@ local function limit_of(tx, path)
   local text <const> = tx:get(path)
   if not text then return nil end
   return math.tointeger(tonumber(text:match("^limit (%d+)$"))) or
-         tx:fail(path .. " is not a semaphore: it holds " .. text, { code = "wrong_kind" })
+         tx:fail(("%s is not a semaphore: the node contains %s"):format(path, text), { code = "wrong_kind" })
 end
 
 local function set_limit(tx, path, limit)
@@ -68,7 +69,7 @@ end
 local function open(tx, args)
   local limit <const> = limit_of(tx, args.path)
   if not limit and not args.limit then
-    tx:fail("limit is missing: the first call must set it",
+    tx:fail("the argument `limit` is missing: the first call on a semaphore must set its number of permits",
             { code = "bad_argument", argument = "limit" })
   end
   if not limit then
@@ -76,8 +77,9 @@ local function open(tx, args)
     set_limit(tx, args.path, args.limit)
   end
   if limit and args.limit and args.limit ~= limit then
-    tx:fail("the limit is " .. limit .. ", not " .. args.limit ..
-            ": use semaphore.resize to change it", { code = "conflict", limit = limit })
+    tx:fail(("the semaphore's limit is %s, but the call passed %s: use semaphore.resize to change the limit")
+            :format(limit, args.limit),
+            { code = "conflict", limit = limit })
   end
 end
 
@@ -89,18 +91,19 @@ local function grant(tx, path, weight)
 end
 
 semaphore.about.acquire = {
-  doc = "Waits for `weight` permits.",
+  doc = "Waits until the requested number of permits (`weight`) is available, and acquires them.",
   waits = true,
   args = {
     path = "path",
     limit = { "natural?", min = 1, doc = "The total number of permits. The first caller must set it." },
-    weight = { "natural?", min = 1, doc = "The permits to take (default 1)." },
-    try = { "boolean?", doc = "If true, the result is nil instead of waiting for permits." },
+    weight = { "natural?", min = 1, doc = "The number of permits to acquire (default 1)." },
+    try = { "boolean?", doc = "If true, the call returns nil instead of waiting for permits." },
   },
-  result = { "record?", fields = GRANT, doc = "Nil if `try` is set and the call would have to wait." },
+  result = { "record?", fields = GRANT, doc = "Nil if you passed `try = true` and the call would have had to wait." },
   errors = {
-    conflict = { doc = "The semaphore has a different limit.", fields = { limit = "natural" } },
-    too_heavy = { doc = "`weight` exceeds the limit.", fields = { limit = "natural" } },
+    conflict = { doc = "The semaphore already exists with a different `limit`.", fields = { limit = "natural" } },
+    too_heavy = { doc = "The call requests more permits (`weight`) than the semaphore has " ..
+                        "in total.", fields = { limit = "natural" } },
     not_found = "The semaphore does not exist.",
   },
 }
@@ -110,9 +113,9 @@ function semaphore.acquire(tx, args)
   local mine <const>, ahead <const> = tx:place(path)
   if not mine then open(tx, args) end -- later the limit may be another
   local limit <const> = limit_of(tx, path) or
-                        tx:fail("there is no semaphore " .. path, { code = "not_found" })
+                        tx:fail(("there is no semaphore at %s"):format(path), { code = "not_found" })
   if weight > limit then
-    tx:fail("too_heavy: weight " .. weight .. " is more than the limit " .. limit,
+    tx:fail(("too_heavy: the call requests %s permits, but the semaphore's limit is %s"):format(weight, limit),
             { code = "too_heavy", limit = limit, details = { limit = limit } })
   end
   local sum <const>, directories <const> = used(tx, path)
@@ -132,9 +135,9 @@ function semaphore.cancel(tx, args)
 end
 
 semaphore.about.release = {
-  doc = "Releases the grant's permits.",
+  doc = "Releases the permits that were acquired with this token.",
   args = { path = "path", token = "integer", ["..."] = "any" },
-  result = { released = { "boolean", doc = "False if the token did not hold a grant." } },
+  result = { released = { "boolean", doc = "False if no permits were held with this token." } },
 }
 function semaphore.release(tx, args)
   tx:check_kind(args.path, "semaphore", args.token)
@@ -151,8 +154,9 @@ function semaphore.release(tx, args)
 end
 
 semaphore.about.resize = {
-  doc = "Changes the limit. Current holders keep their permits, even if their total exceeds the new limit. " ..
-        "Waiting calls whose weight exceeds the new limit fail.",
+  doc = "Changes the semaphore's limit, which is its total number of permits. Current holders keep their permits, " ..
+        "even if their total exceeds the new limit. A waiting call fails if it requests more permits than the " ..
+        "new limit.",
   args = { path = "path", limit = { "natural", min = 1 } },
   result = { limit = "natural", used = "natural" },
   errors = { not_found = "The semaphore does not exist." },
@@ -160,7 +164,7 @@ semaphore.about.resize = {
 function semaphore.resize(tx, args)
   tx:check_kind(args.path, "semaphore")
   if not limit_of(tx, args.path) then
-    tx:fail("there is no semaphore " .. args.path, { code = "not_found" })
+    tx:fail(("there is no semaphore at %s"):format(args.path), { code = "not_found" })
   end
   set_limit(tx, args.path, args.limit)
   return { limit = args.limit, used = (used(tx, args.path)) }
@@ -169,7 +173,7 @@ end
 semaphore.about.state = {
   doc = "Returns a summary of the semaphore.",
   args = { path = "path" },
-  result = { "record?", doc = "Nil if the path is unused.", fields = {
+  result = { "record?", doc = "Nil if there is no semaphore at the path.", fields = {
     limit = "natural", used = "natural", holders = "natural", waiting = "natural",
   } },
 }

@@ -40,8 +40,9 @@ static int read_one(struct bundle *f, const char *file)
     if (f->count == BUNDLE_RECIPES_MAX) {
         return report_usage(
             f->o->command,
-            "%s has more than %d recipes; split them into several directories", f->path,
-            BUNDLE_RECIPES_MAX);
+            "the directory %s has more than %d recipes; split them into several "
+            "directories",
+            f->path, BUNDLE_RECIPES_MAX);
     }
     f->count++;
     r->file = mem_alloc(room);

@@ -70,7 +70,8 @@ int declarations_ask(const struct options *o, struct remote *remote, struct byte
         return code;
     if (load_stored(&s, name, about)) return 0;
     if (s.code != 0) return s.code;
-    snprintf(remote->message, sizeof remote->message, "%.*s does not load", PRINTED(name));
+    snprintf(remote->message, sizeof remote->message, "the recipe %.*s fails to load",
+             PRINTED(name));
     return ERR_SCRIPT_FAILED;
 }
 
@@ -103,8 +104,9 @@ static void warn_if_unchecked(const struct options *o, struct remote *remote,
     if (has_member(about, "_unmarked")) {
         report_note(
             o->command,
-            "warning: %.*s: arguments are not checked against `about`, because it has no "
-            "`_declarations = 1`",
+            "warning: %.*s: the servers will not check the arguments of calls to this "
+            "recipe; to enable the checks, add `_declarations = 1` to the recipe's "
+            "`about` table",
             PRINTED(name));
     }
     if (!has_member(about, "_declarations")) return;

@@ -39,9 +39,10 @@ static int write_settings(const struct options *o, const struct recipe_shipped *
     (void) os_read_all(fd, &existing, 1 << 20);
     buf_put_u8(&existing, 0);
     if (strstr((const char *) existing.ptr, DIRECTORY) == NULL) {
-        report_note(o->command, SETTINGS
-                    " already exists; for completion in your editor, add \"" DIRECTORY
-                    "\" to its \"workspace.library\"");
+        report_note(o->command,
+                    "%s already exists and was not changed; to get code completion in "
+                    "your editor, add \"%s\" to \"workspace.library\" in that file",
+                    SETTINGS, DIRECTORY);
     }
     close(fd);
     buf_fini(&existing);

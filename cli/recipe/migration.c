@@ -79,16 +79,15 @@ int migration_reject_late_abort(const struct options *o, struct remote *remote,
     if (code != 0) return ask_fail(o, code, remote->message);
     struct buf advice = { 0 };
 
-    buf_put_text(&advice, "the latest deployment of ");
-    buf_put_bytes_raw(&advice, name);
-    buf_put_text(&advice, " failed during its data migration, and the servers roll it back "
-                          "automatically");
+    buf_printf(&advice,
+               "the data migration of the latest deployment of %.*s failed, and the "
+               "servers roll that deployment back automatically",
+               (int) name.len, (const char *) name.ptr);
     if (zxid != 0) {
-        buf_printf(
-            &advice,
-            "; to also undo the deployment before it, run `tidelock recipe rollback %s "
-            "%llu`",
-            o->words[0], (unsigned long long) zxid);
+        buf_printf(&advice,
+                   "; to also undo the previous deployment, run `tidelock recipe rollback "
+                   "%s %llu`",
+                   o->words[0], (unsigned long long) zxid);
     }
     report_note(o->command, "nothing was changed: %.*s", (int) advice.len,
                 (const char *) advice.ptr);
@@ -108,7 +107,8 @@ static void report_progress(const struct options *o, struct remote *remote,
         migration_state_decode(member.lead, buf_bytes(&lead.data), &s)) {
         migration_describe(&text, &s);
         if (s.phase == MIGRATION_RUNNING) {
-            buf_printf(&text, "; to abort, run `tidelock recipe rollback %.*s`",
+            buf_printf(&text,
+                       "; to abort the migration, run `tidelock recipe rollback %.*s`",
                        (int) s.lead.len, (const char *) s.lead.ptr);
         }
         report_note(o->command, "%.*s", (int) text.len, (const char *) text.ptr);
@@ -188,7 +188,7 @@ int migration_await(const struct options *o, struct remote *remote, struct bytes
     }
     if (code == 0 && n.mzxid == zxid && !*aborted) {
         report_note(o->command,
-                    "the migration was aborted, and the previous sources and data "
+                    "the data migration was aborted, and the previous recipe code and data "
                     "were restored");
         *aborted = true;
     } else if (code == 0 && n.mzxid > zxid) {

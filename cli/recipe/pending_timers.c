@@ -133,9 +133,9 @@ static void report_called(const struct options *o, struct remote *remote, struct
     for (struct reader r = reader_of(buf_bytes(&called)); reader_left(&r) > 0;) {
         report_note(
             o->command,
-            "warning: pending timers call %.*s.%s, which no longer exists, and will fail; "
-            "deploy a version that has this function, or discard the failed timers with "
-            "`tidelock delete --recursive %.*s`",
+            "warning: pending timers will fail because they call %.*s.%s, which no longer "
+            "exists. Deploy a version of the recipe that has this function, or discard the "
+            "failed timers with `tidelock delete --recursive %.*s`",
             PRINTED(name), escape_text(read_bytes(&r, SIZE_MAX)).text, PRINTED(directory));
     }
     buf_fini(&directory);
@@ -158,8 +158,8 @@ void pending_timers_report_orphans(const struct options *o, struct remote *remot
     } else {
         report_note(
             o->command,
-            "%.*s: the functions of its pending timers were not checked, because the "
-            "recipe or one of its libraries could not be read",
+            "%.*s: could not read the recipe or one of its libraries, so could not check "
+            "that the functions called by pending timers still exist",
             PRINTED(name));
     }
     if (removed.len > 0) report_called(o, remote, name, &removed);

@@ -55,8 +55,8 @@ static int make_path(const struct options *o, struct bytes name, struct recipe_p
     if (!recipe_name_is_legal(name)) {
         return report_usage(
             o->command,
-            "a recipe name must start with a letter or _ and contain at most "
-            "%d letters, digits, _ and -, not '%.*s'",
+            "a recipe name must start with a letter or _, contain only letters, digits, _ "
+            "and -, and have at most %d characters; got '%.*s'",
             RECIPE_NAME_BYTES_MAX, (int) name.len, (const char *) name.ptr);
     }
     snprintf(path->text, sizeof path->text, RECIPES_DIRECTORY "/%.*s", (int) name.len,

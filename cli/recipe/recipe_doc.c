@@ -24,8 +24,8 @@ static int read_file(const struct options *o, struct bytes name, struct buf *abo
     int status = recipe_read_file(o, o->words[0], &source, CLI_FAILED);
 
     if (status == 0 && !host_about(name, buf_bytes(&source), beside, about, &why)) {
-        report_note(o->command, "%s does not load: %.*s", o->words[0], (int) why.len,
-                    why.len > 0 ? (const char *) why.ptr : "");
+        report_note(o->command, "the recipe %s fails to load: %.*s", o->words[0],
+                    (int) why.len, why.len > 0 ? (const char *) why.ptr : "");
         status = CLI_FAILED;
     }
     libraries_fini(&libraries);
@@ -46,8 +46,8 @@ static int read_deployed(const struct options *o, const struct tool_input *input
     if (code == ERR_UNREACHABLE &&
         declarations_ask(o, NULL, input->recipe, input->only, about) == 0) {
         report_note(o->command,
-                    "no server is reachable, so this describes the recipe that is "
-                    "built into this program");
+                    "no server is reachable, so the output describes the built-in recipe "
+                    "that is compiled into this `tidelock` binary");
         code = 0;
     }
     const int status = code == 0 ? 0 : ask_fail(o, code, remote.message);

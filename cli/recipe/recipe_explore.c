@@ -117,7 +117,8 @@ static int explore_directory(struct exploring *e, const char *path)
     int status =
         e->o->words_count > 1
             ? report_usage(e->o->command,
-                           "to pass TESTS, name one recipe file instead of a directory")
+                           "a test file (TESTS) can be given only with a single recipe "
+                           "file, not with a directory")
             : bundle_open(e->o, path, &e->bundle);
 
     if (status == 0) status = read_old_version(e, (struct bytes){ 0 });

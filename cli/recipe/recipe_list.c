@@ -47,7 +47,7 @@ static void put_recipe(struct recipe_listing *l, struct bytes name, const struct
     } else {
         buf_printf(&l->text, "%.*s %llu%s\n", (int) name.len, (const char *) name.ptr,
                    (unsigned long long) f->version,
-                   shipped ? " in place of the shipped one" : "");
+                   shipped ? " (overrides the built-in recipe)" : "");
     }
     l->any = true;
 }

@@ -138,8 +138,8 @@ static void report_not_stored(const struct options *o, struct bytes findings)
     }
     buf_put_u8(&line, 0);
     report_note(o->command,
-                "%snot stored: fix the problems that `tidelock recipe check` "
-                "reports, or pass --untested to store the recipe anyway",
+                "%sthe recipe was not stored: fix the problems that `tidelock recipe "
+                "check` reports, or pass --untested to store the recipe anyway",
                 (const char *) line.ptr);
     buf_fini(&line);
 }

@@ -187,15 +187,21 @@ static void put_plain(const struct profile_of *p, struct buf *out)
         buf_put_u8(out, '\n');
     }
     if (p->lines_count > SHOWN_MAX) {
-        buf_printf(out, "%zu cheaper lines are not shown; use -o json to see them\n",
+        buf_printf(out,
+                   "%zu less expensive source lines are not shown; use -o json to "
+                   "see them\n",
                    p->lines_count - SHOWN_MAX);
     }
     for (size_t i = 0; i < p->lines_count; i++) ran += p->lines[i].times;
     if (ran >= SCRIPT_LINES_MAX) {
-        buf_printf(out, "only the first %d lines that ran were profiled\n",
+        buf_printf(out,
+                   "the profile is incomplete: it covers only the first %d "
+                   "executed lines\n",
                    SCRIPT_LINES_MAX);
     }
-    buf_printf(out, "%8llu of %u fuel in total, including loading and call overhead\n",
+    buf_printf(out,
+               "%8llu fuel units used in total, including loading and call overhead "
+               "(the instruction budget is %u units)\n",
                (unsigned long long) p->fuel, SCRIPT_FUEL_MAX);
 }
 

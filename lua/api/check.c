@@ -116,11 +116,14 @@ static void check_one(lua_State *L, const char *name)
     bool optional;
 
     if (lua_getfield(L, 3, name) != LUA_TSTRING) {
-        luaL_error(L, "check: the type of %s must be a string", name);
+        luaL_error(L,
+                   "tx:check: the type of the argument %s must be given as a string, "
+                   "such as \"integer\"",
+                   name);
     }
     kind = kind_at(L, -1, &optional);
     if (kind == NULL) {
-        luaL_error(L, "check: unknown argument type \"%s\"", lua_tostring(L, -1));
+        luaL_error(L, "tx:check: unknown argument type \"%s\"", lua_tostring(L, -1));
         return; /* not reached: luaL_error() does not return */
     }
     lua_getfield(L, 2, name);
@@ -148,14 +151,14 @@ static void check_all(lua_State *L)
     keys_gather(L, 3, &names);
     if (names.sequence) {
         if (names.count > 0) {
-            luaL_error(L, "check: expected a table that maps argument names to types");
+            luaL_error(L, "tx:check: expected a table that maps argument names to types");
         }
         lua_pop(L, 1);
         return;
     }
     for (size_t i = 0; i < names.count; i++) {
         if (names.at[i].str == NULL) {
-            luaL_error(L, "check: expected a table that maps argument names to types");
+            luaL_error(L, "tx:check: expected a table that maps argument names to types");
         }
         if (strcmp(names.at[i].str, OTHERS) == 0) continue;
         sandbox_charge(L, CHECK_FUEL);

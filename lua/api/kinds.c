@@ -314,7 +314,7 @@ static _Noreturn void refuse_kind(lua_State *L, const struct subject *s,
         L, "%s %s %s", s->node.owner != 0 ? "belongs to" : "is", article, NOUNS[kind]);
 
     refuse_as(L, s, what,
-              lua_pushfstring(L, "use the %s recipe on it, or choose another path",
+              lua_pushfstring(L, "use the %s recipe for this path, or choose another path",
                               RECIPES[kind]));
 }
 
@@ -348,7 +348,8 @@ static void check_zookeeper_lock(lua_State *L, const struct subject *s,
     tx_charge_read(L, s->run, reads * TX_READ_FUEL);
     if (!found) return;
     refuse_as(L, s, "is used by a ZooKeeper client's lock or election",
-              "use the same ZooKeeper recipe on it, or choose another path");
+              "use the same ZooKeeper lock or election for this path, or choose "
+              "another path");
 }
 
 int tx_object_check_kind(lua_State *L)
@@ -374,8 +375,9 @@ int tx_object_check_kind(lua_State *L)
     if (s.node.owner != 0 && !lua_isnoneornil(L, AT_TOKEN) &&
         !is_named_like_grant(path, own)) {
         refuse_as(L, &s,
-                  lua_pushfstring(L, "is not a grant of the %s recipe", RECIPES[own]),
-                  "pass the path that was returned with the token");
+                  lua_pushfstring(L, "is not a path that the %s recipe has granted",
+                                  RECIPES[own]),
+                  "pass the `path` that the recipe returned together with the token");
     }
     return 0;
 }

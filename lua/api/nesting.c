@@ -52,8 +52,8 @@ static void claim_name(lua_State *L, struct tx_run *run, struct bytes path,
     if (err != ERR_NOT_EMPTY || tx_is_put_off(run->tx)) tx_raise_if(L, err, -1);
     lua_pushfstring(
         L,
-        "%s needs the node %s, which is used for something else: use another path, "
-        "or delete that node",
+        "the recipe at %s needs the node %s, which is used for something else: use another "
+        "path, or delete that node",
         lua_tostring(L, AT_PATH), lua_tostring(L, -1));
     kinds_refuse(L);
 }

@@ -194,7 +194,10 @@ static void read_fields(lua_State *L, struct schema *s, const struct about_place
     t->open = lua_getfield(L, -2, OTHERS) != LUA_TNIL;
     if (t->open &&
         (lua_type(L, -1) != LUA_TSTRING || strcmp(lua_tostring(L, -1), "any") != 0)) {
-        reject(L, at, "the entry [\"...\"] must be \"any\"", NULL);
+        reject(L, at,
+               "the entry [\"...\"], which allows undeclared fields, must have the "
+               "value \"any\"",
+               NULL);
     }
     lua_pop(L, 1);
     t->parts = add_types(L, s, at, k.count - t->open);
@@ -290,7 +293,7 @@ static void read_options(lua_State *L, struct schema *s, const struct about_plac
     t->has_min = read_bound(L, at, "min", &t->min);
     t->has_max = read_bound(L, at, "max", &t->max);
     if (t->has_min && t->has_max && t->min > t->max)
-        reject(L, at, "min is greater than max", NULL);
+        reject(L, at, "`min` is greater than `max`", NULL);
     read_unit(L, s, at, t);
     read_parts(L, s, at, t);
 }
@@ -319,10 +322,13 @@ static void read_type(lua_State *L, struct schema *s, const struct about_place *
     } else {
         read_kind(L, at, &t);
         if (t.kind == SCHEMA_LIST || t.kind == SCHEMA_MAP) {
-            reject(L, at, "write { \"%s\", of = TYPE }", lua_tostring(L, -1));
+            reject(L, at, "the element type is missing: write { \"%s\", of = TYPE }",
+                   lua_tostring(L, -1));
         }
         if (t.kind == SCHEMA_RECORD) {
-            reject(L, at, "write { \"%s\", fields = { NAME = TYPE } }",
+            reject(L, at,
+                   "the record's fields are missing: write { \"%s\", fields = { "
+                   "NAME = TYPE } }",
                    lua_tostring(L, -1));
         }
     }
@@ -422,8 +428,8 @@ static void read_entry(lua_State *L, struct schema *s, int module, const struct 
     if (name->str[0] == '_') return; /* settings, and the author's own notes */
     if (lua_getfield(L, module, name->str) != LUA_TFUNCTION || !can_be_called(name)) {
         reject(L, &at,
-               "the recipe has no public function with this name; keys that are not "
-               "functions must start with _",
+               "the recipe has no public function with this name; correct the name, or "
+               "start it with _ if this entry of `about` does not describe a function",
                NULL);
     }
     lua_getfield(L, -3, name->str);

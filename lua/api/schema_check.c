@@ -257,7 +257,7 @@ static void check_list(const struct schema_checker *c, const struct schema_type 
 
     if (count_entries(L) != (size_t) count) wrong_type(c, t, at);
     if (!is_within(t, count))
-        mismatch(c, at, "%s must be an array of %s", push_bounds(L, t));
+        mismatch(c, at, "%s must be an array of %s elements", push_bounds(L, t));
     for (lua_Integer i = 1; i <= count; i++) {
         lua_rawgeti(L, -1, i);
         if (check_value(c, element, &(struct value_place){ at, NULL, i }))
@@ -438,6 +438,8 @@ void schema_check_error(lua_State *L, const struct schema *s,
         lua_pushvalue(L, -2);
         check_table(&c, declared, &(struct value_place){ NULL, code, 0 });
     } else if (strcmp(code, "bad_argument") != 0 && strcmp(code, "wrong_kind") != 0) {
-        fault_raise(L, ERR_SCRIPT_FAILED, "the error code %s is not in `errors`", code);
+        fault_raise(L, ERR_SCRIPT_FAILED,
+                    "the error code %s is not listed in the function's `errors` table",
+                    code);
     }
 }

@@ -31,8 +31,9 @@ struct bytes tx_path_at(lua_State *L, int index)
     struct bytes path = text_strictly_at(L, index);
     int err = path_check(path);
 
-    if (err == ERR_TOO_LARGE) fault_raise(L, err, "a path is longer than %d bytes",
-                                          (int) PATH_BYTES_MAX);
+    if (err == ERR_TOO_LARGE)
+        fault_raise(L, err, "the path is longer than the limit of %d bytes",
+                    (int) PATH_BYTES_MAX);
     if (err != 0) fault_raise(L, err, "%s: %s", path.ptr, path_mistake(path));
     return path;
 }
@@ -41,7 +42,9 @@ struct bytes tx_child_at(lua_State *L, int index)
 {
     struct bytes path = tx_path_at(L, index);
 
-    if (path_is_root(path)) fault_raise(L, ERR_BAD_PATH, "the root has no siblings");
+    if (path_is_root(path))
+        fault_raise(L, ERR_BAD_PATH,
+                    "the root node has no siblings: pass a path other than /");
     return path;
 }
 
@@ -90,7 +93,7 @@ static int64_t version_at(lua_State *L, int index, const char *const names[])
     if ((check_options(L, index, names) & 1) == 0) return version;
     if (lua_getfield(L, index, "version") != LUA_TNIL) {
         if (!lua_isinteger(L, -1)) {
-            fault_raise(L, ERR_BAD_OPTION, "version must be an integer");
+            fault_raise(L, ERR_BAD_OPTION, "the option `version` must be an integer");
         }
         version = lua_tointeger(L, -1);
     }
@@ -107,13 +110,13 @@ static void raise_if_too_large(lua_State *L, int path_index)
     if (path > PATH_BYTES_MAX) {
         fault_raise(L, ERR_TOO_LARGE,
                     "a path is limited to %d bytes, but this one has %d: use shorter "
-                    "names, and store long text in the data",
+                    "names, and store long text in the node's data",
                     (int) PATH_BYTES_MAX, (int) path);
     }
     if (data > REQUEST_BYTES_MAX) {
         fault_raise(L, ERR_TOO_LARGE,
-                    "%s: a node is limited to %d bytes, but the data has %d: split it "
-                    "across several nodes",
+                    "%s: a node is limited to %d bytes, but the data has %d bytes: split "
+                    "the data across several nodes",
                     lua_tostring(L, path_index), (int) REQUEST_BYTES_MAX, (int) data);
     }
 }
@@ -307,8 +310,8 @@ static int tx_object_children(lua_State *L)
 
     if (limit < 0 || limit > (lua_Integer) LIST_COUNT_MAX) {
         fault_raise(L, ERR_BAD_PARAMS,
-                    "children: the limit must be 0 to %d: to read more, continue after the "
-                    "last name",
+                    "tx:children: the limit must be 0 to %d; to read more children, call "
+                    "it again and pass the last name that it returned",
                     (int) LIST_COUNT_MAX);
     }
     lua_newtable(L);
@@ -464,7 +467,9 @@ static uint64_t ms_at(lua_State *L, int index, const char *name)
     if (lua_getfield(L, index, name) != LUA_TNIL) {
         ms = lua_isinteger(L, -1) ? lua_tointeger(L, -1) : 0;
         if (ms <= 0) {
-            fault_raise(L, ERR_BAD_OPTION, "%s must be a number of milliseconds", name);
+            fault_raise(L, ERR_BAD_OPTION,
+                        "the option `%s` must be a positive whole number of milliseconds",
+                        name);
         }
     }
     lua_pop(L, 1);
@@ -603,7 +608,7 @@ static int tx_object_fail(lua_State *L)
     lua_settop(L, 4);
     if (!is_word(text_strictly_at(L, 2)) && all) {
         fault_raise(L, ERR_BAD_PARAMS,
-                    "fail: a code must consist of a-z, 0-9 and _, not %s",
+                    "tx:fail: an error code must consist of a-z, 0-9 and _, not %s",
                     lua_tostring(L, 2));
     }
     if (lua_type(L, 3) != LUA_TSTRING || !is_word(text_strictly_at(L, 2)))
@@ -646,9 +651,9 @@ static struct script_result *begin_wait(lua_State *L, const char *what,
     if (lua_gettop(L) - 1 > TX_WAIT_PATHS_MAX) {
         fault_raise(
             L, ERR_TOO_LARGE,
-            "%s: more than %d paths: wait for a single node that changes whenever any of "
-            "them changes", what,
-            TX_WAIT_PATHS_MAX);
+            "%s: a call cannot wait for more than %d paths; instead, wait for a single "
+            "node that changes whenever any of those paths changes",
+            what, TX_WAIT_PATHS_MAX);
     }
     run->waits = true;
     return run->out;
@@ -674,7 +679,8 @@ static int tx_object_wait_gone(lua_State *L)
     for (int i = 2; i <= lua_gettop(L); i++) {
         if (!lua_isnil(L, i)) buf_put_bytes(&out->paths, tx_path_at(L, i));
     }
-    if (out->paths.len == 0) fault_raise(L, ERR_BAD_PARAMS, "wait_gone: no path is given");
+    if (out->paths.len == 0)
+        fault_raise(L, ERR_BAD_PARAMS, "tx:wait_gone: pass at least one path");
     out->until_gone = true;
     tx_object_push_wait(L);
     return 1;

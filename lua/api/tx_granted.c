@@ -72,8 +72,8 @@ static bool find_any(lua_State *L, struct tx_run *run, struct bytes directory,
         if (is_grant(L, run, buf_bytes(&run->note), token)) return true;
     }
     fault_raise(L, ERR_TOO_LARGE,
-                "%s has too many children to search for a token: pass the path that was "
-                "returned with the token",
+                "%s has too many children to search for the token's node: pass the `path` "
+                "that the recipe returned together with the token",
                 directory.ptr);
 }
 

@@ -63,7 +63,8 @@ int tx_object_page(lua_State *L)
     bool more;
 
     if (limit < 1 || limit > PAGE_NODES_MAX) {
-        fault_raise(L, ERR_BAD_PARAMS, "page: the limit must be 1 to %d", PAGE_NODES_MAX);
+        fault_raise(L, ERR_BAD_PARAMS, "tx:page: the limit must be 1 to %d",
+                    PAGE_NODES_MAX);
     }
     lua_createtable(L, 0, 2);
     lua_newtable(L);

@@ -24,9 +24,9 @@ static uint64_t delay_at(lua_State *L, int index)
 
     if (lua_type(L, index) != LUA_TNUMBER || !is_integer || ms < 0 ||
         (uint64_t) ms > LATER_DELAY_MS_MAX) {
-        fault_raise(
-            L, ERR_BAD_PARAMS,
-            "later: the delay must be a whole number of milliseconds, from 0 to 100 years");
+        fault_raise(L, ERR_BAD_PARAMS,
+                    "tx:later: the delay must be a whole number of milliseconds, from 0 to "
+                    "100 years");
     }
     return (uint64_t) ms;
 }
@@ -37,15 +37,15 @@ int tx_object_later(lua_State *L)
     const uint64_t delay_ms = delay_at(L, 2);
 
     if (lua_type(L, 3) != LUA_TSTRING) {
-        fault_raise(
-            L, ERR_BAD_PARAMS,
-            "later: pass the name of a function, as in tx:later(1000, \"_expire\", args)");
+        fault_raise(L, ERR_BAD_PARAMS,
+                    "tx:later: pass the name of a function, as in tx:later(1000, "
+                    "\"_expire\", args)");
     }
     const struct bytes function = text_strictly_at(L, 3);
 
     lua_settop(L, 4);
     if (!run->has_function(L, function)) {
-        fault_raise(L, ERR_NO_FUNCTION, "later: this recipe has no function %s",
+        fault_raise(L, ERR_NO_FUNCTION, "tx:later: this recipe has no function %s",
                     lua_tostring(L, 3));
     }
     buf_clear(&run->note);

@@ -147,7 +147,8 @@ void option_reads(lua_State *L, int arg, tl_call_options *how)
 
     while (reads != NULL && levels[i] != NULL && strcmp(levels[i], reads) != 0) i++;
     luaL_argcheck(L, levels[i] != NULL, arg,
-                  "reads must be \"strong\", \"session\", \"bounded\" or \"any\"");
+                  "the option `reads` must be \"strong\", \"session\", \"bounded\" "
+                  "or \"any\"");
     *how = (tl_call_options){
         .size = sizeof *how,
         .consistency = reads == NULL ? NULL : levels[i],

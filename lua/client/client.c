@@ -309,7 +309,8 @@ static tl_reads connect_reads(lua_State *L, int arg)
     if (strcmp(reads, "session") == 0) return TL_READS_SESSION;
     if (strcmp(reads, "bounded") == 0) return TL_READS_BOUNDED;
     luaL_argcheck(L, strcmp(reads, "any") == 0, arg,
-                  "reads must be \"strong\", \"session\", \"bounded\" or \"any\"");
+                  "the option `reads` must be \"strong\", \"session\", \"bounded\" "
+                  "or \"any\"");
     return TL_READS_ANY;
 }
 
@@ -343,8 +344,9 @@ static tl_options connect_options(lua_State *L)
     o.access = option_text(L, 1, "access");
     if (o.servers == NULL && o.access == NULL) o.servers = getenv("TIDELOCK_SERVERS");
     if (o.servers == NULL && (o.access == NULL ? getenv("TIDELOCK_ACCESS") : o.access) == NULL) {
-        luaL_argerror(L, 1, "servers is missing, and neither TIDELOCK_SERVERS nor "
-                            "TIDELOCK_ACCESS is set");
+        luaL_argerror(L, 1,
+                      "no servers are specified: pass the option `servers`, or set "
+                      "TIDELOCK_SERVERS or TIDELOCK_ACCESS");
     }
     return o;
 }

@@ -73,7 +73,8 @@ static void encode_number(lua_State *L, int index, msgpack_packer *pk)
         msgpack_pack_int64(pk, lua_tointeger(L, index));
         return;
     }
-    if (!isfinite(number)) luaL_error(L, "args must not contain NaN or infinity");
+    if (!isfinite(number))
+        luaL_error(L, "the call's arguments must not contain NaN or infinity");
     msgpack_pack_double(pk, number);
 }
 
@@ -92,7 +93,7 @@ static size_t count_members(lua_State *L, int index, bool *sequence)
     while (lua_next(L, index) != 0) {
         lua_pop(L, 1);
         if (!is_key(L, -1)) {
-            luaL_error(L, "args must not contain a table with a %s key",
+            luaL_error(L, "the call's arguments must not contain a table with a %s key",
                        lua_type(L, -1) == LUA_TNUMBER ? "float" : luaL_typename(L, -1));
         }
         count++;
@@ -141,7 +142,9 @@ static void encode_table(lua_State *L, int index, msgpack_packer *pk, int depth)
     bool sequence;
 
     if (depth > CODEC_DEPTH_MAX) {
-        luaL_error(L, "args must not contain cycles or tables nested deeper than %d",
+        luaL_error(L,
+                   "the call's arguments must not contain cycles, or tables nested "
+                   "deeper than %d levels",
                    CODEC_DEPTH_MAX);
     }
     const size_t count = count_members(L, index, &sequence);
@@ -169,7 +172,8 @@ static void encode_value(lua_State *L, int index, msgpack_packer *pk, int depth)
     } else if (type == LUA_TTABLE) {
         encode_table(L, at, pk, depth + 1);
     } else {
-        luaL_error(L, "args must not be or contain a %s", lua_typename(L, type));
+        luaL_error(L, "the call's arguments must not contain a value of type %s",
+                   lua_typename(L, type));
     }
 }
 

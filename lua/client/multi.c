@@ -67,10 +67,9 @@ static const struct kind *kind_of(lua_State *L, int op, lua_Integer number)
         lua_pop(L, 1);
         return &KINDS[i];
     }
-    refuse(
-        L, number,
-        "must begin with its kind: create, set, delete, check, absent, guard, alive, get, "
-        "stat, touch, delete_tree or copy");
+    refuse(L, number,
+           "must begin with the name of an operation: create, set, delete, check, absent, "
+           "guard, alive, get, stat, touch, delete_tree or copy");
 }
 
 /* Positions up to `last` and the options of the kind, no others. */
@@ -107,10 +106,14 @@ static uint64_t token_of(lua_State *L, lua_Integer number, const char *why)
 static lua_Integer read_grant(lua_State *L, lua_Integer number, tl_op *out)
 {
     lua_getfield(L, -1, "token");
-    out->token = token_of(L, number, "(guard) needs a lock, or a path and a token");
+    out->token = token_of(L, number,
+                          "(guard) needs either a lock object, or a path and a "
+                          "fencing token");
     out->token = guard_token(L, out->token);
     lua_getfield(L, -1, "path");
-    out->path = text_of(L, number, "(guard) needs a lock, or a path and a token");
+    out->path = text_of(L, number,
+                        "(guard) needs either a lock object, or a path and a "
+                        "fencing token");
     lua_pop(L, 1);
     return 2;
 }
@@ -122,9 +125,11 @@ static void read_third(lua_State *L, int op, lua_Integer number, const struct ki
     const int type = lua_rawgeti(L, op, 3);
 
     if (kind->kind == TL_OP_GUARD) {
-        out->token = token_of(L, number, "(guard) needs a lock, or a path and a token");
+        out->token = token_of(L, number,
+                              "(guard) needs either a lock object, or a path "
+                              "and a fencing token");
     } else if (kind->kind == TL_OP_COPY) {
-        out->to = text_of(L, number, "(copy) needs two paths");
+        out->to = text_of(L, number, "(copy) needs a source path and a destination path");
     } else if (type == LUA_TSTRING) {
         const struct bytes data = keep(L);
 
@@ -204,7 +209,8 @@ int client_multi(lua_State *L)
                                   .timeout_ms = option_ms(L, AT_OPTIONS, "timeout_ms") };
     const lua_Integer count = (lua_Integer) lua_rawlen(L, AT_OPS);
 
-    luaL_argcheck(L, count <= OPS_MAX, AT_OPS, "has more than 100,000 ops");
+    luaL_argcheck(L, count <= OPS_MAX, AT_OPS,
+                  "the transaction has more than 100,000 operations");
     lua_newtable(L); /* AT_KEPT */
     tl_op *ops = lua_newuserdatauv(L, (size_t) count * sizeof *ops + 1, 0);
 

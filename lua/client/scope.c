@@ -36,7 +36,8 @@ tl_scope *option_scope(lua_State *L, int arg)
         lua_pop(L, 1);
         return NULL;
     }
-    luaL_argcheck(L, is_scope(L, -1), arg, "scope must be a result of client:scope()");
+    luaL_argcheck(L, is_scope(L, -1), arg,
+                  "the option `scope` must be an object that client:scope() returned");
     return lua_touserdata(L, -1);
 }
 

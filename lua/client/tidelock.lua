@@ -36,13 +36,13 @@ end
 -- What a caller gave wrong is told with the caller's line.
 local function check(value, kind, name)
   if kind_of(value) ~= kind then
-    error(name .. " must be of type " .. kind .. ", not " .. type(value), 3)
+    error(("%s must be of type %s, not %s"):format(name, kind, type(value)), 3)
   end
 end
 
 local function check_optional(value, kind, name)
   if value ~= nil and kind_of(value) ~= kind then
-    error(name .. " must be of type " .. kind .. ", not " .. type(value), 3)
+    error(("%s must be of type %s, not %s"):format(name, kind, type(value)), 3)
   end
 end
 
@@ -56,7 +56,7 @@ local function check_options(options, kinds)
     local kind <const> = kinds[name]
     if not kind then error("unknown option " .. tostring(name), 3) end
     if kind_of(value) ~= kind then
-      error(name .. " must be of type " .. kind, 3)
+      error(("the option %s must be of type %s"):format(name, kind), 3)
     end
   end
   return options
@@ -378,7 +378,7 @@ end
 -- @return true; or false, err: code "no_node" when it was deleted or its time is up, "session_expired",
 --         or "closed" after this client released it
 local function held(self)
-  if releasing[self] then return false, failure("closed", "it is being released") end
+  if releasing[self] then return false, failure("closed", "the grant (such as a lock) is already being released") end
   local state <const> = self.client:session() -- first, because a new session may open meanwhile
   local _, err = loss_watch[self]:next(0)
   if err.code ~= "timeout" then return false, err end
@@ -386,7 +386,7 @@ local function held(self)
     return false, failure("session_expired", "the session has expired")
   end
   if deadlines[self] and clock_ms() >= deadlines[self] then
-    return false, failure("no_node", "the maximum hold time has passed")
+    return false, failure("no_node", "the lock was lost because its maximum hold time has passed")
   end
   return true
 end
@@ -424,7 +424,9 @@ end
 local function acquire(c, class, name, path, args, given, taken)
   local full <const>, why <const> = c:path(path)
   if not full then return nil, why end
-  if c:session() == "none" then return nil, failure("config", name .. " needs a session") end
+  if c:session() == "none" then
+    return nil, failure("config", ("%s needs a session, but this client has none"):format(name))
+  end
   args.path, args.try = full, given.try
   local grant <const>, err <const> = c:call(name, args, { wait_ms = given.wait_ms, scope = given.scope })
   if err then return nil, err end
@@ -470,11 +472,13 @@ local function set_deadline(grant, remaining, sent, scope)
   end
   deadlines[grant] = sent + remaining
   if clock_ms() < deadlines[grant] then return true end
-  return nil, failure("no_node", "the lock was lost before the caller could use it")
+  return nil, failure("no_node", "the lock was acquired, but was lost again before the caller could use it")
 end
 
 local function acquire_limited(c, name, args, given)
-  if c:session() == "none" then return nil, failure("config", name .. " needs a session") end
+  if c:session() == "none" then
+    return nil, failure("config", ("%s needs a session, but this client has none"):format(name))
+  end
   args.try, args.delay, args.max_hold = given.try, given.delay_ms, given.max_hold_ms
   local sent <const> = clock_ms()
   local value <const>, err <const> = c:call(name, args, { wait_ms = given.wait_ms, scope = given.scope,
@@ -564,7 +568,7 @@ function client:semaphore(path, options)
   check(path, "string", "path")
   local given <const> = check_options(options, SEMAPHORE)
   return acquire(self, permit, "semaphore.acquire", path, { limit = given.limit, weight = given.weight },
-                 given, "too few permits are free")
+                 given, "the semaphore has too few free permits")
 end
 
 -- --- elections ---
@@ -888,7 +892,7 @@ function claim:__close(err)
 end
 
 local function claim_ended()
-  return nil, failure("no_node", "the claim has ended, so the item may be delivered again")
+  return nil, failure("no_node", "this client's claim on the queue item has ended, so the item may be delivered again")
 end
 
 --- Remove the claimed item for good.
@@ -1201,7 +1205,7 @@ end
 local function this_coroutine()
   local this <const>, is_main <const> = coroutine.running()
   if this and not is_main then return this end
-  error("this client runs in an event loop: call it from a coroutine", 3)
+  error("this client runs in an event loop: call its methods from a coroutine", 3)
 end
 
 for name, start in pairs(loop.starts) do
@@ -1217,7 +1221,8 @@ end
 for _, name in ipairs { "tree", "multi", "copy", "touch", "delete_tree", "quota", "status", "members",
                         "quotas" } do
   evented[name] = function()
-    error(name .. " blocks: use a client from tidelock.connect instead", 2)
+    error(("%s is a blocking call, which an event-loop client cannot make: use a client from " ..
+           "tidelock.connect"):format(name), 2)
   end
 end
 

@@ -100,7 +100,8 @@ static int check_outcome(lua_State *L)
 
     if (c->out->outcome == SCRIPT_WAIT) {
         if (c->function->waits) return 0;
-        fault_raise(L, ERR_SCRIPT_FAILED, "the function waits, so it needs `waits = true`");
+        fault_raise(L, ERR_SCRIPT_FAILED,
+                    "the function waits, so its declaration needs `waits = true`");
     }
     if (c->out->value.len == 0) return 0;
     value_push(L, buf_bytes(&c->out->value));

@@ -19,8 +19,8 @@ enum { MODULE = 2, LIST }; /* places on the stack */
 static _Noreturn void raise_no_list(lua_State *L)
 {
     fault_raise(L, ERR_SCRIPT_FAILED,
-                "`on` must be a list of tables, such as { { path = \"/ports/*\", validate "
-                "= \"_port\" } }");
+                "the recipe's `on` field must be a list of tables, such as { { path = "
+                "\"/ports/*\", validate = \"_port\" } }");
 }
 
 /* A path whose parts may each be a star; at the end there may be two. */
@@ -38,7 +38,9 @@ static void check_pattern(lua_State *L, struct bytes pattern)
         if (starts && (text[i + 1] == '/' || text[i + 1] == '\0')) continue;
         if (starts && strcmp(text + i, "**") == 0) return;
         fault_raise(L, ERR_SCRIPT_FAILED,
-                    "on: %s: each component must be a name or *; the last may be **", text);
+                    "on: %s: each component of a trigger path must be a name or *; only "
+                    "the last component may be **",
+                    text);
     }
 }
 
@@ -58,12 +60,16 @@ static struct bytes function_named(lua_State *L, const char *name)
 
     if (lua_getfield(L, -1, name) != LUA_TNIL) {
         if (lua_type(L, -1) != LUA_TSTRING) {
-            fault_raise(L, ERR_SCRIPT_FAILED, "on: %s must name a function", name);
+            fault_raise(L, ERR_SCRIPT_FAILED,
+                        "on: a trigger's `%s` field must be the name of a function", name);
         }
         function = string_on_top(L);
         lua_pushvalue(L, -1);
         if (lua_rawget(L, MODULE) != LUA_TFUNCTION || !host_name_is_legal(function)) {
-            fault_raise(L, ERR_SCRIPT_FAILED, "on: there is no function %s", function.ptr);
+            fault_raise(L, ERR_SCRIPT_FAILED,
+                        "on: a trigger refers to the function %s, which the recipe does "
+                        "not define",
+                        function.ptr);
         }
         lua_pop(L, 1);
     }
@@ -82,8 +88,8 @@ static void check_members(lua_State *L)
             strcmp(name, "at") == 0 || strcmp(name, "run") == 0 ||
             strcmp(name, "version") == 0 || strcmp(name, "migrate") == 0) continue;
         fault_raise(L, ERR_SCRIPT_FAILED,
-                    "on: unexpected key %s; an entry has the form {path, validate, react}, "
-                    "{every, at, run} or {version, migrate}",
+                    "on: unexpected key %s; each entry of the recipe's `on` table has the "
+                    "form {path, validate, react}, {every, at, run} or {version, migrate}",
                     name);
     }
 }
@@ -94,8 +100,8 @@ static int64_t ms_member(lua_State *L, const char *name, int64_t otherwise)
 
     if (lua_getfield(L, -1, name) != LUA_TNIL) {
         if (!lua_isinteger(L, -1)) {
-            fault_raise(L, ERR_SCRIPT_FAILED, "on: %s must be an integer%s", name,
-                        strcmp(name, "version") == 0 ? "" : ", of milliseconds");
+            fault_raise(L, ERR_SCRIPT_FAILED, "on: the field `%s` must be an integer%s",
+                        name, strcmp(name, "version") == 0 ? "" : " (milliseconds)");
         }
         ms = lua_tointeger(L, -1);
     }
@@ -113,14 +119,15 @@ static bool put_time(lua_State *L, struct buf *out)
     if (every_ms == 0 && at_ms == 0 && b.function.ptr == NULL) return false;
     if (every_ms < SCRIPT_EVERY_MS_MIN || at_ms < 0 || at_ms >= every_ms) {
         fault_raise(L, ERR_SCRIPT_FAILED,
-                    "on: `every` must be at least %d ms, and `at` must be less than `every`",
+                    "on: a scheduled trigger's interval `every` must be at least %d ms, "
+                    "and its offset `at` must be less than the interval",
                     SCRIPT_EVERY_MS_MIN);
     }
     if (b.function.ptr == NULL || lua_getfield(L, -1, "path") != LUA_TNIL) {
         fault_raise(
             L, ERR_SCRIPT_FAILED,
-            "on: a scheduled entry requires `run` (a function name) and must not have a "
-            "`path`");
+            "on: a scheduled trigger requires `run` (a function name) and must not have "
+            "a `path`");
     }
     lua_pop(L, 1);
     snprintf(pattern, sizeof pattern, "/../%" PRId64 "/%" PRId64, every_ms, at_ms);
@@ -150,17 +157,22 @@ static bool put_version(lua_State *L, struct buf *out)
     if (version == 0 && b.function.ptr == NULL) return false;
     if (version < 2 || b.function.ptr == NULL) {
         fault_raise(L, ERR_SCRIPT_FAILED,
-                    "on: `version` must be 2 or higher, and `migrate` must name the "
-                    "function that migrates the data from the previous version");
+                    "on: a data migration needs a `version` of 2 or higher, and `migrate` "
+                    "must name the function that converts the data from the "
+                    "previous version");
     }
     if (lua_getfield(L, -1, "path") != LUA_TNIL) {
-        fault_raise(L, ERR_SCRIPT_FAILED, "on: a version entry takes no path");
+        fault_raise(L, ERR_SCRIPT_FAILED,
+                    "on: a data migration (an entry with `version`) "
+                    "must not have a `path`");
     }
     lua_pop(L, 1);
     snprintf(pattern, sizeof pattern, SCRIPT_VERSION_PATTERN, (unsigned long long) version);
     b.pattern = bytes_str(pattern);
     if (has_pattern(buf_bytes(out), b.pattern)) {
-        fault_raise(L, ERR_SCRIPT_FAILED, "on: version %d is listed twice", (int) version);
+        fault_raise(L, ERR_SCRIPT_FAILED,
+                    "on: the data migration to version %d is listed twice",
+                    (int) version);
     }
     script_binding_put(out, &b);
     return true;
@@ -181,11 +193,13 @@ static void put_binding(lua_State *L, struct buf *out)
     b.validates = b.function.ptr != NULL;
     if (b.validates == (react.ptr != NULL)) {
         fault_raise(L, ERR_SCRIPT_FAILED,
-                    "on: set exactly one of `validate` and `react` to a function name");
+                    "on: a trigger must name a function in either `validate` or `react`, "
+                    "but not in both");
     }
     if (!b.validates) b.function = react;
     if (lua_getfield(L, -1, "path") != LUA_TSTRING) {
-        fault_raise(L, ERR_SCRIPT_FAILED, "on: path is missing");
+        fault_raise(L, ERR_SCRIPT_FAILED,
+                    "on: a trigger with `validate` or `react` needs a `path`");
     }
     b.pattern = string_on_top(L);
     check_pattern(L, b.pattern);
@@ -204,7 +218,9 @@ static void put_bindings(lua_State *L, struct buf *out)
     for (lua_pushnil(L); lua_next(L, LIST) != 0; lua_pop(L, 1)) members++;
     if (members != count) raise_no_list(L);
     if (count > HOST_BINDINGS_MAX) {
-        fault_raise(L, ERR_SCRIPT_FAILED, "on: more than %d entries", HOST_BINDINGS_MAX);
+        fault_raise(L, ERR_SCRIPT_FAILED,
+                    "on: the recipe's `on` table has more than %d entries",
+                    HOST_BINDINGS_MAX);
     }
     for (lua_Integer i = 1; i <= count; i++) {
         lua_rawgeti(L, LIST, i);
@@ -241,8 +257,8 @@ static int check_protected(lua_State *L)
     lua_pushnil(L);
     if (lua_next(L, MODULE) == 0) {
         fault_raise(L, ERR_SCRIPT_FAILED,
-                    "a recipe must return a table of functions or constants; %s has no function "
-                    "and no constant",
+                    "a recipe must return a table of functions or constants, but %s "
+                    "returns an empty table",
                     CONTAINER_OF(sandbox_of(L), struct recipe_state, sandbox)->name);
     }
     lua_settop(L, MODULE);
@@ -261,8 +277,8 @@ void host_check(struct scripts *scripts, struct tx *tx, struct bytes name,
 
     if (!host_name_is_legal(name)) {
         end_with(out, ERR_BAD_PATH,
-                 BYTES_LIT("a recipe name must start with a letter or _ and contain at "
-                           "most 64 letters, digits, _ and -"));
+                 BYTES_LIT("a recipe name must start with a letter or _, contain only "
+                           "letters, digits, _ and -, and have at most 64 characters"));
         return;
     }
     h->from.tx = tx;

@@ -123,7 +123,7 @@ bool host_function_is_public(struct bytes function);
 bool host_split(struct bytes name, struct bytes *recipe, struct bytes *function);
 
 /* host_migrations.c: a recipe's calls wait while its tree is brought to a new version. */
-#define HOST_MIGRATES "the recipe's data is being migrated to a new version: retry"
+#define HOST_MIGRATES "the recipe's data is being migrated to a new version: retry later"
 /* True if the recipe or one of its libraries is part of a migration that the run does not belong
  * to. Sets h->held, and the outermost run then ends with host_end_held(), whatever it catches. */
 bool host_is_held(struct lua_host *h, const struct recipe_state *s,

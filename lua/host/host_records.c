@@ -160,8 +160,9 @@ bool record_rests(const struct host_record *r, const struct script_call *call,
     left = t->rests_until_ms - facts->clock_ms;
     if (left <= 0 || t->source != hash_bytes(facts->source, 0)) return false;
     snprintf(text, sizeof text,
-             "%.*s exceeded its budget %d times and is throttled: retry in %" PRId64 " ms",
-             (int)r->name_len, r->name, HOST_STRIKES_MAX, left);
+             "%.*s exceeded its resource budget %d times and is throttled: "
+             "retry in %" PRId64 " ms",
+             (int) r->name_len, r->name, HOST_STRIKES_MAX, left);
     end_with(out, ERR_RESTING, bytes_str(text));
     buf_put(&out->value, "\x81\xaeretry_after_ms\xcf", 17); /* {retry_after_ms = u64} */
     for (int shift = 56; shift >= 0; shift -= 8) {
@@ -253,7 +254,7 @@ void host_undone(struct scripts *scripts, const struct script_call *call,
     struct host_record *r = record_make(h, call, &(struct script_result){ 0 });
     struct buf message = { 0 };
 
-    buf_put_bytes_raw(&message, BYTES_LIT("its writes were rolled back: "));
+    buf_put_bytes_raw(&message, BYTES_LIT("the function's writes were rolled back: "));
     buf_put_bytes_raw(&message, why);
     host_note_undone(h, call, tx, buf_bytes(&message));
     if (r != NULL && call->steps == NULL) {

@@ -71,7 +71,7 @@ static void load(lua_State *L, struct recipe_state *s, struct bytes source)
     lua_setupvalue(L, -2, 1);
     lua_call(L, 0, 1);
     if (!lua_istable(L, -1)) {
-        fault_raise(L, ERR_SCRIPT_FAILED, "require: %s does not return a table",
+        fault_raise(L, ERR_SCRIPT_FAILED, "require: the library %s does not return a table",
                     lua_tostring(L, 1));
     }
     about_load_library(L);
@@ -140,7 +140,8 @@ static int require(lua_State *L)
             lua_tostring(L, 1), s->name);
     }
     if (lua_rawlen(L, 2) == LIBRARIES_MAX) {
-        fault_raise(L, ERR_SCRIPT_FAILED, "require: more than %d libraries", LIBRARIES_MAX);
+        fault_raise(L, ERR_SCRIPT_FAILED,
+                    "require: a recipe cannot load more than %d libraries", LIBRARIES_MAX);
     }
     lua_pushboolean(L, 1); /* it is on its way */
     lua_setfield(L, 2, lua_tostring(L, 1));

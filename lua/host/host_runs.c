@@ -63,7 +63,8 @@ static void tell_error_value(struct sandbox *b, struct script_result *out)
     if (sandbox_call(b, read_error, out) != LUA_OK) {
         if (out->code != ERR_SCRIPT_FAILED || out->message.len == 0) {
             end_with(out, ERR_SCRIPT_FAILED,
-                     BYTES_LIT("the error's details cannot be encoded"));
+                     BYTES_LIT("the function failed, and the details of its error cannot "
+                               "be encoded for the response"));
         }
         buf_clear(&out->value);
     }
@@ -275,7 +276,8 @@ static int run_protected(lua_State *L)
         if (call->event != NULL) {
             text_push(L, call->function);
             fault_raise(L, ERR_NO_FUNCTION,
-                        "no such function: %s; deploy a version that has it, or discard its timers",
+                        "no such function: %s; deploy a version of the recipe that has "
+                        "this function, or discard the timers that call it",
                         lua_tostring(L, -1));
         }
         if (!call->cancel) raise_no_function(L, call->function);
@@ -423,7 +425,8 @@ static void read_name(lua_State *L, struct lua_host *h, struct host_frame *f)
     buf_put(&f->name, text, len);
     name = buf_bytes(&f->name);
     if (!host_split(name, &recipe, &function)) {
-        fault_raise(L, ERR_BAD_PARAMS, "call: the name must be recipe.function");
+        fault_raise(L, ERR_BAD_PARAMS,
+                    "tx:call: the function name must have the form RECIPE.FUNCTION");
     }
     if (!host_name_is_legal(function) || function.ptr[0] == '_') {
         fault_raise(L, ERR_NO_FUNCTION, "%s: %s", text, error_text(ERR_NO_FUNCTION));
@@ -483,7 +486,8 @@ static void end_inside(lua_State *L, struct host_frame *f, struct tx_run *run)
         fault_raise_again(L, out->code, buf_bytes(&out->message));
     }
     if (tx_join(run->tx, &f->tx) != 0) {
-        fault_raise(L, ERR_TOO_LARGE, "%s: its writes exceed the transaction size limit",
+        fault_raise(L, ERR_TOO_LARGE,
+                    "%s: the called function's writes exceed the transaction size limit",
                     lua_tostring(L, 2));
     }
     if (out->outcome == SCRIPT_WAIT) {
@@ -504,12 +508,13 @@ void run_other(lua_State *L, struct tx_run *run)
     enum sandbox_over over;
 
     if (h->depth == HOST_DEPTH_MAX) {
-        fault_raise(L, ERR_SCRIPT_FAILED, "%s: recipe calls are nested deeper than %d",
+        fault_raise(L, ERR_SCRIPT_FAILED,
+                    "%s: recipe calls are nested deeper than %d levels",
                     lua_tostring(L, 2), HOST_DEPTH_MAX);
     }
     if (tx_ops_left(run->tx) == 0) {
         fault_raise(L, ERR_TOO_LARGE,
-                    "call: the transaction has reached its operation limit");
+                    "tx:call: the transaction has reached its operation limit");
     }
     read_name(L, h, f);
     buf_clear(&h->stack); /* of one that was caught */

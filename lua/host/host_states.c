@@ -211,7 +211,9 @@ bool recipe_state_open(struct lua_host *h, struct recipe_state *s, struct bytes 
 {
     recipe_state_close(s);
     if (sandbox_open(&s->sandbox, h->budget) != 0) {
-        end_with(out, ERR_OVER_BUDGET, BYTES_LIT("the budget is too small for any recipe"));
+        end_with(out, ERR_OVER_BUDGET,
+                 BYTES_LIT("the Lua interpreter cannot start within the resource budget "
+                           "for recipes"));
         return false;
     }
     if (recipe_state_load(h, s, name, source, load)) {

@@ -150,13 +150,15 @@ struct lint {
     int braces;
 };
 
-static void tell(struct lint *l, int line, const char *what, struct bytes name)
+/* `format` has one %s, for `name`. */
+static void tell(struct lint *l, int line, const char *format, struct bytes name)
 {
-    char text[200];
-    int len = snprintf(text, sizeof text, "%s:%d: %.*s %s\n", l->name, line,
-                       (int) (name.len < 64 ? name.len : 64), (const char *) name.ptr, what);
+    char shown[65];
 
-    buf_put(l->out, text, (size_t) len);
+    snprintf(shown, sizeof shown, "%.*s", (int) (name.len < 64 ? name.len : 64),
+             (const char *) name.ptr);
+    buf_printf(l->out, "%s:%d: %s\n", l->name, line, lua_pushfstring(l->L, format, shown));
+    lua_pop(l->L, 1);
     l->count++;
 }
 
@@ -248,10 +250,11 @@ static void check_field_of_tx(struct lint *l)
 
     if (l->tx_is_variable || is(&l->earlier, ".") || is_field_of_tx(&l->after)) return;
     if (!has(l->L, 3, l->after.text)) {
-        tell(l, l->after.line, "is not a field of tx: the fields are id, session, user and zxid",
+        tell(l, l->after.line,
+             "%s is not a field of tx: the fields are id, session, user and zxid",
              l->after.text);
     } else if (called) {
-        tell(l, l->after.line, "is a method of tx: call it with a colon, not a dot",
+        tell(l, l->after.line, "%s is a method of tx: call it with a colon, not a dot",
              l->after.text);
     }
 }
@@ -263,14 +266,14 @@ static void check_member(struct lint *l)
 
     if (l->after.kind != TOKEN_NAME) return;
     if (is(&l->before, "tx") && is(&l->now, ":")) {
-        if (!has(l->L, 3, name)) tell(l, l->after.line, "is not a method of tx", name);
+        if (!has(l->L, 3, name)) tell(l, l->after.line, "%s is not a method of tx", name);
         return;
     }
     if (is(&l->before, "tx") && is(&l->now, ".")) check_field_of_tx(l);
     if (!is(&l->now, ".") || l->before.kind != TOKEN_NAME || has(l->L, 2, owner)) return;
     lua_pushlstring(l->L, (const char *) owner.ptr, owner.len);
     if (lua_gettable(l->L, 1) == LUA_TTABLE && !has(l->L, lua_gettop(l->L), name)) {
-        tell(l, l->after.line, "is not available in the sandbox's version of that library",
+        tell(l, l->after.line, "%s is not a library function that recipes can use",
              name);
     }
     lua_pop(l->L, 1);
@@ -290,9 +293,11 @@ static void check_name(struct lint *l)
     }
     if (key && l->braces > 0) return;
     if (assigned) {
-        tell(l, l->now.line, "is assigned as a global: declare it local", l->now.text);
+        tell(l, l->now.line, "%s is assigned as a global: declare it with `local`",
+             l->now.text);
     } else if (!has(l->L, 1, l->now.text) && !is(&l->now, "_ENV")) {
-        tell(l, l->now.line, "is not defined in the sandbox", l->now.text);
+        tell(l, l->now.line, "%s is not defined in the sandbox in which recipes run",
+             l->now.text);
     }
 }
 

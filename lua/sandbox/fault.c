@@ -35,7 +35,7 @@ static void wrap(lua_State *L, int code)
 static _Noreturn void raise_top(lua_State *L)
 {
     lua_error(L);
-    check_failed(__FILE__, __LINE__, "lua_error() does not return");
+    check_failed(__FILE__, __LINE__, "lua_error() must never return to its caller");
 }
 
 void fault_raise(lua_State *L, int code, const char *format, ...)

@@ -125,7 +125,7 @@ static void push_object(struct json_reader *r, int table)
 
 static void push_container(struct json_reader *r, bool object)
 {
-    if (++r->depth > JSON_NESTING_MAX) fail(r, "nested too deeply");
+    if (++r->depth > JSON_NESTING_MAX) fail(r, "arrays or objects are nested too deeply");
     luaL_checkstack(r->L, PENDING_MAX + 8, NULL);
     lua_pushnil(r->L); /* the table's place */
     (object ? push_object : push_array)(r, lua_gettop(r->L));

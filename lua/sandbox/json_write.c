@@ -29,7 +29,8 @@ static void put_value(struct json_writer *p, int index);
 static void check_size(const struct json_writer *p, size_t more)
 {
     if (more <= REQUEST_BYTES_MAX && p->out->len + more <= REQUEST_BYTES_MAX) return;
-    fault_raise(p->L, ERR_TOO_LARGE, "json: longer than %d bytes", (int) REQUEST_BYTES_MAX);
+    fault_raise(p->L, ERR_TOO_LARGE, "json: the encoded text is longer than %d bytes",
+                (int) REQUEST_BYTES_MAX);
 }
 
 static void put_escaped(struct buf *out, uint8_t c)
@@ -210,7 +211,9 @@ static void put_keys(struct json_writer *p, int index, enum value_mark mark)
     if (count > 0 && !p->doubts && put_list(p, index, count)) return;
     keys_gather_pairs(p->L, index, count > 0, &k);
     if (mark == MARK_ARRAY && !k.sequence) {
-        fault_raise(p->L, ERR_SCRIPT_FAILED, "an array must have exactly the keys 1 to n");
+        fault_raise(p->L, ERR_SCRIPT_FAILED,
+                    "an array must have consecutive integer keys from 1, and no "
+                    "other keys");
     }
     if (k.sequence && mark != MARK_MAP && (mark != MARK_NONE || k.count > 0)) {
         put_array(p, index, k.count);
@@ -225,7 +228,8 @@ static void put_table(struct json_writer *p, int index)
     const int top = lua_gettop(p->L);
 
     if (++p->depth > JSON_NESTING_MAX) {
-        fault_raise(p->L, ERR_SCRIPT_FAILED, "json: nested deeper than %d, or cyclic",
+        fault_raise(p->L, ERR_SCRIPT_FAILED,
+                    "json: a table contains itself or is nested deeper than %d levels",
                     JSON_NESTING_MAX);
     }
     if (mark == MARK_BINARY) {
@@ -264,7 +268,7 @@ static void put_value(struct json_writer *p, int index)
     } else if (type == LUA_TNIL || value_is_null(p->L, index)) {
         buf_put_bytes_raw(p->out, BYTES_LIT("null"));
     } else {
-        fault_raise(p->L, ERR_SCRIPT_FAILED, "json: a value must not be or contain a %s",
+        fault_raise(p->L, ERR_SCRIPT_FAILED, "json: cannot encode a value of type %s",
                     lua_typename(p->L, type));
     }
 }

@@ -234,7 +234,9 @@ static int mark(lua_State *L, const char *name, const char *mark_name)
     lua_settop(L, 1);
     if (value_has_mark(L, 1, mark_name)) return 1;
     if (!value_has_mark(L, 1, VALUE_DECODED) && lua_getmetatable(L, 1)) {
-        luaL_error(L, "%s: this table already has a metatable", name);
+        luaL_error(L,
+                   "%s: the argument must be a plain table, but it already has a metatable",
+                   name);
     }
     luaL_setmetatable(L, mark_name);
     return 1;
@@ -340,7 +342,8 @@ static void take_entries(lua_State *L, const struct entry *entries)
 
 static int refuse_write(lua_State *L)
 {
-    return luaL_error(L, "the libraries cannot be changed");
+    return luaL_error(L, "built-in libraries, such as `string` and `table`, cannot "
+                         "be changed");
 }
 
 /* Replaces the table on top by an empty one through which it can be read only. */

@@ -71,7 +71,8 @@ static void *allocate(void *ctx, void *ptr, size_t size_old, size_t size)
 static int panic(lua_State *L)
 {
     (void) L;
-    check_failed(__FILE__, __LINE__, "every Lua error is raised inside sandbox_call()");
+    check_failed(__FILE__, __LINE__,
+                 "Lua errors must be raised only inside sandbox_call()");
 }
 
 struct sandbox *sandbox_of(lua_State *L)
@@ -222,17 +223,19 @@ void sandbox_describe_over(const struct sandbox *s, struct buf *out)
 
     switch (s->over) {
     case SANDBOX_FUEL:
-        len = snprintf(text, sizeof(text), "fuel: the call used more than %llu units "
-                                           "(about 10 ms of work)",
+        len = snprintf(text, sizeof(text),
+                       "the call exceeded its instruction budget of "
+                       "%llu fuel units (about 10 ms of work)",
                        (unsigned long long) s->budget.fuel_max);
         break;
     case SANDBOX_MEMORY:
-        len = snprintf(text, sizeof(text), "memory: the call used more than %zu bytes",
+        len = snprintf(text, sizeof(text),
+                       "the call exceeded its memory limit of %zu bytes",
                        s->budget.memory_max);
         break;
     case SANDBOX_TIME:
-        len = snprintf(text, sizeof(text), "time: the call used more than %llu ms of CPU "
-                                           "time",
+        len = snprintf(text, sizeof(text),
+                       "the call exceeded its CPU time limit of %llu ms",
                        (unsigned long long) s->budget.cpu_ms_max);
         break;
     case SANDBOX_PUT_OFF:

@@ -235,7 +235,7 @@ static int string_rep(lua_State *L)
         return 1;
     }
     if ((uint64_t)count > sandbox_of(L)->budget.memory_max / (len + between_len)) {
-        luaL_error(L, "the string would be too long");
+        luaL_error(L, "string.rep: the string would be too long for the memory limit");
     }
     sandbox_charge(L, (uint64_t)count / 2);
     return lua_tocfunction(L, lua_upvalueindex(1))(L);

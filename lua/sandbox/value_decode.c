@@ -32,7 +32,7 @@ static uint64_t read_be(struct value_decoder *d, unsigned size)
 /* Nothing is made of bytes that are not there. */
 static void check_bytes(lua_State *L, const struct value_decoder *d)
 {
-    if (d->in.bad) fault_raise(L, ERR_BAD_PARAMS, "the value is truncated");
+    if (d->in.bad) fault_raise(L, ERR_BAD_PARAMS, "the MessagePack value is truncated");
 }
 
 static void decode_unsigned(lua_State *L, uint64_t v)
@@ -83,7 +83,8 @@ static int open_table(lua_State *L, struct value_decoder *d, uint64_t count)
     if (count > reader_left(&d->in)) d->in.bad = true;
     check_bytes(L, d);
     if (++d->depth > VALUE_DEPTH_MAX) {
-        fault_raise(L, ERR_BAD_PARAMS, "nested deeper than %d", VALUE_DEPTH_MAX);
+        fault_raise(L, ERR_BAD_PARAMS, "the value is nested deeper than %d levels",
+                    VALUE_DEPTH_MAX);
     }
     luaL_checkstack(L, 8, NULL);
     return count < 1024 ? (int) count : 1024; /* room to begin with; no more on trust */
@@ -112,7 +113,9 @@ static void decode_key(lua_State *L, struct value_decoder *d)
         fault_raise(L, ERR_BAD_PARAMS, "a map's key must be a string or an integer");
     }
     if (++d->integer_keys > VALUE_INTEGER_KEYS_MAX) {
-        fault_raise(L, ERR_BAD_PARAMS, "more than %d integer keys", VALUE_INTEGER_KEYS_MAX);
+        fault_raise(L, ERR_BAD_PARAMS,
+                    "the maps in the value have more than %d integer keys in total",
+                    VALUE_INTEGER_KEYS_MAX);
     }
 }
 
@@ -187,7 +190,7 @@ static void decode_tagged(lua_State *L, struct value_decoder *d, uint8_t tag)
         decode_map(L, d, read_be(d, 4));
         break;
     default:
-        fault_raise(L, ERR_BAD_PARAMS, "MessagePack's ext types are not accepted");
+        fault_raise(L, ERR_BAD_PARAMS, "MessagePack extension types are not supported");
     }
 }
 
@@ -225,7 +228,8 @@ void value_push(lua_State *L, struct bytes msgpack)
     decode_value(L, &d);
     sandbox_charge(L, d.items * ITEM_FUEL);
     if (!reader_done(&d.in)) {
-        fault_raise(L, ERR_BAD_PARAMS, "unexpected bytes after the value");
+        fault_raise(L, ERR_BAD_PARAMS,
+                    "there are unexpected bytes after the MessagePack value");
     }
 }
 

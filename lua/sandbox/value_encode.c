@@ -53,7 +53,9 @@ static void pay_item(lua_State *L, struct encoder *e)
 static void check_size(lua_State *L, const struct encoder *e, size_t more)
 {
     if (more <= REQUEST_BYTES_MAX && e->out->len + more + 9 <= REQUEST_BYTES_MAX) return;
-    fault_raise(L, ERR_TOO_LARGE, "the value is larger than %d bytes: split it into pages",
+    fault_raise(L, ERR_TOO_LARGE,
+                "the value is larger than %d bytes: return the data in "
+                "pages, over several calls",
                 (int) REQUEST_BYTES_MAX);
 }
 
@@ -74,7 +76,7 @@ static void encode_number(lua_State *L, int index, struct encoder *e)
     }
     number = lua_tonumber(L, index);
     if (!isfinite(number)) {
-        fault_raise(L, ERR_SCRIPT_FAILED, "a value must not be %s",
+        fault_raise(L, ERR_SCRIPT_FAILED, "cannot encode a number that is %s",
                     isnan(number) ? "NaN" : "infinite");
     }
     put_double(&e->pk, number);
@@ -164,7 +166,9 @@ static void encode_keys(lua_State *L, int index, struct encoder *e, enum value_m
     if (count > 0 && !e->doubts && encode_list(L, index, e, count)) return;
     keys_gather_pairs(L, index, count > 0, &k);
     if (mark == MARK_ARRAY && !k.sequence) {
-        fault_raise(L, ERR_SCRIPT_FAILED, "an array must have exactly the keys 1 to n");
+        fault_raise(L, ERR_SCRIPT_FAILED,
+                    "an array must have consecutive integer keys "
+                    "from 1, and no other keys");
     }
     if (k.sequence && mark != MARK_MAP && (mark != MARK_NONE || k.count > 0)) {
         encode_array(L, index, e, k.count);
@@ -179,8 +183,8 @@ static void encode_table(lua_State *L, int index, struct encoder *e)
     const int top = lua_gettop(L);
 
     if (++e->depth > VALUE_DEPTH_MAX) {
-        fault_raise(L, ERR_SCRIPT_FAILED, "a table is cyclic or nested deeper than %d",
-                    VALUE_DEPTH_MAX);
+        fault_raise(L, ERR_SCRIPT_FAILED,
+                    "a table is cyclic or nested deeper than %d levels", VALUE_DEPTH_MAX);
     }
     luaL_checkstack(L, 8, NULL);
     if (mark == MARK_BINARY) encode_binary(L, index, e);
@@ -213,7 +217,7 @@ static void encode_value(lua_State *L, int index, struct encoder *e)
     } else if (type == LUA_TNIL || value_is_null(L, index)) {
         put_nil(&e->pk);
     } else {
-        fault_raise(L, ERR_SCRIPT_FAILED, "a value must not be or contain a %s",
+        fault_raise(L, ERR_SCRIPT_FAILED, "cannot encode a value of type %s",
                     lua_typename(L, type));
     }
 }

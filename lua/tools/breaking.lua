@@ -99,9 +99,10 @@ end
 local function compare_function(report, old, new)
   if not new then return report("the function was removed") end
   if not old.declared then return end
-  if not new.declared then return report("the declaration was removed, so its arguments are no longer checked") end
+  if not new.declared then return report("the function's declaration was removed, so its arguments are no " ..
+                                         "longer checked") end
   if old.args and new.args then compare_argument(report, "", old.args, new.args) end
-  if new.args and not old.args then report("the arguments were not checked before") end
+  if new.args and not old.args then report("the function's arguments are now checked, which they were not before") end
   compare_output(report, "result", old.result, new.result)
   compare_errors(report, old.errors, new.errors)
   if new.waits and not old.waits then report("the function can now wait") end

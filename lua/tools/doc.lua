@@ -20,7 +20,7 @@ end
 
 local function summary(f)
   local parts <const> = { f.declared and (f.doc or "") or "This function has no declaration." }
-  if f.waits and not parts[1]:find("[Ww]ait") then parts[#parts + 1] = "The call can wait." end
+  if f.waits and not parts[1]:find("[Ww]ait") then parts[#parts + 1] = "The call can block and wait." end
   if f.role then parts[#parts + 1] = "Role: " .. model.line(f.role) .. "." end
   return (table.concat(parts, " "):gsub("^ ", ""))
 end

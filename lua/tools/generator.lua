@@ -137,7 +137,7 @@ end
 
 --- The paragraphs that describe a function's behavior and its error codes.
 function generator.function_doc(f)
-  local parts <const> = { "Calls " .. f.full_name .. "." .. (f.waits and " The call can wait." or "") }
+  local parts <const> = { "Calls " .. f.full_name .. "." .. (f.waits and " The call can block and wait." or "") }
   parts[#parts + 1] = f.doc
   parts[#parts + 1] = f.result.doc and "Result: " .. f.result.doc
   for _, e in ipairs(f.errors) do parts[#parts + 1] = "Error code " .. e.code .. ": " .. (e.doc or "") end

@@ -233,7 +233,8 @@ end
 
 local function record(t)
   if #t.fields > PARAMETERS_MAX then
-    generator.reject("%s: Java allows at most %d fields; move some of them into a record", t.place, PARAMETERS_MAX)
+    generator.reject("%s: a generated Java class can have at most %d fields; move some of the fields into a " ..
+                     "nested record", t.place, PARAMETERS_MAX)
   end
   if t.is_input then return input_class(t) end
   return fill(OUTPUT, {

@@ -108,14 +108,17 @@ class _Caller:
 
     def with_options(self: _Self, *, wait: Optional[float] = None, back: str = "",
                      guard: tidelock.Guard = None, timeout: Optional[float] = None) -> _Self:
-        """Returns a copy whose calls have these options of `tidelock.Client.call`."""
+        """Returns a copy of this client that passes these options to every `tidelock.Client.call`."""
         other = copy.copy(self)
         given = {"wait": wait, "back": back or None, "guard": guard, "timeout": timeout}
         other._options = {**self._options, **{name: value for name, value in given.items() if value is not None}}
         return other
 
     def as_query(self: _Self) -> _Self:
-        """Returns a copy that runs functions as read-only queries. Only `timeout` applies to them."""
+        """Returns a copy of this client that runs functions as read-only queries.
+
+        Queries ignore all options except `timeout`.
+        """
         other = copy.copy(self)
         other._is_query = True
         return other

@@ -87,7 +87,9 @@ bool tool_run(const char *tool, const struct tool_input *input, struct buf *out)
 
     if (!done && sandbox.over == SANDBOX_WITHIN)
         (void) sandbox_call(&sandbox, describe_failure, &call);
-    else if (!done) buf_put_text(out, "the declarations are too large");
+    else if (!done)
+        buf_put_text(out, "the recipe's declarations (its `about` table) are "
+                          "too large to process");
     sandbox_close(&sandbox);
     return done;
 }

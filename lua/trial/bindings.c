@@ -67,7 +67,7 @@ static int state(lua_State *L)
     struct result result;
 
     /* tests.c reports the cause, even if the test catches this error. */
-    if (trial_of(L)->endless.len > 0) luaL_error(L, "the work never finishes");
+    if (trial_of(L)->endless.len > 0) luaL_error(L, "the recipe's work never finishes");
     if (!trial_answer(trial_of(L), (size_t) luaL_checkinteger(L, 1), &result)) {
         lua_pushliteral(L, "waits");
         return 1;
@@ -179,7 +179,8 @@ static int open_session(lua_State *L)
 {
     const lua_Integer timeout_ms = luaL_checkinteger(L, 1);
 
-    luaL_argcheck(L, timeout_ms > 0, 1, "a timeout in milliseconds");
+    luaL_argcheck(L, timeout_ms > 0, 1,
+                  "the session timeout must be a positive number of milliseconds");
     lua_pushinteger(L, (lua_Integer) trial_open_as(trial_of(L), (uint64_t) timeout_ms,
                                                    (uint64_t) luaL_optinteger(L, 2, 0)));
     return 1;

@@ -93,9 +93,9 @@ function lib.is_suspect(run)
 end
 
 local function describe_missed(handle, would, again_ms, paths)
-  local timer <const> = again_ms > 0 and (", and otherwise runs again only in %d ms"):format(again_ms) or ""
-  return ("%s still waits, although it would %s if it ran again. It waits for %s%s. Pass everything " ..
-          "that its result depends on to tx:wait. If it depends on the time, also pass `within`")
+  local timer <const> = again_ms > 0 and (", and its timer wakes it only after %d ms"):format(again_ms) or ""
+  return ("%s still waits, although it would %s if it ran again. It waits for %s%s. Pass tx:wait every path that " ..
+          "the call's result depends on. If the result depends on the time, also pass the option `within`")
          :format(lib.describe_call(handle), would, #paths > 0 and table.concat(paths, ", ") or "nothing", timer)
 end
 
@@ -118,8 +118,8 @@ local function check_wakeups(run)
     local outcome <const>, path <const>, again_ms <const> = host.rerun(handle)
     local kind <const> = suspicion(run, outcome, again_ms, by_write)
     if kind == "not_idempotent" then
-      return kind, ("%s writes something new to %s each time it runs, and a waiting call can run any " ..
-                    "number of times. Use tx.id to find what the call's earlier runs wrote")
+      return kind, ("%s writes something new to %s each time it runs. A waiting call can run any number of times, " ..
+                    "so it must not repeat its writes. Use tx.id to find what the call's earlier runs wrote")
                    :format(lib.describe_call(handle), path)
     end
     if kind then
@@ -186,10 +186,11 @@ local function find_abandoned(run, sessions_are_closed)
     local data <const>, stat <const> = host.read(path)
     if (sessions_are_closed or stat.ephemeralOwner ~= 0) and stat.ttl == 0 and not is_kept(run.spec, path) and
        belongs_to_call(path, data, id, sessions_are_closed) then
-      return ("%s created %s while it waited, and the node remains after the call ended with %s. Delete " ..
-              "it in the recipe's cancel function%s, or list it in `keeps`")
+      return ("%s created the node %s while it was waiting. The call ended with the error %s, but the node still " ..
+              "exists. Delete the node in the recipe's `cancel` function%s. If the node is meant to stay, add its " ..
+              "path to the exploration's `keeps` list")
              :format(lib.describe_call(handle), path, (select(2, host.state(handle))),
-                     sessions_are_closed and ", make it ephemeral" or "")
+                     sessions_are_closed and ", or make it ephemeral" or "")
     end
   end
 end
@@ -202,7 +203,8 @@ local function find_unlisted(spec, directory)
       local found <const> = stat.numChildren > 0 and find_unlisted(spec, path)
       if found then return found end
       if stat.numChildren == 0 and stat.ttl == 0 and not is_kept(spec, path) then
-        return path .. " remains after all sessions have closed and time has passed, and `keeps` does not list it"
+        return ("the node %s remains after all sessions have closed and time has passed. If the node is meant " ..
+                "to stay, add its path to the exploration's `keeps` list"):format(path)
       end
     end
   end
@@ -263,8 +265,8 @@ local function close_sessions(run)
   end
   for _, handle in ipairs(host.waiting() or NONE) do
     if must_complete(run.spec, handle) then
-      return "termination", lib.describe_call(handle) ..
-             " never completes, although all clients that do not wait have closed their sessions"
+      return "termination", ("%s never completes, even after all clients without a waiting call have " ..
+             "closed their sessions"):format(lib.describe_call(handle))
     end
   end
 end

@@ -172,9 +172,11 @@ local LISTS <const> = {
 local RANGES <const> = { clients = { 1, CLIENTS_MAX }, depth = { 0, 64 }, seeds = { 0, 1000000000 } }
 
 local function find_mistake_in_steps(steps)
-  if #keys_of(steps) == 0 then return "steps is empty; omit it to get generated steps" end
+  if #keys_of(steps) == 0 then return "the `steps` table is empty; add a step, or omit `steps` to have steps " ..
+                                      "generated from the recipe's functions" end
   for name, step in pairs(steps) do
-    if type(name) ~= "string" or type(step) ~= "function" then return "steps must map names to functions" end
+    if type(name) ~= "string" or type(step) ~= "function" then return
+      "the `steps` table must map names to functions" end
   end
 end
 
@@ -193,10 +195,11 @@ local function find_mistake(definition)
     end
   end
   for name, values in pairs(definition.args or NONE) do
-    if type(name) ~= "string" then return "args must map parameter names to lists of values" end
+    if type(name) ~= "string" then return "the `args` table must map parameter names to lists of values" end
     if type(values) ~= "table" or #values == 0 then return "args." .. name .. " must be a list of values" end
   end
-  if definition.steps and definition.args then return "args applies only to generated steps: remove args or steps" end
+  if definition.steps and definition.args then return "`args` cannot be combined with `steps`, because `args` " ..
+                                                      "applies only to automatically generated steps" end
   return definition.steps and find_mistake_in_steps(definition.steps)
 end
 
@@ -205,9 +208,10 @@ local definitions <const> = {}
 --- Defines an exploration, which `tidelock recipe explore` runs.
 function lib.explore(name, definition)
   if type(name) ~= "string" or name == "" or type(definition) ~= "table" then
-    error("explore takes a name and a table", 2)
+    error("explore() takes a name and a table", 2)
   end
-  local mistake <const> = definitions[name] and "the name is already used" or find_mistake(definition)
+  local mistake <const> = definitions[name] and "the name is already used by another " ..
+                                                "exploration" or find_mistake(definition)
   if mistake then error(("explore %s: %s"):format(literal(name), mistake), 2) end
   definitions[name], definitions[#definitions + 1] = definition, name
 end
@@ -263,7 +267,7 @@ end
 local function prepare(name, from, outside)
   local recipe <const>, recipes <const>, tests <const> = host.recipes()
   local definition <const> = name == nil and NONE or definitions[name]
-  if not definition then error("replay: there is no exploration " .. literal(name) .. " in this file", 3) end
+  if not definition then error(("t:replay: there is no exploration %s in this file"):format(literal(name)), 3) end
   local spec <const> = { name = name, recipe = recipe, from = from, clients = 3, faults = FAULTS, ignored = {},
                          calls = {}, notes = {},
                          definition = definition, times = reads_clock(recipes) and { 1000, "long" } or NONE }
@@ -311,7 +315,7 @@ end
 local NO_CHOICE <const> = {}
 
 local function count_choices(choices)
-  if type(choices) ~= "table" then error("pick takes a list of choices, as in pick { 1, 2 }", 3) end
+  if type(choices) ~= "table" then error("pick() takes a list of choices, as in pick { 1, 2 }", 3) end
   if #choices == 0 then error(NO_CHOICE) end
   return #choices
 end
@@ -337,7 +341,8 @@ local function take_step(action, pick)
   lib.end_step(is_enabled and requests, run.is_old)
   if not is_enabled then return DISABLED end
   if client and client.id ~= run.sessions[client] then
-    error(("step %s changed c.id, which is the client's session: use another field"):format(action.name), 0)
+    error(("step %s changed c.id, which holds the client's session ID: store your value in " ..
+           "another field"):format(action.name), 0)
   end
   if run.is_migrating and host.finish_upgrade(true) then run.is_migrating = false end
   if good and run.spec.after_step then pcall(run.spec.after_step, run) end
@@ -450,7 +455,9 @@ local function replay_action(action, picks)
     error(NO_CHOICE)
   end
   local outcome <const>, kind <const>, message <const> = take_step(action, pick)
-  if outcome == DISABLED then host.say("step " .. action.name .. " is not enabled, and was skipped") end
+  if outcome == DISABLED then
+    host.say(("step %s is not enabled at this point of the replay, and was skipped"):format(action.name))
+  end
   if outcome == FAILED then error(TITLES[kind] .. ": " .. message, 3) end
 end
 

@@ -143,12 +143,13 @@ static void fail_as_nondeterministic(struct explorer *s)
     explore_run_changed_variables(s->run, &names);
     if (error->len == 0) {
         buf_put_text(error,
-                     "the steps are not deterministic: the same sequence gave two results");
+                     "the steps are not deterministic: the same sequence of steps gave two "
+                     "different results");
         if (names.len > 0)
             buf_printf(error, ", and these variables keep their values between runs: %.*s",
                        (int) names.len, (const char *) names.ptr);
-        buf_put_text(error,
-                     ". Keep all state in the client or in t.model, or reset it in setup");
+        buf_put_text(error, ". Keep the test's state in fields of the client object or of "
+                            "t.model, or reset the state in the `setup` function");
     }
     buf_fini(&names);
 }
@@ -171,7 +172,7 @@ static void put_failure(struct explorer *s, const struct sequence *q)
     buf_put_bytes_raw(out, buf_bytes(&s->run->message));
     buf_put_text(out, "\n\n");
     buf_put_bytes_raw(out, buf_bytes(&s->run->file.said));
-    buf_put_text(out, "To reproduce it, add this test to the end of ");
+    buf_put_text(out, "To reproduce the failure, add this test to the end of ");
     buf_put_bytes_raw(out, s->run->file.tests->tests_name);
     buf_put_text(out, ":\n\n");
     buf_put_bytes_raw(out, buf_bytes(&test));
@@ -519,7 +520,8 @@ static void search(struct explorer *s)
     if (s->progress.interleavings == 0 && depth != 0 && !s->is_incomplete &&
         !has_ended(s)) {
         buf_put_text(&s->run->error,
-                     "no step is enabled at the start: every step returned false");
+                     "the exploration cannot start: every step function returned false, so "
+                     "no step is enabled");
     }
     search_at_random(s, seeds >= 0       ? (uint64_t) seeds
                         : has_time_limit ? UINT64_MAX
@@ -544,8 +546,8 @@ static bool explore_one(const struct explorer *initial, struct bytes name,
 
     buf_put_bytes_raw(&title, name.len > 0 ? name : tests->recipe_name);
     if (outside.len > 0)
-        buf_printf(&title, " (outside writes to %.*s)", (int) outside.len,
-                   (const char *) outside.ptr);
+        buf_printf(&title, " (with writes to %.*s from outside the recipe)",
+                   (int) outside.len, (const char *) outside.ptr);
     else if (name.len == 0) buf_put_text(&title, " (generated steps)");
     s.progress.name = buf_bytes(&title);
     explore_run_prepare(s.run, name, s.options->from, s.options->from_count);
@@ -557,7 +559,7 @@ static bool explore_one(const struct explorer *initial, struct bytes name,
         put_heading(&s, "skipped");
         buf_put_text(&s.report->text,
                      "the recipe has no public function, so no steps can be generated; "
-                     "write the steps yourself\n");
+                     "write the steps in an explore() block\n");
     }
     if (s.run->error.len > 0) {
         buf_put_bytes_raw(&s.report->error, s.progress.name);

@@ -431,10 +431,10 @@ static int choose(lua_State *L)
     const lua_Integer count = luaL_checkinteger(L, 1);
 
     if (count < 1 || count > MOVE_CHOICES_MAX)
-        return luaL_error(L, "pick: the list must have at most %d choices",
+        return luaL_error(L, "pick(): the list must have at most %d choices",
                           MOVE_CHOICES_MAX);
     if (c->made == MOVE_PICKS_MAX)
-        return luaL_error(L, "pick: a step can pick at most %d times", MOVE_PICKS_MAX);
+        return luaL_error(L, "a step can call pick() at most %d times", MOVE_PICKS_MAX);
     if (c->made == c->move.picks_count) {
         c->move.picks[c->move.picks_count++] =
             c->rng == NULL ? 0 : (uint8_t) rng_below(c->rng, (uint64_t) count);

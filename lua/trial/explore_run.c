@@ -57,10 +57,10 @@ static bool protect(struct request_to_lua *q, const char *what)
     if (r->error.len > 0) return false;
     if (test_file_call(&r->file, dispatch, q)) return true;
     if (r->file.sandbox.over == SANDBOX_FUEL) {
-        buf_printf(
-            &r->error,
-            "%s does not finish: look for an endless loop at line %d, or in `always`", what,
-            r->file.sandbox.over_line);
+        buf_printf(&r->error,
+                   "%s does not finish: look for an endless loop at line %d, or in the "
+                   "exploration's `always` function",
+                   what, r->file.sandbox.over_line);
     } else {
         buf_put_bytes_raw(&r->error, buf_bytes(&r->file.message));
     }
@@ -225,7 +225,9 @@ static void read_actions(lua_State *L, struct explore_run *r)
     lua_getfield(L, -1, "actions");
     r->actions_count = lua_rawlen(L, -1);
     if (r->actions_count > ACTIONS_MAX)
-        luaL_error(L, "the number of steps times the number of clients exceeds %d",
+        luaL_error(L,
+                   "the exploration is too large: the number of steps multiplied by the "
+                   "number of clients exceeds %d",
                    ACTIONS_MAX);
     r->actions = mem_grow(r->actions, r->actions_count * sizeof *r->actions);
     r->has_steps = false;
@@ -354,8 +356,9 @@ enum step_outcome explore_run_finish(struct explore_run *r)
 {
     struct request_to_lua q = { .run = r, .function = call_for_outcome, .name = "finish" };
 
-    return protect(&q, "`eventually` or `finally`") ? (enum step_outcome) q.result
-                                                    : STEP_DEAD_END;
+    return protect(&q, "the `eventually` or `finally` function")
+               ? (enum step_outcome) q.result
+               : STEP_DEAD_END;
 }
 
 static void take_fingerprint(lua_State *L, struct request_to_lua *q)
@@ -378,7 +381,7 @@ uint64_t explore_run_fingerprint(struct explore_run *r)
 {
     struct request_to_lua q = { .run = r, .function = take_fingerprint, .name = "model" };
 
-    (void) protect(&q, "comparing the model");
+    (void) protect(&q, "comparing t.model");
     return q.result;
 }
 
@@ -444,7 +447,7 @@ bool explore_run_save(struct explore_run *r)
 
     r->waiter_nodes_len = r->file.monitor.waiter_nodes.len;
     return r->error.len == 0 && trial_save(&r->file.trial, &r->snapshot) &&
-           protect(&q, "saving the model") && q.result;
+           protect(&q, "saving t.model") && q.result;
 }
 
 /* The table is below its copy, which is on top. */
@@ -488,7 +491,7 @@ void explore_run_restore(struct explore_run *r)
 {
     struct request_to_lua q = { .run = r, .function = restore, .name = "restore" };
 
-    if (!protect(&q, "restoring the model")) return;
+    if (!protect(&q, "restoring t.model")) return;
     trial_restore(&r->file.trial, &r->snapshot);
     r->file.monitor.waiter_nodes.len = r->waiter_nodes_len;
     buf_clear(&r->file.monitor.error);

@@ -275,7 +275,8 @@ local function may_be_bad_argument(spec, has_guesses, uncertain, message, is_at_
   local code <const> = message:match("failed with ([%w_]+)")
   if not (is_at_start and has_guesses or uncertain and VALUE_ERRORS[code]) then return false end
   lib.note(spec, "guess " .. message:match("%S*"), message:match("[^\n]*") ..
-           ". The cause may be a guessed argument: declare the parameters' types, or list values in `args`")
+           ". The explorer guessed the arguments, which may be the cause: declare the parameters' types, or list " ..
+           "valid values in the exploration's `args` table")
   return true
 end
 
@@ -301,7 +302,7 @@ local function check_given_names(args, functions, code)
       end
     end
     if not is_known then
-      error(("args: no function has a parameter %s; the parameters are: %s")
+      error(("the `args` table is invalid: no function has a parameter %s; the parameters are: %s")
             :format(name, #list > 0 and table.concat(list, ", ") or "none"), 0)
     end
   end

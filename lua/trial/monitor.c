@@ -29,7 +29,7 @@ static bool indicates_bug(const struct script_call *call, const struct script_re
 static void note_error(struct monitor *m, const struct script_call *call,
                        const struct script_result *out)
 {
-    const char *when = call->cancel                          ? " (its cancel function)"
+    const char *when = call->cancel ? " (in the recipe's `cancel` function)"
                        : is_caused_by(call, SCRIPT_MIGRATES) ? " (a migration)"
                        : call->event != NULL                 ? " (a trigger or timer)"
                        : call->began != 0                    ? " (after it had waited)"

@@ -79,7 +79,8 @@ end
 
 local function review_step(spec, name, records)
   local is_written <const> = spec.definition.steps ~= nil
-  if not records.was_taken then lib.note(spec, name, ("step %s was never enabled"):format(name)) end
+  if not records.was_taken then lib.note(spec, name, ("step %s was never enabled, so the exploration did " ..
+                                                      "not test it"):format(name)) end
   for _, record in ipairs(records) do
     if not record.is_accepted then
       if is_written and record.is_invalid then
@@ -88,7 +89,8 @@ local function review_step(spec, name, records)
       end
       spec.has_rejected_step = true
       lib.note(spec, name .. " " .. record.key, ("%s never succeeded%s: %s"):format(
-        record.key, is_written and " in step " .. name or "; give it values with `args` or `setup`", record.message))
+        record.key, is_written and " in step " .. name or "; provide valid arguments in `args`, or create the data " ..
+                                                          "that it needs in `setup`", record.message))
     end
   end
 end
@@ -119,9 +121,9 @@ function lib.check_completes(spec, recipes, tests)
     local recipe <const>, wanted <const> = name:match("(.*)%.(.*)")
     local source <const> = find_source(recipes, recipe)
     if source and type(lib.load_recipe(recipe, source)[wanted]) ~= "function" then
-      error(("completes: the recipe %s has no function %s"):format(recipe, wanted), 0)
+      error(("the `completes` list is invalid: the recipe %s has no function %s"):format(recipe, wanted), 0)
     elseif not source and not tests:find(":put%s*%(") then
-      error(("completes: there is no recipe %s"):format(recipe), 0)
+      error(("the `completes` list is invalid: there is no recipe %s"):format(recipe), 0)
     end
   end
 end

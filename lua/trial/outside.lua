@@ -123,7 +123,8 @@ function lib.outside_paths(spec)
         if #paths < PATHS_MAX and is_certain(spec, path) then
           paths[#paths + 1] = path
         elseif read == seen.unawaited then
-          lib.note(spec, path, ("a call reads %s but does not wait for it, and no step writes it"):format(path))
+          lib.note(spec, path, ("a call reads %s but does not wait for it to change. No step writes this node, so " ..
+                                "changes to it were not tested"):format(path))
         end
       end
     end

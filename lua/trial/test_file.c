@@ -89,7 +89,7 @@ bool test_file_call(struct test_file *f, lua_CFunction function, void *ctx)
         lua_settop(f->sandbox.lua, 0);
     }
     buf_clear(&f->message);
-    buf_put_text(&f->message, "the tests exceeded their budget of ");
+    buf_put_text(&f->message, "the tests were stopped: ");
     if (f->sandbox.over != SANDBOX_WITHIN) sandbox_describe_over(&f->sandbox, &f->message);
     return false;
 }

@@ -114,14 +114,15 @@ static void describe_endless(struct trial *t)
 
     while (count < HOST_RECORDS_MAX && host_stats(t->host, count, &stats)) runs[count++] = stats.runs;
     if (!run_round(t) || !run_round(t)) return;
-    buf_put_text(&t->endless, "the work never finishes:");
+    buf_put_text(&t->endless, "the recipe's work never finishes:");
     for (size_t i = 0; i < count && host_stats(t->host, i, &stats); i++) {
         if (stats.runs == runs[i]) continue;
         buf_printf(&t->endless, "%s %.*s has run %" PRIu64 " times", named++ > 0 ? "," : "",
                    (int) stats.name.len, (const char *) stats.name.ptr, stats.runs);
     }
-    buf_put_text(&t->endless, "; look for calls that wake each other, and for a migration or "
-                              "timer that always returns a cursor");
+    buf_put_text(&t->endless, "; look for calls that keep waking each other, and for a "
+                              "migration or timer that always returns a cursor and is "
+                              "therefore called again");
 }
 
 static void settle(struct trial *t)

@@ -237,13 +237,13 @@ function world:equal(got, want, text)
 end
 
 function world:ok(value, text)
-  if not value then error(text or "the value is false or nil", 2) end
+  if not value then error(text or "t:ok: expected a true value, but got false or nil", 2) end
 end
 
 --- The test fails unless the call was refused with `text` in its name or message.
 function world:refused(call, text)
   local refusal <const> = call:error()
-  if not refusal then error(call.name .. " was not refused", 2) end
+  if not refusal then error(("%s was expected to fail, but it was not refused"):format(call.name), 2) end
   local said <const> = refusal.message -- begins with the name
   if not said:find(text, 1, true) then error("refused with " .. show(said) .. ", not " .. show(text), 2) end
 end
@@ -274,7 +274,7 @@ local function tell_notes()
   end
   for _, note in ipairs(host.notes()) do
     for _, line in ipairs(note.said) do tell(note["function"] .. ": " .. line) end
-    local undone <const> = note.error and note.message:find("^its writes were rolled back")
+    local undone <const> = note.error and note.message:find("^the function's writes were rolled back")
     if note.error and (note.path or undone) then
       local written <const> = note.path and note.path:sub(1, 1) == "/" -- not a timer or a migration
       local stack <const> = note.stack ~= "" and ", at " .. note.stack or ""

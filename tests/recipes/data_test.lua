@@ -67,7 +67,7 @@ test("values keep their kind, and what has none in JSON is refused", function(t)
     t:equal(t:call("data.odd", which), want)
   end
   for which, why in pairs {
-    nan = "NaN", huge = "infinite", f = "a function", raw = "not valid UTF-8", bin = "binary",
+    nan = "NaN", huge = "infinite", f = "a value of type function", raw = "not valid UTF-8", bin = "binary",
   } do
     t:refused(t:start("data.odd", which), why)
   end

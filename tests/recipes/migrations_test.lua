@@ -87,9 +87,9 @@ end)
 
 test("versions are named once, in order, with the function that leads there", function(t)
   for entry, why in pairs {
-    ["{ version = 1, migrate = 'f' }"] = "must be 2 or higher", ["{ version = 2 }"] = "`migrate` must name",
-    ["{ version = 'a', migrate = 'f' }"] = "version must be an integer",
-    ["{ version = 2, migrate = 'f', path = '/x' }"] = "a version entry takes no path",
+    ["{ version = 1, migrate = 'f' }"] = "`version` of 2 or higher", ["{ version = 2 }"] = "`migrate` must name",
+    ["{ version = 'a', migrate = 'f' }"] = "`version` must be an integer",
+    ["{ version = 2, migrate = 'f', path = '/x' }"] = "(an entry with `version`) must not have a `path`",
     ["{ version = 2, migrate = 'f' }, { version = 2, migrate = 'f' }"] = "version 2 is listed twice",
   } do
     local good <const>, refusal <const> =

@@ -201,7 +201,7 @@ test("an abandoned last attempt is a dead letter before a taker moves it", funct
     listed[#listed + 1] = page.items[1].value
   until not page.more
   t:equal(listed, { "a", "b", "c" })
-  t:equal(dead(t).items[1].error, "its lease ran out or its worker's session ended")
+  t:equal(dead(t).items[1].error, "the worker's lease on the item expired, or its session ended")
   for id, requeued in pairs { c = true, held = false, again = false } do
     t:equal(t:call("queue.requeue", { path = "/q", id = id }).requeued, requeued, id)
   end

@@ -101,5 +101,5 @@ test("when nothing is there, a change is waited for, and no call runs for ever",
   t:delete("/b")
   t:ok(call:waits())
   t:equal(t:runs(), runs + 1)
-  t:refused(t:session():start("waiting.nothing", {}), "no path is given")
+  t:refused(t:session():start("waiting.nothing", {}), "pass at least one path")
 end)

@@ -369,7 +369,7 @@ end
 
 -- The module raises a string for a value that it cannot encode.
 local function describe(err)
-  if type(err) == "string" then return list(err:find("args must") and "bad_params" or "driver_error", err) end
+  if type(err) == "string" then return list(err:find("arguments must not") and "bad_params" or "driver_error", err) end
   return list(err.code, err.message, type(err.details) == "table" and err.details.code or nil)
 end
 

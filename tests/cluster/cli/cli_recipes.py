@@ -284,7 +284,7 @@ def a_recipe_in_the_tree_stands_in_for_a_shipped_one_until_it_is_removed():
     fails(NOT_FOUND, "compiled into the servers", "recipe", "rm", "lock")
     fails(CONFLICT, "other clients may rely on", "recipe", "put", source("lock.lua", ECHO))
     prints("lock 0\n", "recipe", "put", "--shipped", source("lock.lua", ECHO))
-    assert "lock 0 in place of the shipped one\n" in cli("recipe", "list")[1]
+    assert "lock 0 (overrides the built-in recipe)\n" in cli("recipe", "list")[1]
     fails(NOT_FOUND, "no_function", "call", "lock.holder", '{"path":"/l"}')
     assert answers("recipe", "rm", "lock")["zxid"] > 0
     prints("null\n", "call", "lock.holder", '{"path":"/l"}')
@@ -295,7 +295,7 @@ def a_recipe_that_does_not_load_is_refused_with_the_reason_and_changes_nothing()
     prints("kept 0\n", "recipe", "put", source("kept.lua", ECHO))
     for text, part in (("return {{{", "kept:1: unexpected symbol"),
                        (b"\x1bLua\x54\x00", "binary chunk"), ("", "not nil"),
-                       ("return 5", "not number"), ("return {}", "has no function"),
+                       ("return 5", "not number"), ("return {}", "an empty table"),
                        ("error('at once')", "at once"), ("os.exit(1)", "script_failed"),
                        ("while true do end", "over_budget"),
                        (b"\xff\xfe", "script_failed")):
@@ -402,8 +402,8 @@ def a_config_command_that_cannot_be_done_says_why():
     fails(NOT_FOUND, "no_node", "config", "get", "/c/none")
     fails(NOT_FOUND, "no_node", "-o", "json", "config", "get", "/c/none")
     fails(CONFLICT, '{"version":1} [conflict]', "config", "put", "/c/why", "y", "--version", "0")
-    fails(CONFLICT, "the kept versions are 1 to 1", "config", "get", "/c/why", "--version", "9")
-    fails(CONFLICT, "is not kept", "config", "rollback", "/c/why", "9")
+    fails(CONFLICT, "which holds versions 1 to 1", "config", "get", "/c/why", "--version", "9")
+    fails(CONFLICT, "is not in the history", "config", "rollback", "/c/why", "9")
     fails(USAGE, "bad_path", "config", "put", "c", "x")
     fails(CONFLICT, "longer than", "config", "put", "/c/why", "-", data=b"x" * 1000001)
     prints("x", "config", "get", "/c/why")
@@ -498,7 +498,7 @@ def what_changed_between_versions_is_printed_with_the_lines_around_it():
            "/c/diff", "2", "1", "--context", "1")
     prints("", "config", "diff", "/c/diff", "2")
     same(answers("config", "diff", "/c/diff")["from"], 1, "the one before")
-    fails(CONFLICT, "version 7 is not kept", "config", "diff", "/c/diff", "7")
+    fails(CONFLICT, "version 7 is not in the history", "config", "diff", "/c/diff", "7")
     fails(CONFLICT, "there is no configuration", "config", "diff", "/c/none")
     fails(USAGE, "not 'x'", "config", "diff", "/c/diff", "x")
 

@@ -113,14 +113,14 @@ def a_rollback_is_conditional_on_versions_and_on_a_running_migration():
 @rule
 def a_rollback_after_a_failed_migration_advises_the_version_before_it():
     reset({MIGRATIONS + "b.failed": (b"", {"mzxid": 21})})
-    fails(CONFLICT, "nothing was changed: the latest deployment of b failed during its data "
-          "migration, and the servers roll it back automatically; to also undo the "
-          "deployment before it, run "
+    fails(CONFLICT, "nothing was changed: the data migration of the latest deployment of b "
+          "failed, and the servers roll that deployment back automatically; to also "
+          "undo the previous deployment, run "
           "`tidelock recipe rollback ./d 19`\n", "recipe", "rollback", "./d")
     reset({MIGRATIONS + "b.failed": (b"", {"mzxid": 20})})
     same(cli("recipe", "rollback", "./d")[0], OK)
     reset({MIGRATIONS + "b.failed": (b"", {"mzxid": 21})})
-    fails(CONFLICT, "roll it back automatically\n", "recipe", "rollback", "b")
+    fails(CONFLICT, "roll that deployment back automatically\n", "recipe", "rollback", "b")
     # The stamp says that the source of `b` is still the version of zxid 5.
     reset({HISTORY + "b": (b"20 5 0 0 0", {})})
     prints("a put back\nb unchanged\n", "recipe", "rollback", "./d")
@@ -130,7 +130,7 @@ def a_rollback_after_a_failed_migration_advises_the_version_before_it():
 def a_put_reports_how_its_migration_ended():
     failed = "could not be migrated to the new version, so the previous version was restored: "
     for notes, status, text in (
-            ({"a": (b"", 50), "b": (b"", 50)}, OK, "the migration was aborted"),
+            ({"a": (b"", 50), "b": (b"", 50)}, OK, "the data migration was aborted"),
             ({"a": (b"b: sh", 51), "b": (b"whole", 51)}, FAILED,
              "b: the recipe's data " + failed + "whole"),
             ({"a": (b"b: sh", 51), "b": (b"old", 40)}, FAILED,
@@ -163,7 +163,7 @@ def a_put_reports_the_progress_of_the_lead_of_its_migration():
         reset()
         same((line, put.wait(30)),
              ("tidelock: recipe put: b: migrating to data version 2 (steps: 3, "
-              "writes: 4); to abort, run `tidelock recipe rollback b`\n", OK))
+              "writes: 4); to abort the migration, run `tidelock recipe rollback b`\n", OK))
     assert 1 < polls < 60, "it does not pause between %d requests" % polls
 
 
@@ -183,7 +183,8 @@ def a_put_names_each_removed_function_that_a_timer_calls_once():
                                                                "d")[2].splitlines()],
          ["a._x", "a._y"])
     reset(timers)
-    assert "a: the functions of its pending timers were not checked" in cli("recipe", "put", "d")[2]
+    assert ("a: could not read the recipe or one of its libraries, so could not check"
+            in cli("recipe", "put", "d")[2])
     reset({LATER + "b.retry": (None, {"numChildren": 1})})
     same(cli("recipe", "rollback", "./d")[2],
          "tidelock: recipe rollback: b: discarded 1 pending one-shot timer\n")

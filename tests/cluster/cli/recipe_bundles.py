@@ -72,7 +72,8 @@ def a_require_in_a_comment_does_not_count():
 
 @rule
 def findings_are_reported_without_escapes():
-    fails(FAILED, "; not stored", "recipe", "put", bundle(undefined=recipe("nowhere")))
+    fails(FAILED, "; the recipe was not stored", "recipe", "put",
+          bundle(undefined=recipe("nowhere")))
 
 
 @rule
@@ -164,7 +165,7 @@ def a_change_reports_the_timers_that_it_discards_or_breaks():
     prints("timed stored\n", "recipe", "put", timed("_a"))
     for target in timed("_c"), timed("_c") + "/timed.lua":
         status, _, err = cli("recipe", "put", target)
-        assert status == OK and "pending timers call timed._a, which no longer" in err, err
+        assert status == OK and "fail because they call timed._a, which no longer" in err, err
         cli("recipe", "put", timed("_a"))
 
 

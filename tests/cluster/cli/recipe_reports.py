@@ -88,7 +88,7 @@ def explain_prints_the_outcome_the_steps_and_the_changes():
     same([" ".join(line.split()) for line in lines[:-1]],
          ["would return [1]", "r:1 10 get /a", "r:2 20 now", "writes set /a (3 bytes)",
           "writes create /b (0 bytes)", "wakes r.g", "wakes r.h"])
-    assert lines[-1].startswith("costs 30 of "), lines
+    assert lines[-1].startswith("uses 30 of the "), lines
     for explained, outcome in (
             ({"error": "refused", "message": "why"}, "would fail: why"),
             ({"waits": True, "waits_for": ["/a", "/b"]}, "would wait for /a /b"),
@@ -121,8 +121,8 @@ def a_profile_lists_lines_by_fuel_with_their_source_text():
 
 @rule
 def a_profile_reports_what_it_omits():
-    for count, times, notes in ((20, 1, []), (21, 1, ["1 cheaper lines"]),
-                                (1, 10**9, ["only the"])):
+    for count, times, notes in ((20, 1, []), (21, 1, ["1 less expensive source lines"]),
+                                (1, 10**9, ["the profile is incomplete: it covers only the"])):
         explains(lines=[["r:%d" % (line + 1), times, 1, 1] for line in range(count)])
         lines = cli("recipe", "profile", "r.f")[1].splitlines()[1 + min(count, 20):-1]
         same([line[:len(note)] for line, note in zip(lines, notes)] + lines[len(notes):], notes)

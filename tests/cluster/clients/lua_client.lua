@@ -693,7 +693,7 @@ rule("several_ops_are_done_at_once_or_none_of_them", function()
   same(err.maybe_done, false)
   fails("no_node", c:stat("/t/multi/c"))
   raises("op 1 (set) has no option vresion", c.multi, c, { { "set", "/t", "", vresion = 1 } })
-  raises("op 2 must begin with its kind", c.multi, c, { { "get", "/t" }, { "steal", "/t" } })
+  raises("op 2 must begin with the name of an operation", c.multi, c, { { "get", "/t" }, { "steal", "/t" } })
   raises("op 1 needs data", c.multi, c, { { "set", "/t" } })
 end)
 

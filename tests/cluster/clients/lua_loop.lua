@@ -28,8 +28,8 @@ local function start(work)
 end
 
 -- Outside a coroutine nothing waits.
-same(select(2, pcall(c.get, c, "/")):match("call it from a coroutine"), "call it from a coroutine")
-same(select(2, pcall(c.tree, c, "/")):match("tree blocks"), "tree blocks")
+same(select(2, pcall(c.get, c, "/")):match("methods from a coroutine"), "methods from a coroutine")
+same(select(2, pcall(c.tree, c, "/")):match("tree is a blocking call"), "tree is a blocking call")
 
 local seen = {}
 start(function()

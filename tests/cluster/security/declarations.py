@@ -109,7 +109,7 @@ def declarations_without_the_marker_are_reported_and_not_enforced() -> None:
     same(cluster.cli("call", "mail.send", "{}", user="caller")[0], 5, "the status with the marker")
     write(SEND, purge="clear", marker="owner = 1")
     status, warnings = put(FILE)
-    assert status == 0 and "has no `_declarations = 1`" in warnings[0], warnings
+    assert status == 0 and "add `_declarations = 1`" in warnings[0], warnings
     same(cluster.cli("call", "mail.send", "{}", user="caller"), (0, "null\n"))
 
 

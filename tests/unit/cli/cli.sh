@@ -103,7 +103,7 @@ rule a_value_from_no_file_is_no_value 1 "No such file" config put /c "@$work/non
 rule a_recipes_file_must_be_there 1 "No such file" recipe put "$work/none.lua"
 rule a_recipes_file_is_no_directory 1 "directory" recipe put "$work" name
 rule a_recipes_name_has_no_slash 2 "not 'a/b'" recipe put /dev/null a/b
-rule a_recipes_name_begins_with_a_letter 2 "not '1st'" recipe show 1st
+rule a_recipes_name_begins_with_a_letter 2 "got '1st'" recipe show 1st
 rule a_recipes_name_comes_from_its_file 2 "not 'my recipe'" recipe put "$work/my recipe.lua"
 rule standard_input_has_no_name 2 "NAME is required" recipe put -
 head -c 2000000 /dev/zero >"$work/large.lua"
@@ -146,7 +146,7 @@ rule a_key_is_not_sent_in_the_clear 3 "127.0.0.1:2" \
 TIDELOCK_ACCESS="$work/none"
 export TIDELOCK_ACCESS
 echo 'return {}' >"$work/small.lua"
-rule what_needs_no_server_needs_no_access_file 1 "has no function" recipe check "$work/small.lua"
+rule what_needs_no_server_needs_no_access_file 1 "returns an empty table" recipe check "$work/small.lua"
 unset TIDELOCK_ACCESS
 TIDELOCK_SERVERS=127.0.0.1:2
 export TIDELOCK_SERVERS

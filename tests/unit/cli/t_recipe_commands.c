@@ -181,7 +181,7 @@ static void a_server_of_release_0_2_gives_the_source_instead_of_the_declarations
         const char *text;
     } cases[] = {
         { DECLARED("old = 'path'"), 0, CLI_OK, "old" },
-        { "return {", 0, CLI_FAILED, "r does not load" },
+        { "return {", 0, CLI_FAILED, "the recipe r fails to load" },
         { "", ERR_NOT_PERMITTED, CLI_NOT_PERMITTED, "not_permitted" },
     };
 

@@ -122,10 +122,10 @@ static void a_source_is_checked_before_it_is_stored(void)
     OK(has(check("r", BYTES_LIT("\033Lua\124")), "script_failed: "));
     OK(has(check("r", BYTES_LIT("")), "must return a table of functions, not nil"));
     OK(has(check("r", BYTES_LIT("return 5")), "not number"));
-    OK(has(check("r", BYTES_LIT("return {}")), "has no function"));
+    OK(has(check("r", BYTES_LIT("return {}")), "returns an empty table"));
     OK(has(check("r", BYTES_LIT("error({})")), "script_failed: "));
     OK(has(check("r", BYTES_LIT("os.exit()")), "script_failed: r:1: "));
-    OK(has(check("r", BYTES_LIT("while true do end")), "over_budget: fuel"));
+    OK(has(check("r", BYTES_LIT("while true do end")), "over_budget: the call exceeded its instruction budget"));
     OK(has(check("r", BYTES_LIT("local t = {} while true do t = { t, ('x'):rep(1e5) } end")),
            "over_budget: "));
     OK(has(check("a.b", BYTES_LIT("return { f = function() end }")), "bad_path: "));
@@ -229,7 +229,7 @@ static void a_refusal_carries_its_message_and_details(void)
     STR(bench_text(&b, handle), "refused: not now");
     IS(b.calls[handle].last.code, ERR_REFUSED);
     IS(b.calls[handle].last.value.len, 7); /* {left: 3} */
-    STR(call("r.g", "nil"), "script_failed: the error's details cannot be encoded");
+    STR(call("r.g", "nil"), "script_failed: the function failed, and the details of its error cannot be encoded for the response");
     bench_fini(&b);
 }
 

@@ -71,7 +71,7 @@ static void integers_keep_all_their_bits(void)
 
     fresh();
     for (size_t i = 0; i < sizeof(same) / sizeof(*same); i++) STR(echo(same[i]), same[i]);
-    STR(echo("d301"), "bad_params: the value is truncated");
+    STR(echo("d301"), "bad_params: the MessagePack value is truncated");
     STR(echo("d30000000000000005"), "05");
     STR(echo("d0ff"), "ff");
     bench_fini(&b);
@@ -90,8 +90,8 @@ static void floats_stay_floats_and_must_be_finite(void)
     STR(echo("cb3ff0000000000000"), "cb3ff0000000000000");
     STR(echo("ca3fc00000"), "cb3ff8000000000000");
     STR(make("2^53"), "cb4340000000000000");
-    OK(strstr(make("0/0"), "a value must not be NaN") != NULL);
-    OK(strstr(make("{ 1/0 }"), "a value must not be infinite") != NULL);
+    OK(strstr(make("0/0"), "cannot encode a number that is NaN") != NULL);
+    OK(strstr(make("{ 1/0 }"), "cannot encode a number that is infinite") != NULL);
     bench_fini(&b);
 }
 
@@ -128,7 +128,7 @@ static void tables_become_arrays_or_maps(void)
     STR(make("{ [1] = 1, [3] = 3 }"), "8201010303");
     STR(make("nil"), "c0");
     STR(make("{ 1, null, 3 }"), "9301c003");
-    OK(strstr(make("array{ 1, nil, 3, x = 1 }"), "the keys 1 to n") != NULL);
+    OK(strstr(make("array{ 1, nil, 3, x = 1 }"), "consecutive integer keys from 1") != NULL);
     bench_fini(&b);
 }
 
@@ -145,15 +145,15 @@ static void what_cannot_be_a_value_is_named(void)
 {
     fresh();
     OK(strstr(make("print"), "script_failed") == NULL); /* there is no print: nil */
-    OK(strstr(make("pairs"), "must not be or contain a function") != NULL);
+    OK(strstr(make("pairs"), "cannot encode a value of type function") != NULL);
     OK(strstr(make("{ [1.5] = 1 }"), "must be integers or strings, not number") != NULL);
     OK(strstr(make("{ [true] = 1 }"), "must be integers or strings, not boolean") != NULL);
-    STR(echo("c1"), "bad_params: MessagePack's ext types are not accepted");
-    STR(echo("d40101"), "bad_params: MessagePack's ext types are not accepted");
+    STR(echo("c1"), "bad_params: MessagePack extension types are not supported");
+    STR(echo("d40101"), "bad_params: MessagePack extension types are not supported");
     STR(echo("8190c0"), "bad_params: a map's key must be a string or an integer");
     STR(echo("81c001"), "bad_params: a map's key must be a string or an integer");
-    STR(echo("0101"), "bad_params: unexpected bytes after the value");
-    STR(echo(""), "bad_params: the value is truncated");
+    STR(echo("0101"), "bad_params: there are unexpected bytes after the MessagePack value");
+    STR(echo(""), "bad_params: the MessagePack value is truncated");
     bench_fini(&b);
 }
 
@@ -161,7 +161,7 @@ static void nesting_is_bounded_both_ways(void)
 {
     fresh();
     STR(echo("91919191919191919191919101"), "91919191919191919191919101");
-    STR(echo("9191919191919191919191919101"), "bad_params: nested deeper than 12");
+    STR(echo("9191919191919191919191919101"), "bad_params: the value is nested deeper than 12 levels");
     OK(strstr(make("(function() local t = {} t[1] = t return t end)()"),
               "cyclic or nested deeper than 12") != NULL);
     bench_fini(&b);
@@ -203,7 +203,7 @@ static void colliding_integer_keys_do_not_stall(void)
         buf_put(&args, key, sizeof(key));
     }
     size_t call = bench_call_packed(&b, 0, "v.echo", buf_bytes(&args));
-    STR(bench_text(&b, call), "bad_params: more than 1024 integer keys");
+    STR(bench_text(&b, call), "bad_params: the maps in the value have more than 1024 integer keys in total");
     buf_fini(&args);
     bench_fini(&b);
 }
@@ -225,7 +225,7 @@ static void random_bytes_give_a_value_or_a_clear_error(void)
         size_t call = bench_call_packed(&b, 0, "v.echo", bytes_of(bytes, len));
         const struct script_result *r = &b.calls[call].last;
         OK(r->outcome == SCRIPT_DONE || r->code == ERR_BAD_PARAMS ||
-           strstr(bench_text(&b, call), "a value must not be") != NULL);
+           strstr(bench_text(&b, call), "cannot encode a") != NULL);
     }
     bench_fini(&b);
 }

@@ -425,7 +425,7 @@ static void what_is_lost_is_counted_and_told_until_it_is_mended(void)
                     "function r.g() error('never') end"), 0);
     expire();
     IS(stats_of("judged.f")->errors, 1);
-    OK(error_says("judged.f", "its writes were rolled back: judge:1: never"));
+    OK(error_says("judged.f", "the function's writes were rolled back: judge:1: never"));
     OK(error_says("judge.g", "judge:1: never"));
     IS(put("judge", "r.on = { { path = '/never', validate = 'g' } } function r.g() end"), 0);
     IS(write_node(WANT_CREATE, "/never", ""), 0);

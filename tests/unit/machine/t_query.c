@@ -220,7 +220,7 @@ static void a_runaway_ends_at_its_budget_and_tires_the_turn(void)
     STR(ask(&queries), "1");
     OK(!queries_are_tired(&queries));
     put("while true do end");
-    OK(strstr(ask(&queries), "over_budget: fuel") != NULL);
+    OK(strstr(ask(&queries), "over_budget: the call exceeded its instruction budget") != NULL);
     OK(queries_are_tired(&queries));
     OK(!queries_are_tired(&twins));
     queries_turn(&queries);
@@ -249,7 +249,7 @@ static void a_value_over_the_limit_is_refused(void)
 {
     begin();
     put("return ('x'):rep(1024):rep(3073)");
-    STR(ask(&queries), "too_large: the value is larger than 1048576 bytes: split it into pages");
+    STR(ask(&queries), "too_large: the value is larger than 1048576 bytes: return the data in pages, over several calls");
     OK(result.value.ptr == NULL);
     put("return #('x'):rep(1024):rep(3073)");
     STR(ask(&queries), "3146752");

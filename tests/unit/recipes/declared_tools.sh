@@ -37,7 +37,7 @@ prints "doc names a function that does not exist" 1 "has no function nope" recip
     ! LC_ALL=C grep -q "$(printf '[\001-\011\013-\037]')" "$dir/out" && grep -q "Role: tester" "$dir/out"
 result $? "doc prints no control characters" "$dir/out"
 
-prints "functions are completed with their summary" 0 "counter.set	Sets the value." \
+prints "functions are completed with their summary" 0 "counter.set	Sets the counter's value." \
     completion bash -- call counter.s
 prints "an empty word starts the arguments" 0 '{"path":' completion bash -- call counter.add ""
 prints "a name is completed after other members" 0 '{"path":"/a,\"{", "wait":' \

@@ -135,7 +135,7 @@ invalid "an unknown key" 'x_test.lua:1: explore "e": unknown key allways' 'explo
 invalid "a key of the wrong type" "always must be a function" 'explore("e", { always = true })'
 invalid "an unknown fault" 'faults: "crash" is not one of cancel' 'explore("e", { faults = { "crash" } })'
 invalid "too many clients" "clients must be an integer from 1 to 16" 'explore("e", { clients = 17 })'
-invalid "steps as a list" "steps must map names to functions" 'explore("e", { steps = { print } })'
+invalid "steps as a list" "table must map names to functions" 'explore("e", { steps = { print } })'
 invalid "a repeated name" "the name is already used" 'explore("e", {}) explore("e", {})'
 invalid "no enabled step" "no step is enabled" 'explore("e", { steps = { no = function() return false end } })'
 invalid "a failing setup" "setup failed: " 'explore("e", { setup = function() error("no") end })'
@@ -168,10 +168,10 @@ with_tests "an invalid path in args" weights 2 'every call with args.path = "x" 
 with_tests "a value in args that is out of range" weights 2 'args.weight = 101 is invalid' 'args = { weight = { 1, 101 } }'
 with_tests "a step that is never enabled" weights 0 "note: step no was never enabled" \
     'steps = { no = function() return false end, yes = function(c) c:close() end }'
-with_tests "invariants do not apply to outside writes" setting 0 "ok e (outside writes to /config/max)" \
+with_tests "invariants do not apply to outside writes" setting 0 "ok e (with writes to /config/max from outside the recipe)" \
     'always = function(t) return not t:exists("/config") end'
 with_tests "outside writes can be turned off" setting 0 "ok e" 'ignore = { "outside_writes" }'
-! grep -q "outside writes" "$dir/out"
+! grep -q "from outside the recipe" "$dir/out"
 result $? "... and then do not run" "$dir/out"
 
 # generated NAME STATUS TEXT SOURCE
@@ -184,14 +184,14 @@ generated "a function that waits without declaring it" 1 "waits = true" \
 generated "a result that breaks the declaration" 1 "does not match its declaration" \
     'return { about = { _declarations = 1, f = { args = { v = "any" }, result = "boolean" } }, f = function() return 1 end }'
 generated "a function that always fails" 0 "note: y.f never succeeded" 'return { f = function(tx) tx:fail("no") end }'
-generated "a guessed argument that fails after a wait" 0 "The cause may be a guessed argument" \
+generated "a guessed argument that fails after a wait" 0 "The explorer guessed the arguments" \
     'return { open = function(tx) tx:create("/open") end,
               pass = function(tx, args) return tx:exists("/open") and args.v:upper() or tx:wait("/open") end }'
 generated "a node that only unreached code writes gets no outside write" 0 "ok y" \
     'local FLAG = "/y/flag"
      return { pass = function(tx) return tx:exists(FLAG) or tx:wait("/y") end,
               open = function(tx) if tx.zxid < 0 then tx:create(FLAG) end end }'
-! grep "outside writes to .*flag" "$dir/out"
+! grep "with writes to .*flag" "$dir/out"
 result $? "... although a waiting call reads it" "$dir/out"
 generated "nor does one that a helper writes through a table of paths" 0 "ok y" \
     'local function paths(p) return { done = p .. "/finished", bell = p .. "/bell" } end
@@ -202,7 +202,7 @@ generated "a flag that only returning runs read, through a helper" 1 'run:write(
     'local function is_set(tx, path) return tx:get(path) == "yes" end
 local function pass(tx) return not is_set(tx, "/paused") or tx:wait("/y") end
 return { pass = pass }'
-generated "an outside value that the recipe cannot parse is no failure" 0 "ok y (outside writes to /mode" \
+generated "an outside value that the recipe cannot parse is no failure" 0 "ok y (with writes to /mode" \
     'return { pass = function(tx) assert(not tx:get("/mode")) return tx:wait("/y") end }'
 
 echo "explore('e', { steps = { $add } }) explore('f', { steps = { $add }, keeps = {} })" > "$dir/x_test.lua"

@@ -34,7 +34,7 @@ END
 says "a rule that does not hold is told with its line" 1 "x_test.lua:2: 1 is not 2"
 says "the rules after it are run, each in a world of its own" 1 "ok 3 - a world of its own"
 echo 'test("endless", function() while true do end end)' > "$dir/x_test.lua"
-says "an endless test ends" 1 "exceeded their budget of fuel"
+says "an endless test ends" 1 "stopped: the call exceeded its instruction budget"
 echo 'test("no world", function() os.exit(0) end)' > "$dir/x_test.lua"
 says "a test cannot reach the machine" 1 "'os'"
 echo 'test("open' > "$dir/x_test.lua"
@@ -57,7 +57,7 @@ says "an event function that failed is told, whoever was to hear" 0 \
 echo 'return { w = function(tx) tx:set("/n", tx.id) return tx:wait("/n") end }' > "$dir/x.lua"
 echo 'test("t", function(t) t:create("/n") t:session():start("x.w") pcall(t.call, t:session(), "x.w") end)' \
     > "$dir/x_test.lua"
-says "calls that wake each other forever fail the test" 1 "the work never finishes: x.w has run"
+says "calls that wake each other forever fail the test" 1 "recipe's work never finishes: x.w has run"
 echo 'return { on = { { version = 2, migrate = "_m" } }, _m = function() return 1 end }' \
     > "$dir/x.lua"
 echo 'test("t", function(t) t:migrate("x", 1) end)' > "$dir/x_test.lua"
@@ -138,11 +138,11 @@ end
 return y
 END
 check_says "names that mean nothing are told with their lines" 1 \
-    "y:3: count is assigned as a global: declare it local
-y:3: os is not defined in the sandbox
+    "y:3: count is assigned as a global: declare it with \`local\`
+y:3: os is not defined in the sandbox in which recipes run
 y:4: nope is not a method of tx
-y:5: dump is not available in the sandbox's version of that library
-y:8: zz is not defined in the sandbox
+y:5: dump is not a library function that recipes can use
+y:8: zz is not defined in the sandbox in which recipes run
 "
 cat > "$dir/y.lua" <<'END'
 return { f = function(tx, args)
@@ -179,14 +179,14 @@ echo 'test("its own", function(t) t:equal(t:call("hears.f"), 1) end)' > "$dir/fo
 result $? "the recipes of a folder are tested together" "$dir/out"
 echo 'return { f = function() return nope end }' > "$dir/folder/odd.lua"
 "$tidelock" recipe check "$dir/folder" > "$dir/out" 2>&1
-[ "$?$(cat "$dir/out")" = "1odd:1: nope is not defined in the sandbox" ]
+[ "$?$(cat "$dir/out")" = "1odd:1: nope is not defined in the sandbox in which recipes run" ]
 result $? "the recipes of a folder are checked together" "$dir/out"
 "$tidelock" recipe check - < "$dir/folder/odd.lua" > "$dir/out" 2>&1
-[ "$?$(cat "$dir/out")" = "1stdin:1: nope is not defined in the sandbox" ]
+[ "$?$(cat "$dir/out")" = "1stdin:1: nope is not defined in the sandbox in which recipes run" ]
 result $? "standard input is checked as any file" "$dir/out"
 rm "$dir/folder/odd.lua"
 "$tidelock" recipe test "$dir/folder/calls.lua" > "$dir/out" 2>&1
-grep -q 'no node stands\|the value is false or nil' "$dir/out"
+grep -q 'no node stands\|but got false or nil' "$dir/out"
 result $? "a recipe alone may use those beside it, and these hear nothing" "$dir/out"
 
 mkdir "$dir/team"

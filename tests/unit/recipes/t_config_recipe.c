@@ -135,10 +135,10 @@ static void a_put_for_another_version_is_a_conflict(void)
 {
     begin();
     const char *text = ask(1, "config.put", "{ path = '/c', data = 'x', version = 1 }");
-    STR(text, "refused: conflict: the version is 0, not 1");
+    STR(text, "refused: conflict: the latest version is 0, but the call expected 1");
     check_stored(ask(1, "config.put", "{ path = '/c', data = 'x', version = 0 }"), 1);
     text = ask(1, "config.put", "{ path = '/c', data = 'y', version = 0 }");
-    STR(text, "refused: conflict: the version is 1, not 0");
+    STR(text, "refused: conflict: the latest version is 1, but the call expected 0");
     struct bytes details = buf_bytes(&bench.calls[bench.calls_count - 1].last.value);
     OK(bytes_equal(details, BYTES_LIT("\x82\xa4" "code\xa8" "conflict\xa7version\x01")));
     OK(is_data("/c", "x"));
@@ -155,7 +155,7 @@ static void old_versions_go_with_the_put_that_makes_room(void)
     IS(children("/c/.versions"), 20);
     IS(children("/c/.authors"), 20);
     STR(ask(0, "config.get", "{ path = '/c', version = 5 }"),
-        "refused: version 5 is not kept; the kept versions are 6 to 25");
+        "refused: version 5 is not in the history, which holds versions 6 to 25");
     OK(tells(ask(0, "config.get", "{ path = '/c', version = 6 }"), 6, "v6"));
     bench_fini(&bench);
 }
@@ -225,7 +225,7 @@ static void a_rollback_is_a_new_version_with_an_old_value(void)
     OK(tells(ask(0, "config.get", "{ path = '/c' }"), 4, "v1"));
     OK(tells(ask(0, "config.get", "{ path = '/c', version = 3 }"), 3, "v3"));
     STR(ask(1, "config.rollback", "{ path = '/c', version = 9 }"),
-        "refused: version 9 is not kept; the kept versions are 1 to 4");
+        "refused: version 9 is not in the history, which holds versions 1 to 4");
     STR(ask(1, "config.rollback", "{ path = '/none', version = 1 }"),
         "refused: there is no configuration at /none");
     bench_fini(&bench);
@@ -339,7 +339,7 @@ static void a_plain_write_becomes_a_version(void)
     OK(tells(ask(0, "config.get", "{ path = '/c' }"), 2, "by hand"));
     ask(1, "plain.set", "{ '/c', 'again' }");
     STR(ask(1, "config.put", "{ path = '/c', data = 'y', version = 2 }"),
-        "refused: conflict: the version is 3, not 2");
+        "refused: conflict: the latest version is 3, but the call expected 2");
     check_stored(ask(1, "config.put", "{ path = '/c', data = 'y', version = 3 }"), 4);
     OK(tells(ask(0, "config.get", "{ path = '/c', version = 3 }"), 3, "again"));
     bench_fini(&bench);
@@ -444,9 +444,9 @@ static void a_stranger_among_the_versions_is_named(void)
     begin();
     put("one");
     ask(1, "plain.create", "{ '/c/.versions/notes', 'x' }");
-    STR(put("two"), "refused: /c/.versions/notes is not a valid version: delete it");
+    STR(put("two"), "refused: the node /c/.versions/notes is not a valid version of the configuration: delete that node");
     STR(ask(0, "config.versions", "{ path = '/c' }"),
-        "refused: /c/.versions/notes is not a valid version: delete it");
+        "refused: the node /c/.versions/notes is not a valid version of the configuration: delete that node");
     bench_fini(&bench);
 }
 
