@@ -224,18 +224,18 @@ void sandbox_describe_over(const struct sandbox *s, struct buf *out)
     switch (s->over) {
     case SANDBOX_FUEL:
         len = snprintf(text, sizeof(text),
-                       "the call exceeded its instruction budget of "
-                       "%llu fuel units (about 10 ms of work)",
+                       "fuel: the call exceeded its instruction budget of "
+                       "%llu units (about 10 ms of work)",
                        (unsigned long long) s->budget.fuel_max);
         break;
     case SANDBOX_MEMORY:
         len = snprintf(text, sizeof(text),
-                       "the call exceeded its memory limit of %zu bytes",
+                       "memory: the call exceeded its memory limit of %zu bytes",
                        s->budget.memory_max);
         break;
     case SANDBOX_TIME:
         len = snprintf(text, sizeof(text),
-                       "the call exceeded its CPU time limit of %llu ms",
+                       "time: the call exceeded its CPU time limit of %llu ms",
                        (unsigned long long) s->budget.cpu_ms_max);
         break;
     case SANDBOX_PUT_OFF:

@@ -42,8 +42,8 @@ static void honest(void)
     STR(bench_text(&b, bench_call(&b, 1, "honest.f", "{}")), "\"OK\"");
 }
 
-#define FUEL_SPENT "over_budget: the call exceeded its instruction budget of 1000000 fuel units (about 10 ms of work)"
+#define FUEL_SPENT "over_budget: fuel: the call exceeded its instruction budget of 1000000 units (about 10 ms of work)"
 #define FUEL       FUEL_SPENT ", at line 1; split the work across several calls"
-#define MEMORY     "over_budget: the call exceeded its memory limit of 8388608 bytes; keep less data in memory at a time"
+#define MEMORY     "over_budget: memory: the call exceeded its memory limit of 8388608 bytes; keep less data in memory at a time"
 
 #endif

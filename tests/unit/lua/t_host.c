@@ -125,7 +125,7 @@ static void a_source_is_checked_before_it_is_stored(void)
     OK(has(check("r", BYTES_LIT("return {}")), "returns an empty table"));
     OK(has(check("r", BYTES_LIT("error({})")), "script_failed: "));
     OK(has(check("r", BYTES_LIT("os.exit()")), "script_failed: r:1: "));
-    OK(has(check("r", BYTES_LIT("while true do end")), "over_budget: the call exceeded its instruction budget"));
+    OK(has(check("r", BYTES_LIT("while true do end")), "over_budget: fuel: the call exceeded its instruction budget"));
     OK(has(check("r", BYTES_LIT("local t = {} while true do t = { t, ('x'):rep(1e5) } end")),
            "over_budget: "));
     OK(has(check("a.b", BYTES_LIT("return { f = function() end }")), "bad_path: "));

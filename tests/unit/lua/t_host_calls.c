@@ -150,10 +150,10 @@ static void all_live_on_one_budget(void)
                  "return tx:call('loop.keep') + #s end, "
                  "ops = function(tx) for i = 1, 600 do tx:call('w.f', i) end end");
     put("w", "f = function(tx, i) tx:create('/n' .. i) tx:create('/m' .. i) end");
-    OK(has(call("outer.f", "nil"), "over_budget: the call exceeded its instruction budget of 1000000 fuel units (about 10 ms of work), at line 1"));
-    OK(has(call("outer.g", "nil"), "over_budget: the call exceeded its instruction budget of 1000000 fuel units (about 10 ms of work), at line 1"));
-    OK(has(call("outer.h", "nil"), "over_budget: the call exceeded its instruction budget of 1000000 fuel units (about 10 ms of work), at line 1"));
-    OK(has(call("outer.m", "nil"), "over_budget: the call exceeded its memory limit of 8388608 bytes"));
+    OK(has(call("outer.f", "nil"), "over_budget: fuel: the call exceeded its instruction budget of 1000000 units (about 10 ms of work), at line 1"));
+    OK(has(call("outer.g", "nil"), "over_budget: fuel: the call exceeded its instruction budget of 1000000 units (about 10 ms of work), at line 1"));
+    OK(has(call("outer.h", "nil"), "over_budget: fuel: the call exceeded its instruction budget of 1000000 units (about 10 ms of work), at line 1"));
+    OK(has(call("outer.m", "nil"), "over_budget: memory: the call exceeded its memory limit of 8388608 bytes"));
     b.ops_max = 1000;
     OK(has(call("outer.ops", "nil"), "too_large: "));
     OK(!exists("/n1"));
@@ -318,7 +318,7 @@ static void one_that_goes_over_too_often_rests(void)
     put("r", "f = function(tx, bad) while bad do end return 'ok' end, "
              "g = function() return 'ok' end");
     for (int i = 0; i < HOST_STRIKES_MAX; i++) {
-        OK(has(call("r.f", "true"), "over_budget: the call exceeded its instruction budget"));
+        OK(has(call("r.f", "true"), "over_budget: fuel: the call exceeded its instruction budget"));
     }
     OK(has(call("r.f", "false"), "resting: r.f exceeded its resource budget 5 times and is throttled: "
                                  "retry in 999 ms"));
@@ -344,7 +344,7 @@ static void a_query_never_rests(void)
     fresh();
     put("r", "f = function(tx, bad) while bad do end return 'ok' end");
     for (int i = 0; i < 2 * HOST_STRIKES_MAX; i++) {
-        OK(has(bench_query(&b, "r.f", "true"), "over_budget: the call exceeded its instruction budget"));
+        OK(has(bench_query(&b, "r.f", "true"), "over_budget: fuel: the call exceeded its instruction budget"));
     }
     STR(call("r.f", "false"), "\"ok\"");
     for (int i = 0; i < HOST_STRIKES_MAX; i++) (void) call("r.f", "true");

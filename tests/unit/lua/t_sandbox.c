@@ -95,7 +95,7 @@ static void what_fuel_does_not_see_ends_by_the_clock(void)
                                             .cpu_ms_max = 50 });
     bench_session_open(&b, 1);
     STR(run("local x, y = ('x'):rep(1e6) .. '', ('x'):rep(1e6) .. '' "
-            "while x == y do end"), "over_budget: the call exceeded its CPU time limit of 50 ms, at line 1; "
+            "while x == y do end"), "over_budget: time: the call exceeded its CPU time limit of 50 ms, at line 1; "
         "split the work across several calls");
     STR(run("return 1"), "1");
     bench_fini(&b);

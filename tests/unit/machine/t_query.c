@@ -220,7 +220,7 @@ static void a_runaway_ends_at_its_budget_and_tires_the_turn(void)
     STR(ask(&queries), "1");
     OK(!queries_are_tired(&queries));
     put("while true do end");
-    OK(strstr(ask(&queries), "over_budget: the call exceeded its instruction budget") != NULL);
+    OK(strstr(ask(&queries), "over_budget: fuel: the call exceeded its instruction budget") != NULL);
     OK(queries_are_tired(&queries));
     OK(!queries_are_tired(&twins));
     queries_turn(&queries);
