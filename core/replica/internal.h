@@ -164,6 +164,11 @@ struct full {
 
 /* --- membership --- */
 
+struct promotion_round {
+    uint64_t start_ms; /* 0: no round is in progress */
+    uint64_t target;   /* the leader's chosen slot at that time */
+};
+
 struct membership {
     struct roster roster; /* in force behind what is applied here, or the founders */
     bool stated;          /* it is the state's, and not only configured */
@@ -172,7 +177,7 @@ struct membership {
     bool changing;        /* a change was proposed: nothing more in this reign */
     uint64_t reign_ms;    /* since when it leads */
     struct replica_peer seat; /* who is to vote next; 0 = nobody */
-    uint64_t caught_up_ms[NODES_MAX]; /* by id - 1: since when a joining one keeps up */
+    struct promotion_round rounds[NODES_MAX]; /* of the joining members, by ID - 1 */
     struct replica_peer moved; /* whose addresses are these now; 0 = nobody's */
     char moved_peer[MEMBER_ADDRESS_MAX + 1], moved_client[MEMBER_ADDRESS_MAX + 1];
 };

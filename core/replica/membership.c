@@ -13,7 +13,7 @@
 #include "core/replica/address_change.h"
 
 enum {
-    /* A joining member that kept up for so long is seated. */
+    /* The length of a promotion round, without the network round trip. */
     SEAT_MS = 4 * HEARTBEAT_MS,
     /* A reign this young has not heard from all that are well. */
     HEARD_MS = ELECTION_MAX_MS,
@@ -125,10 +125,17 @@ bool membership_is_stranger(const struct replica *r, struct replica_peer peer)
 
 /* --- joining members that have caught up --- */
 
-static bool keeps_up(const struct replica *r, uint32_t id)
+/* A member has caught up if, by the end of a round, it reaches the position that the leader had
+ * at the start of the round. The leader's current position would not do: a member reports only
+ * once per heartbeat, and a busy leader chooses many windows of slots in that time. */
+static bool has_caught_up(struct replica *r, uint32_t id, struct promotion_round *round)
 {
-    return nodes_has(paxos_heard(r->paxos), id) &&
-           paxos_peer_chosen(r->paxos, id) + WINDOW_MAX >= paxos_chosen(r->paxos);
+    if (round->start_ms != 0) {
+        if (r->time.now_ms - round->start_ms < SEAT_MS + links_rtt_ms_max(r)) return false;
+        if (paxos_peer_chosen(r->paxos, id) + WINDOW_MAX >= round->target) return true;
+    }
+    *round = (struct promotion_round){ r->time.now_ms, paxos_chosen(r->paxos) };
+    return false;
 }
 
 void membership_tick(struct replica *r)
@@ -137,14 +144,13 @@ void membership_tick(struct replica *r)
 
     for (uint32_t i = 0; i < m->roster.count && m->seat.id == 0; i++) {
         const struct member *one = &m->roster.at[i];
-        uint64_t *since_ms = &m->caught_up_ms[one->id - 1];
+        struct promotion_round *round = &m->rounds[one->id - 1];
 
-        if (one->kind != MEMBER_JOINING || one->incarnation == 0 || !keeps_up(r, one->id)) {
-            *since_ms = 0;
-        } else if (*since_ms == 0) {
-            *since_ms = r->time.now_ms;
-        } else if (r->time.now_ms - *since_ms >= SEAT_MS) {
-            *since_ms = 0;
+        if (one->kind != MEMBER_JOINING || one->incarnation == 0 ||
+            !nodes_has(paxos_heard(r->paxos), one->id)) {
+            round->start_ms = 0;
+        } else if (has_caught_up(r, one->id, round)) {
+            round->start_ms = 0;
             m->seat = (struct replica_peer){ one->id, one->incarnation };
         }
     }
@@ -163,7 +169,7 @@ void membership_reign_ended(struct replica *r)
 
     m->changing = false;
     m->seat = m->moved = (struct replica_peer){ 0 };
-    memset(m->caught_up_ms, 0, sizeof m->caught_up_ms);
+    memset(m->rounds, 0, sizeof m->rounds);
 }
 
 void replica_address_changed(struct replica *r, struct replica_peer peer, const char *address,

@@ -223,6 +223,41 @@ static void who_does_not_keep_up_is_not_seated(void)
     end();
 }
 
+/* Server 1 chooses more than a window of slots in each tick, until server 4 is a voter. */
+static bool is_promoted_under_load(uint64_t within_ms)
+{
+    for (uint64_t ms = 0; ms < within_ms; ms += TICK_MS) {
+        for (uint32_t i = 0; i <= WINDOW_MAX; i++) {
+            trio_write(t, 1, "/", bytes_str("x"));
+            trio_settle(t);
+        }
+        trio_pass(t, TICK_MS);
+        if (nodes_has(sets_at(1).voters, 4)) return true;
+    }
+    return false;
+}
+
+static void a_member_is_promoted_although_its_reports_are_a_heartbeat_old(void)
+{
+    found(4, 3);
+    join(1, 4);
+    OK(is_promoted_under_load(1000));
+    end();
+}
+
+static void a_member_that_responds_but_falls_behind_is_not_promoted(void)
+{
+    found(4, 3);
+    IS(answer(trio_member(t, 1, MEMBER_JOIN, 4)), 0);
+    OK(!is_promoted_under_load(TICK_MS));
+    hold_all(LEARN);
+    CHECK(trio_restart(t, 4));
+    OK(!is_promoted_under_load(1000));
+    release();
+    OK(is_promoted_under_load(2000));
+    end();
+}
+
 static void a_change_that_leaves_no_living_majority_is_refused(void)
 {
     found(3, 3);
@@ -397,6 +432,8 @@ int main(void)
     TEST(a_removed_follower_hears_it_and_stops);
     TEST(a_learner_for_good_is_not_seated_unless_it_is_asked_for);
     TEST(who_does_not_keep_up_is_not_seated);
+    TEST(a_member_is_promoted_although_its_reports_are_a_heartbeat_old);
+    TEST(a_member_that_responds_but_falls_behind_is_not_promoted);
     TEST(a_change_that_leaves_no_living_majority_is_refused);
     TEST(refusals_cost_no_reign);
     TEST(a_server_without_its_memory_does_not_vote_for_its_predecessor);
