@@ -314,12 +314,12 @@ def a_recipe_that_does_not_load_is_refused_with_the_reason_and_changes_nothing()
 
 @rule
 def names_and_files_that_make_no_recipe_are_refused():
-    fails(USAGE, "not 'a/b'", "recipe", "put", source("x.lua", ECHO), "a/b")
+    fails(USAGE, "got 'a/b'", "recipe", "put", source("x.lua", ECHO), "a/b")
     fails(FAILED, "No such file", "recipe", "put", os.path.join(folder, "none.lua"))
     large = source("large.lua", b" " * (1 << 20) + b"x")
     fails(FAILED, "too_large", "recipe", "put", large)
     fails(USAGE, "bad_path", "create", "/tidelock/recipes/a.b", ECHO)
-    fails(USAGE, "not ''", "recipe", "show", "")
+    fails(USAGE, "got ''", "recipe", "show", "")
 
 
 @rule

@@ -116,7 +116,7 @@ def a_profile_lists_lines_by_fuel_with_their_source_text():
     lines = [" ".join(line.split()) for line in out.splitlines()]
     same((status, err, lines[:2], len(lines)),
          (OK, "", ["fuel us times", "50 1.5 4 r:2 second"], 7))
-    assert lines[-1].startswith("99 of "), lines
+    assert lines[-1].startswith("99 fuel units used"), lines
 
 
 @rule

@@ -52,7 +52,8 @@ static void an_invalid_rule_is_explained(void)
 {
     edit("", "allow read /a\rallow admin /", false, RULES_INVALID,
          "a rule must be a single line");
-    edit("", "like", false, RULES_INVALID, "`like` requires a user name");
+    edit("", "like", false, RULES_INVALID,
+         "the keyword `like` requires a user name: write `like USER`");
     edit("", "deny read /a;", false, RULES_INVALID, NULL);
 }
 

@@ -102,9 +102,9 @@ rule config_needs_a_verb 2 "no command specified" config
 rule a_value_from_no_file_is_no_value 1 "No such file" config put /c "@$work/none"
 rule a_recipes_file_must_be_there 1 "No such file" recipe put "$work/none.lua"
 rule a_recipes_file_is_no_directory 1 "directory" recipe put "$work" name
-rule a_recipes_name_has_no_slash 2 "not 'a/b'" recipe put /dev/null a/b
+rule a_recipes_name_has_no_slash 2 "got 'a/b'" recipe put /dev/null a/b
 rule a_recipes_name_begins_with_a_letter 2 "got '1st'" recipe show 1st
-rule a_recipes_name_comes_from_its_file 2 "not 'my recipe'" recipe put "$work/my recipe.lua"
+rule a_recipes_name_comes_from_its_file 2 "got 'my recipe'" recipe put "$work/my recipe.lua"
 rule standard_input_has_no_name 2 "NAME is required" recipe put -
 head -c 2000000 /dev/zero >"$work/large.lua"
 rule a_recipe_is_no_larger_than_a_request 1 "too_large" recipe put "$work/large.lua"

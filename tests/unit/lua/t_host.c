@@ -285,7 +285,7 @@ static void create_takes_its_options(void)
     OK(has(run("tx:create('/z', 'x', { ephemral = true })"),
            "bad_option: r:1: no such option: ephemral"));
     OK(has(run("tx:create('/z', 'x', { ephemeral = true, ttl = 5 })"),
-           "/z: ephemeral, container and TTL cannot be combined"));
+           "/z: the options ephemeral, container and TTL cannot be combined"));
     OK(has(run("tx:create('/y/z', 'x')"), "the parent node does not exist; pass { parents = true }"));
     b.ops_max = 1000;
     OK(has(run("for i = 1, 2000 do tx:create('/n' .. i) end"), "limited to 1000 operations"));
