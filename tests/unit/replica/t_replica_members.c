@@ -248,10 +248,17 @@ static void a_member_is_promoted_although_its_reports_are_a_heartbeat_old(void)
 static void a_member_that_responds_but_falls_behind_is_not_promoted(void)
 {
     found(4, 3);
-    IS(answer(trio_member(t, 1, MEMBER_JOIN, 4)), 0);
-    OK(!is_promoted_under_load(TICK_MS));
+    join(1, 4);
+    IS(answer(trio_member(t, 1, MEMBER_DEMOTE, 4)), 0);
+    trio_pass(t, 2 * HEARTBEAT_MS);
+    /* Server 4 misses some slots, and cannot fetch them. */
     hold_all(LEARN);
-    CHECK(trio_restart(t, 4));
+    hold_all(FRAME_SNAPSHOT_OFFER);
+    t->cut = node_bit(4);
+    OK(!is_promoted_under_load(2 * TICK_MS));
+    trio_drop_all(t);
+    t->cut = 0;
+    IS(answer(trio_member(t, 1, MEMBER_PROMOTE, 4)), 0);
     OK(!is_promoted_under_load(1000));
     release();
     OK(is_promoted_under_load(2000));
