@@ -187,9 +187,9 @@ static int options_check(const struct spec *spec, const msgpack_object *map,
 {
     if (map->type != MSGPACK_OBJECT_MAP) {
         return refuse(values, ERR_BAD_PARAMS,
-                      "too many arguments: after the %u arguments of %s, only a map of "
-                      "options is allowed",
-                      spec->arguments_count, spec->name.ptr);
+                      "too many arguments: %s takes %u, optionally followed by a map of "
+                      "options",
+                      spec->name.ptr, spec->arguments_count);
     }
     for (uint32_t i = 0; i < map->via.map.size; i++) {
         int rc = option_check(spec, &map->via.map.ptr[i], values);

@@ -44,11 +44,11 @@ enum { STAT_FIELDS_COUNT = 13 };
     F("bin_text", "Clients may encode names, paths and other text as MessagePack bin.")    \
     F("hello_options", "The method `hello` ignores unknown options.")                      \
     F("session_ack",                                                                       \
-      "The method `session.ack` can acknowledge results while an earlier call is still "   \
-      "waiting.")                                                                          \
+      "The method `session.ack` is available. It acknowledges the results of writes, "     \
+      "even while an earlier recipe call is still waiting.")                               \
     F("abandon",                                                                           \
-      "A write with the option `abandon` consumes its sequence number (`seq`) but "        \
-      "changes nothing.")                                                                  \
+      "The write option `abandon` gives up a rejected write, so that the write no "        \
+      "longer blocks the session's later writes.")                                         \
     F("grant_watch",                                                                       \
       "The method `grant.watch` reports when a session's ephemeral nodes are deleted.")    \
     F("mirror_lease", "The method `mirror.lease` grants leases for linearizable mirrors.") \
@@ -58,11 +58,11 @@ enum { STAT_FIELDS_COUNT = 13 };
 #define METHOD_NEEDS(F)                                                                    \
     F(NOTHING, "no authentication")                                                        \
     F(NAME, "an authenticated user, but no particular permission")                         \
-    F(NODES, "permissions on the nodes that it accesses")                                        \
+    F(NODES, "permissions on the nodes that the request accesses")                         \
     F(MONITOR, "the permission `monitor` or `admin` on `/`")                               \
     F(OWNER,                                                                               \
-      "a rule that lets the user own recipes (`allow own`), or the permission `monitor` "  \
-      "or `admin` on `/`")                                                                 \
+      "the permission `monitor` or `admin` on `/`, or the permission to own recipes "      \
+      "(`allow own`)")                                                                     \
     F(BACKUP, "the permission `backup` or `admin` on `/`")                                 \
     F(ADMIN, "the permission `admin` on `/`")                                                   \
     F(SERVER,                                                                              \
@@ -80,7 +80,7 @@ enum method_needs {
     M(HELLO, "hello", NOTHING, V(proto, u), V(cluster, s) V(members, b) V(key, s), \
       "{proto, version, cluster, node, leader, members: [{id, client, zone}], features: [name], level, zone, lead_priority, zone_count, ready, ...}", \
       "Performs the handshake with a server. `hello` must be the first request on a " \
-      "connection, and it is the only method that ignores unknown options.\n\n" \
+      "connection. Unlike other methods, it ignores unknown options.\n\n" \
       "- The argument `proto` selects protocol version 2 (the default) or 1. See " \
       "[Compatibility](#compatibility).\n" \
       "- If the option `cluster` is given, it must match the cluster's name.\n" \
@@ -93,10 +93,10 @@ enum method_needs {
       "| Field | Meaning |\n" \
       "|---|---|\n" \
       "| `level` | The cluster's format level. |\n" \
-      "| `founding` | The cluster ID. This field requires format level 2 or higher. |\n" \
-      "| `recoveries` | The number of disaster recoveries that the cluster has been through. " \
-      "This field requires format level 2 or higher. If two servers report the same cluster " \
-      "ID, the server with more recoveries has the current data. |\n" \
+      "| `founding` | The cluster ID. Present only at format level 2 or higher. |\n" \
+      "| `recoveries` | How many times the cluster has been rebuilt by disaster recovery. " \
+      "Present only at format level 2 or higher. If two servers of the same cluster report " \
+      "different values, the server with the lower value has outdated data. |\n" \
       "| `members` | The members of the cluster. A member's `zone` is omitted if the server " \
       "does not know it. |\n" \
       "| `zone_count` | The number of different zones in the cluster. The value is 0 if the " \
@@ -129,30 +129,39 @@ enum method_needs {
       "{zxid}", \
       "Confirms that the client has received the results of a session's writes, so that the " \
       "servers can discard those results. The session must be attached to this connection. " \
-      "The request acknowledges every sequence number up to the argument `through`, unless " \
-      "the number is listed in the argument `except`. That list must be in ascending order " \
-      "and can contain up to 8192 numbers.\n\n" \
-      "Use this method after receiving a large result. Also use it while a recipe call is " \
-      "waiting, because the write option `ack` cannot advance past a call that has no result " \
-      "yet.") \
+      "The client identifies the writes by their sequence numbers (`seq`):\n\n" \
+      "- `through` is the highest sequence number to acknowledge. All lower numbers are " \
+      "acknowledged too.\n" \
+      "- `except` lists the numbers to leave unacknowledged. The list must be in ascending " \
+      "order and can contain up to 8192 numbers.\n\n" \
+      "Clients normally acknowledge results with the option `ack` of a later write. Use " \
+      "`session.ack` in two cases:\n\n" \
+      "- A result is large, so the servers should discard it promptly.\n" \
+      "- A recipe call is still waiting, and later writes have finished. The option `ack` " \
+      "cannot skip the waiting call, but `except` can.") \
     M(GRANT_WATCH, "grant.watch", NAME, V(session, u) V(path, p) V(token, u), , \
       "{held}", \
       "Checks whether a session still holds a grant, such as a lock. The session must be " \
-      "attached to this connection. The grant is held if the node at `path` exists, belongs " \
-      "to the session, and has a `czxid` equal to `token`. The user needs no permission on " \
-      "the node.\n\n" \
-      "The request also subscribes the connection to `ephemeral_deleted` notifications for " \
-      "all ephemeral nodes of the session. See [Lost sessions and " \
+      "attached to this connection. The arguments `path` and `token` are the grant's node and " \
+      "its fencing token. The result's field `held` is true if all of these conditions are " \
+      "met:\n\n" \
+      "- The node exists.\n" \
+      "- The session owns the node.\n" \
+      "- The ID of the transaction that created the node (its `czxid`) equals `token`.\n\n" \
+      "The user needs no permission on the node.\n\n" \
+      "After this request, the server sends the notification `ephemeral_deleted` whenever any " \
+      "of the session's ephemeral nodes is deleted. See [Lost sessions and " \
       "grants](#lost-sessions-and-grants).") \
     M(CREATE, "create", NODES, V(path, p) V(data, d), WRITES V(ephemeral, b) V(sequential, b) V(parents, b) V(container, b) V(ttl_ms, u) V(linger_ms, u), \
       "{path, zxid, stat}", \
-      "Creates a node and returns its final path. These options limit the node's lifetime:\n\n" \
+      "Creates a node and returns its path. For a sequential node, the path includes the " \
+      "number that the server appended. These options limit the node's lifetime:\n\n" \
       "- If `ephemeral` is true, the node is deleted when its session ends.\n" \
-      "- `linger_ms` keeps the path of an ephemeral node reserved for up to 60000 " \
-      "milliseconds after the session expires. During that time, an empty node without an " \
-      "owner occupies the path.\n" \
-      "- If `container` is true, the node is deleted in the same transaction as its last " \
-      "child.\n" \
+      "- `linger_ms` sets a lock delay for an ephemeral node, up to 60000 milliseconds. When " \
+      "the session expires, an empty placeholder replaces the node for that long, so that no " \
+      "client can create it again. The placeholder belongs to no session.\n" \
+      "- If `container` is true, deleting the node's last child also deletes the node, in the " \
+      "same transaction.\n" \
       "- `ttl_ms` sets the node's time to live (TTL) in milliseconds. The node is deleted if " \
       "it has no children and has not been changed or touched for that time.") \
     M(SET, "set", NODES, V(path, p) V(data, d), WRITES V(version, i), \
@@ -169,9 +178,9 @@ enum method_needs {
       "{zxid, deleted, more}", \
       "Deletes a subtree of up to 10000 nodes. If the subtree is larger, the request fails " \
       "with `too_large`.\n\n" \
-      "To delete a larger subtree, set the option `partly`. The server then deletes as many " \
-      "nodes as fit in one transaction, starting with the leaves. Repeat the request while " \
-      "the result's field `more` is true.") \
+      "To delete a larger subtree, set the option `partly`. Each request then deletes one " \
+      "batch of nodes, starting with the leaves. Repeat the request until the result's field " \
+      "`more` is false.") \
     M(COPY, "copy", NODES, V(path, p) V(to, p), WRITES, \
       "{zxid, copied}", \
       "Copies a subtree of up to 10000 nodes from `path` to the path `to`, which must not " \
@@ -184,24 +193,26 @@ enum method_needs {
       "quantity is unlimited. To remove the quota, omit both options.") \
     M(QUOTA_LIST, "quota.list", NODES, , READS, \
       "{quotas: [{path, nodes, bytes, nodes_used, bytes_used}], nodes, bytes, zxid}", \
-      "Returns all quotas and their current usage. The fields `nodes` and `bytes` at the top " \
-      "level of the result describe the whole tree.") \
+      "Returns all quotas and their current usage. In each quota, `nodes` and `bytes` are the " \
+      "limits. The result also has top-level fields `nodes` and `bytes`, which give the " \
+      "current size of the whole tree.") \
     M(MULTI, "multi", NODES, V(ops, o), WRITES, \
       "{zxid, results: [{kind, path, stat, data, deleted, copied}]}", \
-      "Applies a list of operations atomically: either all of them take effect or none does. " \
-      "Each operation is an array, and the client may omit elements at the end of that array.\n\n" \
+      "Applies a list of operations atomically: if one operation or check fails, none takes " \
+      "effect. Each operation is an array in one of the forms below. Trailing elements such " \
+      "as `version` or `options` may be omitted.\n\n" \
       "| Operation | Effect |\n" \
       "|---|---|\n" \
       "| `[\"create\", path, data, options]` | Creates a node. `options` is a map with " \
       "options of the method `create`. |\n" \
       "| `[\"set\", path, data, version]` | Replaces a node's data. |\n" \
       "| `[\"delete\", path, version]` | Deletes a node. |\n" \
-      "| `[\"check\", path, version]` | Fails unless the node exists and has the given " \
+      "| `[\"check\", path, version]` | Checks that the node exists and has the given " \
       "version. |\n" \
-      "| `[\"absent\", path]` | Fails if the node exists. |\n" \
-      "| `[\"guard\", path, token]` | Fails unless the node exists and its `czxid` equals " \
-      "`token`. |\n" \
-      "| `[\"alive\", session]` | Fails if the session has expired or was closed. |\n" \
+      "| `[\"absent\", path]` | Checks that the node does not exist. |\n" \
+      "| `[\"guard\", path, token]` | Checks that a lock or other grant is still held: the " \
+      "node must exist, and its `czxid` must equal the fencing token `token`. |\n" \
+      "| `[\"alive\", session]` | Checks that the session is still open. |\n" \
       "| `[\"get\", path]` | Returns a node's data and stat, including the changes made by " \
       "earlier operations in the list. |\n" \
       "| `[\"stat\", path]` | Returns a node's stat, including the changes made by earlier " \
@@ -209,17 +220,18 @@ enum method_needs {
       "| `[\"touch\", path]` | Restarts a node's time to live. |\n" \
       "| `[\"delete_tree\", path]` | Deletes a subtree. |\n" \
       "| `[\"copy\", path, to]` | Copies a subtree. |\n" \
-      "| `[\"sequence\", path, next]` | Raises the node's sequence counter, so that its next " \
-      "sequential child gets the number `next`. Requires the `create` permission on the node " \
-      "and format level 3. |\n" \
+      "| `[\"sequence\", path, next]` | Raises the counter that numbers the node's sequential " \
+      "children. The next such child gets the number `next`. The user needs the `create` " \
+      "permission on the node. The cluster must be at format level 3 or higher. |\n" \
       "| `[\"acl\", path]` | Works like `get`, but returns the node's ZooKeeper ACL instead " \
-      "of its data. The ACL is encoded in Jute, ZooKeeper's serialization format, and is nil " \
-      "if the node is open to all clients. Requires the `admin` permission on the node. |\n" \
+      "of its data. The ACL is encoded in Jute, ZooKeeper's serialization format. A nil ACL " \
+      "means that the node is open to all clients. Requires the `admin` permission on the " \
+      "node. |\n" \
       "| `[\"restore\", path, {version, aversion, ctime, mtime, sequence, acl}]` | Overwrites " \
-      "these six metadata fields of the node and returns its stat. A numeric field that is " \
-      "omitted is set to 0. If `acl` is omitted, the node's ACL becomes open to all clients. " \
-      "The operation does not fire any watch. Requires the `admin` permission on the node and " \
-      "format level 3. |") \
+      "the node's metadata with the values in the map, and returns the node's stat. An " \
+      "omitted number is set to 0. An omitted `acl` opens the node to all clients. The " \
+      "operation does not fire any watch. The user needs the `admin` permission on the node. " \
+      "The cluster must be at format level 3 or higher. |") \
     M(GET, "get", NODES, V(path, p), READS, \
       "{data, stat, zxid}", \
       "Returns a node's data and stat. The option `consistency` selects how recent the data " \
@@ -227,13 +239,14 @@ enum method_needs {
       "| Consistency level | Guarantee |\n" \
       "|---|---|\n" \
       "| `strong` | The read is linearizable. This is the default. |\n" \
-      "| `session` | The result includes every change up to the zxid in the option " \
-      "`at_least`. To read its own writes on any server, a client passes the highest zxid " \
-      "that it has seen. |\n" \
+      "| `session` | The client passes a zxid in the option `at_least`, and the data is at " \
+      "least as recent as that transaction. To be sure of reading your own writes on any " \
+      "server, pass the highest zxid that you have received. |\n" \
       "| `bounded` | The data is at most `max_lag_ms` milliseconds old. If the server cannot " \
       "guarantee that, the read fails with `stale`. |\n" \
       "| `any` | The server returns its local data immediately, even without a quorum. The " \
-      "result's field `age_ms` shows how long the server has been without a leader. |") \
+      "data may be outdated: the result's field `age_ms` shows how long the server has been " \
+      "out of contact with a leader. |") \
     M(STAT, "stat", NODES, V(path, p), READS, \
       "{stat, zxid}", \
       "Returns a node's stat.") \
@@ -250,18 +263,21 @@ enum method_needs {
       "- If the option `data` is true, the result includes each node's data.\n" \
       "- The option `limit` sets the page size, which can be at most 1000 nodes.\n\n" \
       "The result can contain these additional fields:\n\n" \
-      "- A node has the field `sequence` if its sequence counter does not fit in 31 bits. The " \
-      "field contains that counter.\n" \
+      "- `sequence`, in a node's entry, is the counter that numbers the node's sequential " \
+      "children. It is present only when the counter is 2^31 or more. A smaller counter can " \
+      "be computed from the node's stat.\n" \
       "- `partial` is true if the page omits nodes that the user has no permission to read.\n" \
-      "- `partial_data` is true if at least one of the omitted nodes is outside `/tidelock`.") \
+      "- `partial_data` is like `partial`, but ignores the servers' own nodes under " \
+      "`/tidelock`. It is true only if application data was omitted.") \
     M(WATCH, "watch", NODES, V(path, p) V(watch, u), V(data, b) V(children, b) V(once, b) V(since, u) V(value, b) V(consistency, s) V(recursive, b) V(snapshot, b), \
       "{zxid, stat}", \
       "Registers a watch on a path. The argument `watch` is a number that the client chooses " \
       "to identify the watch. See [Watches](#watches).") \
     M(WATCH_MANY, "watch.many", NODES, V(watches, w), V(since, u), \
       "{zxid, refused: [[watch, code]]}", \
-      "Registers several watches in one request. Each watch is an array `[watch, path, {data, " \
-      "children, recursive, once, value}]`, in which the map of options may be omitted. The " \
+      "Registers several watches in one request. Each watch is an array `[watch, path, " \
+      "options]`, where `watch` is the number that identifies the watch. The map `options` is " \
+      "optional and can contain `data`, `children`, `recursive`, `once` and `value`. The " \
       "result's field `refused` lists the watches that the server rejected. All other watches " \
       "are registered.") \
     M(UNWATCH, "unwatch", NAME, V(watch, u), , \
@@ -270,10 +286,11 @@ enum method_needs {
       "request succeeds even if the watch does not exist.") \
     M(MIRROR_ENABLE, "mirror.enable", ADMIN, V(path, p), WRITES V(lease_ms, u), \
       "{zxid}", \
-      "Allows clients to keep linearizable mirrors (in-memory copies) of a subtree. The " \
-      "subtree does not have to exist yet. The option `lease_ms` sets the lease duration, " \
-      "from 100 to 10000 milliseconds (default: 1000). If mirrors are already enabled for the " \
-      "subtree, the request changes the lease duration.\n\n" \
+      "Enables linearizable mirrors for a subtree. Such a mirror is an in-memory copy from " \
+      "which a client can read without ever seeing outdated data. The subtree does not have " \
+      "to exist yet. The option `lease_ms` sets the lease duration, from 100 to 10000 " \
+      "milliseconds (default: 1000). If mirrors are already enabled for the subtree, the " \
+      "request changes the lease duration.\n\n" \
       "Mirrors can be enabled for at most 64 subtrees. They cannot be enabled for `/`, or for " \
       "paths in `/tidelock` or `/zookeeper`. This method requires format level 3.") \
     M(MIRROR_DISABLE, "mirror.disable", ADMIN, V(path, p), WRITES, \
@@ -290,10 +307,10 @@ enum method_needs {
       "leases](#mirror-leases).") \
     M(MIRROR_RELEASE, "mirror.release", NAME, V(watch, u) V(number, u), , \
       "nil", \
-      "Releases a mirror lease after the server has asked for it back with a `recall` " \
-      "notification. The server handles this request immediately, without waiting for earlier " \
-      "requests. The request succeeds even if the arguments match no pending `recall` " \
-      "notification.") \
+      "Releases a mirror lease. Send this request in reply to a `recall` notification, with " \
+      "the values `watch` and `number` from that notification. The server handles this " \
+      "request immediately, without waiting for earlier requests. Values that match no " \
+      "pending recall do not cause an error.") \
     M(CALL, "call", NODES, V(function, s) V(args, v), WRITES V(timeout_ms, u), \
       "{value, zxid}", \
       "Runs a recipe function, such as `lock.acquire`, as one transaction. The function may " \
@@ -305,22 +322,23 @@ enum method_needs {
       "consistency levels as `get`. It needs no session and is not written to the replicated " \
       "log. If the function tries to write or wait, the query fails with `read_only`.\n\n" \
       "If the option `explain` is true, the server performs a dry run: it reports what a call " \
-      "of the function would do, but changes nothing. The result is then `{explained, " \
-      "zxid}`, where `explained` is a map with these fields:\n\n" \
+      "of the function would do, but changes nothing. The result is then `{explained, zxid}`, " \
+      "where `explained` is a map with these fields:\n\n" \
       "| Field | Meaning |\n" \
       "|---|---|\n" \
       "| `value` | The function's return value, if the call would not fail. |\n" \
       "| `error`, `message` | The name and the text of the error, if the call would fail. |\n" \
       "| `waits` | True if the call would wait. |\n" \
-      "| `waits_for` | The paths on which the call would wait for a change. |\n" \
-      "| `within_ms` | The longest time that the call would wait before it runs again. The " \
-      "value is 0 if only a change can wake the call. |\n" \
-      "| `steps` | The recipe API calls that the function made, each as `[source location, " \
-      "API function, path, fuel used so far]`. |\n" \
+      "| `waits_for` | If the call would wait: the paths whose changes would wake it. |\n" \
+      "| `within_ms` | If the call would wait: the time after which it would wake up even if " \
+      "nothing changed. The value 0 means that there is no such timer. |\n" \
+      "| `steps` | A trace of the function's calls to the recipe API. Each entry is `[source " \
+      "location, API function, path, fuel used so far]`. |\n" \
       "| `lines` | The cost of each source line, as `[source location, execution count, fuel, " \
       "nanoseconds]`. |\n" \
-      "| `writes` | The writes that the call would make, each as `[kind, path, bytes]`. |\n" \
-      "| `wakes` | The function names of the waiting calls that this call would wake. |\n" \
+      "| `writes` | The writes that the call would make, each as `[kind, path, data size in " \
+      "bytes]`. |\n" \
+      "| `wakes` | The waiting calls that this call would wake, listed by function name. |\n" \
       "| `fuel` | The total work of the call, measured roughly in Lua instructions. |") \
     M(CALL_CANCEL, "call.cancel", NAME, V(session, u) V(seq, u), , \
       "{zxid}", \
@@ -336,12 +354,14 @@ enum method_needs {
       "| `members` | The members of the cluster, each as `{id, kind, peer, client, chosen}`. " \
       "|\n" \
       "| `has_users` | True if any users or permission rules exist. |\n" \
-      "| `has_migrations` | True if a recipe's data migration may be running. |\n" \
-      "| `backup_time_ms` | The time of the latest scheduled backup, or 0 if there is none. |\n" \
+      "| `has_migrations` | True if a recipe may be in the middle of migrating its data. " \
+      "|\n" \
+      "| `backup_time_ms` | The time of the latest scheduled backup, or 0 if there is none. " \
+      "|\n" \
       "| `archive_error` | The error that prevents this server from writing its log archive, " \
       "if any. |\n" \
-      "| `archive_gap` | True if the log archive has a gap after the latest scheduled backup. " \
-      "|\n" \
+      "| `archive_gap` | True if the log archive is missing some of the changes made since " \
+      "the latest scheduled backup. |\n" \
       "| `archive_delay_ms` | The age of the oldest change that has not been archived yet. |") \
     M(CLIENT_NAME, "client.name", NAME, V(name, s), , \
       "nil", \
@@ -351,9 +371,9 @@ enum method_needs {
     M(CLIENT_LIST, "client.list", MONITOR, , V(after, u), \
       "{node, clients: [{number, name, address, user, key, wire, connected_ms, requests, pending, work, sent_bytes, unread_bytes, watches}], next}", \
       "Lists this server's client connections. The fields `requests`, `work` and `sent_bytes` " \
-      "are totals since the connection was opened. The field `work` is the server time that " \
-      "the connection has used, roughly in microseconds. If the result has the field `next`, " \
-      "pass its value as the option `after` to get the next page.") \
+      "are totals since the connection was opened. The field `work` estimates how many " \
+      "microseconds the server has spent serving the connection. If the result has the field " \
+      "`next`, pass its value as the option `after` to get the next page.") \
     M(SESSION_LIST, "session.list", MONITOR, , V(after, u) V(all, b) V(optional, b), \
       "{node, sessions: [{id, name, address, user, key}], next}", \
       "Lists the sessions that are attached to this server, with their clients and users. If " \
@@ -361,14 +381,14 @@ enum method_needs {
       "page.\n\n" \
       "If the option `all` is true, the result lists every session in the cluster, including " \
       "sessions that are not attached. Each entry then has the form `{id, user, key}`.\n\n" \
-      "The server normally records a denied request in the audit log and in the list that " \
-      "`user.refused` returns. If the option `optional` is true, a denial of this request is " \
-      "not recorded.") \
+      "Set the option `optional` if your client can work without this list. If the user lacks " \
+      "the required permission, the request still fails. However, the denial is then left out " \
+      "of the audit log and `user.refused`.") \
     M(SESSION_END, "session.end", ADMIN, V(id, u), , \
       "{zxid}", \
       "Closes any session, including a session of another client. The session's ephemeral " \
-      "nodes are deleted. Each lock that the session held becomes available after its lock " \
-      "delay has passed.") \
+      "nodes are deleted. The session's locks are released, but each lock stays unavailable " \
+      "to other clients until its lock delay has passed.") \
     M(TOP, "top", MONITOR, , , \
       "{node, within_ms, paths: [{path, requests}]}", \
       "Returns the paths that this server's clients requested most often in the last " \
@@ -382,8 +402,8 @@ enum method_needs {
       "|---|---|\n" \
       "| `queued_us` | How long the request waited before the server started it, in " \
       "microseconds. |\n" \
-      "| `disk_us` | The latency of syncing the log to disk when the request ended, in " \
-      "microseconds. |\n" \
+      "| `disk_us` | How long the server's log writes were taking to reach the disk, in " \
+      "microseconds. The value is sampled at the end of the request. |\n" \
       "| `leader_changes` | How many times the leader changed during the request. |\n" \
       "| `stalls` | How many times the server's event loop stalled during the request. |\n" \
       "| `call` | True if the request was a recipe call. A call can be slow because it waited " \
@@ -392,28 +412,31 @@ enum method_needs {
       "{functions: [{name, calls, runs, waits, errors, over_budget, fuel, fuel_max, time_us, rests, rests_until_ms, last_error}], skipped_triggers: [{recipe, function, owner}]}", \
       "Returns the statistics that this server has collected for each recipe function since " \
       "it started.\n\n" \
-      "- A function that exceeds its budget too often is throttled. The field " \
-      "`rests_until_ms` is the UTC time at which the throttling ends.\n" \
-      "- The field `last_error` contains the most recent error of a trigger or timer.\n" \
-      "- The field `skipped_triggers` lists the triggers that do not run because their owner " \
-      "lacks read and write permission on the trigger's path.\n\n" \
+      "- `rests_until_ms` is the UTC time until which the function is throttled. The server " \
+      "throttles a function that exceeds its budget too often.\n" \
+      "- `last_error` is the function's most recent error, if the function is a trigger or " \
+      "timer.\n" \
+      "- `skipped_triggers` lists the triggers that cannot run because of missing " \
+      "permissions. A recipe's owner needs read and write permission on each trigger's " \
+      "path.\n\n" \
       "Users with the `monitor` or `admin` permission see all statistics. Other users see " \
-      "only the functions that they may call, and they see errors only for the recipes that " \
-      "they own.") \
+      "only the functions that they may call. Errors are shown to these users only for their " \
+      "own recipes.") \
     M(RECIPE_WAITING, "recipe.waiting", OWNER, , , \
       "{calls: [{function, args, session, seq, since_ms, version, replaced, paths: [path]}]}", \
       "Lists the recipe calls that are waiting. Send this request to the leader, because only " \
       "the leader keeps waiting calls. Recipe owners see only the calls to the recipes that " \
       "they own.\n\n" \
       "The field `since_ms` is the UTC time at which the call started to wait on the current " \
-      "leader. The field `version` identifies the recipe source that the call runs: it is the " \
-      "zxid of that source, or 0 for a built-in recipe.") \
+      "leader. The field `version` is the version of the recipe that the call runs. A version " \
+      "is the zxid of the transaction that deployed the recipe. Built-in recipes have version " \
+      "0.") \
     M(RECIPE_LOG, "recipe.log", OWNER, , , \
       "{runs: [{function, time_ms, zxid, session, seq, fuel, args, said: [text], error, message, stack}]}", \
       "Returns the most recent recipe runs on this server that failed or called `tx:log()`. " \
       "Recipe owners see only the runs of the recipes that they own.\n\n" \
-      "The field `args` is nil if the run's arguments are too long to keep. The entry for a " \
-      "trigger has the field `path` instead of `args`.") \
+      "The field `args` is nil if the run's arguments are too long to keep. If the function " \
+      "ran as a trigger, the entry has the field `path` instead of `args`.") \
     M(TRANSFER, "transfer", ADMIN, , V(node, u), \
       "{leader}", \
       "Transfers leadership to another server. Send this request to the current leader. The " \
@@ -423,17 +446,20 @@ enum method_needs {
     M(MEMBER_LIST, "member.list", NAME, , V(consistency, s), \
       "{number, members: [{id, kind, incarnation, peer, client}], zxid}", \
       "Returns the current members of the cluster. A member's `kind` is `voter`, `learner` or " \
-      "`joining`. A joining member is a learner that becomes a voter once it has caught up " \
-      "with the leader. If a member's field `incarnation` is 0, its ID is reserved for a " \
-      "server that has not joined yet.") \
+      "`joining`. A `joining` member is still catching up with the leader, and then becomes a " \
+      "voter automatically.\n\n" \
+      "The field `incarnation` identifies the member's data directory. It is 0 if the member " \
+      "ID has been reserved but the server has not joined yet.") \
     M(MEMBER_ADD, "member.add", ADMIN, V(peer, s), V(client, s) V(id, u) V(learner, b) V(number, u), \
       "{id, number, members, zxid}", \
-      "Reserves a member ID for a new server, which will later join with the peer address in " \
-      "the argument `peer`.\n\n" \
-      "Every method that changes the membership accepts the option `number`. Set it to the " \
-      "`number` that `member.list` returned, which is the version of the member list. If the " \
-      "list has changed since then, the request fails with `bad_version`. This check prevents " \
-      "a repeated request from being applied twice.") \
+      "Reserves a member ID for a server that will join later. The argument `peer` is the " \
+      "address at which the other servers will reach the new server.\n\n" \
+      "The option `number` makes a membership change safe to retry. Every method that changes " \
+      "the membership accepts this option:\n\n" \
+      "1. Call `member.list`. Its field `number` is the version of the member list.\n" \
+      "2. Pass that version as the option `number`.\n\n" \
+      "If the member list has changed in the meantime, the request fails with `bad_version`. " \
+      "A retry therefore cannot apply the same change twice.") \
     M(MEMBER_PROMOTE, "member.promote", ADMIN, V(id, u), V(number, u), \
       "{id, number, members, zxid}", \
       "Promotes a learner to a voter once the learner has caught up with the leader.") \
@@ -451,70 +477,78 @@ enum method_needs {
       "format level that the joining server supports.") \
     M(UPGRADE, "upgrade", ADMIN, V(level, u), , \
       "{zxid}", \
-      "Sets the cluster's format level. To raise the level, every server must support the new " \
-      "level; otherwise the request fails with `not_all_ready`. The only possible rollback " \
-      "is from level 2 to level 1.") \
+      "Sets the cluster's format level. The request fails with `not_all_ready` if any server " \
+      "does not support the new level yet. The level can be lowered in only one case: from 2 " \
+      "to 1.") \
     M(USER_ADD, "user.add", ADMIN, V(name, s), V(session, u) V(seq, u) V(ack, u) V(admin, b) V(note, s) V(cert, s) V(ttl_ms, u), \
       "{name, number, key, cluster, ca, zxid}", \
       "Creates a key for a user, and also creates the user if it does not exist yet. The " \
       "result includes the key, the cluster's name, and the cluster's CA certificate in PEM " \
       "format (the field `ca`).\n\n" \
-      "The key is returned only once, because the servers do not store it. If the client " \
-      "repeats the request with the same `seq`, it receives a new key that has the same key " \
+      "Save the key: the servers do not store it and cannot return it again. If the response " \
+      "is lost, retry with the same `seq`. The retry returns a new key under the same key " \
       "number.\n\n" \
-      "- To authenticate the user with a client certificate instead of a key, set the option " \
-      "`cert` to a URI or DNS name that the certificate contains.\n" \
+      "- The option `cert` lets the user authenticate with a client certificate instead of a " \
+      "key. Its value is a URI or DNS name from that certificate.\n" \
       "- If the option `admin` is true, the user gets every permission.\n" \
       "- If the option `ttl_ms` is given, the key expires after that many milliseconds.") \
     M(USER_REMOVE, "user.remove", ADMIN, V(name, s), V(session, u) V(seq, u) V(ack, u) V(key, u), \
       "{zxid}", \
       "Removes a user and all of its keys. To remove only one key, set the option `key` to " \
-      "the number of that key. The removed keys become invalid at the zxid in the result, and " \
-      "the servers close the connections that used them.") \
+      "the number of that key. The servers close all connections that used a removed key. The " \
+      "result's `zxid` is the transaction that revoked the keys.") \
     M(USER_LIST, "user.list", ADMIN, , READS V(user, s), \
       "{users: [{name, problem, rules: [text], keys: [{number, created_ms, until_ms, note, cert}]}], zxid}", \
       "Lists all users with their rules and keys. To list only one user, set the option " \
       "`user`. The result never contains a secret. The field `until_ms` is the UTC time at " \
-      "which a key expires. The field `problem` is present if the user's stored rules are no " \
-      "longer valid.") \
+      "which a key expires. If a user's stored rules are no longer valid, the field `problem` " \
+      "explains why.") \
     M(USER_ALLOW, "user.allow", NODES, V(name, s) V(rule, s), WRITES V(remove, b), \
       "{zxid}", \
-      "Adds an allow rule to a user. Examples of rules are `read,write /apps/web`, `lock " \
-      "/locks/web` and `read /apps only`. If the option `remove` is true, the rule is removed " \
-      "instead. If another client changes the user's rules at the same time, the request " \
-      "fails with `bad_version` and can be retried.") \
+      "Adds an allow rule to a user. If the option `remove` is true, the rule is removed " \
+      "instead. Example rules:\n\n" \
+      "- `read,write /apps/web` allows reading and writing that subtree.\n" \
+      "- `lock /locks/web` allows calling the recipe `lock` on that subtree.\n" \
+      "- `read /apps only` allows reading `/apps`, but not its descendants.\n\n" \
+      "If another client changes the user's rules at the same time, the request fails with " \
+      "`bad_version` and can be retried.") \
     M(USER_DENY, "user.deny", NODES, V(name, s) V(rule, s), WRITES V(remove, b), \
       "{zxid}", \
       "Adds or removes a deny rule. This method takes the same arguments and options as " \
       "`user.allow`. A deny rule overrides every allow rule.") \
     M(USER_CAN, "user.can", NAME, V(name, s) V(right, s) V(path, p), READS, \
       "{can, exists, rule, needs, zxid}", \
-      "Checks whether a user has a permission on a path, or may call a recipe on that path. " \
-      "Administrators may check any user. Other users may check only their own permissions.\n\n" \
-      "- The field `rule` is the existing rule that allows or denies the operation, or nil.\n" \
-      "- The field `needs` is the rule that would have to be added to allow the operation, or " \
-      "nil.\n" \
+      "Checks whether a user has a permission on a path. The argument `right` is a permission " \
+      "such as `read`, or the name of a recipe such as `lock`. Administrators may check any " \
+      "user. Other users may check only their own permissions.\n\n" \
+      "- The field `rule` is the rule that allows or denies the access. It is nil if no rule " \
+      "applies.\n" \
+      "- The field `needs` suggests a rule that you could add to allow the access. It is nil " \
+      "if there is no suggestion.\n" \
       "- The field `exists` is false if the user does not exist.") \
     M(USER_REFUSED, "user.refused", MONITOR, , V(user, s), \
       "{node, refused: [{time_ms, user, key, do, path, count, needs}]}", \
       "Lists the requests that this server has denied since it started, newest first. Each " \
-      "server keeps its own list. The list also includes requests that the server allowed, " \
-      "but would have denied with the setting `access = closed`.\n\n" \
-      "The field `needs` is the rule that would allow the request. If a deny rule blocks the " \
-      "request, `needs` is empty and the field `deny_rule` is true.") \
+      "server keeps its own list. With the setting `access = permissive`, the list shows the " \
+      "requests that `access = closed` would have denied.\n\n" \
+      "The field `needs` suggests a rule that you could add to allow the request. If the " \
+      "request was blocked by a deny rule, no added rule can help. In that case, `needs` is " \
+      "empty and `deny_rule` is true.") \
     M(CERTIFICATES, "certificates", NAME, , , \
       "{node, members, certificate, ca}", \
       "Returns this server's certificate and the CA certificates that the server trusts, in " \
-      "PEM format. Both fields are nil if the server does not use TLS. The field `members` is " \
-      "the number of servers in the cluster.") \
+      "PEM format. The fields `certificate` and `ca` are nil if the server does not use TLS. " \
+      "The field `members` is the number of servers in the cluster.") \
     M(BACKUP_READ, "backup.read", BACKUP, , V(slot, u) V(after, s), \
       "{slot, nodes, head} or {cells, more}", \
       "Reads a snapshot of this server's data in chunks. The command `tidelock backup save` " \
       "uses this method.\n\n" \
       "1. Send the first request without the option `slot`. The server takes a snapshot and " \
       "returns its log position in the field `slot`.\n" \
-      "2. To read each chunk, send a request with that value as the option `slot`. Set the " \
-      "option `after` to the last key of the previous chunk.\n\n" \
+      "2. Request the first chunk by passing that position as the option `slot`. The field " \
+      "`cells` of the result contains key-value entries.\n" \
+      "3. While the field `more` is true, request the next chunk. Pass the same `slot`, and " \
+      "set the option `after` to the last key in the previous chunk.\n\n" \
       "The request fails with `busy` while another backup or a snapshot transfer is running. " \
       "If the request fails with `stale`, start the backup again from the beginning. The " \
       "encoding of the fields `head` and `cells` is described in docs/internals/formats.md.")

@@ -59,9 +59,9 @@ const char *spec_type_text(char type)
     case 'x':
         return "a secret (bin or str)";
     case 'o':
-        return "an array of ops, each an array that begins with its kind (str)";
+        return "an array of operations, such as [[\"delete\", path], ...]";
     case 'w':
-        return "a list of watches (arrays)";
+        return "an array of watches, each [watch, path, options]";
     case 'n':
         return "an array of unsigned integers";
     case 'g':
