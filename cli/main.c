@@ -52,8 +52,9 @@ static const struct command commands[] = {
       MIRROR_ENABLE_HELP, FLAG_BIT(MIRROR_LEASE), 1, 1, false, command_mirror_enable },
     { TOPIC_NODES, "mirror disable", "PATH",
       "disable always-current client caches (mirrors) for a subtree",
-      "A mirror is a copy of a subtree in a client's memory. Linearizable mirrors that are\n"
-      "already open still return current data, but they now send every read to a server.", 0,
+      "A mirror is a copy of a subtree in a client's memory. After this command, clients\n"
+      "can no longer read always-current (linearizable) mirrors of PATH from memory.\n"
+      "Mirrors that are already open keep working, but send every read to a server.", 0,
       1, 1, false, command_mirror_disable },
     { TOPIC_NODES, "mirror list", "",
       "list the subtrees that allow always-current client caches (mirrors)", "", 0,
@@ -178,9 +179,9 @@ static const struct command commands[] = {
       FLAG_BIT(BY),
       0, 0, false, command_top },
     { TOPIC_DIAGNOSTICS, "session list", "", "list sessions and their clients",
-      "A detached session has no connection to any server. It expires after its timeout\n"
-      "unless its client reconnects. Each session is listed with the number of the user\n"
-      "key that opened it.", FLAG_BIT(SESSION_USER) | FLAG_BIT(SESSION_KEY),
+      "Each session is listed with the number of the user key that opened it. A session is\n"
+      "shown as detached if its client is not connected to any server. Such a session\n"
+      "expires after its timeout unless the client reconnects.", FLAG_BIT(SESSION_USER) | FLAG_BIT(SESSION_KEY),
       0, 0, false, command_session_list },
     { TOPIC_DIAGNOSTICS, "session end", "[ID]",
       "close a client's session, and release its locks after a delay",
@@ -263,8 +264,9 @@ static const struct command commands[] = {
       3, 4, false, command_user_can },
     { TOPIC_SECURITY, "user refused", "[NAME]",
       "list denied requests and the rules that would allow them",
-      "Servers with the setting `access = permissive` do not enforce the rules. The\n"
-      "command then lists the requests that would be denied with `access = closed`.",
+      "Use this command to test the rules before you enforce them. With the server setting\n"
+      "`access = permissive`, the rules are not enforced, and the command lists the\n"
+      "requests that `access = closed` would deny.",
       0, 0, 1, false, command_user_refused },
     { TOPIC_SECURITY, "user list", "[NAME]", "print the users, their rules and their keys",
       "The secret part of a key is never printed: only its owner has it.", 0,

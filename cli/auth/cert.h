@@ -20,8 +20,10 @@
     "Copies the certificate authority (CA) certificates from the file CA into each FILE.\n" \
     "A FILE can be a server's PEM file, a CA file or an access file. Private keys and\n"    \
     "non-CA certificates are never copied. Each FILE is replaced atomically and keeps\n"    \
-    "its owner, its mode and its other content. --only also removes all other CAs from\n"   \
-    "each FILE, but fails if one of those CAs issued the FILE's own certificate."
+    "its owner, its mode and its other content.\n"                                          \
+    "\n"                                                                                    \
+    "With --only, all other CAs are removed from each FILE. The command fails if that\n"    \
+    "would remove the CA that issued the certificate in a FILE."
 
 #define CERT_SHOW_HELP                                                                      \
     "Prints each certificate's role, expiry date, key type, subject and names. Also prints\n" \

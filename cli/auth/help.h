@@ -21,14 +21,15 @@
     "created. On a server's machine, root can always run this command."
 
 #define RULE_HELP                                                                           \
-    "RIGHTS is a comma-separated list of permissions (read, create, write, delete,\n"       \
-    "admin) or of recipe names, such as lock. A recipe name grants permission to call\n"    \
-    "that recipe on PATH. In PATH, * matches any one path component. An operation is\n"     \
-    "allowed if at least one rule allows it and no rule denies it. Two more permissions\n"  \
-    "can be granted on the path /: `backup` allows taking backups, and `monitor` allows\n"  \
-    "the read-only diagnostic commands.\n"                                                  \
+    "RIGHTS is a comma-separated list of:\n"                                                \
+    "  read, create, write, delete, admin   these operations on nodes\n"                    \
+    "  a recipe, such as lock               calling any function of that recipe on PATH\n"  \
+    "  a function, such as lock.acquire     calling only that function on PATH\n"           \
+    "  backup                               taking backups (PATH must be /)\n"              \
+    "  monitor                              read-only diagnostics (PATH must be /)\n"       \
     "\n"                                                                                    \
-    "A rule can also name a single function of a recipe, such as lock.acquire.\n"           \
+    "In PATH, * matches any one path component. An operation is allowed if at least one\n"  \
+    "rule allows it and no rule denies it.\n"                                               \
     "\n"                                                                                    \
     "To let a team deploy its own recipes, run `tidelock user allow NAME own RECIPES PATH`.\n" \
     "RECIPES lists recipe names or prefixes, such as 'pay_*'. The user NAME may then deploy\n" \
@@ -36,9 +37,9 @@
     "the nodes that NAME can access."
 
 #define USER_LIKE_HELP                                                                      \
-    "NAME and ROLE are both users. The user NAME inherits all of ROLE's allow and deny\n"   \
-    "rules, including the rules that ROLE itself inherits. You cannot remove a user\n"      \
-    "while other users inherit its rules."
+    "A role is an ordinary user whose rules other users inherit. The user NAME inherits\n"  \
+    "all allow and deny rules of the user ROLE, including ROLE's inherited rules. You\n"    \
+    "cannot remove ROLE while other users inherit from it."
 /* clang-format on */
 
 #endif

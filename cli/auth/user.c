@@ -153,9 +153,10 @@ static int write_file(const struct options *o, struct remote *remote,
     }
     if (added->ca.len == 0) {
         report_note(o->command,
-                    "the access file %s works only over Unix sockets, because the "
-                    "servers do not use TLS and keys are never sent unencrypted. "
-                    "Configure `tls` on the servers, then create a new access file",
+                    "the servers do not use TLS, so the access file %s works only over "
+                    "Unix sockets (keys are never sent over an unencrypted network). To "
+                    "connect over the network, configure `tls` on the servers, then "
+                    "create a new access file",
                     f->path);
     } else if (servers.count == 0) {
         report_note(o->command,
@@ -251,11 +252,10 @@ int command_user_add(const struct options *o)
     }
     if (options_given(o, FLAG_CERT) && options_given(o, FLAG_ACCESS_TO)) {
         return report_usage(o->command,
-                            "--to cannot be combined with --cert, because no access file "
-                            "is written for a user with a certificate. Create the "
-                            "access file yourself. It must contain the user's "
-                            "certificate and private key, the servers' CA certificate, "
-                            "and a `servers = ...` line");
+                            "--to cannot be combined with --cert, because --cert writes "
+                            "no access file. Create that file yourself, with a `servers "
+                            "= ...` line, the servers' CA certificate, and the user's "
+                            "certificate and private key");
     }
     if (options_given(o, FLAG_CERT)) return add(o, NULL); /* there is no key */
     int status = user_access_file_make(o, o->words[0], &f);

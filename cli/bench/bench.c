@@ -61,7 +61,8 @@ static const char *idle_flag(const struct options *o, const char *op)
     }
     if (strcmp(op, "get") == 0 && options_given(o, FLAG_PREPARED) &&
         options_given(o, FLAG_SIZE)) {
-        return "--size cannot be used with --prepared, which reads the existing nodes";
+        return "--size cannot be used with --prepared, because the existing nodes are "
+               "read at their current size";
     }
     return NULL;
 }

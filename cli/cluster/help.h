@@ -14,9 +14,10 @@
 #define UPGRADE_FINISH_HELP                                                                 \
     "Raises the cluster's data format level to the newest level that all members\n"         \
     "support. Save a backup first: an upgrade to level 3 cannot be rolled back, and\n"      \
-    "older versions of tidelockd cannot start on level 3 data. The exit status is 5 if a\n" \
-    "member is unreachable or runs an older version, and 0 if the level is already the\n"   \
-    "newest.\n"
+    "older versions of tidelockd cannot start on level 3 data.\n"                           \
+    "\n"                                                                                    \
+    "The command fails with exit status 5 if a member is unreachable or runs an older\n"    \
+    "version. If the level is already the newest, it does nothing and succeeds.\n"
 
 #define UPGRADE_ROLLBACK_HELP                                                               \
     "Lowers the cluster's data format level from 2 to 1, so that version 0.1.0 can read\n"  \

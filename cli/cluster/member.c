@@ -269,8 +269,8 @@ static int remove_member(const struct options *o)
     if (status != CLI_OK || o->json) return status;
     report_note(o->command,
                 "now run `systemctl disable tidelockd` on the machine of the removed "
-                "server %s; otherwise that server could rejoin the cluster if it starts "
-                "with an empty data directory",
+                "server %s. If that server ever starts with an empty data directory, the "
+                "cluster could accept it as a new member",
                 o->words[0]);
     return status;
 }
@@ -340,8 +340,8 @@ static int not_there(const struct replacing *r)
                 ? "several servers are joining; pass the ID of the new server as the "
                   "second argument (NEW)"
                 : "no new server is joining the cluster; start the new server with "
-                  "--join. If the new server is already a voter, pass its ID as the "
-                  "second argument (NEW)");
+                  "--join. If it has already joined, pass its ID: `tidelock member "
+                  "replace OLD NEW`");
     }
     return CLI_NOT_FOUND;
 }

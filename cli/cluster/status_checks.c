@@ -219,8 +219,9 @@ static void tell_clocks(const struct status_checks *a, const char *command)
     }
     if (ahead_s != 0) {
         report_note(command,
-                    "the cluster's internal clock is %llu s ahead of the servers' system "
-                    "clocks; it runs at half speed until the system clocks catch up",
+                    "the cluster's latest timestamp is %llu s ahead of the servers' "
+                    "clocks, which may have been set back. Timestamps never decrease, so "
+                    "they advance at half speed until the clocks catch up",
                     (unsigned long long) ahead_s);
     }
 }
@@ -233,12 +234,19 @@ static void tell_differing(const struct status_checks *a, const char *command)
         const bool alone = (one->members & ~node_bit(one->node)) == 0;
 
         if (!a->differs[i]) continue;
-        report_note(
-            command, "the on-disk state of server %u is corrupt: %s", (unsigned) one->node,
-            alone ? "restore a backup (" MANUAL
-                    "operations/backup-restore.md), and check the disk"
-                  : "the server will repair itself automatically with a snapshot from "
-                    "another server; check its disk for faults");
+        if (alone) {
+            report_note(
+                command,
+                "the on-disk state of server %u is corrupt: restore a backup (" MANUAL
+                "operations/backup-restore.md), and check the disk",
+                (unsigned) one->node);
+        } else {
+            report_note(command,
+                        "the on-disk state of server %u is corrupt: the server will repair "
+                        "itself automatically with a snapshot from another server; check "
+                        "its disk for faults",
+                        (unsigned) one->node);
+        }
     }
 }
 
@@ -250,10 +258,10 @@ void status_checks_print(const struct status_checks *a, const char *command)
     tell_differing(a, command);
     if (name(a, a->foreign, names, sizeof names)) {
         report_note(command,
-                    "two clusters were found: %s belong%s to a different cluster than the "
-                    "leader, server %u. This can happen after `tidelockd recover`. Stop "
-                    "the servers of the obsolete cluster and rejoin them with empty data "
-                    "directories",
+                    "two clusters were found: %s belong%s to a different cluster than "
+                    "the leader, server %u. Keep only one cluster (after `tidelockd "
+                    "recover`, keep the recovered one). Stop the servers of the other "
+                    "cluster, and rejoin them with empty data directories",
                     names, is_one(names) ? "s" : "", (unsigned) a->at[a->leader].node);
     }
     if (name(a, a->cut_off, names, sizeof names)) {

@@ -264,7 +264,9 @@ int command_upgrade_finish(const struct options *o)
         if (level > s.level + 1) {
             char note[80];
 
-            snprintf(note, sizeof note, "the format level could only be raised to %u",
+            snprintf(note, sizeof note,
+                     "the upgrade stopped partway: the format level "
+                     "was only raised to %u",
                      level - 1);
             report_note(o->command, "%s", note);
         }

@@ -45,13 +45,13 @@
     X(EXCLUSIVE, "exclusive", NULL, SWITCH, 0, 0,                                           \
       "exclude all other holders, including --shared ones (a write lock)")                  \
     X(DELAY, "delay", "MS", NUMBER, 0, 60000,                                               \
-      "time that the lock stays blocked if the session expires (default 5000)")          \
+      "keep the lock unavailable this long if the session expires (default 5000)")          \
     X(MAX_HOLD, "max-hold", "MS", NUMBER, 100, 2500000000,                                  \
       "stop the command and release the lock after this time (default: no limit)")          \
     X(SESSION_TIMEOUT, "session-timeout", "MS", NUMBER, 1000, 600000,                       \
       "session timeout (default 10000)")                                                    \
     X(STOP_TIMEOUT, "stop-timeout", "MS", NUMBER, 0, UINT32_MAX,                            \
-      "time the command has to exit on a signal before SIGKILL (default 20000)")                 \
+      "time between a stop signal to the command and SIGKILL (default 20000)")                 \
     X(CONFLICT_STATUS, "conflict-status", "N", NUMBER, 0, 255,                              \
       "exit status if another client is lock holder or leader (default 5)")                            \
     X(QUIET, "quiet", NULL, SWITCH, 0, 0,                                                   \
@@ -104,12 +104,12 @@
     X(OBSERVE, "observe", NULL, SWITCH, 0, 0,                                               \
       "print each change of leader instead of running a command")                           \
     X(CANDIDATE, "value", "V", TEXT, 0, 0,                                                  \
-      "the value that observers see (--observe) while this client is the leader")                       \
+      "value that observers see while this client leads, such as its address")                       \
     X(KEPT, "version", "N", NUMBER, 0, UINT32_MAX, "version number")                        \
     X(NEWEST, "version", "N", NUMBER, 0, UINT32_MAX,                                        \
-      "fail unless the newest version is N; pass 0 to store only a first value")                     \
+      "fail unless the newest version is N (0: fail if a value already exists)")                     \
     X(MEMBER, "member", "NAME", TEXT, 0, 0,                                                 \
-      "print the value that a gradual rollout assigns to the member NAME")                    \
+      "during a gradual rollout, print the value for the group member NAME")                    \
     X(CONTEXT, "context", "N", NUMBER, 0, 100,                                              \
       "lines of context around each change (default 3)")                                    \
     X(LEVELS, "depth", "N", NUMBER, 0, 1024, "descend at most N levels (default: all)")     \
@@ -121,14 +121,14 @@
     X(READ, "read", NULL, SWITCH, 0, 0,                                                     \
       "run the call as a read-only query, which is not replicated")                          \
     X(EXPLAIN, "explain", NULL, SWITCH, 0, 0,                                               \
-      "dry run: print the call's reads, writes and cost, and the calls it wakes")                         \
+      "dry run: print the reads, writes, cost and the waiting calls it would wake")                         \
     X(LOG, "log", NULL, SWITCH, 0, 0, "print the call's tx:log() output on standard error") \
     X(ANY, "any", NULL, SWITCH, 0, 0,                                                       \
       "read from the connected server without a quorum; the data may be stale")             \
     X(SEED, "seed", "N", NUMBER, 0, UINT32_MAX, "random seed for the tests (default 1)")    \
     X(ONLY, "only", "NAME", TEXT, 0, 0, "run only the test or exploration named NAME")                \
     X(STEPS, "depth", "N", NUMBER, 0, 64,                                                   \
-      "try every ordering of up to N steps (default: stop at 50000 orderings)")              \
+      "try all orderings of up to N steps (default: 10 steps or 50000 orderings)")              \
     X(SEEDS, "seeds", "N", NUMBER, 0, 1000000000,                                           \
       "number of random orderings of 10 to 30 steps to try (default 2000)")                              \
     X(SEARCH_SECONDS, "seconds", "S", NUMBER, 1, 86400,                                     \
@@ -142,7 +142,7 @@
       "delete the node if it is not changed or touched for this long")                      \
     X(SUBTREE, "recursive", NULL, SWITCH, 0, 0, "also delete all descendants")              \
     X(MIRROR_LEASE, "lease", "MS", NUMBER, 100, 10000,                                      \
-      "maximum time that an unresponsive client delays a write (default 1000)")      \
+      "longest time that a write waits for an unresponsive client (default 1000)")      \
     X(QUOTA_NODES, "nodes", "N", NUMBER, 0, INT64_MAX,                                      \
       "maximum number of nodes (0: no limit)")                                              \
     X(QUOTA_BYTES, "bytes", "B", NUMBER, 0, INT64_MAX,                                      \
@@ -174,7 +174,7 @@
     X(ADMIN, "admin", NULL, SWITCH, 0, 0, "grant the user all permissions")                 \
     X(NOTE, "note", "TEXT", TEXT, 0, 0, "a description to store with the user's new key")                         \
     X(CERT, "cert", "NAME", TEXT, 0, 0,                                                     \
-      "identify the user by this URI or DNS name in a client certificate")           \
+      "log the user in with a client certificate that has this URI or DNS name")           \
     X(KEY_TTL, "ttl", "MS", NUMBER, 1, TTL_MS_MAX, "the key expires after this time")       \
     X(ACCESS_TO, "to", "FILE|-", TEXT, 0, 0,                                                \
       "where to write the access file (default NAME.access)")                               \

@@ -83,8 +83,8 @@ static int cause_of(int code, const char **detail)
     if (code != ERR_UNREACHABLE || *detail == NULL) return code;
     if (strstr(*detail, CLOSE_REASON_FULL) != NULL) return ERR_BUSY;
     if (strstr(*detail, error_text(ERR_TLS_REQUIRED)) == NULL) return code;
-    *detail = "pass your access file with --access FILE or TIDELOCK_ACCESS; if the "
-              "server requires TLS but no user key, set TIDELOCK_TLS=ca.pem instead";
+    *detail = "pass your access file with --access FILE or TIDELOCK_ACCESS. If the "
+              "cluster uses TLS without user accounts, set TIDELOCK_TLS=ca.pem instead";
     return ERR_TLS_REQUIRED;
 }
 

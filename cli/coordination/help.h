@@ -25,10 +25,12 @@
     "\n"                                                                                    \
     "--wait MS limits the wait for the lock, and --wait 0 does not wait. If another\n"      \
     "client still holds the lock, the exit status is 5 (or --conflict-status); --quiet\n"   \
-    "suppresses the message. --limit N allows N holders at a time. Any number of clients\n" \
-    "can hold a --shared lock, but not while a client holds it with --exclusive. All\n"     \
-    "clients that lock the same PATH must use the same kind of lock: a plain lock, a\n"     \
-    "semaphore (--limit) or a read-write lock (--shared and --exclusive).\n"                \
+    "suppresses the message.\n"                                                             \
+    "\n"                                                                                    \
+    "All clients that lock the same PATH must use the same kind of lock:\n"                 \
+    "  plain lock       one holder (the default)\n"                                         \
+    "  semaphore        up to N holders (--limit N)\n"                                      \
+    "  read-write lock  any number of readers (--shared), or one writer (--exclusive)\n"    \
     "\n"                                                                                    \
     "With several PATHs (up to 64), all locks are acquired together, without deadlock.\n"   \
     "They share one fencing token. TIDELOCK_LOCK_PATH then refers to the lock whose path\n" \
@@ -83,10 +85,10 @@
     "have exited. Processes that are still running when the watch exits are stopped.\n"     \
     "\n"                                                                                    \
     "--member NAME is for gradual rollouts, in which the `rollout` recipe gives a new\n"    \
-    "value to the members of a group in stages. The command prints the value that the\n"    \
-    "member NAME should use, and prints it again whenever it changes. When a rollout\n"     \
-    "reaches that member, the new value is printed with \"new\" as its VERSION. If the\n"   \
-    "rollout is stopped, the old value is printed."
+    "value to the members of a group in stages. The command prints:\n"                      \
+    "  - the value that the member NAME should use, and again whenever it changes\n"        \
+    "  - the new value, with \"new\" as its VERSION, when a rollout reaches that member\n"  \
+    "  - the old value, if the rollout is stopped"
 
 #define CONFIG_DIFF_HELP                                                                    \
     "FROM and TO are version numbers. TO defaults to the newest version, and FROM to the\n" \

@@ -238,7 +238,8 @@ static int take_flags(const struct options *o)
         if (state.flags_count == DEV_FLAGS_MAX || strlen(*at) >= DEV_FLAG_BYTES_MAX ||
             strchr(*at, '\n') != NULL) {
             return report_usage(o->command,
-                                "the server flags after -- are too many or too long");
+                                "there are too many server flags after --, or one of "
+                                "them is too long or contains a newline");
         }
         strcpy(state.flags[state.flags_count++], *at);
     }

@@ -4,9 +4,10 @@
 
 /* clang-format off */
 #define DEV_ADD_HELP                                                                        \
-    "Starts an additional server, which joins the cluster. With --node N, the command\n"    \
-    "instead reuses the stopped server N: it moves that server's old data aside, and the\n" \
-    "server joins again as a new member."
+    "Starts an additional server, which joins the cluster.\n"                               \
+    "\n"                                                                                    \
+    "To add the stopped server N again as a new member, pass --node N. That server starts\n" \
+    "with an empty data directory; its old data is moved aside."
 
 #define DEV_START_HELP                                                                      \
     "Starts servers on free ports of 127.0.0.1, with their data and logs in --dir. Waits\n" \

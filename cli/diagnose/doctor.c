@@ -51,9 +51,9 @@ static void check_quorum(struct findings *f)
     } else if (statuses.leader < 0 && followed_leader() != 0) {
         findings_add(
             f, FINDING_BAD, "quorum",
-            "if the leader has just failed, run `tidelock doctor` again; otherwise check "
-            "the leader's `advertise` address, the network and this client's "
-            "credentials",
+            "run `tidelock doctor` again, in case the leader has just failed. If the "
+            "problem remains, check the leader's `advertise` address, the network and "
+            "this client's credentials",
             "the leader, server %u, could not be queried, so the quorum was not "
             "checked",
             (unsigned) followed_leader());
@@ -101,8 +101,8 @@ static void check_preferred_leader(struct findings *f)
     }
     if (best == leader) return;
     snprintf(to_do, sizeof to_do,
-             "after a restart or an election, wait a minute for leadership to move back. "
-             "After a manual transfer, run `tidelock transfer --node %u`. See " MANUAL
+             "wait a minute; leadership normally moves back automatically. If the leader "
+             "was chosen manually, run `tidelock transfer --node %u`. See " MANUAL
              "operations/zones.md",
              (unsigned) best->node);
     findings_add(f, FINDING_WARN, "leader", to_do,
@@ -146,11 +146,13 @@ static void report_obsolete(struct findings *f, const struct options *o,
     const bool has_env = env != NULL && env[0] != '\0' && !options_given(o, FLAG_ACCESS);
     struct buf to_do = { 0 };
 
-    buf_put_text(&to_do, "delete the address from ");
-    if (options_given(o, FLAG_SERVERS)) buf_put_text(&to_do, "--servers");
-    else if (has_env || file == NULL) buf_put_text(&to_do, "TIDELOCK_SERVERS");
-    else buf_printf(&to_do, "the `servers` line of %s", file);
-    buf_put_text(&to_do, ", and from the access files and settings of other clients");
+    if (options_given(o, FLAG_SERVERS))
+        buf_put_text(&to_do, "delete the address from --servers");
+    else if (has_env || file == NULL)
+        buf_put_text(&to_do, "delete the address from TIDELOCK_SERVERS");
+    else buf_printf(&to_do, "delete the address from the `servers` line of %s", file);
+    buf_put_text(&to_do,
+                 "; also delete the address from other clients' access files and settings");
     buf_put_u8(&to_do, '\0');
     findings_add(f, FINDING_WARN, "address", (const char *) to_do.ptr,
                  "%s is no longer the address of a member of this cluster", address);
@@ -212,8 +214,9 @@ static void check_address(struct findings *f, const struct options *o, size_t i)
                      (unsigned) probes[i].node);
     } else if (statuses.foreign[i]) {
         findings_add(f, FINDING_BAD, "connection",
-                     "stop the servers of the obsolete cluster and rejoin them with empty "
-                     "data directories",
+                     "keep only one cluster (after `tidelockd recover`, keep the "
+                     "recovered one). Stop the servers of the other cluster, and rejoin "
+                     "them with empty data directories",
                      "server %u at %s belongs to another cluster",
                      (unsigned) probes[i].node, address);
     } else if (statuses.cut_off[i]) {

@@ -45,10 +45,13 @@ static void finding_add(struct findings *f, const struct migration_state *s,
     struct buf what = { 0 }, to_do = { 0 };
 
     migration_describe(&what, s);
-    buf_put_text(&to_do, "wait for the migration to finish");
     if (s->phase == MIGRATION_RUNNING) {
-        buf_printf(&to_do, ", or abort it with `tidelock recipe rollback %.*s`",
+        buf_printf(&to_do,
+                   "wait for the migration to finish, or abort it with `tidelock recipe "
+                   "rollback %.*s`",
                    (int) s->lead.len, (const char *) s->lead.ptr);
+    } else {
+        buf_put_text(&to_do, "wait for the migration to finish");
     }
     buf_put_u8(&to_do, '\0');
     findings_add(f, FINDING_WARN, "migration", (const char *) to_do.ptr,

@@ -89,8 +89,8 @@ static int end_matching(const struct options *o)
         report_note(
             o->command,
             "%zu sessions were not closed, because the cluster did not record which key "
-            "opened them; check `tidelock session list`, or close all of the user's "
-            "sessions by passing --user without --key",
+            "opened them (see `tidelock session list`). To close all of a user's "
+            "sessions, pass --user without --key",
             rows.undecided);
         status = CLI_FAILED;
     } else if (status == CLI_OK && rows.count == 0) {
@@ -106,6 +106,7 @@ int command_session_end(const struct options *o)
         options_given(o, FLAG_SESSION_USER) || options_given(o, FLAG_SESSION_KEY);
 
     if (filters == (o->words_count > 0))
-        return report_usage(o->command, "specify either a session ID, or --user or --key");
+        return report_usage(o->command, "specify either one session by its ID, or "
+                                        "several sessions with --user or --key");
     return filters ? end_matching(o) : end_by_id(o);
 }

@@ -26,13 +26,12 @@ static void on_stats(void *ctx, const msgpack_object *result)
     }
     if (count > NAMED_MAX)
         buf_printf(&names, ", and %u more", (unsigned) (count - NAMED_MAX));
-    findings_add(
-        ctx, FINDING_WARN, "triggers",
-        "give the recipe's owner read and write permission on the trigger's path, change "
-        "the recipe's owner, or remove the recipe",
-        "these triggers do not run, because the user who owns their recipe lacks "
-        "permission on the trigger's path: %.*s",
-        PRINTED(names));
+    findings_add(ctx, FINDING_WARN, "triggers",
+                 "give the recipe's owner read and write permission on the trigger's path. "
+                 "Alternatively, change the recipe's owner or remove the recipe",
+                 "these triggers do not run, because the user who owns their recipe lacks "
+                 "permission on the trigger's path: %.*s",
+                 PRINTED(names));
     buf_fini(&names);
 }
 

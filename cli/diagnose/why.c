@@ -136,7 +136,8 @@ static void put_holder(struct why *w, const struct layout *l, const struct node_
     buf_printf(out, "%s for ", l->verb);
     put_age(out, age_of(w, n->since_ms));
     if (n->owner == 0) {
-        buf_printf(out, " by an expired session, until the lock delay ends\n");
+        buf_printf(out, " by an expired session; it becomes free when the lock delay "
+                        "ends\n");
         return;
     }
     buf_printf(out, " by session %llu", (unsigned long long) n->owner);

@@ -174,7 +174,8 @@ static void first_stands_still(const struct supervisor *s, int signo)
     if (!s->config->job) return;
     if (signo == SIGTSTP) {
         stderr_queue_put(s->config->command,
-                         "a command cannot be suspended while it holds %s",
+                         "a command cannot be suspended (Ctrl-Z) while it holds %s; "
+                         "resuming the command",
                          s->config->what);
         kill(-s->page->first, SIGCONT);
     } else {

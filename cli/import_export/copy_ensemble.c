@@ -303,7 +303,7 @@ static bool advance_version(struct copy_ensemble *s, const struct copy_change *c
     if (error != JUTE_NO_AUTH) return error == JUTE_OK || failed(s, n->path, error);
     report_note(s->o->command,
                 "%s: the node's version number was not copied, because its ACL denies "
-                "writes",
+                "writes, and only writes raise a version in ZooKeeper",
                 escape_text(bytes_str(n->path)).text);
     return true;
 }
@@ -320,7 +320,8 @@ static bool advance_sequence(struct copy_ensemble *s, const struct copy_change *
     if (left >= SLOW_COUNTER) {
         report_note(s->o->command,
                     "%s: raising the node's sequence counter by %u; this is slow, "
-                    "because it takes one temporary child node in ZooKeeper per number",
+                    "because each increment requires creating and deleting a child node "
+                    "in ZooKeeper",
                     escape_text(bytes_str(parent)).text, (unsigned) left);
     }
     buf_printf(&path, "%s/.export%c", strcmp(parent, "/") == 0 ? "" : parent, '\0');

@@ -142,8 +142,9 @@ static bool finish(struct follower *f)
     if (f->nodes <= FINAL_SCAN_NODES_MAX) return scan_all(f);
     add_counts(&f->counts, &f->scan.counts);
     report_note(f->copy->o->command,
-                "ACL changes from the last %llu seconds may be missing, because ZooKeeper "
-                "does not report them; if you changed an ACL in that time, import again",
+                "if an ACL was changed in ZooKeeper in the last %llu seconds, import "
+                "again: the change may not have been copied, because ZooKeeper sends no "
+                "events for ACL changes",
                 (unsigned long long) (clock_now_ms() - f->checked_ms) / 1000 + 1);
     return true;
 }
@@ -166,8 +167,9 @@ static bool follow_connection(struct follower *f)
 
 static bool reconnect(struct follower *f)
 {
-    report_note(f->copy->o->command, "reconnecting to compare the whole tree again; do not "
-                                     "stop ZooKeeper's clients yet");
+    report_note(f->copy->o->command, "reconnecting to ZooKeeper to compare the whole "
+                                     "tree again. The copy is not ready for the switch "
+                                     "to Tidelock, so do not stop ZooKeeper's clients yet");
     do {
         copy_cluster_wait(f->cluster, RECONNECT_MS);
         if (copy_ensemble_reconnect(f->source)) return true;

@@ -49,9 +49,9 @@ static void warn_of_losses(const struct copy *c, const struct copy_counts *n)
                "nodes got a new ctime or mtime, because ZooKeeper does not allow setting "
                "timestamps");
     note_count(c, n->other_version,
-               "nodes got a different data version or ACL version (aversion), because "
-               "ZooKeeper does not allow setting versions; check whether your "
-               "applications store these numbers");
+               "nodes got a different data version or ACL version in ZooKeeper, which "
+               "does not allow setting versions; this matters only if your applications "
+               "have stored the old version numbers");
     note_count(c, n->ttl,
                "TTL nodes and their descendants were skipped, because ZooKeeper does not "
                "accept TTL nodes by default");
@@ -74,10 +74,10 @@ int copy_summary(const struct copy *c, const struct copy_counts *n)
         "and run the command again");
     note_count(
         c, n->unreadable,
-        "nodes and their descendants were skipped because their ACLs cannot be read "
-        "in full. Check that TIDELOCK_ZOOKEEPER_AUTH or TIDELOCK_ZOOKEEPER_SASL has the "
-        "NAME:PASSWORD of ZooKeeper's super user, or of a user with the ADMIN "
-        "permission on these nodes, and run the command again");
+        "nodes and their descendants were skipped because their ACLs cannot be read in "
+        "full. Run the command again as a ZooKeeper user with the ADMIN permission on "
+        "these nodes, such as the super user. To log in, set TIDELOCK_ZOOKEEPER_AUTH or "
+        "TIDELOCK_ZOOKEEPER_SASL to NAME:PASSWORD");
     if (n->unreadable > 0) return CLI_NOT_PERMITTED;
     if (n->too_long > 0) return CLI_FAILED;
     if (n->occupied > 0) return CLI_CONFLICT;

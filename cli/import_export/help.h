@@ -37,17 +37,20 @@
     "and an export of / skips /tidelock. Nodes are read 1,000 at a time, and the command\n" \
     "warns if the tree changed between two reads.\n"                                        \
     "\n"                                                                                    \
-    "A parent node has a counter that numbers its sequential children. If the import\n"     \
-    "could not derive a counter from the children's names, the export lists that counter\n" \
-    "in the field \"sequences\"."
+    "Each node has a counter that numbers its sequential children. The import normally\n"   \
+    "derives that counter from the children's names. Counters that cannot be derived\n"     \
+    "are exported in the field \"sequences\"."
 
 #define IMPORT_JSON_HELP                                                                    \
-    "By default, creates missing nodes and replaces data that differs, but deletes\n"       \
-    "nothing. --mirror also deletes nodes that are not in the file. With PATH, the\n"       \
-    "subtree is imported at PATH instead of at its original path. An import of up to 500\n" \
-    "changes is one transaction. A larger import takes several transactions; if it is\n"    \
-    "interrupted, run the command again. If another client changes a node during the\n"     \
-    "import, that node is not overwritten, and the exit status is 5."
+    "Creates missing nodes and replaces data that differs. Deletes nothing unless you\n"    \
+    "pass --mirror, which deletes the nodes that are not in the file. With PATH, the\n"     \
+    "subtree is imported at PATH instead of at its original path.\n"                        \
+    "\n"                                                                                    \
+    "An import of up to 500 changes is one transaction. A larger import takes several\n"    \
+    "transactions; if it is interrupted, run the command again.\n"                          \
+    "\n"                                                                                    \
+    "If another client changes a node during the import, that node is not overwritten,\n"   \
+    "and the exit status is 5."
 /* clang-format on */
 
 #endif

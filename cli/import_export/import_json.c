@@ -303,8 +303,8 @@ static int report_input(const struct options *o, const struct os_input *in, cons
     if (in->status == OS_INPUT_TOO_LARGE) {
         report_note(o->command,
                     "%s: the input is larger than %" PRIu64
-                    " bytes (the limit is one third of the memory); import one "
-                    "subtree at a time",
+                    " bytes, which is one third of the memory that this command can use; "
+                    "import one subtree at a time",
                     o->words[0], in->bytes_max);
         return CLI_FAILED;
     }
@@ -349,8 +349,9 @@ static int tell_result(struct importing *im)
     }
     if (im->kept > 0) {
         report_note(im->o->command,
-                    "%" PRIu64 " nodes that are not in the file were kept because they are "
-                    "ephemeral nodes or their ancestors",
+                    "%" PRIu64 " nodes were kept although they are not in the file: "
+                    "--mirror does not delete ephemeral nodes or the nodes "
+                    "above them",
                     im->kept);
     }
     return report_write(im->o->command, buf_bytes(&im->text));

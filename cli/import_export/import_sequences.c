@@ -48,10 +48,9 @@ static int continue_without_counters(const struct options *o, struct remote *rem
             (int) s->path.len, (const char *) s->path.ptr);
         return ERR_BAD_OPTION;
     }
-    report_note(o->command, "the counters that number sequential nodes were not "
-                            "imported, because the cluster cannot set them until you run "
-                            "`tidelock upgrade finish`; the imported nodes keep their "
-                            "names");
+    report_note(o->command, "the nodes were imported with their names, but the counters "
+                            "that number new sequential nodes were not imported; "
+                            "importing counters requires `tidelock upgrade finish`");
     return 0;
 }
 

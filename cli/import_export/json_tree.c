@@ -108,8 +108,8 @@ static const char *move(struct json_tree *t, struct json_node *n, struct bytes f
     const size_t rest = n->path.len == 1 ? 0 : n->path.len - skip;
 
     if (!nodes_walk_is_below(n->path, from)) {
-        return wrong("the node is outside the subtree %.*s, which the file's top-level "
-                     "\"path\" names",
+        return wrong("the node is outside the subtree %.*s; all nodes must be at or "
+                     "below the file's top-level \"path\"",
                      (int) from.len, (const char *) from.ptr);
     }
     uint8_t *path = room_for(t, front + rest);

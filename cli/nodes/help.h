@@ -60,16 +60,23 @@
 
 #define TREE_HELP                                                                           \
     "PATH defaults to /. Nodes are read 1,000 at a time, so the output of a larger tree\n"  \
-    "may miss writes that happen while the command runs. -o json prints nested objects\n"   \
-    "with the fields \"path\" (or \"name\"), \"data\" and \"children\"."
+    "may miss writes that happen while the command runs.\n"                                 \
+    "\n"                                                                                    \
+    "-o json prints nested objects with the fields \"data\" and \"children\". The top object\n" \
+    "also has \"path\", and each descendant has \"name\"."
 
 #define TXN_HELP                                                                            \
-    "Each OP is one quoted argument: create, set, delete, touch, copy, get or stat, with\n" \
-    "the same arguments and flags as the command of that name. An OP can also be a\n"       \
-    "condition: \"check PATH [--version N]\" or \"absent PATH\". If any operation fails,\n" \
-    "none is applied; a failed condition gives exit status 5. Without OP, operations are\n" \
-    "read from standard input, one per line; a quoted value may span lines. Prints the\n"   \
-    "created paths and the data that was read.\n"                                           \
+    "Each OP is one quoted argument, in one of these forms:\n"                              \
+    "  check PATH [--version N]   requires that the node exists (with version N)\n"         \
+    "  absent PATH                requires that the node does not exist\n"                  \
+    "  COMMAND ...                create, set, delete, touch, copy, get or stat, with\n"    \
+    "                             that command's usual arguments and flags\n"               \
+    "\n"                                                                                    \
+    "If any operation fails, none is applied. If `check` or `absent` fails, the exit\n"     \
+    "status is 5. On success, prints the created paths and the data that was read.\n"       \
+    "\n"                                                                                    \
+    "Without OP, operations are read from standard input, one per line. A quoted value\n"   \
+    "may span lines.\n"                                                                     \
     "\n"                                                                                    \
     "Example:\n"                                                                            \
     "  tidelock txn 'absent /blue' 'create /green on'\n"                                    \

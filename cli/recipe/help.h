@@ -30,9 +30,11 @@
 
 #define RECIPE_DOC_HELP \
     "Prints the arguments, results and errors that the recipe declares in its `about`\n" \
-    "table. NAME is a deployed or built-in recipe, or RECIPE.FUNCTION for one function. If\n" \
-    "the argument ends with .lua or contains a slash, the command reads that local file\n" \
-    "and does not contact a server. Pass -o json to print the declarations as JSON."
+    "table. Pass -o json to print them as JSON. The argument is one of:\n" \
+    "  RECIPE           a deployed or built-in recipe\n" \
+    "  RECIPE.FUNCTION  one function of that recipe\n" \
+    "  FILE             a local file (its name ends with .lua or contains a slash);\n" \
+    "                   no server is contacted"
 
 #define RECIPE_CLIENT_HELP \
     "Prints one source file with a typed method for each function of the recipe. The\n" \
@@ -55,22 +57,23 @@
     "Restores the previous version of the recipe. To restore another version, pass its\n" \
     "ZXID, as shown by `tidelock recipe history`. The replaced version is added to the\n" \
     "history.\n\n" \
-    "If you pass a directory, such as ./recipes, the command undoes the latest\n" \
-    "`tidelock recipe put` of that directory in one transaction. If you also pass ZXID, it\n" \
-    "restores the versions that were deployed at that zxid. In both cases, the command\n" \
-    "removes recipes that were added after the restored deployment.\n\n" \
-    "If a data migration is running, the command aborts it and restores the previous code\n" \
-    "and data. If the latest migration has failed, the servers have already rolled it\n" \
-    "back. The command then changes nothing unless you pass ZXID.\n" \
+    "With a directory, such as ./recipes, the command undoes the latest\n" \
+    "`tidelock recipe put` of that directory in one transaction. To return to an earlier\n" \
+    "deployment, also pass its ZXID. Recipes that were added since the restored\n" \
+    "deployment are removed.\n\n" \
+    "If the latest deployment started a data migration, the result depends on its state:\n" \
+    "  running  the command aborts the migration and restores the previous code and data\n" \
+    "  failed   the servers have already rolled back, so the command changes nothing;\n" \
+    "           pass ZXID to go back further\n\n" \
     WRITE_HELP
 
 #define RECIPE_STATS_HELP \
-    "Each server's counters start at zero when that server starts. A waiting call runs its\n" \
-    "function again each time it is woken, so there can be more runs than calls. CPU work\n" \
-    "is measured in units called fuel; 1000000 units take about 10 ms. A function that\n" \
-    "repeatedly exceeds its resource budget is throttled: its calls fail with the error\n" \
-    "`resting` for the time shown. For triggers, the last error is also shown. Pass -o\n" \
-    "json to print all fields."
+    "Each server's counters start at zero when that server starts. The output includes:\n" \
+    "  runs       how often the function ran; a waiting call runs each time it is woken\n" \
+    "  fuel       average CPU work per run; 1000000 units take about 10 ms\n" \
+    "  throttled  how much longer calls will fail with the error `resting`, because the\n" \
+    "             function repeatedly exceeded its resource budget\n\n" \
+    "For triggers, the last error is also shown. Pass -o json to print all fields."
 
 #define RECIPE_LOG_HELP \
     "Each server records the last 256 runs of recipe functions that called tx:log() or\n" \
@@ -79,10 +82,9 @@
     "one recipe or function, pass its NAME."
 
 #define RECIPE_WAITING_HELP \
-    "For each blocked call, prints the paths that the call waits for, and when it started\n" \
-    "to wait. After a leader change, that time is when the call started to wait on the new\n" \
-    "leader. The command also prints which version of the recipe the call runs (see\n" \
-    "`tidelock recipe history`)."
+    "For each blocked call, prints the paths that it waits for, when it started to wait,\n" \
+    "and the version of the recipe that it runs (see `tidelock recipe history`). A leader\n" \
+    "change resets the start time."
 
 #define RECIPE_TEST_HELP \
     "TESTS is the test file. It defaults to NAME_test.lua, next to NAME.lua. Each test\n" \

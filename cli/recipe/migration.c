@@ -80,13 +80,12 @@ int migration_reject_late_abort(const struct options *o, struct remote *remote,
     struct buf advice = { 0 };
 
     buf_printf(&advice,
-               "the data migration of the latest deployment of %.*s failed, and the "
-               "servers roll that deployment back automatically",
+               "the servers automatically roll back the latest deployment of %.*s, "
+               "because its data migration failed",
                (int) name.len, (const char *) name.ptr);
     if (zxid != 0) {
         buf_printf(&advice,
-                   "; to also undo the previous deployment, run `tidelock recipe rollback "
-                   "%s %llu`",
+                   "; to go back one more version, run `tidelock recipe rollback %s %llu`",
                    o->words[0], (unsigned long long) zxid);
     }
     report_note(o->command, "nothing was changed: %.*s", (int) advice.len,

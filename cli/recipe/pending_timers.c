@@ -158,8 +158,8 @@ void pending_timers_report_orphans(const struct options *o, struct remote *remot
     } else {
         report_note(
             o->command,
-            "%.*s: could not read the recipe or one of its libraries, so could not check "
-            "that the functions called by pending timers still exist",
+            "%.*s: pending timers may call functions that no longer exist; this was not "
+            "checked, because the recipe or one of its libraries could not be read",
             PRINTED(name));
     }
     if (removed.len > 0) report_called(o, remote, name, &removed);

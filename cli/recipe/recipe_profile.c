@@ -188,8 +188,8 @@ static void put_plain(const struct profile_of *p, struct buf *out)
     }
     if (p->lines_count > SHOWN_MAX) {
         buf_printf(out,
-                   "%zu less expensive source lines are not shown; use -o json to "
-                   "see them\n",
+                   "%zu more source lines, with lower costs, are not shown; use -o json "
+                   "to see them\n",
                    p->lines_count - SHOWN_MAX);
     }
     for (size_t i = 0; i < p->lines_count; i++) ran += p->lines[i].times;

@@ -5,11 +5,16 @@
 /* clang-format off */
 #define SHELL_HELP                                                                          \
     "Reads one command per line, without the \"tidelock\" prefix. Tab completes commands,\n" \
-    "flags, paths and recipes. `cd PATH` sets the base for relative paths, `lua LINE`\n"    \
-    "runs Lua with a connection in the variable c, and `help` lists all commands. If the\n" \
-    "input is a pipe or a file, the shell stops at the first command that fails and exits\n" \
-    "with its status. The history is saved in $TIDELOCK_HISTORY (default\n"                 \
-    "~/.tidelock_history), except for lines that start with a space."
+    "flags, paths and recipes. The shell adds these commands:\n"                            \
+    "  cd PATH    set the base for relative paths\n"                                        \
+    "  lua LINE   run Lua code; the variable c holds a connection to the cluster\n"         \
+    "  help       list all commands\n"                                                      \
+    "\n"                                                                                    \
+    "If the input is a pipe or a file, the shell stops at the first command that fails,\n"  \
+    "and exits with that command's status.\n"                                               \
+    "\n"                                                                                    \
+    "The history is saved in $TIDELOCK_HISTORY (default ~/.tidelock_history). Lines that\n" \
+    "start with a space are not saved."
 
 #define COMPLETION_HELP                                                                     \
     "The Tidelock packages install the completion scripts. To load a script manually,\n"    \
@@ -18,9 +23,10 @@
     "  source <(tidelock completion zsh)\n"                                                 \
     "  tidelock completion fish | source\n"                                                 \
     "\n"                                                                                    \
-    "Paths and recipe names are fetched from the cluster. The form with -- WORDS is used\n" \
-    "by the scripts themselves: it prints the possible completions of the last word in\n"   \
-    "WORDS."
+    "Paths and recipe names are fetched from the cluster.\n"                                \
+    "\n"                                                                                    \
+    "You never need to pass -- WORDS yourself. The scripts use it to get the completions\n" \
+    "for a partly typed command line."
 
 #define MAN_HELP                                                                            \
     "Prints the page in roff format. Without COMMAND, prints the overview page. Example:\n" \

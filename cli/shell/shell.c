@@ -99,8 +99,7 @@ static int leave_with(struct shell *s, char **words, size_t count)
     uint64_t status = CLI_OK;
 
     if (count > 2 || (count == 2 && !options_read_number(words[1], 0, 255, &status))) {
-        return report_usage(words[0], "the optional argument must be one exit status "
-                                      "from 0 to 255");
+        return report_usage(words[0], "pass one exit status from 0 to 255, or no argument");
     }
     s->ends = true;
     s->exit_status = (int) status;

@@ -113,14 +113,14 @@ def a_rollback_is_conditional_on_versions_and_on_a_running_migration():
 @rule
 def a_rollback_after_a_failed_migration_advises_the_version_before_it():
     reset({MIGRATIONS + "b.failed": (b"", {"mzxid": 21})})
-    fails(CONFLICT, "nothing was changed: the data migration of the latest deployment of b "
-          "failed, and the servers roll that deployment back automatically; to also "
-          "undo the previous deployment, run "
+    fails(CONFLICT, "nothing was changed: the servers automatically roll back the latest "
+          "deployment of b, because its data migration failed; to go back one more "
+          "version, run "
           "`tidelock recipe rollback ./d 19`\n", "recipe", "rollback", "./d")
     reset({MIGRATIONS + "b.failed": (b"", {"mzxid": 20})})
     same(cli("recipe", "rollback", "./d")[0], OK)
     reset({MIGRATIONS + "b.failed": (b"", {"mzxid": 21})})
-    fails(CONFLICT, "roll that deployment back automatically\n", "recipe", "rollback", "b")
+    fails(CONFLICT, "because its data migration failed\n", "recipe", "rollback", "b")
     # The stamp says that the source of `b` is still the version of zxid 5.
     reset({HISTORY + "b": (b"20 5 0 0 0", {})})
     prints("a put back\nb unchanged\n", "recipe", "rollback", "./d")
@@ -183,7 +183,7 @@ def a_put_names_each_removed_function_that_a_timer_calls_once():
                                                                "d")[2].splitlines()],
          ["a._x", "a._y"])
     reset(timers)
-    assert ("a: could not read the recipe or one of its libraries, so could not check"
+    assert ("a: pending timers may call functions that no longer exist; this was not checked"
             in cli("recipe", "put", "d")[2])
     reset({LATER + "b.retry": (None, {"numChildren": 1})})
     same(cli("recipe", "rollback", "./d")[2],

@@ -121,7 +121,7 @@ def a_profile_lists_lines_by_fuel_with_their_source_text():
 
 @rule
 def a_profile_reports_what_it_omits():
-    for count, times, notes in ((20, 1, []), (21, 1, ["1 less expensive source lines"]),
+    for count, times, notes in ((20, 1, []), (21, 1, ["1 more source lines"]),
                                 (1, 10**9, ["the profile is incomplete: it covers only the"])):
         explains(lines=[["r:%d" % (line + 1), times, 1, 1] for line in range(count)])
         lines = cli("recipe", "profile", "r.f")[1].splitlines()[1 + min(count, 20):-1]

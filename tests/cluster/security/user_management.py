@@ -109,7 +109,7 @@ def the_sessions_of_a_removed_key_are_shown_and_can_be_ended() -> None:
     same(parsed("session", "end", "--key", key), {"ended": sessions[:1]})
     same(parsed("session", "end", "--user", "job"), {"ended": sessions[1:2]})
     expect(2, "must not be empty", "session", "end", "--user", "")
-    expect(2, "either a session ID", "session", "end")
+    expect(2, "either one session by its ID", "session", "end")
     same([row["id"] for row in parsed("session", "list")["sessions"] if row["user"] != "admin"],
          sessions[2:])
 

@@ -369,7 +369,7 @@ def a_scheduled_backup_needs_its_lock_and_retries_its_record_in_a_new_session():
              "scripted", 0),
             ({"backup.read": ["not_permitted"]}, NOT_PERMITTED, "scripted", 0),
             ({"create": ["no_node", "node_exists"]}, OK, "", 1), ({"set": ["damaged"]}, OK, "", 2),
-            ({"set": ["damaged"] * 2}, OK, "could not be updated: damaged", 2)):
+            ({"set": ["damaged"] * 2}, OK, "failed with damaged", 2)):
         cluster.requests.clear()
         cluster.errors = errors
         got, _, err = cli(*save)

@@ -85,7 +85,7 @@ done
 for op in set get create delete multi mix queue watch; do
     rule a_size_is_of_$op 3 "unreachable" bench --op $op --size 5 --servers $nowhere
 done
-rule nodes_of_an_earlier_run_have_their_size 2 "reads the existing nodes" \
+rule nodes_of_an_earlier_run_have_their_size 2 "at their current size" \
     bench --op get --prepared --size 5
 rule a_delete_of_bench_has_no_warm_up 2 "deleted only once" bench --op delete --warmup 1
 rule a_rate_of_bench_is_not_zero 2 "from 1 to" bench --op set --rate 0
