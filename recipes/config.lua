@@ -51,13 +51,16 @@ local PUT_ARGS <const> = {
   data = { "bytes", max = DATA_BYTES_MAX },
   version = { "natural?", doc = "The version that you expect to be the latest. If it is not, the call fails. Pass 0 " ..
                                 "to write only if no value is stored yet." },
-  keep = { "natural?", min = 1, max = KEEP_MAX, doc = "The number of versions to keep in the history. The setting " ..
-                                                      "also applies to later writes, and is initially 20." },
+  keep = { "natural?", min = 1, max = KEEP_MAX, doc = "The number of versions to keep in the history (initially " ..
+                                                      "20). The configuration remembers this number for later " ..
+                                                      "writes." },
 }
 local FOLLOW_ARGS <const> = {
   path = "path",
   after = { "natural", doc = "The last version that you have received, or 0 on the first call." },
-  zxid = { "natural?", doc = "The `zxid` that was returned with the last version that you have received." },
+  zxid = { "natural?", doc = "The `zxid` field of the last version that you have received. It lets the call detect " ..
+                             "that version numbers have been reused, for example because the configuration was " ..
+                             "deleted and created again." },
 }
 -- check_group() checks these lists, so that an error can identify the item.
 local PUT_ALL_ARGS <const> = { items = { "list", of = PUT_ARGS, min = 1, max = GROUP_MAX, check = false } }
@@ -214,7 +217,7 @@ end
 
 config.about.get = {
   doc = "Returns the latest version of the configuration value, or the version that you specify. The result's " ..
-        "`session` field identifies the writer, and is absent if the writer is unknown.",
+        "`session` field is the ID of the session that wrote the version, if known.",
   args = GET_ARGS,
   result = { "record?", fields = VALUE, doc = "Nil if no value is stored at the path." },
   errors = { not_found = NOT_FOUND, not_kept = NOT_KEPT },
@@ -234,8 +237,8 @@ local function describe_briefly(tx, path, version)
 end
 
 config.about.versions = {
-  doc = "Returns all retained versions, the oldest first. The `size` field is included only for the newest " ..
-        "versions, until their data adds up to 4 MB. Use `config.list` to get the size of every version.",
+  doc = "Returns all retained versions, the oldest first. If the versions hold more than 4 MB of data in total, the " ..
+        "oldest ones may have no `size` field. Use `config.list` to get the size of every version.",
   args = { path = "path" },
   result = { "list", of = version_with { size = "natural?" } },
 }
@@ -315,7 +318,8 @@ local function reached(tx, args, newest)
 end
 
 config.about.watch = {
-  doc = "Waits until there is a version newer than the version number `after`, and returns the next version.",
+  doc = "Returns the version that follows the one you already have (the `after` argument). If there is no newer " ..
+        "version yet, the call waits for one.",
   waits = true,
   args = FOLLOW_ARGS,
   result = version_with { data = "bytes?", skipped = "boolean?", anew = "boolean?" },
@@ -334,8 +338,9 @@ function config.watch(tx, args)
 end
 
 config.about.await = {
-  doc = "Waits like `config.watch`, but returns no data. Use it if many clients follow a large value. Each " ..
-        "client then reads the data from any server with a `config.get` query.",
+  doc = "Waits for a new version, like `config.watch`, but omits the version's data from the result. Use it to " ..
+        "spread the load when many clients watch a large value. Each client can then fetch the data from any " ..
+        "server, by running `config.get` as a read-only query.",
   waits = true,
   args = FOLLOW_ARGS,
   result = version_with { skipped = "boolean?", anew = "boolean?" },
@@ -354,8 +359,9 @@ function config.await(tx, args)
 end
 
 config.about.history = {
-  doc = "Returns the versions that are newer than the version number `after`, without waiting. If the result's " ..
-        "`more` field is true, call the function again with `after` set to the last version returned.",
+  doc = "Returns the versions that follow the one you already have (the `after` argument), without waiting. If the " ..
+        "result's `more` field is true, further versions remain. To get them, pass the last returned version number " ..
+        "as `after`.",
   args = FOLLOW_ARGS,
   result = { versions = { "list", of = VALUE }, skipped = "boolean", anew = "boolean?", more = "boolean" },
 }
@@ -420,7 +426,8 @@ function config.get_many(tx, args)
 end
 
 config.about.put_all = {
-  doc = "Stores several values atomically. Each item has the arguments of `config.put`.",
+  doc = "Stores several values atomically. Each element of `items` is a map with the same arguments that " ..
+        "`config.put` takes.",
   args = PUT_ALL_ARGS,
   result = { "list", of = STORED },
   errors = { conflict = CONFLICT },
@@ -434,7 +441,8 @@ function config.put_all(tx, args)
 end
 
 config.about.get_all = {
-  doc = "Reads several values atomically. Each item has the arguments of `config.get`.",
+  doc = "Reads several values atomically. Each element of `items` is a map with the same arguments that " ..
+        "`config.get` takes.",
   args = GET_ALL_ARGS,
   result = VALUES,
   errors = { not_found = NOT_FOUND, not_kept = NOT_KEPT },
@@ -580,8 +588,9 @@ config.about.diff = {
     from = "natural",
     to = "natural",
     lines = { "list", of = "bytes",
-              doc = "Each line starts with a marker and a space. The marker is `-` for a removed line, `+` for an " ..
-                    "added line, or a space for an unchanged line. A line of `...` stands for omitted lines." },
+              doc = "The lines of the diff. Each line starts with `-` (removed), `+` (added) or a space " ..
+                    "(unchanged). One more space precedes the line's text. Where unchanged lines are omitted, the " ..
+                    "diff shows `...`." },
   },
   errors = {
     not_found = NOT_FOUND,

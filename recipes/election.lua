@@ -111,7 +111,8 @@ election.about.campaign = {
     try = { "boolean?", doc = "If true, the call does not wait: it returns nil if there is already a leader or an " ..
                               "earlier candidate." },
   },
-  result = { "record?", doc = "Nil if you passed `try = true` and the call would have had to wait.", fields = {
+  result = { "record?", doc = "Nil if you passed `try = true` and the caller could not become the leader " ..
+                              "immediately.", fields = {
     path = "path", token = "integer", value = "bytes?",
   } },
 }
@@ -149,8 +150,9 @@ function election.proclaim(tx, args)
 end
 
 election.about.observe = {
-  doc = "Returns the current leader. If there is no leader, the result is nil; if you passed the `after` argument, " ..
-        "it is `{after = 0}` instead. A leader whose whole term falls between two calls is not reported.",
+  doc = "Returns the current leader, or nil if there is none. With the `after` argument, the call first waits for a " ..
+        "change, and reports the absence of a leader as `{after = 0}` instead of nil. If the leader changes several " ..
+        "times between two calls, you see only the latest leader.",
   waits = true,
   args = {
     path = "path",
@@ -191,13 +193,13 @@ function election.resign(tx, args)
 end
 
 election.about.transfer = {
-  doc = "Transfers the leadership to a specific candidate. If that candidate leaves before it is elected, the first " ..
-        "waiting candidate is elected instead.",
+  doc = "Transfers the leadership to a specific candidate. If that candidate withdraws before it takes over, the " ..
+        "first candidate in line becomes the leader instead.",
   args = {
     path = "path",
     token = "integer",
-    to = { "string", doc = "The candidate that should become the leader. Pass its `place` field from the result of " ..
-                           "`election.list`." },
+    to = { "string", doc = "The candidate that should become the leader. To identify the candidate, call " ..
+                           "`election.list` and pass the candidate's `place` field." },
     ["..."] = "any",
   },
   result = { to = "string" },
@@ -220,7 +222,7 @@ function election.transfer(tx, args)
 end
 
 election.about.state = {
-  doc = "Returns a summary of the election. The optional fields describe the leader.",
+  doc = "Returns a summary of the election. If there is a leader, the result also describes the leader.",
   args = { path = "path" },
   result = { "record?", doc = "Nil if there is no election at the path.", fields = {
     led = "boolean",

@@ -62,15 +62,15 @@ local function find_free(tx, path, size)
 end
 
 id.about.lease = {
-  doc = "Leases the lowest free number from 0 to `size` - 1 to the caller's session. Use it for shards, worker " ..
-        "numbers or ports.",
+  doc = "Reserves the lowest free number for the caller's session. The numbers range from 0 to `size - 1`. Use it " ..
+        "to assign shards, worker numbers or ports.",
   waits = true,
   args = {
     path = "path",
     size = { "natural", min = 1, max = SIZE_MAX },
     try = { "boolean?", doc = "If true, the call returns nil instead of waiting for a free number." },
   },
-  result = { "record?", doc = "Nil if you passed `try = true` and the call would have had to wait.", fields = {
+  result = { "record?", doc = "Nil if you passed `try = true` and no number was immediately available.", fields = {
     number = "natural", path = "path", token = "integer",
   } },
 }
@@ -109,7 +109,7 @@ end
 id.about.state = {
   doc = "Returns a summary of the allocated and leased numbers.",
   args = { path = "path" },
-  result = { "record?", doc = "Nil if the `id` recipe stores nothing at the path.", fields = {
+  result = { "record?", doc = "Nil if there is no ID sequence or pool of leased numbers at the path.", fields = {
     last = "natural", leased = "natural", waiting = "natural",
   } },
 }

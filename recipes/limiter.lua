@@ -103,10 +103,10 @@ limiter.about.take = {
     left = "integer",
     wait_ms = { "natural",
                 doc = "If the request was denied, the number of milliseconds until enough tokens will be available. " ..
-                      "This includes the time to serve the calls that are already waiting." },
+                      "The estimate assumes that calls that are already waiting get their tokens first." },
   },
-  errors = { too_heavy = { doc = "The `cost` argument is more tokens than the bucket " ..
-                                 "can hold.", fields = { burst = "natural" } } },
+  errors = { too_heavy = { doc = "The call requests more tokens (`cost`) than the bucket can hold " ..
+                                 "(`burst`).", fields = { burst = "natural" } } },
 }
 function limiter.take(tx, args)
   local per <const>, burst <const>, cost <const> = check(tx, args)
@@ -146,7 +146,7 @@ limiter.about.state = {
   doc = "Returns a summary of the rate limiter's token bucket.",
   args = { path = "path" },
   result = { "record?", doc = "Nil if there is no rate limiter at the path.", fields = {
-    left = { "integer", doc = "The number of tokens that remained when tokens were last taken." },
+    left = { "integer", doc = "The number of tokens in the bucket just after the last successful `limiter.take`." },
     idle_ms = { "integer", doc = "The number of milliseconds since tokens were last taken." },
     waiting = "natural",
   } },

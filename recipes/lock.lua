@@ -46,8 +46,9 @@ local GRACE_MS <const>, DRIFT <const> = 250, 500
 
 local TRY <const> = { "boolean?", doc = "If true, the call returns nil instead of waiting for the lock." }
 local DELAY <const> = { "natural?", max = DELAY_MS_MAX, unit = "milliseconds",
-                        doc = "The lock delay: how many milliseconds the lock stays unavailable if the holder loses " ..
-                              "it without releasing it (default 5000)." }
+                        doc = "The lock delay, in milliseconds (default 5000). If the holder loses the lock, for " ..
+                              "example because its session expires, the lock stays unavailable for this long. A " ..
+                              "normal release causes no delay." }
 local MAX_HOLD <const> = { "natural?", min = MAX_HOLD_MS_MIN, max = MAX_HOLD_MS_MAX, unit = "milliseconds",
                            doc = "The maximum hold time: the holder loses the lock after this many milliseconds." }
 local REMAINING <const> = { "natural?", doc = "The number of milliseconds until the lock expires. Present only if " ..
@@ -118,11 +119,12 @@ lock.about.acquire = {
     delay = DELAY,
     max_hold = MAX_HOLD,
   },
-  result = { "record?", doc = "Nil if you passed `try = true` and the call would have had to wait.", fields = {
+  result = { "record?", doc = "Nil if you passed `try = true` and the call could not acquire the lock " ..
+                              "immediately.", fields = {
     path = "path", token = "integer", remaining = REMAINING,
   } },
-  errors = { conflict = "A reentrant call passed `max_hold`, but the session first acquired the lock without " ..
-                        "`max_hold`." },
+  errors = { conflict = "The session already holds the lock without a time limit. A reentrant call cannot add a " ..
+                        "limit with `max_hold`." },
 }
 function lock.acquire(tx, args)
   if args.max_hold then tx:require_level(3, "max_hold") end
@@ -202,7 +204,8 @@ lock.about.acquire_all = {
     delay = DELAY,
     max_hold = MAX_HOLD,
   },
-  result = { "record?", doc = "Nil if you passed `try = true` and the call would have had to wait.", fields = {
+  result = { "record?", doc = "Nil if you passed `try = true` and the call could not acquire the lock " ..
+                              "immediately.", fields = {
     path = "path", paths = { "list", of = "path" }, token = "integer", remaining = REMAINING,
   } },
 }
@@ -267,7 +270,7 @@ function lock.release(tx, args)
 end
 
 lock.about.remaining = {
-  doc = "Returns the time that is left until the holder reaches the lock's maximum hold time.",
+  doc = "Returns how much longer the holder can keep a lock that was acquired with a time limit (`max_hold`).",
   args = { path = "path", token = "integer", ["..."] = "any" },
   result = {
     remaining = { "natural?",
@@ -299,12 +302,12 @@ function lock.holder(tx, args)
 end
 
 lock.about.state = {
-  doc = "Returns a summary of the lock. The optional fields describe the holder.",
+  doc = "Returns a summary of the lock. If the lock is held, the result also describes the holder.",
   args = { path = "path" },
   result = { "record?", doc = "Nil if there is no lock at the path.", fields = {
     held = "boolean",
-    resting = { "boolean", doc = "True while the lock is unavailable because its last holder lost it without " ..
-                                 "releasing it (the lock delay)." },
+    resting = { "boolean", doc = "True during the lock delay: the period in which the lock stays unavailable after " ..
+                                 "its holder has lost it, for example through session expiry." },
     waiting = "natural",
     path = "path?",
     session = "integer?",

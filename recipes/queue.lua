@@ -268,7 +268,9 @@ queue.about.add = {
     priority = { "natural?", max = PRIORITY_MAX,
                  doc = "The item's priority (default 500). Items with lower numbers are delivered first." },
     max = { "natural?", doc = "The call fails if the queue already has this many items." },
-    id = { "name?", doc = "A name of up to 255 bytes that contains no `/` and does not start with `#`." },
+    id = { "name?", doc = "An ID for the item, which prevents duplicates: if the queue already has an item with " ..
+                          "this ID, nothing is added. The ID can have up to 255 bytes, and must not contain `/` or " ..
+                          "start with `#`." },
     delay = { "natural?", max = TIME_MS_MAX, unit = "milliseconds",
               doc = "The number of milliseconds to wait before the item can be delivered." },
     max_attempts = { "natural?", min = 1, doc = "The maximum number of delivery attempts. If they all fail, the " ..
@@ -277,8 +279,8 @@ queue.about.add = {
   result = {
     item = "string",
     id = "string?",
-    added = { "boolean?", doc = "False if the queue already has an item with this `id`. Present only if you passed " ..
-                                "`id`, `max_attempts` or a nonzero `delay`." },
+    added = { "boolean?", doc = "False if nothing was added because the queue already has an item with this `id`. " ..
+                                "This field is present only if you passed `id`, `max_attempts` or a nonzero `delay`." },
   },
   errors = { full = { doc = "The queue already has `max` items.", fields = { size = "natural" } } },
 }
@@ -354,7 +356,7 @@ queue.about.take = {
   doc = "Waits for the next item and removes it.",
   waits = true,
   args = { path = "path", try = TRY },
-  result = { "record?", doc = "Nil if you passed `try = true` and the call would have had to wait.", fields = {
+  result = { "record?", doc = "Nil if you passed `try = true` and no item was immediately available.", fields = {
     item = "string", value = "bytes", id = "string?", attempts = "natural?",
   } },
 }
@@ -388,10 +390,10 @@ queue.about.claim = {
     path = "path",
     try = TRY,
     lease = { "natural?", min = LEASE_MS_MIN, max = TIME_MS_MAX, unit = "milliseconds",
-              doc = "A time limit for processing the item, in milliseconds. When it passes, the worker loses its " ..
-                    "claim on the item." },
+              doc = "A time limit for processing the item, in milliseconds. If the worker has not finished by then, " ..
+                    "it loses its claim on the item." },
   },
-  result = { "record?", doc = "Nil if you passed `try = true` and the call would have had to wait.", fields = {
+  result = { "record?", doc = "Nil if you passed `try = true` and no item was immediately available.", fields = {
     item = "string",
     value = "bytes",
     path = "path",
@@ -431,7 +433,8 @@ end
 queue.about.done = {
   doc = "Removes a claimed item permanently. Pass the result of `queue.claim`.",
   args = CLAIM_ARGS,
-  result = { done = { "boolean", doc = "False if the worker's claim on the item had already ended." } },
+  result = { done = { "boolean", doc = "False if the call came too late: the worker no longer had a claim on the " ..
+                                       "item." } },
 }
 function queue.done(tx, args)
   local item <const>, path <const>, record <const> = end_claim(tx, args)
@@ -441,21 +444,23 @@ function queue.done(tx, args)
 end
 
 queue.about.give_back = {
-  doc = "Returns a claimed item to the queue, where it is the next item to be delivered. For a tracked item (one " ..
-        "whose delivery attempts the queue counts), the call records a failed attempt instead.",
+  doc = "Ends the worker's claim on an item and puts the item back into the queue. Normally, the item is then the " ..
+        "next one to be delivered. If the queue counts the item's delivery attempts (a *tracked* item), the attempt " ..
+        "counts as failed, as with `queue.retry`.",
   args = {
     path = "path",
     token = "integer",
     item = "string?",
     unused = { "boolean?", check = false,
-               doc = "If true, the call does not count as a failed delivery attempt, and a tracked item keeps its " ..
-                     "position in the queue. The client libraries set this when they return an item that never " ..
-                     "reached the application." },
-    error = { "bytes?", check = false, doc = "The reason why the attempt failed, as in `queue.retry`. It is " ..
-                                             "recorded only for a tracked item." },
+               doc = "Pass true if the worker never started on the item. The delivery then does not count as an " ..
+                     "attempt, and the item is the next one to be delivered. The client libraries pass true for an " ..
+                     "item that never reached the application." },
+    error = { "bytes?", check = false, doc = "The reason why the attempt failed. The reason is stored only if the " ..
+                                             "queue counts the item's delivery attempts." },
     ["..."] = "any",
   },
-  result = { returned = { "boolean", doc = "False if the worker's claim on the item had already ended." } },
+  result = { returned = { "boolean", doc = "False if the call came too late: the worker no longer had a claim on " ..
+                                           "the item." } },
 }
 function queue.give_back(tx, args)
   local item <const>, path <const>, record <const> = end_claim(tx, args)
@@ -484,7 +489,7 @@ queue.about.retry = {
     ["..."] = "any",
   },
   result = {
-    returned = { "boolean", doc = "False if the worker's claim on the item had already ended." },
+    returned = { "boolean", doc = "False if the call came too late: the worker no longer had a claim on the item." },
     dead = { "boolean", doc = "True if this was the last allowed attempt, so that the item is now a dead letter." },
   },
 }
@@ -501,10 +506,11 @@ function queue.retry(tx, args)
 end
 
 queue.about.extend = {
-  doc = "Gives the worker more time for a claimed item, by restarting the time limit (`lease`) that was passed to " ..
-        "`queue.claim`.",
+  doc = "Gives the worker more time to process a claimed item. The time limit (the `lease` argument of " ..
+        "`queue.claim`) starts again from now.",
   args = CLAIM_ARGS,
-  result = { extended = { "boolean", doc = "False if the worker's claim on the item had already ended." } },
+  result = { extended = { "boolean", doc = "False if the call came too late: the worker no longer had a claim on " ..
+                                           "the item." } },
 }
 function queue.extend(tx, args)
   tx:check_kind(args.path, "queue", args.token)
@@ -644,7 +650,8 @@ local function preview_tracked(tx, path, item)
 end
 
 queue.about.peek = {
-  doc = "Returns the next item without removing it, and the item counts that `queue.state` reports.",
+  doc = "Returns the next item's value without removing the item. The result also has item counts, as in " ..
+        "`queue.state`.",
   args = { path = "path" },
   result = {
     size = "natural",
@@ -669,9 +676,9 @@ function queue.peek(tx, args)
 end
 
 queue.about.state = {
-  doc = "Returns a summary of the queue. The fields `delayed` and `dead` are present only after the queue has had a " ..
-        "tracked item, such as an item with `delay` or `max_attempts`. The `size` field includes delayed items " ..
-        "whose delay has passed, but counts at most 1,000 of them.",
+  doc = "Returns a summary of the queue. The `size` field is the number of items that are ready for delivery. A " ..
+        "delayed item counts as ready once its delay has passed (at most 1,000 such items are counted). The fields " ..
+        "`delayed` and `dead` are absent until an item first uses a feature such as `delay` or `max_attempts`.",
   args = { path = "path" },
   result = { "record?", doc = "Nil if there is no queue at the path.", fields = {
     size = "natural",

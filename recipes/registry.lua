@@ -58,8 +58,8 @@ local MEMBER <const> = { id = "string", state = "string", data = "bytes", sessio
 local MEMBER_ARGS <const> = {
   path = "path",
   id = { "string?", doc = "The member's ID. Required unless you pass `token`." },
-  token = { "integer?", doc = "The token that `registry.join` returned. The call then applies only to that " ..
-                              "registration of the member." },
+  token = { "integer?", doc = "The token that `registry.join` returned. If the member has since been removed and " ..
+                              "has joined again, a call with the old token does not affect it." },
   ["..."] = "any",
 }
 
@@ -235,8 +235,8 @@ local function version_of(tx, path)
 end
 
 registry.about.join = {
-  doc = "Registers a member for the lifetime of the session. If the same session calls it again, the call updates " ..
-        "the member's state and data.",
+  doc = "Registers a member for the lifetime of the session. If the same session joins again with the same ID, the " ..
+        "call updates the member's state and data.",
   args = {
     path = "path",
     id = "string",
@@ -428,8 +428,8 @@ registry.about.list = {
     path = "path",
     version = { "natural?", doc = "To wait for a change, pass the `version` field of the previous result." },
     state = { "string?", one_of = STATE_NAMES,
-              doc = "Returns only the members in this state. A page may then be short or empty even though " ..
-                    "more pages follow." },
+              doc = "Returns only the members in this state. With this filter, a page can be short or even empty, " ..
+                    "so check the result's `more` field to see whether more pages follow." },
     after = { "string?", doc = "To get the next page, pass the `after` field of the previous result. There is a " ..
                                "next page if that result's `more` field is true." },
     limit = { "natural?", min = 1, max = PAGE_MAX, doc = "The maximum number of members to return (default 200)." },
@@ -484,8 +484,8 @@ local function describe_change(tx, node)
 end
 
 registry.about.changes = {
-  doc = "Waits until the registry is newer than the version number passed as `after`, and returns the changes since " ..
-        "that version in order.",
+  doc = "Returns the changes to the registry since a given version (the `after` argument), the oldest first. If " ..
+        "there are no changes yet, the call waits for one.",
   waits = true,
   args = { path = "path", after = "natural" },
   result = {

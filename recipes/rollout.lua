@@ -52,8 +52,8 @@ end
 
 rollout.about.start = {
   doc = "Starts to roll out a new configuration value to a percentage of the members, such as hosts or customers. " ..
-        "The configuration must already have a value. The new value must pass the configuration's [validating " ..
-        "triggers](../recipes/triggers.md#validating-configuration-values).",
+        "The configuration must already have a value. If [triggers validate the " ..
+        "configuration](../recipes/triggers.md#validating-configuration-values), they also check the new value.",
   args = { path = "path", data = { "bytes", max = DATA_BYTES_MAX }, percent = PERCENT },
   result = { percent = "natural" },
   errors = {
@@ -94,13 +94,14 @@ rollout.about.finish = {
   args = {
     path = "path",
     version = { "natural?",
-                doc = "Needed only if another value was stored after the rollout began. Pass that value's version " ..
-                      "number to overwrite it." },
+                doc = "Normally omitted. If the configuration was changed during the rollout, the call fails with " ..
+                      "`conflict`. To finish anyway and overwrite that change, pass the configuration's latest " ..
+                      "version number." },
   },
   result = { version = "natural", zxid = "integer" },
   errors = {
-    conflict = { doc = "Another value was stored after the rollout began, or the `version` argument does not match " ..
-                       "the latest stored version.",
+    conflict = { doc = "Either the configuration was changed during the rollout, or you passed a `version` that is " ..
+                       "not the latest.",
                  fields = { version = "natural" } },
     not_found = "No rollout is in progress.",
   },
@@ -164,8 +165,9 @@ local function value_for(tx, path, member)
 end
 
 rollout.about.get = {
-  doc = "Returns the configuration value that one member should use. The result has the same fields as the result " ..
-        "of `config.get`, but a value that is still being rolled out has no version number.",
+  doc = "Returns the configuration value that one member should use: either the current value or the new value that " ..
+        "is being rolled out. The result has the fields of `config.get`. The new value has no `version` field until " ..
+        "the rollout finishes.",
   waits = true,
   args = {
     path = "path",

@@ -108,10 +108,11 @@ rwlock.about.read = {
     path = "path",
     try = TRY,
     reentrant = { "boolean?",
-                  doc = "If true, a session that already holds the read lock or the write lock acquires that same " ..
-                        "lock again." },
+                  doc = "If true, a session that already holds the read lock acquires it again. If the session " ..
+                        "holds the write lock, it acquires the write lock again instead of a read lock." },
   },
-  result = { "record?", fields = GRANT, doc = "Nil if you passed `try = true` and the call would have had to wait." },
+  result = { "record?", fields = GRANT, doc = "Nil if you passed `try = true` and the call could not acquire the " ..
+                                              "lock immediately." },
 }
 function rwlock.read(tx, args)
   return acquire(tx, args, "read")
@@ -126,9 +127,10 @@ rwlock.about.write = {
     reentrant = { "boolean?",
                   doc = "If true, a session that already holds the write lock acquires it again." },
   },
-  result = { "record?", fields = GRANT, doc = "Nil if you passed `try = true` and the call would have had to wait." },
-  errors = { deadlock = "The call passed `reentrant`, but the session holds a read lock, so the session would wait " ..
-                        "for itself." },
+  result = { "record?", fields = GRANT, doc = "Nil if you passed `try = true` and the call could not acquire the " ..
+                                              "lock immediately." },
+  errors = { deadlock = "A session that holds a read lock requested the write lock with `reentrant = true`. Use " ..
+                        "`rwlock.upgrade` instead." },
 }
 function rwlock.write(tx, args)
   return acquire(tx, args, "write")
@@ -150,7 +152,8 @@ local function check_hold(tx, args)
   end
   local times <const> = tx:get(node)
   if times ~= "1" then
-    tx:fail(("the lock %s is held %s times (reentrantly): first release it until it is held only once")
+    tx:fail(("the lock %s is held %s times (reentrantly): release all but one of these acquisitions before you " ..
+             "upgrade or downgrade")
             :format(node, times),
             { code = "held_again", holds = tonumber(times) })
   end
@@ -164,13 +167,16 @@ local function directory_of_reader(tx, node)
 end
 
 rwlock.about.upgrade = {
-  doc = "Upgrades a read lock to the write lock, ahead of all waiting calls. From then on, use the returned path " ..
-        "and token instead of the old ones.",
+  doc = "Upgrades a read lock to the write lock. The call waits for the other readers to release their locks, but " ..
+        "takes priority over calls that are already waiting. Afterwards, use the returned path and token instead of " ..
+        "the old ones.",
   waits = true,
   args = { path = "path", token = "integer", try = TRY, ["..."] = "any" },
-  result = { "record?", fields = GRANT, doc = "Nil if you passed `try = true` and the call would have had to wait." },
+  result = { "record?", fields = GRANT, doc = "Nil if you passed `try = true` and the call could not acquire the " ..
+                                              "lock immediately." },
   errors = {
-    deadlock = "Another reader is already upgrading, so the two would wait for each other.",
+    deadlock = "Another reader is already waiting to upgrade. Each of the two readers would wait forever for the " ..
+               "other to release its read lock.",
     not_held = NOT_HELD,
     held_again = HELD_AGAIN,
   },

@@ -99,7 +99,8 @@ semaphore.about.acquire = {
     weight = { "natural?", min = 1, doc = "The number of permits to acquire (default 1)." },
     try = { "boolean?", doc = "If true, the call returns nil instead of waiting for permits." },
   },
-  result = { "record?", fields = GRANT, doc = "Nil if you passed `try = true` and the call would have had to wait." },
+  result = { "record?", fields = GRANT, doc = "Nil if you passed `try = true` and the call could not acquire the " ..
+                                              "permits immediately." },
   errors = {
     conflict = { doc = "The semaphore already exists with a different `limit`.", fields = { limit = "natural" } },
     too_heavy = { doc = "The call requests more permits (`weight`) than the semaphore has " ..

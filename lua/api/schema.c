@@ -195,8 +195,8 @@ static void read_fields(lua_State *L, struct schema *s, const struct about_place
     if (t->open &&
         (lua_type(L, -1) != LUA_TSTRING || strcmp(lua_tostring(L, -1), "any") != 0)) {
         reject(L, at,
-               "the entry [\"...\"], which allows undeclared fields, must have the "
-               "value \"any\"",
+               "to allow undeclared fields, write [\"...\"] = \"any\"; no other value is "
+               "valid for this key",
                NULL);
     }
     lua_pop(L, 1);
@@ -428,8 +428,9 @@ static void read_entry(lua_State *L, struct schema *s, int module, const struct 
     if (name->str[0] == '_') return; /* settings, and the author's own notes */
     if (lua_getfield(L, module, name->str) != LUA_TFUNCTION || !can_be_called(name)) {
         reject(L, &at,
-               "the recipe has no public function with this name; correct the name, or "
-               "start it with _ if this entry of `about` does not describe a function",
+               "the recipe has no public function with this name. Correct the name. If "
+               "this entry of `about` is not meant to describe a function, prefix its name "
+               "with _",
                NULL);
     }
     lua_getfield(L, -3, name->str);

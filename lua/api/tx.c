@@ -44,7 +44,8 @@ struct bytes tx_child_at(lua_State *L, int index)
 
     if (path_is_root(path))
         fault_raise(L, ERR_BAD_PATH,
-                    "the root node has no siblings: pass a path other than /");
+                    "tx:next and tx:previous return a node's sibling, but the root node "
+                    "has no siblings: pass a path other than /");
     return path;
 }
 
@@ -651,8 +652,8 @@ static struct script_result *begin_wait(lua_State *L, const char *what,
     if (lua_gettop(L) - 1 > TX_WAIT_PATHS_MAX) {
         fault_raise(
             L, ERR_TOO_LARGE,
-            "%s: a call cannot wait for more than %d paths; instead, wait for a single "
-            "node that changes whenever any of those paths changes",
+            "%s: a call cannot wait for more than %d paths. Have the writers also update "
+            "one shared node, and wait for that node instead",
             what, TX_WAIT_PATHS_MAX);
     }
     run->waits = true;

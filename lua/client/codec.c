@@ -284,9 +284,9 @@ int codec_push_result(lua_State *L, struct scratch *s, struct bytes packed, bool
     if (packed.ptr != NULL && !unpack(L, s, packed, &object)) return fail_plainly(L, TL_BAD_MESSAGE);
     if (LUA_VERSION_NUM < 503 && !has_exact_integers(&object)) {
         return fail_with(L, "too_large",
-                         "the function succeeded, but its result contains an integer above "
-                         "2^53, which this Lua version cannot represent exactly: use Lua "
-                         "5.3 or later, or return the integer as a string",
+                         "the function succeeded, but its result contains an integer that "
+                         "is too large for this Lua version (above 2^53). Use Lua 5.3 or "
+                         "later, or make the recipe return the integer as a string",
                          true);
     }
     if (null && object.type == MSGPACK_OBJECT_NIL) {

@@ -139,7 +139,7 @@ static void read_third(lua_State *L, int op, lua_Integer number, const struct ki
         const bool none =
             codec_is_null(L, -1) || (type == LUA_TNIL && out->kind == TL_OP_CREATE);
 
-        if (!none) refuse(L, number, "needs data: a string, or null");
+        if (!none) refuse(L, number, "needs data (a string or null) as its third element");
         lua_pop(L, 1);
     }
 }

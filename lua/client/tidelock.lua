@@ -378,7 +378,8 @@ end
 -- @return true; or false, err: code "no_node" when it was deleted or its time is up, "session_expired",
 --         or "closed" after this client released it
 local function held(self)
-  if releasing[self] then return false, failure("closed", "the grant (such as a lock) is already being released") end
+  if releasing[self] then return false, failure("closed", "this client is already releasing the lock, permit or " ..
+                                                          "other resource") end
   local state <const> = self.client:session() -- first, because a new session may open meanwhile
   local _, err = loss_watch[self]:next(0)
   if err.code ~= "timeout" then return false, err end
@@ -472,7 +473,8 @@ local function set_deadline(grant, remaining, sent, scope)
   end
   deadlines[grant] = sent + remaining
   if clock_ms() < deadlines[grant] then return true end
-  return nil, failure("no_node", "the lock was acquired, but was lost again before the caller could use it")
+  return nil, failure("no_node", "the lock was acquired, but was lost before this call returned, for example " ..
+                                 "because its maximum hold time passed")
 end
 
 local function acquire_limited(c, name, args, given)
@@ -1221,7 +1223,7 @@ end
 for _, name in ipairs { "tree", "multi", "copy", "touch", "delete_tree", "quota", "status", "members",
                         "quotas" } do
   evented[name] = function()
-    error(("%s is a blocking call, which an event-loop client cannot make: use a client from " ..
+    error(("%s is a blocking call, which an event-loop client cannot make: create a blocking client with " ..
            "tidelock.connect"):format(name), 2)
   end
 end

@@ -38,8 +38,9 @@ static void check_pattern(lua_State *L, struct bytes pattern)
         if (starts && (text[i + 1] == '/' || text[i + 1] == '\0')) continue;
         if (starts && strcmp(text + i, "**") == 0) return;
         fault_raise(L, ERR_SCRIPT_FAILED,
-                    "on: %s: each component of a trigger path must be a name or *; only "
-                    "the last component may be **",
+                    "on: %s: invalid wildcard in the trigger path. A * must be a whole "
+                    "component, as in /a/*/b, and ** must be the last component, as in "
+                    "/a/**",
                     text);
     }
 }
@@ -88,8 +89,9 @@ static void check_members(lua_State *L)
             strcmp(name, "at") == 0 || strcmp(name, "run") == 0 ||
             strcmp(name, "version") == 0 || strcmp(name, "migrate") == 0) continue;
         fault_raise(L, ERR_SCRIPT_FAILED,
-                    "on: unexpected key %s; each entry of the recipe's `on` table has the "
-                    "form {path, validate, react}, {every, at, run} or {version, migrate}",
+                    "on: unexpected key %s in the recipe's `on` table. The valid keys are "
+                    "path, validate and react (for a trigger); every, at and run (for a "
+                    "schedule); version and migrate (for a migration)",
                     name);
     }
 }
@@ -119,8 +121,9 @@ static bool put_time(lua_State *L, struct buf *out)
     if (every_ms == 0 && at_ms == 0 && b.function.ptr == NULL) return false;
     if (every_ms < SCRIPT_EVERY_MS_MIN || at_ms < 0 || at_ms >= every_ms) {
         fault_raise(L, ERR_SCRIPT_FAILED,
-                    "on: a scheduled trigger's interval `every` must be at least %d ms, "
-                    "and its offset `at` must be less than the interval",
+                    "on: invalid schedule: `every` (the interval) must be at least %d ms, "
+                    "and `at` (the offset within the interval) must be at least 0 and less "
+                    "than `every`",
                     SCRIPT_EVERY_MS_MIN);
     }
     if (b.function.ptr == NULL || lua_getfield(L, -1, "path") != LUA_TNIL) {
@@ -157,9 +160,9 @@ static bool put_version(lua_State *L, struct buf *out)
     if (version == 0 && b.function.ptr == NULL) return false;
     if (version < 2 || b.function.ptr == NULL) {
         fault_raise(L, ERR_SCRIPT_FAILED,
-                    "on: a data migration needs a `version` of 2 or higher, and `migrate` "
-                    "must name the function that converts the data from the "
-                    "previous version");
+                    "on: a data migration needs two fields: `version` (the new data "
+                    "version, at least 2) and `migrate` (the name of the function that "
+                    "converts the data)");
     }
     if (lua_getfield(L, -1, "path") != LUA_TNIL) {
         fault_raise(L, ERR_SCRIPT_FAILED,

@@ -276,8 +276,9 @@ static int run_protected(lua_State *L)
         if (call->event != NULL) {
             text_push(L, call->function);
             fault_raise(L, ERR_NO_FUNCTION,
-                        "no such function: %s; deploy a version of the recipe that has "
-                        "this function, or discard the timers that call it",
+                        "no such function: %s; a timer or trigger calls it, but the recipe "
+                        "does not define it. Deploy a version that has the function, or "
+                        "discard the timers that call it",
                         lua_tostring(L, -1));
         }
         if (!call->cancel) raise_no_function(L, call->function);

@@ -148,7 +148,9 @@ static void encode_binary(lua_State *L, int index, struct encoder *e)
     size_t len;
 
     if (lua_rawgeti(L, index, 1) != LUA_TSTRING) {
-        fault_raise(L, ERR_SCRIPT_FAILED, "the result of binary() must not be modified");
+        fault_raise(L, ERR_SCRIPT_FAILED,
+                    "a value that binary() returned was modified and "
+                    "no longer holds a string");
     }
     s = lua_tolstring(L, -1, &len);
     check_size(L, e, len);

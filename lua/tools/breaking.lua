@@ -102,7 +102,8 @@ local function compare_function(report, old, new)
   if not new.declared then return report("the function's declaration was removed, so its arguments are no " ..
                                          "longer checked") end
   if old.args and new.args then compare_argument(report, "", old.args, new.args) end
-  if new.args and not old.args then report("the function's arguments are now checked, which they were not before") end
+  if new.args and not old.args then report("the function now declares its arguments, so calls that do not match the " ..
+                                           "declaration will be rejected") end
   compare_output(report, "result", old.result, new.result)
   compare_errors(report, old.errors, new.errors)
   if new.waits and not old.waits then report("the function can now wait") end

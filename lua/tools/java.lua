@@ -79,8 +79,8 @@ $methods$records
 
         static <T> T expect(Object value, Class<T> type) {
             if (!type.isInstance(value)) {
-                throw new IllegalStateException("the call succeeded, but its result has no " + type.getSimpleName()
-                        + " where one is declared; generate this client again");
+                throw new IllegalStateException("the call succeeded, but a value in its result is not of the declared"
+                        + " type " + type.getSimpleName() + "; generate this client again");
             }
             return type.cast(value);
         }

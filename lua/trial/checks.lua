@@ -93,10 +93,11 @@ function lib.is_suspect(run)
 end
 
 local function describe_missed(handle, would, again_ms, paths)
-  local timer <const> = again_ms > 0 and (", and its timer wakes it only after %d ms"):format(again_ms) or ""
-  return ("%s still waits, although it would %s if it ran again. It waits for %s%s. Pass tx:wait every path that " ..
-          "the call's result depends on. If the result depends on the time, also pass the option `within`")
-         :format(lib.describe_call(handle), would, #paths > 0 and table.concat(paths, ", ") or "nothing", timer)
+  local timer <const> = again_ms > 0 and (" Its timer does not fire until %d ms have passed."):format(again_ms) or ""
+  return ("%s was not woken up, although it would %s if it ran now. The call is waiting for %s.%s Pass tx:wait " ..
+          "every path that the call's result depends on. If the result depends on the time, also pass the option " ..
+          "`within`")
+         :format(lib.describe_call(handle), would, #paths > 0 and table.concat(paths, ", ") or "no path", timer)
 end
 
 -- A call that would write and then wait again may unblock another call. A new leader runs them all.
@@ -118,8 +119,9 @@ local function check_wakeups(run)
     local outcome <const>, path <const>, again_ms <const> = host.rerun(handle)
     local kind <const> = suspicion(run, outcome, again_ms, by_write)
     if kind == "not_idempotent" then
-      return kind, ("%s writes something new to %s each time it runs. A waiting call can run any number of times, " ..
-                    "so it must not repeat its writes. Use tx.id to find what the call's earlier runs wrote")
+      return kind, ("%s writes something new to %s each time it runs. The server reruns a waiting call any number " ..
+                    "of times, and a rerun must not write again. To detect a rerun, store tx.id in the node: tx.id " ..
+                    "is the same in every run of a call")
                    :format(lib.describe_call(handle), path)
     end
     if kind then
@@ -138,7 +140,7 @@ local function check_wakeups(run)
     if kind and outcome == "ends" then
       return kind, describe_missed(handle, why == "" and "return" or "fail (" .. why .. ")", again_ms, paths)
     elseif kind and outcome == "writes" then
-      indirect_kind, indirect = kind, describe_missed(handle, "unblock a call", again_ms, paths)
+      indirect_kind, indirect = kind, describe_missed(handle, "unblock another call", again_ms, paths)
     end
   end
   if indirect then return check_indirect_wakeup(indirect_kind, indirect) end
@@ -186,11 +188,11 @@ local function find_abandoned(run, sessions_are_closed)
     local data <const>, stat <const> = host.read(path)
     if (sessions_are_closed or stat.ephemeralOwner ~= 0) and stat.ttl == 0 and not is_kept(run.spec, path) and
        belongs_to_call(path, data, id, sessions_are_closed) then
-      return ("%s created the node %s while it was waiting. The call ended with the error %s, but the node still " ..
-              "exists. Delete the node in the recipe's `cancel` function%s. If the node is meant to stay, add its " ..
-              "path to the exploration's `keeps` list")
-             :format(lib.describe_call(handle), path, (select(2, host.state(handle))),
-                     sessions_are_closed and ", or make it ephemeral" or "")
+      return ("%s failed with %s and left behind the node %s, which it had created while waiting. %s. If the node " ..
+              "is meant to stay, add its path to the exploration's `keeps` list")
+             :format(lib.describe_call(handle), (select(2, host.state(handle))), path,
+                     sessions_are_closed and "Make the node ephemeral, or delete it in the recipe's `cancel` function"
+                     or "Delete the node in the recipe's `cancel` function")
     end
   end
 end
@@ -203,8 +205,8 @@ local function find_unlisted(spec, directory)
       local found <const> = stat.numChildren > 0 and find_unlisted(spec, path)
       if found then return found end
       if stat.numChildren == 0 and stat.ttl == 0 and not is_kept(spec, path) then
-        return ("the node %s remains after all sessions have closed and time has passed. If the node is meant " ..
-                "to stay, add its path to the exploration's `keeps` list"):format(path)
+        return ("the node %s was never cleaned up: it still exists long after all sessions have closed. If the node " ..
+                "is meant to stay, add its path to the exploration's `keeps` list"):format(path)
       end
     end
   end
@@ -265,8 +267,9 @@ local function close_sessions(run)
   end
   for _, handle in ipairs(host.waiting() or NONE) do
     if must_complete(run.spec, handle) then
-      return "termination", ("%s never completes, even after all clients without a waiting call have " ..
-             "closed their sessions"):format(lib.describe_call(handle))
+      return "termination", ("%s waits forever. The explorer closed the sessions of all clients that were not " ..
+                             "waiting, which frees whatever they held, but the call still did not " ..
+                             "complete"):format(lib.describe_call(handle))
     end
   end
 end

@@ -50,8 +50,8 @@ lib.call_class.__call = function(_, client, name, args) return lib.session_metho
 client_methods.call = host.object({
   __call = lib.call_class.__call,
   __index = function()
-    error("`call` is a method name, so it cannot be a field: store the result of c:start() in another field, " ..
-          "such as c.last", 2)
+    error("c.call is a method of the client and cannot hold a value: store the result of c:start() under another " ..
+          "name, such as c.last", 2)
   end,
 }, {})
 
@@ -172,8 +172,8 @@ local LISTS <const> = {
 local RANGES <const> = { clients = { 1, CLIENTS_MAX }, depth = { 0, 64 }, seeds = { 0, 1000000000 } }
 
 local function find_mistake_in_steps(steps)
-  if #keys_of(steps) == 0 then return "the `steps` table is empty; add a step, or omit `steps` to have steps " ..
-                                      "generated from the recipe's functions" end
+  if #keys_of(steps) == 0 then return "the `steps` table is empty: add a step, or remove the table so that the " ..
+                                      "explorer generates steps from the recipe's functions" end
   for name, step in pairs(steps) do
     if type(name) ~= "string" or type(step) ~= "function" then return
       "the `steps` table must map names to functions" end
@@ -456,7 +456,7 @@ local function replay_action(action, picks)
   end
   local outcome <const>, kind <const>, message <const> = take_step(action, pick)
   if outcome == DISABLED then
-    host.say(("step %s is not enabled at this point of the replay, and was skipped"):format(action.name))
+    host.say(("the replay skipped step %s, because the step is disabled at this point"):format(action.name))
   end
   if outcome == FAILED then error(TITLES[kind] .. ": " .. message, 3) end
 end

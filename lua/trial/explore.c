@@ -146,10 +146,12 @@ static void fail_as_nondeterministic(struct explorer *s)
                      "the steps are not deterministic: the same sequence of steps gave two "
                      "different results");
         if (names.len > 0)
-            buf_printf(error, ", and these variables keep their values between runs: %.*s",
+            buf_printf(error,
+                       ". These variables may be the cause, because they keep their "
+                       "values between runs: %.*s",
                        (int) names.len, (const char *) names.ptr);
-        buf_put_text(error, ". Keep the test's state in fields of the client object or of "
-                            "t.model, or reset the state in the `setup` function");
+        buf_put_text(error, ". Reset the test's variables in the `setup` function, or "
+                            "store their values in t.model or in the client object");
     }
     buf_fini(&names);
 }
@@ -168,7 +170,7 @@ static void put_failure(struct explorer *s, const struct sequence *q)
     put_heading(s, "FAILED");
     explore_run_describe(s->run, out, &test);
     buf_printf(out, " after %u step%s%s\n  ", q->count, q->count == 1 ? "" : "s",
-               q->is_random ? " (found at random, then minimized)" : "");
+               q->is_random ? " (found in a random run, then shortened)" : "");
     buf_put_bytes_raw(out, buf_bytes(&s->run->message));
     buf_put_text(out, "\n\n");
     buf_put_bytes_raw(out, buf_bytes(&s->run->file.said));
@@ -520,8 +522,8 @@ static void search(struct explorer *s)
     if (s->progress.interleavings == 0 && depth != 0 && !s->is_incomplete &&
         !has_ended(s)) {
         buf_put_text(&s->run->error,
-                     "the exploration cannot start: every step function returned false, so "
-                     "no step is enabled");
+                     "the exploration cannot start: no step is enabled in the initial "
+                     "state (a step is disabled when its function returns false)");
     }
     search_at_random(s, seeds >= 0       ? (uint64_t) seeds
                         : has_time_limit ? UINT64_MAX

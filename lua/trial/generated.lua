@@ -275,7 +275,7 @@ local function may_be_bad_argument(spec, has_guesses, uncertain, message, is_at_
   local code <const> = message:match("failed with ([%w_]+)")
   if not (is_at_start and has_guesses or uncertain and VALUE_ERRORS[code]) then return false end
   lib.note(spec, "guess " .. message:match("%S*"), message:match("[^\n]*") ..
-           ". The explorer guessed the arguments, which may be the cause: declare the parameters' types, or list " ..
+           ". The explorer guessed the arguments, so they may be invalid. Declare the parameters' types, or list " ..
            "valid values in the exploration's `args` table")
   return true
 end

@@ -84,13 +84,15 @@ local function review_step(spec, name, records)
   for _, record in ipairs(records) do
     if not record.is_accepted then
       if is_written and record.is_invalid then
-        error(("every call of %s in step %s is invalid: %s. Correct the call, or check the error with t:refused")
+        error(("every call of %s in step %s is invalid: %s. Correct the call. If the error is intended, assert it " ..
+               "with t:refused")
               :format(record.key, name, record.message), 0)
       end
       spec.has_rejected_step = true
-      lib.note(spec, name .. " " .. record.key, ("%s never succeeded%s: %s"):format(
-        record.key, is_written and " in step " .. name or "; provide valid arguments in `args`, or create the data " ..
-                                                          "that it needs in `setup`", record.message))
+      lib.note(spec, name .. " " .. record.key, is_written and
+        ("%s never succeeded in step %s: %s"):format(record.key, name, record.message) or
+        ("%s never succeeded: %s. List valid arguments in the exploration's `args` table, or use its `setup` " ..
+         "function to create the data that the call needs"):format(record.key, record.message))
     end
   end
 end

@@ -123,8 +123,8 @@ function lib.outside_paths(spec)
         if #paths < PATHS_MAX and is_certain(spec, path) then
           paths[#paths + 1] = path
         elseif read == seen.unawaited then
-          lib.note(spec, path, ("a call reads %s but does not wait for it to change. No step writes this node, so " ..
-                                "changes to it were not tested"):format(path))
+          lib.note(spec, path, ("changes to %s were not tested, because no step writes this node. A call reads the " ..
+                                "node without waiting for it, and so would not be woken up by a change"):format(path))
         end
       end
     end

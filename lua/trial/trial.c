@@ -120,9 +120,9 @@ static void describe_endless(struct trial *t)
         buf_printf(&t->endless, "%s %.*s has run %" PRIu64 " times", named++ > 0 ? "," : "",
                    (int) stats.name.len, (const char *) stats.name.ptr, stats.runs);
     }
-    buf_put_text(&t->endless, "; look for calls that keep waking each other, and for a "
-                              "migration or timer that always returns a cursor and is "
-                              "therefore called again");
+    buf_put_text(&t->endless, ". There are two common causes: waiting calls keep waking "
+                              "each other, or a migration or timer always returns a "
+                              "cursor, which requests another run");
 }
 
 static void settle(struct trial *t)

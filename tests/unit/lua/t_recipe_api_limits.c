@@ -219,8 +219,8 @@ static void a_grant_and_a_reserved_name_belong_to_their_recipe(void)
           "/l/holder belongs to a lock: use the lock recipe" },
         { "tx:check_kind('/l/holder', 'lock', 1)", "null" },
         { "tx:check_kind('/holders', 'semaphore', 1)",
-          "is not a path that the semaphore recipe has granted" },
-        { "tx:check_kind('/x/more', 'semaphore', 1)", "recipe has granted" },
+          "is not a path that the semaphore recipe returns with a token" },
+        { "tx:check_kind('/x/more', 'semaphore', 1)", "recipe returns with a token" },
         { "tx:check_kind('/x/more', 'semaphore')", "null" },
         { "tx:check_kind('/', 'latch') tx:check_kind('/missing', 'latch')", "null" },
         { "tx:reserve('/l/holder/x')", "/l/holder is reserved by the lock at /l: use a "

@@ -47,7 +47,7 @@ rm "$dir/turns_test.lua"
 sed 's/.*--!//' tests/recipes/explore/turns.lua > "$dir/turns.lua"
 explores "the failing sequence is a shortest one" 1 "after 5 steps" "$dir/turns.lua"
 explores "a smaller depth does not reach it" 0 "all up to depth 4" "$dir/turns.lua" --depth 4 --seeds 0
-explores "random runs find and minimize it" 1 "after 5 steps (found at random" "$dir/turns.lua" --depth 0
+explores "random runs find and minimize it" 1 "after 5 steps (found in a random run" "$dir/turns.lua" --depth 0
 cp "$dir/out" "$dir/first"
 "$tidelock" recipe explore "$dir/turns.lua" --depth 0 | grep -v '^searched' > "$dir/second"
 grep -v '^searched' "$dir/first" | diff - "$dir/second" > "$dir/diff"
@@ -209,7 +209,7 @@ echo "explore('e', { steps = { $add } }) explore('f', { steps = { $add }, keeps 
 explores "--only selects an exploration, and the coverage names missed lines" 0 "(66%); not run: 4" \
     "$dir/x.lua" --only e --depth 2 --seeds 1
 explores "--coverage prints them" 0 "4  return 0" "$dir/x.lua" --only e --depth 2 --seeds 1 --coverage
-explores "keeps lists all nodes that may remain" 1 "/n0000000001 remains" "$dir/x.lua" --only f --depth 2 --seeds 1
+explores "keeps lists all nodes that may remain" 1 "/n0000000001 was never cleaned up" "$dir/x.lua" --only f --depth 2 --seeds 1
 explores "an unknown name" 2 "there is no exploration named g" "$dir/x.lua" --only g
 explores "--progress reports each second" 0 "e: depth " "$dir/x.lua" --only e --seconds 2 --depth 64 --seeds 0 --progress
 echo 'return {' > "$dir/x.lua"
