@@ -54,8 +54,8 @@ static void report_unenforced(struct findings *f, const struct cluster_facts *c,
     findings_add(f, open ? FINDING_BAD : FINDING_WARN, "access",
                  open ? "set `access = closed` and `tls` on every server, and restart the "
                         "servers one at a time (" MANUAL "operations/security.md)"
-                      : "run `tidelock user refused` and add the permission rules that it "
-                        "lists; then set `access = closed` on every server, and restart "
+                      : "add the missing permission rules, which `tidelock user refused` "
+                        "lists. Then set `access = closed` on every server, and restart "
                         "the servers one at a time",
                  "permissions are not enforced on server%s %.*s (access = %s): users and "
                  "permission rules exist, but any client can read and write all data",
@@ -151,8 +151,8 @@ void check_server(struct findings *f, const struct server_facts *s)
             f, FINDING_WARN, "quarantine",
             "search the server logs for 'quarantined' to find the client whose request "
             "crashed a server; stop that client, and report the crash as a Tidelock bug",
-            "server %" PRIu32 " is blocking (has quarantined) a request, because that "
-            "request crashed a server in the last 10 minutes",
+            "server %" PRIu32 " has quarantined (blocked) a request that crashed a server "
+            "in the last 10 minutes",
             s->node);
     }
     if (s->clock_offset_s >= CHECK_CLOCK_OFFSET_S ||
@@ -241,14 +241,13 @@ static void check_timers(struct findings *f, const struct server_facts *s)
     for (const char *c = s->timer_names; *c != '\0'; c++) named += *c == ',';
     if (named > 0 && named < s->timers_failing)
         snprintf(more, sizeof more, ", and %" PRIu32 " more", s->timers_failing - named);
-    findings_add(
-        f, FINDING_WARN, "timers",
-        "run `tidelock recipe log RECIPE` to see why the timer fails. If a server has "
-        "failed recently, the recipe's log may be empty until the timer runs again (" MANUAL
-        "recipes/triggers.md#failing-timers)",
-        "%" PRIu32 " timer%s failing%s%s%s", s->timers_failing,
-        s->timers_failing > 1 ? "s are" : " is", named > 0 ? ": " : "", s->timer_names,
-        more);
+    findings_add(f, FINDING_WARN, "timers",
+                 "run `tidelock recipe log RECIPE` to see why the timer fails. If that log "
+                 "is empty after a server failure, wait for the timer's next run (" MANUAL
+                 "recipes/triggers.md#failing-timers)",
+                 "%" PRIu32 " timer%s failing%s%s%s", s->timers_failing,
+                 s->timers_failing > 1 ? "s are" : " is", named > 0 ? ": " : "",
+                 s->timer_names, more);
 }
 
 void check_cluster(struct findings *f, const struct cluster_facts *c)

@@ -281,12 +281,12 @@ void archive_close(struct archive *a)
     const int error = has_state(a) ? write_rest(a) : 0;
 
     if (error != 0) {
-        log_line(
-            LOG_ERROR, "archive",
-            "msg=\"the archive cannot be written\" in=%s why=\"%s\" to_do=\"the newest "
-            "writes have not been archived and exist only in the data directory: repair "
-            "the archive directory, then start this server again to archive them\"",
-            a->config->archive, strerror(error));
+        log_line(LOG_ERROR, "archive",
+                 "msg=\"the archive cannot be written\" in=%s why=\"%s\" to_do=\"repair "
+                 "the archive directory, then start this server again. The server is "
+                 "stopping, and its newest writes are not archived yet: they exist only in "
+                 "the data directory\"",
+                 a->config->archive, strerror(error));
     }
     a->driver = NULL;
     uv_close((uv_handle_t *) &a->timer, NULL);

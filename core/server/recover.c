@@ -319,8 +319,8 @@ static void tell(const struct recovery *r, struct buf *say)
              "server %u is now the only member of a new cluster; its newest change is "
              "from %s\n"
              "warning: writes that this server had not received are lost, even if they "
-             "were acknowledged; users and keys that those writes removed are valid "
-             "again\n"
+             "were acknowledged. If a lost write deleted a user or a key, that user or key "
+             "is valid again\n"
              "%s"
              "start this server, then start the other servers with empty data "
              "directories\n",

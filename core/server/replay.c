@@ -202,8 +202,8 @@ static int expect_reachable(struct replaying *r)
     }
     if (ask->to_time_ms != 0 && ask->to_time_ms < r->head->time_ms) {
         return refuse(r, ERR_BAD_OPTION,
-                      "the backup contains changes up to %" PRIu64
-                      " s after the requested time: use an older backup",
+                      "the backup is %" PRIu64
+                      " s newer than the requested time: use an older backup",
                       (uint64_t) (r->head->time_ms - ask->to_time_ms + 999) / 1000);
     }
     return 0;
@@ -253,16 +253,16 @@ static int expect_reached(struct replaying *r)
     if (ask->archive == NULL) {
         return refuse(r, ERR_BAD_OPTION,
                       "the backup ends at zxid %" PRIu64
-                      " (%s), and %s needs an archive to "
-                      "go further: pass --archive DIR, or omit %s",
+                      " (%s), and %s needs an archive to restore later changes: pass "
+                      "--archive DIR, or omit %s",
                       r->machine.zxid, end, flag, flag);
     }
     return refuse(
         r, ERR_BAD_OPTION,
-        "the archive ends at zxid %" PRIu64 " (%s), before the target given by %s. Add any "
-        "newer archive files from the other servers. If there are none (for example, "
-        "because the cluster was idle), restore to the end of the archive: pass --archive "
-        "%.500s and omit %s",
+        "the archive ends at zxid %" PRIu64
+        " (%s), before the target given by %s. If other servers have newer archive files, "
+        "copy them into this archive. An idle cluster may have no newer files. To restore "
+        "everything that the archive contains, pass --archive %.500s and omit %s",
         r->machine.zxid, end, flag, ask->archive, flag);
 }
 

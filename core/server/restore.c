@@ -214,8 +214,8 @@ static void put_warnings(const struct restoring *r, const char *stamp, struct bu
 
     if (r->ask->moment.archive == NULL && archive[0] != '\0') {
         snprintf(text, sizeof text,
-                 "the configured archive was not applied; to include the writes after the "
-                 "backup, restore again with --archive %s\n",
+                 "only the backup was restored, not the later writes in the configured "
+                 "archive. To include those writes, restore again with --archive %s\n",
                  archive);
         buf_put_bytes_raw(say, bytes_str(text));
     }

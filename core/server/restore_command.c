@@ -26,8 +26,9 @@ static int usage(void)
         "The data directory must be empty.\n"
         "Afterwards, start the server with the same settings and let other servers join "
         "it.\n"
-        "--archive also replays the changes that were archived after the backup. The\n"
-        "replay stops at --to-zxid or --to-time (UTC), or else at the end of the archive.\n"
+        "  --archive DIR   also replay all changes that were archived after the backup\n"
+        "  --to-zxid N     stop the replay at this transaction ID\n"
+        "  --to-time TIME  stop the replay at this time (UTC)\n"
         "The restore fails if the archive ends before the requested zxid or time.\n");
     return EXIT_USAGE;
 }

@@ -122,11 +122,12 @@ static void on_refused(void *ctx, uint32_t node, int code)
 {
     struct rescue *r = ctx;
 
-    snprintf(r->why, CONFIG_WHY_MAX,
-             "this server's state database is damaged and cannot be repaired, because "
-             "server %u rejects this server (%s): rejoin with --join HOST:PORT --rejoin, "
-             "which moves the old data into a subdirectory",
-             (unsigned) node, error_text(code));
+    snprintf(
+        r->why, CONFIG_WHY_MAX,
+        "this server's state database is damaged and cannot be repaired, because server %u "
+        "rejected this server's connection (%s). Start this server with --join HOST:PORT "
+        "--rejoin. Rejoining moves the old data into a subdirectory",
+        (unsigned) node, error_text(code));
     end(r, ERR_DAMAGED);
 }
 
@@ -298,10 +299,10 @@ static nodes_set others_of(const struct datadir *d, uint32_t self)
 static int refuse_alone(const char *reason, char *why)
 {
     snprintf(why, CONFIG_WHY_MAX,
-             "%.600s. If the cluster has other servers, start this server once with --join "
-             "HOST:PORT --rejoin, where HOST:PORT is the client address of a running "
-             "server. Rejoining moves the old data into a subdirectory. If there is no "
-             "other server, restore a backup (tidelockd recover --from)",
+             "%.600s. If this is the cluster's only server, restore a backup (tidelockd "
+             "recover --from). Otherwise, start this server once with --join HOST:PORT "
+             "--rejoin. HOST:PORT is the client address of a running server. Rejoining "
+             "moves the old data into a subdirectory",
              reason);
     return ERR_DAMAGED;
 }

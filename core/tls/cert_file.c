@@ -131,10 +131,9 @@ static bool keep_own_chain(struct edit *e, X509 *own)
         while (sk_X509_num(e->kept) > i + 1) (void) sk_X509_pop(e->kept);
         return true;
     }
-    return bundle_fail(
-        &e->file, e->text.name,
-        "the certificate in this file was issued by a CA that would be removed from the "
-        "file: first install a certificate that the new CA issued");
+    return bundle_fail(&e->file, e->text.name,
+                       "cannot remove the old CA, because it issued the certificate in "
+                       "this file: first install a certificate that the new CA issued");
 }
 
 /* Without its key, a certificate may be this side's own or a trusted one. */

@@ -42,8 +42,11 @@ static const char *complaint_of(int reason)
     return NULL;
 }
 
-static const char *text_of(const struct tls_conn *s, int reason)
+/* False: the reason has no explanation of its own. */
+static bool explain_reason(const struct tls_conn *s, int reason, char why[TLS_WHY_MAX])
 {
+    const char *other = words_of_other(s->kind);
+
     switch (reason) {
     case SSL_R_WRONG_VERSION_NUMBER:
     case SSL_R_HTTP_REQUEST:
@@ -51,27 +54,44 @@ static const char *text_of(const struct tls_conn *s, int reason)
     case SSL_R_BAD_RECORD_TYPE:
     case SSL_R_UNEXPECTED_MESSAGE:
     case SSL_R_RECORD_LENGTH_MISMATCH:
-        return "does not use TLS: check that the port is correct and that both sides are "
-               "configured for TLS";
+        snprintf(why, TLS_WHY_MAX,
+                 "%s does not use TLS: check that the port is correct and that both sides "
+                 "are configured for TLS",
+                 other);
+        return true;
     case SSL_R_UNSUPPORTED_PROTOCOL:
     case SSL_R_TLSV1_ALERT_PROTOCOL_VERSION:
     case SSL_R_VERSION_TOO_LOW:
     case SSL_R_NO_PROTOCOLS_AVAILABLE:
-        return SSL_get_min_proto_version(s->ssl) == TLS1_2_VERSION
-                   ? "supports neither TLS 1.2 nor TLS 1.3: enable one of these versions"
-                   : "does not support TLS 1.3, which is required";
+        snprintf(
+            why, TLS_WHY_MAX,
+            SSL_get_min_proto_version(s->ssl) == TLS1_2_VERSION
+                ? "%s supports neither TLS 1.2 nor TLS 1.3: enable one of these versions"
+                : "%s does not support TLS 1.3, which is required",
+            other);
+        return true;
     case SSL_R_NO_SHARED_CIPHER:
-        return "offers no accepted cipher: enable AES-GCM or ChaCha20 (TLS 1.2 also "
-               "requires ECDHE key exchange)";
+        snprintf(why, TLS_WHY_MAX,
+                 "%s offers no accepted cipher: enable AES-GCM or ChaCha20 there. With TLS "
+                 "1.2, also enable ECDHE key exchange",
+                 other);
+        return true;
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
-        return "presented no certificate: only servers of this cluster may connect to this "
-               "port";
+        snprintf(why, TLS_WHY_MAX,
+                 "%s presented no certificate: only servers of this cluster may connect to "
+                 "this port",
+                 other);
+        return true;
     case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
-        return "requires a client certificate, but none is configured on this side";
+        snprintf(why, TLS_WHY_MAX,
+                 "%s requires a client certificate, but none is configured on this side",
+                 other);
+        return true;
     case SSL_R_DECRYPTION_FAILED_OR_BAD_RECORD_MAC:
-        return "sent data that was altered in transit";
+        snprintf(why, TLS_WHY_MAX, "%s sent data that was altered in transit", other);
+        return true;
     }
-    return NULL;
+    return false;
 }
 
 void words_of_failure(const struct tls_conn *s, char why[TLS_WHY_MAX])
@@ -79,14 +99,12 @@ void words_of_failure(const struct tls_conn *s, char why[TLS_WHY_MAX])
     const unsigned long error = ERR_peek_error();
     const int reason = ERR_GET_REASON(error);
     const char *other = words_of_other(s->kind), *complaint = complaint_of(reason);
-    const char *text = text_of(s, reason), *raw = ERR_reason_error_string(error);
+    const char *raw = ERR_reason_error_string(error);
 
     if (complaint != NULL) {
         snprintf(why, TLS_WHY_MAX, "%s rejected the certificate of %s: %s", other,
                  words_of_this(s->kind), complaint);
-    } else if (text != NULL) {
-        snprintf(why, TLS_WHY_MAX, "%s %s", other, text);
-    } else {
+    } else if (!explain_reason(s, reason, why)) {
         snprintf(why, TLS_WHY_MAX, "TLS with %s failed: %s", other,
                  raw != NULL ? raw : "the connection was closed");
     }

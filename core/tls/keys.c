@@ -141,14 +141,16 @@ static bool check_server(const struct load *l, const struct tls_keys *k)
                       "it with the extended key usage clientAuth as well as serverAuth");
     }
     if (!certificate_has_names(l->own)) {
-        return refuse(l, "the certificate has no subject alternative name, and other "
-                         "servers ignore the common name: reissue the certificate with a "
-                         "DNS name or an IP address as a subject alternative name");
+        return refuse(
+            l,
+            "the certificate has no subject alternative name (SAN): reissue it with a DNS "
+            "name or an IP address as a SAN. Other servers ignore the common name (CN)");
     }
     return k->cluster[0] != '\0' || k->peers != NULL ||
-           refuse(l, "the certificate was not created by `tidelock cert`, so this server "
-                     "cannot recognize the other servers: list the names from their "
-                     "certificates in the tls-peers setting");
+           refuse(
+               l,
+               "the certificate was not created by `tidelock cert`, so tls-peers is "
+               "required: set tls-peers to the names in the other servers' certificates");
 }
 
 static bool check_chain_size(const struct load *l)

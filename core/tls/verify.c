@@ -84,12 +84,6 @@ static bool is_listed(void *list, enum tls_name_kind kind, struct bytes name)
 
 /* --- the role --- */
 
-static void refuse(struct tls_conn *s, const char *text)
-{
-    snprintf(s->why, TLS_WHY_MAX, "the certificate of %s %s", words_of_other(s->kind),
-             text);
-}
-
 bool certificate_is_peer(const struct tls_keys *k, X509 *x)
 {
     char cluster[TLS_CLUSTER_MAX + 1];
@@ -101,23 +95,25 @@ bool certificate_is_peer(const struct tls_keys *k, X509 *x)
 
 static bool judge_peer(struct tls_conn *s, X509 *x)
 {
-    char cluster[TLS_CLUSTER_MAX + 1], text[TEXT_MAX];
+    char cluster[TLS_CLUSTER_MAX + 1];
 
     if (s->is_server) return true;
     judge_cluster(x, cluster);
     if (cluster[0] != '\0' && s->keys->cluster[0] != '\0') {
-        snprintf(text, sizeof text,
-                 "belongs to cluster %.64s, but this server's certificate belongs to "
-                 "cluster %s: give both servers the same certificate file",
+        snprintf(s->why, TLS_WHY_MAX,
+                 "the certificate of the other server belongs to cluster %.64s, but this "
+                 "server's certificate belongs to cluster %s: give both servers the same "
+                 "certificate file",
                  escape_text(bytes_str(cluster)).text, s->keys->cluster);
-        refuse(s, text);
+    } else if (s->keys->peers != NULL) {
+        snprintf(s->why, TLS_WHY_MAX,
+                 "the certificate of the other server has none of the names listed in "
+                 "tls-peers");
     } else {
-        refuse(
-            s,
-            s->keys->peers != NULL
-                ? "has none of the names listed in tls-peers"
-                : "does not identify a server of this cluster: create a server certificate "
-                  "with `tidelock cert new`, or list the server names in tls-peers");
+        snprintf(s->why, TLS_WHY_MAX,
+                 "the certificate of the other server does not identify a server of this "
+                 "cluster: create a server certificate with `tidelock cert new`, or list "
+                 "the server names in tls-peers");
     }
     return false;
 }
@@ -125,31 +121,32 @@ static bool judge_peer(struct tls_conn *s, X509 *x)
 /* True: it names another cluster than this client wants, and that was told. */
 static bool is_of_another(struct tls_conn *s, X509 *x)
 {
-    char cluster[TLS_CLUSTER_MAX + 1], text[TEXT_MAX];
+    char cluster[TLS_CLUSTER_MAX + 1];
 
     judge_cluster(x, cluster);
     if (s->cluster[0] == '\0' || cluster[0] == '\0' || strcmp(cluster, s->cluster) == 0) {
         return false;
     }
-    snprintf(text, sizeof text, "belongs to cluster %.64s, but %s is for %s",
-             escape_text(bytes_str(cluster)).text, s->by, s->cluster);
-    refuse(s, text);
+    snprintf(s->why, TLS_WHY_MAX,
+             "the certificate of %s belongs to cluster %.64s, but %s is for %s",
+             words_of_other(s->kind), escape_text(bytes_str(cluster)).text, s->by,
+             s->cluster);
     return true;
 }
 
 static bool judge_server(struct tls_conn *s, X509 *x)
 {
-    char cluster[TLS_CLUSTER_MAX + 1], text[TEXT_MAX];
+    char cluster[TLS_CLUSTER_MAX + 1];
 
     if (is_of_another(s, x)) return false;
     judge_cluster(x, cluster);
     s->is_server = cluster[0] != '\0';
     if (!s->is_server && s->host != NULL) s->is_server = certificate_has_host(x, s->host);
     if (s->is_server) return true;
-    snprintf(text, sizeof text,
-             "is not valid for %.200s: connect with a name that the certificate lists",
+    snprintf(s->why, TLS_WHY_MAX,
+             "the certificate of the server is not valid for %.200s: connect with a name "
+             "that the certificate lists",
              s->host != NULL ? s->host : "this address");
-    refuse(s, text);
     return false;
 }
 
@@ -201,8 +198,8 @@ void judge_explain(int error, X509 *certificate, const char *whose, char text[TE
     case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
     case X509_V_ERR_CERT_SIGNATURE_FAILURE:
         snprintf(text, TEXT_MAX,
-                 "%s was issued by an untrusted CA: add the issuing CA's certificate to "
-                 "the file of trusted certificates (the `tls` file or the access file)",
+                 "%s was issued by an untrusted CA: to trust that CA, add its certificate "
+                 "to the `tls` file (on a server) or to the access file (on a client)",
                  whose);
         break;
     case X509_V_ERR_INVALID_PURPOSE:

@@ -164,7 +164,8 @@ static struct server_facts check_member(const struct cluster_health *c, uint32_t
     if (id == c->service->config->id) return own_facts(c->service);
     if ((responding & node_bit(id)) == 0) {
         findings_add(f, FINDING_WARN, "connection",
-                     "start the server, restart it if it hangs, or repair the network",
+                     "check that the server is running and reachable over the network. If "
+                     "it hangs, restart it",
                      "server %" PRIu32 " does not respond", id);
     } else if (report == NULL) {
         findings_add(

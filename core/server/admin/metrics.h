@@ -59,8 +59,8 @@
       "Number of event-loop iterations that took longer than the heartbeat interval "      \
       "(`heartbeat-ms`).")                                                                 \
     M(HISTOGRAM, log_sync_seconds, "",                                                     \
-      "Time taken to write to the Paxos log and sync it to disk. When writes overlap, "    \
-      "only one of them is measured.")                                                     \
+      "Time taken to write to the Paxos log and sync it to disk. The server measures "     \
+      "only one write at a time, and skips writes that overlap it.")                       \
     M(GAUGE, log_sync_recent_seconds, "",                                                  \
       "Moving average of the time to write and sync the Paxos log.")                       \
     M(GAUGE, log_bytes, "", "Size of the Paxos log.")                                      \
@@ -104,16 +104,17 @@
       "Number of open sessions. Only the leader reports this metric.")                     \
     M(GAUGE, watches, "", "Number of watches that clients have set on this server.")       \
     M(GAUGE, mirror_leases, "",                                                            \
-      "Number of leases that this server's clients hold for linearizable mirrors "         \
-      "(client-side copies of a subtree). An expired lease is counted until the client "   \
-      "releases it.")                                                                      \
+      "Number of mirror leases that this server's clients hold. A lease lets a client "    \
+      "serve linearizable reads from its mirror, a local copy of a subtree. An expired "   \
+      "lease is counted until the client releases it.")                                    \
     M(COUNTER, mirror_recalls, "",                                                         \
-      "Number of times that this server, as the leader, asked clients to give up the "     \
-      "leases on their mirrors (client-side copies) of a subtree.")                        \
+      "Number of times that this server, as the leader, recalled the leases on a "         \
+      "mirrored subtree. A mirror is a client-side copy, and its lease must end before a " \
+      "write can change the subtree.")                                                     \
     M(COUNTER, mirror_recall_timeouts, "",                                                 \
-      "Number of times that a write had to wait for a mirror's lease to expire. Such a "   \
-      "wait occurs when a client or a server does not acknowledge the request to give up " \
-      "the lease.")                                                                        \
+      "Number of times that a write had to wait for a mirror's lease to expire. This "     \
+      "happens when the leader asks for the lease back, and a client or a server does "    \
+      "not respond.")                                                                      \
     M(GAUGE, nodes, "", "Number of nodes in the tree.")                                    \
     M(GAUGE, data_bytes, "", "Total size of all node data.")                               \
     M(COUNTER, transactions, "",                                                           \
@@ -141,7 +142,7 @@
       "Number of timers whose latest run failed. The value is always 0 on followers.")     \
     M(GAUGE, timer_failures, "function",                                                   \
       "Number of times in a row that this recipe timer has failed. Only the leader "       \
-      "reports this metric, for at most 64 failing timers.")                               \
+      "reports this metric. At most 64 failing timers are listed.")                        \
     M(GAUGE, waiting_calls, "",                                                            \
       "Number of recipe calls that are waiting, for example for a lock. Only the leader "  \
       "reports this metric.")                                                              \

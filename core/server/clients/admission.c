@@ -143,13 +143,19 @@ static const char *reject_for_slot(const struct conn *c)
                             : "too many connections",
                  s->conns_count);
     }
-    snprintf(a->why, sizeof a->why,
-             "%s %u " CLOSE_REASON_FULL
-             " %s: close some connections, use another server, or raise the server's file "
-             "descriptor limit (ulimit -n)",
-             by_address ? "your address has" : "this server has",
-             by_address ? address_max(s) : s->conns_max,
-             by_address ? "for one address" : "for all clients");
+    if (by_address) {
+        snprintf(a->why, sizeof a->why,
+                 "your address has %u " CLOSE_REASON_FULL
+                 " for one address: close some connections, use another server, or raise "
+                 "the server's file descriptor limit (ulimit -n)",
+                 address_max(s));
+    } else {
+        snprintf(a->why, sizeof a->why,
+                 "this server has %u " CLOSE_REASON_FULL
+                 " for all clients: close some connections, use another server, or raise "
+                 "the server's file descriptor limit (ulimit -n)",
+                 s->conns_max);
+    }
     return a->why;
 }
 

@@ -14,9 +14,15 @@ static void explain_target(const struct job *j, char *why, size_t size)
 
     if (j->node == 0) {
         snprintf(why, size, "the cluster has no other voting server to transfer leadership to");
+    } else if (roster_find(roster, j->node) == NULL) {
+        snprintf(why, size,
+                 "server %u is not a member of this cluster: choose a voter from `tidelock "
+                 "member list`",
+                 j->node);
     } else {
-        snprintf(why, size, "server %u is not a %s: choose a voter from `tidelock member list`",
-                 j->node, roster_find(roster, j->node) == NULL ? "member of this cluster" : "voter");
+        snprintf(why, size,
+                 "server %u is not a voter: choose a voter from `tidelock member list`",
+                 j->node);
     }
 }
 

@@ -56,8 +56,8 @@ void leases_ask(struct job *j)
 static int check_watch(struct job *j, struct watch_spec *spec, const char **why)
 {
     if (!watch_of(j, spec) || spec->since < conn_permissions_since(j->conn)) {
-        *why = "cannot grant the mirror a lease, because its watch is not set or the "
-               "user's permissions have changed: load the mirror again";
+        *why = "the mirror may be out of date, so it cannot get a lease: load the mirror "
+               "again. Either its watch is not set, or the user's permissions have changed";
         return ERR_LAGGED;
     }
     if (spec->what != WATCH_TREE || spec->once) {

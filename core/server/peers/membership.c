@@ -41,15 +41,16 @@ static const char *reason_of(int code)
 {
     if (code == ERR_NO_MEMBER) {
         return "this server was removed from the cluster. To retire the server, run "
-               "`systemctl disable tidelockd` and then delete its data directory. To "
-               "keep using the server, " PEER_COMES_BACK;
+               "`systemctl disable tidelockd` and then delete its data "
+               "directory. " PEER_COMES_BACK;
     }
     if (code == ERR_WRONG_CLUSTER) {
-        return "this server's address belongs to a member of another cluster, and that "
-               "member had a different data directory: " PEER_STRANGER_ADVICE;
+        return "another cluster expects one of its members at this server's address, but "
+               "this server's data directory does not belong to that "
+               "cluster. " PEER_STRANGER_ADVICE;
     }
     return "this data directory was replaced or is an outdated copy, so the server cannot "
-           "safely vote: " PEER_STRANGER_ADVICE;
+           "safely vote. " PEER_STRANGER_ADVICE;
 }
 
 void membership_twin(const struct identity *i, uint32_t node)
@@ -67,7 +68,7 @@ void membership_superseded(const struct identity *i, uint32_t node)
     log_line(LOG_ERROR, "server",
              "msg=\"this server has stopped serving\" id=%u data=%s says=\"server %u\" "
              "why=\"the cluster was recovered from another server, so this server's data "
-             "is obsolete: stop this server, and " PEER_COMES_BACK "\"",
+             "is obsolete. Stop this server. " PEER_COMES_BACK "\"",
              (unsigned) i->config->id, i->folder, (unsigned) node);
 }
 

@@ -71,11 +71,11 @@ void peer_complain_stranger(struct peer_context *c, uint32_t node, int code)
     if (!is_time(c, &c->forgetful_ms)) return;
     log_line(LOG_ERROR, "peers",
              removed ? "msg=\"peer refused\" node=%u why=%s text=\"server %u tried to "
-                       "connect, but is not a member of this cluster. Either keep that "
-                       "server stopped, or " PEER_COMES_BACK "\""
+                       "connect, but is not a member of this cluster. Stop that server, "
+                       "unless you want it to rejoin. " PEER_COMES_BACK "\""
                      : "msg=\"peer refused\" node=%u why=%s text=\"server %u cannot safely "
                        "vote, because it restarted with a different data directory or an "
-                       "older copy of it: " PEER_STRANGER_ADVICE "\"",
+                       "outdated copy. " PEER_STRANGER_ADVICE "\"",
              (unsigned) node, error_name(code), (unsigned) node);
 }
 
@@ -143,9 +143,9 @@ static void complain_superseded(struct peer_context *c, uint32_t node)
 {
     if (!is_time(c, &c->superseded_ms)) return;
     log_line(LOG_ERROR, "peers",
-             "msg=\"peer refused\" node=%u why=%s text=\"server %u still has data from "
-             "before the cluster was rebuilt with `tidelockd recover`: stop that server, "
-             "and " PEER_COMES_BACK "\"",
+             "msg=\"peer refused\" node=%u why=%s text=\"server %u has obsolete data, "
+             "because the cluster was rebuilt with `tidelockd recover`. Stop that "
+             "server. " PEER_COMES_BACK "\"",
              (unsigned) node, error_name(ERR_WRONG_CLUSTER), (unsigned) node);
 }
 
@@ -154,10 +154,10 @@ static void peer_complain_plain(struct peer_context *c, uint32_t node)
     char who[32];
 
     snprintf(who, sizeof who, "node-%u", (unsigned) node);
-    peer_complain_tls(c, who,
-                      "the other server connected without TLS, which is allowed only "
-                      "with access = permissive: give the other server the same tls "
-                      "setting as this server");
+    peer_complain_tls(
+        c, who,
+        "the other server connected without TLS, but this server requires TLS (access is "
+        "not permissive): copy this server's `tls` setting to the other server");
 }
 
 int peer_refusal(struct peer_context *c, const struct wire_hello *theirs, int code,

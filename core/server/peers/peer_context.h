@@ -91,11 +91,12 @@ int peer_refusal(struct peer_context *c, const struct wire_hello *theirs, int co
  * connection. */
 void peer_complain_twin(struct peer_context *c, uint32_t node);
 /* What to do about such a server, for the lines of both sides. */
-#define PEER_COMES_BACK                                                                    \
-    "add the server to the cluster again by starting it once with the additional flags " \
-    "`--bootstrap new --join HOST:PORT --rejoin`, where HOST:PORT is the client address " \
-    "of a running server"
+#define PEER_COMES_BACK \
+    "To rejoin the cluster, start the server once with the additional flags " \
+    "`--bootstrap new --join HOST:PORT --rejoin`. HOST:PORT is the client address of a " \
+    "running server"
 #define PEER_STRANGER_ADVICE \
-    "restore the server's original data directory, or " PEER_COMES_BACK
+    "Restore the server's original data directory if you still have it. Otherwise, the " \
+    "server must rejoin. " PEER_COMES_BACK
 
 #endif

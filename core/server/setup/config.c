@@ -1,6 +1,7 @@
 #include "core/server/setup/config.h"
 
 #include <errno.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -29,31 +30,46 @@ struct source {
     uint64_t seen;
 };
 
+static int fail_at(const struct source *s, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+static int fail_at(const struct source *s, const char *format, ...)
+{
+    va_list arguments;
+    int len = 0;
+
+    if (s->file != NULL)
+        len = snprintf(s->why, CONFIG_WHY_MAX, "%s:%u: ", s->file, s->line);
+    if (len >= CONFIG_WHY_MAX) return ERR_CONFIG;
+    va_start(arguments, format);
+    vsnprintf(s->why + len, CONFIG_WHY_MAX - (size_t) len, format, arguments);
+    va_end(arguments);
+    return ERR_CONFIG;
+}
+
 static int refuse(const struct source *s, const char *key, const char *text)
 {
-    const struct escaped_text shown = escape_text(bytes_str(key));
+    return fail_at(s, "%s%s %s", s->file != NULL ? "" : "--",
+                   escape_text(bytes_str(key)).text, text);
+}
 
-    if (s->file != NULL) {
-        snprintf(s->why, CONFIG_WHY_MAX, "%s:%u: %s %s", s->file, s->line, shown.text,
-                 text);
-    } else {
-        snprintf(s->why, CONFIG_WHY_MAX, "--%s %s", shown.text, text);
-    }
-    return ERR_CONFIG;
+static int refuse_repeated(const struct source *s, const char *key)
+{
+    return fail_at(s, "%s%s is given twice: specify each setting only once",
+                   s->file != NULL ? "" : "--", escape_text(bytes_str(key)).text);
 }
 
 static int refuse_unknown(const struct source *s, const char *name)
 {
-    const char *kind = s->file != NULL ? "key" : "flag", *meant = config_key_nearest(name);
-    char text[128];
+    const struct escaped_text shown = escape_text(bytes_str(name));
+    const char *meant = config_key_nearest(name);
 
-    if (meant == NULL) {
-        snprintf(text, sizeof text, "is not a known %s", kind);
-    } else {
-        snprintf(text, sizeof text, "is not a known %s; did you mean %s%s?", kind,
-                 s->file != NULL ? "" : "--", meant);
+    if (s->file != NULL) {
+        if (meant == NULL) return fail_at(s, "%s is not a known key", shown.text);
+        return fail_at(s, "%s is not a known key; did you mean %s?", shown.text, meant);
     }
-    return refuse(s, name, text);
+    if (meant == NULL) return fail_at(s, "--%s is not a known flag", shown.text);
+    return fail_at(s, "--%s is not a known flag; did you mean --%s?", shown.text, meant);
 }
 
 static int key_set(struct config *c, struct source *s, const char *name, const char *value)
@@ -63,8 +79,7 @@ static int key_set(struct config *c, struct source *s, const char *name, const c
 
     if (k == NULL) return refuse_unknown(s, name);
     const uint64_t bit = UINT64_C(1) << config_key_index(k);
-    if (s->seen & bit) return refuse(s, name,
-        "is given twice: specify each setting only once");
+    if (s->seen & bit) return refuse_repeated(s, name);
     s->seen |= bit;
     if (strcmp(name, share_key(SHARE_CONNECTIONS)) == 0) c->user_connections_given = true;
     if (config_key_set(k, c, value)) {
@@ -132,19 +147,19 @@ static int input_check(struct source *s, const struct os_input *in, struct bytes
     case OS_INPUT_FAILED:
         return file_fail(s->file, in->error, s->why);
     case OS_INPUT_TOO_LARGE:
-        return refuse(s, "the file",
-                      "is larger than 1 MiB: check the path given to --config");
+        return fail_at(s,
+                       "the file is larger than 1 MiB: check the path given to --config");
     case OS_INPUT_LINE_TOO_LONG:
-        return refuse(s, "this line", "is too long");
+        return fail_at(s, "this line is too long");
     case OS_INPUT_NOT_TEXT:
     case OS_INPUT_OK:
     case OS_INPUT_END:
         break;
     }
     if (s->line == 1 && text_is_utf16(line))
-        return refuse(s, "the file", "is UTF-16: save it as UTF-8");
+        return fail_at(s, "the file is UTF-16: save it as UTF-8");
     if (in->status != OS_INPUT_NOT_TEXT) return 0;
-    return refuse(s, "this line", "contains a NUL byte: save the file as UTF-8 text");
+    return fail_at(s, "this line contains a NUL byte: save the file as UTF-8 text");
 }
 
 static int file_read(struct config *c, const char *path, char *why)
@@ -188,12 +203,12 @@ static int flag_next(int argc, char **argv, int *at, struct given_flag *f,
     const char *arg = argv[(*at)++];
 
     if (strncmp(arg, "--", 2) != 0 || arg[2] == '\0') {
-        const bool is_file = access(arg, R_OK) == 0;
-
-        snprintf(s->why, CONFIG_WHY_MAX, "\"%.100s\" is not a flag; see --help%s%.100s",
-                 arg, is_file ? ", or pass the configuration file as --config " : "",
-                 is_file ? arg : "");
-        return ERR_CONFIG;
+        if (access(arg, R_OK) != 0)
+            return fail_at(s, "\"%.100s\" is not a flag; see --help", arg);
+        return fail_at(s,
+                       "\"%.100s\" is not a flag; see --help, or pass the configuration "
+                       "file as --config %.100s",
+                       arg, arg);
     }
     const char *equals = strchr(arg, '=');
     size_t len = equals != NULL ? (size_t) (equals - arg) - 2 : strlen(arg) - 2;
@@ -207,7 +222,7 @@ static int flag_next(int argc, char **argv, int *at, struct given_flag *f,
     } else if (*at < argc) {
         f->value = argv[(*at)++];
     } else if (strcmp(f->name, "config") == 0 || config_key_find(f->name) != NULL) {
-        return refuse(s, f->name, "needs a value");
+        return fail_at(s, "--%s needs a value", f->name);
     } else {
         return refuse_unknown(s, f->name);
     }
@@ -223,8 +238,7 @@ static int flags_file(int argc, char **argv, const char **file, char *why)
         int code = flag_next(argc, argv, &at, &f, &s);
         if (code != 0) return code;
         if (strcmp(f.name, "config") != 0) continue;
-        if (*file != NULL) return refuse(&s, "config",
-            "is given twice: specify each setting only once");
+        if (*file != NULL) return refuse_repeated(&s, "config");
         *file = f.value;
     }
     return 0;
@@ -357,9 +371,9 @@ static int place_complete(struct config *c, char *why)
 {
     if (c->id == 0 && c->found_or_join) c->id = id_of_host();
     if (c->found_or_join && c->join[0] != '\0') {
-        return fail(why, "bootstrap = auto (found-or-join) cannot be combined with "
-                         "`join`, because it finds the other servers through `members`: "
-                         "remove the `join` setting");
+        return fail(
+            why,
+            "bootstrap = auto (older name: found-or-join) cannot be combined with `join`: remove the `join` setting. In auto mode, the server finds the cluster through `members`");
     }
     bootstrap_read(c);
     if (c->found_or_join) c->id_found = c->id;
@@ -385,12 +399,13 @@ static int literal_check(const struct config *c, char *why)
     if (literal[0] == '\0' || stat(literal, &folder) != 0 || !S_ISDIR(folder.st_mode))
         return 0;
     int len = snprintf(why, CONFIG_WHY_MAX,
-                       "`data` is now parsed as %s, but release 0.1.0 parsed it as %s, and "
-                       "that directory exists: rename the directory to %s",
+                       "the `data` setting now means %s, but release 0.1.0 read the same "
+                       "setting as %s. That old directory still exists: rename it to %s",
                        c->data, literal, c->data);
     if (strchr(literal, quote) == NULL && len < CONFIG_WHY_MAX) {
         snprintf(why + len, CONFIG_WHY_MAX - (size_t) len,
-                 ", or write data = %c%s%c to keep using it", quote, literal, quote);
+                 ". To keep the old name instead, write data = %c%s%c", quote, literal,
+                 quote);
     }
     return ERR_CONFIG;
 }
@@ -435,12 +450,11 @@ static int complete(struct config *c, char *why)
                          "election-max-ms");
     }
     if (c->tls[0] == '\0' && (c->tls_peers[0] != '\0' || c->is_watching)) {
-        return fail(why, c->is_watching ? "access = permissive (watch) requires the `tls` "
-                                          "setting, because this mode exists to migrate "
-                                          "clients to TLS"
-                                        :
-                                            "the `tls-peers` setting requires the `tls` "
-                                            "setting");
+        return fail(why, c->is_watching
+                             ? "access = permissive (older name: watch) requires the `tls` "
+                               "setting: set `tls`, or use access = open. Permissive mode "
+                               "is for migrating clients to TLS"
+                             : "the `tls-peers` setting requires the `tls` setting");
     }
     if (!tls_names_check(c->tls_peers, why, CONFIG_WHY_MAX)) return ERR_CONFIG;
     const bool has_port = address_given(&c->client) || c->client_path[0] == '\0';

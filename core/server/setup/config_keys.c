@@ -395,20 +395,20 @@ static const struct config_key keys[] = {
       .explain = explain_members },
     { "client", CONFIG_PARSED,
       "Address on which to listen for clients. Default: 127.0.0.1:7400", .set = set_client,
-      .expected = "host:port, [v6]:port, unix:/path, or one network address and one "
-                  "unix:/path separated by a comma" },
+      .expected = "host:port, [v6]:port or unix:/path. For both a port and a socket, write "
+                  "host:port,unix:/path" },
     { "client-mode", CONFIG_PARSED,
       "File permissions of the Unix socket for clients. A client needs write permission "
       "on the socket to connect. Default: 660",
       .set = set_client_mode, .expected = "an octal file mode, such as 660" },
     { "admin", CONFIG_PARSED,
       "Address on which to serve health probes, metrics and the admin page over HTTP. If "
-      "`tls` is set, the same address also serves HTTPS. Default: 127.0.0.1:7402, if the "
-      "port is free and no other member runs on this machine",
+      "`tls` is set, the same address also serves HTTPS. The default address is not used "
+      "if its port is taken, or if another server in `members` has a loopback address. "
+      "Default: 127.0.0.1:7402",
       .set = set_admin,
-      .expected =
-          "host:port, [v6]:port, unix:/path, one network address and one unix:/path "
-          "separated by a comma, or off" },
+      .expected = "host:port, [v6]:port, unix:/path or off. For both a port and a socket, "
+                  "write host:port,unix:/path" },
     { "admin-ui", CONFIG_PARSED,
       "Which clients may open the admin page. `loopback` allows only clients on this "
       "machine. `all` allows every client that can reach the admin port. If `access` is "
@@ -442,28 +442,27 @@ static const struct config_key keys[] = {
       AT(zookeeper_timeout_max_ms), .min = 2 * SESSION_TIMEOUT_MIN_MS,
       .max = SESSION_TIMEOUT_MAX_MS },
     { "zookeeper-watches-max", CONFIG_NUMBER,
-      "Maximum number of watches that one ZooKeeper connection may set. All connections "
-      "together may set twice this number or 1,000,000 watches, whichever is higher. "
-      "Default: 500000",
+      "Maximum number of watches that one ZooKeeper connection may set. The total limit "
+      "for all connections is twice this number, but at least 1,000,000. Default: 500000",
       AT(zookeeper_watches_max), .min = 1, .max = 50000000 },
     { "advertise", CONFIG_PARSED,
-      "Address that clients are told to use to reach this server. Default: the value of "
-      "`client`",
+      "Address that the cluster gives to clients for connecting to this server. Default: "
+      "the value of `client`",
       .set = set_advertise, .expected = "host:port or [v6]:port" },
     { "peer", CONFIG_PARSED,
       "Address on which to listen for other servers. Default: this server's address in "
       "`members`",
       .set = set_peer, .expected = "host:port or [v6]:port" },
     { "advertise-peer", CONFIG_PARSED,
-      "Address that other servers use to reach this server. Default: the value of "
-      "`peer`, or this server's address in `members`",
+      "Address that other servers use to reach this server. Default: the value of `peer`, "
+      "or this server's address in `members`",
       .set = set_advertise_peer, .expected = "host:port or [v6]:port" },
     { "join", CONFIG_PARSED,
-      "Makes this server join an existing cluster on its first start. The value lists "
-      "the client addresses of servers in that cluster. The key is ignored once this "
-      "server is a member.",
+      "Makes this server join an existing cluster on its first start. The value lists the "
+      "client addresses of servers in that cluster. The setting is ignored after this "
+      "server has joined.",
       .set = set_join,
-      .expected = "\"host:port,...\", the client addresses of running servers" },
+      .expected = "the client addresses of running servers, as \"host:port,...\"" },
     { "bootstrap", CONFIG_PARSED,
       "How a server starts when its data directory is empty. `new` creates a new cluster "
       "from the servers in `members`. `auto` joins the cluster if it already exists, and "
@@ -504,20 +503,21 @@ static const struct config_key keys[] = {
       "250000",
       AT(user_max[SHARE_WATCHES]), .max = USER_SHARE_MAX },
     { "user-waiting-calls-max", CONFIG_NUMBER,
-      "Maximum number of waiting recipe calls per user. The limit applies only if "
-      "`access` is `closed`, and administrators are exempt. 0 means no limit. Default: "
-      "16384",
+      "Maximum number of one user's recipe calls that may wait at the same time, for "
+      "example for a lock. The limit applies only if `access` is `closed`, and "
+      "administrators are exempt. 0 means no limit. Default: 16384",
       AT(user_max[SHARE_WAITING_CALLS]), .max = USER_SHARE_MAX },
     { "user-waiting-bytes-max", CONFIG_NUMBER,
-      "Maximum total size of a user's waiting recipe calls. The limit applies only if "
-      "`access` is `closed`, and administrators are exempt. 0 means no limit. Default: "
-      "16 MiB",
+      "Maximum total size of one user's recipe calls that are waiting, for example for a "
+      "lock. The limit applies only if `access` is `closed`, and administrators are "
+      "exempt. 0 means no limit. Default: 16 MiB",
       AT(user_max[SHARE_WAITING_BYTES]), .max = USER_SHARE_MAX },
     { "user-result-bytes-max", CONFIG_NUMBER,
-      "Maximum total size of the results that the cluster stores for one user until the "
-      "user's clients acknowledge them. The cluster uses the value that is configured on "
-      "the current leader. The limit applies only if `access` is `closed`, and "
-      "administrators are exempt. 0 means no limit. Default: 32 MiB",
+      "Maximum total size of one user's stored write results. The cluster stores the "
+      "result of each write until the client confirms that it has received the result. The "
+      "cluster uses the value that is configured on the current leader. The limit applies "
+      "only if `access` is `closed`, and administrators are exempt. 0 means no limit. "
+      "Default: 32 MiB",
       AT(user_max[SHARE_RESULT_BYTES]), .max = USER_SHARE_MAX },
     { "user-requests-max", CONFIG_NUMBER,
       "Maximum number of requests in flight per user on this server. The limit applies "
@@ -530,9 +530,9 @@ static const struct config_key keys[] = {
       "limit. Default: 1 MiB",
       AT(user_max[SHARE_REQUEST_BYTES]), .max = USER_SHARE_MAX },
     { "user-output-bytes-max", CONFIG_NUMBER,
-      "Maximum total size of the responses that this server buffers for one user until "
-      "the user's clients read them. The limit applies only if `access` is `closed`, and "
-      "administrators are exempt. 0 means no limit. Default: 64 MiB",
+      "Maximum total size of the unread responses that this server buffers for one user's "
+      "clients. The limit applies only if `access` is `closed`, and administrators are "
+      "exempt. 0 means no limit. Default: 64 MiB",
       AT(user_max[SHARE_OUTPUT_BYTES]), .max = USER_SHARE_MAX },
     { "user-bindings-max", CONFIG_NUMBER,
       "Maximum number of triggers, timers and migrations in the recipes that one user "
@@ -567,7 +567,7 @@ static const struct config_key keys[] = {
       .set = set_archive, .expected = "a directory", .explain = explain_path },
     { "scrub-interval", CONFIG_NUMBER,
       "Number of hours between scrubs. A scrub reads the server's entire state database "
-      "and verifies its checksum. 0 disables scrubbing. Default: 24",
+      "and verifies its checksum. The value 0 disables scrubbing. Default: 24",
       AT(audit_hours), .max = AUDIT_HOURS_MAX, .alias = "audit-hours" },
     { "heartbeat-ms", CONFIG_NUMBER,
       "Interval between the leader's heartbeats. Default: 50", AT(heartbeat_ms), .min = 10,
@@ -582,32 +582,32 @@ static const struct config_key keys[] = {
       "Default: 300",
       AT(election_max_ms), .min = 30, .max = 60000 },
     { "lease-ms", CONFIG_NUMBER,
-      "Duration of the leader's lease, during which the leader serves linearizable "
-      "(strong) reads without contacting a quorum. 0 disables leases. A lease is unsafe "
-      "if any server's clock stops or drifts. The value must be less than "
-      "`election-min-ms`. Default: 0",
+      "Duration of the leader's lease. While it holds the lease, the leader serves "
+      "linearizable (strong) reads without contacting a quorum. These reads may return "
+      "stale data if any server's clock stops or drifts. The value 0 disables leases. The "
+      "duration must be less than `election-min-ms`. Default: 0",
       AT(lease_ms), .max = LEASE_MS_MAX },
     { "zone", CONFIG_PARSED,
       "Name of the availability zone or data center in which this server runs. Clients "
-      "skip their search for a nearer server if all servers are in the same zone. "
-      "Default: none",
+      "normally look for the server with the lowest latency. They skip this search if all "
+      "servers are in the same zone. Default: none",
       .set = set_zone, .expected = "a name of at most 63 letters, digits, '.', '-' and '_'" },
     { "lead-priority", CONFIG_NUMBER,
-      "Priority of this server for becoming the leader, from 0 to 1000. When a voting "
-      "server has a higher priority than the leader and has been up to date for 10 "
-      "seconds, the leader transfers leadership to that server. Default: 0",
+      "Priority of this server for becoming the leader, from 0 to 1000. The leader hands "
+      "leadership to a voting server that has a higher priority. That server must first "
+      "have been up to date for 10 seconds. Default: 0",
       AT(placement.lead_priority), .max = LEAD_PRIORITY_MAX },
     { "tls", CONFIG_PARSED,
-      "PEM files with this server's key, its certificate and the CA certificate. Setting "
-      "this key enables TLS. `tidelock cert new` creates one file that contains all "
-      "three. Default: disabled",
+      "PEM files with this server's private key, its certificate and the CA certificate. "
+      "This setting enables TLS. `tidelock cert new` writes the key and both certificates "
+      "to a single file. Default: disabled",
       .set = set_tls,
       .expected = "one or more full paths of PEM files, separated by commas",
       .explain = explain_path },
     { "tls-peers", CONFIG_PARSED,
-      "Certificate names that identify this cluster's servers, if you use your own CA. "
-      "Each name is a DNS name (such as `*.tidelock.svc`), an IP address or a URI. This "
-      "key requires `tls`.",
+      "Certificate names that this server accepts from the cluster's other servers. Set "
+      "this key if you use your own CA. Each name is a DNS name (such as "
+      "`*.tidelock.svc`), an IP address or a URI. This key requires `tls`.",
       .set = set_tls_peers, .expected = "names separated by commas" },
     { "access", CONFIG_PARSED,
       "Access control mode. `open` does not check permissions. `closed` requires TLS and "
@@ -617,9 +617,10 @@ static const struct config_key keys[] = {
       .set = set_access, .expected = "open, permissive or closed" },
     { "audit", CONFIG_PARSED,
       "What the server records in the audit log, which is in the `audit` subdirectory of "
-      "the data directory. `admin` records logins, denied requests and administrative "
-      "actions, unless `access` is `open`. `writes` additionally records every write, "
-      "regardless of the `access` setting. Default: admin",
+      "the data directory. The value `admin` records logins, denied requests and "
+      "administrative actions. The value `writes` records these events and every write. If "
+      "`access` is `open`, `admin` records nothing, but `writes` still records every "
+      "write. Default: admin",
       .set = set_audit, .expected = "admin or writes" },
     { "log-level", CONFIG_PARSED,
       "Lowest severity of the messages that the server logs. Default: info",

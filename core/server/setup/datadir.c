@@ -74,9 +74,10 @@ static int lock_take(struct datadir *d, char *why)
 /* --- the identity --- */
 
 /* Appended to what is said of a directory that must not vote: the way back. */
-#define COME_BACK                                                                          \
-    "rejoin with --join HOST:PORT --rejoin, where HOST:PORT is the client address of a " \
-    "running server. Rejoining moves the old data into a subdirectory"
+#define COME_BACK \
+    "To rejoin the cluster, start this server with --join HOST:PORT --rejoin. HOST:PORT " \
+    "is the client address of a running server. Rejoining moves the old data into a " \
+    "subdirectory"
 
 static bool has_memory(const struct datadir *d)
 {
@@ -104,8 +105,8 @@ static int log_expect(const struct datadir *d, const struct config *c, char *why
     if (!d->identity.joined || d->identity.is_new) return 0;
     if (config_is_alone(c) || !is_empty(d->log)) return 0;
     snprintf(why, CONFIG_WHY_MAX,
-             "%s is missing or empty, and this server cannot safely vote without its log: "
-             "restore the log, or " COME_BACK,
+             "%s is missing or empty, and this server cannot safely vote without its log. "
+             "Restore the log, or rejoin. " COME_BACK,
              d->log);
     return ERR_DAMAGED;
 }
@@ -121,9 +122,9 @@ static int member_expect(const struct datadir *d, char *why)
     if (!d->identity.removed) return 0;
     snprintf(
         why, CONFIG_WHY_MAX,
-        "data directory %s can no longer be used, because this server was removed from "
-        "the cluster or has rejoined with another directory. Either empty this "
-        "directory, or " COME_BACK,
+        "data directory %s can no longer be used, because this server was removed from the "
+        "cluster or has rejoined with another directory. Empty this directory, or "
+        "rejoin. " COME_BACK,
         d->path);
     return ERR_NO_MEMBER;
 }
@@ -145,7 +146,8 @@ static int move_one(const struct datadir *d, const char *aside, const char *name
     snprintf(from, sizeof from, "%s/%.255s", d->path, name);
     snprintf(to, sizeof to, "%s/%.255s", aside, name);
     if (rename(from, to) == 0 || errno == ENOENT) return 0;
-    return os_fail(why, CONFIG_WHY_MAX, from, "move it into the aside-* subdirectory");
+    return os_fail(why, CONFIG_WHY_MAX, from,
+                   "move this old data into the aside-* subdirectory");
 }
 
 /* The identity goes last: a crash between leaves one without a log, which is refused. */

@@ -38,9 +38,9 @@ int datadir_copy_expect_whole(const char *folder, char why[CONFIG_WHY_MAX])
         snprintf(path, sizeof path, "%s/%s", folder, e->d_name);
         if (!is_data(path)) continue;
         snprintf(why, CONFIG_WHY_MAX,
-                 "%.300s is a data directory inside another data directory, probably "
-                 "because the target of `cp -a` already existed: move the inner directory "
-                 "elsewhere, and pass its new path to --from",
+                 "%.300s is a data directory inside another data directory: move the inner "
+                 "directory elsewhere, and pass its new path to --from. Such nesting "
+                 "happens when `cp -a` copies to a directory that already exists",
                  path);
         code = ERR_CONFIG;
     }
@@ -67,7 +67,7 @@ static int copy_bytes(int from, int to, const char *path)
     }
     if (got < 0)
         return os_fail(copying.why, CONFIG_WHY_MAX, path,
-                       "read the file's source in the --from directory");
+                       "copy this file, because the original under --from is unreadable");
     return fsync(to) == 0 ? 0 : os_fail(copying.why, CONFIG_WHY_MAX, path, "sync it");
 }
 
@@ -170,7 +170,7 @@ static int make_folder(const char *from, const char *data, char *why)
     if (geteuid() != 0 || stat(from, &s) != 0) return 0;
     return chown(data, s.st_uid, s.st_gid) == 0
                ? 0
-               : os_fail(why, CONFIG_WHY_MAX, data, "set its owner");
+               : os_fail(why, CONFIG_WHY_MAX, data, "set the owner of this directory");
 }
 
 int datadir_copy(const char *from, const char *data, char why[CONFIG_WHY_MAX])
@@ -202,7 +202,8 @@ int datadir_copy_owner(const char *data, char why[CONFIG_WHY_MAX])
 {
     if (geteuid() != 0) return 0;
     if (stat(data, &owner) != 0 || nftw(data, give, FILES_OPEN_MAX, FTW_PHYS) != 0) {
-        return os_fail(why, CONFIG_WHY_MAX, data, "set the owner of its files");
+        return os_fail(why, CONFIG_WHY_MAX, data,
+                       "set the owner of the files in this directory");
     }
     return 0;
 }

@@ -195,8 +195,8 @@ static bool values_read(struct identity *i, const struct lines *l)
 static int damaged(const char *path, char *why)
 {
     snprintf(why, CONFIG_WHY_MAX,
-             "%s is damaged: keep this server stopped until you restore the file, or "
-             "rejoin with --join HOST:PORT --rejoin",
+             "%s is damaged: restore the file before you start this server. If you have no "
+             "copy of the file, rejoin the cluster with --join HOST:PORT --rejoin",
              path);
     return ERR_DAMAGED;
 }
@@ -221,9 +221,9 @@ static int format_parse(struct identity *i, char **at, const char *path, char *w
     if (number == IDENTITY_FORMAT_LEVEL_1) return 0;
     if (number != IDENTITY_FORMAT) {
         snprintf(why, CONFIG_WHY_MAX,
-                 "%s: this file has format %.20s, which another version of Tidelock "
-                 "wrote: run that version", path,
-                 format);
+                 "%s: another version of Tidelock wrote this file, in a format (%.20s) "
+                 "that this version cannot read: run the version that wrote the file",
+                 path, format);
         return ERR_OTHER_VERSION;
     }
     level = line_after(at, "level = ");
@@ -311,9 +311,9 @@ static int members_compare(struct identity *i, struct config *c, const char *kno
         i->superseded = true;
     } else if (!config_members_adopt(c, known) || !fits(c, configured)) {
         snprintf(why, CONFIG_WHY_MAX,
-                 "%.100s: `members` was %.150s at the first start, but is now %.*s: "
-                 "remove the `members` setting, and add or remove servers with `tidelock "
-                 "member`",
+                 "%.100s: `members` was %.150s at the first start, but is now %.*s. "
+                 "Editing `members` cannot change an existing cluster: remove the setting, "
+                 "and use `tidelock member` instead",
                  i->folder, known, (int) (members.len < 150 ? members.len : 150),
                  (const char *) members.ptr);
         code = ERR_CONFIG;

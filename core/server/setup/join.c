@@ -246,7 +246,8 @@ static void give_up_place(struct attempt *a)
     }
     if (a->lost_presence == THERE) {
         snprintf(text, sizeof text,
-                 "server %u is already running: give this server another id, or use --join",
+                 "server %u is already running, so its ID is taken: give this server "
+                 "another id, or use --join",
                  id);
         end(a, ERR_MEMBER_EXISTS, text);
         return;

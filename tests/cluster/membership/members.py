@@ -250,7 +250,7 @@ def a_wiped_founder_with_its_old_flags_is_told_to_join():
     flags, _ = wipe(1)
     assert "--members" in flags, flags
     lone = start_without_dev(1, flags, "lone")
-    wait_end(lone, "this server's address belongs to a member of another cluster")
+    wait_end(lone, "another cluster expects one of its members at this server's address")
     assert "--join" in lone.text()
     get_on(writers, STEPS)
     cluster.dev("add", "--node", "1")

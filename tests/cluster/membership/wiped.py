@@ -69,7 +69,8 @@ def check_ends_as_forgetful(node):
     same(servers.pop(node).end(), 1, "exit status")
     last = [line for line in log_of(node).splitlines() if "level=error" in line][-1]
     assert "so the server cannot safely vote" in last, last
-    assert "restore the server's original data directory, or add the server" in last, last
+    assert "Restore the server's original data directory" in last, last
+    assert "To rejoin the cluster, start the server once" in last, last
 
 
 def knows(node, other):

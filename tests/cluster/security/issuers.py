@@ -177,7 +177,7 @@ def a_certificate_that_can_never_work_is_rejected_with_the_reason() -> None:
             ("nameless", [], "no subject alternative name")):
         issue(name, "third", extensions)
         is_rejected(check(bundle(name)), reason)
-    is_rejected(check("rsa.pem", peers=""), "from their certificates in the tls-peers setting")
+    is_rejected(check("rsa.pem", peers=""), "set tls-peers to the names in the other servers'")
 
 
 @rule
@@ -191,7 +191,7 @@ def a_peer_name_that_can_never_match_is_rejected() -> None:
 def the_ca_of_a_files_own_certificate_cannot_be_removed() -> None:
     before = read("web.access", "ann.access")
     status, text = call(TIDELOCK, "cert", "trust", "--only", "other.crt", "ann.access", "rsa.pem")
-    assert status == 1 and "by a CA that would be removed" in text, text
+    assert status == 1 and "cannot remove the old CA" in text, text
     assert "no file was changed" in text, text
     same(read("web.access", "ann.access"), before, "the other files")
 

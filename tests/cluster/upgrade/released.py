@@ -151,7 +151,7 @@ def a_configuration_of_that_release_keeps_its_cluster_and_its_data() -> None:
     old.end()
     new = start(BIN)
     same(new.process.wait(20), 2, "the status of a start that would begin anew")
-    lines[1] = new.text().split("or write ")[1].split(" to keep using")[0]
+    lines[1] = new.text().split("instead, write ")[1].splitlines()[0]
     new = start(BIN)
     new.wait_serving(at)
     same(command("tidelock", "get", "/kept", TIDELOCK_SERVERS=at), "x", "what it holds")

@@ -171,7 +171,7 @@ static void a_server_needs_a_certificate_that_clients_and_peers_accept(void)
     STR(mistake(with_key(ISSUE(.names = name), root), PEER), "");
     HAS(mistake(with_key(ISSUE(.names = name), root),
                 (struct tls_source){ .has_peers = true, .peers = "" }),
-        "list the names from their certificates in the tls-peers setting");
+        "set tls-peers to the names in the other servers' certificates");
     STR(mistake(with_key(ISSUE(.names = "URI:" TLS_ROLE "prod"), root),
                 (struct tls_source){ .has_peers = true }),
         "");
@@ -397,7 +397,7 @@ static void trusting_only_a_ca_keeps_the_chain_up_to_it(void)
 
     STR(trust(all, root, true), formatted("+0 -1 %s%s%s", leaf, middle, root));
     STR(trust(all, middle, true), formatted("+0 -2 %s%s", leaf, middle));
-    HAS(trust(all, other, true), "was issued by a CA that would be removed");
+    HAS(trust(all, other, true), "cannot remove the old CA, because it issued");
     STR(trust(formatted("%s%s", other, root), middle, true), formatted("+1 -2 %s", middle));
     HAS(trust(formatted("%s%s", root, ISSUE(.name = "leaf")), root, true),
         "without its private key");

@@ -100,8 +100,8 @@ static void a_malformed_value_is_refused_with_what_is_expected(void)
     IS(read_text("id = 17\n"), ERR_CONFIG);
     refused_at(1, "id must be a number from 1 to 16");
     IS(read_text("\nclient = 7400\n"), ERR_CONFIG);
-    refused_at(2, "client must be host:port, [v6]:port, unix:/path, or one network address and one "
-                  "unix:/path separated by a comma");
+    refused_at(2, "client must be host:port, [v6]:port or unix:/path. For both a port and "
+                  "a socket, write host:port,unix:/path");
     IS(read_text("cache-bytes = many\n"), ERR_CONFIG);
     refused_at(1, "cache-bytes must be a number from 1048576 to 1099511627776");
 }
@@ -295,8 +295,9 @@ static void a_directory_with_the_old_literal_name_is_not_left_behind(void)
     OK(mkdir(literal, 0700) == 0);
     IS(read_text(text), ERR_CONFIG);
     snprintf(want, sizeof want,
-             "`data` is now parsed as %s/a, but release 0.1.0 parsed it as %s, and that "
-             "directory exists: rename the directory to %s/a, or write data = \"%s\" to keep using it",
+             "the `data` setting now means %s/a, but release 0.1.0 read the same setting "
+             "as %s. That old directory still exists: rename it to %s/a. To keep the old "
+             "name instead, write data = \"%s\"",
              folder, literal, folder, literal);
     STR(why, want);
     IS(read_flags("--config", file, "--data", "/d", NULL), 0);
@@ -525,7 +526,7 @@ static void what_goes_with_tls_is_refused_without_it(void)
     STR(c.tls, "/a/key.pem, /a/ca.pem");
     OK(c.is_watching);
     IS(read_text("dev = true\naccess = watch\n"), ERR_CONFIG);
-    OK(strstr(why, "access = permissive (watch) requires the `tls` setting") != NULL);
+    OK(strstr(why, "permissive (older name: watch) requires the `tls` setting") != NULL);
     IS(read_text("dev = true\ntls-peers = *.a.b\n"), ERR_CONFIG);
     OK(strstr(why, "the `tls-peers` setting requires the `tls` setting") != NULL);
     IS(read_text("access = shut\n"), ERR_CONFIG);

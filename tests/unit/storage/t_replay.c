@@ -148,7 +148,7 @@ static void a_time_includes_its_batch_and_needs_a_later_one(void)
     IS(replay(folder, 0, times_ms[SLOTS]), ERR_BAD_OPTION);
     HAS(why, "omit --to-time");
     IS(replay(folder, 0, times_ms[1] - 1001), ERR_BAD_OPTION);
-    HAS(why, "up to 2 s after the requested time");
+    HAS(why, "the backup is 2 s newer than the requested time");
     scratch_wipe(folder);
 }
 

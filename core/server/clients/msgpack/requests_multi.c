@@ -209,12 +209,6 @@ static bool op_read(const msgpack_object *op, struct want *w)
     return !o.bad && o.left == 0;
 }
 
-static int op_refuse(struct rpc_values *v, uint32_t i, const char *what)
-{
-    snprintf(v->why, sizeof v->why, "op %u %s", (unsigned) i, what);
-    return ERR_BAD_PARAMS;
-}
-
 int requests_multi(struct requests *q, struct rpc_values *v, struct job *j)
 {
     struct request r = { .kind = REQUEST_WRITE };
@@ -226,10 +220,16 @@ int requests_multi(struct requests *q, struct rpc_values *v, struct job *j)
     for (uint32_t i = 0; i < ops->via.array.size; i++) {
         const msgpack_object *op = &ops->via.array.ptr[i];
         if (op->type != MSGPACK_OBJECT_ARRAY || !op_read(op, &w)) {
-            return op_refuse(v, i, "is malformed: see `multi` in the protocol reference");
+            snprintf(v->why, sizeof v->why,
+                     "op %u is malformed: see `multi` in the protocol reference",
+                     (unsigned) i);
+            return ERR_BAD_PARAMS;
         }
         if ((w.flags & TX_EPHEMERAL) != 0 && r.session == 0) {
-            return op_refuse(v, i, "creates an ephemeral node, which needs a session");
+            snprintf(v->why, sizeof v->why,
+                     "op %u creates an ephemeral node, which needs a session",
+                     (unsigned) i);
+            return ERR_BAD_PARAMS;
         }
         write_put_want(q, &r, &w);
     }

@@ -26,8 +26,8 @@ int requests_level(struct rpc_values *v, const struct rpc_read_options *o, struc
         (bounded && lag->number == 0)) {
         return requests_refuse(
             v, ERR_BAD_OPTION,
-            "an option is missing: consistency \"session\" requires `at_least` (a zxid), "
-            "and consistency \"bounded\" requires `max_lag_ms` (1 or more)");
+            "the options do not match: use consistency \"session\" together with "
+            "`at_least` (a zxid), or \"bounded\" together with `max_lag_ms` (1 or more)");
     }
     if (!session && !bounded) return requests_consistency(v, &o->consistency, j);
     j->class = JOB_READ;
