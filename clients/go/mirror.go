@@ -74,7 +74,7 @@ func (c *Client) Mirror(path string, options MirrorOptions) (*Mirror, error) {
 		return nil, newError("bad_path", "the path must start with a slash and have at most %d bytes", pathBytesMax)
 	}
 	if !hasValidNames(path) {
-		return nil, newError("bad_path", `the path must not contain a control character or an empty, "." or ".." component`)
+		return nil, newError("bad_path", `the path must not contain control characters, empty components, or the components "." and ".."`)
 	}
 	if _, err := newRequest("watch", []any{path}, nil); err != nil {
 		return nil, err

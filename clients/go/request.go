@@ -98,8 +98,11 @@ func (r *request) encodeOptions(e *encoder, options Map) error {
 		case "session", "seq", "ack", "abandon", "guard": // added to each copy of the write
 		case waitKey:
 			limit, _ := value.(time.Duration)
-			if _, both := options["timeout_ms"]; both || r.method != "call" {
-				return newError("bad_option", "the Wait option applies only to recipe calls, and cannot be combined with timeout_ms")
+			if r.method != "call" {
+				return newError("bad_option", "the Wait option applies only to recipe calls")
+			}
+			if _, both := options["timeout_ms"]; both {
+				return newError("bad_option", "the options Wait and timeout_ms cannot be combined")
 			}
 			if limit < 0 {
 				limit = 0

@@ -132,8 +132,8 @@ static bool check_characters(struct rule_reader *r, struct bytes line)
         return rule_mistake(
             r,
             "the rule contains U+%04X, which is invisible or looks like an ASCII "
-            "character: retype the rule. To keep the character, quote the name and put "
-            "\\ before the character",
+            "character: retype the rule. If the character is part of a node name, put the "
+            "name in \"quotes\" and write \\ before the character",
             c);
     }
     return true;
@@ -151,12 +151,14 @@ static bool read_path(struct rule_reader *r, struct bytes rest)
     if (r->rule.only && !bytes_equal(word, BYTES_LIT("only"))) {
         return rule_mistake(
             r,
-            "unexpected `%s` after the path: only the word `only` may follow; "
-            "put a path that contains spaces in \"quotes\"",
+            "unexpected `%s` after the path: if the path contains spaces, put it in "
+            "\"quotes\". Nothing may follow a path except the keyword `only`",
             rule_shown(word, text));
     }
     if (!rule_word(&rest, &word)) return true;
-    return rule_mistake(r, "unexpected `%s` after `only`: write one path per line",
+    return rule_mistake(r,
+                        "unexpected `%s` after the keyword `only`, which must end the "
+                        "rule: write one path per line",
                         rule_shown(word, text));
 }
 

@@ -491,8 +491,9 @@ static bool own_read(const struct rule_reader *reader, const struct rules_source
     const char *wrong = source->before_level_3 ? LEVEL_TOO_LOW : NULL;
 
     if (l->denies) {
-        wrong = "cannot be used in a deny rule: to prevent a user from owning a recipe, "
-                "remove the `allow own` rule, or deny `admin` on /tidelock/recipes/NAME";
+        wrong =
+            "cannot be used in a deny rule: remove the user's `allow own` rule instead. To "
+            "exclude a single recipe, write `deny admin /tidelock/recipes/NAME`";
     }
     while (wrong == NULL && rule_word(&names, &name)) {
         if (own_name_is_valid(name)) continue;
@@ -519,10 +520,11 @@ static const char *unknown_word(struct bytes word)
     if (names_function(word))
         return "is not a function that clients can call: check its name";
     if (bytes_equal(word, BYTES_LIT("own")))
-        return "must directly follow `allow` and be followed by recipe names, as in `allow "
-               "own pay_* /apps/pay`";
-    return "is not a permission or a recipe: use read, create, write, delete, admin, own, "
-           "backup, monitor, or a name from `tidelock recipe list`";
+        return "must directly follow `allow`, and recipe names must come next, as in "
+               "`allow own pay_* /apps/pay`";
+    return "is not a permission or a recipe. The permissions are read, create, write, "
+           "delete, admin, own, backup and monitor. To see the recipes, run `tidelock "
+           "recipe list`";
 }
 
 static bool words_read(struct rules *r, const struct rule_reader *reader,
@@ -542,8 +544,8 @@ static bool words_read(struct rules *r, const struct rule_reader *reader,
 
         if (!known && cluster_permission_find(word, &cluster)) {
             tell(reader, why,
-                 "is not a recipe: if you mean the permission of that name, write @ "
-                 "before the name, as in `allow @backup /`",
+                 "is not a recipe. To grant the cluster-wide permission, write @ before "
+                 "the name, as in `allow @backup /`",
                  word);
             return false;
         }
@@ -565,8 +567,7 @@ static bool words_read(struct rules *r, const struct rule_reader *reader,
         const uint64_t bit = right != 0 ? (uint64_t) right : recipe_word(r, word);
         if (bit == 0) {
             tell(reader, why,
-                 "exceeds the limit: a user's rules can name at most 59 recipes and "
-                 "functions",
+                 "exceeds the limit of 59 recipe and function names in one user's rules",
                  word);
             return false;
         }
@@ -581,7 +582,8 @@ static bool fits_reserved(const struct rule_reader *reader, const struct line *l
 {
     if (!path_is_reserved(l->path) || l->words == PERMISSION_ADMIN) return true;
     tell(reader, why,
-         "is reserved for the servers: only the `admin` permission can be granted on it",
+         "is a path reserved for the servers, where only the `admin` permission can be "
+         "granted",
          l->path);
     return false;
 }
@@ -599,8 +601,8 @@ static bool line_add(struct rules *r, struct rule_reader *reader,
         return false;
     if (r->lines_count == RULES_MAX) {
         tell(reader, why,
-             "exceeds the limit: a user can have at most 1000 rules, including those "
-             "inherited with `like`",
+             "exceeds the limit of 1000 rules per user; inherited rules count toward this "
+             "limit",
              l.text);
         return false;
     }

@@ -346,10 +346,12 @@ static const char *options_wrong(const tl_options *o)
         (session_ms < SESSION_TIMEOUT_MIN_MS || session_ms > SESSION_TIMEOUT_MAX_MS)) {
         return "session_timeout_ms must be 0 (the default) or between 1000 and 600000";
     }
-    if (o->reads < TL_READS_STRONG || o->reads > TL_READS_BOUNDED ||
-        (o->reads == TL_READS_BOUNDED) != (o->max_lag_ms > 0)) {
-        return "the option `reads` must be a TL_READS_ constant; `max_lag_ms` and "
-               "TL_READS_BOUNDED must be used together";
+    if (o->reads < TL_READS_STRONG || o->reads > TL_READS_BOUNDED) {
+        return "the option `reads` must be one of the TL_READS_ constants";
+    }
+    if ((o->reads == TL_READS_BOUNDED) != (o->max_lag_ms > 0)) {
+        return "set the option `max_lag_ms` when `reads` is TL_READS_BOUNDED, and leave "
+               "it 0 otherwise";
     }
     if (session_ms == 0 && o->session_file != NULL) {
         return "the option session_file requires a session: set session_timeout_ms";

@@ -75,8 +75,9 @@ int tl_mirror_open(tl_client *c, const char *path, const tl_mirror_options *opti
     }
     if (strlen(path) > PATH_BYTES_MAX) return client_fail(ERR_TOO_LARGE, NULL);
     if (!has_valid_names(path)) {
-        return client_fail(ERR_BAD_PATH, "the path must not contain a control character "
-                                         "or an empty, \".\" or \"..\" component");
+        return client_fail(ERR_BAD_PATH,
+                           "the path must not contain control characters, empty "
+                           "components, or the components \".\" and \"..\"");
     }
     if (c->inherited) return client_fail(ERR_FORKED, NULL);
     tl_mirror *m = *mirror = mem_zalloc(sizeof *m);

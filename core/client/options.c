@@ -4,7 +4,7 @@
 
 static const char size_wrong[] = "options.size must be sizeof(tl_call_options)";
 static const char lag_wrong[] =
-    "the options max_lag_ms and consistency = \"bounded\" must be used together";
+    "set the option `max_lag_ms` when `consistency` is \"bounded\", and omit it otherwise";
 
 static bool is_zero(const char *from, const char *to)
 {

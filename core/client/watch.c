@@ -94,7 +94,7 @@ static const char *flags_refusal(unsigned flags, uint64_t since)
     }
     if ((flags & TL_WATCH_SNAPSHOT) != 0 &&
         ((flags & (TL_WATCH_CHILDREN | TL_WATCH_ONCE)) != 0 || since != 0)) {
-        return "a watch with an initial snapshot cannot also have TL_WATCH_CHILDREN, "
+        return "TL_WATCH_SNAPSHOT cannot be combined with TL_WATCH_CHILDREN, "
                "TL_WATCH_ONCE or a starting zxid";
     }
     return NULL;

@@ -201,8 +201,8 @@ static void skip_damage(struct log_recovery *rec, const struct log_damage *d,
     log_index_forget(&rec->log->index, d->slot_max);
     snprintf(recovered->skipped, sizeof recovered->skipped,
              "%s. No data is lost, because the state database already includes the "
-             "changes up to log position %" PRIu64 " (damaged places: %u). The damaged "
-             "files will be deleted automatically",
+             "changes up to log position %" PRIu64 ". The damaged files will be deleted "
+             "automatically. Damaged regions found: %u",
              d->last, d->slot_max, d->places);
 }
 

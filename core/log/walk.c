@@ -101,8 +101,7 @@ static int judge_chain(struct log_walk *w, uint64_t generation, const struct log
         }
     } else if (h->sum_before != before->sum) {
         return damaged(w, generation, 40,
-                       "a log segment that records a different checksum for the previous "
-                       "segment");
+                       "a checksum that does not match the previous log segment");
     }
     note_lost(w, h->group_first);
     return 0;

@@ -13,8 +13,8 @@ static void deny(struct script_result *out, const char *user,
     out->code = ERR_NOT_PERMITTED;
     buf_printf(&out->message,
                "user %s has no permission for this function of the recipe `%.*s`; ask an "
-               "administrator to run `tidelock user allow %s %.*s PATH`. To allow only "
-               "one function, write %.*s.FUNCTION instead of the recipe name",
+               "administrator to run `tidelock user allow %s %.*s PATH`. That command "
+               "allows all of the recipe's functions; %.*s.FUNCTION allows only one",
                user, len, name, user, len, name, len, name);
 }
 

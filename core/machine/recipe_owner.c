@@ -225,7 +225,7 @@ static enum owner_verdict judge(const struct owner_scope *s, const struct script
     if (!calling_owner_may_call(s, call)) {
         buf_printf(
             deny(out),
-            "the calling recipe is owned by user %s, who has no permission for "
+            "the calling recipe is owned by user %s, who is not permitted to call "
             "`%.*s.%.*s`; ask an administrator to run `tidelock user allow %s %.*s.%.*s "
             "PATH`",
             s->calling->owner.name, PRINTED(call->recipe), PRINTED(call->function),

@@ -480,8 +480,8 @@ static int replay(struct replica *r, uint64_t chosen, char *why, size_t why_size
         if (code != 0) {
             snprintf(why, why_size,
                      "the log entry at position %llu cannot be applied to the state "
-                     "database (%s). Either the log and the database come from different "
-                     "servers or points in time, or one of them is damaged",
+                     "database (%s). One of the two may be damaged. Also check that both "
+                     "come from the same server and the same point in time",
                      (unsigned long long) slot, error_text(code));
             return code;
         }

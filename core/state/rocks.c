@@ -32,7 +32,8 @@ char *rocks_damage_told(int dir_fd)
 
     close(fd);
     if (error != NULL && (len <= 0 || rocks_error_code(error) != ERR_DAMAGED)) {
-        snprintf(error, ERROR_MAX, "Corruption: detected before the last restart");
+        snprintf(error, ERROR_MAX, "Corruption: the database was found damaged before the "
+                                   "last restart");
     }
     return error;
 }

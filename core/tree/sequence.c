@@ -20,8 +20,8 @@ void tx_append_sequence(struct tx *t, struct bytes path, uint64_t next)
 int tx_reject_sequence(struct tx *t, struct bytes path)
 {
     tx_why(t,
-           "run `tidelock upgrade finish` first, because the cluster's current format "
-           "level cannot preserve the sequence counter of %.*s",
+           "copying or restoring a sequence counter requires format level 3: run "
+           "`tidelock upgrade finish` first (node %.*s)",
            (int) path.len, (const char *) path.ptr);
     return ERR_BAD_OPTION;
 }

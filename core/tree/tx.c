@@ -404,8 +404,8 @@ static enum node_life parents_life(const struct tx *t, unsigned flags)
 static int resolve_lease(struct tx *t, const struct tx_creation *how, struct op *op)
 {
     if ((how->flags & TX_EPHEMERAL) == 0 || how->lease_ms > TTL_MS_MAX) {
-        tx_why(t, "only an ephemeral node can have a lease, and the lease must not "
-                  "exceed 100 years");
+        tx_why(t, how->lease_ms > TTL_MS_MAX ? "a lease must not exceed 100 years"
+                                             : "only an ephemeral node can have a lease");
         return ERR_BAD_OPTION;
     }
     if (t->level < LEVEL_0_3) {
@@ -429,11 +429,12 @@ static int resolve_life(struct tx *t, const struct tx_creation *how, struct op *
                   "one");
         return ERR_BAD_OPTION;
     }
-    if (how->ttl_ms > TTL_MS_MAX || how->linger_ms > LINGER_MS_MAX ||
-        (how->linger_ms > 0 && !ephemeral)) {
-        tx_why(t,
-               "the TTL or the linger time is invalid. A TTL is limited to 100 years. A "
-               "linger time requires an ephemeral node and is limited to %u ms",
+    if (how->ttl_ms > TTL_MS_MAX) {
+        tx_why(t, "a TTL must not exceed 100 years");
+        return ERR_BAD_OPTION;
+    }
+    if (how->linger_ms > LINGER_MS_MAX || (how->linger_ms > 0 && !ephemeral)) {
+        tx_why(t, "a linger time requires an ephemeral node and must not exceed %u ms",
                LINGER_MS_MAX);
         return ERR_BAD_OPTION;
     }

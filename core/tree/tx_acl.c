@@ -166,10 +166,8 @@ static int store_acl(struct tx *t, struct bytes path, struct node_acl acl)
     if (err != 0) return err;
     acl.list = acl_stored_form(acl.list);
     if (tx_append_acl(t, path, acl)) return 0;
-    tx_why(
-        t,
-        "an ACL cannot be stored, because an unrelated node exists below " STORED_ACL_ROOT
-        ": delete that node");
+    tx_why(t, "cannot store the ACL, because a node that is not an ACL record is in the "
+              "way below " STORED_ACL_ROOT ": delete that node");
     return ERR_RESERVED;
 }
 
@@ -206,14 +204,16 @@ int tx_set_acl(struct tx *t, struct bytes path, struct bytes acl, int64_t aversi
 static int check_history(struct tx *t, const struct node_history *history, int32_t aversion)
 {
     if (t->level < LEVEL_0_3) {
-        tx_why(t, "run `tidelock upgrade finish` first, because the cluster's current "
-                  "format level cannot restore the versions and times of a node");
+        tx_why(t, "restoring a node's versions and timestamps requires format level 3: run "
+                  "`tidelock upgrade finish` first");
         return ERR_BAD_OPTION;
     }
-    if (history->version == -1 || aversion == -1 || history->created > SEQUENCE_RAISE_MAX) {
-        tx_why(t,
-               "cannot restore the node's metadata: its versions must not be -1, and its "
-               "sequence counter is limited to ten digits");
+    if (history->version == -1 || aversion == -1) {
+        tx_why(t, "cannot restore the node: its data and ACL versions must not be -1");
+        return ERR_BAD_OPTION;
+    }
+    if (history->created > SEQUENCE_RAISE_MAX) {
+        tx_why(t, "cannot restore the node: its sequence counter has more than ten digits");
         return ERR_BAD_OPTION;
     }
     return 0;

@@ -134,7 +134,7 @@ static int delete_listed(struct tx *t, const struct subtree_prefetch *s, struct 
     const uint64_t bytes = s->paths.len + s->nodes * OP_HEAD_BYTES_MAX;
 
     if (s->nodes > ops_left(t) || bytes > bytes_left(t)) {
-        return too_large(t, "the subtree is too large, so delete it in steps");
+        return too_large(t, "the subtree must be deleted in smaller parts");
     }
     for (uint64_t i = 0; i < s->nodes; i++) {
         if (ask_to_delete(t, subtree_prefetch_path(s, i)) != 0) return ERR_NOT_PERMITTED;
@@ -151,7 +151,7 @@ static int delete_whole(struct tx *t, struct bytes path, struct tx_deleted *dele
     int err = 0;
 
     if (s != NULL && s->too_large)
-        return too_large(t, "the subtree is too large, so delete it in steps");
+        return too_large(t, "the subtree must be deleted in smaller parts");
     if (s != NULL && subtree_prefetch_holds(t, s, NULL)) return delete_listed(t, s, deleted);
     err = gather_up(t, path, work_max_of(t, s), &paths, deleted);
     if (err != 0) {
@@ -161,7 +161,7 @@ static int delete_whole(struct tx *t, struct bytes path, struct tx_deleted *dele
     } else if (t->prefetches != NULL && s == NULL) {
         err = subtree_prefetches_request(t->prefetches, path, SUBTREE_PREFETCH_DELETE, t->zxid - 1);
     } else {
-        err = too_large(t, "the subtree is too large, so delete it in steps");
+        err = too_large(t, "the subtree must be deleted in smaller parts");
     }
     buf_fini(&paths);
     return err;
@@ -263,8 +263,8 @@ static int measure_acl(struct subtree_copy *c, const struct node *n)
     if (len == 0) return 0;
     c->bytes += c->path.len + len + OP_HEAD_BYTES_MAX;
     if (c->t->level >= LEVEL_0_3) return 0;
-    tx_why(c->t, "run `tidelock upgrade finish` first, because the cluster's current "
-                 "format level cannot copy the ZooKeeper ACL of %.*s",
+    tx_why(c->t, "copying a ZooKeeper ACL requires format level 3: run `tidelock upgrade "
+                 "finish` first (node %.*s)",
            (int) c->source.len, (const char *) c->source.ptr);
     return ERR_BAD_OPTION;
 }

@@ -96,7 +96,7 @@ class Normalizer {
       if (isPlain || Object.keys(value).length > 0) return this.#fields(value, levels)
     }
     const type = value.constructor?.name || 'object'
-    throw unencodable(`convert the value of type ${type} to a string, number, Buffer, array or plain object`)
+    throw unencodable(`the type ${type} is not supported: convert the value to a string, number, Buffer, array or plain object`)
   }
 }
 

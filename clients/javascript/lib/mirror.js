@@ -31,17 +31,19 @@ class Mirror {
 
   constructor (client, path, options) {
     const { maxStaleness, linearizable = false, maxBytes = 64 << 20, ...unknown } = checkOptions(options)
-    if (linearizable !== (maxStaleness === undefined) || Object.keys(unknown).length > 0) {
-      throw createError('bad_option',
-        'a mirror needs exactly one of the options maxStaleness and `linearizable: true`; the only other option is maxBytes')
+    if (Object.keys(unknown).length > 0) {
+      throw createError('bad_option', 'a mirror accepts only the options maxStaleness, linearizable and maxBytes')
+    }
+    if (linearizable !== (maxStaleness === undefined)) {
+      throw createError('bad_option', 'a mirror needs either maxStaleness or `linearizable: true`, but not both')
     }
     if (!((linearizable || (Number.isFinite(maxStaleness) && maxStaleness > 0)) && maxBytes > 0)) {
       throw createError('bad_option', 'maxStaleness and maxBytes must be positive numbers')
     }
     checkPath(path)
     if (!isWellFormed(path)) {
-      throw createError('bad_path',
-        'the path must start with a slash, and must not contain a control character or an empty, "." or ".." component')
+      throw createError('bad_path', 'the path must start with a slash. It must not contain control characters, ' +
+        'empty components, or the components "." and ".."')
     }
     this.path = path
     this.#client = client

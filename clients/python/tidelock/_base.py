@@ -91,7 +91,7 @@ class BaseGrant:
         """Why the grant was lost. It is None while the grant is held, and after a release."""
         hold = self._hold
         if self._driver.forked:
-            return make_error("forked", "the parent process acquired this lock before fork()")
+            return make_error("forked", "after fork(), only the parent process holds this lock")
         if hold.ended:
             return hold.error
         return None if ops.is_held(hold) else ops.loss(hold)

@@ -109,8 +109,9 @@ class Deployment:
     def _store(self, changed: Dict[str, Any]) -> Operation[bool]:
         for name in (yield ops.read_request("status", (), {}, self._until))["shipped"]:
             if name in changed and not changed[name]:
-                raise make_error("refused", f"{name} is a built-in recipe; rename the file, or "
-                                 "first override the recipe with `tidelock recipe put --shipped`")
+                raise make_error("refused", f"{name} is a built-in recipe; rename your file. To "
+                                 "replace the built-in recipe instead, deploy the file once with "
+                                 "`tidelock recipe put --shipped`")
         writes = [["set", _RECIPES + name, self._sources[name], node["stat"]["version"]] if node
                   else ["create", _RECIPES + name, self._sources[name], {"parents": True}]
                   for name, node in changed.items()]

@@ -258,8 +258,8 @@ def acquire(function: str, args: Any, wait: Optional[float], release: str = "",
     request = _waiting_call(function, args, wait)
     request.release, request.opens_session = release or request.release, opens_session
     if not request.release:
-        raise make_error("bad_params", f"pass release=NAME to name the recipe function that "
-                                       f"releases what {function} acquires")
+        raise make_error("bad_params", f"the client does not know how to release a lock acquired "
+                                       f"by {function}: pass release=FUNCTION_NAME")
     hold = yield from _hold(request)
     if not hold:
         raise make_error("timeout", f"the recipe function {function} returned no lock grant")
@@ -286,8 +286,8 @@ def _hold(request: Write) -> Operation[Optional[Hold]]:
     hold: Optional[Hold] = yield request
     if hold and not is_held(hold):  # the process was paused after the response had arrived
         if hold.ended and not hold.error:
-            raise make_error("closed", "the lock was acquired, but it was released or the client "
-                                       "was closed before the call returned")
+            raise make_error("closed", "the lock was released, or the client was closed, "
+                                       "just after the lock was acquired")
         cause = loss(hold)
         if len(hold.paths) > 1 and cause.name == "no_node":  # the other locks are still held
             yield hold.release_call()

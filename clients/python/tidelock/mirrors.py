@@ -38,8 +38,8 @@ class _BaseMirror(Generic[D]):
             raise make_error("bad_option", "max_staleness and max_bytes must be positive numbers")
         if not isinstance(path, str) or not _PATH.fullmatch(path):
             raise make_error("bad_path", "the path must be a string that starts with a slash. It "
-                             'must not contain a control character or an empty, "." or ".." '
-                             "component")
+                             "must not contain control characters, empty components, or the "
+                             'components "." and ".."')
         encode("watch.many", [[[1 << 32, path]], {"since": 1 << 32}])
         self._driver: D = driver
         self._replica = Replica(driver.engine, path, max_staleness, max_bytes)

@@ -98,9 +98,9 @@ bool rules_have_heir(struct resolver *r, struct bytes user, struct buf *why)
     }
     if (found) {
         buf_printf(why,
-                   "the user %.*s inherits these rules, and deleting them would also "
-                   "remove any deny rules that it inherits: first end the inheritance "
-                   "with `tidelock user like %.*s %.*s --remove`",
+                   "the user %.*s inherits these rules, including any deny rules, so they "
+                   "cannot be deleted: first end the inheritance with `tidelock user like "
+                   "%.*s %.*s --remove`",
                    (int) name.len, (const char *) name.ptr, (int) name.len,
                    (const char *) name.ptr, (int) user.len, (const char *) user.ptr);
     }
@@ -144,13 +144,14 @@ int rules_stored_check(struct resolver *r, const struct want *w)
     if (!stores_rules(w)) return 0;
     if (is_temporary(w)) {
         return refuse(r, ERR_BAD_OPTION,
-                      "permission rules must be stored in a persistent node; for "
-                      "temporary access, use `tidelock user add --ttl`");
+                      "permission rules need a persistent node, not an ephemeral, "
+                      "container or TTL node. To "
+                      "give a user temporary access, run `tidelock user add --ttl`");
     }
     if (bytes_equal(user, BYTES_LIT(PRINCIPAL_ADMIN_NAME))) {
         return refuse(r, ERR_BAD_PARAMS,
-                      "the name `admin` is reserved for the root user of a server's "
-                      "machine, and cannot have rules: choose another user name");
+                      "the user name `admin` is reserved and cannot have permission rules: "
+                      "choose another name");
     }
     if (!access_name_fits(user) || (w->flags & TX_SEQUENTIAL) != 0) {
         return refuse(r, ERR_BAD_PATH,

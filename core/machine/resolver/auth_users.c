@@ -231,9 +231,8 @@ static const char *change(struct resolver *r, const struct user_ask *u, uint64_t
         return "the name `anybody` is reserved for clients without a key: give them "
                "permissions with `tidelock user allow anybody PERMISSIONS PATH`";
     }
-    return "the name `admin` is reserved for the root user of a server's machine: to "
-           "create an administrator, choose another name and run `tidelock user add NAME "
-           "--admin`";
+    return "the name `admin` is reserved for the root user on the server's host. To create "
+           "an administrator, run `tidelock user add NAME --admin` with another name";
 }
 
 void user_resolve(struct resolver *r, const struct asker *a, const struct request *q)

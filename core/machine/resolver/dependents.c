@@ -307,7 +307,8 @@ static void first_error_put(struct update *u, const struct loaded *loaded)
             script_node_data(&u->r->tx.over.view, SCRIPT_DIRECTORY, name).ptr != NULL) {
             continue;
         }
-        buf_printf(&u->first_error, "the first recipe requires the library %.*s",
+        buf_printf(&u->first_error,
+                   "the first recipe in this list requires the library %.*s",
                    (int) name.len, (const char *) name.ptr);
         return;
     }
@@ -335,7 +336,8 @@ static int rebind(struct update *u, struct bytes name, struct bytes bindings)
 
     if (code == 0) code = recipe_bind(u->r, name, bindings);
     if (code != 0) {
-        buf_printf(u->why, "the new triggers of %.*s cannot be stored: ", (int) name.len,
+        buf_printf(u->why,
+                   "cannot update the triggers of the recipe %.*s: ", (int) name.len,
                    (const char *) name.ptr);
         buf_put_bytes_raw(u->why, t->why.len > 0 ? buf_bytes(&t->why)
                                                  : bytes_str(error_text(code)));

@@ -118,10 +118,8 @@ void deployment_reject_own_hold(struct resolver *r)
     r->out.code = ERR_REFUSED;
     r->out.held = false;
     buf_clear(&r->out.message);
-    buf_printf(
-        &r->out.message,
-        "this request starts a data migration of the recipe %.*s. The request also fires "
-        "a trigger, which cannot run during the migration: deploy the recipe in a "
-        "separate request",
-        (int) name.len, (const char *) name.ptr);
+    buf_printf(&r->out.message,
+               "one request cannot both start a data migration of the recipe %.*s and fire "
+               "that recipe's triggers: deploy the recipe in a separate request",
+               (int) name.len, (const char *) name.ptr);
 }

@@ -32,9 +32,8 @@ static int fail_many(struct events *e)
     char text[200];
 
     snprintf(text, sizeof text,
-             "one write caused too many trigger runs (%u) and exceeded the budget for "
-             "triggers: change fewer nodes per request, or check whether the triggers "
-             "fire each other in a loop",
+             "one write caused too many trigger runs (%u): change fewer nodes per "
+             "request, or check whether the triggers fire each other in a loop",
              e->runs);
     return fail(e->r, ERR_OVER_BUDGET, text);
 }

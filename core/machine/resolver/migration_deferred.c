@@ -86,8 +86,8 @@ static void report_lost(struct resolver *r, struct bytes recipe, struct bytes fu
 {
     buf_clear(&r->out.message);
     buf_put_text(&r->out.message,
-                 "the trigger had to be postponed until a data migration ends, but its "
-                 "event is too large to store");
+                 "the trigger was skipped: it cannot run during a data migration, and the "
+                 "event is too large to save for later");
     script_undone(r, recipe, function);
 }
 

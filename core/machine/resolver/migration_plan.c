@@ -179,15 +179,17 @@ int migration_check_member(struct resolver *r, struct bytes name, struct buf *wh
     struct migration m;
     const bool member = migration_load_lead(r, name, &m);
 
-    if (member) {
+    if (member && m.s.phase == MIGRATION_RUNNING) {
+        buf_printf(why,
+                   "the recipe %.*s is part of a data migration: retry when the migration "
+                   "is done, or abort the migration with `tidelock recipe rollback %.*s`",
+                   (int) name.len, (const char *) name.ptr, (int) m.s.lead.len,
+                   (const char *) m.s.lead.ptr);
+    } else if (member) {
         buf_printf(why,
                    "the recipe %.*s is part of a data migration: retry when the "
                    "migration is done",
                    (int) name.len, (const char *) name.ptr);
-    }
-    if (member && m.s.phase == MIGRATION_RUNNING) {
-        buf_printf(why, ", or abort the migration with `tidelock recipe rollback %.*s`",
-                   (int) m.s.lead.len, (const char *) m.s.lead.ptr);
     }
     migration_fini(&m);
     return member ? ERR_REFUSED : 0;
@@ -218,8 +220,8 @@ int migration_check_pinned(struct resolver *r, struct bytes names, struct buf *w
     }
     if (pinned) {
         buf_printf(why,
-                   "%.*s cannot be changed now, because rolling back a migration "
-                   "would need its current version; ",
+                   "the recipe %.*s must stay unchanged until a data migration ends, in "
+                   "case the migration is rolled back; ",
                    (int) name.len, (const char *) name.ptr);
         (void) migration_check_member(r, buf_bytes(&lead), why);
     }
@@ -245,21 +247,19 @@ static int versions_check(struct bytes name, struct bytes bindings, uint64_t fro
                    missing = version_missing(bindings, from);
 
     if (newest >= from && missing > newest) return 0;
-    buf_printf(why,
-               "%.*s: the recipe's data is at version %" PRIu64 ", but the new "
-               "source code ",
-               (int) name.len, (const char *) name.ptr, from);
     if (newest < from) {
         buf_printf(why,
-                   "is written for version %" PRIu64 ": to return to the old data "
+                   "%.*s: the recipe's data is at version %" PRIu64 ", but the new source "
+                   "code is written for version %" PRIu64 ": to return to the old data "
                    "format, add a migration to version %" PRIu64 " that converts the "
                    "data back",
-                   newest, from + 1);
+                   (int) name.len, (const char *) name.ptr, from, newest, from + 1);
     } else {
         buf_printf(why,
-                   "has no migration to version %" PRIu64 ": add a migration to the "
+                   "%.*s: the recipe's data is at version %" PRIu64 ", but the new source "
+                   "code has no migration to version %" PRIu64 ": add a migration to the "
                    "recipe's `on` table for every version up to %" PRIu64,
-                   missing, newest);
+                   (int) name.len, (const char *) name.ptr, from, missing, newest);
     }
     return ERR_REFUSED;
 }
@@ -369,8 +369,8 @@ int migration_begin(struct resolver *r, struct bytes names, struct buf *why)
         return ERR_NOT_ALL_READY;
     }
     if (plan_create(r, lead, names)) return 0;
-    buf_put_text(why, "a deployment that starts a migration can include at most 1024 "
-                      "recipes and replace at most 1.5 MiB of source code: deploy fewer "
-                      "recipes at once");
+    buf_put_text(why, "the deployment is too large to start a data migration: deploy fewer "
+                      "recipes at once. It can include at most 1024 recipes and replace at "
+                      "most 1.5 MiB of source code");
     return ERR_TOO_LARGE;
 }

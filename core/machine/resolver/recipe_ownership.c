@@ -185,9 +185,9 @@ static int check_patterns(struct resolver *r, struct bytes recipe, const char *o
 
         if (!has_path || owner_covers_pattern(rules, recipe, b.pattern)) continue;
         buf_printf(&r->tx.why,
-                   "the trigger %.*s.%.*s is bound to %.*s, but its owner %s lacks read "
-                   "and write permission on that path: bind the trigger to a path that "
-                   "the owner's `allow own` rule covers",
+                   "the trigger %.*s.%.*s cannot watch %.*s, because the recipe's owner %s "
+                   "lacks read and write permission there: use a path within the owner's "
+                   "`allow own` rule",
                    PRINTED(recipe), PRINTED(b.function), PRINTED(b.pattern), owner);
         return ERR_NOT_PERMITTED;
     }

@@ -99,9 +99,9 @@ static int history_admit(struct resolver *r, uint64_t versions)
     if (versions <= SCRIPT_HISTORY_PINNED_MAX) return 0;
     buf_clear(&r->tx.why);
     buf_printf(&r->tx.why,
-               "the recipe's history is full, because a waiting call still uses the "
-               "version from %d deployments ago. Find the call with `tidelock recipe "
-               "waiting`, then cancel the call or end its session",
+               "the recipe has reached the limit of %d stored versions, and a waiting "
+               "call still uses the oldest one. Find that call with `tidelock recipe "
+               "waiting`, then cancel it or end its session",
                SCRIPT_HISTORY_PINNED_MAX);
     return ERR_OVER_QUOTA;
 }

@@ -83,8 +83,8 @@ static void run_apart(struct chain *c, const struct binding *b,
 
     if (tx_ops_left(&c->tx) == 0) {
         undone(c->events.r, b,
-               "earlier triggers in the same transaction already reached the limit on "
-               "the number of operations");
+               "the trigger was skipped, because earlier triggers used up the "
+               "transaction's limit on operations");
         return;
     }
     tx_begin_inside(&inside, &c->tx);
@@ -141,8 +141,8 @@ static bool chain_join(struct following *f, struct chain *c, const struct bindin
     if (f->written <= FOLLOW_BYTES_MAX && tx_join(&f->r->tx, &c->tx) == 0) return true;
     if (f->heard > 0) return false;
     undone(f->r, b,
-           "the trigger wrote more than fits in the transaction that deletes "
-           "the node");
+           "the trigger's writes were discarded, because they exceed the transaction size "
+           "limit");
     return true;
 }
 

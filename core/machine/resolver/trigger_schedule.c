@@ -361,15 +361,15 @@ static int cursor_check(struct resolver *r, const struct timer *t,
     }
     if (r->tx.ops.len == 0 && bytes_equal(cursor, buf_bytes(&p->cursor))) {
         return timer_reject(r, t, ERR_SCRIPT_FAILED,
-                            "the scheduled function wrote nothing and returned "
-                            "`event.at` unchanged, so it would never finish: return nil "
-                            "when the work is done");
+                            "the scheduled function made no progress: it wrote nothing and "
+                            "returned the cursor that it received (`event.at`). Return nil "
+                            "to signal that the work is done");
     }
     if (p->steps + 1 >= TIMER_STEPS_MAX) {
-        return timer_reject(
-            r, t, ERR_OVER_BUDGET,
-            "the scheduled function has reached the limit on steps for one run: return "
-            "nil when the work is done");
+        return timer_reject(r, t, ERR_OVER_BUDGET,
+                            "the scheduled function asked to continue too many times in a "
+                            "row. It is called again whenever it returns a cursor, so "
+                            "return nil when the work is done");
     }
     return 0;
 }

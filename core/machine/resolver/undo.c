@@ -295,9 +295,10 @@ int undo_record_step(struct resolver *r, struct migration_state *s,
                       "a migration cannot delete ephemeral or TTL nodes, because a "
                       "rollback could not restore them");
     } else if (records.len > SLICE_BYTES_MAX) {
-        code = reject(r, ERR_TOO_LARGE,
-                      "one migration step overwrites more than 1 MiB: process fewer "
-                      "nodes per step");
+        code = reject(
+            r, ERR_TOO_LARGE,
+            "one migration step overwrites more than 1 MiB of existing data: process fewer "
+            "nodes per step");
     } else if (summary->writes > 0) {
         code = slice_create(r, log_path(&log, "", s->slices), buf_bytes(&records));
         if (code == 0) s->slices++;

@@ -43,19 +43,16 @@ static int judge(struct resolver *r, uint32_t to, char *why)
         return ERR_BAD_PARAMS;
     }
     if (to < LEVEL_OLDEST || to > r->peers.newest || (to != from + 1 && to + 1 != from)) {
-        snprintf(
-            why, REASON_BYTES_MAX,
-            "cannot change to the requested format level: the cluster is at format level "
-            "%u, and its leader supports levels %u to %u. The level can change by only "
-            "one at a time",
-            (unsigned) from, (unsigned) LEVEL_OLDEST, (unsigned) r->peers.newest);
+        snprintf(why, REASON_BYTES_MAX,
+                 "the cluster is at format level %u, and its leader supports levels %u to "
+                 "%u: request a supported level that is one higher or one lower",
+                 (unsigned) from, (unsigned) LEVEL_OLDEST, (unsigned) r->peers.newest);
         return ERR_BAD_PARAMS;
     }
     if (to < from && r->permissions.mode == ACCESS_CLOSED) {
         snprintf(why, REASON_BYTES_MAX,
-                 "rolling back to format level 1 would lock out every client, because "
-                 "that level does not support users: first restart the servers with "
-                 "`access = open`");
+                 "format level 1 does not support user accounts, so a rollback would lock "
+                 "out every client: first restart the servers with `access = open`");
         return ERR_BAD_PARAMS;
     }
     if (to < from) return 0;

@@ -88,8 +88,8 @@ static struct bytes refusal_of(struct resolver *r, const struct want *w, int cod
         buf_put_bytes_raw(text, BYTES_LIT("the client abandoned this request"));
     } else if (w->kind == WANT_ALIVE || w->kind == WANT_ZOOKEEPER) {
         buf_put_bytes_raw(
-            text, BYTES_LIT("the write requires a live session (`alive`), but that "
-                            "session has expired or was closed"));
+            text, BYTES_LIT("the write is conditional on a session (`alive`) that has "
+                            "expired or was closed"));
     } else if (r->tx.why.len > 0) {
         buf_put_bytes_raw(text, BYTES_LIT(": "));
         buf_put_bytes_raw(text, buf_bytes(&r->tx.why));
@@ -111,9 +111,9 @@ static bool is_mirror_entry(struct bytes path)
 
 static int mirror_entry_reject(struct resolver *r)
 {
-    buf_printf(&r->tx.why, "this node stores a setting for linearizable mirrors, and the "
-                           "write is not a valid setting: use `tidelock mirror enable "
-                           "PATH --lease DURATION`");
+    buf_printf(&r->tx.why, "this write would store an invalid setting for linearizable "
+                           "mirrors: use `tidelock mirror enable PATH --lease DURATION` "
+                           "instead");
     return ERR_BAD_OPTION;
 }
 
@@ -142,8 +142,9 @@ static int mirror_entry_check(struct resolver *r, const struct want *w)
     if (node_read(&r->tx.over.view, BYTES_LIT(MIRROR_DIRECTORY), &n) &&
         n.children >= MIRROR_SUBTREES_MAX) {
         buf_printf(&r->tx.why,
-                   "at most %d subtrees can have linearizable mirrors: disable mirrors "
-                   "for one subtree, or enable them for a common parent instead",
+                   "linearizable mirrors are already enabled for %d subtrees, which is "
+                   "the limit: disable one subtree, or replace several with their common "
+                   "parent",
                    MIRROR_SUBTREES_MAX);
         return ERR_TOO_LARGE;
     }

@@ -284,7 +284,7 @@ static void a_mistake_says_where_and_what(void)
         { "allow read /apps/../x", "/apps/../x:" },
         { "allow read /apps/web-*", "* must be a whole path component" },
         { "allow read /apps web", "unexpected `web` after the path" },
-        { "allow read /apps only one", "unexpected `one` after `only`" },
+        { "allow read /apps only one", "unexpected `one` after the keyword `only`" },
         { "allow read \"/apps", "not closed" },
         { "allow read \"\"", "invalid path" },
         { "allow read /a\001", "invalid path" },

@@ -76,7 +76,8 @@ static void a_rejected_change_of_a_library_names_ten_dependents_and_the_first_er
         if (i < 9) continue;
         STR(replace("lib", NULL),
             formatted("refused: these recipes would no longer load: da, db, dc, dd, de, "
-                      "df, dg, dh, di, dj%s (the first recipe requires the library lib%s",
+                      "df, dg, dh, di, dj%s (the first recipe in this list requires the "
+                      "library lib%s",
                       i > 9 ? ", ..." : "", advice));
     }
     HAS(replace("lib", "return { m = 1 }"), " (da:1: attempt to index");
@@ -396,7 +397,7 @@ static void the_triggers_of_one_expired_node_have_limits(void)
     static const char *const cases[][3] = {
         { "while true do end", "5", "used the whole instruction budget" },
         { "tx:create('/', ('x'):rep(1000000), { sequential = true })", "4",
-          "wrote more than fits in the transaction" },
+          "discarded, because they exceed the transaction size limit" },
         { "tx:create('/e') tx:delete('/e')", "1", "an endless loop of triggers" },
     };
 

@@ -456,7 +456,9 @@ static void a_restore_needs_real_versions_and_a_counter_of_ten_digits(void)
         const struct result *r = submit(&restore, 1);
 
         IS(r->code, cases[i].code);
-        if (r->code != 0) HAS(as_text(r->message), "versions must not be -1");
+        if (r->code == 0) continue;
+        HAS(as_text(r->message),
+            cases[i].created > 0 ? "more than ten digits" : "versions must not be -1");
     }
     OK(node_at("/n").version == -2 && node_at("/n").aversion == 5);
     end();

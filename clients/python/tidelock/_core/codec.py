@@ -97,5 +97,5 @@ def _is_key(key: Any) -> bool:
 def _check_scalar(value: Any) -> None:
     is_bytes = isinstance(value, memoryview) and value.format == "B" and value.c_contiguous
     if not is_bytes and not isinstance(value, (int, float, str, bytes, bytearray)):
-        raise TypeError(f"convert the value of type {type(value).__name__} "
+        raise TypeError(f"the type {type(value).__name__} is not supported: convert the value "
                         "to a str, bytes, number, list or dict")

@@ -166,7 +166,7 @@ class Engine:
         """Starts to track a grant that an untyped call has returned."""
         error = self._obstacle(cleanup_call(release, {}))
         if error or not self.session:
-            request.finish(None, error or self._expiry("the client has not opened a new one yet"))
+            request.finish(None, error or self._expiry("no new session has been opened yet"))
         else:
             hold = Hold(self.session, value, release)
             self.grants.add(hold)
@@ -359,7 +359,7 @@ class Engine:
             return None
         self.expiry_reported = True
         return copy_error(self.expired) if self.expired else self._expiry(
-            "the client has not opened a new one yet")
+            "no new session has been opened yet")
 
     def _limit_reads(self, error: Error) -> None:
         """Reads without a deadline were limited by the session, which has ended."""

@@ -122,8 +122,8 @@ final class Deployment {
         var writes = new ArrayList<List<?>>();
         changed.forEach((name, node) -> {
             if (node.isEmpty() && builtIn.contains(name)) {
-                throw TidelockException.of("refused", name + " is a built-in recipe; rename the file, or first "
-                    + "override the recipe with `tidelock recipe put --shipped`");
+                throw TidelockException.of("refused", name + " is a built-in recipe; rename your file. To replace "
+                    + "the built-in recipe instead, deploy the file once with `tidelock recipe put --shipped`");
             }
             writes.add(node.isPresent() ? List.of("set", RECIPES + name, sources.get(name), node.get().version())
                     : List.of("create", RECIPES + name, sources.get(name), WriteOptions.parents()));
